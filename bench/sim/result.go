@@ -98,7 +98,7 @@ func (r *run) recoveries() []Recovery {
 		if i+1 < len(all) {
 			end = min(end, all[i+1].at)
 		}
-		if c.best == 0 || c.at >= end {
+		if c.best == 0 || c.at+recoveredFor > end {
 			continue
 		}
 		found = append(found, r.recovery(c.at, end, recoveredPart*c.best*recoveredFor.Seconds()))

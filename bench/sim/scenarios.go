@@ -2,6 +2,8 @@ package sim
 
 import (
 	"fmt"
+	"math"
+	"math/rand/v2"
 	"strings"
 	"time"
 
@@ -104,12 +106,14 @@ func shapes() []Scenario {
 	wide2.Length = 60 * time.Second
 	tails := s("tails-2", "demands with a coefficient of variation of 4, at 2 times", convoying(), 1, 2)
 	tails.Variation = 4
+	distant := s("distant-2", "every call is on its way for 200 ms, at 2 times", convoying(), 1, 2)
+	distant.Weather = []Weather{{Capacity: 1, Delay: 200 * time.Millisecond}}
 	return []Scenario{
 		s("small-2", "knee at 16 calls, at 2 times", small(), 1, 2),
 		s("small-10", "knee at 16 calls, at 10 times", small(), 1, 10),
 		s("flat-2", "200 servers, at 2 times", flat(), 1, 2),
 		s("flat-5", "200 servers, at 5 times", flat(), 1, 5),
-		wide2, tails,
+		wide2, tails, distant,
 	}
 }
 
@@ -155,8 +159,20 @@ func troubles() []Scenario {
 	leave.Length, leave.Bulk, leave.Habits = 300*time.Second, 0.03, Patient()
 	leave.Habits.Queues = 90 * time.Second
 
-	all := []Scenario{slow, step, knee, pause, far, bursts, flood, surge, change, heavy, light, leave}
+	restless := base("restless", "2 times; the capacity changes by about a fifth, about once a second", 2)
+	restless.Weather = ripples(restless.Length)
+
+	all := []Scenario{slow, step, restless, knee, pause, far, bursts, flood, surge, change, heavy, light, leave}
 	return append(all, weather())
+}
+
+// ripples has the capacity change by chance, as that of a core which has other work as well. It is the same in every run.
+func ripples(length time.Duration) (all []Weather) {
+	random := rand.New(rand.NewPCG(1, 2))
+	for at := time.Duration(0); at < length; at += time.Duration((0.2 + random.ExpFloat64()) * float64(time.Second)) {
+		all = append(all, Weather{At: at, Capacity: math.Exp(0.2 * random.NormFloat64())})
+	}
+	return all
 }
 
 // weather is the timeline of the live benchmark "core-weather", in virtual time.
