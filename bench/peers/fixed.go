@@ -51,7 +51,7 @@ func fixedPeers() []peer {
 		behinds.add(text, func() admission { return behind(bare(newWeighted(n))) })
 	}
 	none := peer{name: "no limit", arrangement: asBare}
-	none.add("", func() admission { return unlimited{sim.Off().New(0, 0)} })
+	none.add("", func() admission { return unlimited{sim.Off().New(0)} })
 	return []peer{none, bareOnes, halls, behinds}
 }
 

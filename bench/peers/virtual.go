@@ -47,7 +47,7 @@ func (w *world) close() {
 
 // policy returns a policy for the simulation. After each change of leader, it starts with a new limiter.
 func (w *world) policy(name string, begin func() admission) sim.Policy {
-	return sim.Policy{Name: name, New: func(int, uint64) sim.Admission {
+	return sim.Policy{Name: name, New: func(int) sim.Admission {
 		w.close()
 		w.open = begin()
 		return w.open

@@ -42,7 +42,7 @@ func (q *oneQueue) Answer(now gate.Time, t gate.Ticket, elapsed time.Duration, l
 
 func TestInversions_AreFoundWithOneQueueForAllClasses(t *testing.T) {
 	s := Scenario{Name: "twice", Core: small(), Times: 2, Length: 4 * time.Second}
-	all := one(t, s, Policy{Name: "one queue", New: func(int, uint64) Admission { return &oneQueue{seats: 16} }})
+	all := one(t, s, Policy{Name: "one queue", New: func(int) Admission { return &oneQueue{seats: 16} }})
 	ours := one(t, s, Fixed(16))
 	t.Logf("%d and %d in one queue, %d and %d at the gate", all.Inversions, all.Shared, ours.Inversions, ours.Shared)
 	if all.Inversions < 100 || ours.Inversions > 0 || ours.Shared == 0 {

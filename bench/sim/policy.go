@@ -10,7 +10,7 @@ import (
 
 // Fixed is the gate with a configured limit.
 func Fixed(limit int) Policy {
-	return Policy{Name: fmt.Sprintf("fixed-%d", limit), New: func(int, uint64) Admission { return gate.New(gate.Config{Limit: limit}) }}
+	return Policy{Name: fmt.Sprintf("fixed-%d", limit), New: func(int) Admission { return gate.New(gate.Config{Limit: limit}) }}
 }
 
 // Seek is the gate that finds its limit by itself, beginning at start; 0 is the gate's own default.
@@ -19,8 +19,8 @@ func Seek(start int) Policy {
 	if start > 0 {
 		name = fmt.Sprintf("seek-%d", start)
 	}
-	return Policy{Name: name, New: func(last int, seed uint64) Admission {
-		c := gate.Config{Seek: true, SeekSeed: seed, Limit: start}
+	return Policy{Name: name, New: func(last int) Admission {
+		c := gate.Config{Seek: true, Limit: start}
 		if last > 0 {
 			c.Limit = last
 		}
@@ -36,7 +36,7 @@ func Lined(p Policy) Policy {
 
 // Off admits everything at once.
 func Off() Policy {
-	return Policy{Name: "off", New: func(int, uint64) Admission { return &open{} }}
+	return Policy{Name: "off", New: func(int) Admission { return &open{} }}
 }
 
 // open is the admission of Off.

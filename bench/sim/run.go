@@ -24,7 +24,7 @@ type Admission interface {
 // Policy makes the admission of a run. last is the limit of the previous leader, or 0 for the first one.
 type Policy struct {
 	Name string
-	New  func(last int, seed uint64) Admission
+	New  func(last int) Admission
 	Line bool // new flows wait in a line when there are too many
 }
 
@@ -135,7 +135,7 @@ func prepare(scenario Scenario, policy Policy, seed uint64) (*run, error) {
 	if err := s.check(); err != nil {
 		return nil, err
 	}
-	r := &run{s: s, seed: seed, policy: policy, adm: policy.New(0, seed), ranks: newPrecedence()}
+	r := &run{s: s, seed: seed, policy: policy, adm: policy.New(0), ranks: newPrecedence()}
 	var err error
 	if r.station, err = congestion.NewStation(s.Core); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrScenario, err)
@@ -574,7 +574,7 @@ func (r *run) turn(w Weather) {
 func (r *run) succeed() {
 	r.leaderless = false
 	gap := r.now - r.since
-	r.adm = r.policy.New(max(1, int(math.Round(limitKept*float64(r.lastLimit)))), r.seed)
+	r.adm = r.policy.New(max(1, int(math.Round(limitKept*float64(r.lastLimit)))))
 	defer r.openLine()
 	for i := range r.calls {
 		c := &r.calls[i]

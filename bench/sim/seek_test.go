@@ -114,16 +114,13 @@ func TestSeek_LowersALimitThatIsTooHigh_EvenIfDemandIsLow(t *testing.T) {
 // The search finds out soon.
 func TestSeek_FindsAKneeThatHasMoved_AndLeavesOneThatHasNot(t *testing.T) {
 	t.Parallel()
-	// Seeds with which the knee moves at a bad moment: while the search compares two arms, which then differ so much that
-	// it strides; in an arm, whose first half still belongs to the old core; and where chance hides what fewer calls gain.
-	awkward := []uint64{31, 97, 117}
 	f := func(name string, change int, most time.Duration) {
 		t.Helper()
 		s, err := Find(name)
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, seed := range append(tuningSeeds(2), awkward...) {
+		for _, seed := range tuningSeeds(4) {
 			played := with(t, s.withDefaults(), Lined(Seek(0)), seed)
 			if r := played.Recoveries[change]; !r.Known || r.After > most {
 				t.Errorf("%s, seed %d: nine tenths of the best rate were reached %v after the change at %v; at most %v is allowed", name, seed, r.After, r.At, most)
@@ -144,15 +141,54 @@ func TestCoreIsUsedFromTheStart(t *testing.T) {
 		}
 		s.Length = 5 * time.Second
 		_, peak := s.Core.Knee()
-		r, done := one(t, s.withDefaults(), policy), 0.0
-		for _, work := range r.PerSecond()[1:5] {
-			done += work / (4 * peak)
+		done, seeds := 0.0, tuningSeeds(8)
+		for _, seed := range seeds {
+			r := with(t, s.withDefaults(), policy, seed)
+			for _, work := range r.PerSecond()[1:5] {
+				done += work / (4 * peak) / float64(len(seeds))
+			}
 		}
 		if done < least {
 			t.Errorf("%s, %s: %.0f %% of the core's best in the second to the fifth second, want %.0f", name, policy.Name, 100*done, 100*least)
 		}
 	}
 	f("load-2", Lined(Fixed(64)), 0.90)
-	f("load-2", Lined(Seek(0)), 0.80)
-	f("load-1_2", Lined(Seek(0)), 0.70)
+	f("load-2", Lined(Seek(0)), 0.88)
+	f("load-1_2", Lined(Seek(0)), 0.75)
+}
+
+// The sale begins at midnight, after a long evening in which seats were left over. What was measured then must not have
+// misled the search.
+func TestSeek_IsReadyAfterALongCalm(t *testing.T) {
+	t.Parallel()
+	const calm, rush = 600 * time.Second, 30 * time.Second
+	s := Scenario{Name: "midnight", Core: narrow(), Times: 0.7, Length: calm + rush, Surges: []Surge{{From: calm, Until: calm + rush, Factor: 4}}}
+	_, peak := s.Core.Knee()
+	done, seeds := 0.0, tuningSeeds(4)
+	for _, seed := range seeds {
+		r := with(t, s, Lined(Seek(0)), seed)
+		for _, work := range r.PerSecond()[calm/time.Second : s.Length/time.Second] {
+			done += work / peak / rush.Seconds() / float64(len(seeds))
+		}
+	}
+	if done < 0.95 {
+		t.Errorf("%.1f %% of the core's best in the rush", 100*done)
+	}
+}
+
+func TestSeek_DoesNotChaseEveryRipple(t *testing.T) {
+	t.Parallel()
+	s, err := Find("restless")
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := one(t, s.withDefaults(), Lined(Seek(0)))
+	_, peak := s.Core.Knee()
+	worth := 0.0
+	for _, sample := range r.Samples {
+		worth += s.Core.Throughput(sample.Limit) / peak / float64(len(r.Samples))
+	}
+	if worth < 0.95 {
+		t.Errorf("its limits allowed %.1f %% of the core's best, whose knee never moved", 100*worth)
+	}
 }

@@ -36,8 +36,6 @@ type Config struct {
 	Limit int
 	// Seek makes the gate find the limit by itself. Limit is then only the starting point, by default 8.
 	Seek bool
-	// SeekSeed is the random seed for the order of the search's trials.
-	SeekSeed uint64
 	// Ceiling is the operator's upper bound for the limit, whether configured or found. 1 to CeilingMax, default
 	// CeilingMax.
 	Ceiling int
@@ -135,6 +133,9 @@ func (c Config) validateShares() error {
 type work int64
 
 const workUnit work = 1_000_000
+
+// weight returns the work in debits.
+func (w work) weight() float64 { return float64(w) * (1 / float64(workUnit)) }
 
 // workOf converts a weight into work, clamped to WeightMin and WeightMax. NaN counts as one debit.
 func workOf(weight float64) work {

@@ -59,8 +59,8 @@
 //
 // # When the core is silent
 //
-// If calls are inside and the core has answered nothing for as long as twenty answers should take (at least 250 ms), it
-// counts as stalled. Until the next answer, even a late one, at most eight probes may then be inside, besides the calls
+// If calls are inside and the core has answered nothing for as long as twenty answers should take (at least 250 ms, and
+// the time of two calls), it counts as stalled. Until the next answer, even a late one, at most eight probes may then be inside, besides the calls
 // that the core has swallowed. Each starts when the silence has lasted twice as long as at the last one, but at most a
 // quarter of the core limit later, however little time its caller has: if the core loses some of them, the next one soon
 // shows that it is back. The limit itself stays, because a core that loses capacity keeps its knee. How long the calls
@@ -71,20 +71,22 @@
 //
 // # Where the limit comes from
 //
-// The limit is configured, or the gate finds it (Config.Seek). To find it, the gate holds the limit a little below its
-// present point for a while, and then a little above it, or the other way round. These two trials are called arms. For
-// each arm it measures how slow the core was for the calls begun there and how many calls were inside. The point then
-// moves along the slope of the work done: up where more seats do more work, down where they do less or hardly more.
-// Only two measurements of the same core, taken a second apart, are compared, so neither a slow network nor a slow core
-// is mistaken for an overloaded one.
+// The limit is configured, or the gate finds it (Config.Seek). To find it, the gate measures in short trials how slow the
+// core was for the calls begun in each, and how many calls were inside. That is a reading of the work done with so many
+// calls. A single one says little, since calls differ: fifty of them tell the core's speed to within an eighth, and a
+// limit that is wrong by a third costs a fortieth.
 //
-// The search takes long strides instead of small steps when it begins at an arbitrary limit, when the slope is steep,
-// and when the core suddenly does much more or much less than usual. A sharp drop in answers shows within a second. The
-// first stride down then tells whether the core has merely lost capacity, which leaves the limit where it is, or has a
-// new knee.
+// So the gate holds a belief: for each of a dozen shapes that a core may have, with each of 76 knees, how well that
+// explains all readings so far, allowing for a core that changes. The limit belongs where the belief expects the most
+// work. Trials lie around that point: far apart while much is unknown and readings come quickly, close together
+// otherwise, and never beyond twice or half of what was measured last. Only the shape counts, and no time is compared
+// with a usual one, so neither a slow network nor a slow core is mistaken for an overloaded one.
 //
-// The search is in seek.go, stride.go and pulse.go, its measurements are in intake.go, and bench/sim runs it against
-// cores of many shapes.
+// A core that suddenly does much less shows that within a second. A trial of fewer calls then tells whether it has merely
+// lost capacity, which leaves the limit where it is, or has a new knee.
+//
+// The search is in seek.go, its measurements in trial.go, intake.go and pulse.go, and what it makes of them in belief.go
+// and curve.go. bench/sim runs it against cores of many shapes.
 //
 // # Reading on
 //

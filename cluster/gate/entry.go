@@ -18,6 +18,7 @@ type entry struct {
 	granted  Time   // inside: when the seat was taken
 	budget   Time   // as offered; 0 if found by a new leader
 	cost     work   // weight, as work
+	company  int64  // inside: what seek.company was when the call began
 	arrival  uint64 // order of arrival, to break ties
 
 	// Waiting: links of the lane's heap. Inside: neighbours in the list of seats (child is unused).
@@ -31,4 +32,5 @@ type entry struct {
 	// earlier leader.
 	apart bool
 	stall uint32 // inside: number of the stall in which the call was started as a probe; 0 if in none
+	trial uint32 // inside: number of the trial of the search in which the call was started; 0 if in none
 }

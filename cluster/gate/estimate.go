@@ -73,9 +73,11 @@ func newEstimate(serviceTime time.Duration, seats int) estimate {
 // held is for how long the call had its seat.
 func (e *estimate) observe(now Time, elapsed, held time.Duration, w work, seats int) (ratio float64) {
 	perWeight := float64(elapsed) * float64(workUnit) / float64(w)
+	// Not perWeight/e.stretch: a processor can work at both divisions at once if neither needs the other.
+	ratio = float64(elapsed) * float64(workUnit) / (float64(w) * e.stretch)
 	if w < lightWork {
 		e.light += lightGain * (float64(elapsed) - e.light)
-		return perWeight / e.stretch
+		return ratio
 	}
 	e.away += awayGain * (float64(max(held-elapsed-awayFree, 0)) - e.away)
 	e.answers++
@@ -87,7 +89,6 @@ func (e *estimate) observe(now Time, elapsed, held time.Duration, w work, seats 
 	}
 	e.stretch += gain * (perWeight - e.stretch)
 	e.seats += gain * (float64(seats) - e.seats)
-	ratio = perWeight / e.stretch
 	e.median = approach(e.median, ratio, 0.50)
 	e.tail = higher(e.median, approach(e.tail, ratio, slowPart))
 	return ratio
@@ -99,11 +100,13 @@ func (e *estimate) observeAge(age float64) { e.age += ageGain * (age/e.stretch -
 // approach moves the estimate q of the p-quantile by one observation. The step is proportional to q, because the
 // estimated quantity is a positive ratio without a scale of its own.
 func approach(q, observed, p float64) float64 {
-	below := 0 // a number, because no processor can predict a branch that says how a call compares with the usual
+	// Both ways are worked out first, because no processor can predict a branch that says how a call compares with the
+	// usual, and observed is the last to be known.
+	ways, below := [2]float64{lower(q*(1+quantileGain*p), quantileMax), higher(q*(1+quantileGain*(p-1)), quantileMin)}, 0
 	if observed <= q {
 		below = 1
 	}
-	return clamp(q+quantileGain*q*(p-float64(below)), quantileMin, quantileMax)
+	return ways[below]
 }
 
 // typical returns the median time of a call of this work, in ns.

@@ -15,8 +15,10 @@ const (
 	// above fullAhead times that work: customers who are let in because it rises confirm only seconds later.
 	fullGrowth = 0.2
 	fullAhead  = 1.25
-	fullKept   = 60   // windows for which the last full one is remembered
-	usedMargin = 1.15 // factor by which the capacity may exceed what the taken seats suggest, before any full window
+	fullKept   = 60 // windows for which the last full one is remembered
+	// It is forgotten at once when the limit has grown by this factor: then the seats were full, and not the core.
+	fullOutgrown = 1.4
+	usedMargin   = 1.15 // factor by which the capacity may exceed what the taken seats suggest, before any full window
 )
 
 // fullness measures how much work the core does when it has more than it can do. The number of seats, divided by the
@@ -25,8 +27,10 @@ const (
 type fullness struct {
 	begun  Time
 	done   float64 // work done before the window began
+	from   int     // the limit when it began
 	wanted float64 // seconds of the window in which seats were wanted
 	rate   float64 // work per second in the last full window, slowly raised since then; 0: none
+	seats  int     // the limit then; if it changed, the lower one
 	since  int     // windows since then
 }
 
@@ -44,8 +48,8 @@ func (f *fullness) see(now Time, dt float64, l Load, stood bool) {
 		rate := (l.Done - f.done) / length
 		switch {
 		case f.wanted > fullPart*length:
-			f.rate, f.since = rate, 0
-		case f.since >= fullKept:
+			f.rate, f.seats, f.since = rate, min(f.from, l.Seats), 0
+		case f.since >= fullKept || float64(l.Seats) > fullOutgrown*float64(f.seats):
 			f.rate = 0
 		case f.rate > 0:
 			grown := f.rate + fullGrowth*(1-f.wanted/length)*rate
@@ -53,7 +57,7 @@ func (f *fullness) see(now Time, dt float64, l Load, stood bool) {
 			f.since++
 		}
 	}
-	f.begun, f.done, f.wanted = now, l.Done, 0
+	f.begun, f.done, f.from, f.wanted = now, l.Done, l.Seats, 0
 }
 
 // bound returns how much of a capacity is believed. Until the core has been full, nobody knows how much it slows down

@@ -57,7 +57,7 @@ func New(c Config) *Gate {
 	if c.Validate() != nil {
 		c = Config{}
 	}
-	climbs := c.Limit == 0
+	told := c.Limit != 0
 	c = c.withDefaults()
 	entries := make([]entry, c.QueueMax+SeatsMax)
 	g := &Gate{
@@ -75,7 +75,7 @@ func New(c Config) *Gate {
 		youngest:     none,
 	}
 	if c.Seek {
-		g.seek.start(0, c.Limit, climbs, c.ServiceTime, c.SeekSeed, c.Ceiling)
+		g.seek.start(0, c.Limit, told, c.ServiceTime, c.Ceiling)
 		g.limit.wish(g.seek.seats)
 	}
 	for i := range g.unused {
@@ -97,7 +97,7 @@ func (g *Gate) Offer(now Time, o Offer, out []Decision) []Decision {
 	cost := workOf(o.Weight)
 	if g.queue.length == 0 && !g.crowded(o.Class) && !g.closed[o.Class] && o.Budget > 0 && g.seatFor(o.Class) {
 		// Nobody waits and half of the seats are free, so nothing below could speak against it.
-		return g.start(g.enter(o, cost), false, out)
+		return g.start(g.enter(&o, cost), false, out)
 	}
 
 	var level Level
@@ -116,7 +116,7 @@ func (g *Gate) Offer(now Time, o Offer, out []Decision) []Decision {
 	if full {
 		out = g.drop(g.queue.givesWay(o.Class), QueueFull, out)
 	}
-	slot := g.enter(o, cost)
+	slot := g.enter(&o, cost)
 	if g.queue.lengthOf[o.Class] == 0 && g.seatFor(o.Class) && !g.tooLate(&g.entries[slot]) {
 		// No waiting call can take this seat, or it would have done so.
 		return g.start(slot, false, out)
@@ -193,11 +193,10 @@ func (g *Gate) Answer(now Time, t Ticket, elapsed time.Duration, late bool, out 
 			}
 			g.done += work(g.costs.held(e.class) * float64(e.cost))
 			if g.seek.enabled {
-				g.seek.answer(g.now, e.granted, e.cost, elapsed, e.budget)
+				g.seek.answer(e, elapsed)
 			}
 		} else if g.seek.enabled {
-			e := &g.entries[slot]
-			g.seek.unsent(e.granted, e.cost, e.budget)
+			g.seek.unsent(&g.entries[slot])
 		}
 		g.unseat(slot)
 	}
@@ -214,7 +213,7 @@ func (g *Gate) SetLimit(now Time, seats int, out []Decision) []Decision {
 	out = g.pass(now, out)
 	g.limit.wish(min(max(seats, 1), CeilingMax))
 	if s := &g.seek; s.enabled {
-		s.start(g.now, g.limit.wished, false, time.Duration(s.slowness), s.random, g.limit.ceiling)
+		s.start(g.now, g.limit.wished, true, time.Duration(s.slowness), g.limit.ceiling)
 		g.limit.wish(s.seats)
 	}
 	return g.fill(out)
@@ -264,7 +263,7 @@ func (g *Gate) Next(now Time) (Time, bool) {
 		if at := g.probeAt(); g.stalled && at > g.now {
 			earliest(at)
 		}
-		if g.seek.enabled { // the next arm may have a seat for a waiting call
+		if g.seek.enabled { // the next trial may have a seat for a waiting call
 			if at, any := g.seek.next(g.stalled); any {
 				earliest(at)
 			}
@@ -324,7 +323,7 @@ func (g *Gate) knows(t Ticket) bool {
 func (g *Gate) wanted() bool { return g.queue.length > 0 || g.shared() >= g.limit.seats() }
 
 // enter takes an entry for an offer that is let in or waits.
-func (g *Gate) enter(o Offer, cost work) int32 {
+func (g *Gate) enter(o *Offer, cost work) int32 {
 	slot := g.allot(o.Ticket, o.Class, cost)
 	g.bring(o.Class, cost)
 	e := &g.entries[slot]
@@ -338,7 +337,7 @@ func (g *Gate) allot(t Ticket, class Class, cost work) int32 {
 	slot := g.unused[len(g.unused)-1]
 	g.unused = g.unused[:len(g.unused)-1]
 	e := &g.entries[slot]
-	e.ticket, e.class, e.cost, e.budget, e.apart, e.stall = t, class, cost, 0, class == Resolve, 0
+	e.ticket, e.class, e.cost, e.budget, e.apart, e.stall, e.trial = t, class, cost, 0, class == Resolve, 0, 0
 	g.slotOf.put(uint64(t), slot)
 	return slot
 }

@@ -171,12 +171,12 @@ func (o *observer) judge(out []Decision) {
 	if o.g.seek.enabled {
 		o.limit = o.g.limit.seats()
 		all, _ := o.inside()
-		bound := math.Exp(o.g.seek.point+spreadMax) + 1
+		bound := float64(o.g.seek.point)*math.Exp(2*reachMax*placeStep) + 1
 		if bound < seekRoom { // calls that take very long do not count against it
 			bound = min(bound+float64(all), seekRoom)
 		}
 		if o.limit < 1 || float64(o.limit) > bound {
-			o.t.Fatalf("seek allows %d seats with %d calls inside, its point is %.1f", o.limit, all, math.Exp(o.g.seek.point))
+			o.t.Fatalf("seek allows %d seats with %d calls inside, its point is %d", o.limit, all, o.g.seek.point)
 		}
 	}
 	for _, d := range out {

@@ -17,7 +17,7 @@ const (
 	bisections  = 40
 )
 
-// intake records the calls that begin while the limit stands at one place, and how long they hold their seats per unit
+// intake records the calls of a trial, and how long they hold their seats per unit
 // of weight, in a histogram with four bins to the octave. From that it computes how slow the core was for them:
 //
 //	slowness: the s at which the mean of min(time/weight, 3 s), weighted by the weights, is 1.25 s
@@ -29,6 +29,7 @@ const (
 type intake struct {
 	all, allSquare       float64             // sums over all calls begun: their weights, and the squares of these
 	weight, square, time [intakeBins]float64 // sums over the calls that ended, by bin: the same, and their times in ns
+	company              [intakeBins]float64 // the same for their times, multiplied by the calls that were inside meanwhile
 }
 
 // begin counts a call that begins.
@@ -43,8 +44,8 @@ func (c *intake) forget(weight float64) {
 	c.allSquare -= weight * weight
 }
 
-// end records the time of a call, in ns.
-func (c *intake) end(weight, time float64) {
+// end records the time of a call, in ns, and the integral of the calls inside over that time.
+func (c *intake) end(weight, time, company float64) {
 	per, bin := uint64(max(time, 0)/weight), 0
 	if octave := bits.Len64(per) - 1; octave >= intakeFirst {
 		bin = min(4*(octave-intakeFirst)+int(per>>(octave-2)&3), intakeBins-1)
@@ -52,13 +53,28 @@ func (c *intake) end(weight, time float64) {
 	c.weight[bin] += weight
 	c.square[bin] += weight * weight
 	c.time[bin] += time
+	c.company[bin] += company
+}
+
+// inside returns how many calls were inside with these in the mean, at least 1, given the logarithm of the slowness. Only
+// those count whose times are not cut. The longest ones stay into the next trial, and would make this one's limit look
+// like the next one's, although they say nothing about the slowness.
+func (c *intake) inside(slowness float64) float64 {
+	cut, time, company := intakeCut*math.Exp(slowness), 0.0, 0.0
+	for i, w := range &c.weight {
+		if c.time[i] < cut*w {
+			time += c.time[i]
+			company += c.company[i]
+		}
+	}
+	return max(company/max(time, 1), 1)
 }
 
 // slowness returns the natural logarithm of the slowness in ns, and its variance. It is not known while so many calls
 // are inside that all of them may still turn out slow.
 func (c *intake) slowness() (log, variance float64, known bool) {
 	late, lateSquare := c.all, c.allSquare
-	for i, w := range c.weight {
+	for i, w := range &c.weight {
 		late -= w
 		lateSquare -= c.square[i]
 	}
@@ -70,7 +86,7 @@ func (c *intake) slowness() (log, variance float64, known bool) {
 	for range bisections {
 		log = 0.5 * (low + high)
 		per, sum := math.Exp(-log), intakeCut*late
-		for i, w := range c.weight {
+		for i, w := range &c.weight {
 			sum += min(c.time[i]*per, intakeCut*w)
 		}
 		if sum > intakeLevel*c.all {
@@ -82,7 +98,7 @@ func (c *intake) slowness() (log, variance float64, known bool) {
 	const off = intakeCut - intakeLevel
 	per, grows := math.Exp(-log), 0.0 // the part of the mean that grows as the core slows down
 	variance = off * off * lateSquare
-	for i, w := range c.weight {
+	for i, w := range &c.weight {
 		if w == 0 {
 			continue
 		}

@@ -16,7 +16,7 @@ func taken(n int, median, sigma, inside float64) *intake {
 		time := median * weight * math.Exp(sigma*random.NormFloat64())
 		c.begin(weight)
 		if time < inside {
-			c.end(weight, time*1e6)
+			c.end(weight, time*1e6, 0)
 		}
 	}
 	return c
@@ -50,7 +50,7 @@ func TestIntake_TimesOutsideItsBinsCountInTheNearest(t *testing.T) {
 	c := &intake{}
 	for _, time := range []float64{-1, 0, 1, 1e18, 1e19} {
 		c.begin(1)
-		c.end(1, time)
+		c.end(1, time, 0)
 	}
 	if log, noise, known := c.slowness(); known && (math.IsNaN(log) || math.IsNaN(noise)) {
 		t.Errorf("slowness %v, noise %v", log, noise)
@@ -63,5 +63,22 @@ func BenchmarkIntake(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		c.slowness()
+	}
+}
+
+// The longest calls of a trial stay into the next one, which has another limit. If they counted, low limits would look
+// higher and high ones lower than they were, and the search would settle a sixteenth below the knee.
+func TestIntake_CallsThatStayOnDoNotCountForTheCallsInside(t *testing.T) {
+	var c intake
+	for i := range 100 {
+		time, inside := 1e7, 40.0
+		if i%20 == 0 {
+			time, inside = 1e8, 80
+		}
+		c.begin(1)
+		c.end(1, time, time*inside)
+	}
+	if slowness, _, _ := c.slowness(); math.Round(c.inside(slowness)) != 40 {
+		t.Errorf("%.1f calls inside, want 40", c.inside(slowness))
 	}
 }

@@ -19,6 +19,7 @@ func TestNext_TellsWhenTheSearchHasASeatForAWaitingCall(t *testing.T) {
 			if decided += len(out); len(out) > 0 && (!any || next > now) {
 				t.Fatalf("%s: at %v the gate decides %+v; Next said %v, %v", what, now, out, next, any)
 			}
+			core.callTime = time.Duration(max(len(core.inside), 8)) * 22 * time.Millisecond // eight servers
 			core.follow(now, out)
 			core.run(now, now+time.Millisecond, 7*time.Millisecond, Offer{Class: Confirm, Weight: 1, Budget: 2 * time.Second})
 		}

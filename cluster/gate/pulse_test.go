@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"math"
 	"testing"
 	"time"
 )
@@ -12,6 +13,7 @@ func TestPulse_DetectsADropImmediately(t *testing.T) {
 		t.Helper()
 		const step = 10 * time.Millisecond
 		p, found := pulse{}, 0
+		p.gauge(math.Log(before))
 		for now := step; now <= 10*time.Second; now += step {
 			perSecond := before
 			if now > 5*time.Second {
@@ -22,13 +24,14 @@ func TestPulse_DetectsADropImmediately(t *testing.T) {
 			if !p.due(now) {
 				continue
 			}
-			rate, inside, dropped := p.beat(now)
+			r, dropped := p.beat(now)
 			if !dropped {
 				continue
 			}
 			found++
-			if now != 5500*time.Millisecond || rate*1e9 < 0.99*after || rate*1e9 > 1.01*after || inside != 10 {
-				t.Errorf("from %v to %v debits a second: a drop at %v, to %.1f with %v inside", before, after, now, rate*1e9, inside)
+			rate, inside := math.Exp(r.work), math.Round(math.Exp(r.calls))
+			if now != 5500*time.Millisecond || rate < 0.99*after || rate > 1.01*after || inside != 10 {
+				t.Errorf("from %v to %v debits a second: a drop at %v, to %.1f with %v inside", before, after, now, rate, inside)
 			}
 		}
 		if found != want {
@@ -37,7 +40,7 @@ func TestPulse_DetectsADropImmediately(t *testing.T) {
 	}
 	f(500, 100, true, 1)
 	f(500, 100, false, 0) // fewer calls were offered
-	f(500, 300, true, 0)  // an arm will show it
+	f(500, 300, true, 0)  // a trial will show it
 	f(50, 20, true, 0)    // 25 answers in half a second may be 10 by chance
 	f(500, 0, true, 0)    // either a stall, or the answers are still on their way
 }

@@ -76,11 +76,12 @@ type FlowCost struct {
 // Load is the part of the gate's state that the room uses. Work is in debits. Other work is what belongs to no
 // customer's flow: express debits and the calls of Resolve.
 type Load struct {
-	Seats      int           // the limit; while the search tries a lower one, the point of the search
+	Seats      int           // the limit; if it is sought, the best one or that under which SeatTime was measured
 	Taken      int           // seats taken
 	SeatTime   time.Duration // time for which a call of weight 1 holds its seat
 	Others     float64       // other work admitted so far, less what was dropped again
 	OtherQueue float64       // express debits that wait for a seat
+	OtherRush  bool          // more of them come than can wait, and many are refused
 	FlowQueue  float64       // work of flows that waits for a seat
 	Again      float64       // work of flows that was refused, and will be asked for again
 	Done       float64       // work that the core has answered so far
@@ -89,7 +90,7 @@ type Load struct {
 	Stalls     uint32        // how often it has stopped answering
 	Unasked    bool          // the core has stopped answering, and no call is left that could show that it is back
 	Sought     bool          // the gate seeks its limit
-	Climbs     bool          // the search strides upward
+	Climbs     bool          // the search is doubling the limit
 	// How long a call holds its seat, as a multiple of what its weight says; 0 counts as 1.
 	SignInHeld, ConfirmHeld float64
 }
@@ -100,21 +101,22 @@ func (g *Gate) Load() Load {
 	return Load{
 		Seats: g.standing(), Taken: g.taken, SeatTime: time.Duration(g.seatTime() * g.costs.of(Express)), Others: float64(g.others) / float64(workUnit),
 		OtherQueue: float64(g.queue.workOf[Express]) / float64(workUnit),
+		OtherRush:  g.queue.lengthOf[Express] > 0 && g.rushes[Express].later(g.now) > 0,
 		FlowQueue:  (signIn*float64(g.queue.workOf[SignIn]) + confirm*float64(g.queue.workOf[Confirm])) / float64(workUnit),
 		SignInHeld: signIn, ConfirmHeld: confirm,
 		Done: float64(g.done) / float64(workUnit), Wanted: g.wanted(), Halted: g.stalled || g.breaker, Stalls: g.stall,
-		Unasked: g.stalled && !g.breaker && g.own.calls+g.queue.length == 0, Sought: g.seek.enabled, Climbs: g.seek.climbs(),
+		Unasked: g.stalled && !g.breaker && g.own.calls+g.queue.length == 0, Sought: g.seek.enabled, Climbs: g.seek.climbing,
 	}
 }
 
-// standing returns the limit that the room uses. While the search tries two arms, the limit changes at once, but the
-// change in how long calls take shows only seconds later. If the room combined the two, each trial of a lower limit
-// would look like a loss of capacity, and some seconds later the core would have too little to do.
+// standing returns the limit that the room uses. When the search tries another limit, the change in how long calls take
+// shows only seconds later. If the room combined the new limit with the old time, each step down would look like a loss
+// of capacity, and some seconds later the core would have too little to do.
 func (g *Gate) standing() int {
-	if !g.seek.enabled || !g.seek.trying {
+	if !g.seek.enabled {
 		return g.limit.seats()
 	}
-	return max(g.limit.seats(), min(g.seek.found(), g.limit.ceiling))
+	return max(min(g.seek.point, g.limit.ceiling), int(g.estimate.seats+0.5))
 }
 
 // measured returns the costs by the time for which calls hold their seats.
@@ -209,13 +211,14 @@ func (r *Room) Pass(now Time, load Load, waiting int, signIns float64) {
 		r.begun, r.since, r.now, r.windowAt, r.calm = true, now, now, now, now
 		r.calls.second, r.flows.second = int64(now/time.Second), int64(now/time.Second)
 		r.used, r.brought, r.queue = usedOf(load), load.Others, load.OtherQueue
+		r.full.from = load.Seats
 		r.capacity = r.full.bound(capacityOf(load), r.used)
 		r.usual = r.carried(load, signIns)
 	}
 	dt := (max(now, r.now) - r.now).Seconds()
 	r.now = max(now, r.now)
 	r.turn()
-	// While the search strides upward, the next limit will be twice as high, and full seats say nothing about the core.
+	// While the search climbs, the next limit will be twice as high, and full seats say nothing about the core.
 	if load.Climbs && !r.closed {
 		load.Seats, load.Wanted = 2*load.Seats, false
 	}
@@ -276,6 +279,9 @@ func (r *Room) carried(l Load, signIns float64) float64 {
 	// does not shrink shows that the other work gets less than it needs.
 	left := l.OtherQueue + min(l.OtherQueue-r.queue, 0)/roomSmooth.Seconds()*r.notice()
 	others := r.others + max(left, 0)/queueDrained
+	if l.OtherRush { // what was admitted shows less than is wanted
+		others = r.capacity
+	}
 	free := r.capacity - min(others, othersMost*r.capacity)
 	cost := l.measured(r.cost)
 	now := cost.SignIn + cost.View
@@ -299,7 +305,11 @@ func (r *Room) carried(l Load, signIns float64) float64 {
 		within += r.notice()
 	}
 	committed := (r.ready()*cost.Confirm + l.FlowQueue + l.Again) / within
-	rate *= min(max(1+roomFeedback*(1-(committed+rate*now)/max(free, WeightMin)), 0), roomMore)
+	more := roomMore
+	if others > othersMost*r.capacity { // other work takes every seat that flows leave, so none would idle
+		more = 1
+	}
+	rate *= min(max(1+roomFeedback*(1-(committed+rate*now)/max(free, WeightMin)), 0), more)
 	r.signIns = rate > signIns
 	// Customers who have just come in confirm later. So few customers inside are no reason to let in twice as many as
 	// can be carried.
@@ -411,7 +421,7 @@ func (r *Room) Close(was Pace) {
 	if part < 1 {
 		r.capacity *= part
 		r.lasting *= part
-		r.full.rate = r.capacity
+		r.full.rate, r.full.seats = r.capacity, int(r.seats)
 	}
 	r.flows.assume(r.lasting)
 	r.close()

@@ -673,21 +673,58 @@ func TestRoom_FillsAtOnceInARush(t *testing.T) {
 	}
 }
 
-func TestRoom_IgnoresShortTrialsOfALowerLimit(t *testing.T) {
+func TestRoom_IgnoresShortTrialsOfOtherLimits(t *testing.T) {
 	g := New(Config{Seek: true, Ceiling: 64})
-	g.seek.point = math.Log(20)
-	g.limit.wish(15) // the lower of the two arms
-	f := func(trying bool, ceiling, want int) {
+	f := func(point, tried, measured, ceiling, want int) {
 		t.Helper()
-		g.seek.trying = trying
-		g.limit.cap(ceiling)
+		g.seek.point, g.estimate.seats = point, float64(measured)
+		g.limit = g.limit.of(tried, ceiling)
 		if got := g.Load().Seats; got != want {
-			t.Errorf("trying %v, ceiling %d: the room assumes %d seats, want %d", trying, ceiling, got, want)
+			t.Errorf("the room assumes %d seats, want %d", got, want)
 		}
 	}
-	f(true, 64, 20)
-	f(true, 18, 18)
-	f(false, 64, 15)
-	g.limit.wish(26) // the higher arm
-	f(true, 64, 26)
+	f(20, 15, 20, 64, 20)
+	f(20, 26, 20, 64, 20)
+	f(20, 15, 17, 18, 18)
+	f(8, 8, 16, 64, 16) // the point has come down, and calls still seem to take as long as with sixteen inside
+}
+
+// While the search is on its way up, the seats are full and the core is not. What was done then must not bound what the
+// room expects of four times as many seats: on a distant core it took the room most of a minute to get over it.
+func TestRoom_ExpectsMoreOfALimitThatHasGrown(t *testing.T) {
+	room, load := NewRoom(FlowCost{Confirm: 1}), Load{Seats: 10, Taken: 10, SeatTime: 500 * time.Millisecond, Wanted: true}
+	var before float64
+	for now := Time(0); now < 15*time.Second; now += 10 * time.Millisecond {
+		if now == 10*time.Second { // those who are called now take seconds to come and confirm
+			before, load.Seats, load.Taken, load.Wanted = room.Snapshot().Carries, 40, 15, false
+		}
+		load.Done += 0.01 * float64(load.Taken) / load.SeatTime.Seconds()
+		room.Pass(now, load, 1000, 0)
+	}
+	if after := room.Snapshot().Carries; after < 2.5*before {
+		t.Errorf("%.0f flows a second with ten seats, and %.0f with forty", before, after)
+	}
+}
+
+// Express debits are the better class. While they take every seat that is left, customers get their twentieth and no more.
+func TestRoom_CallsOnlyItsShareWhileDebitsWantAllSeats(t *testing.T) {
+	f := func(admitted float64, refused bool) {
+		t.Helper()
+		v := newVisitors(1000)
+		v.load.OtherRush, v.load.Wanted, v.load.Taken = refused, true, v.load.Seats
+		v.room.Pass(0, v.load, 0, 0)
+		v.room.Close(Pace{})
+		v.room.flows.assume(0) // few inside are otherwise a reason to call more
+		for range 500 {
+			v.now += 10 * time.Millisecond
+			v.load.Others += admitted / 100
+			v.load.Done += v.carries / 100
+			v.room.Pass(v.now, v.load, 1000, 0)
+		}
+		if s := v.room.Snapshot(); s.Rate*s.GoOn > 1.01*(1-othersMost)*v.carries {
+			t.Errorf("%v debits a second admitted, others refused: %v; %.0f customers a second are called", admitted, refused, s.Rate)
+		}
+	}
+	f(1000, false)
+	f(800, true)
 }

@@ -8,7 +8,7 @@ const (
 	rushPart = 0.05 // part of them above which refusals are a rush
 	rushEnds = 10 * time.Second
 	// The longest that a rush puts callers off. People and partners who are told to wait longer do not come back.
-	laterMax = 10 * time.Second
+	laterMax = 15 * time.Second
 )
 
 // rush tracks a time in which more calls of a class are offered than can be admitted. A customer who is refused and
@@ -41,5 +41,5 @@ func (r *rush) later(now Time) time.Duration {
 	if r.part < rushPart || now-r.last > rushEnds {
 		return 0
 	}
-	return time.Duration(r.part * float64(min(now-r.since, laterMax)))
+	return min(time.Duration(r.part*float64(now-r.since)), laterMax)
 }

@@ -37,7 +37,7 @@ func TestRush_RetryAfterGrowsWithTheLengthOfTheRush(t *testing.T) {
 		t.Errorf("retry after %v at first, and after %v later", early, core.told)
 	}
 	run(6*time.Second, 40*time.Second, crowded)
-	between("after half a minute", 6*time.Second, laterMax)
+	between("after half a minute", laterMax, laterMax)
 
 	run(40*time.Second, 55*time.Second, calm)
 	if l := g.Level()[Express]; l.Later != 0 {

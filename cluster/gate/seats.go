@@ -6,6 +6,9 @@ import "time"
 const (
 	patienceMin     = 250 * time.Millisecond
 	patienceAnswers = 20 // answers that should have come by now
+	// More calls inside than this do not make the gate less patient. Calls that begin together, as when the limit rises,
+	// are answered together by a core that takes equally long for each, and in between it is silent.
+	patienceCalls = 10
 )
 
 // seats returns how many calls may be expected inside the core at once, without those in Resolve's own seats.
@@ -137,7 +140,7 @@ func (g *Gate) start(slot int32, owed bool, out []Decision) []Decision {
 	}
 	g.seat(slot, g.now)
 	if g.seek.enabled {
-		g.seek.starts(g.now, e.cost)
+		g.seek.starts(e)
 	}
 	g.counts[e.class][Admitted]++
 	g.rushes[e.class].decided(g.now, false)
@@ -234,9 +237,9 @@ type calls struct {
 func (c *calls) ages(now Time) int64 { return int64(c.calls)*int64(now) - c.granted }
 
 // patience returns how long the core may be silent, with calls inside, before it counts as stalled: as long as twenty
-// answers take, at least 250 ms, and at most the core limit. The rule is our own, from simulation.
+// answers take, at least two calls' time and 250 ms, and at most the core limit. The rule is our own, from simulation.
 func (g *Gate) patience() time.Duration {
-	expected := time.Duration(patienceAnswers * max(g.estimate.stretch, g.estimate.light) / float64(max(g.own.calls, 1)))
+	expected := time.Duration(patienceAnswers * max(g.estimate.stretch, g.estimate.light) / float64(min(max(g.own.calls, 1), patienceCalls)))
 	return min(max(patienceMin, expected), g.coreLimit)
 }
 

@@ -75,7 +75,7 @@ func TestSeek_StopsSearchingDuringAStall(t *testing.T) {
 		}
 	}
 	if g.seek.point != point {
-		t.Errorf("the point went from %.1f to %.1f while the core was silent", math.Exp(point), math.Exp(g.seek.point))
+		t.Errorf("the point went from %d to %d while the core was silent", point, g.seek.point)
 	}
 }
 
@@ -91,7 +91,7 @@ func TestSeek_MeasuresOnlyCallsThatItHasStarted(t *testing.T) {
 		elapsed := time.Duration(ticket%2) * 40 * time.Millisecond // some were never sent
 		g.Answer(now+elapsed, ticket+1, elapsed, false, nil)
 	}
-	if a := &g.seek.now; a.begun != 0 || a.out != 0 || g.seek.intake != (intake{}) {
+	if a := &g.seek.open; a.begun != 0 || a.out != 0 || a.intake != (intake{}) {
 		t.Errorf("the trial has started nothing, but counts %v calls, %v of them inside", a.begun, a.out)
 	}
 }
@@ -119,6 +119,37 @@ func TestSeek_CallsThatSpendTheirBudgetsInsideLowerTheLimit(t *testing.T) {
 	}
 }
 
+// Each further seat gains a little, but makes all calls slower. With thirty they take a third of their budget.
+func TestSeek_ALittleMoreWorkIsNotWorthSlowCalls(t *testing.T) {
+	g := New(Config{Seek: true})
+	core := &steadyCore{gate: g}
+	for now := Time(0); now < time.Minute; now += time.Millisecond {
+		core.callTime = time.Duration(40 * math.Pow(float64(len(core.inside)+1), 0.85) * float64(time.Millisecond))
+		core.run(now, now+time.Millisecond, 5*time.Millisecond, Offer{Class: Confirm, Weight: 1, Budget: 2 * time.Second})
+	}
+	if found := g.Snapshot().Found; found > 45 {
+		t.Errorf("%d seats, and calls take %v", found, core.callTime)
+	}
+}
+
+// Calls take a third of their budget however few are inside, so fewer seats would help nobody.
+func TestSeek_ASlowCoreIsNotMistakenForAFullOne(t *testing.T) {
+	const perSecond = 100
+	g := New(Config{Seek: true})
+	core := &steadyCore{gate: g, callTime: 700 * time.Millisecond}
+	o := Offer{Class: Confirm, Weight: 1, Budget: 2 * time.Second}
+	core.run(0, 30*time.Second, time.Second/perSecond, o)
+	core.started = 0
+	before := g.Snapshot().Tally.Stalls
+	core.run(30*time.Second, 40*time.Second, time.Second/perSecond, o)
+	if core.started < 10*perSecond*99/100 {
+		t.Errorf("%d of %d calls were let in, with %d seats", core.started, 10*perSecond, g.Snapshot().Limit)
+	}
+	if stalls := g.Snapshot().Tally.Stalls - before; stalls > 0 {
+		t.Errorf("%d stalls, although every call was answered in its usual time", stalls)
+	}
+}
+
 func TestSeek_KeepsToTheCeiling_AndContinuesFromALimitSetByHand(t *testing.T) {
 	g := New(Config{Seek: true, Limit: 64, Ceiling: 80})
 	now := saturate(g, 0, 20*time.Second, time.Minute, 100)
@@ -136,20 +167,19 @@ func TestSeek_KeepsToTheCeiling_AndContinuesFromALimitSetByHand(t *testing.T) {
 	}
 }
 
-func TestSeek_ClimbsFromAnArbitraryStart(t *testing.T) {
-	f := func(c Config, idle time.Duration) int {
-		c.Seek = true
-		g := New(c)
+func TestSeek_ClimbsQuickly(t *testing.T) {
+	f := func(limit int, idle time.Duration) {
+		t.Helper()
+		g := New(Config{Seek: true, Limit: limit})
 		idles(g, idle)
 		saturate(g, idle, idle+3*time.Second, time.Minute, 1000)
-		return g.Snapshot().Found
-	}
-	sought := f(Config{Limit: seekStart}, 0)
-	for _, idle := range []time.Duration{0, time.Minute} { // a bank may have no customers at first
-		if climbed := f(Config{}, idle); climbed < 300 || climbed < 2*sought {
-			t.Errorf("in three seconds to %d without a limit, after %v without work; and from a limit of %d to %d", climbed, idle, seekStart, sought)
+		if found := g.Snapshot().Found; found < 900 || found > 2100 {
+			t.Errorf("in three seconds from %d to %d seats before 1,000 servers, after %v without work", limit, found, idle)
 		}
 	}
+	f(0, 0)
+	f(0, time.Minute) // a bank may have no customers at first
+	f(8, 0)           // whoever named this limit was wrong
 }
 
 // BenchmarkAcceptAndReleaseWithSeek is BenchmarkAcceptAndRelease with a limit that the gate seeks.

@@ -14,7 +14,7 @@ type Tally struct {
 // Snapshot is the state of the gate for metrics and for the operator's console. It shares no memory with the gate.
 type Snapshot struct {
 	Limit    int // seats while the core answers, without Resolve's own
-	Found    int // the point of the search for the limit, between its arms; 0 if the limit is not sought
+	Found    int // the limit that the search expects to be best, around which it tries others; 0 if the limit is not sought
 	Probes   int // calls inside that were tried during the present stall
 	Ceiling  int
 	Taken    int // over all classes, including Resolve's own seats
@@ -55,7 +55,7 @@ func (g *Gate) Snapshot() Snapshot {
 		Tally:    g.tally,
 	}
 	if g.seek.enabled {
-		s.Found = g.seek.found()
+		s.Found = g.seek.point
 	}
 	s.Tally.Stalls = uint64(g.stall)
 	if g.stalled {

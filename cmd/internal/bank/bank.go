@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"net"
 	"path/filepath"
 	"slices"
@@ -216,7 +215,7 @@ func (c *Config) gate(seats int) gate.Config {
 	if c.CoreFixed || c.Lab.AdmissionOff {
 		return gate.Config{Limit: seats, Ceiling: seats}
 	}
-	return gate.Config{Ceiling: seats, Seek: true, SeekSeed: rand.Uint64()}
+	return gate.Config{Ceiling: seats, Seek: true}
 }
 
 // openJournal opens the connection to the core and the node, which replays its journal.

@@ -1,0 +1,149 @@
+package gate
+
+import (
+	"math"
+	"math/rand/v2"
+	"testing"
+
+	"pgregory.net/rapid"
+)
+
+// scalable returns the work that a number of calls do by the universal scalability law.
+func scalable(sigma, kappa float64) func(float64) float64 {
+	return func(n float64) float64 { return n / (1 + sigma*(n-1) + kappa*n*(n-1)) }
+}
+
+// student lets a belief choose its trials, and reads a core for it three times a second, to within 6 %.
+type student struct {
+	belief    belief
+	random    *rand.Rand
+	best, try int
+}
+
+func newStudent(seed uint64) *student {
+	s := &student{random: rand.New(rand.NewPCG(seed, 0)), best: placeOf(seekStart), try: placeOf(seekStart)}
+	s.belief.begin(0)
+	return s
+}
+
+// study makes some trials, and returns their mean work as a part of the core's best.
+func (s *student) study(trials int, core func(float64) float64) (done float64) {
+	const noise = 0.06
+	most := 0.0
+	for n := 1.0; n <= CeilingMax; n++ {
+		most = max(most, core(n))
+	}
+	for range trials {
+		calls := float64(seatsAt(s.try))
+		done += core(calls) / most / float64(trials)
+		s.belief.learn(reading{math.Log(calls), math.Log(core(calls)) + noise*s.random.NormFloat64(), noise * noise}, 0.3)
+		s.best, s.try = s.belief.choose(max(s.try-reachMax, kneeFirst), min(s.try+reachMax, placeOf(CeilingMax)), seatPrice, noise*noise)
+	}
+	return done
+}
+
+func TestBelief_FindsTheTopOfCoresThatHaveNoneOfItsShapes(t *testing.T) {
+	t.Parallel()
+	f := func(what string, core func(float64) float64, least float64) {
+		t.Helper()
+		for seed := range uint64(4) {
+			s := newStudent(seed)
+			s.study(30, core)
+			if done := s.study(300, core); done < least {
+				t.Errorf("%s, seed %d: %.1f %% of the best, with %d seats in the end", what, seed, 100*done, seatsAt(s.best))
+			}
+		}
+	}
+	f("it thrashes beyond 100 calls", func(n float64) float64 { return min(n, 100) * min(1, math.Pow(100/n, 2)) }, 0.90)
+	f("it breaks down there", func(n float64) float64 { return min(n, 100) * min(1, math.Pow(100/n, 6)) }, 0.90)
+	f("it loses nine tenths at once", func(n float64) float64 { return min(n, 100) * max(0.1, min(1, 101-n)) }, 0.80)
+	f("it is full at 30, and thrashes beyond 100", func(n float64) float64 { return n / (n + 10) * min(1, math.Pow(100/n, 4)) }, 0.90)
+	f("30 servers, and a slow decline", func(n float64) float64 { return min(n, 30) * min(1, math.Pow(30/n, 0.4)) }, 0.92)
+	f("each call gains less, up to 200", func(n float64) float64 { return math.Sqrt(n) / (1 + n/200) }, 0.98)
+	f("no knee", func(n float64) float64 { return n }, 0.98)
+}
+
+func TestBelief_ACoreThatLosesCapacityKeepsItsKnee(t *testing.T) {
+	core := scalable(0.02, 0.00024)
+	slow := func(n float64) float64 { return 0.3 * core(n) }
+	f := func(trials int) {
+		t.Helper()
+		for seed := range uint64(4) {
+			s := newStudent(seed)
+			s.study(100, core)
+			s.study(trials, slow)
+			if done := s.study(15, core); done < 0.95 {
+				t.Errorf("seed %d: %.0f %% of the best after %d slow readings", seed, 100*done, trials)
+			}
+		}
+	}
+	f(1) // a hiccup
+	f(50)
+}
+
+// The way to the core becomes shorter. With the limit that suited the long way, the core does as much as before: only
+// another limit shows that it could do more.
+func TestBelief_NoticesAChangeThatLeavesTheWorkAsItWas(t *testing.T) {
+	t.Parallel()
+	near := scalable(0.02, 0.00024)
+	far := func(n float64) float64 { return near(n/2) * near(128) / near(64) }
+	for seed := range uint64(4) {
+		s := newStudent(seed)
+		s.study(200, near)
+		if s.study(200, far); seatsAt(s.best) < 90 {
+			t.Fatalf("seed %d: %d seats, with the knee at 128", seed, seatsAt(s.best))
+		}
+		if s.study(60, near); seatsAt(s.best) > 85 {
+			t.Errorf("seed %d: %d seats, twenty seconds after the knee came back to 64", seed, seatsAt(s.best))
+		}
+	}
+}
+
+func TestBelief_TriesFarApartOnlyWhileLittleIsKnown(t *testing.T) {
+	s, core := newStudent(1), scalable(0.02, 0.00024)
+	s.study(3, core)
+	if early, late := s.study(10, core), s.study(600, core); late < 0.99 || early > late {
+		t.Errorf("%.1f %% of the best at first, and %.1f %% later", 100*early, 100*late)
+	}
+}
+
+func TestBelief_StaysSoundWhateverItIsTold(t *testing.T) {
+	t.Parallel()
+	b := new(belief)
+	rapid.Check(t, func(t *rapid.T) {
+		b.begin(rapid.IntRange(0, CeilingMax).Draw(t, "told"))
+		for range rapid.IntRange(0, 12).Draw(t, "readings") {
+			r := reading{
+				calls: rapid.Float64Range(0, math.Log(SeatsMax)).Draw(t, "calls"),
+				work:  rapid.Float64Range(-40, 10).Draw(t, "work"),
+				noise: rapid.Float64Range(1e-9, 100).Draw(t, "noise"),
+			}
+			b.learn(r, rapid.SampledFrom([]float64{0, 1e-9, 0.3, 10, 1e7}).Draw(t, "seconds"))
+		}
+		all := 0.0
+		for s := range shapes {
+			for _, g := range b.now[s] {
+				if all += g.chance; !(g.chance > 0 && g.doubt > 0 && math.Abs(g.peak) < 1000) {
+					t.Fatalf("a guess of %+v", g)
+				}
+			}
+		}
+		high := rapid.IntRange(0, placeOf(CeilingMax)+1).Draw(t, "high")
+		low := rapid.IntRange(0, high).Draw(t, "low")
+		best, try := b.choose(low, high, rapid.Float64Range(0, 1).Draw(t, "price"), 0.01)
+		if math.Abs(all-1) > 1e-9 || min(best, try) < low || max(best, try) > high {
+			t.Fatalf("the chances add up to %v; of places %d to %d, %d is best and %d is tried", all, low, high, best, try)
+		}
+	})
+}
+
+// BenchmarkReading is what the search does at the end of a trial, at most twenty times a second.
+func BenchmarkReading(b *testing.B) {
+	s := newStudent(1)
+	s.study(100, scalable(0.02, 0.00024))
+	b.ReportAllocs()
+	for b.Loop() {
+		s.belief.learn(reading{math.Log(64), math.Log(19.8), 0.004}, 0.3)
+		s.belief.choose(s.best-reachMax, s.best+reachMax, seatPrice, 0.004)
+	}
+}
