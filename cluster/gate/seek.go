@@ -20,8 +20,9 @@ const (
 	seatPrice = 0.01 // slope of work against seats below which the limit is high enough
 	// A call is slow if it takes more than this part of its budget, which leaves it less time to wait than it is allowed.
 	slowBudget = 1 - budgetKept - waitPart
-	slowKept   = 200 // answers of which the part of slow calls is remembered
-	slowPrice  = 1.0 // times that part: the % of the work that is lost if calls take 1 % longer
+	slowKept   = 200  // answers of which the part of slow calls is remembered
+	slowFewer  = 0.67 // part of the seats that is kept if most calls are slow, and nothing else is known
+	slowPrice  = 1.0  // times that part: the % of the work that is lost if calls take 1 % longer
 
 	lookEvery = time.Millisecond // between two looks whether a trial is over; events in between are only counted
 	mostFor   = 10 * time.Second // for which the largest number of calls inside is remembered
@@ -219,8 +220,7 @@ func (s *seek) end(ceiling int) {
 	}
 	s.slow += (t.slow - t.answers*s.slow) / (t.answers + slowKept)
 	full := t.used() >= fullWanted
-	switch {
-	case known && t.begun >= callsNeeded:
+	if known && t.begun >= callsNeeded {
 		// While seats are left over, more calls are inside when they happen to be long, which looks as if the many had
 		// slowed each other down. Many such readings would add up to a wrong belief, so each counts less than the last.
 		s.idle = (s.idle + 1) * (1 - t.used())
@@ -232,10 +232,11 @@ func (s *seek) end(ceiling int) {
 			s.proved = max(int(math.Exp(r.calls)), s.point)
 		}
 		s.choose(r, full, ceiling)
-	case full && t.begun > 0: // the calls are too slow to be measured, and their price may ask for fewer
-		s.choose(reading{calls: math.Log(float64(s.seats)), noise: 1.0 / callsNeeded}, true, ceiling)
-	default:
+	} else {
 		most := s.believed(ceiling)
+		if full && 2*t.slow > t.answers { // the calls are too slow to be measured, and too slow for their callers
+			most = min(most, max(int(slowFewer*float64(s.point)), seekMin))
+		}
 		s.point, s.seats = min(s.point, most), min(s.seats, most)
 		s.then, s.climbing = s.point, false
 	}

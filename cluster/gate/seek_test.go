@@ -132,6 +132,22 @@ func TestSeek_ALittleMoreWorkIsNotWorthSlowCalls(t *testing.T) {
 	}
 }
 
+// No trial waits for calls as slow as these, so nothing is known about the core. That is no reason to hope for the best.
+func TestSeek_CallsTooSlowToBeMeasuredLowerTheLimit(t *testing.T) {
+	g := New(Config{Seek: true, CoreLimit: time.Minute})
+	core := &steadyCore{gate: g}
+	for now := Time(0); now < 2*time.Minute; now += time.Millisecond {
+		core.callTime = time.Duration(len(core.inside)+1) * time.Second // one server
+		core.run(now, now+time.Millisecond, 100*time.Millisecond, Offer{Class: Confirm, Weight: 1, Budget: 10 * time.Second})
+		if found := g.Snapshot().Found; found > seekStart {
+			t.Fatalf("%d seats after %v, and calls take %v", found, now, core.callTime)
+		}
+	}
+	if found := g.Snapshot().Found; found != seekMin {
+		t.Errorf("%d seats in the end", found)
+	}
+}
+
 // Calls take a third of their budget however few are inside, so fewer seats would help nobody.
 func TestSeek_ASlowCoreIsNotMistakenForAFullOne(t *testing.T) {
 	const perSecond = 100
