@@ -12,17 +12,19 @@ func saturated(core congestion.Model, scale float64, length time.Duration) Scena
 	return Scenario{Name: "saturated", Core: core, Scale: scale, Times: 1.5, Length: length}
 }
 
-// atEnd returns the work done in time in the last third of a run, as a part of the core's best.
-func atEnd(s Scenario, r Result) float64 {
+// since returns the work done in time from a whole second to the end of a run, as a part of the core's best.
+func since(s Scenario, r Result, from time.Duration) float64 {
 	_, peak := s.Core.Knee()
-	work := r.PerSecond()[:int(s.Length/time.Second)]
-	last := work[2*len(work)/3:]
+	last := r.PerSecond()[from/time.Second : s.Length/time.Second]
 	sum := 0.0
 	for _, w := range last {
 		sum += w
 	}
 	return sum / (peak * float64(len(last)))
 }
+
+// atEnd returns the same for the last third of a run.
+func atEnd(s Scenario, r Result) float64 { return since(s, r, 2*s.Length/3) }
 
 func TestSeek_FindsTheKneeFromAnywhere(t *testing.T) {
 	t.Parallel()
@@ -114,13 +116,14 @@ func TestSeek_LowersALimitThatIsTooHigh_EvenIfDemandIsLow(t *testing.T) {
 // The search finds out soon.
 func TestSeek_FindsAKneeThatHasMoved_AndLeavesOneThatHasNot(t *testing.T) {
 	t.Parallel()
+	awkward := []uint64{31, 97, 117} // seeds with which an earlier search went astray
 	f := func(name string, change int, most time.Duration) {
 		t.Helper()
 		s, err := Find(name)
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, seed := range tuningSeeds(4) {
+		for _, seed := range append(tuningSeeds(4), awkward...) {
 			played := with(t, s.withDefaults(), Lined(Seek(0)), seed)
 			if r := played.Recoveries[change]; !r.Known || r.After > most {
 				t.Errorf("%s, seed %d: nine tenths of the best rate were reached %v after the change at %v; at most %v is allowed", name, seed, r.After, r.At, most)
@@ -140,13 +143,9 @@ func TestCoreIsUsedFromTheStart(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.Length = 5 * time.Second
-		_, peak := s.Core.Knee()
 		done, seeds := 0.0, tuningSeeds(8)
 		for _, seed := range seeds {
-			r := with(t, s.withDefaults(), policy, seed)
-			for _, work := range r.PerSecond()[1:5] {
-				done += work / (4 * peak) / float64(len(seeds))
-			}
+			done += since(s, with(t, s.withDefaults(), policy, seed), time.Second) / float64(len(seeds))
 		}
 		if done < least {
 			t.Errorf("%s, %s: %.0f %% of the core's best in the second to the fifth second, want %.0f", name, policy.Name, 100*done, 100*least)
@@ -163,13 +162,9 @@ func TestSeek_IsReadyAfterALongCalm(t *testing.T) {
 	t.Parallel()
 	const calm, rush = 600 * time.Second, 30 * time.Second
 	s := Scenario{Name: "midnight", Core: narrow(), Times: 0.7, Length: calm + rush, Surges: []Surge{{From: calm, Until: calm + rush, Factor: 4}}}
-	_, peak := s.Core.Knee()
 	done, seeds := 0.0, tuningSeeds(4)
 	for _, seed := range seeds {
-		r := with(t, s, Lined(Seek(0)), seed)
-		for _, work := range r.PerSecond()[calm/time.Second : s.Length/time.Second] {
-			done += work / peak / rush.Seconds() / float64(len(seeds))
-		}
+		done += since(s, with(t, s, Lined(Seek(0)), seed), calm) / float64(len(seeds))
 	}
 	if done < 0.95 {
 		t.Errorf("%.1f %% of the core's best in the rush", 100*done)

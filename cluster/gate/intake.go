@@ -17,8 +17,8 @@ const (
 	bisections  = 40
 )
 
-// intake records the calls of a trial, and how long they hold their seats per unit
-// of weight, in a histogram with four bins to the octave. From that it computes how slow the core was for them:
+// intake records the calls of a trial, and how long they hold their seats per unit of weight, in a histogram with four
+// bins to the octave. From that it computes how slow the core was for them:
 //
 //	slowness: the s at which the mean of min(time/weight, 3 s), weighted by the weights, is 1.25 s
 //
