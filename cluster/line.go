@@ -211,7 +211,7 @@ func (l *leader) keepLine() {
 	}
 	load := l.gate.Load()
 	k.again.sweep(l.now, againForgets)
-	load.Again = weightDebit * float64(len(k.again.last))
+	load.Again = weightDebit * float64(len(k.again.at))
 	k.room.Pass(l.now, load, now.Waiting, l.signIns())
 	due := 0
 	if now.Waiting > 0 && !k.unseen && !l.barred() {
@@ -277,7 +277,7 @@ func (l *leader) holds(c *call) bool {
 		return false
 	}
 	called := k.since(l.now, p.At)
-	first, kept := k.door.knocks(id, l.now)
+	first, kept := k.door.knocks(id, l.now, l.now)
 	if first {
 		k.room.Knocked(called)
 	}
@@ -313,31 +313,46 @@ const (
 	againForgets = 15 * time.Second
 )
 
-// door tracks customers who were called and have come, but are not in yet. For each it holds the time of the last
-// request.
+// door tracks customers who were called and have come, but are not in yet. It also serves for those whose
+// confirmations were refused.
 type door struct {
-	last  map[journal.PaymentID]gate.Time
+	at    map[journal.PaymentID]knocking
 	swept gate.Time
 }
 
-// knocks records a request. first means that the customer was not tracked before, kept that the customer is tracked
-// now.
-func (d *door) knocks(id journal.PaymentID, now gate.Time) (first, kept bool) {
-	_, known := d.last[id]
-	if !known && len(d.last) >= doorMax {
+// knocking is when a customer has first asked, and was last answered.
+type knocking struct{ first, last gate.Time }
+
+// knocks records the answer to a request that was made at asked. first means that the customer was not tracked before, kept that the
+// customer is tracked now.
+func (d *door) knocks(id journal.PaymentID, asked, now gate.Time) (first, kept bool) {
+	k, known := d.at[id]
+	if !known && len(d.at) >= doorMax {
 		return false, false
 	}
-	if d.last == nil {
-		d.last = make(map[journal.PaymentID]gate.Time)
+	if d.at == nil {
+		d.at = make(map[journal.PaymentID]knocking)
 	}
-	d.last[id] = now
+	if !known {
+		k.first = asked
+	}
+	k.last = now
+	d.at[id] = k
 	return !known, true
+}
+
+// earlier returns how long before a request the customer has first asked, or 0 if the customer is not tracked.
+func (d *door) earlier(id journal.PaymentID, asked gate.Time) time.Duration {
+	if k, known := d.at[id]; known {
+		return asked - k.first
+	}
+	return 0
 }
 
 // leaves stops tracking a customer, and reports whether the customer was tracked.
 func (d *door) leaves(id journal.PaymentID) bool {
-	_, known := d.last[id]
-	delete(d.last, id)
+	_, known := d.at[id]
+	delete(d.at, id)
 	return known
 }
 
@@ -347,9 +362,9 @@ func (d *door) sweep(now gate.Time, after time.Duration) (left int) {
 		return 0
 	}
 	d.swept = now
-	for id, at := range d.last {
-		if now-at > after {
-			delete(d.last, id)
+	for id, k := range d.at {
+		if now-k.last > after {
+			delete(d.at, id)
 			left++
 		}
 	}

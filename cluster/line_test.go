@@ -564,7 +564,7 @@ func TestLine_RefusedConfirmationsCountAsReached(t *testing.T) {
 			time.Sleep(time.Second)
 			for range refused {
 				x := r.create()
-				x.Budget = 20 * time.Millisecond
+				x.Budget = 2 * time.Millisecond
 				for range tries {
 					if got, err := r.node.Confirm(x); err != nil || got.Refusal == nil {
 						t.Fatalf("%+v, %v", got.Refusal, err)
@@ -594,7 +594,7 @@ func TestAdmittedStaysAdmitted_LeaderRemembersWhomItToldToTryAgain(t *testing.T)
 		expect := func(want int) {
 			t.Helper()
 			got := make(chan int, 1)
-			r.node.inbox.do(func(l *leader) { got <- len(l.line.again.last) })
+			r.node.inbox.do(func(l *leader) { got <- len(l.line.again.at) })
 			if n := <-got; n != want {
 				t.Errorf("%d customers are expected to try again, want %d", n, want)
 			}
@@ -717,6 +717,39 @@ func TestFairLine_MovesOnWhenNobodyIsLeftToAskTheCore(t *testing.T) {
 		time.Sleep(30 * time.Second)
 		if p, ok, err := r.nodes[0].Place(last.Payment, true); !ok || err != nil || !p.Called {
 			t.Errorf("after half a minute, the last of ten has the place %+v (%v, %v)", p, ok, err)
+		}
+	})
+}
+
+// The core is busy with one payment for five seconds. A customer who was let in is not refused at once, as one is without
+// a line. The second try then comes before the first one of somebody else, who has asked in between.
+func TestAdmittedStaysAdmitted_ConfirmationWaitsAndKeepsItsPlace(t *testing.T) {
+	const within = 2500 * time.Millisecond
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		defer r.close()
+		r.cfg.Line, r.cfg.Gate.Limit = true, 1
+		r.core.script = func(Debit) script { return script{work: 7 * time.Second} }
+		r.boot()
+		busy, early, late := r.create(), r.create(), r.create()
+		early.Within, late.Within = within, within
+		var all sync.WaitGroup
+		defer all.Wait()
+		all.Go(func() { r.confirm(busy) })
+
+		time.Sleep(3 * time.Second)
+		asked := time.Now()
+		if got, err := r.node.Confirm(early); err != nil || got.Refusal == nil || time.Since(asked) < within*9/10 {
+			t.Fatalf("after %v: %+v, %v; want a refusal after nearly %v", time.Since(asked), got.Refusal, err, within)
+		}
+		all.Go(func() {
+			if got, err := r.node.Confirm(late); err != nil || got.Refusal == nil {
+				t.Errorf("the customer who came later got the seat: %v, %v", got.Payment.State, err)
+			}
+		})
+		time.Sleep(100 * time.Millisecond)
+		if got, err := r.node.Confirm(early); err != nil || got.Refusal != nil {
+			t.Errorf("the second try: %+v, %v", got.Refusal, err)
 		}
 	})
 }

@@ -44,14 +44,18 @@ func (l *leader) offer(c *call) {
 		l.asked[c.payment] = c
 		l.confirming(c)
 	}
-	budget := c.deadline - l.now
+	o := gate.Offer{Ticket: c.ticket, Class: c.class, Tier: c.tier, Partner: c.partner, Weight: c.weight, Budget: c.deadline - l.now}
 	if c.within > 0 {
-		budget = min(budget, c.within)
+		o.Budget = min(o.Budget, c.within)
 	}
-	l.decide(l.gate.Offer(l.now, gate.Offer{
-		Ticket: c.ticket, Class: c.class, Tier: c.tier, Partner: c.partner, Weight: c.weight, Budget: budget,
-	}, l.decisions[:0]))
+	if o.LetIn = l.letIn(c.class); o.LetIn {
+		o.Earlier = l.line.again.earlier(c.payment, c.asked)
+	}
+	l.decide(l.gate.Offer(l.now, o, l.decisions[:0]))
 }
+
+// letIn reports whether the calls of a class are those of customers whom the waiting line has let in.
+func (l *leader) letIn(class gate.Class) bool { return class == gate.Confirm && l.line.room != nil }
 
 // followUp attaches a second confirmation of the same payment to the first, so that together they take one seat.
 func (l *leader) followUp(first, c *call) {
@@ -147,7 +151,7 @@ func (l *leader) refused(c *call, reason gate.Reason, retryAfter time.Duration) 
 	if c.stage.CompareAndSwap(waiting, withdrawn) {
 		l.n.metrics.refused(c.class, reason)
 		if c.kind == kindAuthorise && l.line.room != nil {
-			l.line.again.knocks(c.payment, l.now)
+			l.line.again.knocks(c.payment, c.asked, l.now)
 		}
 		c.refuse(reason, retryAfter)
 	}
@@ -248,11 +252,11 @@ func (l *leader) publishEdge() {
 	levels := l.gate.Level()
 	stopped := l.n.clock.stopped.Load()
 	for class := range levels {
-		weight, budget := weightDebit, BudgetMax
+		o := gate.Offer{Weight: weightDebit, Budget: BudgetMax, LetIn: l.letIn(gate.Class(class))}
 		if gate.Class(class) == gate.Inquiry {
-			weight, budget = weightInquiry, BalanceBudget
+			o.Weight, o.Budget = weightInquiry, BalanceBudget
 		}
-		reason, retryAfter := levels[class].Refuses(weight, budget)
+		reason, retryAfter := levels[class].Refuses(o)
 		switch {
 		case stopped:
 			reason, retryAfter = gate.NoLeader, l.clockAgain()

@@ -180,9 +180,21 @@ func TestACoreThatStoodStillIsNotMistakenForASlowOne(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, x := range one(t, s.withDefaults(), Lined(Fixed(8))).Recoveries {
-		if !x.Known || x.After > 5*time.Second {
+		if !x.Known || x.After > 2*time.Second {
 			t.Errorf("back after %v (known: %v)", x.After, x.Known)
 		}
+	}
+}
+
+// Customers press again at once and leave after three refusals, and the core is silent for up to five seconds.
+func TestAdmittedStaysAdmitted_ImpatientCustomersOutlastASilentCore(t *testing.T) {
+	t.Parallel()
+	s, err := Find("hasty-pauses")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r := one(t, s.withDefaults(), Lined(Seek(0))); r.Served() < 99.9 || r.Finished() < 99 || r.Wasted() > 1 {
+		t.Errorf("%.1f %% of those let in paid, %.1f %% in time; %.1f %% of the work was wasted", r.Served(), r.Finished(), r.Wasted())
 	}
 }
 

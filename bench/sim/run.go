@@ -65,6 +65,7 @@ type customer struct {
 	away    bool          // the customer has lost patience with the call, and will press the button again
 	stored  bool          // the call was answered in the meantime
 	knocked bool          // was called from the line and has arrived
+	began   time.Duration // the first try of the present operation
 	came    time.Duration // when the flow began or, before that, when the customer was called
 }
 
@@ -289,6 +290,9 @@ func (r *run) ask(slot int32) {
 		i = int32(len(r.calls))
 		r.calls = append(r.calls, call{})
 	}
+	if c.tries == 0 {
+		c.began = r.now
+	}
 	r.result.Tries[c.op]++
 	c.tries++
 	c.calling = i
@@ -340,16 +344,8 @@ func (r *run) atLeader(e event) {
 		r.follow(r.adm.Tick(r.now, r.out[:0])) // calls that start because time has passed do not overtake this one
 		c.state = waiting
 		r.ranks.waiting[c.op.terms().class]++
-		partner := uint32(0)
-		if s := r.customers[c.customer].stream; s >= firstPartner && s < inquiryStream {
-			partner = uint32(s)
-		}
-		left := c.op.terms().slo + c.still - (r.now - c.asked)
-		if r.line != nil && c.op == Confirm {
-			left += lineWithin
-		}
 		r.result.offers++
-		r.follow(r.adm.Offer(r.now, gate.Offer{Ticket: c.ticket, Class: c.op.terms().class, Partner: partner, Weight: c.weight, Budget: left}, r.out[:0]))
+		r.follow(r.adm.Offer(r.now, r.offerOf(c), r.out[:0]))
 	case told: // the customer has left
 		if c.state == waiting {
 			r.result.withdrawn++
@@ -365,6 +361,22 @@ func (r *run) atLeader(e event) {
 		r.freeCall(e.at32)
 		r.follow(r.adm.Answer(r.now, ticket, elapsed, late, r.out[:0]))
 	}
+}
+
+// offerOf returns what the admission is told about a call whose customer is still there.
+func (r *run) offerOf(c *call) gate.Offer {
+	who, terms := &r.customers[c.customer], c.op.terms()
+	o := gate.Offer{Ticket: c.ticket, Class: terms.class, Weight: c.weight, Budget: terms.slo + c.still - (r.now - c.asked)}
+	if who.stream >= firstPartner && who.stream < inquiryStream {
+		o.Partner = uint32(who.stream)
+	}
+	if r.line != nil && terms.class == gate.Confirm {
+		o.LetIn, o.Earlier = true, c.asked-who.began
+	}
+	if r.line != nil && c.op == Confirm {
+		o.Budget += lineWithin
+	}
+	return o
 }
 
 func (r *run) freeCall(i int32) {

@@ -27,7 +27,8 @@
 //  1. the best class that holds less than its guaranteed share of the seats or, if there is none, the best class;
 //  2. in that class, the best customer tier;
 //  3. in that tier, the partner whose turn it is, by deficit round robin over the partners' weights;
-//  4. of that partner's calls, the one with the earliest deadline, and of equal deadlines the first to arrive.
+//  4. of that partner's calls, the one with the earliest deadline, and of equal deadlines the first to arrive. For
+//     a caller who tries again, the deadline of the first try counts here.
 //
 // A class that has no work lends its share to the others. Resolve has two seats of its own beyond the limit, and may
 // take at most half of the others.
@@ -38,7 +39,10 @@
 // offer only if it is feasible: its expected wait is at most about a third of its budget, and the wait plus a slow
 // call at most seven tenths. A waiting call is refused as soon as even a typical call would end after its deadline.
 //
-// Both tests depend on how long calls take. The gate estimates that from the answers, with a moving average of the time
+// A customer whom the Room has let in is not refused by an expected wait, unless the core is down. Such a call waits, and
+// is tested when its turn comes, with the wait that it really had.
+//
+// The tests depend on how long calls take. The gate estimates that from the answers, with a moving average of the time
 // per unit of weight and running quantiles around it, and from the ages of the calls inside, which grow before any
 // answer shows that something is wrong.
 //

@@ -15,6 +15,7 @@ const (
 type entry struct {
 	ticket   Ticket
 	deadline Time   // waiting: when the core's answer is no longer of use
+	due      Time   // waiting: the deadline of the caller's first try, by which a lane is ordered
 	granted  Time   // inside: when the seat was taken
 	budget   Time   // as offered; 0 if found by a new leader
 	cost     work   // weight, as work
@@ -28,6 +29,7 @@ type entry struct {
 	class Class
 	tier  uint8
 	place place
+	letIn bool // waiting: see Offer
 	// Inside: the call's silence says nothing about the core, because it is a call of Resolve or was granted by an
 	// earlier leader.
 	apart bool

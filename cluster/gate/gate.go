@@ -85,7 +85,7 @@ func New(c Config) *Gate {
 }
 
 // Offer asks for a seat. The decision is appended to out, now or by a later event. An offer with a ticket that the gate
-// already knows is ignored. A class, tier, weight or budget that is out of range counts as the nearest value in range.
+// already knows is ignored. A class, tier, weight or time that is out of range counts as the nearest value in range.
 func (g *Gate) Offer(now Time, o Offer, out []Decision) []Decision {
 	out = g.pass(now, out)
 	if g.knows(o.Ticket) {
@@ -108,7 +108,7 @@ func (g *Gate) Offer(now Time, o Offer, out []Decision) []Decision {
 	}
 	reason, retry := level.Shut, level.RetryAfter
 	if reason == Admitted {
-		reason, retry = level.infeasible(cost, o.Budget)
+		reason, retry = level.infeasible(cost, o.Budget, o.LetIn)
 	}
 	if reason != Admitted {
 		return g.refuse(o.Ticket, o.Class, reason, retry, out)
@@ -328,6 +328,7 @@ func (g *Gate) enter(o *Offer, cost work) int32 {
 	g.bring(o.Class, cost)
 	e := &g.entries[slot]
 	e.tier, e.deadline, e.budget = o.Tier, g.now+o.Budget, o.Budget
+	e.letIn, e.due = o.LetIn, e.deadline-min(max(o.Earlier, 0), BudgetMax)
 	return slot
 }
 

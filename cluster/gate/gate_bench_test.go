@@ -75,7 +75,7 @@ func BenchmarkRefusalAtTheNode(b *testing.B) {
 	b.ReportAllocs()
 	var reason Reason
 	for b.Loop() {
-		reason, _ = levels[Confirm].Refuses(1, 100*time.Millisecond)
+		reason, _ = levels[Confirm].Refuses(Offer{Weight: 1, Budget: 100 * time.Millisecond})
 	}
 	if reason != TooLate {
 		b.Fatal(reason)

@@ -49,6 +49,7 @@ type observer struct {
 type watched struct {
 	Offer
 	deadline Time
+	due      Time // the deadline of the first try
 	arrival  int
 	fate     fate
 	granted  Time
@@ -87,7 +88,7 @@ func (o *observer) event(now Time, f func(out []Decision) []Decision) {
 func (o *observer) offer(now Time, of Offer) {
 	o.event(now, func(out []Decision) []Decision {
 		if o.known[of.Ticket] == nil {
-			o.known[of.Ticket] = &watched{Offer: of, deadline: now + of.Budget, arrival: len(o.order)}
+			o.known[of.Ticket] = &watched{Offer: of, deadline: now + of.Budget, due: now + min(of.Budget, BudgetMax) - of.Earlier, arrival: len(o.order)}
 			o.order = append(o.order, of.Ticket)
 		}
 		return o.g.Offer(now, of, out)
@@ -236,8 +237,8 @@ func (o *observer) judgeStart(w *watched) {
 			o.t.Fatalf("ticket %d of tier %d starts before %d of tier %d", w.Ticket, w.Tier, v.Ticket, v.Tier)
 		}
 		sameLane := sameClass && min(v.Tier, Tiers-1) == min(w.Tier, Tiers-1) && v.Partner == w.Partner
-		if sameLane && (v.deadline < w.deadline || v.deadline == w.deadline && v.arrival < w.arrival) {
-			o.t.Fatalf("EarliestDeadlineFirst: ticket %d (%v) starts before %d (%v)", w.Ticket, w.deadline, v.Ticket, v.deadline)
+		if sameLane && (v.due < w.due || v.due == w.due && v.arrival < w.arrival) {
+			o.t.Fatalf("EarliestDeadlineFirst: ticket %d (%v) starts before %d (%v)", w.Ticket, w.due, v.Ticket, v.due)
 		}
 	}
 	o.judgeInversion(w, inversion)
@@ -362,6 +363,8 @@ func anyOffer(t *rapid.T, ticket Ticket) Offer {
 		Partner: uint32(rapid.IntRange(0, 3).Draw(t, "partner")),
 		Weight:  rapid.SampledFrom([]float64{1, 0.25, 1.5, 16, 0.01}).Draw(t, "weight"),
 		Budget:  time.Duration(rapid.SampledFrom([]int{60_000, 61_000, 20_000, 4000, 2000, 500, 1, 0, -1}).Draw(t, "budget")) * time.Millisecond,
+		LetIn:   rapid.Bool().Draw(t, "let in"),
+		Earlier: rapid.SampledFrom([]time.Duration{0, 0, time.Second, BudgetMax}).Draw(t, "earlier"),
 	}
 }
 

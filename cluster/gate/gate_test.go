@@ -219,7 +219,7 @@ func TestAcceptReleaseAndRefusal_AllocateNothing(t *testing.T) {
 	})
 	f("a level", func() {
 		levels := g.Level()
-		levels[Confirm].Refuses(1, time.Second)
+		levels[Confirm].Refuses(Offer{Weight: 1, Budget: time.Second})
 	})
 }
 
@@ -257,7 +257,7 @@ func TestLevelAtTheNodeAgreesWithTheGate(t *testing.T) {
 		of := anyOffer(t, ticket+1)
 		refused := false
 		levels := o.g.Level()
-		reason, retry := levels[of.Class].Refuses(of.Weight, of.Budget)
+		reason, retry := levels[of.Class].Refuses(of)
 		for _, d := range o.g.Offer(now, of, nil) {
 			if d.Ticket == of.Ticket && d.Action == Refuse && reason == Admitted && d.Reason != TooLate && d.Reason != Stalled && d.Reason != QueueFull {
 				t.Fatalf("the node would let %+v through, the gate refuses: %+v", of, d)

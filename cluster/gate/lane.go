@@ -96,7 +96,7 @@ func (q *queue) skipRounds(r *ring) {
 
 func (q *queue) earlier(a, b int32) bool {
 	x, y := &q.entries[a], &q.entries[b]
-	return x.deadline < y.deadline || x.deadline == y.deadline && x.arrival < y.arrival
+	return x.due < y.due || x.due == y.due && x.arrival < y.arrival
 }
 
 // meld joins two heaps, either of which may be none, and returns the root.

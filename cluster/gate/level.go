@@ -28,12 +28,13 @@ type Level struct {
 	RetryAfter time.Duration // used with Shut
 	Tested     bool          // more than half of the seats are taken, so an offer has to be feasible
 	Stalled    bool          // the core has stopped answering
+	Down       bool          // it has been silent for longer than the core limit
 	Wait       time.Duration // the shortest wait of an offer made now, counting better classes only
 	CallTime   time.Duration // time of a slow call of weight 1: the 85th percentile
 	Later      time.Duration // the shortest RetryAfter for a refusal caused by overload or, if Stalled, by the stall
 }
 
-// Refuses reports whether the gate would now refuse an offer of this weight and budget. It returns the reason and when
+// Refuses reports whether the gate would now refuse an offer of this Level's class. It returns the reason and when
 // to try again, or Admitted. It does not allocate. The gate makes the same test with more knowledge, about partners and
 // tiers: it may refuse what a Level lets through, but never the reverse.
 //
@@ -41,18 +42,22 @@ type Level struct {
 // it. One call in seven is slower than that. A stricter test would do harm if the core has become slow: it would refuse
 // every confirmation, which has a budget of two seconds, and give all seats to debits, which have five. While at most
 // half of the seats are taken there is no test, so that a gate with wrong estimates can still learn better ones.
-func (l *Level) Refuses(weight float64, budget time.Duration) (Reason, time.Duration) {
+//
+// A customer who was let in is not tested, unless the core is down. Few such customers wait at a time, since the room
+// calls fewer while they do. One who is refused presses again at once, and would use up all patience within a moment in which
+// the queue happens to be long.
+func (l *Level) Refuses(o Offer) (Reason, time.Duration) {
 	if l.Shut != Admitted {
 		return l.Shut, l.RetryAfter
 	}
-	return l.infeasible(workOf(weight), min(budget, BudgetMax))
+	return l.infeasible(workOf(o.Weight), min(o.Budget, BudgetMax), o.LetIn)
 }
 
-func (l *Level) infeasible(cost work, budget time.Duration) (Reason, time.Duration) {
+func (l *Level) infeasible(cost work, budget time.Duration, letIn bool) (Reason, time.Duration) {
 	if budget <= 0 {
 		return TooLate, max(retryMin, l.Later)
 	}
-	if !l.Tested {
+	if !l.Tested || letIn && !l.Down {
 		return Admitted, 0
 	}
 	call := time.Duration(float64(l.CallTime) * float64(cost) / float64(workUnit))
@@ -87,7 +92,7 @@ func (g *Gate) look(l *Level, class Class, own work) {
 	l.Tested = g.crowded(class) && !g.hasOwnSeat(class)
 	l.CallTime = time.Duration(g.estimate.tail*(seatTime-g.estimate.away) + g.estimate.away)
 	if l.Later = g.rushes[class].later(g.now); g.stalled {
-		l.Later = g.again(g.quietSince)
+		l.Later, l.Down = g.again(g.quietSince), g.now-g.quietSince > g.coreLimit
 	}
 	switch {
 	case g.breaker:

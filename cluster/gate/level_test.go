@@ -109,7 +109,7 @@ func TestLevelAtTheNode_RefusesWhatIsTooLate(t *testing.T) {
 	levels := full().Level()
 	f := func(budget time.Duration, want Reason) {
 		t.Helper()
-		if got, retry := levels[Confirm].Refuses(1, budget); got != want || (retry > 0) != (want != Admitted) {
+		if got, retry := levels[Confirm].Refuses(Offer{Weight: 1, Budget: budget}); got != want || (retry > 0) != (want != Admitted) {
 			t.Errorf("a confirmation with %v: %v, again in %v; want %v", budget, got, retry, want)
 		}
 	}

@@ -25,7 +25,7 @@ func TestQueue_KeepsItsThreeOrders(t *testing.T) {
 				q.remove(slot)
 				delete(waits, slot)
 			default:
-				q.entries[slot] = entry{class: Express, cost: workUnit, deadline: Time(deadlines[i])}
+				q.entries[slot] = entry{class: Express, cost: workUnit, deadline: Time(deadlines[i]), due: Time(deadlines[i])}
 				q.add(slot, 1)
 				waits[slot] = true
 			}

@@ -45,7 +45,7 @@ type scenario struct {
 //
 //	gate [limit=2] [seek=on] [ceiling=9] [queue=3] [core-limit=10s] [service-time=50ms] [share.express=0.1] [weight.7=2]
 //	at 150ms | after 10ms                  set the time of the next events
-//	offer 1 confirm [weight=1] [budget=2s] [tier=0] [partner=0]      1-64 offers a range of tickets
+//	offer 1 confirm [weight=1] [budget=2s] [tier=0] [partner=0] [let-in=yes] [earlier=0s]      1-64: a range of tickets
 //	answer 1 40ms [late] | unsent 1 | withdraw 1 | tick
 //	occupy 1 confirm granted=-3s
 //	limit 3 | ceiling 3 | breaker on | breaker off | plan inquiry sign-in | plan
@@ -224,6 +224,10 @@ func (s *scenario) offer(t Ticket, class Class, options map[string]string) Offer
 			o.Weight = s.fraction(v)
 		case "budget":
 			o.Budget = s.duration(v)
+		case "let-in":
+			o.LetIn = v == "yes"
+		case "earlier":
+			o.Earlier = s.duration(v)
 		case "tier":
 			o.Tier = uint8(s.number(v))
 		case "partner":

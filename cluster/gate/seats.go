@@ -120,7 +120,7 @@ func (g *Gate) fill(out []Decision) []Decision {
 		}
 		slot, lane := g.queue.next(class)
 		e := &g.entries[slot]
-		if g.tooLate(e) {
+		if g.tooLate(e) || g.waitedTooLong(e) {
 			out = g.drop(slot, TooLate, out)
 			continue
 		}
@@ -296,3 +296,13 @@ func (g *Gate) lateAt(e *entry) Time {
 }
 
 func (g *Gate) tooLate(e *entry) bool { return g.now >= g.lateAt(e) }
+
+// waitedTooLong is the feasibility test for a call that was spared it at the door, when its turn has come. It counts the wait
+// that the call really had. The call fails only if that wait is the reason, and not if the core is merely slow.
+func (g *Gate) waitedTooLong(e *entry) bool {
+	if !e.letIn || g.stalled || !g.crowded(e.class) {
+		return false
+	}
+	wait, budget := float64(g.now-(e.deadline-e.budget)), float64(e.budget)
+	return wait > waitPart*budget && wait+g.estimate.slow(e.cost)+g.estimate.away > (1-budgetKept)*budget
+}

@@ -33,8 +33,9 @@ const (
 	// customer is told at once that the bank is busy, and not after a long wait.
 	ConfirmObjective = 2 * time.Second
 	// AdmittedObjective takes the place of ConfirmObjective if there is a waiting line. Customers who were let in were
-	// promised that they can finish. So if more of them than usual confirm at once, they wait a moment longer and are
-	// not refused. Answers that are expected within this time nearly always arrive within ConfirmObjective.
+	// promised that they can finish. So if more of them than usual confirm at once, they wait, and are refused
+	// only if their turn does not come in time. The gate keeps a reserve, so answers nearly always arrive within
+	// ConfirmObjective.
 	AdmittedObjective = 2500 * time.Millisecond
 	// SignInBudget is how long a sign-in may take, with its password check and two commits.
 	SignInBudget = 5 * time.Second
