@@ -21,9 +21,8 @@ type costs struct {
 	work [Classes]float64 // work by their weights, in debits
 }
 
-// observe counts a call of work w that took ratio stretches per unit of weight.
-func (c *costs) observe(class Class, ratio float64, w work) {
-	weight := float64(w) / float64(workUnit)
+// observe counts a call that took ratio stretches per unit of weight.
+func (c *costs) observe(class Class, ratio, weight float64) {
 	kept := 1 - weight/costsKept
 	c.time[class] = kept*c.time[class] + weight*lower(ratio, costsCut*c.of(class))
 	c.work[class] = kept*c.work[class] + weight

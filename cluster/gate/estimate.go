@@ -4,18 +4,19 @@ import "time"
 
 // Constants of the estimators, tuned in simulation against processor-sharing, convoying and flat cores.
 const (
-	stretchGain  = 0.01            // of the moving average: about the last hundred answers
-	stretchKept  = 3 * time.Second // age of the oldest answers that count, if these are fewer than a hundred
-	stretchMost  = 0.1             // the largest gain: at least ten answers count
-	gapGain      = 0.2             // of the mean time between two answers
-	quantileGain = 0.02            // of the running quantiles
-	ageGain      = 0.002           // of the usual age: about the last five hundred answers
-	slowPart     = 0.85            // part of the answers that are faster than a slow call
-	agedPart     = 0.5             // part of the age of the calls inside that counts as the time they will have taken
+	stretchGain  = 0.01             // of the moving average: about the last hundred answers
+	stretchKept  = 3 * time.Second  // age of the oldest answers that count, if these are fewer than a hundred
+	stretchMost  = 0.1              // the largest gain: at least ten answers count
+	gapGain      = 0.2              // of the mean time between two answers
+	quantileGain = 0.02             // of the running quantiles
+	ageEvery     = 8                // answers between two looks at the ages of the calls inside, which are mostly the same calls
+	ageGain      = 0.002 * ageEvery // of the usual age: about the last five hundred answers
+	slowPart     = 0.85             // part of the answers that are faster than a slow call
+	agedPart     = 0.5              // part of the age of the calls inside that counts as the time they will have taken
 
 	// A call of less weight takes as long as the network's round trip, not as long as its weight says.
-	lightWork = workUnit / 2
-	lightGain = 0.1 // of the time that such calls take: about the last ten answers
+	lightWeight = 0.5
+	lightGain   = 0.1 // of the time that such calls take: about the last ten answers
 
 	awayGain = 0.02                 // of the time on the way: about the last fifty answers
 	awayFree = 5 * time.Millisecond // of that time: what a commit takes at one site, which the other constants allow for
@@ -71,11 +72,11 @@ func newEstimate(serviceTime time.Duration, seats int) estimate {
 
 // observe records an answer under a limit, and returns its time per unit of weight, relative to the stretch.
 // held is for how long the call had its seat.
-func (e *estimate) observe(now Time, elapsed, held time.Duration, w work, seats int) (ratio float64) {
-	perWeight := float64(elapsed) * float64(workUnit) / float64(w)
+func (e *estimate) observe(now Time, elapsed, held time.Duration, weight float64, seats int) (ratio float64) {
+	perWeight := float64(elapsed) / weight
 	// Not perWeight/e.stretch: a processor can work at both divisions at once if neither needs the other.
-	ratio = float64(elapsed) * float64(workUnit) / (float64(w) * e.stretch)
-	if w < lightWork {
+	ratio = float64(elapsed) / (weight * e.stretch)
+	if weight < lightWeight {
 		e.light += lightGain * (float64(elapsed) - e.light)
 		return ratio
 	}
@@ -111,7 +112,7 @@ func approach(q, observed, p float64) float64 {
 
 // typical returns the median time of a call of this work, in ns.
 func (e *estimate) typical(w work) float64 {
-	return e.median * e.stretch * float64(w) / float64(workUnit)
+	return e.median * e.stretch * w.weight()
 }
 
 // slow returns the time of a slow call of this work, in ns: the 85th percentile.

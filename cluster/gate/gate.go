@@ -12,6 +12,7 @@ type Gate struct {
 	queueMax     int
 	coreLimit    time.Duration
 	shares       [Classes]float64
+	sharing      []Class       // the classes that have a share
 	credit       [Classes]work // see owed
 	closed       [Classes]bool
 	ignoreStalls bool
@@ -40,15 +41,15 @@ type Gate struct {
 	breaker      bool
 	breakerSince Time
 
-	counts [Classes][Reasons]uint64
-	rushes [Classes]rush
-	done   work // work answered, by the time for which it held its seats
-	others work // admitted work that belongs to no customer's flow, less what was dropped again
-	tally  Tally
-	seek   seek
+	counts  [Classes][Reasons]uint64
+	rushes  [Classes]rush
+	done    float64       // debits answered, by the time for which it held its seats
+	brought [Classes]work // work admitted, less what was dropped again
+	tally   Tally
+	seek    seek
 
-	swallowed  int // calls that are probably lost, and do not count against the limit that seek has found
-	swallowsAt Time
+	swallowed  int  // calls that are probably lost, and do not count against the limit that seek has found
+	swallowsAt Time // when the next one will count so, as of the last look; or never
 }
 
 // New returns a gate for a configuration that Validate accepts. If Validate rejects it, all of it is replaced by the
@@ -66,6 +67,7 @@ func New(c Config) *Gate {
 		coreLimit:    c.CoreLimit,
 		ignoreStalls: c.IgnoreStalls,
 		shares:       c.Shares,
+		sharing:      sharing(c.Shares),
 		estimate:     newEstimate(c.ServiceTime, min(c.Limit, c.Ceiling)),
 		entries:      entries,
 		unused:       make([]int32, len(entries)),
@@ -73,6 +75,7 @@ func New(c Config) *Gate {
 		queue:        newQueue(entries, c.QueueMax, c.Shares, c.PartnerWeights),
 		oldest:       none,
 		youngest:     none,
+		swallowsAt:   never,
 	}
 	if c.Seek {
 		g.seek.start(0, c.Limit, told, c.ServiceTime, c.Ceiling)
@@ -92,14 +95,24 @@ func (g *Gate) Offer(now Time, o Offer, out []Decision) []Decision {
 		return out
 	}
 	o.Class = min(o.Class, Classes-1)
-	o.Tier = min(o.Tier, Tiers-1)
 	o.Budget = min(o.Budget, BudgetMax)
 	cost := workOf(o.Weight)
-	if g.queue.length == 0 && !g.crowded(o.Class) && !g.closed[o.Class] && o.Budget > 0 && g.seatFor(o.Class) {
-		// Nobody waits and half of the seats are free, so nothing below could speak against it.
-		return g.start(g.enter(&o, cost), false, out)
+	if g.calm() && o.Class != Resolve && !g.closed[o.Class] && o.Budget > 0 {
+		g.brought[o.Class] += cost
+		return g.start(g.allot(o.Ticket, o.Class, cost, o.Budget), false, out)
 	}
+	return g.weigh(&o, cost, out)
+}
 
+// calm reports whether nobody waits, half of the seats are free and the core answers. Then no estimate speaks against an
+// offer.
+func (g *Gate) calm() bool {
+	return g.queue.length == 0 && 2*g.shared() <= g.limit.seats() && !g.stalled && !g.breaker
+}
+
+// weigh decides whether an offer starts, waits or is refused.
+func (g *Gate) weigh(o *Offer, cost work, out []Decision) []Decision {
+	o.Tier = min(o.Tier, Tiers-1)
 	var level Level
 	g.look(&level, o.Class, g.queue.ahead(o.Class, o.Tier, o.Partner, cost))
 	full := g.queue.full(o.Class, o.Tier, o.Partner) && !g.seatFor(o.Class)
@@ -116,14 +129,14 @@ func (g *Gate) Offer(now Time, o Offer, out []Decision) []Decision {
 	if full {
 		out = g.drop(g.queue.givesWay(o.Class), QueueFull, out)
 	}
-	slot := g.enter(&o, cost)
+	slot := g.enter(o, cost)
 	if g.queue.lengthOf[o.Class] == 0 && g.seatFor(o.Class) && !g.tooLate(&g.entries[slot]) {
 		// No waiting call can take this seat, or it would have done so.
 		return g.start(slot, false, out)
 	}
 	if g.queue.length >= g.queueMax {
 		// Only a free seat let it in, which it cannot use any more, and there is no place where it could wait.
-		g.bring(o.Class, -cost)
+		g.brought[o.Class] -= cost
 		g.leave(slot)
 		return g.refuse(o.Ticket, o.Class, TooLate, max(retryMin, level.Later), out)
 	}
@@ -138,7 +151,7 @@ func (g *Gate) Withdraw(now Time, t Ticket, out []Decision) []Decision {
 	// decision.
 	if slot := g.slotOf.get(uint64(t)); slot != none && g.entries[slot].place == queued {
 		g.queue.remove(slot)
-		g.bring(g.entries[slot].class, -g.entries[slot].cost)
+		g.brought[g.entries[slot].class] -= g.entries[slot].cost
 		g.leave(slot)
 		g.tally.Withdrawn++
 	}
@@ -157,7 +170,7 @@ func (g *Gate) Occupy(now Time, t Ticket, class Class, weight float64, granted T
 	if g.shared() >= CeilingMax && !g.hasOwnSeat(class) || g.knows(t) {
 		return false
 	}
-	slot := g.allot(t, class, workOf(weight))
+	slot := g.allot(t, class, workOf(weight), 0)
 	g.entries[slot].apart = true
 	g.seat(slot, min(granted, g.now))
 	return true
@@ -180,18 +193,19 @@ func (g *Gate) Answer(now Time, t Ticket, elapsed time.Duration, late bool, out 
 	if known {
 		if elapsed > 0 {
 			e := &g.entries[slot]
+			weight := e.cost.weight()
 			if g.silence.until == 0 || g.now-elapsed >= g.silence.until {
 				g.silence.sound++
 				held := elapsed
 				if !e.apart { // the seats of an earlier leader's calls were held until there was a new one
 					held = g.now - e.granted
 				}
-				g.costs.observe(e.class, g.estimate.observe(g.now, min(elapsed, CoreLimitMax), held, e.cost, g.limit.seats()), e.cost)
-				if g.own.work > 0 {
+				g.costs.observe(e.class, g.estimate.observe(g.now, min(elapsed, CoreLimitMax), held, weight, g.limit.seats()), weight)
+				if g.tally.Answers%ageEvery == 0 && g.own.work > 0 {
 					g.estimate.observeAge(g.age())
 				}
 			}
-			g.done += work(g.costs.held(e.class) * float64(e.cost))
+			g.done += g.costs.held(e.class) * weight
 			if g.seek.enabled {
 				g.seek.answer(e, elapsed)
 			}
@@ -199,6 +213,9 @@ func (g *Gate) Answer(now Time, t Ticket, elapsed time.Duration, late bool, out 
 			g.seek.unsent(&g.entries[slot])
 		}
 		g.unseat(slot)
+	}
+	if g.queue.length == 0 {
+		return out
 	}
 	return g.fill(out)
 }
@@ -259,7 +276,7 @@ func (g *Gate) Next(now Time) (Time, bool) {
 		}
 	}
 	if g.queue.length > 0 {
-		earliest(g.lateAt(&g.entries[g.queue.byDeadline.nodes[0].slot]))
+		earliest(g.lateAt(&g.entries[g.queue.first()]))
 		if at := g.probeAt(); g.stalled && at > g.now {
 			earliest(at)
 		}
@@ -267,38 +284,52 @@ func (g *Gate) Next(now Time) (Time, bool) {
 			if at, any := g.seek.next(g.stalled); any {
 				earliest(at)
 			}
-			if g.swallowsAt != never {
-				earliest(g.swallowsAt)
+			if _, at := g.swallow(); at != never {
+				earliest(at)
 			}
 		}
 	}
 	return max(next, g.now, now), any
 }
 
-// pass advances the time to now.
+// pass advances the time to now. Nearly always nothing is due, and finding that out first saves a tenth of a call's cost.
 func (g *Gate) pass(now Time, out []Decision) []Decision {
 	g.now = max(g.now, now)
 	if g.maySeeStall() && g.quietSince+min(patienceMin, g.coreLimit) <= g.now && g.quietSince+g.patience() <= g.now {
 		g.stalled, g.probes = true, 0
 		g.stall++
 	}
-	if g.seek.enabled {
-		g.seek.pass(g.now, max(g.shared()-g.swallowed, 0), g.wanted(), g.stalled, g.limit.ceiling)
+	looks := g.seek.enabled && g.seek.pass(g.now, max(g.shared()-g.swallowed, 0), g.wanted(), g.stalled)
+	if looks || g.stalled || g.swallowed > 0 || g.now >= g.swallowsAt || g.expires() || g.queue.length > 0 && g.firstIsLate() {
+		return g.due(looks, out)
 	}
+	return out
+}
+
+// expires reports whether the oldest seat has reached the core limit.
+func (g *Gate) expires() bool {
+	return g.oldest != none && g.entries[g.oldest].granted+g.coreLimit <= g.now
+}
+
+// firstIsLate reports whether it is too late for the waiting call with the earliest deadline.
+func (g *Gate) firstIsLate() bool { return g.tooLate(&g.entries[g.queue.first()]) }
+
+// due does what the time has brought about. looks says that the search may have something to do.
+func (g *Gate) due(looks bool, out []Decision) []Decision {
 	taken, seats := g.taken, g.limit.seats()
-	for g.oldest != none && g.entries[g.oldest].granted+g.coreLimit <= g.now {
+	if looks {
+		g.seek.look(g.stalled, g.limit.ceiling)
+	}
+	for g.expires() {
 		g.tally.Expired++
 		g.unseat(g.oldest)
 	}
-	if g.seek.enabled {
-		g.swallow()
+	if looks || g.swallowed > 0 || g.now >= g.swallowsAt {
+		g.swallowed, g.swallowsAt = g.swallow()
+		g.limit.wish(g.seek.seats + g.swallowed)
 	}
-	for g.queue.length > 0 {
-		slot := g.queue.byDeadline.nodes[0].slot
-		if !g.tooLate(&g.entries[slot]) {
-			break
-		}
-		out = g.drop(slot, TooLate, out)
+	for g.queue.length > 0 && g.firstIsLate() {
+		out = g.drop(g.queue.first(), TooLate, out)
 	}
 	if g.taken < taken || g.limit.seats() != seats || g.stalled {
 		out = g.fill(out)
@@ -322,36 +353,29 @@ func (g *Gate) knows(t Ticket) bool {
 // wanted reports whether every seat is taken or a call waits for one.
 func (g *Gate) wanted() bool { return g.queue.length > 0 || g.shared() >= g.limit.seats() }
 
-// enter takes an entry for an offer that is let in or waits.
+// enter takes an entry for an offer that may have to wait.
 func (g *Gate) enter(o *Offer, cost work) int32 {
-	slot := g.allot(o.Ticket, o.Class, cost)
-	g.bring(o.Class, cost)
+	slot := g.allot(o.Ticket, o.Class, cost, o.Budget)
+	g.brought[o.Class] += cost
 	e := &g.entries[slot]
-	e.tier, e.deadline, e.budget = o.Tier, g.now+o.Budget, o.Budget
+	e.tier, e.deadline = o.Tier, g.now+o.Budget
 	e.letIn, e.due = o.LetIn, e.deadline-min(max(o.Earlier, 0), BudgetMax)
 	return slot
 }
 
 // allot takes an entry from the slab. There is always a free one, since the slab has room for a full queue and all
 // seats.
-func (g *Gate) allot(t Ticket, class Class, cost work) int32 {
+func (g *Gate) allot(t Ticket, class Class, cost work, budget time.Duration) int32 {
 	slot := g.unused[len(g.unused)-1]
 	g.unused = g.unused[:len(g.unused)-1]
 	e := &g.entries[slot]
-	e.ticket, e.class, e.cost, e.budget, e.apart, e.stall, e.trial = t, class, cost, 0, class == Resolve, 0, 0
+	e.ticket, e.class, e.cost, e.budget, e.apart, e.stall, e.trial = t, class, cost, budget, class == Resolve, 0, 0
 	g.slotOf.put(uint64(t), slot)
 	return slot
 }
 
-// bring counts admitted work that belongs to no customer's flow. A negative cost takes back work that was dropped.
-func (g *Gate) bring(class Class, cost work) {
-	if class == Express || class == Resolve {
-		g.others += cost
-	}
-}
-
 func (g *Gate) leave(slot int32) {
-	g.slotOf.remove(uint64(g.entries[slot].ticket))
+	g.slotOf.remove(slot)
 	g.unused = append(g.unused, slot)
 }
 
@@ -375,7 +399,7 @@ func (g *Gate) drop(slot int32, reason Reason, out []Decision) []Decision {
 		reason, retry = Stalled, g.again(g.quietSince)
 	}
 	g.queue.remove(slot)
-	g.bring(class, -g.entries[slot].cost)
+	g.brought[class] -= g.entries[slot].cost
 	g.leave(slot)
 	return g.refuse(t, class, reason, retry, out)
 }

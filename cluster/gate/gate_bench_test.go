@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"math/rand/v2"
 	"testing"
 	"time"
 )
@@ -16,6 +17,37 @@ func BenchmarkAcceptAndRelease(b *testing.B) {
 		now := Time(t) * 1000
 		out = g.Offer(now, Offer{Ticket: t, Class: Confirm, Weight: 1, Budget: 2 * time.Second}, out[:0])
 		out = g.Answer(now, t, 40*time.Millisecond, false, out)
+	}
+}
+
+// BenchmarkAcceptAndReleaseAmongOthers is the same for a gate that seeks its limit, with a dozen calls inside, of several
+// classes, which are answered in no order.
+func BenchmarkAcceptAndReleaseAmongOthers(b *testing.B) {
+	g := New(Config{Seek: true, Limit: 32})
+	out := make([]Decision, 0, 8)
+	var inside [12]struct {
+		ticket Ticket
+		since  Time
+	}
+	random := rand.New(rand.NewPCG(1, 2))
+	draws := make([]uint8, 1<<16)
+	for i := range draws {
+		draws[i] = uint8(random.Uint32())
+	}
+	b.ReportAllocs()
+	t, now := Ticket(0), Time(0)
+	for b.Loop() {
+		t++
+		draw := draws[uint16(t)]
+		call := &inside[int(draw)%len(inside)]
+		now += time.Microsecond
+		out = g.Answer(now, call.ticket, now-call.since, false, out[:0])
+		now += time.Microsecond
+		out = g.Offer(now, Offer{Ticket: t, Class: Confirm + Class(draw>>6), Weight: 1, Budget: 2 * time.Second}, out)
+		call.ticket, call.since = t, now
+	}
+	if len(out) != 1 || out[0].Action != Start {
+		b.Fatal(out)
 	}
 }
 

@@ -60,7 +60,7 @@ func (l *Level) infeasible(cost work, budget time.Duration, letIn bool) (Reason,
 	if !l.Tested || letIn && !l.Down {
 		return Admitted, 0
 	}
-	call := time.Duration(float64(l.CallTime) * float64(cost) / float64(workUnit))
+	call := time.Duration(float64(l.CallTime) * cost.weight())
 	over := max(l.Wait-time.Duration(waitPart*float64(budget)), l.Wait+call-time.Duration((1-budgetKept)*float64(budget)))
 	if over <= 0 {
 		return Admitted, 0

@@ -5,9 +5,19 @@ package gate
 // next turn on.
 func (g *Gate) SetShares(now Time, shares [Classes]float64, weights map[uint32]float64, out []Decision) []Decision {
 	out = g.pass(now, out)
-	g.shares = shares
+	g.shares, g.sharing = shares, sharing(shares)
 	g.queue.reweigh(shares, weights)
 	return g.fill(out)
+}
+
+// sharing returns the classes that have a share.
+func sharing(shares [Classes]float64) (classes []Class) {
+	for class, share := range shares {
+		if share > 0 {
+			classes = append(classes, Class(class))
+		}
+	}
+	return classes
 }
 
 // reweigh applies new shares and weights.

@@ -24,25 +24,17 @@ const (
 // many calls are inside.
 type pulse struct {
 	since    Time
-	answered float64 // debits
-	inside   float64 // integral of the calls inside, ns
-	wanted   float64 // ns in which every seat was taken or a call waited
-	usual    float64 // debits answered per ns, moving average
-	beats    int     // beats in this average
-	work     float64 // what trials usually read, which is not quite the logarithm of usual: see intake; 0: none has yet
-}
-
-// pass adds a time dt, in ns, during which the core had this many calls inside.
-func (p *pulse) pass(dt float64, inside int, wanted bool) {
-	p.inside += dt * float64(inside)
-	if wanted {
-		p.wanted += dt
-	}
+	answered float64       // debits
+	company  int64         // what seek.company was when the beat began
+	wanted   time.Duration // in which every seat was taken or a call waited
+	usual    float64       // debits answered per ns, moving average
+	beats    int           // beats in this average
+	work     float64       // what trials usually read, which is not quite the logarithm of usual: see intake; 0: none has yet
 }
 
 // restart discards the present beat and begins a new one.
-func (p *pulse) restart(now Time) {
-	*p = pulse{since: now, usual: p.usual, beats: p.beats, work: p.work}
+func (p *pulse) restart(now Time, company int64) {
+	*p = pulse{since: now, company: company, usual: p.usual, beats: p.beats, work: p.work}
 }
 
 // gauge records the work that a trial has read while the seats were full.
@@ -58,11 +50,11 @@ func (p *pulse) due(now Time) bool { return now-p.since >= pulseEvery }
 
 // beat ends a beat and reports whether much less was answered in it than usual. If so, it also returns what a trial
 // would have read, and starts to learn the usual rate anew.
-func (p *pulse) beat(now Time) (r reading, dropped bool) {
+func (p *pulse) beat(now Time, company int64) (r reading, dropped bool) {
 	length := float64(now - p.since)
-	rate, inside := p.answered/length, max(p.inside/length, 1)
-	wanted := p.wanted > pulseWanted*length
-	p.restart(now)
+	rate, inside := p.answered/length, max(float64(company-p.company)/length, 1)
+	wanted := float64(p.wanted) > pulseWanted*length
+	p.restart(now, company)
 	switch {
 	case !wanted: // the rate shows what was asked for, not what can be done
 	case p.beats >= pulseKnown && p.work != 0 && rate > 0 && rate < p.usual*min(pulseDrop, 1-pulseClear/math.Sqrt(p.usual*length)):

@@ -20,11 +20,13 @@ func TestPulse_DetectsADropImmediately(t *testing.T) {
 				perSecond = after
 			}
 			p.answered += perSecond * step.Seconds()
-			p.pass(float64(step), 10, wanted || now <= 5*time.Second)
+			if wanted || now <= 5*time.Second {
+				p.wanted += step
+			}
 			if !p.due(now) {
 				continue
 			}
-			r, dropped := p.beat(now)
+			r, dropped := p.beat(now, 10*int64(now))
 			if !dropped {
 				continue
 			}
@@ -54,7 +56,7 @@ func TestEstimate_UsesTheLastSecondsIfTheCoreSeldomAnswers(t *testing.T) {
 		answer := func(seconds int, elapsed time.Duration) {
 			for range seconds * perSecond {
 				now += time.Second / time.Duration(perSecond)
-				e.observe(now, elapsed, elapsed, workUnit, 8)
+				e.observe(now, elapsed, elapsed, 1, 8)
 			}
 		}
 		answer(60, time.Second)

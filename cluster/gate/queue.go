@@ -89,6 +89,9 @@ func (q *queue) remove(slot int32) {
 	q.workOf[e.class] -= e.cost
 }
 
+// first returns the call with the earliest deadline. The queue must not be empty.
+func (q *queue) first() int32 { return q.byDeadline.nodes[0].slot }
+
 func laneKey(class Class, tier uint8, partner uint32) uint64 {
 	return uint64(class)<<40 | uint64(tier)<<32 | uint64(partner)
 }
@@ -162,7 +165,7 @@ func (q *queue) closeLane(l int32) {
 	if r.lanes == 0 {
 		q.tiers[ln.class] &^= 1 << ln.tier
 	}
-	q.laneOf.remove(laneKey(ln.class, ln.tier, ln.partner))
+	q.laneOf.remove(l)
 	q.freeLanes = append(q.freeLanes, l)
 }
 

@@ -55,15 +55,17 @@ func TestIndex_FindsItsEntries(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		x := newIndex(16)
 		there := map[uint64]int32{}
-		for i, key := range rapid.SliceOfN(rapid.Uint64Range(0, 40), 300, 300).Draw(t, "keys") {
-			if _, ok := there[key]; ok {
-				x.remove(key)
+		free := []int32{0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15}
+		for _, key := range rapid.SliceOfN(rapid.Uint64Range(0, 160), 300, 300).Draw(t, "keys") {
+			if slot, ok := there[key]; ok {
+				x.remove(slot)
 				delete(there, key)
-			} else if len(there) < 16 {
-				x.put(key, int32(i))
-				there[key] = int32(i)
+				free = append(free, slot)
+			} else if len(free) > 0 {
+				x.put(key, free[0])
+				there[key], free = free[0], free[1:]
 			}
-			for k := range uint64(41) {
+			for k := range uint64(161) {
 				want, ok := there[k]
 				if !ok {
 					want = none

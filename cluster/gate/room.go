@@ -99,12 +99,12 @@ type Load struct {
 func (g *Gate) Load() Load {
 	signIn, confirm := g.costs.held(SignIn), g.costs.held(Confirm)
 	return Load{
-		Seats: g.standing(), Taken: g.taken, SeatTime: time.Duration(g.seatTime() * g.costs.of(Express)), Others: float64(g.others) / float64(workUnit),
-		OtherQueue: float64(g.queue.workOf[Express]) / float64(workUnit),
+		Seats: g.standing(), Taken: g.taken, SeatTime: time.Duration(g.seatTime() * g.costs.of(Express)), Others: (g.brought[Express] + g.brought[Resolve]).weight(),
+		OtherQueue: g.queue.workOf[Express].weight(),
 		OtherRush:  g.queue.lengthOf[Express] > 0 && g.rushes[Express].later(g.now) > 0,
-		FlowQueue:  (signIn*float64(g.queue.workOf[SignIn]) + confirm*float64(g.queue.workOf[Confirm])) / float64(workUnit),
+		FlowQueue:  signIn*g.queue.workOf[SignIn].weight() + confirm*g.queue.workOf[Confirm].weight(),
 		SignInHeld: signIn, ConfirmHeld: confirm,
-		Done: float64(g.done) / float64(workUnit), Wanted: g.wanted(), Halted: g.stalled || g.breaker, Stalls: g.stall,
+		Done: g.done, Wanted: g.wanted(), Halted: g.stalled || g.breaker, Stalls: g.stall,
 		Unasked: g.stalled && !g.breaker && g.own.calls+g.queue.length == 0, Sought: g.seek.enabled, Climbs: g.seek.climbing,
 	}
 }

@@ -22,7 +22,11 @@ type rush struct {
 	last  Time    // the last such refusal
 }
 
+// decided counts a decision. refused says that it was a refusal for lack of room.
 func (r *rush) decided(now Time, refused bool) {
+	if r.part == 0 && !refused {
+		return
+	}
 	if now-r.last > rushEnds {
 		r.part = 0
 	}

@@ -155,10 +155,8 @@ func (g *Gate) charge(class Class, cost work, owed bool) {
 	} else {
 		g.credit[class] = max(min(g.credit[class], 0), g.credit[class]-cost)
 	}
-	for c := range g.credit {
-		if g.shares[c] > 0 {
-			g.credit[c] = min(g.credit[c]+work(g.shares[c]*float64(cost)), workUnit)
-		}
+	for _, c := range g.sharing {
+		g.credit[c] = min(g.credit[c]+work(g.shares[c]*float64(cost)), workUnit)
 	}
 }
 
@@ -246,18 +244,16 @@ func (g *Gate) patience() time.Duration {
 // swallow counts the calls that the core, or the network before it, has probably lost: those that have been inside for
 // twenty times as long as a debit takes. If there are few seats, such calls would soon hold all of them until the core
 // limit. So they do not count against the limit that the search has found, up to seekRoom, the limit that needs no
-// proof. swallowsAt is when the next call will count as lost, or never.
-func (g *Gate) swallow() {
+// proof. swallow returns their number, and when the next call will count as lost, or never.
+func (g *Gate) swallow() (lost int, next Time) {
 	after := max(patienceMin, min(time.Duration(patienceAnswers*g.seek.slowness), g.coreLimit))
-	g.swallowed, g.swallowsAt = 0, never
-	for slot := g.oldest; slot != none && g.swallowed < seekRoom-g.seek.seats; slot = g.entries[slot].next {
+	for slot := g.oldest; slot != none && lost < seekRoom-g.seek.seats; slot = g.entries[slot].next {
 		if at := g.entries[slot].granted + after; at > g.now {
-			g.swallowsAt = at
-			break
+			return lost, at
 		}
-		g.swallowed++
+		lost++
 	}
-	g.limit.wish(g.seek.seats + g.swallowed)
+	return lost, never
 }
 
 // heard notes a sign of life. Only an answer ends a stall. Calls that reach the core limit do not; otherwise a dead

@@ -88,7 +88,7 @@ func (s *seek) start(now Time, limit int, told bool, service time.Duration, ceil
 // restart gives up all measurements under way.
 func (s *seek) restart() {
 	s.closed = trial{}
-	s.pulse.restart(s.last)
+	s.pulse.restart(s.last, s.company)
 	s.begin()
 }
 
@@ -98,12 +98,22 @@ func (s *seek) begin() {
 	s.open = trial{number: max(s.open.number+1, 1), from: s.last}
 }
 
-// pass advances the time to now. inside is the number of calls that were in the core since the last event.
-func (s *seek) pass(now Time, inside int, wanted, stalled bool, ceiling int) {
-	dt := float64(now - s.last)
-	s.company += int64(now-s.last) * int64(inside)
+// pass advances the time to now. inside is the number of calls that were in the core since the last event. It reports whether
+// it is time to look.
+func (s *seek) pass(now Time, inside int, wanted, stalled bool) bool {
+	dt := now - s.last
+	s.company += int64(dt) * int64(inside)
 	s.last = now
 	s.most[0] = max(s.most[0], inside)
+	if wanted {
+		s.open.wanted += dt
+		s.pulse.wanted += dt
+	}
+	return now >= s.looks || stalled != s.held
+}
+
+// look ends what is due: a beat, the wait for the closed trial's calls, the open trial.
+func (s *seek) look(stalled bool, ceiling int) {
 	if stalled != s.held {
 		s.held, s.then = stalled, s.point // the point stays, because a core that loses capacity keeps its knee
 		s.restart()
@@ -112,24 +122,13 @@ func (s *seek) pass(now Time, inside int, wanted, stalled bool, ceiling int) {
 	if stalled {
 		return
 	}
-	if wanted {
-		s.open.wanted += dt
-	}
-	s.pulse.pass(dt, inside, wanted)
-	if now >= s.looks {
-		s.look(ceiling)
-	}
-}
-
-// look ends what is due: a beat, the wait for the closed trial's calls, the open trial.
-func (s *seek) look(ceiling int) {
 	now := s.last
 	s.looks = now + lookEvery
 	if now-s.mostFrom >= mostFor/2 {
 		s.most[1], s.most[0], s.mostFrom = s.most[0], 0, now
 	}
 	if s.pulse.due(now) {
-		if r, dropped := s.pulse.beat(now); dropped {
+		if r, dropped := s.pulse.beat(now, s.company); dropped {
 			s.drop(r, ceiling)
 		}
 	}

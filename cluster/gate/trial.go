@@ -29,11 +29,11 @@ const (
 // is counted per unit of weight, or a change of the mix of calls would look like a change of capacity. And the calls that
 // were inside count, not those allowed, or a demand that leaves seats over would look like a flat core.
 type trial struct {
-	number      uint32  // which its calls bear; 0: there is no trial
-	from, until Time    // when it took calls; until is 0 while it does
-	wanted      float64 // ns of that time in which every seat was taken or a call waited
-	answers     float64 // of all calls in that time
-	slow        float64 // those of them that took more than slowBudget of their budgets
+	number      uint32        // which its calls bear; 0: there is no trial
+	from, until Time          // when it took calls; until is 0 while it does
+	wanted      time.Duration // the part of that time in which every seat was taken or a call waited
+	answers     float64       // of all calls in that time
+	slow        float64       // those of them that took more than slowBudget of their budgets
 
 	begun    float64
 	out      float64 // those of its calls that are still inside
@@ -46,7 +46,7 @@ type trial struct {
 func (t *trial) closes(now Time, seats int, slowness float64) Time {
 	least := trialMin
 	switch {
-	case t.begun < callsNeeded && t.wanted > fullWanted*float64(now-t.from): // few seats, each held for long
+	case t.begun < callsNeeded && float64(t.wanted) > fullWanted*float64(now-t.from): // few seats, each held for long
 		least = trialFewMax
 	case t.begun < trialCalls:
 		least = trialMax
@@ -66,4 +66,4 @@ func (t *trial) ends(slowness float64) Time {
 }
 
 // used returns the part of a closed trial's time in which all seats were wanted.
-func (t *trial) used() float64 { return min(t.wanted/float64(t.until-t.from), 1) }
+func (t *trial) used() float64 { return min(float64(t.wanted)/float64(t.until-t.from), 1) }
