@@ -140,7 +140,7 @@ func match(w *world, s sim.Scenario, seed uint64, who []entrant) ([]record, erro
 	for i := range results {
 		r := who[i].as
 		r.Scenario, r.Seed = s.Name, seed
-		r.Percent, r.Finished, r.Wasted = results[i].Percent(), results[i].Finished(), results[i].Wasted()
+		r.Percent, r.Finished, r.Wasted = results[i].Percent(), results[i].Finished(), results[i].Wasted()+results[i].Late()
 		records[i] = r
 	}
 	return records, nil

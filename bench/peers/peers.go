@@ -83,7 +83,7 @@ type record struct {
 	Setting  string
 	Percent  float64 // of the clairvoyant's value
 	Finished float64 // percentage of the admitted flows that were finished
-	Wasted   float64 // percentage of the core's work
+	Wasted   float64 // percentage of the core's work that was for nobody, or late
 }
 
 // entrant is a policy to run, with the record to which its result belongs.

@@ -71,8 +71,8 @@ func TestRepeatedRequestJoinsTheRunningOne(t *testing.T) {
 	s.Habits.Patience = 1200 * time.Millisecond // less than a debit waits, and more than an inquiry
 	s.Habits.Tries = 20
 	r := one(t, s, Fixed(16))
-	if r.Attached == 0 || r.Wasted() > 5 {
-		t.Errorf("%d repeated requests joined running ones; %.1f %% of the work was wasted", r.Attached, r.Wasted())
+	if r.Attached == 0 || r.Wasted()+r.Late() > 5 {
+		t.Errorf("%d repeated requests joined running ones; %.1f %% of the work was wasted or late", r.Attached, r.Wasted()+r.Late())
 	}
 }
 
@@ -193,8 +193,8 @@ func TestAdmittedStaysAdmitted_ImpatientCustomersOutlastASilentCore(t *testing.T
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r := one(t, s.withDefaults(), Lined(Seek(0))); r.Served() < 99.9 || r.Finished() < 99 || r.Wasted() > 1 {
-		t.Errorf("%.1f %% of those let in paid, %.1f %% in time; %.1f %% of the work was wasted", r.Served(), r.Finished(), r.Wasted())
+	if r := one(t, s.withDefaults(), Lined(Seek(0))); r.Served() < 99.9 || r.Finished() < 99 || r.Wasted()+r.Late() > 1 {
+		t.Errorf("%.1f %% of those let in paid, %.1f %% in time; %.1f %% of the work was wasted or late", r.Served(), r.Finished(), r.Wasted()+r.Late())
 	}
 }
 

@@ -42,9 +42,10 @@ type Result struct {
 	offers             uint64 // calls that reached the admission
 	decided, withdrawn uint64
 	queued             uint64 // at the end
-	started, wasted    float64
-	work               []float64 // answered in time, by workBin
-	value, plan        []float64 // value of the answers in time, and of the clairvoyant's plan, by bin
+	// The core's work: for all calls, for answers that nobody waited for, and for those that came late.
+	started, wasted, late time.Duration
+	work                  []work    // by workBin
+	value, plan           []float64 // value of the answers in time, and of the clairvoyant's plan, by bin
 }
 
 // Sample is the admission's state, taken every tenth of a second.
@@ -108,11 +109,7 @@ func (r *run) recoveries() []Recovery {
 
 func (r *run) recovery(from, end time.Duration, enough float64) Recovery {
 	for at := from; at+recoveredFor <= end; at += workBin {
-		sum := 0.0
-		for _, w := range r.result.work[int(at/workBin):int((at+recoveredFor)/workBin)] {
-			sum += w
-		}
-		if sum >= enough {
+		if goodput(r.result.work[int(at/workBin):int((at+recoveredFor)/workBin)]) >= enough {
 			return Recovery{At: from, After: at - from, Known: true}
 		}
 	}
@@ -143,13 +140,12 @@ func (r *Result) Lost() []float64 {
 	return lost
 }
 
-// Wasted returns the percentage of the work that was started for answers that came too late or that nobody waited for.
-func (r *Result) Wasted() float64 {
-	if r.started == 0 {
-		return 0
-	}
-	return 100 * r.wasted / r.started
-}
+// Wasted returns the percentage of the core's work that was for answers that nobody waited for any more.
+func (r *Result) Wasted() float64 { return 100 * float64(r.wasted) / float64(max(r.started, 1)) }
+
+// Late returns the percentage of the core's work that was for answers that their customers got, but not in time. Long calls
+// are late most often, so this is more than the share of late answers.
+func (r *Result) Late() float64 { return 100 * float64(r.late) / float64(max(r.started, 1)) }
 
 // Finished returns the percentage of the flows let in whose customers got everything in time. Customers who are still
 // thinking at the end do not count.
@@ -208,12 +204,35 @@ func (r *Result) Limits() (mean float64, least, most int) {
 // workBin is the resolution at which work answered in time is counted.
 const workBin = 100 * time.Millisecond
 
+// work is what the core has done in some time, in seconds of a call that is alone in it.
+type work struct {
+	inTime, all float64 // for answers in time and for all of them, with each call counted as a mean one of its kind
+	drawn       float64 // for all answers, as long as these calls happened to be
+}
+
+func (r *Result) workAt(now time.Duration) *work {
+	return &r.work[min(int(now/workBin), len(r.work)-1)]
+}
+
+// goodput returns the work for answers in time, without the luck of having had short or long calls. By that luck alone, two
+// seconds of a small core would be off by a tenth.
+func goodput(bins []work) float64 {
+	var sum work
+	for _, w := range bins {
+		sum = work{sum.inTime + w.inTime, sum.all + w.all, sum.drawn + w.drawn}
+	}
+	if sum.all == 0 {
+		return 0
+	}
+	return sum.drawn * min(sum.inTime/sum.all, 1)
+}
+
 // PerSecond returns, for each second of the run, the mean work of the answers in time.
 func (r *Result) PerSecond() []float64 {
 	const bins = int(time.Second / workBin)
 	all := make([]float64, (len(r.work)+bins-1)/bins)
 	for i, w := range r.work {
-		all[i/bins] += w
+		all[i/bins] += w.inTime
 	}
 	return all
 }
@@ -241,6 +260,7 @@ func (r Result) MarshalJSON() ([]byte, error) {
 		Scenario, Policy                           string
 		Seed                                       uint64
 		Value, Clairvoyant, Percent, WastedPercent float64
+		LatePercent                                float64
 		FlowsFinished, FlowsServed                 float64
 		Offered                                    uint64
 		Outcomes, InTime, RefusedTries             map[string]uint64
@@ -253,7 +273,7 @@ func (r Result) MarshalJSON() ([]byte, error) {
 		DebitsInTime                               [partners]float64
 		Lost                                       []float64
 	}{
-		"netbank-sim-1", r.Scenario, r.Policy, r.Seed, r.Value, r.Clairvoyant, r.Percent(), r.Wasted(), r.Finished(), r.Served(), r.Offered,
+		"netbank-sim-2", r.Scenario, r.Policy, r.Seed, r.Value, r.Clairvoyant, r.Percent(), r.Wasted(), r.Late(), r.Finished(), r.Served(), r.Offered,
 		outcomes, inTime, refusals, limit, least, most, r.Events, r.Violations, r.Inversions, r.Shared, r.Waits, r.WaitsKnown, r.WaitsInside, r.Attached, r.Recoveries, r.DebitsInTime(), r.Lost(),
 	})
 }

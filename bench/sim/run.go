@@ -41,6 +41,7 @@ type call struct {
 	elapsed  time.Duration
 	still    time.Duration // time without a leader, which does not count against the budget
 	weight   float64
+	demand   time.Duration // the work that it turned out to be
 }
 
 type callState uint8
@@ -144,7 +145,7 @@ func prepare(scenario Scenario, policy Policy, seed uint64) (*run, error) {
 	if r.arrivals, err = s.arrivals(seed); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrScenario, err)
 	}
-	r.result = Result{Scenario: s.Name, Policy: policy.Name, Seed: seed, work: make([]float64, int(s.Length/workBin)+1), value: make([]float64, int(s.Length/bin)+1)}
+	r.result = Result{Scenario: s.Name, Policy: policy.Name, Seed: seed, work: make([]work, int(s.Length/workBin)+1), value: make([]float64, int(s.Length/bin)+1)}
 	for i := range r.arrivals {
 		r.expect(i)
 	}
@@ -444,10 +445,10 @@ func (r *run) enter(i int32, ticket gate.Ticket) {
 		who := &r.customers[c.customer]
 		r.dice.roll(r.seed, who.id, uint64(c.op)<<8|uint64(who.tries))
 	}
-	demand := load.Lognormal(&r.dice, time.Duration(r.s.demand(c.op)*float64(time.Second)), r.s.Variation)
-	r.station.Arrive(r.now, demand)
+	c.demand = load.Lognormal(&r.dice, time.Duration(r.s.demand(c.op)*float64(time.Second)), r.s.Variation)
+	r.station.Arrive(r.now, c.demand)
 	r.jobs = append(r.jobs, i)
-	r.result.started += r.s.demand(c.op)
+	r.result.started += c.demand
 }
 
 // worked handles the end of a call's work in the core; the answer is now on its way.
@@ -463,8 +464,11 @@ func (r *run) answered(i int32) {
 	c := &r.calls[i]
 	c.state, c.elapsed = settled, r.now-c.entered
 	r.events.add(r.now+r.s.Nodes[c.node], settles, i, c.ticket)
+	done := r.result.workAt(r.now)
+	done.all += r.s.demand(c.op)
+	done.drawn += c.demand.Seconds()
 	if c.customer == none {
-		r.result.wasted += r.s.demand(c.op)
+		r.result.wasted += c.demand
 		return
 	}
 	slot := c.customer
@@ -473,7 +477,11 @@ func (r *run) answered(i int32) {
 		who.calling, who.stored = none, true
 		return
 	}
-	r.serve(slot, r.now-c.tried <= c.op.terms().slo)
+	inTime := r.now-c.tried <= c.op.terms().slo
+	if !inTime {
+		r.result.late += c.demand
+	}
+	r.serve(slot, inTime)
 }
 
 // serve gives a customer an answer.
@@ -483,9 +491,7 @@ func (r *run) serve(slot int32, inTime bool) {
 		r.result.InTime[op]++
 		r.result.Value += r.s.value(op)
 		r.result.value[int(r.now/bin)] += r.s.value(op)
-		r.result.work[min(int(r.now/workBin), len(r.result.work)-1)] += r.s.demand(op)
-	} else {
-		r.result.wasted += r.s.demand(op)
+		r.result.workAt(r.now).inTime += r.s.demand(op)
 	}
 	r.proceed(slot, inTime)
 }

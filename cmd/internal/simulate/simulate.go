@@ -49,7 +49,7 @@ func (c *Command) play(out io.Writer) error {
 		}
 	}
 	if !c.JSON {
-		fmt.Fprintf(out, "value in %% of a clairvoyant's, which knows the future (mean limit in the second half; wasted work in %%; admitted customers who finished in %%; calls that started before more important ones without a guaranteed share, all runs)\n%-20s", "")
+		fmt.Fprintf(out, "value in %% of a clairvoyant's, which knows the future (mean limit in the second half; wasted or late work in %%; admitted customers who finished in %%; calls that started before more important ones without a guaranteed share, all runs)\n%-20s", "")
 		for _, p := range c.Policy {
 			fmt.Fprintf(out, " %31s", p)
 		}
@@ -94,7 +94,7 @@ func (c *Command) row(out io.Writer, s sim.Scenario) error {
 			m, of := &means[i], float64(c.Seeds)
 			m.percent += r.Percent() / of
 			m.limit += limit / of
-			m.wasted += r.Wasted() / of
+			m.wasted += (r.Wasted() + r.Late()) / of
 			m.finished += r.Finished() / of
 			m.inversions += r.Inversions
 		}
