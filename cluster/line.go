@@ -323,8 +323,8 @@ type door struct {
 // knocking is when a customer has first asked, and was last answered.
 type knocking struct{ first, last gate.Time }
 
-// knocks records the answer to a request that was made at asked. first means that the customer was not tracked before, kept that the
-// customer is tracked now.
+// knocks records the answer to a request that was made at asked. first means that the customer was not tracked before,
+// kept that the customer is tracked now.
 func (d *door) knocks(id journal.PaymentID, asked, now gate.Time) (first, kept bool) {
 	k, known := d.at[id]
 	if !known && len(d.at) >= doorMax {

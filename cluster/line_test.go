@@ -721,7 +721,7 @@ func TestFairLine_MovesOnWhenNobodyIsLeftToAskTheCore(t *testing.T) {
 	})
 }
 
-// The core is busy with one payment for five seconds. A customer who was let in is not refused at once, as one is without
+// The core is busy with one payment for seven seconds. A customer who was let in is not refused at once, as one is without
 // a line. The second try then comes before the first one of somebody else, who has asked in between.
 func TestAdmittedStaysAdmitted_ConfirmationWaitsAndKeepsItsPlace(t *testing.T) {
 	const within = 2500 * time.Millisecond

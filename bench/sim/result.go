@@ -64,11 +64,15 @@ type Recovery struct {
 	// After is when the core began to do at least nine tenths of the most that it could do now, for two seconds.
 	After time.Duration
 	Known bool // false: it did not before the next change, which came after the time After
+	// Then is the percentage of that most which the core did in the five seconds that begin two after the change; 0 if the next
+	// change came earlier. It shows a dip that follows good first seconds.
+	Then float64
 }
 
 const (
 	recoveredPart = 0.9
 	recoveredFor  = 2 * time.Second
+	thenFor       = 5 * time.Second
 )
 
 // recoveries returns the recoveries of a run, if there is always more to do than the core can.
@@ -102,14 +106,18 @@ func (r *run) recoveries() []Recovery {
 		if c.best == 0 || c.at+recoveredFor > end {
 			continue
 		}
-		found = append(found, r.recovery(c.at, end, recoveredPart*c.best*recoveredFor.Seconds()))
+		x := r.recovery(c.at, end, recoveredPart*c.best)
+		if then := c.at + recoveredFor; then+thenFor <= end {
+			x.Then = 100 * r.result.goodput(then, thenFor) / c.best
+		}
+		found = append(found, x)
 	}
 	return found
 }
 
 func (r *run) recovery(from, end time.Duration, enough float64) Recovery {
 	for at := from; at+recoveredFor <= end; at += workBin {
-		if goodput(r.result.work[int(at/workBin):int((at+recoveredFor)/workBin)]) >= enough {
+		if r.result.goodput(at, recoveredFor) >= enough {
 			return Recovery{At: from, After: at - from, Known: true}
 		}
 	}
@@ -214,17 +222,17 @@ func (r *Result) workAt(now time.Duration) *work {
 	return &r.work[min(int(now/workBin), len(r.work)-1)]
 }
 
-// goodput returns the work for answers in time, without the luck of having had short or long calls. By that luck alone, two
-// seconds of a small core would be off by a tenth.
-func goodput(bins []work) float64 {
+// goodput returns the work per second for answers in time, without the luck of having had short or long calls. By that luck
+// alone, two seconds of a small core would be off by a tenth.
+func (r *Result) goodput(from, length time.Duration) float64 {
 	var sum work
-	for _, w := range bins {
+	for _, w := range r.work[from/workBin : (from+length)/workBin] {
 		sum = work{sum.inTime + w.inTime, sum.all + w.all, sum.drawn + w.drawn}
 	}
 	if sum.all == 0 {
 		return 0
 	}
-	return sum.drawn * min(sum.inTime/sum.all, 1)
+	return sum.drawn * min(sum.inTime/sum.all, 1) / length.Seconds()
 }
 
 // PerSecond returns, for each second of the run, the mean work of the answers in time.

@@ -43,7 +43,7 @@ type Gate struct {
 
 	counts  [Classes][Reasons]uint64
 	rushes  [Classes]rush
-	done    float64       // debits answered, by the time for which it held its seats
+	done    float64       // debits answered, by the time for which they held their seats
 	brought [Classes]work // work admitted, less what was dropped again
 	tally   Tally
 	seek    seek

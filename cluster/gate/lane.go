@@ -1,12 +1,12 @@
 package gate
 
-// lane holds the waiting calls of one partner in one tier of one class: a heap by deadline, and the partner's account
-// in the round robin. A lane exists only while it holds calls.
+// lane holds the waiting calls of one partner in one tier of one class: a heap by when they are due, and the partner's
+// account in the round robin. A lane exists only while it holds calls.
 type lane struct {
 	partner    uint32
 	class      Class
 	tier       uint8
-	root       int32 // the entry with the earliest deadline
+	root       int32 // the entry that is due first
 	next, prev int32 // neighbours in the ring
 	deficit    work  // work that the lane may still start in this turn
 	quantum    work  // work that it is given at each turn: the partner's weight
