@@ -6,8 +6,8 @@ import "math/bits"
 const laneOverRoom = 8
 
 // queue holds the calls that wait for a seat. Each entry is in three orders at once: in its lane by the deadline of its
-// first try (which call is next), in its class by latest deadline (which call gives way when the queue is full), and among all calls by
-// deadline (which call is too late).
+// first try (which call is next), in its class by latest deadline (which call gives way when the queue is full), and
+// among all calls by deadline (which call is too late).
 type queue struct {
 	entries    []entry // the slab, shared with the seats
 	lanes      []lane
