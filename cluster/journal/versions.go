@@ -25,7 +25,8 @@ const (
 	VersionCores      = 14 // the core's own codes, rechecks, reconciliation, Resolve, PutCustomer.person, PutKey.per_partner; Prune spares keys in use
 	VersionMandates   = 15 // mandates, express debits, refunds, receipts, daily limits, the redirect share
 	VersionStatistics = 16 // statistics, contingency plans, campaigns, the core's capacity
-	VersionNewest     = VersionStatistics
+	VersionSignIn     = 17 // sign-in by passkey, hashes from other systems, webhook secrets
+	VersionNewest     = VersionSignIn
 )
 
 // VersionOf returns the lowest batch version in which the command takes full effect.
