@@ -1,4 +1,4 @@
-# Alerts for netbank. Name this file in rule_files of prometheus.yml; docs/reference/metrics.md has the scrape job, which must be called netbank.
+# Alerts for netbank. prometheus.yml and kubernetes.yml have the scrape job, which must be called netbank.
 #
 # severity page: customers cannot pay, or soon will not be able to, and somebody must act now. ticket: somebody must act within days. info: good to know.
 groups:
@@ -51,8 +51,9 @@ groups:
         annotations:
           summary: No backup has been made for more than a day
           action: 'Make one now, and check the job that should have: netbank backup --out FILE'
+      # Workers are stopped whenever they are not needed. The verdict says when one that is needed is missing.
       - alert: NetbankNodeDown
-        expr: up{job="netbank"} == 0
+        expr: up{job="netbank",role!="worker"} == 0
         for: 30s
         labels: {severity: page}
         annotations:

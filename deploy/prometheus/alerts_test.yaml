@@ -97,3 +97,18 @@ tests:
               action: Check the balancer, then DNS, the firewall and the certificates, and ask the partners
       - {alertname: NetbankPaymentsFailing, eval_time: 5m}
       - {alertname: NetbankNoTraffic, eval_time: 8m}
+
+  - name: a coordinator that is down pages, a standby machine does not
+    interval: 1m
+    input_series:
+      - {series: 'up{job="netbank",instance="a",role="coordinator"}', values: 0x5}
+      - {series: 'up{job="netbank",instance="b"}', values: 0x5}
+      - {series: 'up{job="netbank",instance="c",role="worker"}', values: 1 0x5}
+    alert_rule_test:
+      - alertname: NetbankNodeDown
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: page, job: netbank, instance: a, role: coordinator}
+            exp_annotations: {summary: a does not answer, action: &start 'Start the node again. Payments go on as long as a majority of the coordinators runs: netbank cluster status'}
+          - exp_labels: {severity: page, job: netbank, instance: b}
+            exp_annotations: {summary: b does not answer, action: *start}

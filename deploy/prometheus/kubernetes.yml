@@ -1,0 +1,17 @@
+# Prometheus for the pods of deploy/kubernetes. Its service account must be allowed to list and watch pods in their namespace.
+global:
+  # Not a minute, which is Prometheus's default: some alerts need two values a minute.
+  scrape_interval: 15s
+  evaluation_interval: 15s
+rule_files: [alerts.yaml]
+scrape_configs:
+  - job_name: netbank
+    kubernetes_sd_configs:
+      - role: pod
+        namespaces: {names: [default]} # netbank's
+        selectors: [{role: pod, label: app.kubernetes.io/name=netbank}]
+    relabel_configs:
+      - {source_labels: [__meta_kubernetes_pod_container_port_name], regex: metrics, action: keep}
+      - {source_labels: [__meta_kubernetes_pod_label_app_kubernetes_io_component], target_label: role}
+      # A pod keeps its name, but not its address.
+      - {source_labels: [__meta_kubernetes_pod_name], target_label: instance}

@@ -1,0 +1,18 @@
+# Prometheus for a netbank cluster on machines; kubernetes.yml is for pods. Write your nodes' operator ports into the targets.
+# Files are looked for in the directory of this one.
+global:
+  # Not a minute, which is Prometheus's default: some alerts need two values a minute.
+  scrape_interval: 15s
+  evaluation_interval: 15s
+rule_files: [alerts.yaml]
+scrape_configs:
+  - job_name: netbank
+    scheme: https
+    # monitoring.pem is a client certificate signed by operators-ca.pem.
+    tls_config: {ca_file: operators-ca.pem, cert_file: monitoring.pem, key_file: monitoring-key.pem}
+    static_configs:
+      - labels: {role: coordinator}
+        targets: ['10.0.0.1:9090', '10.0.0.2:9090', '10.0.0.3:9090']
+      # All machines that can be workers. With this label, one that stands by pages nobody.
+      - labels: {role: worker}
+        targets: ['10.0.0.21:9090']
