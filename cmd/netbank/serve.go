@@ -1,21 +1,38 @@
 package main
 
 import (
+	"errors"
 	"fmt"
+
+	"github.com/alecthomas/kong"
 
 	"netbank/cluster/kek"
 	"netbank/cmd/internal/agent"
 	"netbank/cmd/internal/cli"
+	"netbank/cmd/internal/configfile"
 )
 
-type serve struct {
+// nodeFlags are the flags of `netbank serve` and `netbank config check`.
+type nodeFlags struct {
+	configfile.File
 	agent.Config
 	Verbose bool `help:"Also log debug messages."`
+}
+
+type serve struct {
+	Node nodeFlags `embed:""`
+}
+
+// BeforeResolve reads the configuration file.
+func (s *serve) BeforeResolve(ctx *kong.Context) error {
+	mistakes, err := s.Node.Load(ctx)
+	return errors.Join(append(mistakes, err)...)
 }
 
 // Help is what `netbank serve --help` says first.
 func (*serve) Help() string {
 	return `Examples:
+  netbank serve --config /etc/netbank/netbank.yaml
   netbank serve --data-dir /var/lib/netbank --kek-file /etc/netbank/kek --operator-token-file /etc/netbank/operator.token \
       --partner-cert server.pem --partner-key server-key.pem --partner-ca partners.pem --customer-url https://pay.bank.example \
       --core-addr core.bank.example:8583 --core-pin core.pem
@@ -25,7 +42,8 @@ This runs one node alone. docs/install.md says how to run several. Terminate TLS
 
 // Run runs a node until it is told to stop.
 func (s *serve) Run() error {
-	return cli.RunNode(s.Config, cli.Logger(s.Verbose), "serve", fmt.Sprintf("--verbose=%v", s.Verbose))
+	n := &s.Node
+	return n.Explain(cli.RunNode(n.Config, cli.Logger(n.Verbose), "serve", fmt.Sprintf("--verbose=%v", n.Verbose)))
 }
 
 type keygen struct {

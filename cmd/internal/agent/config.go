@@ -39,7 +39,7 @@ const DrainNoticeMax = time.Minute
 
 // Config is the configuration of a node. The struct tags define the flags.
 type Config struct {
-	DataDir  string `help:"Directory for the journal, used by one node only. A worker (--role worker) can run without it; it then joins the cluster anew at each start."`
+	DataDir  string `help:"Directory for the journal, used by one node only. A worker (--role worker) can run without it; it then joins the cluster anew at each start." path:"whole"`
 	KEKFile  string `name:"kek-file" help:"File with the key-encryption key, created by 'netbank keygen'. All nodes need the same file. Keep a copy, but not with the backups." required:"" type:"path"`
 	BankName string `help:"Name of the bank on all pages." default:"netbank"`
 

@@ -1,0 +1,167 @@
+// Package configfile reads a node's configuration file: flat YAML whose keys are the names of the flags.
+package configfile
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+)
+
+// BytesMax is the greatest size of a configuration file.
+const BytesMax = 64 << 10
+
+// flagName is the flag that names the file.
+const flagName = "config"
+
+// File is the flag --config, and what was read from its file. A command embeds it, and calls Load in its hook BeforeResolve.
+type File struct {
+	Path string `name:"config" help:"Configuration file (YAML). Its keys are the names of the other flags, without the dashes in front. A flag wins over the file. See docs/reference/configuration.md." type:"path" placeholder:"FILE"`
+
+	path     string                // Path, which kong sets only after the hook
+	flags    map[string]*kong.Flag // by name and by alias
+	given    map[string]bool       // the flags on the command line
+	settings map[string]setting    // by the name of the flag
+}
+
+// setting is a key of the file.
+type setting struct {
+	line  int
+	value any // as kong's resolvers return it; nil if it is wrong
+}
+
+// Load reads the file, if the command line names one, and lets it supply the flags that are not given. It returns the
+// settings that are wrong or missing. err means that the file cannot be read at all.
+func (f *File) Load(ctx *kong.Context) (mistakes []error, err error) {
+	f.flags, f.given, f.settings = map[string]*kong.Flag{}, map[string]bool{}, map[string]setting{}
+	for _, p := range ctx.Path {
+		if p.Flag == nil {
+			continue
+		}
+		if p.Flag.Name == flagName {
+			if f.given[flagName] {
+				return nil, errors.New("--config is given twice; name one file, and give what differs as flags")
+			}
+			if f.path, _ = ctx.FlagValue(p.Flag).(string); f.path == "" {
+				return nil, errors.New("--config is empty; name a file, or leave the flag out")
+			}
+		}
+		f.given[p.Flag.Name] = true
+	}
+	flags := slices.DeleteFunc(slices.Clone(ctx.Selected().Flags), func(flag *kong.Flag) bool { return flag.Name == flagName })
+	for _, flag := range flags {
+		for _, name := range append([]string{flag.Name}, flag.Aliases...) {
+			f.flags[name] = flag
+		}
+	}
+	if f.path != "" {
+		if mistakes, err = f.read(); err != nil {
+			return nil, err
+		}
+		ctx.AddResolver(kong.ResolverFunc(func(_ *kong.Context, _ *kong.Path, flag *kong.Flag) (any, error) {
+			return f.settings[flag.Name].value, nil
+		}))
+	}
+	for _, flag := range flags {
+		s, inFile := f.settings[flag.Name]
+		if !flag.Required || f.given[flag.Name] || s.value != nil {
+			continue
+		}
+		flag.Required = false // or kong would stop at this mistake
+		if !inFile {
+			mistakes = append(mistakes, f.Explain(fmt.Errorf("--%s is missing; add it. %s", flag.Name, strings.TrimSuffix(flag.Help, "."))))
+		}
+	}
+	return mistakes, nil
+}
+
+func (f *File) read() (mistakes []error, err error) {
+	in, err := os.Open(f.path)
+	if err != nil {
+		return nil, fmt.Errorf("--config: %w", err)
+	}
+	defer in.Close()
+	text, err := io.ReadAll(io.LimitReader(in, BytesMax+1))
+	if err != nil {
+		return nil, fmt.Errorf("--config: %w", err)
+	}
+	if len(text) > BytesMax {
+		return nil, fmt.Errorf("%s has more than %d bytes; check that it is the configuration file", f.path, BytesMax)
+	}
+	entries, wrong := parse(text)
+	if wrong != nil {
+		return nil, f.at(wrong.line, wrong.problem)
+	}
+	for _, e := range entries {
+		if err := f.set(e); err != nil {
+			mistakes = append(mistakes, f.at(e.line, err))
+		}
+	}
+	return mistakes, nil
+}
+
+func (f *File) set(e entry) error {
+	flag, known := f.flags[e.key]
+	if !known {
+		return f.unknown(e)
+	}
+	if first, repeated := f.settings[flag.Name]; repeated {
+		return fmt.Errorf("%s is already set in line %d; remove one of the two", e.key, first.line)
+	}
+	value, err := convert(e, flag, filepath.Dir(f.path))
+	if err != nil {
+		f.settings[flag.Name] = setting{line: e.line}
+		return fmt.Errorf("%s %w", e.key, err)
+	}
+	f.settings[flag.Name] = setting{e.line, value}
+	return nil
+}
+
+func (f *File) at(line int, err error) error { return fmt.Errorf("%s, line %d: %w", f.path, line, err) }
+
+// mention matches a flag in a message, or a quotation, in which flags stay flags.
+var mention = regexp.MustCompile("`[^`]*`|'netbank [^']*'|\"[^\"]*\"|--[a-z][a-z0-9-]*[a-z0-9]")
+
+// Explain rewrites an error about flags for somebody who wrote the file: it names keys, and the line of the first of them.
+func (f *File) Explain(err error) error {
+	if err == nil || f.path == "" {
+		return err
+	}
+	lines := strings.Split(err.Error(), "\n")
+	for i, text := range lines {
+		line, named := 0, false
+		text = mention.ReplaceAllStringFunc(text, func(word string) string {
+			flag, ok := f.flags[strings.TrimPrefix(word, "--")]
+			if !ok || f.given[flag.Name] {
+				return word
+			}
+			if named = true; line == 0 {
+				line = f.settings[flag.Name].line
+			}
+			return flag.Name
+		})
+		switch rest := strings.TrimPrefix(text, "bank: "); {
+		case line > 0:
+			lines[i] = f.at(line, errors.New(rest)).Error()
+		case named:
+			lines[i] = f.path + ": " + rest
+		}
+	}
+	return &explained{strings.Join(lines, "\n"), err}
+}
+
+// explained is an error in other words.
+type explained struct {
+	text  string
+	cause error
+}
+
+func (e *explained) Error() string { return e.text }
+
+func (e *explained) Unwrap() error { return e.cause }

@@ -1,0 +1,56 @@
+package configfile
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// unknown is the error of a key that is no flag.
+func (f *File) unknown(e entry) error {
+	switch {
+	case e.key == flagName:
+		return errors.New("one configuration file cannot include another; write all settings into one")
+	case e.form == mapping:
+		return fmt.Errorf("unknown key %.60q; the file has no sections, so write each key without indentation, such as %s", e.key, f.nearest(e.key+"-"+e.text))
+	}
+	return fmt.Errorf("unknown key %.60q; the nearest known key is %s", e.key, f.nearest(e.key))
+}
+
+// nearest returns the known key that was most likely meant. A key of which a word was left out is as near as a typing error.
+func (f *File) nearest(key string) string {
+	letters := strings.NewReplacer("-", "", "_", "", ".", "", " ", "")
+	key = letters.Replace(strings.ToLower(fmt.Sprintf("%.60s", key)))
+	far := func(name string) int {
+		name = letters.Replace(name)
+		d := distance(key, name)
+		if len(key) >= 3 && strings.Contains(name, key) || strings.HasPrefix(key, name) && 2*len(name) > len(key) {
+			return min(100*d, 100+d)
+		}
+		return 100 * d
+	}
+	names := slices.Sorted(maps.Keys(f.flags))
+	return f.flags[slices.MinFunc(names, func(a, b string) int { return cmp.Compare(far(a), far(b)) })].Name
+}
+
+// distance is the Levenshtein distance.
+func distance(a, b string) int {
+	row := make([]int, len(b)+1)
+	for j := range row {
+		row[j] = j
+	}
+	for i := range len(a) {
+		diagonal := row[0]
+		row[0]++
+		for j := range len(b) {
+			if a[i] != b[j] {
+				diagonal++
+			}
+			diagonal, row[j+1] = row[j+1], min(diagonal, row[j]+1, row[j+1]+1)
+		}
+	}
+	return row[len(b)]
+}
