@@ -18,22 +18,10 @@ var (
 	ErrAmount   = errors.New("money: not an amount")
 )
 
-// exponents maps each accepted currency to its number of decimal places (ISO 4217, 2024).
-var exponents = map[string]int{
-	"AUD": 2, "CAD": 2, "CHF": 2, "CNY": 2, "EUR": 2, "GBP": 2, "HKD": 2, "JPY": 0, "KRW": 0,
-	"KWD": 3, "MOP": 2, "NZD": 2, "SGD": 2, "THB": 2, "TWD": 2, "USD": 2,
-}
-
-// Exponent returns a currency's number of decimal places, and false if the currency is not accepted.
-func Exponent(currency string) (int, bool) {
-	e, ok := exponents[currency]
-	return e, ok
-}
-
 // Parse converts a decimal string such as "128.00" to minor units, 1 to MinorMax. The text may have at most as many
 // decimal places as the currency. Signs, grouping, exponents and spaces are not accepted.
 func Parse(text, currency string) (int64, error) {
-	exponent, ok := exponents[currency]
+	exponent, ok := Exponent(currency)
 	if !ok {
 		return 0, fmt.Errorf("%w: %.8q", ErrCurrency, currency)
 	}
@@ -60,7 +48,7 @@ func Parse(text, currency string) (int64, error) {
 		}
 	}
 	for decimals = max(decimals, 0); decimals < exponent; decimals++ {
-		minor *= 10
+		minor = min(minor, MinorMax+1) * 10 // without overflow
 	}
 	if decimals > exponent {
 		return fail("has too many decimal places")
@@ -103,7 +91,7 @@ func appendGrouped(dst []byte, n int64, grouped bool) []byte {
 }
 
 func appendAmount(dst []byte, minor int64, currency string, grouped bool) []byte {
-	exponent, ok := exponents[currency]
+	exponent, ok := Exponent(currency)
 	if !ok {
 		exponent = 2
 	}

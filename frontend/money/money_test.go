@@ -2,6 +2,7 @@ package money
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -30,9 +31,25 @@ func TestParseTakesDecimalStringsOnly(t *testing.T) {
 	for _, text := range []string{"", "0", "0.00", "-1", "+1", "1e3", "1,000.00", " 1", "1.", ".5", "1.2.3", "1.001", "10000000000.00", "99999999999999999", "١"} {
 		refuse(text, "CNY", ErrAmount)
 	}
+	take("1.2345", "CLF", 12345)
+	take("25000", "VND", 25000)
+	refuse("1844674407370956", "CLF", ErrAmount) // 8,384 minor units after an overflow
 	refuse("1.5", "JPY", ErrAmount)
 	refuse("1.00", "XXX", ErrCurrency)
 	refuse("1.00", "cny", ErrCurrency)
+}
+
+func TestCurrency_ReadsAnyCaseAndNamesWhatWasMeant(t *testing.T) {
+	for text, want := range map[string]string{"HKD": "HKD", " kwd ": "KWD", "ＣＮＹ": "CNY"} {
+		if got, err := Currency(text); got != want || err != nil {
+			t.Errorf("%q: %q, %v", text, got, err)
+		}
+	}
+	for text, want := range map[string]string{"rmb": "write CNY", "人民币": "write CNY", "NTD": "write TWD", "XAU": "such as", "DEM": "such as", "": "such as"} {
+		if _, err := Currency(text); !errors.Is(err, ErrCurrency) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v, want %q", text, err, want)
+		}
+	}
 }
 
 func TestShowGroupsDigits(t *testing.T) {

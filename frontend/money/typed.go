@@ -21,7 +21,7 @@ var (
 // Show writes, zero, full-width characters, commas, spaces or apostrophes between groups of three digits, and the signs
 // of the yuan for CNY.
 func ParseTyped(text, currency string) (int64, error) {
-	if _, ok := exponents[currency]; !ok {
+	if _, ok := Exponent(currency); !ok {
 		return 0, fmt.Errorf("%w: %.8q", ErrCurrency, currency)
 	}
 	var parts []string
