@@ -32,7 +32,7 @@ RACE = -race -tags pebblegozstd
 quick test unit race histories pure system check format lint chaos: export GOFLAGS := $(filter-out -gcflags=all=-dwarf=false,$(shell $(GO) env GOFLAGS 2>/dev/null)) -gcflags=all=-dwarf=false
 
 .DEFAULT_GOAL := help
-.PHONY: help build run rush quick test test-long unit race histories pure system needs check format lint screenshots console-picture generate limits fuzz bench bench-compare chaos chaos-bugs peers clean go-version
+.PHONY: help build install dist run rush quick test test-long unit race histories pure system needs check format lint screenshots console-picture generate limits fuzz bench bench-compare chaos chaos-bugs peers clean go-version
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -44,6 +44,14 @@ go-version:
 
 build: go-version ## build bin/netbank and bin/netbank-lab
 	$(GO) build -o bin/ ./cmd/netbank ./cmd/netbank-lab
+
+PREFIX ?= /usr/local
+install: build ## install both programs, with units and completions: PREFIX=/usr/local DESTDIR=
+	deploy/package/install bin '$(PREFIX)' '$(DESTDIR)'
+
+ARCHS ?= amd64 arm64
+dist: go-version ## write archives, .deb packages and checksums to dist/: ARCHS="amd64 arm64"
+	GO=$(GO) deploy/package/dist $(ARCHS)
 
 run: build ## run a whole bank on this machine, with a shop to try it; as a cluster with NODES=3 WORKERS=2; on PostgreSQL with CORE=postgres
 	exec bin/netbank-lab dev $(if $(NODES),--nodes $(NODES)) $(if $(WORKERS),--workers $(WORKERS)) $(if $(CORE),--core $(CORE))
@@ -144,5 +152,5 @@ chaos-bugs: go-version ## plant bugs into copies of netbank, and show that chaos
 peers: go-version ## check and test the comparison with other limiters (for its table: cd bench/peers && go run .)
 	cd bench/peers && $(GO) vet ./... && $(GO) tool -modfile=$(CURDIR)/.ci/tools.mod staticcheck ./... && $(GO) test ./...
 
-clean: ## remove the built programs, all reports and the demo bank's data
-	rm -rf bin data results
+clean: ## remove the built programs and packages, all reports and the demo bank's data
+	rm -rf bin data dist results

@@ -13,7 +13,6 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
-	"strings"
 	"syscall"
 
 	"github.com/alecthomas/kong"
@@ -60,7 +59,10 @@ type program struct {
 	Chaos    chaos.Command      `cmd:"" help:"Run a cluster under load with random faults, and check that no promise was broken."`
 	Sim      simulate.Command   `cmd:"" help:"Simulate admission control in front of different cores, in virtual time."`
 	Reset    reset              `cmd:"" help:"Delete the demo bank's data."`
-	Version  version            `cmd:"" help:"Print the version."`
+
+	Completion  cli.CompletionCommand `cmd:"" help:"Print the script for shell completion."`
+	Version     cli.VersionCommand    `cmd:"" help:"Print the version."`
+	ShowVersion kong.VersionFlag      `name:"version" help:"Print the version."`
 }
 
 type core struct {
@@ -189,13 +191,6 @@ type reset struct {
 }
 
 func (r *reset) Run() error { return lab.Reset(r.DataDir, r.DryRun, os.Stdout) }
-
-type version struct{}
-
-func (version) Run() error {
-	fmt.Println(strings.Replace(cli.Version(), "netbank", "netbank-lab", 1))
-	return nil
-}
 
 func main() {
 	var p program

@@ -70,16 +70,12 @@ type program struct {
 	Breached      breachedCommand  `cmd:"" help:"Prepare a list of leaked passwords."`
 	Backup        backup           `cmd:"" help:"Back up a running node."`
 	Restore       restore          `cmd:"" help:"Create a data directory from a backup."`
-	Version       version          `cmd:"" help:"Print the version."`
+
+	Completion  cli.CompletionCommand `cmd:"" help:"Print the script for shell completion."`
+	Version     cli.VersionCommand    `cmd:"" help:"Print the version."`
+	ShowVersion kong.VersionFlag      `name:"version" help:"Print the version."`
 
 	Derive agent.Derive `cmd:"" help:"Hash passwords for the node that started this process." hidden:""`
-}
-
-type version struct{}
-
-func (version) Run(t *terminal) error {
-	t.say("%s", cli.Version())
-	return nil
 }
 
 func main() { os.Exit(run(os.Args[1:], openTerminal(os.Stdin))) }

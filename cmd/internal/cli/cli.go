@@ -11,7 +11,6 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
-	"runtime/debug"
 	"strings"
 	"syscall"
 	"time"
@@ -103,19 +102,4 @@ func RunNode(c agent.Config, logger *slog.Logger, again ...string) error {
 		logger.Info("the bank is closed")
 	}
 	return err
-}
-
-// Version returns the commit and the Go version that the program was built from.
-func Version() string {
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return "netbank (unknown build)"
-	}
-	commit := "unknown commit"
-	for _, s := range info.Settings {
-		if s.Key == "vcs.revision" {
-			commit = s.Value[:min(12, len(s.Value))]
-		}
-	}
-	return fmt.Sprintf("netbank %s, %s", commit, info.GoVersion)
 }

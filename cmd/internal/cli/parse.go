@@ -3,9 +3,11 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"os"
 	"reflect"
 
 	"github.com/alecthomas/kong"
+	"github.com/willabides/kongplete"
 
 	"netbank/cmd/internal/agent"
 )
@@ -13,14 +15,20 @@ import (
 // Parser returns the parser of a program's command line.
 func Parser(program any, name, description string, more ...kong.Option) *kong.Kong {
 	options := []kong.Option{
-		kong.Name(name), kong.Description(description), kong.ConfigureHelp(kong.HelpOptions{Compact: true}),
+		kong.Name(name),
+		kong.Vars{"version": versionOf(name)},
+		kong.Description(description), kong.ConfigureHelp(kong.HelpOptions{Compact: true}),
 		kong.NamedMapper("path", kong.MapperFunc(decodePath)),
 	}
 	return kong.Must(program, append(options, more...)...)
 }
 
-// Parse parses a command line. An error names the help of the command that was meant.
+// Parse parses a command line. An error names the help of the command that was meant. If a shell asks for
+// completions, Parse prints them and exits.
 func Parse(parser *kong.Kong, args []string) (*kong.Context, error) {
+	if os.Getenv("COMP_LINE") != "" {
+		kongplete.Complete(parser)
+	}
 	ctx, err := parser.Parse(args)
 	if err == nil {
 		return ctx, nil

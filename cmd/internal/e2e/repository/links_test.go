@@ -77,7 +77,7 @@ func brokenReferences(t *testing.T, tree fs.FS) (broken []string, checked int) {
 		switch {
 		case err != nil:
 			return err
-		case d.IsDir() && slices.Contains([]string{".git", "bin", "data", "results"}, name):
+		case d.IsDir() && slices.Contains([]string{".git", "bin", "data", "dist", "results"}, name):
 			return fs.SkipDir
 		// Recorded data may name the pages of earlier versions, and this file names pages that do not exist.
 		case !d.Type().IsRegular(), strings.Contains(name, "testdata/") && path.Ext(name) != ".md", d.Name() == "links_test.go":

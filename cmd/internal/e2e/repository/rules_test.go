@@ -147,7 +147,7 @@ func TestEveryPackageOpensWithADocComment(t *testing.T) {
 }
 
 func TestTopLevelHoldsOnlyTheFoldersOfTheHouse(t *testing.T) {
-	folders := []string{"frontend", "session", "cluster", "core-adapter", "bench", "cmd", "docs", "deploy", "bin", "data", "results"}
+	folders := []string{"frontend", "session", "cluster", "core-adapter", "bench", "cmd", "docs", "deploy", "bin", "data", "dist", "results"}
 	entries, err := os.ReadDir(root)
 	if err != nil {
 		t.Fatal(err)
@@ -164,7 +164,7 @@ func TestSourcesKeepTheHouseHabits(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		if d.IsDir() && (strings.HasPrefix(d.Name(), ".") && path != root || slices.Contains([]string{"bin", "data", "results"}, d.Name())) {
+		if d.IsDir() && (strings.HasPrefix(d.Name(), ".") && path != root || slices.Contains([]string{"bin", "data", "dist", "results"}, d.Name())) {
 			return filepath.SkipDir
 		}
 		if d.IsDir() || !strings.HasSuffix(path, ".go") {
