@@ -13,7 +13,7 @@ import (
 // columns are those of row. docs/internals/adding-a-command.md says how to fill them.
 var commandTable = indexByBody(
 	// Payments.
-	row((*Command).GetCreatePayment, (*Machine).create, Version, needsNothing, ofPayment),
+	row((*Command).GetCreatePayment, (*Machine).create, Version, createNeeds, ofPayment),
 	row((*Command).GetCancelPayment, (*Machine).cancel, Version, cancelNeeds, ofPayment),
 	row((*Command).GetAuthorise, (*Machine).authorise, Version, authoriseNeeds, ofPaymentAndCustomer),
 	row((*Command).GetNotSent, (*Machine).notSent, Version, needsNothing, ofPayment),
@@ -21,7 +21,7 @@ var commandTable = indexByBody(
 	row((*Command).GetExpire, (*Machine).expire, Version, needsNothing, noSubject),
 
 	// Mandates, their debits, and refunds.
-	row((*Command).GetCreateMandate, (*Machine).createMandate, VersionMandates, needsNothing, ofNewMandate),
+	row((*Command).GetCreateMandate, (*Machine).createMandate, VersionMandates, createMandateNeeds, ofNewMandate),
 	row((*Command).GetConsentMandate, (*Machine).consentMandate, VersionMandates, needsNothing, ofMandateAndCustomer),
 	row((*Command).GetRevokeMandate, (*Machine).revokeMandate, VersionMandates, needsNothing, noSubject),
 	row((*Command).GetExpireMandates, (*Machine).expireMandates, VersionMandates, needsNothing, noSubject),
@@ -59,7 +59,7 @@ var commandTable = indexByBody(
 	// Partners, keys and housekeeping.
 	row((*Command).GetPutPartner, (*Machine).putPartner, Version, putPartnerNeeds, noSubject),
 	row((*Command).GetPutKey, (*Machine).putKey, Version, putKeyNeeds, noSubject),
-	row((*Command).GetReseal, (*Machine).reseal, VersionReseal, needsNothing, noSubject),
+	row((*Command).GetReseal, (*Machine).reseal, VersionReseal, resealNeeds, noSubject),
 	row((*Command).GetOutboxDone, (*Machine).outboxDone, Version, needsNothing, noSubject),
 	row((*Command).GetResendNotice, (*Machine).resendNotice, VersionStatistics, needsNothing, noSubject),
 	row((*Command).GetResumeWebhooks, (*Machine).resumeWebhooks, VersionStatistics, needsNothing, noSubject),

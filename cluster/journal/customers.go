@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"netbank/cluster/journal/command"
 )
@@ -185,6 +186,7 @@ func (m *Machine) factorPassed(c *command.FactorPassed, out *Result) {
 
 // putCustomer adds or replaces a customer's record. The session in force, locks, a block and used codes are kept, and so
 // is a password that the customer has chosen, unless the command resets it or is about another person (see inherit).
+// KeyConflict means that another customer has one of the IBANs for another account number.
 func (m *Machine) putCustomer(c *command.PutCustomer, out *Result) {
 	if m.limits.checkCustomer(c) != nil {
 		out.Verdict = BadCommand
@@ -204,12 +206,19 @@ func (m *Machine) putCustomer(c *command.PutCustomer, out *Result) {
 		out.Verdict = TooMany
 		return
 	}
-	record := customerOf(c)
+	record := customerOf(c, m.version)
+	var old Customer
 	if known {
-		old, ok := m.stored(id)
-		if !ok {
+		var ok bool
+		if old, ok = m.stored(id); !ok {
 			return
 		}
+	}
+	if !m.ibansFree(record.Accounts, old.Accounts) {
+		out.Verdict = KeyConflict
+		return
+	}
+	if known {
 		if out.Verdict = m.inherit(&record, &old, c, slot); out.Verdict != Done {
 			return
 		}
@@ -221,6 +230,7 @@ func (m *Machine) putCustomer(c *command.PutCustomer, out *Result) {
 	} else {
 		m.access.add(&accessRecord{id: id})
 	}
+	m.indexIBANs(record.Accounts, old.Accounts)
 	m.putRecord(&record)
 	m.key = appendUsernameKey(m.key[:0], c.Username)
 	m.value = binary.BigEndian.AppendUint64(m.value[:0], c.Id)
@@ -348,6 +358,8 @@ func (l *Limits) checkCustomer(c *command.PutCustomer) error {
 		switch {
 		case a == nil || !visible(a.Number, 1, l.AccountBytes):
 			return fmt.Errorf("account %d: number must have 1 to %d bytes, without spaces and control characters", i+1, l.AccountBytes)
+		case !visible(a.Iban, 0, l.AccountBytes):
+			return fmt.Errorf("account %d: iban may have %d bytes, without spaces and control characters", i+1, l.AccountBytes)
 		case !validCurrency(a.Currency):
 			return fmt.Errorf("account %d: currency must be three capital letters, such as CNY", i+1)
 		case !readable(a.Label, 0, l.LabelRunes):
@@ -356,6 +368,9 @@ func (l *Limits) checkCustomer(c *command.PutCustomer) error {
 		for _, b := range c.Accounts[:i] {
 			if a.Number == b.Number && a.Currency == b.Currency {
 				return fmt.Errorf("account %d is there twice", i+1)
+			}
+			if a.Iban != "" && a.Iban == b.Iban && a.Currency == b.Currency {
+				return fmt.Errorf("account %d has the iban and the currency of another one", i+1)
 			}
 		}
 	}
@@ -380,9 +395,10 @@ const (
 	customerFormat       = 1
 	customerFormatChosen = 2 // adds at the end when the customer chose the password
 	customerFormatPhone  = 3 // adds, too, where codes are sent; the time is 0 if the customer never chose the password
+	customerFormatIBAN   = 4 // adds, too, the IBAN of each account
 )
 
-func customerOf(c *command.PutCustomer) Customer {
+func customerOf(c *command.PutCustomer, version uint32) Customer {
 	record := Customer{
 		ID: CustomerID(c.Id), Username: c.Username, PasswordSealed: c.PasswordSealed, TOTPSealed: c.TotpSealed,
 		Name: c.Name, ReservedMessage: c.ReservedMessage, Tier: c.Tier, Locale: c.Locale, Accounts: make([]Account, len(c.Accounts)),
@@ -390,6 +406,9 @@ func customerOf(c *command.PutCustomer) Customer {
 	}
 	for i, a := range c.Accounts {
 		record.Accounts[i] = Account{Number: a.Number, Currency: a.Currency, Label: a.Label}
+		if version >= VersionSignIn {
+			record.Accounts[i].IBAN = a.Iban
+		}
 	}
 	return record
 }
@@ -397,9 +416,12 @@ func customerOf(c *command.PutCustomer) Customer {
 // appendCustomer encodes a customer. The accounts come first, because each grant reads them and nothing else.
 func appendCustomer(to []byte, c *Customer) []byte {
 	format := byte(customerFormat)
-	if len(c.PhoneSealed) > 0 {
+	switch {
+	case slices.ContainsFunc(c.Accounts, func(a Account) bool { return a.hasIBAN() }):
+		format = customerFormatIBAN
+	case len(c.PhoneSealed) > 0:
 		format = customerFormatPhone
-	} else if c.PasswordChanged != 0 {
+	case c.PasswordChanged != 0:
 		format = customerFormatChosen
 	}
 	to = append(to, format)
@@ -415,8 +437,13 @@ func appendCustomer(to []byte, c *Customer) []byte {
 	if format != customerFormat {
 		to = binary.AppendUvarint(to, uint64(c.PasswordChanged))
 	}
-	if format == customerFormatPhone {
+	if format >= customerFormatPhone {
 		to = appendText(to, c.PhoneSealed)
+	}
+	if format >= customerFormatIBAN {
+		for _, a := range c.Accounts {
+			to = appendText(to, a.IBAN)
+		}
 	}
 	return to
 }
@@ -427,7 +454,7 @@ const storedTextMax = 1 << 16
 func readCustomer(b []byte) (c Customer, ok bool) {
 	p := parser{rest: b}
 	format := p.byte()
-	if format < customerFormat || format > customerFormatPhone {
+	if format < customerFormat || format > customerFormatIBAN {
 		return c, false
 	}
 	str := func() string { return string(p.text(storedTextMax)) }
@@ -444,8 +471,13 @@ func readCustomer(b []byte) (c Customer, ok bool) {
 	if format != customerFormat {
 		c.PasswordChanged = p.millis()
 	}
-	if format == customerFormatPhone {
+	if format >= customerFormatPhone {
 		c.PhoneSealed = append([]byte(nil), p.text(storedTextMax)...)
+	}
+	if format >= customerFormatIBAN {
+		for i := range c.Accounts {
+			c.Accounts[i].IBAN = str()
+		}
 	}
 	return c, !p.bad && len(p.rest) == 0
 }

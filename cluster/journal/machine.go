@@ -326,6 +326,7 @@ func (m *Machine) putFinished(r *paymentRecord, text []byte) {
 
 // The keys of the Store. The first byte tells the kind of the entry.
 const (
+	keyIBAN        = 'I' // + currency + IBAN: how many customers have that account, and its number
 	keyBlock       = 'b' // + customer: why the online access is blocked
 	keyCustomer    = 'c' // + id: a customer
 	keyDay         = 'd' // + day + partner: statistics

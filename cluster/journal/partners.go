@@ -39,6 +39,10 @@ func (m *Machine) putPartner(c *command.PutPartner, out *Result) {
 	if p.hasExpress() {
 		m.needs(VersionMandates)
 	}
+	if len(c.WebhookSecretSealed) > 0 && m.version >= VersionSignIn {
+		m.needs(VersionSignIn)
+		p.WebhookSecretSealed = slices.Clone(c.WebhookSecretSealed)
+	}
 	m.setPartner(p)
 }
 
@@ -85,6 +89,8 @@ func (l *Limits) checkPartner(c *command.PutPartner) error {
 		return fmt.Errorf("name must have 1 to %d characters, and no control characters", l.NameRunes)
 	case int64(c.OpenPaymentsMax) > int64(l.OpenPayments):
 		return fmt.Errorf("openPaymentsMax is %d; it may be %d", c.OpenPaymentsMax, l.OpenPayments)
+	case len(c.WebhookSecretSealed) > l.SealedBytes:
+		return fmt.Errorf("webhookSecret may have %d bytes when it is sealed", l.SealedBytes)
 	case len(c.Fingerprints) > l.Fingerprints:
 		return fmt.Errorf("the partner has %d fingerprints; %d are possible", len(c.Fingerprints), l.Fingerprints)
 	case len(c.RedirectUris) > l.PartnerURIs || len(c.NotificationUris) > l.PartnerURIs:
@@ -140,6 +146,7 @@ func copyOf(p Partner) Partner {
 	p.RedirectURIs = slices.Clone(p.RedirectURIs)
 	p.NotificationURIs = slices.Clone(p.NotificationURIs)
 	p.DebitMax = slices.Clone(p.DebitMax)
+	p.WebhookSecretSealed = slices.Clone(p.WebhookSecretSealed)
 	return p
 }
 

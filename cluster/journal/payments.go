@@ -37,6 +37,10 @@ func (m *Machine) checkCreate(c *command.CreatePayment, kind Kind, r *paymentRec
 		out.Verdict = BadCommand
 		return nil
 	}
+	if !m.resolveDebtor(c, r) {
+		out.Verdict = ConsentDiffers
+		return nil
+	}
 	r.kind = kind
 	if m.idTaken(r.id) {
 		out.Verdict = NotAllowed

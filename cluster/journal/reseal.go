@@ -58,6 +58,15 @@ func (m *Machine) reseal(c *command.Reseal, out *Result) {
 		if sealed := replaced(m.members.Authority(uint32(c.Id)).Sealed); out.Verdict == Done {
 			m.editMembership().Authority(uint32(c.Id)).Sealed = sealed
 		}
+	case command.Secret_SECRET_WEBHOOK:
+		switch p := m.partnerIndex[PartnerID(c.Id)]; {
+		case m.version < VersionSignIn:
+			out.Verdict = BadCommand
+		case p == nil || c.Id > math.MaxUint32:
+			out.Verdict = NotFound
+		default:
+			p.WebhookSecretSealed = replaced(p.WebhookSecretSealed)
+		}
 	default:
 		out.Verdict = BadCommand
 	}

@@ -50,3 +50,20 @@ func TestReseal_ReplacesTheSecretThatWasOpenedAndNothingElse(t *testing.T) {
 		t.Errorf("the root key is %q, the authority %q", keys[len(keys)-1].Sealed, b.m.Membership().Authority(7).Sealed)
 	}
 }
+
+func TestWebhookSecret_SurvivesASnapshotAndIsResealed(t *testing.T) {
+	b := newBank(t, DefaultLimits())
+	put := partner(1)
+	put.WebhookSecretSealed, put.DebitsPerSecond = []byte("secret"), 7
+	b.must(Done, put)
+	b.must(NotAllowed, resealing(command.Secret_SECRET_WEBHOOK, 1, "another", "new"))
+	b.must(NotFound, resealing(command.Secret_SECRET_WEBHOOK, 1<<32|1, "secret", "new"))
+	b.must(Done, resealing(command.Secret_SECRET_WEBHOOK, 1, "secret", "new"))
+	m, _ := restored(t, b.m, b.store, DefaultLimits())
+	if p, _ := m.Partner(1); string(p.WebhookSecretSealed) != "new" || p.DebitsPerSecond != 7 || p.WebhooksDisabled {
+		t.Errorf("%+v", p)
+	}
+	if KindSince(&Command{Body: &command.Command_PutPartner{PutPartner: put}}) != VersionSignIn {
+		t.Error("an older coordinator would drop the secret")
+	}
+}

@@ -281,13 +281,22 @@ func (l *Live) appendCounters(to []byte) []byte {
 	return to
 }
 
+// The flags of a partner in a snapshot.
+const (
+	partnerDisabled  = 1 << iota
+	partnerHasSecret // which follows the addresses
+)
+
 func appendPartner(to []byte, p *partnerRecord) []byte {
-	disabled := uint64(0)
+	var flags uint64
 	if p.WebhooksDisabled {
-		disabled = 1
+		flags |= partnerDisabled
+	}
+	if len(p.WebhookSecretSealed) > 0 {
+		flags |= partnerHasSecret
 	}
 	for _, v := range [...]uint64{
-		uint64(p.ID), uint64(p.OpenPaymentsMax), uint64(p.CreatesPerSecond), uint64(p.PollsPerSecond), disabled, p.outbox,
+		uint64(p.ID), uint64(p.OpenPaymentsMax), uint64(p.CreatesPerSecond), uint64(p.PollsPerSecond), flags, p.outbox,
 		uint64(len(p.Fingerprints)), uint64(len(p.RedirectURIs)), uint64(len(p.NotificationURIs)),
 	} {
 		to = binary.AppendUvarint(to, v)
@@ -301,6 +310,9 @@ func appendPartner(to []byte, p *partnerRecord) []byte {
 	}
 	for _, uri := range p.NotificationURIs {
 		to = appendText(to, uri)
+	}
+	if flags&partnerHasSecret != 0 {
+		to = appendText(to, p.WebhookSecretSealed)
 	}
 	if p.hasExpress() {
 		to = binary.AppendUvarint(to, uint64(p.DebitsPerSecond))

@@ -262,7 +262,9 @@ func (t *tables) readPartner(p *parser) bool {
 	var record Partner
 	record.ID = PartnerID(p.atMost(math.MaxUint32))
 	record.OpenPaymentsMax, record.CreatesPerSecond = uint32(p.atMost(math.MaxUint32)), uint32(p.atMost(math.MaxUint32))
-	record.PollsPerSecond, record.WebhooksDisabled = uint32(p.atMost(math.MaxUint32)), p.atMost(1) == 1
+	record.PollsPerSecond = uint32(p.atMost(math.MaxUint32))
+	flags := p.atMost(partnerDisabled | partnerHasSecret)
+	record.WebhooksDisabled = flags&partnerDisabled != 0
 	outbox := p.atMost(math.MaxInt64)
 	fingerprints, redirects, notifications := p.atMost(snapshotRecord), p.atMost(snapshotRecord), p.atMost(snapshotRecord)
 	record.Name = string(p.text(snapshotRecord))
@@ -279,6 +281,10 @@ func (t *tables) readPartner(p *parser) bool {
 	}
 	for ; notifications > 0 && !p.bad; notifications-- {
 		record.NotificationURIs = append(record.NotificationURIs, string(p.text(snapshotRecord)))
+	}
+	if flags&partnerHasSecret != 0 {
+		record.WebhookSecretSealed = []byte(string(p.text(snapshotRecord)))
+		p.bad = p.bad || len(record.WebhookSecretSealed) == 0
 	}
 	if len(p.rest) > 0 {
 		record.DebitsPerSecond = uint32(p.atMost(math.MaxUint32))

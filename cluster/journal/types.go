@@ -280,6 +280,7 @@ type Account struct {
 	Number   string
 	Currency string
 	Label    string
+	IBAN     string // by which partners may name it; empty if it has none
 }
 
 // Customer is a copy of a customer's record. The sealed parts open only with the key-encryption key.
@@ -332,6 +333,8 @@ type Partner struct {
 	WebhooksDisabled bool
 	DebitMax         []Money // the largest debit under a mandate, by currency; in other currencies there are no mandates
 	DebitsPerSecond  uint32  // debits and refunds, for the whole cluster; 0 means the default
+	// WebhookSecretSealed is the secret of signatures v1; empty if there is none. Workers do not get it.
+	WebhookSecretSealed []byte
 }
 
 // DebitMaxIn returns the partner's largest debit in a currency, or 0 if it may have no mandates in it.

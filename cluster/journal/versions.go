@@ -138,7 +138,28 @@ func closeContradictionsNeeds(c *command.CloseContradictions) versions {
 	return firstVersion
 }
 
+func createNeeds(c *command.CreatePayment) versions {
+	if c.GetDebtorIban() {
+		return effectiveFrom(VersionSignIn)
+	}
+	return firstVersion
+}
+
+func createMandateNeeds(c *command.CreateMandate) versions { return createNeeds(c.GetRequest()) }
+
+func resealNeeds(c *command.Reseal) versions {
+	if c.GetSecret() == command.Secret_SECRET_WEBHOOK {
+		return knownFrom(VersionSignIn)
+	}
+	return firstVersion
+}
+
 func putCustomerNeeds(c *command.PutCustomer) versions {
+	for _, a := range c.GetAccounts() {
+		if a.GetIban() != "" {
+			return knownFrom(VersionSignIn)
+		}
+	}
 	switch c.GetPerson() {
 	case command.Person_PERSON_UNSPECIFIED:
 		return effectiveFrom(VersionCustomers)
@@ -202,6 +223,9 @@ func putPolicyNeeds(c *command.PutPolicy) versions {
 }
 
 func putPartnerNeeds(c *command.PutPartner) versions {
+	if len(c.GetWebhookSecretSealed()) > 0 {
+		return knownFrom(VersionSignIn)
+	}
 	if len(c.GetDebitMax()) > 0 || c.GetDebitsPerSecond() != 0 {
 		return knownFrom(VersionMandates)
 	}

@@ -408,6 +408,7 @@ const (
 	Secret_SECRET_PHONE       Secret = 3 // the same
 	Secret_SECRET_ROOT_KEY    Secret = 4 // the root key with the id
 	Secret_SECRET_AUTHORITY   Secret = 5 // the nodes' certificate authority with the id
+	Secret_SECRET_WEBHOOK     Secret = 6 // of the partner with the id; from Batch.version 17 on
 )
 
 // Enum value maps for Secret.
@@ -419,6 +420,7 @@ var (
 		3: "SECRET_PHONE",
 		4: "SECRET_ROOT_KEY",
 		5: "SECRET_AUTHORITY",
+		6: "SECRET_WEBHOOK",
 	}
 	Secret_value = map[string]int32{
 		"SECRET_UNSPECIFIED": 0,
@@ -427,6 +429,7 @@ var (
 		"SECRET_PHONE":       3,
 		"SECRET_ROOT_KEY":    4,
 		"SECRET_AUTHORITY":   5,
+		"SECRET_WEBHOOK":     6,
 	}
 )
 
@@ -1805,8 +1808,10 @@ type PutPartner struct {
 	// Both from Batch.version 15 on.
 	DebitMax        []*Money `protobuf:"bytes,10,rep,name=debit_max,json=debitMax,proto3" json:"debit_max,omitempty"`                         // the largest debit under a mandate, by currency; none: the partner has no mandates
 	DebitsPerSecond uint32   `protobuf:"varint,11,opt,name=debits_per_second,json=debitsPerSecond,proto3" json:"debits_per_second,omitempty"` // debits and refunds, for the whole cluster
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The secret of webhook signatures v1, sealed under the key-encryption key; empty: none. From Batch.version 17 on.
+	WebhookSecretSealed []byte `protobuf:"bytes,12,opt,name=webhook_secret_sealed,json=webhookSecretSealed,proto3" json:"webhook_secret_sealed,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *PutPartner) Reset() {
@@ -1914,6 +1919,13 @@ func (x *PutPartner) GetDebitsPerSecond() uint32 {
 		return x.DebitsPerSecond
 	}
 	return 0
+}
+
+func (x *PutPartner) GetWebhookSecretSealed() []byte {
+	if x != nil {
+		return x.WebhookSecretSealed
+	}
+	return nil
 }
 
 type Money struct {
@@ -2108,6 +2120,7 @@ type Account struct {
 	Number        string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"`
 	Currency      string                 `protobuf:"bytes,2,opt,name=currency,proto3" json:"currency,omitempty"`
 	Label         string                 `protobuf:"bytes,3,opt,name=label,proto3" json:"label,omitempty"`
+	Iban          string                 `protobuf:"bytes,4,opt,name=iban,proto3" json:"iban,omitempty"` // by which partners may name the account; from Batch.version 17 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2159,6 +2172,13 @@ func (x *Account) GetCurrency() string {
 func (x *Account) GetLabel() string {
 	if x != nil {
 		return x.Label
+	}
+	return ""
+}
+
+func (x *Account) GetIban() string {
+	if x != nil {
+		return x.Iban
 	}
 	return ""
 }
@@ -2241,6 +2261,7 @@ type CreatePayment struct {
 	NokRedirectUri  string                 `protobuf:"bytes,13,opt,name=nok_redirect_uri,json=nokRedirectUri,proto3" json:"nok_redirect_uri,omitempty"`
 	NotificationUri string                 `protobuf:"bytes,14,opt,name=notification_uri,json=notificationUri,proto3" json:"notification_uri,omitempty"`
 	ExpiresMs       int64                  `protobuf:"varint,15,opt,name=expires_ms,json=expiresMs,proto3" json:"expires_ms,omitempty"`
+	DebtorIban      bool                   `protobuf:"varint,16,opt,name=debtor_iban,json=debtorIban,proto3" json:"debtor_iban,omitempty"` // debtor_account is an IBAN, and stands for the account that has it; ignored before Batch.version 17
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -2378,6 +2399,13 @@ func (x *CreatePayment) GetExpiresMs() int64 {
 		return x.ExpiresMs
 	}
 	return 0
+}
+
+func (x *CreatePayment) GetDebtorIban() bool {
+	if x != nil {
+		return x.DebtorIban
+	}
+	return false
 }
 
 type CancelPayment struct {
@@ -7969,7 +7997,7 @@ const file_journal_proto_rawDesc = "" +
 	"noteBackup\x12D\n" +
 	"\rresend_notice\x18{ \x01(\v2\x1d.netbank.journal.ResendNoticeH\x00R\fresendNotice\x12J\n" +
 	"\x0fresume_webhooks\x18| \x01(\v2\x1f.netbank.journal.ResumeWebhooksH\x00R\x0eresumeWebhooksB\x06\n" +
-	"\x04body\"\xb8\x03\n" +
+	"\x04body\"\xec\x03\n" +
 	"\n" +
 	"PutPartner\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x12\n" +
@@ -7983,7 +8011,8 @@ const file_journal_proto_rawDesc = "" +
 	"\x11webhooks_disabled\x18\t \x01(\bR\x10webhooksDisabled\x123\n" +
 	"\tdebit_max\x18\n" +
 	" \x03(\v2\x16.netbank.journal.MoneyR\bdebitMax\x12*\n" +
-	"\x11debits_per_second\x18\v \x01(\rR\x0fdebitsPerSecond\"9\n" +
+	"\x11debits_per_second\x18\v \x01(\rR\x0fdebitsPerSecond\x122\n" +
+	"\x15webhook_secret_sealed\x18\f \x01(\fR\x13webhookSecretSealed\"9\n" +
 	"\x05Money\x12\x14\n" +
 	"\x05minor\x18\x01 \x01(\x03R\x05minor\x12\x1a\n" +
 	"\bcurrency\x18\x02 \x01(\tR\bcurrency\"\x9f\x03\n" +
@@ -8001,16 +8030,17 @@ const file_journal_proto_rawDesc = "" +
 	"\fphone_sealed\x18\n" +
 	" \x01(\fR\vphoneSealed\x12%\n" +
 	"\x0ereset_password\x18\x14 \x01(\bR\rresetPassword\x12/\n" +
-	"\x06person\x18\x15 \x01(\x0e2\x17.netbank.journal.PersonR\x06person\"S\n" +
+	"\x06person\x18\x15 \x01(\x0e2\x17.netbank.journal.PersonR\x06person\"g\n" +
 	"\aAccount\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x1a\n" +
 	"\bcurrency\x18\x02 \x01(\tR\bcurrency\x12\x14\n" +
-	"\x05label\x18\x03 \x01(\tR\x05label\"Q\n" +
+	"\x05label\x18\x03 \x01(\tR\x05label\x12\x12\n" +
+	"\x04iban\x18\x04 \x01(\tR\x04iban\"Q\n" +
 	"\x06PutKey\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x16\n" +
 	"\x06sealed\x18\x02 \x01(\fR\x06sealed\x12\x1f\n" +
 	"\vper_partner\x18\x03 \x01(\bR\n" +
-	"perPartner\"\xa4\x04\n" +
+	"perPartner\"\xc5\x04\n" +
 	"\rCreatePayment\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\x12\x18\n" +
@@ -8032,7 +8062,9 @@ const file_journal_proto_rawDesc = "" +
 	"\x10nok_redirect_uri\x18\r \x01(\tR\x0enokRedirectUri\x12)\n" +
 	"\x10notification_uri\x18\x0e \x01(\tR\x0fnotificationUri\x12\x1d\n" +
 	"\n" +
-	"expires_ms\x18\x0f \x01(\x03R\texpiresMs\"d\n" +
+	"expires_ms\x18\x0f \x01(\x03R\texpiresMs\x12\x1f\n" +
+	"\vdebtor_iban\x18\x10 \x01(\bR\n" +
+	"debtorIban\"d\n" +
 	"\rCancelPayment\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\x12\x18\n" +
@@ -8532,14 +8564,15 @@ const file_journal_proto_rawDesc = "" +
 	"\x05Lever\x12\x15\n" +
 	"\x11LEVER_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rLEVER_WORKERS\x10\x01\x12\x0f\n" +
-	"\vLEVER_LEVEL\x10\x02*\x83\x01\n" +
+	"\vLEVER_LEVEL\x10\x02*\x97\x01\n" +
 	"\x06Secret\x12\x16\n" +
 	"\x12SECRET_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fSECRET_PASSWORD\x10\x01\x12\x0f\n" +
 	"\vSECRET_TOTP\x10\x02\x12\x10\n" +
 	"\fSECRET_PHONE\x10\x03\x12\x13\n" +
 	"\x0fSECRET_ROOT_KEY\x10\x04\x12\x14\n" +
-	"\x10SECRET_AUTHORITY\x10\x05B!Z\x1fnetbank/cluster/journal/commandb\x06proto3"
+	"\x10SECRET_AUTHORITY\x10\x05\x12\x12\n" +
+	"\x0eSECRET_WEBHOOK\x10\x06B!Z\x1fnetbank/cluster/journal/commandb\x06proto3"
 
 var (
 	file_journal_proto_rawDescOnce sync.Once
