@@ -9,9 +9,99 @@ import (
 // and of the longest IBAN.
 const accountMax = 34
 
-// readIBAN returns an IBAN (ISO 13616) in its electronic format: capital letters, no spaces. It checks the structure
+// numberMax is the length of the longest number of a customer's account, in digits (ISO 8583, field 2).
+const numberMax = 19
+
+// account reads a reference to an account, and the currency in it. The Berlin Group's bban and pan count only without iban
+// and other, beside which clients send them as another name of the same account.
+func (o *order) account(s *scanner, field uint32, name string, into, currency *string) error {
+	if err := o.once(s, field, name); err != nil {
+		return err
+	}
+	if s.peek() != '{' {
+		return badField(name, "must be an object with iban, bban, pan or other")
+	}
+	var ids, numbers []string
+	err := s.object(func(s *scanner, member []byte) error {
+		kind := string(member)
+		if s.peek() == 'n' || kind != "iban" && kind != "other" && kind != "bban" && kind != "pan" && kind != "currency" {
+			return s.skip()
+		}
+		text, err := identification(s, name, kind != "other")
+		if err != nil {
+			return err
+		}
+		switch kind {
+		case "iban":
+			text, err = ParseIBAN(text)
+			ids = append(ids, text)
+		case "other":
+			text, err = readOther(text)
+			ids = append(ids, text)
+		case "currency":
+			*currency = strings.ToUpper(text)
+		default:
+			numbers = append(numbers, strings.ReplaceAll(text, " ", ""))
+		}
+		if err != nil {
+			return badField(name, "%s", err)
+		}
+		return nil
+	})
+	switch {
+	case err != nil:
+		return err
+	case len(ids) == 1:
+		*into = ids[0]
+	case len(ids) > 1 || len(numbers) != 1:
+		return badField(name, "must contain one of iban, bban, pan and other, once")
+	default:
+		if *into, err = readOther(numbers[0]); err != nil {
+			return badField(name, "%s", err)
+		}
+	}
+	return nil
+}
+
+// identification reads a string. Unless plain, it also reads {"identification": "…"}.
+func identification(s *scanner, name string, plain bool) (string, error) {
+	if !plain && s.peek() == '{' {
+		text, given := "", 0
+		err := s.object(func(s *scanner, member []byte) (err error) {
+			if string(member) != "identification" {
+				return s.skip()
+			}
+			given++
+			text, err = identification(s, name, true)
+			return err
+		})
+		if err == nil && given != 1 {
+			err = badField(name, "other must contain identification, once")
+		}
+		return text, err
+	}
+	if s.peek() != '"' {
+		return "", badField(name, "an account's identification and currency must be strings")
+	}
+	text, err := s.text()
+	return string(text), err
+}
+
+// debtor reads debtorAccount. It refuses what no customer's account can be: nobody could confirm the payment.
+func (o *order) debtor(s *scanner) error {
+	if err := o.account(s, fieldDebtorAccount, "debtorAccount", &o.debtorAccount, &o.accountCurrencies[1]); err != nil {
+		return err
+	}
+	o.debtorAccount = strings.ToUpper(strings.ReplaceAll(o.debtorAccount, "-", ""))
+	if number := o.debtorAccount; !isIBAN(number) && (number == "" || len(number) > numberMax || strings.Trim(number, "0123456789") != "") {
+		return badField("debtorAccount", "must be an IBAN or an account number of 1 to %d digits; leave it out to let the customer choose", numberMax)
+	}
+	return nil
+}
+
+// ParseIBAN returns an IBAN (ISO 13616) in its electronic format: capital letters, no spaces. It checks the structure
 // and the two check digits, but not the length that the IBAN's country prescribes: the core knows its accounts.
-func readIBAN(text string) (string, error) {
+func ParseIBAN(text string) (string, error) {
 	iban := strings.ToUpper(strings.ReplaceAll(text, " ", ""))
 	if len(iban) < 15 || len(iban) > accountMax {
 		return "", fmt.Errorf("an IBAN has 15 to %d characters, this one has %d", accountMax, len(iban))
@@ -45,7 +135,10 @@ func ibanRemainder(iban string) int {
 }
 
 func isIBAN(account string) bool {
-	iban, err := readIBAN(account)
+	if account == "" || account[0] < 'A' { // without the cost of an error
+		return false
+	}
+	iban, err := ParseIBAN(account)
 	return err == nil && iban == account
 }
 

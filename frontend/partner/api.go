@@ -133,6 +133,9 @@ type Config struct {
 	Campaigns Campaigns
 	// Reports makes monthly reports; nil means that their path does not exist.
 	Reports *report.Source
+	// Currencies are the codes of ISO 4217 in which payments and mandates can be created; empty means CNY, EUR, GBP, JPY
+	// and USD.
+	Currencies []string
 	// Location is the bank's time zone, in which the days of mandates are counted; nil means UTC.
 	Location *time.Location
 	// PublicURL is the address of the customer pages, such as https://pay.bank.example. A slash at its end is ignored.
@@ -151,30 +154,31 @@ type Config struct {
 
 // API answers the requests of partners. Handler and Server may be used for several listeners.
 type API struct {
-	bank      Bank
-	mandates  Mandates
-	campaigns Campaigns
-	reports   *report.Source
-	location  *time.Location
-	links     Links
-	keys      PartnerKeys
-	logger    *slog.Logger
-	clock     func() time.Time
-	limits    Limits
-	payURL    string // everything before the payment's id
-	outages   func() []Outage
-	sheds     func() bool
-	verdict   func() verdict.Verdict // may be nil
-	partners  *registry
-	creates   *singleflight
-	metrics   *metrics
-	requests  *edge.Metrics
-	refused   *edge.Refusals
-	answers   *edge.Recent[Answer]
-	open      retryEstimator // of all partners
-	hardening edge.Headers
-	started   time.Time // zero of the clock that the quotas use
-	handler   fasthttp.RequestHandler
+	bank       Bank
+	mandates   Mandates
+	campaigns  Campaigns
+	reports    *report.Source
+	location   *time.Location
+	currencies []string
+	links      Links
+	keys       PartnerKeys
+	logger     *slog.Logger
+	clock      func() time.Time
+	limits     Limits
+	payURL     string // everything before the payment's id
+	outages    func() []Outage
+	sheds      func() bool
+	verdict    func() verdict.Verdict // may be nil
+	partners   *registry
+	creates    *singleflight
+	metrics    *metrics
+	requests   *edge.Metrics
+	refused    *edge.Refusals
+	answers    *edge.Recent[Answer]
+	open       retryEstimator // of all partners
+	hardening  edge.Headers
+	started    time.Time // zero of the clock that the quotas use
+	handler    fasthttp.RequestHandler
 	// fingerprint identifies the caller by its client certificate. Tests without TLS replace it.
 	fingerprint func(ctx *fasthttp.RequestCtx) (*caller, error)
 
@@ -203,7 +207,10 @@ func New(cfg Config) (*API, error) {
 		bank: cfg.Bank, links: cfg.Links, keys: cfg.PartnerKeys, logger: cfg.Logger, clock: clock,
 		limits: cfg.Limits.withDefaults(), mandates: cfg.Mandates, reports: cfg.Reports, location: cmp.Or(cfg.Location, time.UTC),
 		payURL: publicURL + "/pay/", outages: cfg.Outages, sheds: cfg.Sheds, verdict: cfg.Verdict, hardening: newSecurityHeaders(),
-		campaigns: cfg.Campaigns,
+		campaigns: cfg.Campaigns, currencies: slices.Clone(cfg.Currencies),
+	}
+	if len(a.currencies) == 0 {
+		a.currencies = defaultCurrencies
 	}
 	if a.sheds == nil {
 		a.sheds = func() bool { return false }

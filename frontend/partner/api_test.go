@@ -130,9 +130,9 @@ func TestErrorsOutsideHandlersAreProblemDocuments(t *testing.T) {
 	}
 }
 
-func TestRequestIDMustBeAUUID(t *testing.T) {
+func TestRequestIDMustBeOneVisibleWord(t *testing.T) {
 	h := newFixture(t, newBank(t), nil, edge.Limits{})
-	for _, bad := range []string{"1", strings.Repeat("g", 36), someUUID + "0", "{" + someUUID + "}"} {
+	for _, bad := range []string{"1", strings.Repeat("g", 129), someUUID + " 0", "订单订单订单"} {
 		r := h.call("GET", "/discovery/status", "", "X-Request-ID", bad)
 		expect(t, r, 400, "FORMAT_ERROR")
 		if r.Header.Get("X-Request-ID") == bad {

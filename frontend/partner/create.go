@@ -1,7 +1,6 @@
 package partner
 
 import (
-	"bytes"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -21,15 +20,11 @@ import (
 
 // Headers that only a create uses.
 const (
-	headerIdempotencyKey  = "Idempotency-Key"
 	headerReplayed        = "Idempotency-Replayed"
 	headerRedirectURI     = "TPP-Redirect-URI"
 	headerNokRedirectURI  = "TPP-Nok-Redirect-URI"
 	headerNotificationURI = "TPP-Notification-URI"
 )
-
-// idempotencyKeyMax is the length of the longest Idempotency-Key, in bytes.
-const idempotencyKeyMax = 128
 
 // addresses are the partner's addresses for one payment: where the customer's browser returns to after a payment, where
 // it returns to if nothing was paid, and where webhooks are sent.
@@ -45,7 +40,7 @@ type creation struct {
 
 func (a *API) create(ctx *fasthttp.RequestCtx, p *partner) {
 	a.createWith(ctx, p, func(body []byte, now journal.Millis) (c creation, err error) {
-		c.order, err = readOrder(body, acceptedCurrencies, now)
+		c.order, err = readOrder(body, a.currencies, now, a.offset(now))
 		return c, err
 	})
 }
@@ -86,23 +81,6 @@ func (a *API) createWith(ctx *fasthttp.RequestCtx, p *partner, read func(body []
 		return
 	}
 	a.writeCreated(ctx, p, a.submitCreate(fl, p, &c), false)
-}
-
-// idempotencyKey checks the headers that every POST needs, and returns its key. Otherwise it answers the request and
-// reports false.
-func (a *API) idempotencyKey(ctx *fasthttp.RequestCtx) ([]byte, bool) {
-	if !isJSON(ctx.Request.Header.ContentType()) {
-		a.problem(ctx, problemMediaType)
-		return nil, false
-	}
-	key, err := single(&ctx.Request.Header, headerIdempotencyKey)
-	if err == nil && !validKey(key) {
-		err = badField(headerIdempotencyKey, "is required and has 1 to 128 visible ASCII characters; use a new key for each payment, and the same key to repeat a call")
-	}
-	if err != nil {
-		a.badRequest(ctx, err)
-	}
-	return key, err == nil
 }
 
 func (a *API) badRequest(ctx *fasthttp.RequestCtx, err error) {
@@ -192,7 +170,12 @@ func (a *API) answerOf(id journal.PaymentID, o *order, res journal.Result, err e
 		return answer{problem: problemBankFull}
 	case journal.NotFound:
 		return answer{problem: problemBadCert} // the partner was removed a moment ago
+	case journal.ConsentDiffers:
+		return answer{problem: problemFormat, detail: "debtorAccount: the bank knows no account in " + o.currency + " by this IBAN; give the account's number as bban, or leave the field out to let the customer choose"}
 	case journal.BadCommand:
+		if o.overdue {
+			return answer{problem: problemParameter, detail: notToday(a.today())}
+		}
 		if o.seen&fieldExpiresAt != 0 {
 			// readOrder leaves this check to the journal, which looks at the key first. So a repeat gets its answer
 			// even after expiresAt.
@@ -316,7 +299,7 @@ func createCommand(id journal.PaymentID, by journal.PartnerID, fl *pendingCreate
 	request := &command.CreatePayment{
 		PaymentId: ids[16:32:32], Partner: uint32(by), IdempotencyKey: ids[32:48:48], RequestHash: ids[48:64:64],
 		AmountMinor: o.minor, Currency: o.currency, CreditorAccount: o.creditorAccount, CreditorName: o.creditorName,
-		DebtorAccount: o.debtorAccount, EndToEndId: o.endToEndID, Remittance: o.remittance, RedirectUri: to.redirect,
+		DebtorAccount: o.debtorAccount, DebtorIban: isIBAN(o.debtorAccount), EndToEndId: o.endToEndID, Remittance: o.remittance, RedirectUri: to.redirect,
 		NokRedirectUri: to.nok, NotificationUri: to.notification, ExpiresMs: int64(o.expires),
 	}
 	if c.mandate != nil {
@@ -365,35 +348,6 @@ func readAddress(header *fasthttp.RequestHeader, name string, registered callbac
 		return "", badField(name, "%s", err)
 	}
 	return address, nil
-}
-
-// single returns a header's value, or nil if there is none. It refuses a header that is given twice, as a field of the
-// body: a proxy between the partner and the bank may have added one, and each repeat might count as another request.
-func single(header *fasthttp.RequestHeader, name string) ([]byte, error) {
-	switch all := header.PeekAll(name); len(all) {
-	case 0:
-		return nil, nil
-	case 1:
-		return all[0], nil
-	}
-	return nil, badField(name, "is given twice")
-}
-
-func validKey(key []byte) bool {
-	if len(key) == 0 || len(key) > idempotencyKeyMax {
-		return false
-	}
-	for _, c := range key {
-		if c <= ' ' || c >= 0x7f {
-			return false
-		}
-	}
-	return true
-}
-
-func isJSON(contentType []byte) bool {
-	media, _, _ := bytes.Cut(contentType, []byte(";"))
-	return bytes.EqualFold(bytes.TrimSpace(media), []byte("application/json"))
 }
 
 // hashKey identifies an idempotency key together with its partner.

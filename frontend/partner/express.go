@@ -2,6 +2,7 @@ package partner
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -33,7 +34,10 @@ var (
 
 // readExpress decodes and checks the body of a debit or refund, by the rules of readOrder. It refuses the fields that the
 // parent fixes: a partner that sends them expects something that would not happen.
-func readExpress(body []byte, route *expressRoute) (order, error) {
+//
+// It refuses nothing that may be a repeat: not a currency that the bank no longer lists, and not a requestedExecutionDate of
+// the last days, which is due.
+func readExpress(body []byte, route *expressRoute, today journal.Day) (order, error) {
 	var o order
 	err := readBody(body, func(s *scanner, name []byte) error {
 		switch string(name) {
@@ -49,13 +53,14 @@ func readExpress(body []byte, route *expressRoute) (order, error) {
 		}
 		return o.member(s, name)
 	})
-	switch {
-	case err != nil:
+	if err != nil {
 		return o, err
-	case route == debits && o.seen&fieldEndToEnd == 0:
-		return o, missingField("endToEndIdentification")
 	}
-	return o, o.checkAmount(&instructedAmount, acceptedCurrencies)
+	if route == debits {
+		o.endToEndID = cmp.Or(o.endToEndID, notProvided)
+	}
+	err = cmp.Or(o.checkAmount(&instructedAmount, nil), o.joinRemittance(), o.checkExecutionDate(today))
+	return o, err
 }
 
 // express returns the handler that makes a debit or refund. It looks nothing up, and refuses no sound request by itself:
@@ -96,7 +101,7 @@ func (a *API) expressRequest(ctx *fasthttp.RequestCtx, p *partner, route *expres
 	if x.Key, ok = a.idempotencyKey(ctx); !ok {
 		return x, false
 	}
-	o, err := readExpress(ctx.PostBody(), route)
+	o, err := readExpress(ctx.PostBody(), route, a.today())
 	if err == nil {
 		x.NotificationURI, err = readAddress(&ctx.Request.Header, headerNotificationURI, p.notifications)
 	}

@@ -165,7 +165,6 @@ func TestBadDebitOrRefundNamesTheFieldAndStoresNothing(t *testing.T) {
 			t.Errorf("%s: %d %s", body, r.StatusCode, r.body)
 		}
 	}
-	f(debit, refundJSON("1"), "endToEndIdentification: is required")
 	f(refund, debitJSON("1"), "endToEndIdentification: is taken from the original payment")
 	for path, body := range map[string]string{debit: debitJSON("1"), refund: refundJSON("1")} {
 		with := func(from, to string) string { return strings.Replace(body, from, to, 1) }
@@ -208,7 +207,7 @@ func FuzzReadExpress(f *testing.F) {
 	f.Add([]byte(refundJSON("0.01")), true)
 	f.Add([]byte(`{"remittanceInformationUnstructured":"\u978b \ud83d\ude00","instructedAmount":{"currency":"JPY","amount":"1","x":[]}}`), true)
 	f.Fuzz(func(t *testing.T, body []byte, refund bool) {
-		o, err := readExpress(body, map[bool]*expressRoute{false: debits, true: refunds}[refund])
+		o, err := readExpress(body, map[bool]*expressRoute{false: debits, true: refunds}[refund], journal.DayOf(testNow, 0))
 		if err != nil {
 			return
 		}

@@ -17,7 +17,7 @@ import (
 
 func (a *API) createMandate(ctx *fasthttp.RequestCtx, p *partner) {
 	a.createWith(ctx, p, func(body []byte, now journal.Millis) (creation, error) {
-		return readMandate(body, acceptedCurrencies, now, journal.OffsetOf(now.Time().In(a.location)))
+		return readMandate(body, a.currencies, now, a.offset(now))
 	})
 }
 

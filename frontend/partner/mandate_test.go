@@ -262,7 +262,7 @@ func FuzzReadMandate(f *testing.F) {
 	f.Fuzz(func(t *testing.T, body []byte) {
 		const offset = 8 * 60 * 60
 		now := bankTime(t, "2027-11-11 12:00:00")
-		c, err := readMandate(body, acceptedCurrencies, now, offset)
+		c, err := readMandate(body, defaultCurrencies, now, offset)
 		if err != nil {
 			return
 		}
@@ -270,6 +270,9 @@ func FuzzReadMandate(f *testing.F) {
 			t.Fatalf("%q is accepted, but is not JSON", body)
 		}
 		res, err := newBankAt(t, now).apply(createCommand(newPaymentID(now), 1, &pendingCreate{}, &c))
+		if res.Verdict == journal.ConsentDiffers && isIBAN(c.debtorAccount) {
+			return
+		}
 		if past := c.expires <= now || c.mandate.validTo < journal.DayOf(now, offset); err != nil || (res.Verdict == journal.BadCommand) != past {
 			t.Fatalf("%q: %v %v", body, res.Verdict, err)
 		}

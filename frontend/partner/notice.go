@@ -71,7 +71,7 @@ func (r *noticeReader) member(s *scanner, name []byte) error {
 		}
 		return s.array(r.step)
 	}
-	return s.skip()
+	return skipUnknown(s, name, noticeFields)
 }
 
 func (r *noticeReader) step(s *scanner) error {
@@ -111,7 +111,7 @@ func (r *noticeReader) step(s *scanner) error {
 }
 
 // instant reads an RFC 3339 time, as milliseconds since 1970.
-func (o *order) instant(s *scanner, field uint16, name string, into *int64) error {
+func (o *order) instant(s *scanner, field uint32, name string, into *int64) error {
 	const want = "is not an RFC 3339 time such as 2026-11-11T00:00:00+08:00"
 	var text string
 	if s.peek() != '"' {
@@ -129,7 +129,7 @@ func (o *order) instant(s *scanner, field uint16, name string, into *int64) erro
 }
 
 // number reads a number from 0 to most.
-func (o *order) number(s *scanner, field uint16, name string, most int) (float64, error) {
+func (o *order) number(s *scanner, field uint32, name string, most int) (float64, error) {
 	if o.seen&field != 0 {
 		return 0, badField(name, "is given twice")
 	}

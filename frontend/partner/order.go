@@ -1,12 +1,12 @@
 package partner
 
 import (
+	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
-	"unicode"
 	"unicode/utf8"
 
 	"netbank/cluster/journal"
@@ -23,21 +23,29 @@ const (
 	expiresMax    = 24 * time.Hour   // how far away expiresAt may be
 )
 
-var acceptedCurrencies = []string{"CNY", "EUR", "GBP", "JPY", "USD"}
+// defaultCurrencies are accepted if Config.Currencies is empty.
+var defaultCurrencies = []string{"CNY", "EUR", "GBP", "JPY", "USD"}
+
+// notProvided is what ISO 20022 messages have in the place of an endToEndIdentification that the sender has left out.
+const notProvided = "NOTPROVIDED"
 
 // order is the body of a create.
 type order struct {
-	seen            uint16
-	endToEndID      string
-	amount          string
-	currency        string
-	minor           int64
-	creditorAccount string
-	creditorName    string
-	debtorAccount   string
-	remittance      string
-	expiresAt       string
-	expires         journal.Millis
+	seen              uint32
+	endToEndID        string
+	amount            string
+	currency          string
+	minor             int64
+	creditorAccount   string
+	creditorName      string
+	debtorAccount     string
+	remittance        string
+	expiresAt         string
+	expires           journal.Millis
+	executionDate     journal.Day
+	overdue           bool      // executionDate is over, so the request can only be a repeat
+	moreRemittance    []string  // from the other fields for remittance information
+	accountCurrencies [2]string // of creditorAccount and debtorAccount, where they have one
 }
 
 // The fields of an order, as bits of order.seen. Each may occur once.
@@ -56,6 +64,7 @@ const (
 	fieldLimits
 	fieldPeriod
 	fieldAlignment
+	fieldExecutionDate
 )
 
 // fieldError describes what is wrong with a request, for the problem document.
@@ -71,18 +80,19 @@ func badField(field, format string, args ...any) error {
 }
 
 // readOrder decodes and checks the body of a create. It ignores unknown fields, as the Berlin Group's guidelines
-// require, except fields that ask for another time of execution: an order for another day must not be paid today.
-func readOrder(body []byte, currencies []string, now journal.Millis) (order, error) {
+// require, except those that would change what is paid, or when. offset is the bank's.
+func readOrder(body []byte, currencies []string, now journal.Millis, offset journal.UTCOffset) (order, error) {
 	var o order
 	if err := readBody(body, o.member); err != nil {
 		return o, err
 	}
-	return o, o.check(currencies, now)
+	err := o.check(currencies, now, journal.DayOf(now, offset))
+	return o, err
 }
 
 // readBody calls member for each member of the JSON object in a body. The error is a *fieldError.
 func readBody(body []byte, member func(s *scanner, name []byte) error) error {
-	s := scanner{in: body}
+	s := scanner{in: bytes.TrimPrefix(body, []byte("\ufeff"))} // RFC 8259 lets a reader ignore a byte order mark
 	defer s.release()
 	err := s.object(member)
 	if err == nil && !s.end() {
@@ -110,13 +120,18 @@ func (o *order) member(s *scanner, name []byte) error {
 	case "instructedAmount":
 		return o.amountObject(s, &instructedAmount)
 	case "creditorAccount":
-		return o.account(s, fieldCreditorAccount, "creditorAccount", &o.creditorAccount)
+		return o.account(s, fieldCreditorAccount, "creditorAccount", &o.creditorAccount, &o.accountCurrencies[0])
 	case "debtorAccount":
-		return o.account(s, fieldDebtorAccount, "debtorAccount", &o.debtorAccount)
-	case "requestedExecutionDate", "requestedExecutionTime", "frequency", "dayOfExecution", "startDate", "endDate":
-		return &fieldError{problemParameter, string(name) + ": every payment is executed at once; leave this field out"}
+		return o.debtor(s)
+	case "requestedExecutionDate":
+		if s.peek() == 'n' {
+			return s.skip()
+		}
+		return o.date(s, fieldExecutionDate, "requestedExecutionDate", &o.executionDate)
+	case "remittanceInformationStructured", "remittanceInformationStructuredArray", "remittanceInformationUnstructuredArray":
+		return o.readRemittance(s, string(name))
 	}
-	return s.skip()
+	return skipUnknown(s, name, orderFields)
 }
 
 // amountNames are the names of an amount and of its two members, for error messages.
@@ -150,7 +165,7 @@ func (o *order) amountMember(s *scanner, name []byte, names *amountNames) error 
 
 // once refuses null and a field that occurs a second time, because two programs that read the body might not agree on
 // which value counts.
-func (o *order) once(s *scanner, field uint16, name string) error {
+func (o *order) once(s *scanner, field uint32, name string) error {
 	if o.seen&field != 0 {
 		return badField(name, "is given twice")
 	}
@@ -164,7 +179,7 @@ func (o *order) once(s *scanner, field uint16, name string) error {
 	return nil
 }
 
-func (o *order) text(s *scanner, field uint16, name string, runesMax int, into *string) error {
+func (o *order) text(s *scanner, field uint32, name string, runesMax int, into *string) error {
 	if err := o.once(s, field, name); err != nil {
 		return err
 	}
@@ -178,106 +193,61 @@ func (o *order) text(s *scanner, field uint16, name string, runesMax int, into *
 	if n := utf8.RuneCount(text); n == 0 || n > runesMax {
 		return badField(name, "has %d characters; 1 to %d are allowed", n, runesMax)
 	}
-	for i := 0; i < len(text); {
-		r, size := utf8.DecodeRune(text[i:])
-		if !showable(r) {
-			return badField(name, "contains a control, invisible or direction-changing character (U+%04X)", r)
-		}
-		i += size
-	}
 	*into = string(text)
+	if r, found := unshowable(*into); found {
+		return badField(name, "contains a control, invisible or direction-changing character (U+%04X); leave it out", r)
+	}
 	return nil
 }
 
-// showable reports whether a character may appear in an order. It rejects those that could make the confirmation page
-// show something other than what is paid: control characters, line separators, and characters that are invisible or
-// change the direction of text (Unicode TR 36, section 2.5).
-func showable(r rune) bool {
-	if r < 0x7f {
-		return r >= ' '
-	}
-	return !unicode.Is(unicode.Cc, r) && !unicode.Is(unicode.Cf, r) && !unicode.Is(unicode.Zl, r) && !unicode.Is(unicode.Zp, r) &&
-		!unicode.Is(unicode.Co, r) && r != utf8.RuneError &&
-		// Letters and symbols without a shape, such as the Hangul fillers and the braille pattern without dots.
-		!unicode.Is(unicode.Other_Default_Ignorable_Code_Point, r) && r != '\u2800'
-}
-
-func (o *order) account(s *scanner, field uint16, name string, into *string) error {
-	if err := o.once(s, field, name); err != nil {
+func (o *order) date(s *scanner, field uint32, name string, into *journal.Day) (err error) {
+	var text string
+	if err := o.text(s, field, name, timeMax, &text); err != nil {
 		return err
 	}
-	if s.peek() != '{' {
-		return badField(name, "must be an object with iban or other")
+	if *into, err = journal.ParseDay(text); err != nil || *into < 1 {
+		return badField(name, "%q is not a date after 1970-01-01, written as YYYY-MM-DD", text)
 	}
-	given := 0
-	err := s.object(func(s *scanner, member []byte) error {
-		iban := string(member) == "iban"
-		if !iban && string(member) != "other" {
-			return s.skip()
-		}
-		given++
-		text, err := identification(s, name, iban)
-		if err != nil {
-			return err
-		}
-		if iban {
-			*into, err = readIBAN(text)
-		} else {
-			*into, err = readOther(text)
-		}
-		if err != nil {
-			return badField(name, "%s", err)
-		}
-		return nil
-	})
-	if err == nil && given != 1 {
-		err = badField(name, "must contain either iban or other, once")
-	}
-	return err
-}
-
-// identification reads the value of iban, which is a string, or of other, which is {"identification": "…"} or just the
-// string.
-func identification(s *scanner, name string, iban bool) (string, error) {
-	if !iban && s.peek() == '{' {
-		text, given := "", 0
-		err := s.object(func(s *scanner, member []byte) (err error) {
-			if string(member) != "identification" {
-				return s.skip()
-			}
-			given++
-			text, err = identification(s, name, true)
-			return err
-		})
-		if err == nil && given != 1 {
-			err = badField(name, "other must contain identification, once")
-		}
-		return text, err
-	}
-	if s.peek() != '"' {
-		return "", badField(name, "an account's identification must be a string")
-	}
-	text, err := s.text()
-	return string(text), err
+	return nil
 }
 
 // check checks that the required fields are there and that their values are acceptable.
-func (o *order) check(currencies []string, now journal.Millis) error {
-	if o.seen&fieldEndToEnd == 0 {
-		return missingField("endToEndIdentification")
-	}
+func (o *order) check(currencies []string, now journal.Millis, today journal.Day) error {
+	o.endToEndID = cmp.Or(o.endToEndID, notProvided)
 	if err := o.checkAmount(&instructedAmount, currencies); err != nil {
 		return err
 	}
-	if err := o.checkCreditor(); err != nil {
+	if err := cmp.Or(o.checkParties(), o.joinRemittance(), o.checkExecutionDate(today), o.checkExpiry(now)); err != nil {
 		return err
 	}
-	return o.checkExpiry(now)
+	if o.overdue {
+		o.expires = now - journal.Millis(expiresMax/time.Millisecond) // which the journal refuses, unless it knows the key
+	}
+	return nil
+}
+
+// repeatDays is for how many days after its requestedExecutionDate a request may be repeated: idempotency keys are kept
+// for two.
+const repeatDays = 3
+
+// checkExecutionDate sets o.overdue.
+func (o *order) checkExecutionDate(today journal.Day) error {
+	if o.seen&fieldExecutionDate == 0 {
+		return nil
+	}
+	if o.overdue = o.executionDate < today; o.executionDate > today || o.executionDate < today-repeatDays {
+		return &fieldError{problemParameter, notToday(today)}
+	}
+	return nil
+}
+
+func notToday(today journal.Day) string {
+	return fmt.Sprintf("requestedExecutionDate: every payment is executed at once; give today's date by the bank's calendar, %s, or leave this field out", today)
 }
 
 func missingField(name string) error { return badField(name, "is required") }
 
-// checkAmount sets o.minor.
+// checkAmount sets o.minor. Without currencies, any of ISO 4217 is accepted.
 func (o *order) checkAmount(names *amountNames, currencies []string) (err error) {
 	switch {
 	case o.seen&fieldInstructedAmount == 0:
@@ -286,23 +256,31 @@ func (o *order) checkAmount(names *amountNames, currencies []string) (err error)
 		return missingField(names.amount)
 	case o.seen&fieldCurrency == 0:
 		return missingField(names.currency)
-	case !slices.Contains(currencies, o.currency):
+	case currencies != nil && !slices.Contains(currencies, o.currency):
 		return badField(names.currency, "%q is not accepted; use one of %v", o.currency, currencies)
 	}
-	if o.minor, err = money.Parse(o.amount, o.currency); err != nil {
+	if o.minor, err = money.Parse(o.amount, o.currency); errors.Is(err, money.ErrCurrency) {
+		return badField(names.currency, "%q is not the code of a currency in ISO 4217", o.currency)
+	} else if err != nil {
 		return badField(names.amount, "%s", err)
 	}
 	return nil
 }
 
-func (o *order) checkCreditor() error {
+func (o *order) checkParties() error {
 	switch {
 	case o.seen&fieldCreditorAccount == 0:
 		return missingField("creditorAccount")
 	case o.seen&fieldCreditorName == 0:
 		return missingField("creditorName")
-	case strings.TrimSpace(o.creditorName) == "":
+	case blank(o.creditorName):
 		return badField("creditorName", "has only spaces; give the name of the payee, which the customer must see")
+	}
+	for i, name := range [...]string{"creditorAccount", "debtorAccount"} {
+		// In the Berlin Group's messages, XXX stands for an account in several currencies.
+		if c := o.accountCurrencies[i]; c != "" && c != "XXX" && c != o.currency {
+			return &fieldError{problemParameter, fmt.Sprintf("%s.currency: %q differs from the amount's, %s, and the bank converts nothing; name an account in that currency", name, c, o.currency)}
+		}
 	}
 	return nil
 }
@@ -322,6 +300,17 @@ func (o *order) checkExpiry(now journal.Millis) error {
 		return badField("expiresAt", "is more than 24 hours away; by the bank's clock it is %s", appendTime(nil, now))
 	}
 	return nil
+}
+
+// offset returns the bank's offset from UTC at a time of day.
+func (a *API) offset(at journal.Millis) journal.UTCOffset {
+	return journal.OffsetOf(at.Time().In(a.location))
+}
+
+// today returns the day by the bank's calendar.
+func (a *API) today() journal.Day {
+	now := journal.MillisOf(a.bank.TimeOf(a.bank.Now()))
+	return journal.DayOf(now, a.offset(now))
 }
 
 // appendTime appends the time of day of a stamp.

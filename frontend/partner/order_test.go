@@ -20,7 +20,7 @@ const testNow journal.Millis = 1_800_000_000_000
 func TestOrderIsReadAsWritten(t *testing.T) {
 	o, err := readOrder([]byte(` {"endToEndIdentification" : "a\u00e9\ud83d\ude00\"b", "instructedAmount":{"amount":"1.5","currency":"KWD","x":[1,{"y":null}]},
 		"creditorAccount":{"other":{"identification":"6222-0001","schemeName":"x"}},"creditorName":"Caf\u00e9","debtorAccount":{"iban":"de89 3704 0044 0532 0130 00"},
-		"unknown":{"deep":[true,false,null,-1.5e+3,"s"]},"expiresAt":"2027-01-15T10:00:00+02:00"} `), allCurrencies, testNow)
+		"unknown":{"deep":[true,false,null,-1.5e+3,"s"]},"expiresAt":"2027-01-15T10:00:00+02:00"} `), allCurrencies, testNow, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -28,7 +28,7 @@ func TestOrderIsReadAsWritten(t *testing.T) {
 		o.debtorAccount != "DE89370400440532013000" || int64(o.expires) != time.Date(2027, 1, 15, 8, 0, 0, 0, time.UTC).UnixMilli() {
 		t.Fatalf("%+v", o)
 	}
-	o, err = readOrder([]byte(orderJSON), allCurrencies, testNow)
+	o, err = readOrder([]byte(orderJSON), allCurrencies, testNow, 0)
 	if err != nil || o.expires != testNow+15*60*1000 || o.minor != 12800 {
 		t.Fatalf("%+v %v", o, err)
 	}
@@ -43,7 +43,7 @@ func TestBadOrderNamesItsField(t *testing.T) {
 		}
 		change(m)
 		body, _ := json.Marshal(m)
-		_, err := readOrder(body, allCurrencies, testNow)
+		_, err := readOrder(body, allCurrencies, testNow, 0)
 		var field *fieldError
 		if !errors.As(err, &field) || !strings.HasPrefix(field.detail, want) {
 			t.Errorf("%s: %v, want %s…", body, err, want)
@@ -82,13 +82,13 @@ func TestBadOrderNamesItsField(t *testing.T) {
 	f(set("creditorAccount", map[string]any{"other": map[string]any{}}), "creditorAccount: other must contain")
 	f(set("creditorAccount", map[string]any{"other": "1 2"}), "creditorAccount: an account")
 	f(set("creditorAccount", "DE89370400440532013000"), "creditorAccount: must be an object")
-	f(set("requestedExecutionDate", "2027-01-01"), "requestedExecutionDate: every")
+	f(set("requestedExecutionDate", "2027-02-01"), "requestedExecutionDate: every")
 	f(set("expiresAt", "tomorrow"), "expiresAt: is not")
 	f(set("expiresAt", "2099-01-01T00:00:00Z"), "expiresAt: is more")
 
 	raw := func(body, want string) {
 		t.Helper()
-		if _, err := readOrder([]byte(body), allCurrencies, testNow); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := readOrder([]byte(body), allCurrencies, testNow, 0); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %s", body, err, want)
 		}
 	}
@@ -108,11 +108,11 @@ func TestAccounts_SayWhatIsWrongWithThem(t *testing.T) {
 			t.Errorf("%q: %v, want %q", text, err, want)
 		}
 	}
-	f(readIBAN, "NO9386011117947", "")
-	f(readIBAN, "NO938601111794", "15 to 34 characters, this one has 14")
-	f(readIBAN, strings.Repeat("A", accountMax+1), "has 35")
+	f(ParseIBAN, "NO9386011117947", "")
+	f(ParseIBAN, "NO938601111794", "15 to 34 characters, this one has 14")
+	f(ParseIBAN, strings.Repeat("A", accountMax+1), "has 35")
 	for _, text := range []string{"1O9386011117947", "N19386011117947", "NOA386011117947", "NO9A86011117947", "NO93860111179-7", "NO93860111179é7", "NO93/:@[1117947"} {
-		f(readIBAN, text, "two letters, two check digits")
+		f(ParseIBAN, text, "two letters, two check digits")
 	}
 	f(readOther, "6222-azAZ09", "")
 	f(readOther, "", "1 to 34 characters, this one has 0")
@@ -126,7 +126,7 @@ func TestIBANCheckDigits(t *testing.T) {
 	// Examples from the SWIFT IBAN registry.
 	f := func(text string, ok bool) {
 		t.Helper()
-		if _, err := readIBAN(text); (err == nil) != ok {
+		if _, err := ParseIBAN(text); (err == nil) != ok {
 			t.Errorf("%s: %v", text, err)
 		}
 	}
@@ -170,7 +170,7 @@ func FuzzReadOrder(f *testing.F) {
 				}
 			}
 		}
-		o, err := readOrder(body, allCurrencies, testNow)
+		o, err := readOrder(body, allCurrencies, testNow, 0)
 		if err != nil {
 			var field *fieldError
 			if !errors.As(err, &field) || !utf8.ValidString(field.detail) {
@@ -212,11 +212,11 @@ func FuzzIBAN(f *testing.F) {
 	f.Add("DE89370400440532013000")
 	f.Add("XX00")
 	f.Fuzz(func(t *testing.T, text string) {
-		iban, err := readIBAN(text)
+		iban, err := ParseIBAN(text)
 		if err != nil {
 			return
 		}
-		if again, err := readIBAN(iban); err != nil || again != iban || len(iban) > accountMax || !isIBAN(iban) {
+		if again, err := ParseIBAN(iban); err != nil || again != iban || len(iban) > accountMax || !isIBAN(iban) {
 			t.Fatalf("%q gives %q, which gives %q %v", text, iban, again, err)
 		}
 		// ISO 7064 again, with big numbers.

@@ -1,8 +1,6 @@
 package partner
 
 import (
-	"encoding/binary"
-	"math/rand/v2"
 	"strconv"
 	"time"
 
@@ -107,8 +105,6 @@ func RefusalCodes() []string {
 	return append(codes, CodeOpenPayments, CodeBankFull, CodeCapacity, CodeUpgrading, CodeHeld)
 }
 
-const headerRequestID = "X-Request-ID"
-
 // problem answers with a problem document and its default detail.
 func (a *API) problem(ctx *fasthttp.RequestCtx, kind *problemKind) {
 	a.problemDetail(ctx, kind, kind.detail)
@@ -141,9 +137,8 @@ func (a *API) problemDetail(ctx *fasthttp.RequestCtx, kind *problemKind, detail 
 	}
 	b = append(b, `","detail":`...)
 	b = appendJSON(b, detail)
-	b = append(b, `,"requestId":"`...)
-	b = append(b, id...)
-	b = append(b, `","reference":"`...)
+	b = appendJSON(append(b, `,"requestId":`...), string(id))
+	b = append(b, `,"reference":"`...)
 	b = append(b, reference...)
 	b = append(b, `"}`...)
 	ctx.Response.SetBodyRaw(b)
@@ -234,58 +229,4 @@ func (a *API) fail(ctx *fasthttp.RequestCtx, status int) {
 	default:
 		a.problem(ctx, problemFormat)
 	}
-}
-
-// withRequestID copies the request's X-Request-ID to the answer, or makes a new one. A request whose X-Request-ID is
-// not a UUID is refused.
-func (a *API) withRequestID(next fasthttp.RequestHandler) fasthttp.RequestHandler {
-	return func(ctx *fasthttp.RequestCtx) {
-		a.hardening.Set(ctx)
-		given := ctx.Request.Header.PeekAll(headerRequestID)
-		switch {
-		case len(given) == 0:
-			setRequestID(ctx)
-		case len(given) == 1 && isUUID(given[0]):
-			ctx.Response.Header.SetBytesV(headerRequestID, given[0])
-		default:
-			a.problemDetail(ctx, problemFormat, headerRequestID+": must be a single UUID of 36 characters; you may leave the header out")
-			return
-		}
-		next(ctx)
-	}
-}
-
-// setRequestID sets the answer's X-Request-ID to the request's if that is a UUID, and otherwise to a new one. It
-// returns the id.
-func setRequestID(ctx *fasthttp.RequestCtx) []byte {
-	id := ctx.Request.Header.Peek(headerRequestID)
-	if isUUID(id) {
-		ctx.Response.Header.SetBytesV(headerRequestID, id)
-		return ctx.Response.Header.Peek(headerRequestID)
-	}
-	// A UUID of version 4. It need not be hard to guess: it names a request and protects nothing.
-	var made [16]byte
-	binary.BigEndian.PutUint64(made[:8], rand.Uint64())
-	binary.BigEndian.PutUint64(made[8:], rand.Uint64())
-	made[6] = made[6]&0x0f | 0x40
-	made[8] = made[8]&0x3f | 0x80
-	var text [36]byte
-	ctx.Response.Header.SetBytesV(headerRequestID, appendID(text[:0], made))
-	return ctx.Response.Header.Peek(headerRequestID)
-}
-
-func isUUID(text []byte) bool {
-	if len(text) != 36 {
-		return false
-	}
-	for i, c := range text {
-		if i == 8 || i == 13 || i == 18 || i == 23 {
-			if c != '-' {
-				return false
-			}
-		} else if (c < '0' || c > '9') && (c < 'a' || c > 'f') && (c < 'A' || c > 'F') {
-			return false
-		}
-	}
-	return true
 }

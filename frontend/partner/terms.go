@@ -1,6 +1,7 @@
 package partner
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -64,21 +65,8 @@ func (r *termsReader) member(s *scanner, name []byte) error {
 			return badField("periodicLimits", "must be an array of 1 to %d limits", journal.Periods)
 		}
 		return s.array(r.limit)
-	case "instructedAmount", "requestedExecutionDate", "requestedExecutionTime", "frequency", "dayOfExecution", "startDate", "endDate":
-		return &fieldError{problemParameter, string(name) + ": a mandate pays nothing by itself; leave this field out, and request each debit when it is due"}
 	}
-	return s.skip()
-}
-
-func (r *termsReader) date(s *scanner, field uint16, name string, into *journal.Day) (err error) {
-	var text string
-	if err := r.text(s, field, name, timeMax, &text); err != nil {
-		return err
-	}
-	if *into, err = journal.ParseDay(text); err != nil || *into < 1 {
-		return badField(name, "%q is not a date after 1970-01-01, written as YYYY-MM-DD", text)
-	}
-	return nil
+	return skipUnknown(s, name, mandateFields)
 }
 
 func (r *termsReader) limit(s *scanner) error {
@@ -103,7 +91,7 @@ func (r *termsReader) limit(s *scanner) error {
 }
 
 // choice reads a text that must be one of the values.
-func (o *order) choice(s *scanner, field uint16, name string, values []string, into *string) error {
+func (o *order) choice(s *scanner, field uint32, name string, values []string, into *string) error {
 	const runesMax = 35
 	if err := o.text(s, field, name, runesMax, into); err != nil {
 		return err
@@ -115,10 +103,7 @@ func (o *order) choice(s *scanner, field uint16, name string, values []string, i
 }
 
 func (r *termsReader) check(currencies []string, now journal.Millis) error {
-	if err := r.checkCreditor(); err != nil {
-		return err
-	}
-	if err := r.checkAmount(&maximumAmount, currencies); err != nil {
+	if err := cmp.Or(r.checkAmount(&maximumAmount, currencies), r.checkParties()); err != nil {
 		return err
 	}
 	// Only the journal may refuse a day in the past: this may be the repeat of a request that it knows.
