@@ -530,3 +530,13 @@ func FuzzChange(f *testing.F) {
 		decodeChange(content)
 	})
 }
+
+func TestChange_TheLargestPasskeyFitsIntoAToken(t *testing.T) {
+	l := journal.DefaultLimits()
+	c := Change{Kind: AddPasskey, Passkey: journal.Passkey{
+		ID: make([]byte, l.CredentialBytes), PublicKey: make([]byte, l.PublicKeyBytes), Name: strings.Repeat("😀", l.LabelRunes),
+	}}
+	if n := encoding.EncodedLen(tokenOverhead + len(c.encode(nil))); n > tokenSizeMax {
+		t.Errorf("its token has %d characters; at most %d are opened", n, tokenSizeMax)
+	}
+}

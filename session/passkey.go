@@ -23,8 +23,8 @@ import (
 const (
 	// AssertionMax and AttestationMax bound the JSON in bytes. The bank does not ask for attestations that state the
 	// authenticator's model, but if one is sent, it may contain certificates.
-	AssertionMax   = 4 << 10
-	AttestationMax = 10 << 10
+	AssertionMax   = 6 << 10
+	AttestationMax = 12 << 10
 	// PasskeyWait is how long the browser gives the customer to use the authenticator.
 	PasskeyWait = 3 * time.Minute
 	// passkeyDepth bounds the nesting of the JSON.

@@ -18,8 +18,8 @@ const (
 	tokenVersion  = 1
 	tokenHeader   = 1 + 4
 	tokenOverhead = tokenHeader + 12 + 16
-	// tokenSizeMax bounds a token in characters, before it is decoded. The largest is a consent.
-	tokenSizeMax = 1400
+	// tokenSizeMax bounds a token in characters, before it is decoded. The largest is a new passkey.
+	tokenSizeMax = 2560
 )
 
 var errToken = errors.New("session: not a sealed token")

@@ -51,8 +51,8 @@ var commandTable = indexByBody(
 	row((*Command).GetChangePassword, (*Machine).changePassword, Version, needsNothing, ofCustomer),
 	row((*Command).GetReplacePassword, (*Machine).replacePassword, Version, proofNeeds, ofCustomer),
 	row((*Command).GetSendCode, (*Machine).sendCode, Version, sendCodeNeeds, ofCustomer),
-	row((*Command).GetPutPasskey, (*Machine).putPasskey, Version, proofNeeds, ofCustomer),
-	row((*Command).GetDropPasskey, (*Machine).dropPasskey, Version, proofNeeds, ofCustomer),
+	row((*Command).GetPutPasskey, (*Machine).putPasskey, Version, putPasskeyNeeds, ofCustomer),
+	row((*Command).GetDropPasskey, (*Machine).dropPasskey, Version, dropPasskeyNeeds, ofCustomer),
 	row((*Command).GetResetFactors, (*Machine).resetFactors, Version, needsNothing, ofCustomer),
 	row((*Command).GetSetDailyLimit, (*Machine).setDailyLimit, VersionMandates, needsNothing, ofCustomer),
 

@@ -65,9 +65,28 @@ func (m *Machine) wellFormed(p *Proof) bool {
 	case command.Factor_FACTOR_TOTP, command.Factor_FACTOR_MESSAGE:
 		return p.Step >= 1 && len(p.Credential) == 0 && p.SignCount == 0
 	case command.Factor_FACTOR_PASSKEY:
-		return p.Step == 0 && len(p.Credential) >= 1 && len(p.Credential) <= m.limits.CredentialBytes
+		return p.Step == 0 && m.validCredential(p.Credential)
 	}
 	return false
+}
+
+// The sizes of a passkey's id and key that batches before VersionSignIn allow.
+const (
+	credentialBytesV16 = 255
+	publicKeyBytesV16  = 320
+)
+
+func (m *Machine) validCredential(id []byte) bool {
+	return len(id) >= 1 && len(id) <= m.limits.CredentialBytes && (m.version >= VersionSignIn || len(id) <= credentialBytesV16)
+}
+
+func (m *Machine) validPublicKey(key []byte) bool {
+	return len(key) >= 1 && len(key) <= m.limits.PublicKeyBytes && (m.version >= VersionSignIn || len(key) <= publicKeyBytesV16)
+}
+
+// isLargePasskey reports whether only batches from VersionSignIn on can enrol the passkey.
+func isLargePasskey(c *command.PutPasskey) bool {
+	return len(c.GetCredential()) > credentialBytesV16 || len(c.GetPublicKey()) > publicKeyBytesV16
 }
 
 // proves checks whether a proof is still valid, and valid for this subject. It returns Done, or the reason why it is
@@ -166,7 +185,7 @@ func (m *Machine) signedIn(customer, epoch uint64, out *Result) (slot uint32, ok
 func (m *Machine) putPasskey(c *command.PutPasskey, out *Result) {
 	p := proofOf(c.GetProof())
 	if len(c.GetSubject()) != len(Subject{}) || !m.wellFormed(&p) || !readable(c.Name, 1, m.limits.LabelRunes) ||
-		len(c.Credential) < 1 || len(c.Credential) > m.limits.CredentialBytes || len(c.PublicKey) < 1 || len(c.PublicKey) > m.limits.PublicKeyBytes {
+		!m.validCredential(c.Credential) || !m.validPublicKey(c.PublicKey) {
 		out.Verdict = BadCommand
 		return
 	}
@@ -187,6 +206,9 @@ func (m *Machine) putPasskey(c *command.PutPasskey, out *Result) {
 		out.Verdict = TooMany
 		return
 	}
+	if isLargePasskey(c) {
+		m.needs(VersionSignIn)
+	}
 	m.spend(slot, Subject(c.Subject), &p)
 	f = m.factorsOf(id)
 	f.passkeys = append(f.passkeys, Passkey{ID: c.Credential, PublicKey: c.PublicKey, SignCount: c.SignCount, Name: c.Name, Added: m.now})
@@ -198,7 +220,7 @@ func (m *Machine) putPasskey(c *command.PutPasskey, out *Result) {
 // (ResetFactors).
 func (m *Machine) dropPasskey(c *command.DropPasskey, out *Result) {
 	p := proofOf(c.GetProof())
-	if len(c.GetSubject()) != len(Subject{}) || !m.wellFormed(&p) || len(c.Credential) < 1 || len(c.Credential) > m.limits.CredentialBytes {
+	if len(c.GetSubject()) != len(Subject{}) || !m.wellFormed(&p) || !m.validCredential(c.Credential) {
 		out.Verdict = BadCommand
 		return
 	}

@@ -606,3 +606,26 @@ func recordFactors(t *testing.T) {
 		apply(&command.ResetFactors{Customer: recordedCustomer + 1, Reason: "lost", Operator: "li"})
 	})
 }
+
+func TestPasskey_LargeIDsAndKeysNeedTheirVersion(t *testing.T) {
+	limits := DefaultLimits()
+	b := newBank(t, limits)
+	long := string(bytes.Repeat([]byte("k"), limits.CredentialBytes))
+	longID, longKey := enrolment(long, 0, 1), enrolment("rsa", 0, 2)
+	longID.PublicKey, longKey.PublicKey = []byte("key"), make([]byte, 528)
+	for i, put := range []*command.PutPasskey{longID, longKey} {
+		old := &Batch{Version: VersionStatistics, Term: b.term, StampMs: int64(b.now), Commands: []*Command{wrap(named("old", string(rune(i))), put)}}
+		if results, _, err := b.m.Apply(b.term, old, nil, nil); err != nil || results[0].Verdict != BadCommand {
+			t.Fatalf("an old batch answers %v, %v", results, err)
+		}
+		b.must(Done, put)
+	}
+	if b.m.Needs() != VersionSignIn {
+		t.Errorf("a snapshot needs version %d", b.m.Needs())
+	}
+	b.must(Done, b.byPasskey(b.create(1), long, 0))
+	other := removal("rsa", 0)
+	other.Proof = passkeyProof([]byte(long), 0)
+	b.must(Done, other)
+	b.must(Done, removal(long, 3))
+}

@@ -45,8 +45,8 @@ type Limits struct {
 	UsernameBytes   int
 	LocaleBytes     int
 	SealedBytes     int    // a sealed password hash, seed or root key
-	CredentialBytes int    // a passkey's id
-	PublicKeyBytes  int    // a passkey's public key; an RSA key of 2,048 bits takes 272
+	CredentialBytes int    // a passkey's id (WebAuthn level 3, 7.1)
+	PublicKeyBytes  int    // a passkey's public key; an RSA key of 4,096 bits takes 528
 	AddressBytes    int    // a node's address
 	VerbBytes       int    // the action of an audit event
 	OperatorRunes   int    // an operator's name
@@ -102,8 +102,8 @@ func DefaultLimits() Limits {
 		UsernameBytes:   64,
 		LocaleBytes:     16,
 		SealedBytes:     1024,
-		CredentialBytes: 255,
-		PublicKeyBytes:  320,
+		CredentialBytes: 1023,
+		PublicKeyBytes:  600,
 		AddressBytes:    255,
 		VerbBytes:       32,
 		OperatorRunes:   100,

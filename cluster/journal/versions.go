@@ -99,6 +99,8 @@ func cancelNeeds(c *command.CancelPayment) versions {
 
 func authoriseNeeds(c *command.Authorise) versions {
 	switch {
+	case len(c.GetCredential()) > credentialBytesV16:
+		return knownFrom(VersionSignIn)
 	case len(c.GetSentTo()) > 0:
 		return effectiveFrom(VersionSentTo)
 	case c.GetTotpMaxMinor() != 0:
@@ -197,10 +199,27 @@ func factorPassedNeeds(c *command.FactorPassed) versions {
 }
 
 func proofNeeds[B interface{ GetProof() *command.Proof }](c B) versions {
-	if len(c.GetProof().GetSentTo()) > 0 {
+	switch {
+	case len(c.GetProof().GetCredential()) > credentialBytesV16:
+		return knownFrom(VersionSignIn)
+	case len(c.GetProof().GetSentTo()) > 0:
 		return effectiveFrom(VersionSentTo)
 	}
 	return firstVersion
+}
+
+func putPasskeyNeeds(c *command.PutPasskey) versions {
+	if isLargePasskey(c) {
+		return knownFrom(VersionSignIn)
+	}
+	return proofNeeds(c)
+}
+
+func dropPasskeyNeeds(c *command.DropPasskey) versions {
+	if len(c.GetCredential()) > credentialBytesV16 {
+		return knownFrom(VersionSignIn)
+	}
+	return proofNeeds(c)
 }
 
 func sendCodeNeeds(*command.SendCode) versions { return effectiveFrom(VersionCodes) }

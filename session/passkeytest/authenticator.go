@@ -3,6 +3,7 @@
 package passkeytest
 
 import (
+	"cmp"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -19,6 +20,7 @@ type Authenticator struct {
 	Counts   bool   // whether it keeps a signature counter
 	Count    uint32 // the last value of the counter
 	Careless bool   // it does not verify the user
+	IDBytes  int    // size of the ids of new passkeys; 0 means 32
 
 	keys map[string]*ecdsa.PrivateKey // by id
 }
@@ -89,7 +91,7 @@ func (a *Authenticator) Create(creation string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	id := make([]byte, 32)
+	id := make([]byte, cmp.Or(a.IDBytes, 32))
 	rand.Read(id)
 	a.keys[string(id)] = key
 	data := append(a.data(o.RPID, attested), make([]byte, 16)...) // an empty AAGUID
