@@ -20,12 +20,15 @@ const (
 )
 
 // passwordTag recognises a customer's password as the bank keeps it, sealed. An import that does not change the password
-// leaves it as it is.
+// leaves it as it is, and so does a rehash.
 type passwordTag [passwordTagSize]byte
 
 const passwordTagSize = 8
 
 func tagOfPassword(c *journal.Customer) passwordTag {
+	if len(c.RehashedFrom) == sha256.Size {
+		return passwordTag(c.RehashedFrom)
+	}
 	sum := sha256.Sum256(c.PasswordSealed)
 	return passwordTag(sum[:passwordTagSize])
 }

@@ -47,7 +47,7 @@ func (blockedError) Is(target error) bool { return target == ErrEnded }
 // Reasons why a factor was not accepted.
 var (
 	// ErrMalformed means that no customer can have what was typed. No attempt was counted.
-	ErrMalformed = errors.New("session: a user name has 1 to 64 bytes, a password 8 bytes to 128 characters, both of valid UTF-8 without control characters; a one-time code has 6 digits")
+	ErrMalformed = errors.New("session: a user name has 1 to 64 bytes, a password at most 128 characters and a new one at least 8 bytes, both of valid UTF-8 without control characters; a one-time code has 6 digits")
 	// ErrWrong means that the user name, the password or the code is wrong, or that no attempts are taken. It never
 	// says which.
 	ErrWrong = errors.New("session: wrong, or too many wrong attempts; try again later or from the usual device")

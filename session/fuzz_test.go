@@ -125,7 +125,13 @@ func FuzzWhatIsTyped(f *testing.F) {
 				t.Fatalf("%q became %q, then %q", username, u, again)
 			}
 		}
+		if len(usernameForms(username)) > 2 || len(passwordForms(password)) > 3 {
+			t.Fatalf("%q and %q have too many forms", username, password)
+		}
 		if p, err := normalPassword(password); err == nil {
+			if passwordForms(password)[0] != p {
+				t.Fatalf("%q can be chosen, but not typed", password)
+			}
 			if again, err := normalPassword(p); err != nil || again != p || len(p) < PasswordMin || utf8.RuneCountInString(p) > PasswordMax {
 				t.Fatalf("%q became %q, then %q", password, p, again)
 			}

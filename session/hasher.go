@@ -220,15 +220,8 @@ func (p *reservation) release() {
 	p.pool.reserved.Add(-1)
 }
 
-// check waits for a worker, checks the password and leaves the place. The wait is short, since the number of turns is
-// bounded.
-func (p *reservation) check(password string, against Hash) (ok bool) {
-	defer p.release()
-	p.work(func() { ok = p.pool.matches(against, password) })
-	return ok
-}
-
-// work waits for a worker and runs compute, which computes one hash.
+// work waits for a worker and runs compute, which computes one hash, or a few for the same sign-in. The wait is short,
+// since the number of turns is bounded.
 func (p *reservation) work(compute func()) {
 	h := p.pool
 	came := time.Now()

@@ -48,7 +48,7 @@ func TestPoolHashesABoundedNumberAtOnceAndRefusesBeyondItsQueue(t *testing.T) {
 				if err := p.await(time.Now().Add(time.Minute)); err != nil {
 					t.Error(err)
 				}
-				p.check("", Hash{})
+				hashOnce(p)
 				p.release()
 			})
 		}
@@ -188,7 +188,7 @@ func TestMeanFollowsTheMeasuredTime(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			p.check("", Hash{})
+			hashOnce(p)
 		}
 		if mean := time.Duration(h.mean.Load()); mean < 99*time.Millisecond || mean > 100*time.Millisecond {
 			t.Fatalf("mean %s", mean)
@@ -276,4 +276,10 @@ func TestPoolWithoutAProcessorStillAnnouncesASignInPerSecondAndWorker(t *testing
 	if got := h.rate(); got < workers {
 		t.Errorf("after hashes of 10 s, %v sign-ins a second are announced", got)
 	}
+}
+
+// hashOnce computes one hash in a place, and leaves it.
+func hashOnce(p *reservation) {
+	defer p.release()
+	p.work(func() { p.pool.matches(Hash{}, "") })
 }

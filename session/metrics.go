@@ -57,6 +57,7 @@ type metrics struct {
 	unasked  prometheus.Counter
 	listed   prometheus.Counter
 	joined   prometheus.Counter
+	rehashed prometheus.Counter
 	cache    *prometheus.CounterVec
 	hits     prometheus.Counter
 	misses   prometheus.Counter
@@ -88,10 +89,13 @@ func newMetrics(s *Store) *metrics {
 	m.joined = prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "netbank_signin_joined_total", Help: "Second clicks of double clicks on Sign in, answered together with the first. Not counted in netbank_signin_total.",
 	})
+	m.rehashed = prometheus.NewCounter(prometheus.CounterOpts{
+		Name: "netbank_signin_rehashed_total", Help: "Old password hashes that were replaced at a sign-in.",
+	})
 	m.openOK = m.opens.WithLabelValues("ok")
 	m.hits, m.misses = m.cache.WithLabelValues("hit"), m.cache.WithLabelValues("miss")
 	m.all = []prometheus.Collector{
-		m.opens, m.cache, m.signIns, m.codes, m.messages, m.passkeys, m.changes, m.unasked, m.listed, m.joined, s.hasher.waited, s.hasher.hash, s.hasher.refused, s.hasher.fallback,
+		m.opens, m.cache, m.signIns, m.codes, m.messages, m.passkeys, m.changes, m.unasked, m.listed, m.joined, m.rehashed, s.hasher.waited, s.hasher.hash, s.hasher.refused, s.hasher.fallback,
 		gauge("netbank_session_keys", "Session keys in use.", func() float64 { return float64(len(*s.generations.Load())) }),
 		gauge("netbank_signin_hash_queue", "Sign-ins that wait for their password to be checked.", func() float64 { return float64(s.hasher.queued()) }),
 		gauge("netbank_signin_hash_running", "Passwords being checked now.", func() float64 { return float64(s.hasher.running.Load()) }),

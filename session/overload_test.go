@@ -235,7 +235,7 @@ func TestPoolThatWasSlowStillAdmitsIfAWorkerIsFree(t *testing.T) {
 			} else if err == nil {
 				return // as fast as ever
 			}
-			p.check("", Hash{})
+			hashOnce(p)
 		}
 		t.Fatalf("the pool's estimate for a hash is %s after 300 of 20 ms", time.Duration(h.mean.Load()))
 	})
@@ -249,7 +249,7 @@ func TestSuspendedMachineIsNotMistakenForASlowOne(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		p.check("", Hash{})
+		hashOnce(p)
 		if mean := time.Duration(h.mean.Load()); mean > 100*time.Millisecond {
 			t.Fatalf("mean %s", mean)
 		}

@@ -2,6 +2,7 @@ package session
 
 import (
 	"crypto/rand"
+	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/base64"
 	"fmt"
@@ -18,15 +19,16 @@ import (
 // Bounds of what a person types, after normalisation.
 const (
 	UsernameMax = 64  // bytes of a user name in UTF-8
-	PasswordMin = 8   // bytes of a password in UTF-8
+	PasswordMin = 8   // bytes of a new password in UTF-8
 	PasswordMax = 128 // characters of a password
 )
 
-// Bounds of a stored hash. They keep an imported record from using up the memory or the time of the whole node.
+// Bounds of the hashes that the bank makes. derive.Request.CheckCost bounds the cost of imported ones.
 const (
-	MemoryMaxKiB = 64 << 10
-	PassesMax    = 10
-	LanesMax     = 4
+	MemoryMaxKiB = derive.MemoryMaxKiB
+	PassesMax    = derive.PassesMax
+	LanesMax     = derive.LanesMax
+	saltSize     = 16
 	saltMin      = 8
 	saltMax      = 64
 	digestMin    = 16
@@ -62,19 +64,10 @@ func (p Params) check(cheap bool) error {
 	return nil
 }
 
-// CheckPHC returns an error if a PHC string cannot be imported: because it is malformed, or because it is weaker than
-// Standard and cheap hashes are not allowed.
-func CheckPHC(phc string, cheap bool) error {
-	hash, err := ParseHash(phc)
-	if err != nil {
-		return err
-	}
-	return hash.check(cheap)
-}
-
 // Hash is a parsed PHC string.
 type Hash struct {
 	Params
+	scheme
 	Salt   []byte
 	Digest []byte
 }
@@ -133,7 +126,11 @@ func (h Hash) String() string {
 
 // request returns a request for the hash of a password with h's parameters and salt.
 func (h Hash) request(password string) *derive.Request {
+	if h.hexSHA256 {
+		password = fmt.Sprintf("%x", sha256.Sum256([]byte(password)))
+	}
 	return &derive.Request{
+		Function: h.function, Rounds: h.rounds, BlockSize: h.blockSize,
 		Password: []byte(password), Salt: h.Salt, MemoryKiB: h.MemoryKiB, Passes: h.Passes, Lanes: h.Lanes, KeySize: uint8(len(h.Digest)),
 	}
 }
@@ -145,7 +142,7 @@ func (h Hash) is(key []byte) bool { return subtle.ConstantTimeCompare(key, h.Dig
 func (h Hash) matches(password string) bool { return h.is(h.request(password).Key()) }
 
 // HashPassword returns a PHC string for a customer's record, with a new salt. Importers use it, and seal the result
-// under PasswordPurpose. It fails if the password could not be typed at sign-in, or if the parameters are out of
+// under PasswordPurpose. It fails if the password is too short or could not be typed, or if the parameters are out of
 // bounds.
 func HashPassword(password string, p Params) (string, error) {
 	return HashPasswordBy(nil, password, p)
@@ -160,10 +157,16 @@ func HashPasswordBy(d Deriver, password string, p Params) (string, error) {
 	if err := p.check(true); err != nil {
 		return "", err
 	}
-	h := Hash{Params: p, Salt: make([]byte, 16), Digest: make([]byte, 32)}
-	rand.Read(h.Salt)
+	salt := make([]byte, saltSize)
+	rand.Read(salt)
+	return newHash(d, password, p, salt).String(), nil
+}
+
+// newHash hashes a password in normal form.
+func newHash(d Deriver, password string, p Params, salt []byte) Hash {
+	h := Hash{Params: p, Salt: salt, Digest: make([]byte, 32)}
 	h.Digest = h.keyBy(d, password)
-	return h.String(), nil
+	return h
 }
 
 // HashedBy reports whether a PHC string is the hash of a password with these parameters. d is as in HashPasswordBy.
@@ -189,7 +192,7 @@ func (h Hash) keyBy(d Deriver, password string) []byte {
 // dummyHash returns the hash that is computed for a user name that nobody has. Its digest is random, so no password
 // matches.
 func dummyHash(p Params) Hash {
-	h := Hash{Params: p, Salt: make([]byte, 16), Digest: make([]byte, 32)}
+	h := Hash{Params: p, Salt: make([]byte, saltSize), Digest: make([]byte, 32)}
 	rand.Read(h.Salt)
 	rand.Read(h.Digest)
 	return h
@@ -198,7 +201,7 @@ func dummyHash(p Params) Hash {
 // passwordBytesMax bounds a password before normalisation, which may shorten it.
 const passwordBytesMax = 4 * utf8.UTFMax * PasswordMax
 
-// normalPassword returns the NFC form (as in RFC 8265's OpaqueString), so that the same characters from different
+// normalPassword returns a new password in NFC form (as in RFC 8265's OpaqueString), so that the same characters from different
 // keyboards are the same password.
 func normalPassword(password string) (string, error) {
 	if len(password) > passwordBytesMax || !plain(password) {

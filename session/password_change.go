@@ -91,11 +91,11 @@ func (s *Store) preparePassword(session *Session, present, chosen string, deadli
 	if err != nil {
 		return Change{}, err
 	}
-	present, err = normalPassword(present)
-	if err != nil {
+	passwords := passwordForms(present)
+	if passwords == nil {
 		return Change{}, ErrWrong // nobody can have that password, so there is nothing to count
 	}
-	if present == chosen {
+	if passwords[0] == chosen {
 		return Change{}, &UnfitError{UnfitSame}
 	}
 	place, err := s.hasher.reserve(deadline, func() journal.CustomerID {
@@ -118,15 +118,18 @@ func (s *Store) preparePassword(session *Session, present, chosen string, deadli
 	if err := s.countPassword(session, deadline); err != nil {
 		return Change{}, err
 	}
-	right, phc := false, ""
-	place.work(func() { right = s.hasher.matches(against, present) })
-	if !right {
+	place.work(func() { present = s.match(against, passwords) })
+	if present == "" {
 		return Change{}, ErrWrong
 	}
 	// The customer may begin several times, for example because no code arrives. These are no failures.
 	if err := s.passed(session, nil, command.Factor_FACTOR_PASSWORD, deadline); err != nil {
 		return Change{}, err
 	}
+	if present == chosen {
+		return Change{}, &UnfitError{UnfitSame}
+	}
+	var phc string
 	place.work(func() { phc, err = HashPasswordBy(s.deriver, chosen, s.params) })
 	if err != nil {
 		return Change{}, fmt.Errorf("%w: %w", ErrUnavailable, err)
@@ -179,9 +182,7 @@ func (s *Store) applyPassword(session *Session, c *Change, proof *journal.Proof,
 	if c.Kind != PutPassword {
 		return SignedIn{}, ErrConsent
 	}
-	if soon := time.Now().Add(grace); deadline.Before(soon) {
-		deadline = soon
-	}
+	deadline = withGrace(deadline)
 	subject := c.Subject()
 	body := &command.ReplacePassword{
 		Customer: uint64(session.Customer), SessionEpoch: uint64(session.Epoch), Replaces: c.Password.Replaces[:], PasswordSealed: c.Password.Sealed,

@@ -259,7 +259,7 @@ func TestChosenPassword_UnfitOnesAreRefusedWithoutAnAttempt(t *testing.T) {
 		f("Example Bank 1", UnfitOwn)
 		f("trustno1", UnfitBreached)
 		f(secret, UnfitSame)
-		if _, err := changes(s, in.Session, "short", chosen); !errors.Is(err, ErrWrong) { // nobody can have that password
+		if _, err := changes(s, in.Session, "", chosen); !errors.Is(err, ErrWrong) { // nobody can have that password
 			t.Errorf("the change: %v", err)
 		}
 		if access, _, _ := l.Access(anna); access.Lanes[journal.LaneUnknownDevice].Failures != 0 {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"net/netip"
+	"slices"
 	"strconv"
 	"time"
 
@@ -26,6 +27,14 @@ const nobody journal.CustomerID = math.MaxInt64
 // grace is how long a sign-in may still take to commit if its deadline passes while the password is being hashed. The
 // attempt has been counted, so the answer should count too.
 const grace = 2 * time.Second
+
+// withGrace returns the deadline, or a later one that leaves the time of grace.
+func withGrace(deadline time.Time) time.Time {
+	if soon := time.Now().Add(grace); deadline.Before(soon) {
+		return soon
+	}
+	return deadline
+}
 
 // LockedError says until when a factor is locked. It matches ErrLocked.
 type LockedError struct {
@@ -68,39 +77,36 @@ type SignedIn struct {
 
 // SignIn checks a user name and a password and begins a session, which replaces the customer's older one. Both halves
 // of a double click get the same session (see Client.Form). SignIn returns by the deadline, or a little later once the
-// attempt is counted.
+// attempt is counted. What input methods and copying add to either text is forgiven within the one attempt. An old hash
+// is replaced.
 //
 // Errors: ErrMalformed, ErrBusy and ErrAddress (no attempt was counted), ErrWrong, ErrLocked, ErrBlocked (the password
 // was right), ErrUnavailable, ErrNoKey.
 // An error that also matches ErrCredential belongs in the log, since a record in the directory is unusable.
 func (s *Store) SignIn(from Client, username, password string, deadline time.Time) (SignedIn, error) {
-	name, err := NormalUsername(username)
-	if err == nil {
-		password, err = normalPassword(password)
+	names, passwords := usernameForms(username), passwordForms(password)
+	if names == nil || passwords == nil {
+		s.metrics.signedIn(ErrMalformed)
+		return SignedIn{}, ErrMalformed
 	}
-	if err != nil {
-		s.metrics.signedIn(err)
-		return SignedIn{}, err
-	}
-	return s.signInOnce(&from, name, password, deadline)
+	return s.signInOnce(&from, names, passwords, deadline)
 }
 
 // check does one sign-in and counts it in the metrics.
-func (s *Store) check(from *Client, username, password string, deadline time.Time) (SignedIn, error) {
-	signedIn, err := s.signIn(from, username, password, deadline)
+func (s *Store) check(from *Client, names, passwords forms, deadline time.Time) (SignedIn, error) {
+	signedIn, err := s.signIn(from, names, passwords, deadline)
 	s.metrics.signedIn(err)
 	return signedIn, err
 }
 
-// signIn takes a user name and a password in normal form.
-func (s *Store) signIn(from *Client, username, password string, deadline time.Time) (SignedIn, error) {
+func (s *Store) signIn(from *Client, names, passwords forms, deadline time.Time) (SignedIn, error) {
 	now := s.clock()
 	if _, err := s.sealing(now); err != nil {
 		return SignedIn{}, err
 	}
 	device := s.openDevice(from.Device, now)
 	place, err := s.hasher.reserve(deadline, func() journal.CustomerID {
-		if own, err := s.isNameOf(username, device); !own || err != nil {
+		if own, err := s.isNameOf(names, device); !own || err != nil {
 			return 0
 		}
 		return device.owner
@@ -113,17 +119,17 @@ func (s *Store) signIn(from *Client, username, password string, deadline time.Ti
 	if wait := s.byAddress.full(from.Address, journal.MillisOf(now)); wait > 0 {
 		// The name is not looked up. Without a commit and a hash, the time would tell whether a customer has it, and
 		// this answer uses up no attempt.
-		if own, err := s.isNameOf(username, device); err != nil {
+		if own, err := s.isNameOf(names, device); err != nil {
 			return SignedIn{}, err
 		} else if !own {
 			return SignedIn{}, &AddressError{wait}
 		}
 	}
-	customer, against, broken := s.claimed(username)
+	customer, against, broken := s.claimed(names)
 	if errors.Is(broken, ErrUnavailable) {
 		return SignedIn{}, broken
 	}
-	who := customer.ID
+	who, username := customer.ID, names[len(names)-1] // all spellings of a name share their count
 	a := attempt{from: from.Address, username: username, customer: who, checked: sha256.Sum256(customer.PasswordSealed), known: device.knows(who, tagOfPassword(&customer))}
 	// Rule 9: the attempt is committed before the password is looked at. A customer who waits too long for a turn has
 	// made none.
@@ -145,23 +151,48 @@ func (s *Store) signIn(from *Client, username, password string, deadline time.Ti
 		// Whatever the reason, the same work is done. No password matches the dummy.
 		against = s.dummy
 	}
-	if right := place.check(password, against); !right || !a.open {
+	var password, successor string
+	var began time.Time
+	place.work(func() {
+		began = time.Now()
+		if password = s.match(against, passwords); password != "" && against.isOld(s.params) {
+			successor = s.successor(against, password)
+		}
+	})
+	place.release()
+	if password == "" || !a.open {
 		if !a.known {
 			s.byAddress.count(a.from, 1, journal.MillisOf(now))
 		}
 		err := a.refusal(result.Verdict, broken)
 		s.signInFailed(&a, err)
+		time.Sleep(min(time.Duration(len(passwords))*s.padding.each()-time.Since(began), time.Until(withGrace(deadline))))
 		return SignedIn{}, err
 	}
 	signedIn, err := s.begin(a, s.isListed(password), deadline)
 	if err != nil {
 		s.signInFailed(&a, err)
+	} else if successor != "" {
+		s.rehash(&a, successor, deadline)
 	}
 	return signedIn, err
 }
 
+// match returns the form of a password that has this hash, or "". The caller has a worker.
+func (s *Store) match(against Hash, passwords forms) string {
+	for _, password := range passwords {
+		began := time.Now()
+		right := s.hasher.matches(against, password)
+		s.padding.record(against, against.isOld(s.params), time.Since(began))
+		if right {
+			return password
+		}
+	}
+	return ""
+}
+
 // isNameOf reports whether a user name is that of the customer who knows a device.
-func (s *Store) isNameOf(username string, device knownDevice) (bool, error) {
+func (s *Store) isNameOf(names forms, device knownDevice) (bool, error) {
 	if device.owner == 0 {
 		return false, nil
 	}
@@ -169,35 +200,38 @@ func (s *Store) isNameOf(username string, device knownDevice) (bool, error) {
 	if errors.Is(err, ErrUnavailable) {
 		return false, err
 	}
-	return err == nil && customer.Username == username && device.knows(customer.ID, tagOfPassword(&customer)), nil
+	return err == nil && slices.Contains(names, customer.Username) && device.knows(customer.ID, tagOfPassword(&customer)), nil
 }
 
-// claimed looks up the customer with this user name and returns the record and the hash to check. If there is none, it
+// claimed looks up the customer with the first of these user names, and returns the record and the hash to check. If there is none, it
 // returns nobody and no hash. broken means that the customer's own hash is unusable.
-func (s *Store) claimed(username string) (customer journal.Customer, against Hash, broken error) {
-	customer, ok, err := s.directory.Customer(username)
-	if err != nil {
-		return journal.Customer{ID: nobody}, Hash{}, fmt.Errorf("%w: customer: %w", ErrUnavailable, err)
+func (s *Store) claimed(names forms) (customer journal.Customer, against Hash, broken error) {
+	found := false
+	for _, name := range names { // all of them, so that the time does not tell which exists
+		c, ok, err := s.directory.Customer(name)
+		if err != nil {
+			return journal.Customer{ID: nobody}, Hash{}, fmt.Errorf("%w: customer: %w", ErrUnavailable, err)
+		}
+		if ok && !found {
+			customer, found = c, true
+		}
 	}
-	if !ok {
+	if !found {
 		// This is the work that a customer's record needs, with dummy data. It takes only microseconds, against
 		// milliseconds for a hash, but the difference could be measured.
 		_, _ = s.opener.Open(PasswordPurpose(nobody), s.decoy)
 		_, _ = ParseHash(s.decoyPHC)
 		return journal.Customer{ID: nobody}, Hash{}, nil
 	}
-	against, err = s.hashOf(&customer)
-	return customer, against, err
+	against, broken = s.hashOf(&customer)
+	return customer, against, broken
 }
 
 // hashOf opens a customer's hash, or returns an error if it is unusable.
 func (s *Store) hashOf(customer *journal.Customer) (against Hash, err error) {
 	phc, err := s.opener.Open(PasswordPurpose(customer.ID), customer.PasswordSealed)
 	if err == nil {
-		against, err = ParseHash(string(phc))
-	}
-	if err == nil {
-		err = against.check(s.cheap)
+		against, err = parseImported(string(phc), s.cheap)
 	}
 	if err != nil {
 		return Hash{}, fmt.Errorf("%w: %w: customer %d: %w", ErrWrong, ErrCredential, customer.ID, err)
@@ -237,10 +271,7 @@ func lockedUntil(access *journal.Access, lane int) error {
 
 // begin commits the session after a correct password, and seals its cookie.
 func (s *Store) begin(a attempt, listed bool, deadline time.Time) (SignedIn, error) {
-	if soon := time.Now().Add(grace); deadline.Before(soon) {
-		deadline = soon
-	}
-	result, err := s.submit(signIn(&a), deadline)
+	result, err := s.submit(signIn(&a), withGrace(deadline))
 	if err != nil {
 		return SignedIn{}, err
 	}

@@ -55,14 +55,14 @@ func (c *signInDedup) name(from *Client, username, password string) string {
 
 // signInOnce signs in, or waits for the answer of an equal attempt that is under way. That attempt came first, so it has the
 // earlier deadline.
-func (s *Store) signInOnce(from *Client, username, password string, deadline time.Time) (SignedIn, error) {
+func (s *Store) signInOnce(from *Client, names, passwords forms, deadline time.Time) (SignedIn, error) {
 	if from.Form == "" {
-		return s.check(from, username, password, deadline)
+		return s.check(from, names, passwords, deadline)
 	}
 	first := false
-	answer, err, _ := s.dedup.group.Do(s.dedup.name(from, username, password), func() (any, error) {
+	answer, err, _ := s.dedup.group.Do(s.dedup.name(from, names[0], passwords[0]), func() (any, error) {
 		first = true
-		return s.check(from, username, password, deadline)
+		return s.check(from, names, passwords, deadline)
 	})
 	if !first {
 		s.metrics.joined.Inc()

@@ -236,13 +236,13 @@ func TestMalformedInputIsRefusedWithoutAnAttempt(t *testing.T) {
 	f(strings.Repeat("a", UsernameMax+1), secret)
 	f("anna\x00", secret)
 	f("anna\xff", secret)
-	f("anna", "1234567")
+	f("anna", "")
 	f("anna", strings.Repeat("a", PasswordMax+1))
 	f("anna", strings.Repeat("a", 1<<20))
-	f("anna", "12345678\n")
+	f("anna", "1234\n5678")
 	f("anna", "1234567\xc3\x28")
 	session := signedIn(t, s).Session
-	for _, code := range []string{"", "12345", "1234567", "12345a", "１２３４５６", "12345\n"} {
+	for _, code := range []string{"", "12345", "1234567", "12345a", "１２３４５", "12345\n"} {
 		if _, err := checkCode(s, session, code, soon()); !errors.Is(err, ErrMalformed) {
 			t.Fatalf("CheckCode(%q) = %v", code, err)
 		}
@@ -284,7 +284,7 @@ func TestUnusableCredentialIsForTheLogOnly(t *testing.T) {
 		}
 		f(password([]byte("damaged")), "customer 7")
 		f(password(b.kek.Seal(PasswordPurpose(8), []byte("x"))), "--kek-file")
-		f(password(b.kek.Seal(PasswordPurpose(anna), []byte("plain"))), "PHC")
+		f(password(b.kek.Seal(PasswordPurpose(anna), []byte("plain"))), "known spelling")
 		s.cheap = false
 		phc, err := HashPassword(secret, Cheap)
 		if err != nil {

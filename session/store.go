@@ -46,7 +46,7 @@ type Config struct {
 	CodeClock func() time.Time
 	// Passkeys is the site whose passkeys are accepted; the zero value accepts none.
 	Passkeys PasskeySite
-	// Params are the parameters of the password hashes in the directory, or of most of them. Attempts at unknown user
+	// Params are the parameters of new password hashes; others are replaced at sign-in. Attempts at unknown user
 	// names cost as much. The zero value is Standard.
 	Params Params
 	// AllowCheapHash accepts password hashes weaker than Standard. It is for netbank-lab only.
@@ -142,6 +142,7 @@ type Store struct {
 	profiles  profiles
 	hasher    *hasher
 	dedup     *signInDedup
+	padding   *padding
 	dummy     Hash
 	decoyPHC  string // dummy as a PHC string
 	decoy     []byte // sealed by no key, and as long as a sealed PHC string
@@ -196,6 +197,7 @@ func New(c Config) (*Store, error) {
 		profiles:  cached,
 		hasher:    newHasher(c.Limits.HashWorkers, c.Limits.HashQueue, c.Limits.SignInWait),
 		dedup:     newSignInDedup(),
+		padding:   newPadding(),
 		dummy:     dummyHash(c.Params),
 		decoy:     make([]byte, decoyBytes),
 		cheap:     c.AllowCheapHash,

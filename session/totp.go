@@ -152,21 +152,3 @@ func matchCode(seed []byte, code string, now time.Time) (step int64, ok bool) {
 	}
 	return step, found == 1
 }
-
-// normalCode removes the spaces that people type between groups of digits, and reports whether exactly six digits
-// remain.
-func normalCode(code string) (string, bool) {
-	var b [CodeDigits]byte
-	n := 0
-	for i := 0; i < len(code); i++ {
-		switch c := code[i]; {
-		case c == ' ':
-		case c < '0' || c > '9' || n == CodeDigits:
-			return "", false
-		default:
-			b[n] = c
-			n++
-		}
-	}
-	return string(b[:n]), n == CodeDigits
-}

@@ -50,6 +50,7 @@ var commandTable = indexByBody(
 	row((*Command).GetFactorPassed, (*Machine).factorPassed, Version, factorPassedNeeds, ofCustomer),
 	row((*Command).GetChangePassword, (*Machine).changePassword, Version, needsNothing, ofCustomer),
 	row((*Command).GetReplacePassword, (*Machine).replacePassword, Version, proofNeeds, ofCustomer),
+	row((*Command).GetRehashPassword, (*Machine).rehashPassword, VersionSignIn, needsNothing, noSubject),
 	row((*Command).GetSendCode, (*Machine).sendCode, Version, sendCodeNeeds, ofCustomer),
 	row((*Command).GetPutPasskey, (*Machine).putPasskey, Version, putPasskeyNeeds, ofCustomer),
 	row((*Command).GetDropPasskey, (*Machine).dropPasskey, Version, dropPasskeyNeeds, ofCustomer),

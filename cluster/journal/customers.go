@@ -1,7 +1,6 @@
 package journal
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
@@ -207,6 +206,7 @@ func (m *Machine) putCustomer(c *command.PutCustomer, out *Result) {
 		return
 	}
 	record := customerOf(c, m.version)
+	record.OldHash = c.OldHash && m.version >= VersionSignIn
 	var old Customer
 	if known {
 		var ok bool
@@ -226,9 +226,11 @@ func (m *Machine) putCustomer(c *command.PutCustomer, out *Result) {
 			m.delete(appendUsernameKey(nil, old.Username))
 		}
 		m.matchAccounts(&record)
+		m.countOldHash(old.OldHash, record.OldHash)
 		out.Access = m.access.cells.at(slot).access()
 	} else {
 		m.access.add(&accessRecord{id: id})
+		m.countOldHash(false, record.OldHash)
 	}
 	m.indexIBANs(record.Accounts, old.Accounts)
 	m.putRecord(&record)
@@ -238,13 +240,15 @@ func (m *Machine) putCustomer(c *command.PutCustomer, out *Result) {
 }
 
 // choosePassword keeps the password that a customer has chosen when the record is replaced, unless it is to be reset.
-// Banks may import all records every night.
+// Banks may import all records every night, so a rehash is kept too if the import has the same password.
 func (m *Machine) choosePassword(record, old *Customer, reset bool, slot uint32) {
-	switch {
-	case reset:
+	if reset {
 		m.access.cells.edit(slot).flags |= flagEnded
-	case old.PasswordChanged != 0:
-		record.PasswordSealed, record.PasswordChanged = old.PasswordSealed, old.PasswordChanged
+	} else {
+		record.PasswordChanged = old.PasswordChanged
+	}
+	if sum := sha256.Sum256(record.PasswordSealed); record.PasswordChanged != 0 || len(old.RehashedFrom) > 0 && old.hasPassword(sum[:]) {
+		record.PasswordSealed, record.OldHash, record.RehashedFrom = old.PasswordSealed, old.OldHash, old.RehashedFrom
 	}
 }
 
@@ -313,13 +317,9 @@ func (m *Machine) replaced(customer, epoch uint64, replaces, sealed []byte, out 
 	return r, &record
 }
 
-// hasPassword reports whether the customer's sealed password has this SHA-256.
-func (c *Customer) hasPassword(checked []byte) bool {
-	sum := sha256.Sum256(c.PasswordSealed)
-	return bytes.Equal(sum[:], checked)
-}
-
 func (m *Machine) newPassword(r *accessRecord, record *Customer, knownDevice bool, out *Result) {
+	m.countOldHash(record.OldHash, false)
+	record.OldHash, record.RehashedFrom = false, nil
 	m.putRecord(record)
 	r.begin(m.now, knownDevice)
 	out.Access = r.access()
@@ -396,6 +396,7 @@ const (
 	customerFormatChosen = 2 // adds at the end when the customer chose the password
 	customerFormatPhone  = 3 // adds, too, where codes are sent; the time is 0 if the customer never chose the password
 	customerFormatIBAN   = 4 // adds, too, the IBAN of each account
+	customerFormatHash   = 5 // adds, too, RehashedFrom, which is empty for an old hash
 )
 
 func customerOf(c *command.PutCustomer, version uint32) Customer {
@@ -417,6 +418,8 @@ func customerOf(c *command.PutCustomer, version uint32) Customer {
 func appendCustomer(to []byte, c *Customer) []byte {
 	format := byte(customerFormat)
 	switch {
+	case c.OldHash || len(c.RehashedFrom) > 0:
+		format = customerFormatHash
 	case slices.ContainsFunc(c.Accounts, func(a Account) bool { return a.hasIBAN() }):
 		format = customerFormatIBAN
 	case len(c.PhoneSealed) > 0:
@@ -445,6 +448,9 @@ func appendCustomer(to []byte, c *Customer) []byte {
 			to = appendText(to, a.IBAN)
 		}
 	}
+	if format == customerFormatHash {
+		to = appendText(to, c.RehashedFrom)
+	}
 	return to
 }
 
@@ -454,7 +460,7 @@ const storedTextMax = 1 << 16
 func readCustomer(b []byte) (c Customer, ok bool) {
 	p := parser{rest: b}
 	format := p.byte()
-	if format < customerFormat || format > customerFormatIBAN {
+	if format < customerFormat || format > customerFormatHash {
 		return c, false
 	}
 	str := func() string { return string(p.text(storedTextMax)) }
@@ -478,6 +484,10 @@ func readCustomer(b []byte) (c Customer, ok bool) {
 		for i := range c.Accounts {
 			c.Accounts[i].IBAN = str()
 		}
+	}
+	if format == customerFormatHash {
+		c.RehashedFrom = append([]byte(nil), p.text(sha256.Size)...)
+		c.OldHash = len(c.RehashedFrom) == 0
 	}
 	return c, !p.bad && len(p.rest) == 0
 }

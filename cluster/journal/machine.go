@@ -64,6 +64,7 @@ type tables struct {
 	contradictionIndex map[discrepancyKey]int
 	closed             int // of the contradictions
 	blocked            int // customers
+	oldHashes          int // customers who have one
 
 	members  *Membership // replaced as a whole
 	targets  *Wishes     // immutable; each change replaces it

@@ -130,6 +130,7 @@ type Counts struct {
 	Outbox                int
 	Partners              int
 	Customers             int
+	OldHashes             int    // customers whose password has another system's hash
 	Contradictions        int    // open ones on the reconciliation list
 	ContradictionsDropped uint64 // contradictions for which the list had no room, since an operator last cleared them
 	ReferenceEpoch        uint16 // the epoch of new references, which is encoded in their first two characters

@@ -79,6 +79,8 @@ const (
 	kindActivation
 	kindCampaign
 	kindCapacity
+	// Since version 13.
+	kindOldHashes
 )
 
 // placeOf returns the rank of a kind in a snapshot.
@@ -103,6 +105,7 @@ type Live struct {
 	contradictions []Contradiction
 	closed         int
 	blocked        int
+	oldHashes      int
 	members        *Membership
 	targets        *Wishes
 	policy         *Policy
@@ -139,7 +142,7 @@ func (m *Machine) view() *Live {
 		mandates: m.mandates.mandateState, dailyLimits: m.dailyLimits.cells, retention: m.retention, statistics: m.statistics, schedule: m.schedule,
 		keys: m.keys, contradictions: slices.Clone(m.contradictions), closed: m.closed, blocked: m.blocked, members: m.members,
 		targets: m.targets, policy: m.policy, auditLog: m.auditLog, line: m.line, limit: m.limit, profile: m.profile, newest: m.newest, counters: m.counters,
-		reconciliation: m.reconciliation, proposals: m.proposals,
+		reconciliation: m.reconciliation, proposals: m.proposals, oldHashes: m.oldHashes,
 	}
 	for _, p := range m.partners {
 		l.partners = append(l.partners, *p)
@@ -246,6 +249,7 @@ func (l *Live) write(w *snapshotWriter, byTOTP []countedTOTP) {
 	writeStatistics(w, &l.statistics, l.partners)
 	l.schedule.write(w)
 	writeCapacity(w, l.policy.CoreCapacity, l.profile)
+	writeOldHashes(w, l.oldHashes)
 	w.record(kindEnd, nil)
 }
 

@@ -209,6 +209,8 @@ func (t *tables) read(r *snapshotReader) {
 			ok = t.readSchedule(kind, &p) && ok
 		case kindCapacity:
 			ok = t.readCapacity(&p) && ok
+		case kindOldHashes:
+			ok = t.readOldHashes(&p) && ok
 		case kindEnd:
 			ok = t.requestsMatch() && t.enqueueAll() && t.enlistAll(granted) && t.outboxAddsUp() && ok
 		default:

@@ -157,6 +157,9 @@ func resealNeeds(c *command.Reseal) versions {
 }
 
 func putCustomerNeeds(c *command.PutCustomer) versions {
+	if c.GetOldHash() { // earlier versions cannot check it
+		return knownFrom(VersionSignIn)
+	}
 	for _, a := range c.GetAccounts() {
 		if a.GetIban() != "" {
 			return knownFrom(VersionSignIn)

@@ -14,6 +14,7 @@ func PutCustomer(c *journal.Customer) *wire.Customer {
 		Name: c.Name, ReservedMessage: c.ReservedMessage, Tier: c.Tier, Locale: c.Locale, Accounts: make([]*wire.Account, len(c.Accounts)),
 		PasswordChangedMs: int64(c.PasswordChanged),
 		PhoneSealed:       c.PhoneSealed,
+		OldHash:           c.OldHash, RehashedFrom: c.RehashedFrom,
 	}
 	for i, a := range c.Accounts {
 		w.Accounts[i] = &wire.Account{Number: a.Number, Currency: a.Currency, Label: a.Label}
@@ -41,6 +42,7 @@ func TakeCustomer(w *wire.Customer) (c journal.Customer) {
 		Name: w.Name, ReservedMessage: w.ReservedMessage, Tier: w.Tier, Locale: w.Locale,
 		PasswordChanged: journal.Millis(w.PasswordChangedMs),
 		PhoneSealed:     w.PhoneSealed,
+		OldHash:         w.OldHash, RehashedFrom: w.RehashedFrom,
 	}
 	for _, a := range w.Accounts {
 		c.Accounts = append(c.Accounts, journal.Account{Number: a.GetNumber(), Currency: a.GetCurrency(), Label: a.GetLabel()})

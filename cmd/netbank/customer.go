@@ -112,6 +112,9 @@ func (c *customerShow) Run(t *terminal) error {
 		default:
 			t.say("%-9s %s; the session has ended", "signed in", v.SignedIn.Format(withZone))
 		}
+		if v.OldHash {
+			t.say("%-9s has the hash of another system, which the next sign-in replaces", "password")
+		}
 		for _, l := range v.DailyLimits {
 			t.say("%-9s %s a day, set by the customer; %s left today", "limit", amountText(l.Minor, l.Currency), amountText(l.LeftMinor, l.Currency))
 		}

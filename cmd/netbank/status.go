@@ -98,6 +98,9 @@ func (t *terminal) printStatus(v *ops.Status, asked *operator) {
 		t.say("mandates  %d in force", v.Mandates)
 		t.say("stored    %s", v.Storage.Usage())
 	}
+	if v.OldHashes > 0 {
+		t.say("passwords %d with the hash of another system, which the customer's next sign-in replaces", v.OldHashes)
+	}
 	if v.Disk != nil {
 		t.say("disk      %s free", v.Disk.Free())
 	}

@@ -1443,6 +1443,7 @@ components:
         signedIn: {type: string, format: date-time, description: "When the customer last signed in. Missing: never."}
         session: {type: boolean, description: "Whether that session has not been ended."}
         mandates: {type: array, items: {$ref: '#/components/schemas/Mandate'}, description: "Those in force."}
+        oldHash: {type: boolean, description: "The password still has the hash of another system, which the next sign-in replaces."}
         dailyLimits:
           type: array
           description: The customer's own limits on the payments and debits of one day.
@@ -1933,6 +1934,7 @@ components:
         restored: {type: string, format: date-time, description: "The bank is restored, not reconciled; this is the time of the backup. Debits and refunds are held. Missing on workers."}
         storage: {type: object, description: "Missing on workers.", additionalProperties: false, required: [stored, storedMax], properties: {stored: *stored, storedMax: *storedMax}}
         mandates: {type: integer, description: "Mandates in force. Missing: none, or a worker."}
+        oldHashes: {type: integer, description: "Customers whose password still has the hash of another system. Missing: none, or a worker."}
         upgrade:
           type: object
           description: Nodes whose version does not know mandates. Missing if this node knows of none.

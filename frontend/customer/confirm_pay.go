@@ -3,10 +3,8 @@ package customer
 import (
 	"errors"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
-	"unicode"
 
 	"netbank/cluster"
 	"netbank/cluster/gate"
@@ -149,20 +147,6 @@ func (c *Pages) refundAttempt(q *request, factor command.Factor) {
 	if err := c.Sessions.ForgiveCode(q.session, journal.Subject(q.payment.ID), factor, time.Now().Add(forgiveBudget)); err != nil {
 		c.Logger.Warn("customer: a right code stays counted as an attempt", "reference", edge.Reference(q.RequestCtx), "error", err)
 	}
-}
-
-// typedCode returns the code as typed. Full-width digits and spaces, as Chinese keyboards produce them, become ordinary
-// ones.
-func typedCode(q *request) string {
-	return strings.Map(func(r rune) rune {
-		switch {
-		case r >= '０' && r <= '９':
-			return r - '０' + '0'
-		case r == '-' || unicode.IsSpace(r):
-			return ' '
-		}
-		return r
-	}, trimmed(q.RequestCtx, "code"))
 }
 
 // factorRefused answers a second factor that was not accepted. The other half of a double click may have used it at

@@ -221,11 +221,10 @@ func TestMalformedSignIn_IsNotCountedAndSaysWhatCanBe(t *testing.T) {
 	v := h.browser()
 	f := func(username, typed string) {
 		t.Helper()
-		v.follow(v.submit(v.open(link), "sign-in", "username", username, "password", typed)).want(t, 200, "1 to 64 characters", "8 to 128")
+		v.follow(v.submit(v.open(link), "sign-in", "username", username, "password", typed)).want(t, 200, "1 to 64 characters", "1 to 128")
 	}
 	f("", password)
 	f("anna", "")
-	f("anna", "short")
 	f(strings.Repeat("a", 65), password)
 	f("an\x00na", password)
 	f("anna", strings.Repeat("p", 129))
@@ -296,7 +295,7 @@ func TestWrongCodeThenRightCode(t *testing.T) {
 	v := h.browser()
 	code := v.toCode(link)
 	code = v.follow(v.submit(code, "code", "code", h.wrongCode()))
-	code.want(t, 200, h.says("alert-code-wrong"), `name="code"`)
+	code.want(t, 200, h.says("alert-code-wrong"), "clock", `name="code"`)
 	code = v.follow(v.submit(code, "code", "code", "12345"))
 	code.want(t, 200, h.says("alert-code-malformed"))
 	if a, _, _ := h.bank.Access(anna); a.Lanes[journal.LaneOneTimeCode].Failures != 1 {

@@ -312,7 +312,7 @@ func (c *Pages) verifyFactor(q *request, a *challenge, deadline time.Time) (jour
 	case byPasskey:
 		return c.Sessions.CheckPasskey(q.session, a.subject(), a.bytes(), q.PostArgs().Peek("credential"), deadline)
 	case byMessage:
-		return c.Sessions.CheckSentCode(q.session, a.subject(), a.bond(), typedCode(q), deadline)
+		return c.Sessions.CheckSentCode(q.session, a.subject(), a.bond(), trimmed(q.RequestCtx, "code"), deadline)
 	}
 	// This is known before the code is looked at, so it need not cost an attempt.
 	have, err := c.Sessions.Factors(q.session)
@@ -325,7 +325,7 @@ func (c *Pages) verifyFactor(q *request, a *challenge, deadline time.Time) (jour
 	default:
 		return journal.Proof{}, errWay
 	}
-	step, err := c.Sessions.CheckCode(q.session, a.subject(), &have, typedCode(q), deadline)
+	step, err := c.Sessions.CheckCode(q.session, a.subject(), &have, trimmed(q.RequestCtx, "code"), deadline)
 	return journal.TOTP(step), err
 }
 

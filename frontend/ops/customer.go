@@ -35,6 +35,7 @@ type CustomerState struct {
 	Session     bool         `json:"session,omitempty"`  // it has not been ended
 	Mandates    []Mandate    `json:"mandates,omitempty"` // those in force
 	DailyLimits []DailyLimit `json:"dailyLimits,omitempty"`
+	OldHash     bool         `json:"oldHash,omitempty"` // the password still has the hash of another system
 }
 
 // DailyLimit is a customer's own limit on the payments and debits of one day.
@@ -105,6 +106,7 @@ func (p *port) customer(w http.ResponseWriter, r *http.Request) {
 	}
 	now := p.Bank.Now()
 	out := CustomerState{Customer: uint64(customer.ID), Username: customer.Username, Locks: []Lock{}, Session: access.InForce(access.Epoch, now), Mandates: mandates.Mandates}
+	out.OldHash = customer.OldHash
 	for _, limit := range customer.DailyLimits {
 		out.DailyLimits = append(out.DailyLimits, DailyLimit{limit.Currency, limit.Minor, limit.Left(now)})
 	}

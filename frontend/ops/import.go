@@ -144,6 +144,7 @@ func (p *port) importCustomers(w http.ResponseWriter, r *http.Request) {
 			}
 			put.Accounts = append(put.Accounts, &command.Account{Number: a.Number, Currency: a.Currency, Label: a.Label})
 		}
+		p.markOldHash(put)
 		if err := p.checkPerson(put, dry); err != nil {
 			return nil, err
 		}
@@ -423,6 +424,8 @@ func refused(cmd *journal.Command, verdict journal.Verdict) error {
 	switch put := cmd.GetPutCustomer(); {
 	case verdict == journal.Exists && put != nil:
 		return personNeeded(put.Id)
+	case verdict == journal.BadCommand && put.GetOldHash():
+		return fmt.Errorf("customer %d: this passwordHash needs this version of netbank on all nodes; finish the upgrade and import the line again", put.Id)
 	case verdict == journal.BadCommand && put.GetPerson() == command.Person_PERSON_OTHER:
 		return fmt.Errorf(`customer %d: "samePerson":false needs this version of netbank on all coordinators; finish the upgrade and import the line again`, put.Id)
 	}

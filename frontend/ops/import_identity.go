@@ -22,6 +22,18 @@ type PasswordResealer interface {
 	ResealPassword(id journal.CustomerID, sealed []byte) ([]byte, error)
 }
 
+// OldHashDetector is implemented by Credentials that accept the password hashes of other systems.
+type OldHashDetector interface {
+	// IsOldHash reports whether a sealed hash is one that the customer's next sign-in replaces.
+	IsOldHash(id journal.CustomerID, sealed []byte) bool
+}
+
+// markOldHash lets the journal count the hashes that are still to be replaced.
+func (p *port) markOldHash(put *command.PutCustomer) {
+	detector, ok := p.Credentials.(OldHashDetector)
+	put.OldHash = ok && detector.IsOldHash(journal.CustomerID(put.Id), put.PasswordSealed)
+}
+
 func (c *Customer) person() command.Person {
 	switch {
 	case c.SamePerson == nil:

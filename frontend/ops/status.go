@@ -51,6 +51,8 @@ type Status struct {
 	Storage   *Storage   `json:"storage,omitempty"`   // missing: a worker
 	Mandates  int        `json:"mandates,omitempty"`  // in force
 	Upgrade   *Upgrade   `json:"upgrade,omitempty"`   // missing: this node knows of no old one
+	// OldHashes is the number of customers whose password still has the hash of another system.
+	OldHashes int `json:"oldHashes,omitempty"`
 	// FiguresFrom is the leader, if another node was asked and has got the figures that only the leader has.
 	FiguresFrom uint32 `json:"figuresFrom,omitempty"`
 	// LeaderAdvice is the part of Advice that the leader gives for the whole cluster.
@@ -372,7 +374,7 @@ func (p *port) statusOf(s cluster.Status) Status {
 	out := Status{
 		Node: uint32(s.Node), Role: s.Role, Term: s.Replica.Term, Applied: s.Replica.AppliedIndex, Stamp: s.Stamp.Time().UTC(),
 		Seats: s.Gate.Taken, Limit: s.Gate.Limit, Stalled: s.Gate.Stalled, Open: s.Counts.Open - s.Counts.MandatesAwaiting,
-		Storage: storageOf(&s.Counts), Mandates: s.Counts.Mandates - s.Counts.MandatesAwaiting, Upgrade: UpgradeOf(s.Upgrade),
+		Storage: storageOf(&s.Counts), Mandates: s.Counts.Mandates - s.Counts.MandatesAwaiting, Upgrade: UpgradeOf(s.Upgrade), OldHashes: s.Counts.OldHashes,
 		Obstacle: s.Obstacle, InDoubt: s.Counts.ByState[journal.StateInDoubt] + s.Counts.ByState[journal.StateReversing],
 		Outbox: s.Counts.Outbox, Disagreements: s.Counts.Contradictions + int(s.Counts.ContradictionsDropped), Waiting: s.Waiting,
 		Core: CoreStatusOf(s.Core), Disk: DiskStatusOf(&s.Replica), electing: s.Electing,

@@ -73,8 +73,10 @@ func TestKeyOutOfBoundsIsRefusedBeforeItIsSent(t *testing.T) {
 	f(func(r *Request) { r.Salt = make([]byte, SaltMax+1) })
 	f(func(r *Request) { r.KeySize = KeyMax + 1 })
 	f(func(r *Request) { r.KeySize = 0 })
-	f(func(r *Request) { r.MemoryKiB = MemoryMaxKiB + 1 })
-	f(func(r *Request) { r.Passes = PassesMax + 1 })
+	f(func(r *Request) { r.MemoryKiB = anyMemoryMaxKiB + 1 })
+	f(func(r *Request) { r.Passes = argon2PassesMax + 1 })
+	f(func(r *Request) { r.Function = Scrypt + 1 })
+	f(func(r *Request) { r.Function, r.Rounds = Bcrypt, bcryptCostMin })
 	f(func(r *Request) { r.Lanes = 0 })
 	if _, err := p.Key(request("password")); err != nil {
 		t.Fatal(err)

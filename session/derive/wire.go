@@ -2,63 +2,31 @@ package derive
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"io"
-
-	"golang.org/x/crypto/argon2"
 )
 
-// Bounds of a request; sizes are in bytes. Passwords and parameters have been checked before. These bounds keep a bug
-// from causing a large allocation.
-const (
-	PasswordMax  = 512
-	SaltMax      = 64
-	KeyMax       = 64
-	MemoryMaxKiB = 64 << 10
-	PassesMax    = 10
-	LanesMax     = 4
-)
-
-// Request asks for a key derived by argon2id (RFC 9106, version 19).
-type Request struct {
-	Password []byte // at most PasswordMax
-	Salt     []byte // at most SaltMax
-	// MemoryKiB is 1 to 65,536, Passes 1 to 10, Lanes 1 to 4, KeySize 4 to KeyMax bytes.
-	MemoryKiB uint32
-	Passes    uint32
-	Lanes     uint8
-	KeySize   uint8
-}
-
-// ErrRequest means that a request is malformed or out of bounds.
-var ErrRequest = errors.New("derive: not a request, or one out of bounds")
-
-func (r *Request) check() error {
-	if len(r.Password) > PasswordMax || len(r.Salt) > SaltMax || r.KeySize < 4 || r.KeySize > KeyMax ||
-		r.MemoryKiB < 1 || r.MemoryKiB > MemoryMaxKiB || r.Passes < 1 || r.Passes > PassesMax || r.Lanes < 1 || r.Lanes > LanesMax {
-		return fmt.Errorf("%w: password of %d bytes (at most %d), salt of %d (%d), key of %d (4 to %d), m=%d,t=%d,p=%d (at most %d, %d, %d)", ErrRequest,
-			len(r.Password), PasswordMax, len(r.Salt), SaltMax, r.KeySize, KeyMax, r.MemoryKiB, r.Passes, r.Lanes, MemoryMaxKiB, PassesMax, LanesMax)
-	}
-	return nil
-}
-
-// Key computes the requested key in this process.
-func (r *Request) Key() []byte {
-	return argon2.IDKey(r.Password, r.Salt, r.Passes, r.MemoryKiB, r.Lanes, uint32(r.KeySize))
-}
-
-// A request on the wire, big endian: number 4, memory 4, passes 1, lanes 1, key size 1, salt size 1, password size 2;
-// then salt and password.
+// A request on the wire, big endian: number 4, function 1, memory or rounds 3, passes or block size 1, lanes 1, key size
+// 1, salt size 1, password size 2; then salt and password. A node may start a newer program than its own, so the format
+// must not change.
 const requestHead = 14
 
 func appendRequest(b []byte, number uint32, r *Request) []byte {
+	first, second := r.costs()
 	b = binary.BigEndian.AppendUint32(b, number)
-	b = binary.BigEndian.AppendUint32(b, r.MemoryKiB)
-	b = append(b, byte(r.Passes), r.Lanes, r.KeySize, byte(len(r.Salt)))
+	b = binary.BigEndian.AppendUint32(b, uint32(r.Function)<<24|*first)
+	b = append(b, byte(*second), r.Lanes, r.KeySize, byte(len(r.Salt)))
 	b = binary.BigEndian.AppendUint16(b, uint16(len(r.Password)))
 	b = append(b, r.Salt...)
 	return append(b, r.Password...)
+}
+
+// costs returns the two fields that are on the wire for the request's function.
+func (r *Request) costs() (first, second *uint32) {
+	if r.Function == Argon2id || r.Function == Argon2i {
+		return &r.MemoryKiB, &r.Passes
+	}
+	return &r.Rounds, &r.BlockSize
 }
 
 // readRequest reads a request. It returns io.EOF if there are no more.
@@ -68,9 +36,11 @@ func readRequest(from io.Reader) (number uint32, r *Request, err error) {
 		return 0, nil, err
 	}
 	r = &Request{
-		MemoryKiB: binary.BigEndian.Uint32(head[4:]), Passes: uint32(head[8]), Lanes: head[9], KeySize: head[10],
+		Function: Function(head[4]), Lanes: head[9], KeySize: head[10],
 		Salt: make([]byte, head[11]), Password: make([]byte, binary.BigEndian.Uint16(head[12:])), // at most 64 KiB
 	}
+	first, second := r.costs()
+	*first, *second = binary.BigEndian.Uint32(head[4:])&(1<<24-1), uint32(head[8])
 	if err := r.check(); err != nil {
 		return 0, nil, err
 	}

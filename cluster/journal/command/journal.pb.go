@@ -614,6 +614,7 @@ type Command struct {
 	//	*Command_NoteBackup
 	//	*Command_ResendNotice
 	//	*Command_ResumeWebhooks
+	//	*Command_RehashPassword
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1338,6 +1339,15 @@ func (x *Command) GetResumeWebhooks() *ResumeWebhooks {
 	return nil
 }
 
+func (x *Command) GetRehashPassword() *RehashPassword {
+	if x != nil {
+		if x, ok := x.Body.(*Command_RehashPassword); ok {
+			return x.RehashPassword
+		}
+	}
+	return nil
+}
+
 type isCommand_Body interface {
 	isCommand_Body()
 }
@@ -1642,6 +1652,10 @@ type Command_ResumeWebhooks struct {
 	ResumeWebhooks *ResumeWebhooks `protobuf:"bytes,124,opt,name=resume_webhooks,json=resumeWebhooks,proto3,oneof"`
 }
 
+type Command_RehashPassword struct {
+	RehashPassword *RehashPassword `protobuf:"bytes,130,opt,name=rehash_password,json=rehashPassword,proto3,oneof"`
+}
+
 func (*Command_PutPartner) isCommand_Body() {}
 
 func (*Command_PutCustomer) isCommand_Body() {}
@@ -1791,6 +1805,8 @@ func (*Command_NoteBackup) isCommand_Body() {}
 func (*Command_ResendNotice) isCommand_Body() {}
 
 func (*Command_ResumeWebhooks) isCommand_Body() {}
+
+func (*Command_RehashPassword) isCommand_Body() {}
 
 // PutPartner adds a partner, or replaces the one with the same id.
 type PutPartner struct {
@@ -1997,6 +2013,7 @@ type PutCustomer struct {
 	// Replace even a password that the customer has chosen, and end the session in force.
 	ResetPassword bool   `protobuf:"varint,20,opt,name=reset_password,json=resetPassword,proto3" json:"reset_password,omitempty"`
 	Person        Person `protobuf:"varint,21,opt,name=person,proto3,enum=netbank.journal.Person" json:"person,omitempty"` // ignored before Batch.version 14
+	OldHash       bool   `protobuf:"varint,22,opt,name=old_hash,json=oldHash,proto3" json:"old_hash,omitempty"`            // the password's hash is another system's, and is to be replaced; ignored before Batch.version 17
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2113,6 +2130,13 @@ func (x *PutCustomer) GetPerson() Person {
 		return x.Person
 	}
 	return Person_PERSON_UNSPECIFIED
+}
+
+func (x *PutCustomer) GetOldHash() bool {
+	if x != nil {
+		return x.OldHash
+	}
+	return false
 }
 
 type Account struct {
@@ -3551,6 +3575,67 @@ func (x *ChangePassword) GetKnownDevice() bool {
 	return false
 }
 
+// RehashPassword replaces a hash by another one of the same password. Nobody is signed in or out.
+type RehashPassword struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Customer       uint64                 `protobuf:"varint,1,opt,name=customer,proto3" json:"customer,omitempty"`
+	Replaces       []byte                 `protobuf:"bytes,2,opt,name=replaces,proto3" json:"replaces,omitempty"`                                   // 32 bytes: SHA-256 of the sealed password that was checked
+	PasswordSealed []byte                 `protobuf:"bytes,3,opt,name=password_sealed,json=passwordSealed,proto3" json:"password_sealed,omitempty"` // PHC string, sealed under the key-encryption key
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *RehashPassword) Reset() {
+	*x = RehashPassword{}
+	mi := &file_journal_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RehashPassword) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RehashPassword) ProtoMessage() {}
+
+func (x *RehashPassword) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RehashPassword.ProtoReflect.Descriptor instead.
+func (*RehashPassword) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *RehashPassword) GetCustomer() uint64 {
+	if x != nil {
+		return x.Customer
+	}
+	return 0
+}
+
+func (x *RehashPassword) GetReplaces() []byte {
+	if x != nil {
+		return x.Replaces
+	}
+	return nil
+}
+
+func (x *RehashPassword) GetPasswordSealed() []byte {
+	if x != nil {
+		return x.PasswordSealed
+	}
+	return nil
+}
+
 type EndSession struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Customer      uint64                 `protobuf:"varint,1,opt,name=customer,proto3" json:"customer,omitempty"`
@@ -3561,7 +3646,7 @@ type EndSession struct {
 
 func (x *EndSession) Reset() {
 	*x = EndSession{}
-	mi := &file_journal_proto_msgTypes[23]
+	mi := &file_journal_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3573,7 +3658,7 @@ func (x *EndSession) String() string {
 func (*EndSession) ProtoMessage() {}
 
 func (x *EndSession) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[23]
+	mi := &file_journal_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3586,7 +3671,7 @@ func (x *EndSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndSession.ProtoReflect.Descriptor instead.
 func (*EndSession) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{23}
+	return file_journal_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *EndSession) GetCustomer() uint64 {
@@ -3612,7 +3697,7 @@ type Unlock struct {
 
 func (x *Unlock) Reset() {
 	*x = Unlock{}
-	mi := &file_journal_proto_msgTypes[24]
+	mi := &file_journal_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3624,7 +3709,7 @@ func (x *Unlock) String() string {
 func (*Unlock) ProtoMessage() {}
 
 func (x *Unlock) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[24]
+	mi := &file_journal_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3637,7 +3722,7 @@ func (x *Unlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unlock.ProtoReflect.Descriptor instead.
 func (*Unlock) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{24}
+	return file_journal_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Unlock) GetCustomer() uint64 {
@@ -3659,7 +3744,7 @@ type OutboxDone struct {
 
 func (x *OutboxDone) Reset() {
 	*x = OutboxDone{}
-	mi := &file_journal_proto_msgTypes[25]
+	mi := &file_journal_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3671,7 +3756,7 @@ func (x *OutboxDone) String() string {
 func (*OutboxDone) ProtoMessage() {}
 
 func (x *OutboxDone) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[25]
+	mi := &file_journal_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3684,7 +3769,7 @@ func (x *OutboxDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxDone.ProtoReflect.Descriptor instead.
 func (*OutboxDone) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{25}
+	return file_journal_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *OutboxDone) GetPartner() uint32 {
@@ -3721,7 +3806,7 @@ type ResendNotice struct {
 
 func (x *ResendNotice) Reset() {
 	*x = ResendNotice{}
-	mi := &file_journal_proto_msgTypes[26]
+	mi := &file_journal_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3733,7 +3818,7 @@ func (x *ResendNotice) String() string {
 func (*ResendNotice) ProtoMessage() {}
 
 func (x *ResendNotice) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[26]
+	mi := &file_journal_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3746,7 +3831,7 @@ func (x *ResendNotice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResendNotice.ProtoReflect.Descriptor instead.
 func (*ResendNotice) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{26}
+	return file_journal_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ResendNotice) GetPartner() uint32 {
@@ -3789,7 +3874,7 @@ type ResumeWebhooks struct {
 
 func (x *ResumeWebhooks) Reset() {
 	*x = ResumeWebhooks{}
-	mi := &file_journal_proto_msgTypes[27]
+	mi := &file_journal_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3801,7 +3886,7 @@ func (x *ResumeWebhooks) String() string {
 func (*ResumeWebhooks) ProtoMessage() {}
 
 func (x *ResumeWebhooks) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[27]
+	mi := &file_journal_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3814,7 +3899,7 @@ func (x *ResumeWebhooks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeWebhooks.ProtoReflect.Descriptor instead.
 func (*ResumeWebhooks) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{27}
+	return file_journal_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ResumeWebhooks) GetPartner() uint32 {
@@ -3854,7 +3939,7 @@ type Prune struct {
 
 func (x *Prune) Reset() {
 	*x = Prune{}
-	mi := &file_journal_proto_msgTypes[28]
+	mi := &file_journal_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3866,7 +3951,7 @@ func (x *Prune) String() string {
 func (*Prune) ProtoMessage() {}
 
 func (x *Prune) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[28]
+	mi := &file_journal_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3879,7 +3964,7 @@ func (x *Prune) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prune.ProtoReflect.Descriptor instead.
 func (*Prune) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{28}
+	return file_journal_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Prune) GetFinishedBeforeMs() int64 {
@@ -3923,7 +4008,7 @@ type Contradiction struct {
 
 func (x *Contradiction) Reset() {
 	*x = Contradiction{}
-	mi := &file_journal_proto_msgTypes[29]
+	mi := &file_journal_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3935,7 +4020,7 @@ func (x *Contradiction) String() string {
 func (*Contradiction) ProtoMessage() {}
 
 func (x *Contradiction) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[29]
+	mi := &file_journal_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3948,7 +4033,7 @@ func (x *Contradiction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Contradiction.ProtoReflect.Descriptor instead.
 func (*Contradiction) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{29}
+	return file_journal_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Contradiction) GetPaymentId() []byte {
@@ -3989,7 +4074,7 @@ type BumpEpoch struct {
 
 func (x *BumpEpoch) Reset() {
 	*x = BumpEpoch{}
-	mi := &file_journal_proto_msgTypes[30]
+	mi := &file_journal_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4001,7 +4086,7 @@ func (x *BumpEpoch) String() string {
 func (*BumpEpoch) ProtoMessage() {}
 
 func (x *BumpEpoch) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[30]
+	mi := &file_journal_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4014,7 +4099,7 @@ func (x *BumpEpoch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BumpEpoch.ProtoReflect.Descriptor instead.
 func (*BumpEpoch) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{30}
+	return file_journal_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *BumpEpoch) GetReferencesAbove() uint64 {
@@ -4044,7 +4129,7 @@ type PutAuthority struct {
 
 func (x *PutAuthority) Reset() {
 	*x = PutAuthority{}
-	mi := &file_journal_proto_msgTypes[31]
+	mi := &file_journal_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4056,7 +4141,7 @@ func (x *PutAuthority) String() string {
 func (*PutAuthority) ProtoMessage() {}
 
 func (x *PutAuthority) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[31]
+	mi := &file_journal_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4069,7 +4154,7 @@ func (x *PutAuthority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAuthority.ProtoReflect.Descriptor instead.
 func (*PutAuthority) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{31}
+	return file_journal_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *PutAuthority) GetId() uint32 {
@@ -4103,7 +4188,7 @@ type IssueFrom struct {
 
 func (x *IssueFrom) Reset() {
 	*x = IssueFrom{}
-	mi := &file_journal_proto_msgTypes[32]
+	mi := &file_journal_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4115,7 +4200,7 @@ func (x *IssueFrom) String() string {
 func (*IssueFrom) ProtoMessage() {}
 
 func (x *IssueFrom) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[32]
+	mi := &file_journal_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4128,7 +4213,7 @@ func (x *IssueFrom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueFrom.ProtoReflect.Descriptor instead.
 func (*IssueFrom) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{32}
+	return file_journal_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *IssueFrom) GetId() uint32 {
@@ -4148,7 +4233,7 @@ type DropAuthority struct {
 
 func (x *DropAuthority) Reset() {
 	*x = DropAuthority{}
-	mi := &file_journal_proto_msgTypes[33]
+	mi := &file_journal_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4160,7 +4245,7 @@ func (x *DropAuthority) String() string {
 func (*DropAuthority) ProtoMessage() {}
 
 func (x *DropAuthority) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[33]
+	mi := &file_journal_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4173,7 +4258,7 @@ func (x *DropAuthority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropAuthority.ProtoReflect.Descriptor instead.
 func (*DropAuthority) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{33}
+	return file_journal_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *DropAuthority) GetId() uint32 {
@@ -4197,7 +4282,7 @@ type PutToken struct {
 
 func (x *PutToken) Reset() {
 	*x = PutToken{}
-	mi := &file_journal_proto_msgTypes[34]
+	mi := &file_journal_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4209,7 +4294,7 @@ func (x *PutToken) String() string {
 func (*PutToken) ProtoMessage() {}
 
 func (x *PutToken) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[34]
+	mi := &file_journal_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4222,7 +4307,7 @@ func (x *PutToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutToken.ProtoReflect.Descriptor instead.
 func (*PutToken) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{34}
+	return file_journal_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *PutToken) GetId() []byte {
@@ -4273,7 +4358,7 @@ type Enrol struct {
 
 func (x *Enrol) Reset() {
 	*x = Enrol{}
-	mi := &file_journal_proto_msgTypes[35]
+	mi := &file_journal_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4285,7 +4370,7 @@ func (x *Enrol) String() string {
 func (*Enrol) ProtoMessage() {}
 
 func (x *Enrol) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[35]
+	mi := &file_journal_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4298,7 +4383,7 @@ func (x *Enrol) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enrol.ProtoReflect.Descriptor instead.
 func (*Enrol) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{35}
+	return file_journal_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Enrol) GetToken() []byte {
@@ -4334,7 +4419,7 @@ type PutNode struct {
 
 func (x *PutNode) Reset() {
 	*x = PutNode{}
-	mi := &file_journal_proto_msgTypes[36]
+	mi := &file_journal_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4346,7 +4431,7 @@ func (x *PutNode) String() string {
 func (*PutNode) ProtoMessage() {}
 
 func (x *PutNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[36]
+	mi := &file_journal_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4359,7 +4444,7 @@ func (x *PutNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutNode.ProtoReflect.Descriptor instead.
 func (*PutNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{36}
+	return file_journal_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *PutNode) GetNode() uint32 {
@@ -4393,7 +4478,7 @@ type RemoveNode struct {
 
 func (x *RemoveNode) Reset() {
 	*x = RemoveNode{}
-	mi := &file_journal_proto_msgTypes[37]
+	mi := &file_journal_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4405,7 +4490,7 @@ func (x *RemoveNode) String() string {
 func (*RemoveNode) ProtoMessage() {}
 
 func (x *RemoveNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[37]
+	mi := &file_journal_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4418,7 +4503,7 @@ func (x *RemoveNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNode.ProtoReflect.Descriptor instead.
 func (*RemoveNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{37}
+	return file_journal_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *RemoveNode) GetNode() uint32 {
@@ -4449,7 +4534,7 @@ type PutWish struct {
 
 func (x *PutWish) Reset() {
 	*x = PutWish{}
-	mi := &file_journal_proto_msgTypes[38]
+	mi := &file_journal_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4461,7 +4546,7 @@ func (x *PutWish) String() string {
 func (*PutWish) ProtoMessage() {}
 
 func (x *PutWish) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[38]
+	mi := &file_journal_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4474,7 +4559,7 @@ func (x *PutWish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutWish.ProtoReflect.Descriptor instead.
 func (*PutWish) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{38}
+	return file_journal_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *PutWish) GetLever() Lever {
@@ -4545,7 +4630,7 @@ type ApproveWish struct {
 
 func (x *ApproveWish) Reset() {
 	*x = ApproveWish{}
-	mi := &file_journal_proto_msgTypes[39]
+	mi := &file_journal_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4557,7 +4642,7 @@ func (x *ApproveWish) String() string {
 func (*ApproveWish) ProtoMessage() {}
 
 func (x *ApproveWish) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[39]
+	mi := &file_journal_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4570,7 +4655,7 @@ func (x *ApproveWish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveWish.ProtoReflect.Descriptor instead.
 func (*ApproveWish) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{39}
+	return file_journal_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ApproveWish) GetLever() Lever {
@@ -4603,7 +4688,7 @@ type LapseWishes struct {
 
 func (x *LapseWishes) Reset() {
 	*x = LapseWishes{}
-	mi := &file_journal_proto_msgTypes[40]
+	mi := &file_journal_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4615,7 +4700,7 @@ func (x *LapseWishes) String() string {
 func (*LapseWishes) ProtoMessage() {}
 
 func (x *LapseWishes) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[40]
+	mi := &file_journal_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4628,7 +4713,7 @@ func (x *LapseWishes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LapseWishes.ProtoReflect.Descriptor instead.
 func (*LapseWishes) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{40}
+	return file_journal_proto_rawDescGZIP(), []int{41}
 }
 
 // DrainNode stops sending customers to a member, or resumes it.
@@ -4644,7 +4729,7 @@ type DrainNode struct {
 
 func (x *DrainNode) Reset() {
 	*x = DrainNode{}
-	mi := &file_journal_proto_msgTypes[41]
+	mi := &file_journal_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4656,7 +4741,7 @@ func (x *DrainNode) String() string {
 func (*DrainNode) ProtoMessage() {}
 
 func (x *DrainNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[41]
+	mi := &file_journal_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4669,7 +4754,7 @@ func (x *DrainNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainNode.ProtoReflect.Descriptor instead.
 func (*DrainNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{41}
+	return file_journal_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *DrainNode) GetNode() uint32 {
@@ -4713,7 +4798,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_journal_proto_msgTypes[42]
+	mi := &file_journal_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4725,7 +4810,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[42]
+	mi := &file_journal_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4738,7 +4823,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{42}
+	return file_journal_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Note) GetVerb() string {
@@ -4778,7 +4863,7 @@ type NoteBackup struct {
 
 func (x *NoteBackup) Reset() {
 	*x = NoteBackup{}
-	mi := &file_journal_proto_msgTypes[43]
+	mi := &file_journal_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4790,7 +4875,7 @@ func (x *NoteBackup) String() string {
 func (*NoteBackup) ProtoMessage() {}
 
 func (x *NoteBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[43]
+	mi := &file_journal_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4803,7 +4888,7 @@ func (x *NoteBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteBackup.ProtoReflect.Descriptor instead.
 func (*NoteBackup) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{43}
+	return file_journal_proto_rawDescGZIP(), []int{44}
 }
 
 // Arrive gives a payment its place in the waiting line, if there is a line.
@@ -4816,7 +4901,7 @@ type Arrive struct {
 
 func (x *Arrive) Reset() {
 	*x = Arrive{}
-	mi := &file_journal_proto_msgTypes[44]
+	mi := &file_journal_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4828,7 +4913,7 @@ func (x *Arrive) String() string {
 func (*Arrive) ProtoMessage() {}
 
 func (x *Arrive) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[44]
+	mi := &file_journal_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4841,7 +4926,7 @@ func (x *Arrive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Arrive.ProtoReflect.Descriptor instead.
 func (*Arrive) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{44}
+	return file_journal_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Arrive) GetPaymentId() []byte {
@@ -4863,7 +4948,7 @@ type Enter struct {
 
 func (x *Enter) Reset() {
 	*x = Enter{}
-	mi := &file_journal_proto_msgTypes[45]
+	mi := &file_journal_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4875,7 +4960,7 @@ func (x *Enter) String() string {
 func (*Enter) ProtoMessage() {}
 
 func (x *Enter) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[45]
+	mi := &file_journal_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4888,7 +4973,7 @@ func (x *Enter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enter.ProtoReflect.Descriptor instead.
 func (*Enter) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{45}
+	return file_journal_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Enter) GetPaymentId() []byte {
@@ -4917,7 +5002,7 @@ type MoveLine struct {
 
 func (x *MoveLine) Reset() {
 	*x = MoveLine{}
-	mi := &file_journal_proto_msgTypes[46]
+	mi := &file_journal_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4929,7 +5014,7 @@ func (x *MoveLine) String() string {
 func (*MoveLine) ProtoMessage() {}
 
 func (x *MoveLine) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[46]
+	mi := &file_journal_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4942,7 +5027,7 @@ func (x *MoveLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveLine.ProtoReflect.Descriptor instead.
 func (*MoveLine) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{46}
+	return file_journal_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *MoveLine) GetClosed() bool {
@@ -4970,7 +5055,7 @@ type FindLimit struct {
 
 func (x *FindLimit) Reset() {
 	*x = FindLimit{}
-	mi := &file_journal_proto_msgTypes[47]
+	mi := &file_journal_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4982,7 +5067,7 @@ func (x *FindLimit) String() string {
 func (*FindLimit) ProtoMessage() {}
 
 func (x *FindLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[47]
+	mi := &file_journal_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4995,7 +5080,7 @@ func (x *FindLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindLimit.ProtoReflect.Descriptor instead.
 func (*FindLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{47}
+	return file_journal_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *FindLimit) GetSeats() uint32 {
@@ -5018,7 +5103,7 @@ type RecordCoreProfile struct {
 
 func (x *RecordCoreProfile) Reset() {
 	*x = RecordCoreProfile{}
-	mi := &file_journal_proto_msgTypes[48]
+	mi := &file_journal_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5030,7 +5115,7 @@ func (x *RecordCoreProfile) String() string {
 func (*RecordCoreProfile) ProtoMessage() {}
 
 func (x *RecordCoreProfile) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[48]
+	mi := &file_journal_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5043,7 +5128,7 @@ func (x *RecordCoreProfile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordCoreProfile.ProtoReflect.Descriptor instead.
 func (*RecordCoreProfile) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{48}
+	return file_journal_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *RecordCoreProfile) GetAlone() uint32 {
@@ -5090,7 +5175,7 @@ type PutPolicy struct {
 
 func (x *PutPolicy) Reset() {
 	*x = PutPolicy{}
-	mi := &file_journal_proto_msgTypes[49]
+	mi := &file_journal_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5102,7 +5187,7 @@ func (x *PutPolicy) String() string {
 func (*PutPolicy) ProtoMessage() {}
 
 func (x *PutPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[49]
+	mi := &file_journal_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5115,7 +5200,7 @@ func (x *PutPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPolicy.ProtoReflect.Descriptor instead.
 func (*PutPolicy) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{49}
+	return file_journal_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *PutPolicy) GetFence() uint64 {
@@ -5199,7 +5284,7 @@ type Weight struct {
 
 func (x *Weight) Reset() {
 	*x = Weight{}
-	mi := &file_journal_proto_msgTypes[50]
+	mi := &file_journal_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5211,7 +5296,7 @@ func (x *Weight) String() string {
 func (*Weight) ProtoMessage() {}
 
 func (x *Weight) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[50]
+	mi := &file_journal_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5224,7 +5309,7 @@ func (x *Weight) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Weight.ProtoReflect.Descriptor instead.
 func (*Weight) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{50}
+	return file_journal_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Weight) GetPartner() uint32 {
@@ -5255,7 +5340,7 @@ type SendCode struct {
 
 func (x *SendCode) Reset() {
 	*x = SendCode{}
-	mi := &file_journal_proto_msgTypes[51]
+	mi := &file_journal_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5267,7 +5352,7 @@ func (x *SendCode) String() string {
 func (*SendCode) ProtoMessage() {}
 
 func (x *SendCode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[51]
+	mi := &file_journal_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5280,7 +5365,7 @@ func (x *SendCode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendCode.ProtoReflect.Descriptor instead.
 func (*SendCode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{51}
+	return file_journal_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *SendCode) GetCustomer() uint64 {
@@ -5329,7 +5414,7 @@ type PutPasskey struct {
 
 func (x *PutPasskey) Reset() {
 	*x = PutPasskey{}
-	mi := &file_journal_proto_msgTypes[52]
+	mi := &file_journal_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5341,7 +5426,7 @@ func (x *PutPasskey) String() string {
 func (*PutPasskey) ProtoMessage() {}
 
 func (x *PutPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[52]
+	mi := &file_journal_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5354,7 +5439,7 @@ func (x *PutPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPasskey.ProtoReflect.Descriptor instead.
 func (*PutPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{52}
+	return file_journal_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *PutPasskey) GetCustomer() uint64 {
@@ -5427,7 +5512,7 @@ type DropPasskey struct {
 
 func (x *DropPasskey) Reset() {
 	*x = DropPasskey{}
-	mi := &file_journal_proto_msgTypes[53]
+	mi := &file_journal_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5439,7 +5524,7 @@ func (x *DropPasskey) String() string {
 func (*DropPasskey) ProtoMessage() {}
 
 func (x *DropPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[53]
+	mi := &file_journal_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5452,7 +5537,7 @@ func (x *DropPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropPasskey.ProtoReflect.Descriptor instead.
 func (*DropPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{53}
+	return file_journal_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *DropPasskey) GetCustomer() uint64 {
@@ -5503,7 +5588,7 @@ type ResetFactors struct {
 
 func (x *ResetFactors) Reset() {
 	*x = ResetFactors{}
-	mi := &file_journal_proto_msgTypes[54]
+	mi := &file_journal_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5515,7 +5600,7 @@ func (x *ResetFactors) String() string {
 func (*ResetFactors) ProtoMessage() {}
 
 func (x *ResetFactors) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[54]
+	mi := &file_journal_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5528,7 +5613,7 @@ func (x *ResetFactors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetFactors.ProtoReflect.Descriptor instead.
 func (*ResetFactors) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{54}
+	return file_journal_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ResetFactors) GetCustomer() uint64 {
@@ -5569,7 +5654,7 @@ type ReplacePassword struct {
 
 func (x *ReplacePassword) Reset() {
 	*x = ReplacePassword{}
-	mi := &file_journal_proto_msgTypes[55]
+	mi := &file_journal_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5581,7 +5666,7 @@ func (x *ReplacePassword) String() string {
 func (*ReplacePassword) ProtoMessage() {}
 
 func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[55]
+	mi := &file_journal_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5594,7 +5679,7 @@ func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplacePassword.ProtoReflect.Descriptor instead.
 func (*ReplacePassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{55}
+	return file_journal_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ReplacePassword) GetCustomer() uint64 {
@@ -5661,7 +5746,7 @@ type CloseContradictions struct {
 
 func (x *CloseContradictions) Reset() {
 	*x = CloseContradictions{}
-	mi := &file_journal_proto_msgTypes[56]
+	mi := &file_journal_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5673,7 +5758,7 @@ func (x *CloseContradictions) String() string {
 func (*CloseContradictions) ProtoMessage() {}
 
 func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[56]
+	mi := &file_journal_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5686,7 +5771,7 @@ func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseContradictions.ProtoReflect.Descriptor instead.
 func (*CloseContradictions) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{56}
+	return file_journal_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *CloseContradictions) GetPaymentId() []byte {
@@ -5728,7 +5813,7 @@ type ListDifferences struct {
 
 func (x *ListDifferences) Reset() {
 	*x = ListDifferences{}
-	mi := &file_journal_proto_msgTypes[57]
+	mi := &file_journal_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5740,7 +5825,7 @@ func (x *ListDifferences) String() string {
 func (*ListDifferences) ProtoMessage() {}
 
 func (x *ListDifferences) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[57]
+	mi := &file_journal_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5753,7 +5838,7 @@ func (x *ListDifferences) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDifferences.ProtoReflect.Descriptor instead.
 func (*ListDifferences) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{57}
+	return file_journal_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *ListDifferences) GetDifferences() []*Difference {
@@ -5777,7 +5862,7 @@ type Difference struct {
 
 func (x *Difference) Reset() {
 	*x = Difference{}
-	mi := &file_journal_proto_msgTypes[58]
+	mi := &file_journal_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5789,7 +5874,7 @@ func (x *Difference) String() string {
 func (*Difference) ProtoMessage() {}
 
 func (x *Difference) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[58]
+	mi := &file_journal_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5802,7 +5887,7 @@ func (x *Difference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Difference.ProtoReflect.Descriptor instead.
 func (*Difference) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{58}
+	return file_journal_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Difference) GetPaymentId() []byte {
@@ -5855,7 +5940,7 @@ type Reconciled struct {
 
 func (x *Reconciled) Reset() {
 	*x = Reconciled{}
-	mi := &file_journal_proto_msgTypes[59]
+	mi := &file_journal_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5867,7 +5952,7 @@ func (x *Reconciled) String() string {
 func (*Reconciled) ProtoMessage() {}
 
 func (x *Reconciled) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[59]
+	mi := &file_journal_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5880,7 +5965,7 @@ func (x *Reconciled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reconciled.ProtoReflect.Descriptor instead.
 func (*Reconciled) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{59}
+	return file_journal_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Reconciled) GetUntilMs() int64 {
@@ -5940,7 +6025,7 @@ type Resolve struct {
 
 func (x *Resolve) Reset() {
 	*x = Resolve{}
-	mi := &file_journal_proto_msgTypes[60]
+	mi := &file_journal_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5952,7 +6037,7 @@ func (x *Resolve) String() string {
 func (*Resolve) ProtoMessage() {}
 
 func (x *Resolve) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[60]
+	mi := &file_journal_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5965,7 +6050,7 @@ func (x *Resolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resolve.ProtoReflect.Descriptor instead.
 func (*Resolve) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{60}
+	return file_journal_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Resolve) GetPaymentId() []byte {
@@ -6023,7 +6108,7 @@ type ApproveResolution struct {
 
 func (x *ApproveResolution) Reset() {
 	*x = ApproveResolution{}
-	mi := &file_journal_proto_msgTypes[61]
+	mi := &file_journal_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6035,7 +6120,7 @@ func (x *ApproveResolution) String() string {
 func (*ApproveResolution) ProtoMessage() {}
 
 func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[61]
+	mi := &file_journal_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6048,7 +6133,7 @@ func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveResolution.ProtoReflect.Descriptor instead.
 func (*ApproveResolution) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{61}
+	return file_journal_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ApproveResolution) GetPaymentId() []byte {
@@ -6093,7 +6178,7 @@ type BlockCustomer struct {
 
 func (x *BlockCustomer) Reset() {
 	*x = BlockCustomer{}
-	mi := &file_journal_proto_msgTypes[62]
+	mi := &file_journal_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6105,7 +6190,7 @@ func (x *BlockCustomer) String() string {
 func (*BlockCustomer) ProtoMessage() {}
 
 func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[62]
+	mi := &file_journal_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6118,7 +6203,7 @@ func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockCustomer.ProtoReflect.Descriptor instead.
 func (*BlockCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{62}
+	return file_journal_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *BlockCustomer) GetCustomer() uint64 {
@@ -6162,7 +6247,7 @@ type Reseal struct {
 
 func (x *Reseal) Reset() {
 	*x = Reseal{}
-	mi := &file_journal_proto_msgTypes[63]
+	mi := &file_journal_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6174,7 +6259,7 @@ func (x *Reseal) String() string {
 func (*Reseal) ProtoMessage() {}
 
 func (x *Reseal) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[63]
+	mi := &file_journal_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6187,7 +6272,7 @@ func (x *Reseal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reseal.ProtoReflect.Descriptor instead.
 func (*Reseal) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{63}
+	return file_journal_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Reseal) GetSecret() Secret {
@@ -6234,7 +6319,7 @@ type CreateMandate struct {
 
 func (x *CreateMandate) Reset() {
 	*x = CreateMandate{}
-	mi := &file_journal_proto_msgTypes[64]
+	mi := &file_journal_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6246,7 +6331,7 @@ func (x *CreateMandate) String() string {
 func (*CreateMandate) ProtoMessage() {}
 
 func (x *CreateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[64]
+	mi := &file_journal_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6259,7 +6344,7 @@ func (x *CreateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateMandate.ProtoReflect.Descriptor instead.
 func (*CreateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{64}
+	return file_journal_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *CreateMandate) GetRequest() *CreatePayment {
@@ -6308,7 +6393,7 @@ type PeriodicLimit struct {
 
 func (x *PeriodicLimit) Reset() {
 	*x = PeriodicLimit{}
-	mi := &file_journal_proto_msgTypes[65]
+	mi := &file_journal_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6320,7 +6405,7 @@ func (x *PeriodicLimit) String() string {
 func (*PeriodicLimit) ProtoMessage() {}
 
 func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[65]
+	mi := &file_journal_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6333,7 +6418,7 @@ func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeriodicLimit.ProtoReflect.Descriptor instead.
 func (*PeriodicLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{65}
+	return file_journal_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *PeriodicLimit) GetPeriod() uint32 {
@@ -6374,7 +6459,7 @@ type ConsentMandate struct {
 
 func (x *ConsentMandate) Reset() {
 	*x = ConsentMandate{}
-	mi := &file_journal_proto_msgTypes[66]
+	mi := &file_journal_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6386,7 +6471,7 @@ func (x *ConsentMandate) String() string {
 func (*ConsentMandate) ProtoMessage() {}
 
 func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[66]
+	mi := &file_journal_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6399,7 +6484,7 @@ func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsentMandate.ProtoReflect.Descriptor instead.
 func (*ConsentMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{66}
+	return file_journal_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ConsentMandate) GetMandateId() []byte {
@@ -6473,7 +6558,7 @@ type RevokeMandate struct {
 
 func (x *RevokeMandate) Reset() {
 	*x = RevokeMandate{}
-	mi := &file_journal_proto_msgTypes[67]
+	mi := &file_journal_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6485,7 +6570,7 @@ func (x *RevokeMandate) String() string {
 func (*RevokeMandate) ProtoMessage() {}
 
 func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[67]
+	mi := &file_journal_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6498,7 +6583,7 @@ func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeMandate.ProtoReflect.Descriptor instead.
 func (*RevokeMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{67}
+	return file_journal_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *RevokeMandate) GetMandateId() []byte {
@@ -6552,7 +6637,7 @@ type ExpireMandates struct {
 
 func (x *ExpireMandates) Reset() {
 	*x = ExpireMandates{}
-	mi := &file_journal_proto_msgTypes[68]
+	mi := &file_journal_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6564,7 +6649,7 @@ func (x *ExpireMandates) String() string {
 func (*ExpireMandates) ProtoMessage() {}
 
 func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[68]
+	mi := &file_journal_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6577,7 +6662,7 @@ func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireMandates.ProtoReflect.Descriptor instead.
 func (*ExpireMandates) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{68}
+	return file_journal_proto_rawDescGZIP(), []int{69}
 }
 
 // Express creates and grants a payment in one step: a debit under a mandate, or a refund. Like Authorise, it needs a seat.
@@ -6600,7 +6685,7 @@ type Express struct {
 
 func (x *Express) Reset() {
 	*x = Express{}
-	mi := &file_journal_proto_msgTypes[69]
+	mi := &file_journal_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6612,7 +6697,7 @@ func (x *Express) String() string {
 func (*Express) ProtoMessage() {}
 
 func (x *Express) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[69]
+	mi := &file_journal_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6625,7 +6710,7 @@ func (x *Express) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Express.ProtoReflect.Descriptor instead.
 func (*Express) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{69}
+	return file_journal_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Express) GetPaymentId() []byte {
@@ -6723,7 +6808,7 @@ type SetDailyLimit struct {
 
 func (x *SetDailyLimit) Reset() {
 	*x = SetDailyLimit{}
-	mi := &file_journal_proto_msgTypes[70]
+	mi := &file_journal_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6735,7 +6820,7 @@ func (x *SetDailyLimit) String() string {
 func (*SetDailyLimit) ProtoMessage() {}
 
 func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[70]
+	mi := &file_journal_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6748,7 +6833,7 @@ func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDailyLimit.ProtoReflect.Descriptor instead.
 func (*SetDailyLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{70}
+	return file_journal_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *SetDailyLimit) GetCustomer() uint64 {
@@ -6821,7 +6906,7 @@ type PutRetention struct {
 
 func (x *PutRetention) Reset() {
 	*x = PutRetention{}
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6833,7 +6918,7 @@ func (x *PutRetention) String() string {
 func (*PutRetention) ProtoMessage() {}
 
 func (x *PutRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6846,7 +6931,7 @@ func (x *PutRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRetention.ProtoReflect.Descriptor instead.
 func (*PutRetention) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{71}
+	return file_journal_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *PutRetention) GetPaymentsMs() int64 {
@@ -6903,7 +6988,7 @@ type Plan struct {
 
 func (x *Plan) Reset() {
 	*x = Plan{}
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6915,7 +7000,7 @@ func (x *Plan) String() string {
 func (*Plan) ProtoMessage() {}
 
 func (x *Plan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6928,7 +7013,7 @@ func (x *Plan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Plan.ProtoReflect.Descriptor instead.
 func (*Plan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{72}
+	return file_journal_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Plan) GetName() string {
@@ -7014,7 +7099,7 @@ type PutPlan struct {
 
 func (x *PutPlan) Reset() {
 	*x = PutPlan{}
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7026,7 +7111,7 @@ func (x *PutPlan) String() string {
 func (*PutPlan) ProtoMessage() {}
 
 func (x *PutPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7039,7 +7124,7 @@ func (x *PutPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPlan.ProtoReflect.Descriptor instead.
 func (*PutPlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{73}
+	return file_journal_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *PutPlan) GetPlan() *Plan {
@@ -7086,7 +7171,7 @@ type ActivatePlan struct {
 
 func (x *ActivatePlan) Reset() {
 	*x = ActivatePlan{}
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7098,7 +7183,7 @@ func (x *ActivatePlan) String() string {
 func (*ActivatePlan) ProtoMessage() {}
 
 func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7111,7 +7196,7 @@ func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivatePlan.ProtoReflect.Descriptor instead.
 func (*ActivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{74}
+	return file_journal_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *ActivatePlan) GetPlan() *Plan {
@@ -7174,7 +7259,7 @@ type ApprovePlan struct {
 
 func (x *ApprovePlan) Reset() {
 	*x = ApprovePlan{}
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7186,7 +7271,7 @@ func (x *ApprovePlan) String() string {
 func (*ApprovePlan) ProtoMessage() {}
 
 func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7199,7 +7284,7 @@ func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApprovePlan.ProtoReflect.Descriptor instead.
 func (*ApprovePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{75}
+	return file_journal_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *ApprovePlan) GetNumber() uint64 {
@@ -7228,7 +7313,7 @@ type DeactivatePlan struct {
 
 func (x *DeactivatePlan) Reset() {
 	*x = DeactivatePlan{}
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7240,7 +7325,7 @@ func (x *DeactivatePlan) String() string {
 func (*DeactivatePlan) ProtoMessage() {}
 
 func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7253,7 +7338,7 @@ func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeactivatePlan.ProtoReflect.Descriptor instead.
 func (*DeactivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{76}
+	return file_journal_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *DeactivatePlan) GetNumber() uint64 {
@@ -7293,7 +7378,7 @@ type NoticeCampaign struct {
 
 func (x *NoticeCampaign) Reset() {
 	*x = NoticeCampaign{}
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7305,7 +7390,7 @@ func (x *NoticeCampaign) String() string {
 func (*NoticeCampaign) ProtoMessage() {}
 
 func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7318,7 +7403,7 @@ func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoticeCampaign.ProtoReflect.Descriptor instead.
 func (*NoticeCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{77}
+	return file_journal_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *NoticeCampaign) GetCampaignId() []byte {
@@ -7380,7 +7465,7 @@ type CampaignStep struct {
 
 func (x *CampaignStep) Reset() {
 	*x = CampaignStep{}
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7392,7 +7477,7 @@ func (x *CampaignStep) String() string {
 func (*CampaignStep) ProtoMessage() {}
 
 func (x *CampaignStep) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7405,7 +7490,7 @@ func (x *CampaignStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CampaignStep.ProtoReflect.Descriptor instead.
 func (*CampaignStep) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{78}
+	return file_journal_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *CampaignStep) GetFromMs() int64 {
@@ -7435,7 +7520,7 @@ type DecideCampaign struct {
 
 func (x *DecideCampaign) Reset() {
 	*x = DecideCampaign{}
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7447,7 +7532,7 @@ func (x *DecideCampaign) String() string {
 func (*DecideCampaign) ProtoMessage() {}
 
 func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7460,7 +7545,7 @@ func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideCampaign.ProtoReflect.Descriptor instead.
 func (*DecideCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{79}
+	return file_journal_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *DecideCampaign) GetCampaignId() []byte {
@@ -7504,7 +7589,7 @@ type CancelCampaign struct {
 
 func (x *CancelCampaign) Reset() {
 	*x = CancelCampaign{}
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7516,7 +7601,7 @@ func (x *CancelCampaign) String() string {
 func (*CancelCampaign) ProtoMessage() {}
 
 func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7529,7 +7614,7 @@ func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelCampaign.ProtoReflect.Descriptor instead.
 func (*CancelCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{80}
+	return file_journal_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *CancelCampaign) GetCampaignId() []byte {
@@ -7573,7 +7658,7 @@ type RecordNodeCapacity struct {
 
 func (x *RecordNodeCapacity) Reset() {
 	*x = RecordNodeCapacity{}
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7585,7 +7670,7 @@ func (x *RecordNodeCapacity) String() string {
 func (*RecordNodeCapacity) ProtoMessage() {}
 
 func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7598,7 +7683,7 @@ func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordNodeCapacity.ProtoReflect.Descriptor instead.
 func (*RecordNodeCapacity) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{81}
+	return file_journal_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *RecordNodeCapacity) GetSignIns() uint32 {
@@ -7639,7 +7724,7 @@ type StartStatistics struct {
 
 func (x *StartStatistics) Reset() {
 	*x = StartStatistics{}
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7651,7 +7736,7 @@ func (x *StartStatistics) String() string {
 func (*StartStatistics) ProtoMessage() {}
 
 func (x *StartStatistics) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7664,7 +7749,7 @@ func (x *StartStatistics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartStatistics.ProtoReflect.Descriptor instead.
 func (*StartStatistics) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{82}
+	return file_journal_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *StartStatistics) GetUtcOffset() int32 {
@@ -7685,7 +7770,7 @@ type CountRefusals struct {
 
 func (x *CountRefusals) Reset() {
 	*x = CountRefusals{}
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7697,7 +7782,7 @@ func (x *CountRefusals) String() string {
 func (*CountRefusals) ProtoMessage() {}
 
 func (x *CountRefusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7710,7 +7795,7 @@ func (x *CountRefusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRefusals.ProtoReflect.Descriptor instead.
 func (*CountRefusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{83}
+	return file_journal_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *CountRefusals) GetCounts() []*Refusals {
@@ -7740,7 +7825,7 @@ type Refusals struct {
 
 func (x *Refusals) Reset() {
 	*x = Refusals{}
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7752,7 +7837,7 @@ func (x *Refusals) String() string {
 func (*Refusals) ProtoMessage() {}
 
 func (x *Refusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7765,7 +7850,7 @@ func (x *Refusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusals.ProtoReflect.Descriptor instead.
 func (*Refusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{84}
+	return file_journal_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Refusals) GetPartner() uint32 {
@@ -7819,7 +7904,7 @@ type RecordMinute struct {
 
 func (x *RecordMinute) Reset() {
 	*x = RecordMinute{}
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7831,7 +7916,7 @@ func (x *RecordMinute) String() string {
 func (*RecordMinute) ProtoMessage() {}
 
 func (x *RecordMinute) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7844,7 +7929,7 @@ func (x *RecordMinute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordMinute.ProtoReflect.Descriptor instead.
 func (*RecordMinute) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{85}
+	return file_journal_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *RecordMinute) GetStartMs() int64 {
@@ -7905,7 +7990,7 @@ const file_journal_proto_rawDesc = "" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x19\n" +
 	"\bstamp_ms\x18\x03 \x01(\x03R\astampMs\x124\n" +
-	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\"\xd5&\n" +
+	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\"\xa2'\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12>\n" +
 	"\vput_partner\x18\x02 \x01(\v2\x1b.netbank.journal.PutPartnerH\x00R\n" +
@@ -7996,7 +8081,8 @@ const file_journal_proto_rawDesc = "" +
 	"\vnote_backup\x18} \x01(\v2\x1b.netbank.journal.NoteBackupH\x00R\n" +
 	"noteBackup\x12D\n" +
 	"\rresend_notice\x18{ \x01(\v2\x1d.netbank.journal.ResendNoticeH\x00R\fresendNotice\x12J\n" +
-	"\x0fresume_webhooks\x18| \x01(\v2\x1f.netbank.journal.ResumeWebhooksH\x00R\x0eresumeWebhooksB\x06\n" +
+	"\x0fresume_webhooks\x18| \x01(\v2\x1f.netbank.journal.ResumeWebhooksH\x00R\x0eresumeWebhooks\x12K\n" +
+	"\x0frehash_password\x18\x82\x01 \x01(\v2\x1f.netbank.journal.RehashPasswordH\x00R\x0erehashPasswordB\x06\n" +
 	"\x04body\"\xec\x03\n" +
 	"\n" +
 	"PutPartner\x12\x0e\n" +
@@ -8015,7 +8101,7 @@ const file_journal_proto_rawDesc = "" +
 	"\x15webhook_secret_sealed\x18\f \x01(\fR\x13webhookSecretSealed\"9\n" +
 	"\x05Money\x12\x14\n" +
 	"\x05minor\x18\x01 \x01(\x03R\x05minor\x12\x1a\n" +
-	"\bcurrency\x18\x02 \x01(\tR\bcurrency\"\x9f\x03\n" +
+	"\bcurrency\x18\x02 \x01(\tR\bcurrency\"\xba\x03\n" +
 	"\vPutCustomer\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1a\n" +
 	"\busername\x18\x02 \x01(\tR\busername\x12'\n" +
@@ -8030,7 +8116,8 @@ const file_journal_proto_rawDesc = "" +
 	"\fphone_sealed\x18\n" +
 	" \x01(\fR\vphoneSealed\x12%\n" +
 	"\x0ereset_password\x18\x14 \x01(\bR\rresetPassword\x12/\n" +
-	"\x06person\x18\x15 \x01(\x0e2\x17.netbank.journal.PersonR\x06person\"g\n" +
+	"\x06person\x18\x15 \x01(\x0e2\x17.netbank.journal.PersonR\x06person\x12\x19\n" +
+	"\bold_hash\x18\x16 \x01(\bR\aoldHash\"g\n" +
 	"\aAccount\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x1a\n" +
 	"\bcurrency\x18\x02 \x01(\tR\bcurrency\x12\x14\n" +
@@ -8168,7 +8255,11 @@ const file_journal_proto_rawDesc = "" +
 	"\rsession_epoch\x18\x02 \x01(\x04R\fsessionEpoch\x12\x1a\n" +
 	"\breplaces\x18\x03 \x01(\fR\breplaces\x12'\n" +
 	"\x0fpassword_sealed\x18\x04 \x01(\fR\x0epasswordSealed\x12!\n" +
-	"\fknown_device\x18\x05 \x01(\bR\vknownDevice\"M\n" +
+	"\fknown_device\x18\x05 \x01(\bR\vknownDevice\"q\n" +
+	"\x0eRehashPassword\x12\x1a\n" +
+	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12\x1a\n" +
+	"\breplaces\x18\x02 \x01(\fR\breplaces\x12'\n" +
+	"\x0fpassword_sealed\x18\x03 \x01(\fR\x0epasswordSealed\"M\n" +
 	"\n" +
 	"EndSession\x12\x1a\n" +
 	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12#\n" +
@@ -8587,7 +8678,7 @@ func file_journal_proto_rawDescGZIP() []byte {
 }
 
 var file_journal_proto_enumTypes = make([]protoimpl.EnumInfo, 8)
-var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 86)
+var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 87)
 var file_journal_proto_goTypes = []any{
 	(Person)(0),                 // 0: netbank.journal.Person
 	(Factor)(0),                 // 1: netbank.journal.Factor
@@ -8620,69 +8711,70 @@ var file_journal_proto_goTypes = []any{
 	(*FactorPassed)(nil),        // 28: netbank.journal.FactorPassed
 	(*SignIn)(nil),              // 29: netbank.journal.SignIn
 	(*ChangePassword)(nil),      // 30: netbank.journal.ChangePassword
-	(*EndSession)(nil),          // 31: netbank.journal.EndSession
-	(*Unlock)(nil),              // 32: netbank.journal.Unlock
-	(*OutboxDone)(nil),          // 33: netbank.journal.OutboxDone
-	(*ResendNotice)(nil),        // 34: netbank.journal.ResendNotice
-	(*ResumeWebhooks)(nil),      // 35: netbank.journal.ResumeWebhooks
-	(*Prune)(nil),               // 36: netbank.journal.Prune
-	(*Contradiction)(nil),       // 37: netbank.journal.Contradiction
-	(*BumpEpoch)(nil),           // 38: netbank.journal.BumpEpoch
-	(*PutAuthority)(nil),        // 39: netbank.journal.PutAuthority
-	(*IssueFrom)(nil),           // 40: netbank.journal.IssueFrom
-	(*DropAuthority)(nil),       // 41: netbank.journal.DropAuthority
-	(*PutToken)(nil),            // 42: netbank.journal.PutToken
-	(*Enrol)(nil),               // 43: netbank.journal.Enrol
-	(*PutNode)(nil),             // 44: netbank.journal.PutNode
-	(*RemoveNode)(nil),          // 45: netbank.journal.RemoveNode
-	(*PutWish)(nil),             // 46: netbank.journal.PutWish
-	(*ApproveWish)(nil),         // 47: netbank.journal.ApproveWish
-	(*LapseWishes)(nil),         // 48: netbank.journal.LapseWishes
-	(*DrainNode)(nil),           // 49: netbank.journal.DrainNode
-	(*Note)(nil),                // 50: netbank.journal.Note
-	(*NoteBackup)(nil),          // 51: netbank.journal.NoteBackup
-	(*Arrive)(nil),              // 52: netbank.journal.Arrive
-	(*Enter)(nil),               // 53: netbank.journal.Enter
-	(*MoveLine)(nil),            // 54: netbank.journal.MoveLine
-	(*FindLimit)(nil),           // 55: netbank.journal.FindLimit
-	(*RecordCoreProfile)(nil),   // 56: netbank.journal.RecordCoreProfile
-	(*PutPolicy)(nil),           // 57: netbank.journal.PutPolicy
-	(*Weight)(nil),              // 58: netbank.journal.Weight
-	(*SendCode)(nil),            // 59: netbank.journal.SendCode
-	(*PutPasskey)(nil),          // 60: netbank.journal.PutPasskey
-	(*DropPasskey)(nil),         // 61: netbank.journal.DropPasskey
-	(*ResetFactors)(nil),        // 62: netbank.journal.ResetFactors
-	(*ReplacePassword)(nil),     // 63: netbank.journal.ReplacePassword
-	(*CloseContradictions)(nil), // 64: netbank.journal.CloseContradictions
-	(*ListDifferences)(nil),     // 65: netbank.journal.ListDifferences
-	(*Difference)(nil),          // 66: netbank.journal.Difference
-	(*Reconciled)(nil),          // 67: netbank.journal.Reconciled
-	(*Resolve)(nil),             // 68: netbank.journal.Resolve
-	(*ApproveResolution)(nil),   // 69: netbank.journal.ApproveResolution
-	(*BlockCustomer)(nil),       // 70: netbank.journal.BlockCustomer
-	(*Reseal)(nil),              // 71: netbank.journal.Reseal
-	(*CreateMandate)(nil),       // 72: netbank.journal.CreateMandate
-	(*PeriodicLimit)(nil),       // 73: netbank.journal.PeriodicLimit
-	(*ConsentMandate)(nil),      // 74: netbank.journal.ConsentMandate
-	(*RevokeMandate)(nil),       // 75: netbank.journal.RevokeMandate
-	(*ExpireMandates)(nil),      // 76: netbank.journal.ExpireMandates
-	(*Express)(nil),             // 77: netbank.journal.Express
-	(*SetDailyLimit)(nil),       // 78: netbank.journal.SetDailyLimit
-	(*PutRetention)(nil),        // 79: netbank.journal.PutRetention
-	(*Plan)(nil),                // 80: netbank.journal.Plan
-	(*PutPlan)(nil),             // 81: netbank.journal.PutPlan
-	(*ActivatePlan)(nil),        // 82: netbank.journal.ActivatePlan
-	(*ApprovePlan)(nil),         // 83: netbank.journal.ApprovePlan
-	(*DeactivatePlan)(nil),      // 84: netbank.journal.DeactivatePlan
-	(*NoticeCampaign)(nil),      // 85: netbank.journal.NoticeCampaign
-	(*CampaignStep)(nil),        // 86: netbank.journal.CampaignStep
-	(*DecideCampaign)(nil),      // 87: netbank.journal.DecideCampaign
-	(*CancelCampaign)(nil),      // 88: netbank.journal.CancelCampaign
-	(*RecordNodeCapacity)(nil),  // 89: netbank.journal.RecordNodeCapacity
-	(*StartStatistics)(nil),     // 90: netbank.journal.StartStatistics
-	(*CountRefusals)(nil),       // 91: netbank.journal.CountRefusals
-	(*Refusals)(nil),            // 92: netbank.journal.Refusals
-	(*RecordMinute)(nil),        // 93: netbank.journal.RecordMinute
+	(*RehashPassword)(nil),      // 31: netbank.journal.RehashPassword
+	(*EndSession)(nil),          // 32: netbank.journal.EndSession
+	(*Unlock)(nil),              // 33: netbank.journal.Unlock
+	(*OutboxDone)(nil),          // 34: netbank.journal.OutboxDone
+	(*ResendNotice)(nil),        // 35: netbank.journal.ResendNotice
+	(*ResumeWebhooks)(nil),      // 36: netbank.journal.ResumeWebhooks
+	(*Prune)(nil),               // 37: netbank.journal.Prune
+	(*Contradiction)(nil),       // 38: netbank.journal.Contradiction
+	(*BumpEpoch)(nil),           // 39: netbank.journal.BumpEpoch
+	(*PutAuthority)(nil),        // 40: netbank.journal.PutAuthority
+	(*IssueFrom)(nil),           // 41: netbank.journal.IssueFrom
+	(*DropAuthority)(nil),       // 42: netbank.journal.DropAuthority
+	(*PutToken)(nil),            // 43: netbank.journal.PutToken
+	(*Enrol)(nil),               // 44: netbank.journal.Enrol
+	(*PutNode)(nil),             // 45: netbank.journal.PutNode
+	(*RemoveNode)(nil),          // 46: netbank.journal.RemoveNode
+	(*PutWish)(nil),             // 47: netbank.journal.PutWish
+	(*ApproveWish)(nil),         // 48: netbank.journal.ApproveWish
+	(*LapseWishes)(nil),         // 49: netbank.journal.LapseWishes
+	(*DrainNode)(nil),           // 50: netbank.journal.DrainNode
+	(*Note)(nil),                // 51: netbank.journal.Note
+	(*NoteBackup)(nil),          // 52: netbank.journal.NoteBackup
+	(*Arrive)(nil),              // 53: netbank.journal.Arrive
+	(*Enter)(nil),               // 54: netbank.journal.Enter
+	(*MoveLine)(nil),            // 55: netbank.journal.MoveLine
+	(*FindLimit)(nil),           // 56: netbank.journal.FindLimit
+	(*RecordCoreProfile)(nil),   // 57: netbank.journal.RecordCoreProfile
+	(*PutPolicy)(nil),           // 58: netbank.journal.PutPolicy
+	(*Weight)(nil),              // 59: netbank.journal.Weight
+	(*SendCode)(nil),            // 60: netbank.journal.SendCode
+	(*PutPasskey)(nil),          // 61: netbank.journal.PutPasskey
+	(*DropPasskey)(nil),         // 62: netbank.journal.DropPasskey
+	(*ResetFactors)(nil),        // 63: netbank.journal.ResetFactors
+	(*ReplacePassword)(nil),     // 64: netbank.journal.ReplacePassword
+	(*CloseContradictions)(nil), // 65: netbank.journal.CloseContradictions
+	(*ListDifferences)(nil),     // 66: netbank.journal.ListDifferences
+	(*Difference)(nil),          // 67: netbank.journal.Difference
+	(*Reconciled)(nil),          // 68: netbank.journal.Reconciled
+	(*Resolve)(nil),             // 69: netbank.journal.Resolve
+	(*ApproveResolution)(nil),   // 70: netbank.journal.ApproveResolution
+	(*BlockCustomer)(nil),       // 71: netbank.journal.BlockCustomer
+	(*Reseal)(nil),              // 72: netbank.journal.Reseal
+	(*CreateMandate)(nil),       // 73: netbank.journal.CreateMandate
+	(*PeriodicLimit)(nil),       // 74: netbank.journal.PeriodicLimit
+	(*ConsentMandate)(nil),      // 75: netbank.journal.ConsentMandate
+	(*RevokeMandate)(nil),       // 76: netbank.journal.RevokeMandate
+	(*ExpireMandates)(nil),      // 77: netbank.journal.ExpireMandates
+	(*Express)(nil),             // 78: netbank.journal.Express
+	(*SetDailyLimit)(nil),       // 79: netbank.journal.SetDailyLimit
+	(*PutRetention)(nil),        // 80: netbank.journal.PutRetention
+	(*Plan)(nil),                // 81: netbank.journal.Plan
+	(*PutPlan)(nil),             // 82: netbank.journal.PutPlan
+	(*ActivatePlan)(nil),        // 83: netbank.journal.ActivatePlan
+	(*ApprovePlan)(nil),         // 84: netbank.journal.ApprovePlan
+	(*DeactivatePlan)(nil),      // 85: netbank.journal.DeactivatePlan
+	(*NoticeCampaign)(nil),      // 86: netbank.journal.NoticeCampaign
+	(*CampaignStep)(nil),        // 87: netbank.journal.CampaignStep
+	(*DecideCampaign)(nil),      // 88: netbank.journal.DecideCampaign
+	(*CancelCampaign)(nil),      // 89: netbank.journal.CancelCampaign
+	(*RecordNodeCapacity)(nil),  // 90: netbank.journal.RecordNodeCapacity
+	(*StartStatistics)(nil),     // 91: netbank.journal.StartStatistics
+	(*CountRefusals)(nil),       // 92: netbank.journal.CountRefusals
+	(*Refusals)(nil),            // 93: netbank.journal.Refusals
+	(*RecordMinute)(nil),        // 94: netbank.journal.RecordMinute
 }
 var file_journal_proto_depIdxs = []int32{
 	9,   // 0: netbank.journal.Batch.commands:type_name -> netbank.journal.Command
@@ -8700,103 +8792,104 @@ var file_journal_proto_depIdxs = []int32{
 	26,  // 12: netbank.journal.Command.expire:type_name -> netbank.journal.Expire
 	27,  // 13: netbank.journal.Command.attempt:type_name -> netbank.journal.Attempt
 	29,  // 14: netbank.journal.Command.sign_in:type_name -> netbank.journal.SignIn
-	31,  // 15: netbank.journal.Command.end_session:type_name -> netbank.journal.EndSession
-	32,  // 16: netbank.journal.Command.unlock:type_name -> netbank.journal.Unlock
-	33,  // 17: netbank.journal.Command.outbox_done:type_name -> netbank.journal.OutboxDone
-	36,  // 18: netbank.journal.Command.prune:type_name -> netbank.journal.Prune
-	37,  // 19: netbank.journal.Command.contradiction:type_name -> netbank.journal.Contradiction
-	38,  // 20: netbank.journal.Command.bump_epoch:type_name -> netbank.journal.BumpEpoch
+	32,  // 15: netbank.journal.Command.end_session:type_name -> netbank.journal.EndSession
+	33,  // 16: netbank.journal.Command.unlock:type_name -> netbank.journal.Unlock
+	34,  // 17: netbank.journal.Command.outbox_done:type_name -> netbank.journal.OutboxDone
+	37,  // 18: netbank.journal.Command.prune:type_name -> netbank.journal.Prune
+	38,  // 19: netbank.journal.Command.contradiction:type_name -> netbank.journal.Contradiction
+	39,  // 20: netbank.journal.Command.bump_epoch:type_name -> netbank.journal.BumpEpoch
 	28,  // 21: netbank.journal.Command.factor_passed:type_name -> netbank.journal.FactorPassed
-	39,  // 22: netbank.journal.Command.put_authority:type_name -> netbank.journal.PutAuthority
-	40,  // 23: netbank.journal.Command.issue_from:type_name -> netbank.journal.IssueFrom
-	41,  // 24: netbank.journal.Command.drop_authority:type_name -> netbank.journal.DropAuthority
-	42,  // 25: netbank.journal.Command.put_token:type_name -> netbank.journal.PutToken
-	43,  // 26: netbank.journal.Command.enrol:type_name -> netbank.journal.Enrol
-	44,  // 27: netbank.journal.Command.put_node:type_name -> netbank.journal.PutNode
-	45,  // 28: netbank.journal.Command.remove_node:type_name -> netbank.journal.RemoveNode
-	46,  // 29: netbank.journal.Command.put_wish:type_name -> netbank.journal.PutWish
-	47,  // 30: netbank.journal.Command.approve_wish:type_name -> netbank.journal.ApproveWish
-	48,  // 31: netbank.journal.Command.lapse_wishes:type_name -> netbank.journal.LapseWishes
-	49,  // 32: netbank.journal.Command.drain_node:type_name -> netbank.journal.DrainNode
-	50,  // 33: netbank.journal.Command.note:type_name -> netbank.journal.Note
-	52,  // 34: netbank.journal.Command.arrive:type_name -> netbank.journal.Arrive
-	53,  // 35: netbank.journal.Command.enter:type_name -> netbank.journal.Enter
-	56,  // 36: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
-	54,  // 37: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
-	55,  // 38: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
-	59,  // 39: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
-	60,  // 40: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
-	61,  // 41: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
-	62,  // 42: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
-	63,  // 43: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
+	40,  // 22: netbank.journal.Command.put_authority:type_name -> netbank.journal.PutAuthority
+	41,  // 23: netbank.journal.Command.issue_from:type_name -> netbank.journal.IssueFrom
+	42,  // 24: netbank.journal.Command.drop_authority:type_name -> netbank.journal.DropAuthority
+	43,  // 25: netbank.journal.Command.put_token:type_name -> netbank.journal.PutToken
+	44,  // 26: netbank.journal.Command.enrol:type_name -> netbank.journal.Enrol
+	45,  // 27: netbank.journal.Command.put_node:type_name -> netbank.journal.PutNode
+	46,  // 28: netbank.journal.Command.remove_node:type_name -> netbank.journal.RemoveNode
+	47,  // 29: netbank.journal.Command.put_wish:type_name -> netbank.journal.PutWish
+	48,  // 30: netbank.journal.Command.approve_wish:type_name -> netbank.journal.ApproveWish
+	49,  // 31: netbank.journal.Command.lapse_wishes:type_name -> netbank.journal.LapseWishes
+	50,  // 32: netbank.journal.Command.drain_node:type_name -> netbank.journal.DrainNode
+	51,  // 33: netbank.journal.Command.note:type_name -> netbank.journal.Note
+	53,  // 34: netbank.journal.Command.arrive:type_name -> netbank.journal.Arrive
+	54,  // 35: netbank.journal.Command.enter:type_name -> netbank.journal.Enter
+	57,  // 36: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
+	55,  // 37: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
+	56,  // 38: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
+	60,  // 39: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
+	61,  // 40: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
+	62,  // 41: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
+	63,  // 42: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
+	64,  // 43: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
 	30,  // 44: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
-	57,  // 45: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
-	64,  // 46: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
-	70,  // 47: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
-	71,  // 48: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
+	58,  // 45: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
+	65,  // 46: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
+	71,  // 47: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
+	72,  // 48: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
 	21,  // 49: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
 	22,  // 50: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
-	65,  // 51: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
-	67,  // 52: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
-	68,  // 53: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
-	69,  // 54: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
-	72,  // 55: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
-	74,  // 56: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
-	75,  // 57: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
-	76,  // 58: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
-	77,  // 59: netbank.journal.Command.express:type_name -> netbank.journal.Express
-	78,  // 60: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
-	79,  // 61: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
-	90,  // 62: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
-	91,  // 63: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
-	93,  // 64: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
-	81,  // 65: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
-	82,  // 66: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
-	83,  // 67: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
-	84,  // 68: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
-	85,  // 69: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
-	87,  // 70: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
-	88,  // 71: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
-	89,  // 72: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
-	51,  // 73: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
-	34,  // 74: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
-	35,  // 75: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
-	11,  // 76: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
-	13,  // 77: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
-	0,   // 78: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
-	1,   // 79: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
-	1,   // 80: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
-	2,   // 81: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
-	3,   // 82: netbank.journal.Settle.source:type_name -> netbank.journal.Source
-	3,   // 83: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
-	1,   // 84: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
-	1,   // 85: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
-	4,   // 86: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
-	2,   // 87: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
-	5,   // 88: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
-	5,   // 89: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
-	6,   // 90: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
-	6,   // 91: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
-	58,  // 92: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
-	18,  // 93: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
-	18,  // 94: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
-	18,  // 95: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
-	66,  // 96: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
-	7,   // 97: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
-	15,  // 98: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
-	73,  // 99: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
-	18,  // 100: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
-	18,  // 101: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
-	58,  // 102: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
-	80,  // 103: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
-	80,  // 104: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
-	86,  // 105: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
-	92,  // 106: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
-	107, // [107:107] is the sub-list for method output_type
-	107, // [107:107] is the sub-list for method input_type
-	107, // [107:107] is the sub-list for extension type_name
-	107, // [107:107] is the sub-list for extension extendee
-	0,   // [0:107] is the sub-list for field type_name
+	66,  // 51: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
+	68,  // 52: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
+	69,  // 53: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
+	70,  // 54: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
+	73,  // 55: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
+	75,  // 56: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
+	76,  // 57: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
+	77,  // 58: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
+	78,  // 59: netbank.journal.Command.express:type_name -> netbank.journal.Express
+	79,  // 60: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
+	80,  // 61: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
+	91,  // 62: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
+	92,  // 63: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
+	94,  // 64: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
+	82,  // 65: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
+	83,  // 66: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
+	84,  // 67: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
+	85,  // 68: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
+	86,  // 69: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
+	88,  // 70: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
+	89,  // 71: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
+	90,  // 72: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
+	52,  // 73: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
+	35,  // 74: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
+	36,  // 75: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
+	31,  // 76: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
+	11,  // 77: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
+	13,  // 78: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
+	0,   // 79: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
+	1,   // 80: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
+	1,   // 81: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
+	2,   // 82: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
+	3,   // 83: netbank.journal.Settle.source:type_name -> netbank.journal.Source
+	3,   // 84: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
+	1,   // 85: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
+	1,   // 86: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
+	4,   // 87: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
+	2,   // 88: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
+	5,   // 89: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
+	5,   // 90: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
+	6,   // 91: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
+	6,   // 92: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
+	59,  // 93: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
+	18,  // 94: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
+	18,  // 95: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
+	18,  // 96: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
+	67,  // 97: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
+	7,   // 98: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
+	15,  // 99: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
+	74,  // 100: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
+	18,  // 101: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
+	18,  // 102: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
+	59,  // 103: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
+	81,  // 104: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
+	81,  // 105: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
+	87,  // 106: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
+	93,  // 107: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
+	108, // [108:108] is the sub-list for method output_type
+	108, // [108:108] is the sub-list for method input_type
+	108, // [108:108] is the sub-list for extension type_name
+	108, // [108:108] is the sub-list for extension extendee
+	0,   // [0:108] is the sub-list for field type_name
 }
 
 func init() { file_journal_proto_init() }
@@ -8880,15 +8973,16 @@ func file_journal_proto_init() {
 		(*Command_NoteBackup)(nil),
 		(*Command_ResendNotice)(nil),
 		(*Command_ResumeWebhooks)(nil),
+		(*Command_RehashPassword)(nil),
 	}
-	file_journal_proto_msgTypes[49].OneofWrappers = []any{}
+	file_journal_proto_msgTypes[50].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_journal_proto_rawDesc), len(file_journal_proto_rawDesc)),
 			NumEnums:      8,
-			NumMessages:   86,
+			NumMessages:   87,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -3744,6 +3744,8 @@ type Customer struct {
 	ByTotp            []*Money               `protobuf:"bytes,12,rep,name=by_totp,json=byTotp,proto3" json:"by_totp,omitempty"`
 	DailyLimits       []*DailyLimit          `protobuf:"bytes,13,rep,name=daily_limits,json=dailyLimits,proto3" json:"daily_limits,omitempty"`
 	PasswordChangedMs int64                  `protobuf:"varint,20,opt,name=password_changed_ms,json=passwordChangedMs,proto3" json:"password_changed_ms,omitempty"`
+	OldHash           bool                   `protobuf:"varint,21,opt,name=old_hash,json=oldHash,proto3" json:"old_hash,omitempty"`
+	RehashedFrom      []byte                 `protobuf:"bytes,22,opt,name=rehashed_from,json=rehashedFrom,proto3" json:"rehashed_from,omitempty"`
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -3874,6 +3876,20 @@ func (x *Customer) GetPasswordChangedMs() int64 {
 		return x.PasswordChangedMs
 	}
 	return 0
+}
+
+func (x *Customer) GetOldHash() bool {
+	if x != nil {
+		return x.OldHash
+	}
+	return false
+}
+
+func (x *Customer) GetRehashedFrom() []byte {
+	if x != nil {
+		return x.RehashedFrom
+	}
+	return nil
 }
 
 // Block says when and why operators blocked a customer's online access.
@@ -4465,7 +4481,7 @@ const file_stream_proto_rawDesc = "" +
 	"\x11webhooks_disabled\x18\t \x01(\bR\x10webhooksDisabled\x122\n" +
 	"\tdebit_max\x18\n" +
 	" \x03(\v2\x15.netbank.stream.MoneyR\bdebitMax\x12*\n" +
-	"\x11debits_per_second\x18\v \x01(\rR\x0fdebitsPerSecond\"\x97\x04\n" +
+	"\x11debits_per_second\x18\v \x01(\rR\x0fdebitsPerSecond\"\xd7\x04\n" +
 	"\bCustomer\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1a\n" +
 	"\busername\x18\x02 \x01(\tR\busername\x12'\n" +
@@ -4482,7 +4498,9 @@ const file_stream_proto_rawDesc = "" +
 	"\bpasskeys\x18\v \x03(\v2\x17.netbank.stream.PasskeyR\bpasskeys\x12.\n" +
 	"\aby_totp\x18\f \x03(\v2\x15.netbank.stream.MoneyR\x06byTotp\x12=\n" +
 	"\fdaily_limits\x18\r \x03(\v2\x1a.netbank.stream.DailyLimitR\vdailyLimits\x12.\n" +
-	"\x13password_changed_ms\x18\x14 \x01(\x03R\x11passwordChangedMs\"P\n" +
+	"\x13password_changed_ms\x18\x14 \x01(\x03R\x11passwordChangedMs\x12\x19\n" +
+	"\bold_hash\x18\x15 \x01(\bR\aoldHash\x12#\n" +
+	"\rrehashed_from\x18\x16 \x01(\fR\frehashedFrom\"P\n" +
 	"\x05Block\x12\x13\n" +
 	"\x05at_ms\x18\x01 \x01(\x03R\x04atMs\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1a\n" +

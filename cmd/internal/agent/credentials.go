@@ -92,10 +92,18 @@ func (c credentials) PasswordHash(id journal.CustomerID, phc string) ([]byte, er
 	if err := session.CheckPHC(phc, c.allowCheap); err != nil {
 		return nil, err
 	}
-	if sealed, ok := c.unchanged(id, func(present string) bool { return present == phc }); ok {
+	if sealed, ok := c.unchanged(id, func(present string) bool { return present == phc || session.Rehashed(present, phc) }); ok {
 		return sealed, nil
 	}
 	return c.key.Seal(session.PasswordPurpose(id), []byte(phc)), nil
+}
+
+var _ ops.OldHashDetector = credentials{}
+
+// IsOldHash implements ops.OldHashDetector.
+func (c credentials) IsOldHash(id journal.CustomerID, sealed []byte) bool {
+	phc, err := c.key.Open(session.PasswordPurpose(id), sealed)
+	return err == nil && session.IsOldHash(string(phc), c.params)
 }
 
 var _ ops.PasswordResealer = credentials{}
