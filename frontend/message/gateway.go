@@ -17,10 +17,11 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"netbank/frontend/egress"
 )
 
 // Limits of sending messages.
@@ -76,7 +77,8 @@ type Config struct {
 	Registerer prometheus.Registerer
 	Logger     *slog.Logger
 	Now        func() time.Time  // nil means time.Now
-	Transport  http.RoundTripper // nil means TLS 1.2 or newer, no proxy, and http to loopback only
+	Transport  http.RoundTripper // nil means TLS 1.2 or newer, and http to loopback only
+	Proxy      *egress.Proxy     // used if Transport is nil; nil means none
 }
 
 // Gateway sends messages. It is safe for concurrent use. Call Close when it is not needed any more.
@@ -138,7 +140,7 @@ func New(c Config) (*Gateway, error) {
 		c.Now = time.Now
 	}
 	if c.Transport == nil {
-		c.Transport = newTransport()
+		c.Transport = newTransport(c.Proxy)
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	g := &Gateway{url: c.URL, token: c.Token, transport: c.Transport, logger: c.Logger, now: c.Now, queue: make(chan job, QueueMax+Senders), stop: stop, kept: map[string]*kept{}}
@@ -155,23 +157,12 @@ func New(c Config) (*Gateway, error) {
 	return g, nil
 }
 
-func newTransport() http.RoundTripper {
-	dialer := &net.Dialer{Timeout: TryTimeout}
-	plain := &net.Dialer{Timeout: TryTimeout, Control: func(_, address string, _ syscall.RawConn) error {
-		if to, err := netip.ParseAddrPort(address); err != nil || !to.Addr().Unmap().IsLoopback() {
-			return errors.New("message: a name of loopback leads elsewhere")
-		}
-		return nil
-	}}
-	return &http.Transport{
-		DialContext: plain.DialContext, // for http
-		DialTLSContext: func(ctx context.Context, network, address string) (net.Conn, error) {
-			secure := tls.Dialer{NetDialer: dialer, Config: &tls.Config{MinVersion: tls.VersionTLS12}}
-			return secure.DialContext(ctx, network, address)
-		},
+func newTransport(proxy *egress.Proxy) http.RoundTripper {
+	return egress.NewTransport(&http.Transport{
+		TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12}, TLSHandshakeTimeout: TryTimeout,
 		MaxResponseHeaderBytes: answerHeaderMax, MaxConnsPerHost: Senders + NoticeSenders, MaxIdleConnsPerHost: Senders + NoticeSenders,
 		IdleConnTimeout: time.Minute, DisableCompression: true,
-	}
+	}, nil, proxy)
 }
 
 // Ready reports whether Send would accept a message now: it returns nil, ErrFull or ErrDown.
@@ -349,7 +340,10 @@ func (g *Gateway) try(ctx context.Context, body []byte, id string) (taken, again
 func unanswered(err error) string {
 	var certificate *tls.CertificateVerificationError
 	var connection *net.OpError
+	var proxy *egress.RefusedError
 	switch {
+	case errors.As(err, &proxy):
+		return proxy.Error()
 	case errors.As(err, &certificate):
 		return certificate.Error()
 	case errors.Is(err, context.DeadlineExceeded):

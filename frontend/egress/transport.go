@@ -1,0 +1,80 @@
+package egress
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"syscall"
+)
+
+// ErrAddress means that a host is, or resolves to, an address to which the request may not go.
+var ErrAddress = errors.New("egress: the address leads to a place that is not allowed")
+
+// Transport is an http.RoundTripper that checks where its connections lead.
+type Transport struct {
+	plain, secure, tunnel *http.Transport
+	proxy                 *Proxy
+}
+
+// NewTransport returns a transport with the settings of template, whose TLSHandshakeTimeout also bounds a dial. HTTPS goes
+// only to the addresses that are allowed, or to any if that is nil. proxy may be nil.
+func NewTransport(template *http.Transport, allowed func(netip.Addr) bool, proxy *Proxy) *Transport {
+	t := &Transport{plain: dialing(template, netip.Addr.IsLoopback), secure: dialing(template, allowed), tunnel: dialing(template, nil), proxy: proxy}
+	if proxy == nil {
+		return t
+	}
+	t.tunnel.Proxy = http.ProxyURL(proxy.address)
+	if allowed != nil {
+		// Of the transport's hooks, only this one knows the target and runs once for each connection.
+		t.tunnel.GetProxyConnectHeader = func(ctx context.Context, _ *url.URL, target string) (http.Header, error) {
+			return nil, proxy.check(ctx, target, allowed)
+		}
+	}
+	t.tunnel.OnProxyConnectResponse = func(_ context.Context, _ *url.URL, _ *http.Request, answer *http.Response) error {
+		if answer.StatusCode != http.StatusOK {
+			return &RefusedError{answer.StatusCode}
+		}
+		return nil
+	}
+	return t
+}
+
+// dialing returns a copy of template that checks each address just before it connects, whatever a name resolves to.
+func dialing(template *http.Transport, allowed func(netip.Addr) bool) *http.Transport {
+	dialer := &net.Dialer{Timeout: template.TLSHandshakeTimeout}
+	if allowed != nil {
+		dialer.Control = func(_, address string, _ syscall.RawConn) error {
+			if to, err := netip.ParseAddrPort(address); err != nil || !allowed(to.Addr().Unmap()) {
+				return ErrAddress
+			}
+			return nil
+		}
+	}
+	t := template.Clone()
+	t.DialContext = dialer.DialContext
+	return t
+}
+
+// RoundTrip implements http.RoundTripper.
+func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
+	switch {
+	case r.URL.Scheme == "http":
+		return t.plain.RoundTrip(r)
+	case r.URL.Scheme != "https":
+		return nil, fmt.Errorf("%w: %s", ErrAddress, r.URL.Scheme)
+	case t.proxy != nil && t.proxy.serves(r.URL):
+		return t.tunnel.RoundTrip(r)
+	}
+	return t.secure.RoundTrip(r)
+}
+
+// CloseIdleConnections closes unused connections.
+func (t *Transport) CloseIdleConnections() {
+	t.plain.CloseIdleConnections()
+	t.secure.CloseIdleConnections()
+	t.tunnel.CloseIdleConnections()
+}
