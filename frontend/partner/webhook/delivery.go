@@ -1,55 +1,23 @@
 package webhook
 
 import (
-	"context"
 	"time"
 
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 )
 
-// deliver sends the notice of r once and reports the result. It runs in its own goroutine. Slow partners share a limited
-// number of places, so that they delay each other but no other partner.
-func (q *partnerQueue) deliver(r result) {
-	defer func() { q.results <- r }()
-	slow := q.slow()
-	if slow && !q.acquire(q.d.slow) {
-		return
-	}
-	defer func() {
-		if slow {
-			<-q.d.slow
-		}
-	}()
-	if !q.acquire(q.d.slots) {
-		return
-	}
-	defer func() { <-q.d.slots }()
-	if !slow && q.slow() {
-		r.preempted = true // another delivery has found out meanwhile; this one begins again among the slow ones
-		return
-	}
-	uri, message := q.buildMessage(&r)
-	if message == nil {
-		return
-	}
-	q.d.metrics.inFlight.Inc()
-	from := time.Now()
-	if slow {
-		r.answered, r.wait, r.err = q.d.send(q.ctx, &r, uri, message)
-	} else {
-		slow = q.sendQuickly(&r, uri, message)
-	}
-	q.d.metrics.inFlight.Dec()
+// noteAnswer records what an answer means for later deliveries, before any of them can begin.
+func (q *partnerQueue) noteAnswer(r *result, uri string) {
+	now := time.Now()
 	switch r.answered {
 	case gone:
-		q.history.suppressed.add(uri, from.Add(unwantedFor))
+		q.history.suppressed.add(uri, now.Add(unwantedFor-r.took))
 	case throttled:
-		q.servers.throttle(r.server, time.Now().Add(q.throttleFor(r.wait)))
+		q.servers.throttle(r.server, now.Add(q.throttleFor(r.wait)))
 	}
-	r.took = time.Since(from)
-	q.recordSent(&r)
-	q.servers.leave(r.server, r.took, time.Now())
+	q.recordSent(r)
+	q.servers.leave(r.server, r.took, now)
 	q.d.metrics.duration.Observe(r.took.Seconds())
 }
 
@@ -91,8 +59,8 @@ func (q *partnerQueue) buildMessage(r *result) (uri string, message []byte) {
 		q.d.logger.Error("webhook: cannot write a message", "payment", n.Payment.String(), "error", err)
 		return "", nil
 	}
-	r.server = serverOf(uri)
-	if r.wait, r.probe = q.servers.enter(r.server, q.several.Load(), time.Now()); r.wait > 0 {
+	r.server, r.secret = serverOf(uri), q.secret.Load()
+	if r.wait, r.probe = q.servers.enter(r.server, r.share, time.Now()); r.wait > 0 {
 		r.withheld = true
 		return "", nil
 	}
@@ -114,31 +82,6 @@ func (d *Dispatcher) lookUp(n journal.Notice) (uri string, p journal.Payment, ok
 	return m.NotificationURI, journal.Payment{Version: m.Version, Changed: m.Changed}, ok, err
 }
 
-// sendQuickly sends a message to a partner that has always been quick, but may stop answering, as many may at once.
-// Whoever turns out to be slow needs a place among the slow ones, or is broken off to make room. sendQuickly reports
-// whether it has taken such a place.
-func (q *partnerQueue) sendQuickly(r *result, uri string, message []byte) (slow bool) {
-	ctx, cancel := context.WithCancel(q.ctx)
-	defer cancel()
-	place := make(chan bool, 1)
-	late := time.AfterFunc(slowAnswer, func() {
-		q.markSlow()
-		select {
-		case q.d.slow <- struct{}{}:
-			place <- true
-		default:
-			cancel()
-			place <- false
-		}
-	})
-	r.answered, r.wait, r.err = q.d.send(ctx, r, uri, message)
-	if !late.Stop() {
-		slow = <-place
-		r.preempted = !slow && r.answered == failed
-	}
-	return slow
-}
-
 // slow reports whether the partner counts as slow.
 func (q *partnerQueue) slow() bool {
 	till := q.slowTill.Load()
@@ -157,6 +100,16 @@ func (q *partnerQueue) acquire(places chan struct{}) bool {
 	case places <- struct{}{}:
 		return true
 	case <-q.ctx.Done():
+		return false
+	}
+}
+
+// tryAcquire takes a place in a semaphore if one is free.
+func tryAcquire(places chan struct{}) bool {
+	select {
+	case places <- struct{}{}:
+		return true
+	default:
 		return false
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -41,24 +42,31 @@ type MandateOutbox interface {
 	Mandate(id journal.MandateID) (journal.Mandate, bool, error)
 }
 
+// partnerOutbox is an Outbox that can look one partner up. *cluster.Node implements it.
+type partnerOutbox interface {
+	Partner(id journal.PartnerID) (journal.Partner, bool)
+}
+
 // Bounds of the dispatcher.
 const (
-	inFlightMax   = 64                    // deliveries at once, to all partners
+	inFlightMax   = 64                    // deliveries at once to all partners, counting the first queueInFlight of each
 	slowInFlight  = inFlightMax / 2       // deliveries at once to slow partners, out of inFlightMax
-	queueInFlight = 8                     // deliveries at once, to one partner
+	extraInFlight = 1024                  // further deliveries at once, in equal shares for the partners whose width has grown
+	behindMax     = 4 * widthMax          // notices of one partner that wait for the delivery of an earlier one of their payment
 	slowAnswer    = time.Second           // a partner that takes longer to answer is slow
 	slowFor       = 10 * time.Minute      // how long it then counts as slow
 	triedLater    = time.Second           // by how much notices that have failed come after the others for the same server
 	readMax       = 256                   // notices read from the outbox at a time
 	waitingMax    = 4096                  // notices of one partner that wait in memory for a later attempt
-	doneMax       = 1024                  // finished deliveries that wait for their commit; the most in one OutboxDone
+	doneMax       = 1024                  // finished deliveries in one OutboxDone
+	undoneMax     = 4 * doneMax           // finished deliveries of one partner that wait for their commit
 	downAfter     = 3                     // failures in a row after which a server counts as down
 	refreshEvery  = time.Second           // how often leadership and the partners' records are checked
-	gatherFor     = 20 * time.Millisecond // the shortest time between two reads of the outbox
+	gatherFor     = 20 * time.Millisecond // the shortest time between two reads of the outbox, and between two commits for a partner
 	commitWithin  = 10 * time.Second      // how long one OutboxDone may take before it is repeated
 )
 
-// Config configures a dispatcher. All fields are required, but only one of Signer and PartnerSigner, and not History.
+// Config configures a dispatcher. All fields are required, but only one of Signer and PartnerSigner, and not History or Secrets.
 type Config struct {
 	Outbox     Outbox
 	Signer     Signer
@@ -69,6 +77,8 @@ type Config struct {
 	PartnerSigner PartnerSigner
 	// History receives the attempts.
 	History *History
+	// Secrets opens the secrets of partners that have one for signatures v1; nil means that there are only signatures v1a.
+	Secrets Opener
 }
 
 // Dispatcher delivers notices to partners.
@@ -81,6 +91,9 @@ type Dispatcher struct {
 	history   *History
 	slots     chan struct{} // a semaphore of inFlightMax
 	slow      chan struct{} // a semaphore of slowInFlight
+	extra     chan struct{} // a semaphore of extraInFlight
+	wide      atomic.Int32  // partners whose width has grown
+	secrets   Opener
 }
 
 // New returns a dispatcher and registers its metrics.
@@ -97,7 +110,7 @@ func New(cfg Config) (*Dispatcher, error) {
 	}
 	return &Dispatcher{
 		outbox: cfg.Outbox, signer: cfg.PartnerSigner, transport: cfg.Transport, logger: cfg.Logger, metrics: m, history: cmp.Or(cfg.History, new(History)),
-		slots: make(chan struct{}, inFlightMax), slow: make(chan struct{}, slowInFlight),
+		slots: make(chan struct{}, inFlightMax), slow: make(chan struct{}, slowInFlight), extra: make(chan struct{}, extraInFlight), secrets: cfg.Secrets,
 	}, nil
 }
 
@@ -133,10 +146,10 @@ func (d *Dispatcher) Run(ctx context.Context) {
 				if q == nil {
 					q = newPartnerQueue(ctx, d, p.ID)
 					queues[p.ID] = q
-					q.register(p, d.logger)
+					q.register(p)
 					running.Go(q.run)
 				} else {
-					q.register(p, d.logger)
+					q.register(p)
 				}
 			}
 		}

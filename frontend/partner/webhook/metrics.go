@@ -13,6 +13,7 @@ import (
 //	netbank_outbox_delivery_duration_seconds
 //	netbank_outbox_told_delay_seconds          from the commit to the partner's 2xx
 //	netbank_outbox_deliveries_in_flight
+//	netbank_outbox_concurrency_limit           the sum of the partners' widths
 //	netbank_outbox_waiting
 //	netbank_outbox_partners_down
 type metrics struct {
@@ -21,6 +22,7 @@ type metrics struct {
 	duration prometheus.Histogram
 	delay    prometheus.Histogram
 	inFlight prometheus.Gauge
+	width    prometheus.Gauge
 	waiting  prometheus.Gauge
 	down     prometheus.Gauge
 }
@@ -44,10 +46,11 @@ func newMetrics(registerer prometheus.Registerer) (*metrics, error) {
 		duration: histogram("netbank_outbox_delivery_duration_seconds", "Time of one attempt to deliver a notification.", []float64{.01, .05, .1, .25, .5, 1, 2.5, 5, 10, 20}),
 		delay:    histogram("netbank_outbox_told_delay_seconds", "Time from a payment's change of state until the partner accepted the notification.", []float64{.05, .1, .25, .5, 1, 5, 30, 300, 3600, 86400, 259200}),
 		inFlight: gauge("netbank_outbox_deliveries_in_flight", "Notifications being sent now."),
+		width:    gauge("netbank_outbox_concurrency_limit", "Notifications that may be sent at once, summed over the partners."),
 		waiting:  gauge("netbank_outbox_waiting", "Notifications that wait for a later attempt."),
 		down:     gauge("netbank_outbox_partners_down", "Partners with a server that has failed to accept three notifications in a row."),
 	}
-	for _, c := range []prometheus.Collector{results, m.givenUp, m.duration, m.delay, m.inFlight, m.waiting, m.down} {
+	for _, c := range []prometheus.Collector{results, m.givenUp, m.duration, m.delay, m.inFlight, m.width, m.waiting, m.down} {
 		if err := registerer.Register(c); err != nil {
 			return nil, fmt.Errorf("webhook: registering metrics: %w", err)
 		}

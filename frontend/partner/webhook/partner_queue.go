@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"container/heap"
 	"context"
-	"log/slog"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -14,30 +14,45 @@ import (
 	"netbank/frontend/partner/callback"
 )
 
-// partnerQueue delivers the notices of one partner. All fields except registered, several, slowTill, history and servers
-// belong to the goroutine of run.
+// partnerQueue delivers the notices of one partner. All fields except registered, secret, several, slowTill, history and
+// servers belong to the goroutine of run.
 type partnerQueue struct {
 	d       *Dispatcher
 	partner journal.PartnerID
 	ctx     context.Context
 	cancel  context.CancelFunc
 	woken   chan struct{} // holds at most one token
-	results chan result   // has room for queueInFlight results, so that deliver does not block
+	jobs    chan *result  // to the senders; nil ends one
+	results chan *result  // from them; has room for all, so that none blocks
+	senders sync.WaitGroup
 	// registered are the addresses to which notices may be sent. The dispatcher replaces them.
 	registered atomic.Pointer[callback.Registered]
+	secret     atomic.Pointer[secret]
 	several    atomic.Bool               // the registered addresses are at more than one server
 	slowTill   atomic.Pointer[time.Time] // until then the partner counts as slow; deliveries set it
 	history    *partnerHistory           // deliveries add to it
 	servers    circuitBreakers           // those that are down, or have asked us to wait
 
-	cursor   uint64              // the sequence number up to which the outbox has been read
-	dropped  uint64              // the first notice before the cursor that may have been dropped from memory; 0: there is none
-	known    map[uint64]struct{} // the sequence numbers in fresh, waiting, in flight and done
-	fresh    []journal.Notice    // read, but not tried yet
-	waiting  dueHeap             // failed or withheld, and due again later
-	inFlight int
+	cursor    uint64              // the sequence number up to which the outbox has been read
+	unread    bool                // the outbox may have notices after the cursor
+	dropped   uint64              // the first notice before the cursor that may have been dropped from memory; 0: there is none
+	known     map[uint64]struct{} // the sequence numbers in fresh, waiting, behind, ready, in flight and done
+	fresh     []journal.Notice    // read, but not tried yet
+	waiting   dueHeap             // failed or withheld, and due again later
+	forServer bool                // some of those may wait for a server
+	// behind has an entry for each payment with a delivery under way or ready: its later notices, which keep their order.
+	behind      map[journal.PaymentID][]due
+	behindCount int
+	ready       []due // no longer behind another one
 	// lastAgain is true if the delivery started last came from waiting.
 	lastAgain bool
+
+	width       width
+	shownWidth  int // as the metric and Dispatcher.wide count it
+	inFlight    int
+	extra       int // of inFlight, those with an extra place
+	senderCount int
+	lastResult  time.Time
 
 	down     bool // at least one of the partner's servers is
 	answered bool // a delivery has been answered or has failed since the queue began
@@ -48,7 +63,7 @@ type partnerQueue struct {
 	done       [4]doneBatch // finished deliveries whose commit is outstanding, by command.Delivery
 	committing bool
 	committed  chan commitResult
-	retryAt    time.Time // when a failed commit is repeated
+	commitAt   time.Time // the earliest time of the next commit
 }
 
 type doneBatch []uint64
@@ -57,6 +72,10 @@ type doneBatch []uint64
 type result struct {
 	notice    journal.Notice
 	failed    bool   // an earlier delivery has
+	extra     bool   // it has one of extraInFlight
+	epoch     uint32 // of the width when it began
+	share     int    // how many deliveries a slow server may have at once
+	secret    *secret
 	server    string // to which the notice goes; empty if it was not looked up
 	probe     bool   // sent to find out whether a server that is down is back
 	answered  deliveryOutcome
@@ -78,17 +97,19 @@ type commitResult struct {
 func newPartnerQueue(ctx context.Context, d *Dispatcher, id journal.PartnerID) *partnerQueue {
 	ctx, cancel := context.WithCancel(ctx)
 	return &partnerQueue{
-		d: d, partner: id, ctx: ctx, cancel: cancel, woken: make(chan struct{}, 1), results: make(chan result, queueInFlight),
+		d: d, partner: id, ctx: ctx, cancel: cancel, woken: make(chan struct{}, 1), jobs: make(chan *result, widthMax), results: make(chan *result, widthMax),
+		unread: true, width: width{limit: queueInFlight}, behind: map[journal.PaymentID][]due{},
 		history: d.history.of(id), known: map[uint64]struct{}{}, committed: make(chan commitResult, 1),
 	}
 }
 
-// register sets the addresses to which notices may be sent.
-func (q *partnerQueue) register(p journal.Partner, logger *slog.Logger) {
+// register sets the addresses to which notices may be sent, and the secret that signs them.
+func (q *partnerQueue) register(p journal.Partner) {
+	q.openSecret(p.WebhookSecretSealed)
 	registered, err := callback.ParseAll(p.NotificationURIs)
 	q.several.Store(slices.ContainsFunc(p.NotificationURIs, func(uri string) bool { return serverOf(uri) != serverOf(p.NotificationURIs[0]) }))
 	if before := q.registered.Swap(&registered); err != nil && before == nil {
-		logger.Warn("webhook: a registered notification address cannot be used; register it anew", "partner", p.ID, "error", err)
+		q.d.logger.Warn("webhook: a registered notification address cannot be used; register it anew", "partner", p.ID, "error", err)
 	}
 }
 
@@ -106,7 +127,7 @@ func (q *partnerQueue) run() {
 	for {
 		now := time.Now()
 		q.dropSurplus(now)
-		q.read()
+		q.fitWidth(now)
 		q.start(now)
 		q.commit(now)
 		timer.Reset(q.next(now))
@@ -114,9 +135,14 @@ func (q *partnerQueue) run() {
 		case <-q.ctx.Done():
 			return
 		case <-q.woken:
+			q.unread = true
 		case <-timer.C:
 		case r := <-q.results:
-			q.handleResult(r, time.Now())
+			now = time.Now()
+			q.handleResult(r, now)
+			for range len(q.results) {
+				q.handleResult(<-q.results, now)
+			}
 		case c := <-q.committed:
 			q.settle(c, time.Now())
 		}
@@ -128,6 +154,9 @@ func (q *partnerQueue) end() {
 	for q.inFlight > 0 {
 		q.handleResult(<-q.results, time.Now())
 	}
+	close(q.jobs)
+	q.senders.Wait()
+	q.showWidth(0)
 	if q.committing {
 		<-q.committed
 	}
@@ -142,13 +171,18 @@ func (q *partnerQueue) read() {
 	if len(q.fresh) > 0 {
 		return
 	}
-	notices := q.d.outbox.Notices(q.partner, q.cursor, readMax)
-	if len(notices) == 0 && q.dropped > 0 && len(q.waiting) < waitingMax/2 {
-		notices = q.d.outbox.Notices(q.partner, q.dropped-1, readMax)
+	var notices []journal.Notice
+	if q.unread {
+		notices = q.d.outbox.Notices(q.partner, q.cursor, readMax)
+		q.unread = len(notices) == readMax
+	}
+	if !q.unread && q.mayReadAgain() {
+		again := q.d.outbox.Notices(q.partner, q.dropped-1, readMax)
 		q.dropped = 0
-		if len(notices) == readMax {
-			q.dropped = notices[readMax-1].Sequence + 1
+		if len(again) == readMax {
+			q.dropped = again[readMax-1].Sequence + 1
 		}
+		notices = append(again, notices...)
 	}
 	for _, n := range notices {
 		q.cursor = max(q.cursor, n.Sequence)
@@ -157,10 +191,16 @@ func (q *partnerQueue) read() {
 			q.fresh = append(q.fresh, n)
 		}
 	}
-	if len(notices) == readMax {
-		q.wake() // there may be more
+	// A change that follows an import must be sent with the new secret, without waiting for the next refresh.
+	if outbox, ok := q.d.outbox.(partnerOutbox); ok && len(q.fresh) > 0 {
+		if p, ok := outbox.Partner(q.partner); ok {
+			q.register(p)
+		}
 	}
 }
+
+// mayReadAgain reports whether there is room for notices that were dropped from memory.
+func (q *partnerQueue) mayReadAgain() bool { return q.dropped > 0 && len(q.waiting) < waitingMax/2 }
 
 // dropSurplus drops the oldest notices of a partner that has been unreachable for so long that the outbox would have no
 // room for other partners' payments. The partner can still ask for the status of those payments.
@@ -172,7 +212,7 @@ func (q *partnerQueue) dropSurplus(now time.Time) {
 			q.d.logger.Warn("webhook: the partner has been away for so long that its oldest notifications are given up", "partner", q.partner, "notifications", q.surplus)
 		}
 	}
-	for q.surplus > 0 && q.undone() < doneMax {
+	for q.surplus > 0 && q.undone() < undoneMax {
 		var oldest journal.Notice
 		if q.read(); len(q.waiting) > 0 {
 			oldest = heap.Pop(&q.waiting).(due).notice
@@ -188,36 +228,6 @@ func (q *partnerQueue) dropSurplus(now time.Time) {
 	}
 }
 
-// start starts as many deliveries as may run now.
-func (q *partnerQueue) start(now time.Time) {
-	for q.inFlight < q.concurrencyLimit() && q.undone() < doneMax {
-		again := len(q.waiting) > 0 && !now.Before(q.waiting[0].due)
-		var n due
-		switch {
-		// Waiting and fresh notices take turns, so that neither delay the others for long.
-		case again && (len(q.fresh) == 0 || !q.lastAgain):
-			n = heap.Pop(&q.waiting).(due)
-			q.d.metrics.waiting.Dec()
-		case len(q.fresh) > 0:
-			n.notice, q.fresh = q.fresh[0], q.fresh[1:]
-			again = false
-		default:
-			return
-		}
-		q.lastAgain = again
-		q.inFlight++
-		go q.deliver(result{notice: n.notice, failed: n.failed, answered: failed})
-	}
-}
-
-// concurrencyLimit returns how many deliveries may run at once: only one if the partner has not been tried yet.
-func (q *partnerQueue) concurrencyLimit() int {
-	if !q.answered {
-		return 1
-	}
-	return queueInFlight
-}
-
 func (q *partnerQueue) undone() int {
 	n := 0
 	for _, batch := range q.done {
@@ -231,8 +241,8 @@ func (q *partnerQueue) age(n journal.Notice) time.Duration {
 }
 
 // handleResult acts on the result of one delivery.
-func (q *partnerQueue) handleResult(r result, now time.Time) {
-	q.inFlight--
+func (q *partnerQueue) handleResult(r *result, now time.Time) {
+	q.release(r, now)
 	if r.skip != 0 {
 		if r.skip == command.Delivery_DELIVERY_GIVEN_UP {
 			q.d.metrics.givenUp.Inc()
@@ -253,6 +263,7 @@ func (q *partnerQueue) handleResult(r result, now time.Time) {
 	}
 	q.d.metrics.results[r.answered].Inc()
 	q.answered = true
+	q.width.observe(r, now)
 	if r.took > slowAnswer {
 		q.markSlow()
 	}
@@ -310,8 +321,14 @@ func (q *partnerQueue) up(server string, now time.Time) {
 
 // promoteWaiting has the oldest notice that waits for a server take the place of one that was delivered.
 func (q *partnerQueue) promoteWaiting(server string, now time.Time) {
+	if !q.forServer {
+		return
+	}
 	oldest := -1
-	for i, w := range q.waiting {
+	q.forServer = false
+	for i := range q.waiting {
+		w := &q.waiting[i]
+		q.forServer = q.forServer || w.server != ""
 		if w.server == server && (oldest < 0 || w.notice.Sequence < q.waiting[oldest].notice.Sequence) {
 			oldest = i
 		}
@@ -323,7 +340,7 @@ func (q *partnerQueue) promoteWaiting(server string, now time.Time) {
 }
 
 // fail records that a delivery has failed.
-func (q *partnerQueue) fail(r result, now time.Time) {
+func (q *partnerQueue) fail(r *result, now time.Time) {
 	if q.servers.fail(r.server, r.probe, now) == downAfter {
 		q.updateDownMetric()
 		q.d.logger.Warn("webhook: the partner's server does not accept notifications; probing with one at a time",
@@ -346,7 +363,7 @@ func (q *partnerQueue) updateDownMetric() {
 // reschedule schedules a notice's next attempt, or gives the notice up. If the partner has asked us to wait, asked is how
 // long, and of the schedule only the last attempt counts: by the others, a partner that is away for seconds would be
 // told minutes later.
-func (q *partnerQueue) reschedule(r result, now time.Time, asked time.Duration) {
+func (q *partnerQueue) reschedule(r *result, now time.Time, asked time.Duration) {
 	n := r.notice
 	age := q.age(n)
 	wait, ok := nextAttempt(age)
@@ -364,7 +381,7 @@ func (q *partnerQueue) reschedule(r result, now time.Time, asked time.Duration) 
 	}
 	next := due{notice: n, due: now.Add(wait), failed: r.failed || !r.withheld && !r.preempted}
 	if r.withheld || r.probe {
-		next.server = r.server
+		next.server, q.forServer = r.server, true
 	}
 	if r.withheld && r.failed {
 		// Otherwise, notices that always fail could be the only ones with which a server is probed.
@@ -408,7 +425,7 @@ func (q *partnerQueue) finish(n journal.Notice, d command.Delivery) {
 // commit writes finished deliveries to the journal, with one command at a time. The longer a commit takes, the more
 // deliveries the next one covers.
 func (q *partnerQueue) commit(now time.Time) {
-	if q.committing || now.Before(q.retryAt) {
+	if q.committing || now.Before(q.commitAt) {
 		return
 	}
 	for d, batch := range q.done {
@@ -419,7 +436,7 @@ func (q *partnerQueue) commit(now time.Time) {
 		cmd := &journal.Command{Body: &command.Command_OutboxDone{OutboxDone: &command.OutboxDone{
 			Partner: uint32(q.partner), Sequences: batch[:n:n], Delivery: command.Delivery(d),
 		}}}
-		q.committing = true
+		q.committing, q.commitAt = true, now.Add(gatherFor)
 		go func() {
 			_, err := q.d.outbox.Submit(cmd, time.Now().Add(commitWithin))
 			if err != nil {
@@ -434,7 +451,7 @@ func (q *partnerQueue) commit(now time.Time) {
 func (q *partnerQueue) settle(c commitResult, now time.Time) {
 	q.committing = false
 	if !c.ok {
-		q.retryAt = now.Add(refreshEvery)
+		q.commitAt = now.Add(refreshEvery)
 		return
 	}
 	batch := q.done[c.delivery]
@@ -448,15 +465,15 @@ func (q *partnerQueue) settle(c commitResult, now time.Time) {
 func (q *partnerQueue) next(now time.Time) time.Duration {
 	wait := time.Hour
 	sooner := func(at time.Time) { wait = min(wait, max(0, at.Sub(now))) }
-	if q.inFlight < q.concurrencyLimit() && q.undone() < doneMax {
-		if len(q.fresh) > 0 {
+	if q.mayStart() {
+		if q.hasFresh() || q.mayReadAgain() {
 			sooner(now)
 		} else if len(q.waiting) > 0 {
 			sooner(q.waiting[0].due)
 		}
 	}
 	if !q.committing && q.undone() > 0 {
-		sooner(q.retryAt)
+		sooner(q.commitAt)
 	}
 	return wait
 }

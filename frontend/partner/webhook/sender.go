@@ -1,136 +1,127 @@
 package webhook
 
 import (
-	"bytes"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
-	"errors"
 	"fmt"
-	"io"
-	"net"
-	"net/http"
-	"net/netip"
-	"strconv"
-	"syscall"
+	"sync"
 	"time"
 )
 
-// Bounds of one delivery.
-const (
-	deliveryTimeout = 20 * time.Second // from the dial to the header of the answer
-	connectTimeout  = 5 * time.Second  // for the dial, and again for the TLS handshake
-	answerBytesMax  = 4 << 10          // bytes of an answer's body that are read, to use the connection again
-	answerHeaderMax = 16 << 10         // size of an answer's header; if it is longer, the delivery has failed
-	idlePerHostMax  = queueInFlight    // unused connections to one host
-	idleConnections = 64               // unused connections to all hosts
-	idleTimeout     = 60 * time.Second // how long an unused connection stays open
-)
+var errTimeout = fmt.Errorf("webhook: no answer within %v", deliveryTimeout)
 
-// errAddress means that a host name resolves to an address that cannot be a partner's.
-var errAddress = errors.New("webhook: the address leads to a place that is not allowed")
+// sender makes one of a partner's deliveries at a time. It keeps its goroutine, context and timer from one to the next.
+type sender struct {
+	q     *partnerQueue
+	timer *time.Timer // calls overdue
 
-// NewTransport returns the transport for deliveries. It uses no proxy, follows no redirects, and requires TLS 1.2 or
-// newer with the given root certificates (nil means the system's). It uses plain HTTP only to loopback addresses,
-// whatever a host name resolves to.
-func NewTransport(roots *x509.CertPool) http.RoundTripper {
-	return &transport{secure: newTransport(roots, allowedSecure), plain: newTransport(nil, netip.Addr.IsLoopback)}
+	mu     sync.Mutex
+	ctx    context.Context // replaced after a delivery was broken off
+	cancel context.CancelCauseFunc
+	from   time.Time // when the request under way began; zero if there is none
+	place  place     // of that request
 }
 
-type transport struct{ secure, plain *http.Transport }
-
-func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
-	switch r.URL.Scheme {
-	case "https":
-		return t.secure.RoundTrip(r)
-	case "http":
-		return t.plain.RoundTrip(r)
-	}
-	return nil, fmt.Errorf("%w: %s", errAddress, r.URL.Scheme)
-}
-
-// CloseIdleConnections closes unused connections. The dispatcher calls it when it ends.
-func (t *transport) CloseIdleConnections() {
-	t.secure.CloseIdleConnections()
-	t.plain.CloseIdleConnections()
-}
-
-func newTransport(roots *x509.CertPool, allowed func(netip.Addr) bool) *http.Transport {
-	dialer := &net.Dialer{Timeout: connectTimeout, Control: func(_, address string, _ syscall.RawConn) error {
-		to, err := netip.ParseAddrPort(address)
-		if err != nil || !allowed(to.Addr().Unmap()) {
-			return errAddress
-		}
-		return nil
-	}}
-	return &http.Transport{
-		DialContext:            dialer.DialContext,
-		TLSClientConfig:        &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12},
-		TLSHandshakeTimeout:    connectTimeout,
-		ResponseHeaderTimeout:  deliveryTimeout,
-		MaxResponseHeaderBytes: answerHeaderMax,
-		MaxIdleConnsPerHost:    idlePerHostMax,
-		MaxIdleConns:           idleConnections,
-		IdleConnTimeout:        idleTimeout,
-		DisableCompression:     true,
-	}
-}
-
-// allowedSecure refuses addresses that cannot be a partner's, such as the link-local address of a cloud's metadata
-// service.
-func allowedSecure(ip netip.Addr) bool {
-	return !ip.IsUnspecified() && !ip.IsMulticast() && !ip.IsLinkLocalUnicast()
-}
-
-// deliveryOutcome is how a delivery ended.
-type deliveryOutcome uint8
+// place is which of the dispatcher's places a delivery has.
+type place uint8
 
 const (
-	accepted  deliveryOutcome = iota // 2xx
-	gone                             // 410
-	throttled                        // 429 or 503 with Retry-After
-	failed                           // anything else
+	placeQuick place = iota // one of inFlightMax
+	placeSlow               // that, and one of slowInFlight
+	placeExtra              // one of extraInFlight
+	placeLost               // it was quick and is broken off, because it turned out to be slow and too many others are
 )
 
-// send posts one message once. If the partner throttles, the duration is how long it has asked us to wait. The error
-// says why a delivery has failed. It notes the answer's status in of.
-func (d *Dispatcher) send(ctx context.Context, of *result, uri string, message []byte) (deliveryOutcome, time.Duration, error) {
-	partner, id := of.notice.Partner, messageID(of.notice)
-	ctx, cancel := context.WithTimeout(ctx, deliveryTimeout)
-	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, uri, bytes.NewReader(message))
-	if err != nil {
-		return failed, 0, errAddress // err quotes the address, whose query may be secret
+// runSender makes deliveries until it receives nil, or there are no more.
+func (q *partnerQueue) runSender() {
+	s := &sender{q: q}
+	s.ctx, s.cancel = context.WithCancelCause(q.ctx)
+	s.timer = time.AfterFunc(deliveryTimeout, s.overdue)
+	s.timer.Stop()
+	for r := <-q.jobs; r != nil; r = <-q.jobs {
+		s.deliver(r)
+		q.results <- r
 	}
-	at := d.outbox.RealTime()
-	// In lower case, as Standard Webhooks writes them. Header names are case-insensitive.
-	r.Header["webhook-id"] = []string{id}
-	r.Header["webhook-timestamp"] = []string{strconv.FormatInt(at.Unix(), 10)}
-	r.Header["webhook-signature"] = []string{string(d.signer.AppendPartnerSignature(nil, partner, signedContent(id, at, message)))}
-	r.Header.Set("Content-Type", "application/json")
-	r.Header.Set("User-Agent", "netbank-webhook/1")
-	// Not sent, but tells the transport that it may repeat the request if the partner closes an unused connection just
-	// then. The webhook-id makes that safe.
-	r.Header["Idempotency-Key"] = nil
-	answer, err := d.transport.RoundTrip(r) // a RoundTripper follows no redirects
-	if err != nil {
-		return failed, 0, err
-	}
-	defer answer.Body.Close()
-	of.status = answer.StatusCode
-	if answer.StatusCode != http.StatusSwitchingProtocols {
-		// After a 101, the body is the connection itself, which no deadline ends any more.
-		io.CopyN(io.Discard, answer.Body, answerBytesMax)
-	}
-	switch code := answer.StatusCode; {
-	case code >= 200 && code < 300:
-		return accepted, 0, nil
-	case code == http.StatusGone:
-		return gone, 0, nil
-	case code == http.StatusTooManyRequests || code == http.StatusServiceUnavailable:
-		if wait := retryAfter(answer.Header.Get("Retry-After"), at); wait > 0 {
-			return throttled, wait, nil
+	s.cancel(nil)
+}
+
+// deliver sends the notice of r once. Slow partners share a limited number of places, so that they delay each other but
+// no other partner.
+func (s *sender) deliver(r *result) {
+	q, held := s.q, placeExtra
+	if !r.extra {
+		if held = placeQuick; q.slow() {
+			if held = placeSlow; !q.acquire(q.d.slow) {
+				return
+			}
+		}
+		defer func() {
+			if held == placeSlow {
+				<-q.d.slow
+			}
+		}()
+		if !q.acquire(q.d.slots) {
+			return
+		}
+		defer func() { <-q.d.slots }()
+		if held == placeQuick && q.slow() {
+			r.preempted = true // another delivery has found out meanwhile; this one begins again among the slow ones
+			return
 		}
 	}
-	return failed, 0, fmt.Errorf("webhook: the partner answered with status %d", answer.StatusCode)
+	uri, message := q.buildMessage(r)
+	if message == nil {
+		return
+	}
+	q.d.metrics.inFlight.Inc()
+	r.answered, r.wait, r.err = q.d.send(s.begin(held), r, uri, message)
+	r.took, held = s.end()
+	r.preempted = held == placeLost && r.answered == failed
+	q.d.metrics.inFlight.Dec()
+	q.noteAnswer(r, uri)
+}
+
+// begin starts the clock of a request, and returns its context.
+func (s *sender) begin(held place) context.Context {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.from, s.place = time.Now(), held
+	s.timer.Reset(slowAnswer)
+	return s.ctx
+}
+
+// end returns how long the request took, and which place it has now.
+func (s *sender) end() (time.Duration, place) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.timer.Stop()
+	took := time.Since(s.from)
+	s.from = time.Time{}
+	if s.ctx.Err() != nil {
+		s.ctx, s.cancel = context.WithCancelCause(s.q.ctx)
+	}
+	return took, s.place
+}
+
+// overdue runs when a request turns out to be slow, and when its time is over. Many partners that have always been quick
+// may stop answering at once, so such a request needs a place among the slow ones, or is broken off to make room.
+func (s *sender) overdue() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	took := time.Since(s.from)
+	switch {
+	case s.from.IsZero() || took < slowAnswer: // the timer was that of an earlier request
+		return
+	case took >= deliveryTimeout:
+		s.cancel(errTimeout)
+		return
+	}
+	s.q.markSlow()
+	if s.place == placeQuick {
+		if s.place = placeSlow; !tryAcquire(s.q.d.slow) {
+			s.place = placeLost
+			s.cancel(nil)
+			return
+		}
+	}
+	s.timer.Reset(deliveryTimeout - took)
 }

@@ -26,16 +26,16 @@ type circuitBreaker struct {
 }
 
 // enter returns for how long nothing is to be sent to a server. If that is 0, the caller may send. If the server is down,
-// this is then a probe, and no other delivery begins until its outcome is recorded, or its time is over. If the partner has
-// several servers, a slow one gets only half of the deliveries. Whoever sends must leave again.
-func (s *circuitBreakers) enter(name string, several bool, now time.Time) (wait time.Duration, probe bool) {
+// this is then a probe, and no other delivery begins until its outcome is recorded, or its time is over. A slow server gets at
+// most share deliveries at once. Whoever sends must leave again.
+func (s *circuitBreakers) enter(name string, share int, now time.Time) (wait time.Duration, probe bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	v := s.of[name]
 	if wait = v.until.Sub(now); wait > 0 {
 		return wait, false
 	}
-	if several && v.sending >= queueInFlight/2 && now.Before(v.slowTill) {
+	if v.sending >= share && now.Before(v.slowTill) {
 		return deliveryTimeout, false // or until one of them has ended: see partnerQueue.up
 	}
 	if probe = v.failures >= downAfter; probe {

@@ -102,7 +102,7 @@ func (o *outbox) Submit(cmd *journal.Command, _ time.Time) (journal.Result, erro
 		cmd.Id = make([]byte, len(journal.CommandID{}))
 		rand.Read(cmd.Id)
 	}
-	results, _, err := o.machine.Apply(1, &journal.Batch{Version: journal.Version, Term: 1, StampMs: time.Now().UnixMilli(), Commands: []*journal.Command{cmd}}, nil, nil)
+	results, _, err := o.machine.Apply(1, &journal.Batch{Version: journal.VersionNewest, Term: 1, StampMs: time.Now().UnixMilli(), Commands: []*journal.Command{cmd}}, nil, nil)
 	if err != nil {
 		return journal.Result{}, err
 	}
@@ -124,6 +124,12 @@ func (o *outbox) Partners() []journal.Partner {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.machine.Partners()
+}
+
+func (o *outbox) Partner(id journal.PartnerID) (journal.Partner, bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.machine.Partner(id)
 }
 
 func (o *outbox) SurplusNotices(p journal.PartnerID) int {
@@ -217,7 +223,7 @@ func newKey(t testing.TB) *Key {
 func run(t testing.TB, o *outbox, to http.RoundTripper) (stop func(), metrics *prometheus.Registry) {
 	t.Helper()
 	metrics = prometheus.NewRegistry()
-	d, err := New(Config{Outbox: o, Signer: newKey(t), Transport: to, Logger: slog.New(slog.DiscardHandler), Registerer: metrics})
+	d, err := New(Config{Outbox: o, Signer: newKey(t), Transport: to, Logger: slog.New(slog.DiscardHandler), Registerer: metrics, Secrets: testKEK})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -246,7 +252,7 @@ func TestToldOnceCommitted_EveryChangeIsDeliveredAndLeavesTheOutbox(t *testing.T
 		for _, a := range s.arrivals() {
 			delete(want, a.id)
 		}
-		if len(want) != 0 || left(o) != 0 || len(s.arrivals()) != 1000 || s.nowMost > queueInFlight {
+		if len(want) != 0 || left(o) != 0 || len(s.arrivals()) != 1000 || s.nowMost > widthMax {
 			t.Fatalf("%d not delivered, %d left in the outbox, %d sent, %d at once", len(want), left(o), len(s.arrivals()), s.nowMost)
 		}
 		if problems, err := testutil.GatherAndLint(metrics); err != nil || len(problems) > 0 {
@@ -859,15 +865,10 @@ func TestRedirectsAreNotFollowedAndAddressesAreChecked(t *testing.T) {
 	if got, _, _ := d.send(t.Context(), &result{}, server.URL+"/from", []byte("{}")); got != failed || len(followed) != 0 {
 		t.Fatalf("%v, followed %d", got, len(followed))
 	}
-	for _, uri := range []string{"http://192.0.2.1/hook", "https://169.254.169.254/hook", "https://0.0.0.0/hook", "ftp://127.0.0.1/hook"} {
-		r := httptest.NewRequest("POST", uri, nil)
-		r.RequestURI = ""
-		if _, err := d.transport.RoundTrip(r); !errors.Is(err, errAddress) {
-			t.Errorf("%s: %v", uri, err)
+	for ip, want := range map[string]bool{"192.0.2.1": true, "2001:db8::1": true, "169.254.0.1": false, "fe80::1": false, "0.0.0.0": false, "224.0.0.1": false} {
+		if allowedSecure(netip.MustParseAddr(ip)) != want {
+			t.Errorf("%s is allowed: %t", ip, !want)
 		}
-	}
-	if !allowedSecure(netip.MustParseAddr("192.0.2.1")) {
-		t.Error("an ordinary address is refused")
 	}
 }
 
