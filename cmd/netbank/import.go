@@ -1,136 +1,169 @@
 package main
 
 import (
-	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
-	"net/http/httptrace"
-	"net/textproto"
-	"os"
-	"os/signal"
-	"strconv"
+	"net/url"
+	"runtime/debug"
+	"slices"
 	"strings"
-	"syscall"
-	"time"
 
 	"github.com/alecthomas/kong"
 
-	"netbank/cmd/internal/agent"
-	"netbank/cmd/internal/cli"
 	"netbank/frontend/ops"
+	"netbank/frontend/record"
 )
 
 type importCommand struct {
 	operator
-	File   string `arg:"" help:"File with one JSON object per line; - is standard input." type:"existingfile"`
-	Reason string `help:"Reason, for the audit log. Do not include customer data."`
-	DryRun bool   `help:"Check the file and count the lines; change nothing."`
-	JSON   bool   `name:"json" help:"Print JSON."`
+	File                 string `arg:"" optional:"" help:"CSV, TSV, xlsx, JSON or JSON lines, in UTF-8, UTF-16 or GB18030; - is standard input." type:"existingfile"`
+	Reason               string `help:"Reason, for the audit log. Do not include customer data."`
+	DryRun               bool   `help:"Check the file and count the records; change nothing."`
+	Strict               bool   `help:"Check the whole file first, and import nothing if any record is rejected."`
+	Template             bool   `help:"Print a CSV file to start from."`
+	Sheet                string `help:"The sheet of a workbook. Default: the only one that has the header." placeholder:"NAME"`
+	IgnoreUnknownColumns bool   `help:"Leave out columns that are not known, instead of refusing the file."`
+	PhoneRegion          string `help:"For customers: the country of telephone numbers without a country code, such as CN." placeholder:"COUNTRY"`
+	JSON                 bool   `name:"json" help:"Print JSON."`
 }
 
 // Help is what `netbank partners import --help` and `netbank customers import --help` say first.
 func (*importCommand) Help() string {
 	return `Examples:
+  netbank customers import --template > customers.csv
+  netbank customers import customers.xlsx --dry-run
+  netbank customers import customers.csv --strict --phone-region CN
   netbank partners import partners.ndjson --reason "new contract"
-  netbank customers import customers.ndjson --dry-run
 
-Lines with errors are rejected and reported; all others are imported. Importing a file twice has the same effect as importing it once, so an import
-that was interrupted can simply be repeated.
+The whole file is read, and searched for duplicates, before anything is changed. Bad records are rejected and named; all others are imported.
+Importing a file twice has the same effect as importing it once, so an import that was interrupted can simply be repeated. In a table, rows with the
+same id add accounts.
 
 A customer's line that changes the user name and keeps none of the accounts is rejected, unless it has "samePerson":true or "samePerson":false.
 With false, the id goes to another person, who inherits no session, passkey, password or payment.
 
-Each plain password takes the node a few hundredths of a second of a processor. Progress and remaining time are shown on standard error.`
+Each plain password takes the node a few hundredths of a second of a processor. Progress and remaining time are shown on standard error.
+
+Exit codes: 0 all records are imported; 1 some are rejected; 64 the file cannot be read, and nothing was changed.`
 }
+
+// importMemoryLimit makes the garbage collector work harder before an import reaches 1 GB.
+const importMemoryLimit = 800 << 20
 
 // Run imports the file.
 func (i *importCommand) Run(ctx *kong.Context, t *terminal) error {
-	file, lines := t.in, 0
-	if i.File != "-" {
-		opened, err := os.Open(i.File)
-		if err != nil {
-			return &agent.Error{Code: agent.ExitUsage, Err: err}
-		}
-		defer opened.Close()
-		if lines, err = linesOf(opened); err != nil {
-			return &agent.Error{Code: agent.ExitUsage, Err: err}
-		}
-		file = opened
+	kind, read, template := strings.Fields(ctx.Command())[0], ops.ReadCustomers, ops.CustomersTemplate
+	if kind == "partners" {
+		read, template = ops.ReadPartners, ops.PartnersTemplate
 	}
-	path := "/api/v1/" + strings.Fields(ctx.Command())[0] + reasonQuery(i.Reason) + "&progress=1"
-	p := &progress{to: t.err, live: t.live, verb: "imported", lines: lines}
-	if i.DryRun {
-		path += "&dryRun=1"
-		p.verb = "checked"
+	switch {
+	case i.Template == (i.File != ""):
+		return usage("name a file to import, or give --template alone to print one to start from")
+	case i.Template:
+		_, err := t.out.Write(template())
+		return err
 	}
-	text, err := i.upload(path, file, p)
+	file, err := t.open(i.File)
 	if err != nil {
 		return err
 	}
+	defer file.Close()
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(importMemoryLimit))
+	if t.live {
+		fmt.Fprint(t.err, "reading the file")
+	}
+	batch, err := read(file, record.Options{Sheet: i.Sheet, IgnoreUnknown: i.IgnoreUnknownColumns})
+	if t.live {
+		fmt.Fprint(t.err, "\r\x1b[K")
+	}
+	if err != nil {
+		return i.unreadable(err)
+	}
+	defer batch.Close()
+	dry := i.DryRun || i.Strict
+	result, err := i.submit(t, kind, batch, dry)
+	if err == nil && dry && !i.DryRun && result.Failed == 0 {
+		dry = false
+		result, err = i.submit(t, kind, batch, dry)
+	}
+	if err != nil {
+		return err
+	}
+	return i.print(t, &result, dry)
+}
+
+func (i *importCommand) unreadable(err error) error {
+	name, flag := i.File, ""
+	if name == "-" {
+		name = "standard input"
+	}
+	if errors.Is(err, record.ErrUnknownColumn) {
+		flag = ", or add --ignore-unknown-columns"
+	} else if errors.Is(err, record.ErrSeveralSheets) {
+		flag = ", or choose one with --sheet"
+	}
+	return usage("%s: %w%s. Nothing was changed", name, err, flag)
+}
+
+// submit has the node check or import the records, and returns its result together with what reading the file has found.
+func (i *importCommand) submit(t *terminal, kind string, batch *record.Batch, dry bool) (ops.Imported, error) {
+	query := url.Values{"reason": {i.Reason}, "progress": {"1"}, "allErrors": {"1"}}
+	if i.PhoneRegion != "" {
+		query.Set("phoneRegion", i.PhoneRegion)
+	}
+	p := &progress{to: t.err, live: t.live, verb: "imported", lines: batch.Count}
+	if dry {
+		query.Set("dryRun", "1")
+		p.verb = "checked"
+	}
+	result, err := i.upload("/api/v1/"+kind+"?"+query.Encode(), dry, batch, p)
+	if err != nil {
+		return result, err
+	}
+	// The batch's faults are added to at most once: after any, --strict does not go on.
+	warnings := record.Faults{Keep: ops.ImportWarningsMax}
+	err = errors.Join(inFile(&batch.Faults, batch, result.Errors, result.Failed), inFile(&warnings, batch, result.Warnings, result.Warned))
+	result.Failed, result.Errors = batch.Faults.Count, batch.Faults.Texts()
+	result.Warned, result.Warnings = len(batch.Warnings)+warnings.Count, slices.Concat(batch.Warnings, warnings.Texts())
+	return result, err
+}
+
+func (i *importCommand) print(t *terminal, result *ops.Imported, dry bool) error {
+	for _, warning := range withRest(result.Warnings, result.Warned) {
+		fmt.Fprintf(t.err, "netbank: warning: %s\n", warning)
+	}
+	summary := fmt.Sprintf("imported %d", result.Imported)
+	if dry {
+		summary = fmt.Sprintf("%d lines can be imported", result.Imported)
+	}
+	if result.Failed > 0 {
+		summary += fmt.Sprintf(", rejected %d", result.Failed)
+	}
+	if dry {
+		summary += "; nothing was changed"
+	}
+	if dry && !i.DryRun {
+		summary, result.Imported = summary+", because of --strict", 0
+	}
 	if i.JSON {
-		_, err = t.out.Write(text)
-		return err
+		if err := json.NewEncoder(t.out).Encode(result); err != nil {
+			return err
+		}
 	}
-	var v ops.Imported
-	if err := decodeAnswer(text, &v); err != nil {
-		return err
+	if result.Failed > 0 {
+		return fmt.Errorf("%s:\n  %s", summary, strings.Join(withRest(result.Errors, result.Failed), "\n  "))
 	}
-	if i.DryRun {
-		fmt.Fprintf(t.out, "%d lines can be imported; nothing was changed\n", v.Imported)
-		return nil
+	if !i.JSON {
+		t.say("%s", summary)
 	}
-	fmt.Fprintf(t.out, "imported %d\n", v.Imported)
 	return nil
 }
 
-// upload sends the file, and shows what the node tells meanwhile. It may take any time, as long as the node tells
-// something now and then.
-func (i *importCommand) upload(path string, file io.Reader, p *progress) ([]byte, error) {
-	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer cancel()
-	interrupted := ctx
-	ctx, giveUp := context.WithCancel(ctx)
-	defer giveUp()
-	silence := time.AfterFunc(importTimeout, giveUp)
-	defer silence.Stop()
-	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{Got1xxResponse: func(_ int, header textproto.MIMEHeader) error {
-		silence.Reset(importTimeout)
-		imported, _ := strconv.Atoi(header.Get(ops.HeaderImported))
-		failed, _ := strconv.Atoi(header.Get(ops.HeaderFailed))
-		p.show(time.Now(), imported, failed)
-		return nil
-	}})
-	p.begin(time.Now())
-	text, err := i.ask(ctx, http.MethodPost, path, file)
-	done := p.end()
-	switch {
-	case interrupted.Err() != nil && err != nil:
-		err = &agent.Error{Code: cli.ExitFailure, Err: errors.New("interrupted")}
-	case ctx.Err() != nil && err != nil:
-		err = &agent.Error{Code: exitUnreachable, Err: fmt.Errorf("the node has sent nothing for %v; look at its log", importTimeout)}
-	case cli.Code(err) != exitUnreachable || done == 0: // the node has answered, or was never reached
-		return text, err
+// withRest ends a list with the number of those that it lacks.
+func withRest(listed []string, all int) []string {
+	if all > len(listed) {
+		return append(slices.Clip(listed), fmt.Sprintf("and %d more", all-len(listed)))
 	}
-	if i.DryRun {
-		return nil, &agent.Error{Code: cli.Code(err), Err: fmt.Errorf("%w; nothing was changed", err)}
-	}
-	return nil, &agent.Error{Code: cli.Code(err), Err: fmt.Errorf("%w; at least %d%s lines were imported. Repeat the command: importing a line twice does no harm", err, done, p.totalText())}
-}
-
-// linesOf counts the lines of a file that are not empty. Of a pipe it returns 0, because it can be read only once.
-func linesOf(file *os.File) (int, error) {
-	if info, err := file.Stat(); err != nil || !info.Mode().IsRegular() {
-		return 0, err
-	}
-	n := 0
-	lines := ops.Lines(file)
-	for lines.Scan() {
-		if len(strings.TrimSpace(lines.Text())) > 0 {
-			n++
-		}
-	}
-	_, err := file.Seek(0, io.SeekStart)
-	return n, err
+	return listed
 }

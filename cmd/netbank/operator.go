@@ -193,13 +193,19 @@ func (o *operator) ask(ctx context.Context, method, path string, body io.Reader)
 	if err != nil {
 		return nil, err
 	}
+	text, err := answerOf(resp, answerBytesMax)
+	if err == nil && resp.StatusCode != http.StatusOK {
+		return nil, refusalOf(resp.StatusCode, text)
+	}
+	return text, err
+}
+
+// answerOf reads and closes the body of an answer.
+func answerOf(resp *http.Response, bytesMax int64) ([]byte, error) {
 	defer resp.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(resp.Body, answerBytesMax))
+	text, err := io.ReadAll(io.LimitReader(resp.Body, bytesMax))
 	if err != nil {
 		return nil, &agent.Error{Code: exitUnreachable, Err: fmt.Errorf("the node stopped in the middle of its answer; repeat the command: %w", err)}
-	}
-	if resp.StatusCode != http.StatusOK {
-		return nil, refusalOf(resp.StatusCode, text)
 	}
 	return text, nil
 }
@@ -230,10 +236,7 @@ func refusalOf(status int, text []byte) error {
 		Leader                         uint32
 	}
 	line := fmt.Errorf("the node answered with HTTP status %d: %.500q", status, strings.TrimSpace(string(text)))
-	var lines ops.Imported
 	switch {
-	case json.Unmarshal(text, &lines) == nil && lines.Failed > 0:
-		line = fmt.Errorf("imported %d, rejected %d:\n  %s", lines.Imported, lines.Failed, strings.Join(lines.Errors, "\n  "))
 	case json.Unmarshal(text, &p) == nil && p.Detail != "":
 		line = fmt.Errorf("%s; %s", p.Detail, p.Remedy)
 	case status == http.StatusNotFound:

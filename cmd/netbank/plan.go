@@ -3,16 +3,13 @@ package main
 import (
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
 
-	"netbank/core-adapter/dialect"
 	"netbank/frontend/ops"
 )
 
@@ -126,21 +123,17 @@ func (c *planPreview) Run(t *terminal) error {
 
 type planPut struct {
 	changeCommand
-	File string `arg:"" type:"path" help:"YAML file of the plan; docs/sale.md describes it."`
+	File string `arg:"" type:"path" help:"File of the plan, in YAML, JSON or a table of one row; - is standard input. docs/sale.md describes it."`
 }
 
 // Run stores the plan.
 func (c *planPut) Run(t *terminal) error {
-	file, err := os.Open(c.File)
+	file, err := t.open(c.File)
 	if err != nil {
-		return usage("%w", err)
+		return err
 	}
 	defer file.Close()
-	text, err := io.ReadAll(io.LimitReader(file, 4*ops.PlanBytesMax))
-	if err != nil {
-		return usage("%w", err)
-	}
-	plan, err := ops.ReadPlan(dialect.UTF8(text))
+	plan, err := ops.ReadPlanFile(file)
 	if err != nil {
 		return usage("%s: %w", c.File, err)
 	}

@@ -24,7 +24,7 @@ import (
 
 type reconcileCommand struct {
 	operator
-	File   string         `arg:"" help:"The core's end-of-day file in CSV; - is standard input." type:"path"`
+	File   string         `arg:"" help:"The core's end-of-day file: CSV, xlsx or JSON; - is standard input." type:"path"`
 	Date   string         `help:"The day that the file covers, such as 2026-11-11, in this machine's time zone (TZ)." placeholder:"DAY"`
 	From   string         `help:"Start of the period that the file covers, such as 2026-11-10T23:00+08:00; without an offset, in this machine's time zone." placeholder:"TIME"`
 	To     string         `help:"End of the period: the core's cut-off." placeholder:"TIME"`

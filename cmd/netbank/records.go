@@ -10,7 +10,7 @@ import (
 )
 
 type customers struct {
-	Import importCommand `cmd:"" help:"Add or replace customers from a file with one JSON object per line."`
+	Import importCommand `cmd:"" help:"Add or replace customers from a file: CSV, xlsx or JSON."`
 	Unlock unlock        `cmd:"" help:"Unlock a customer who is locked after too many wrong attempts."`
 
 	ResetFactors resetFactors `cmd:"" help:"Remove all passkeys of a customer who has lost a device. Verify the customer's identity first."`

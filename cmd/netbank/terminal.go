@@ -27,6 +27,21 @@ func openTerminal(in *os.File) *terminal {
 	return &terminal{in: in, out: os.Stdout, err: os.Stderr, person: term.IsTerminal(int(in.Fd())), live: term.IsTerminal(int(os.Stderr.Fd()))}
 }
 
+// open opens a file that the operator has named; - is standard input.
+func (t *terminal) open(name string) (io.ReadCloser, error) {
+	if name != "-" {
+		file, err := os.Open(name)
+		if err != nil {
+			return nil, usage("%w", err)
+		}
+		return file, nil
+	}
+	if file, ok := t.in.(*os.File); ok { // a regular one is not copied
+		return file, nil
+	}
+	return io.NopCloser(t.in), nil
+}
+
 // print writes the JSON as the node sent it, or lines for people.
 func (t *terminal) print(asJSON bool, text []byte, lines func()) error {
 	if asJSON {

@@ -681,8 +681,8 @@ paths:
     post:
       operationId: importPartners
       summary: Add or replace partners, one JSON object per line.
-      description: &importing If the client closes the connection, the node begins no further line. What is done stays.
-      parameters: &imports [{$ref: '#/components/parameters/DryRun'}, {$ref: '#/components/parameters/Reason'}, {$ref: '#/components/parameters/Progress'}]
+      description: &importing If the client closes the connection, the node begins no further line. What is done stays. Lines are not compared with each other; of those with one id, the last counts.
+      parameters: [{$ref: '#/components/parameters/DryRun'}, {$ref: '#/components/parameters/Reason'}, {$ref: '#/components/parameters/Progress'}, {$ref: '#/components/parameters/AllErrors'}]
       requestBody: {required: true, content: {application/x-ndjson: {schema: {type: string}}}}
       responses: &import
         '200': {description: "All lines were imported.", content: {application/json: {schema: {$ref: '#/components/schemas/Imported'}}}}
@@ -695,7 +695,12 @@ paths:
       operationId: importCustomers
       summary: Add or replace customers, one JSON object per line.
       description: *importing
-      parameters: *imports
+      parameters:
+        - {$ref: '#/components/parameters/DryRun'}
+        - {$ref: '#/components/parameters/Reason'}
+        - {$ref: '#/components/parameters/Progress'}
+        - {$ref: '#/components/parameters/AllErrors'}
+        - {name: phoneRegion, in: query, description: "The country of telephone numbers without a country code, such as CN. Without it they are rejected.", schema: {type: string}}
       requestBody: {required: true, content: {application/x-ndjson: {schema: {type: string}}}}
       responses: *import
   /api/v1/support:
@@ -840,6 +845,7 @@ components:
     DryRun: {name: dryRun, in: query, description: "Describe what would happen; change nothing.", schema: {type: string, enum: ['1', '0', 'true', 'false']}}
     Reason: {name: reason, in: query, description: "Reason, for the audit log. Do not include customer data.", schema: {type: string, maxLength: 200}}
     Progress: {name: progress, in: query, description: "Send an interim response (102 Processing) every second, whose headers Netbank-Imported and Netbank-Failed count the lines that are done.", schema: {type: string, enum: ['1', '0', 'true', 'false']}}
+    AllErrors: {name: allErrors, in: query, description: "List up to 100,000 errors and 100 warnings, instead of ten of each.", schema: {type: string, enum: ['1', '0', 'true', 'false']}}
     Lever: {name: lever, in: path, required: true, schema: {type: string, enum: [workers, level]}}
     Node: {name: node, in: path, required: true, description: "Number of the node.", schema: {type: integer, minimum: 1, maximum: 4294967295}}
   responses:
@@ -1584,7 +1590,9 @@ components:
       properties:
         imported: {type: integer}
         failed: {type: integer}
-        errors: {type: array, maxItems: 10, items: {type: string}}
+        errors: {type: array, maxItems: 100000, items: {type: string}, description: "The first ones, in the order of their lines."}
+        warned: {type: integer}
+        warnings: {type: array, maxItems: 100, items: {type: string}, description: "About lines that are imported, but may not work as meant."}
     ReportMonth: {type: string, pattern: '^[0-9]{4}-(0[1-9]|1[0-2])$', description: "A month in the bank's time zone."}
     ReportPartner:
       type: object

@@ -2,11 +2,13 @@ package ops
 
 import (
 	"bytes"
+	"cmp"
 	"embed"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strconv"
 	"sync"
@@ -16,6 +18,7 @@ import (
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
+	"netbank/frontend/record"
 )
 
 // PlanBytesMax bounds the file of a contingency plan.
@@ -56,6 +59,52 @@ func ReadPlan(text []byte) (p Plan, err error) {
 	}
 	return p, nil
 }
+
+// PlanWorkbookBytesMax bounds a workbook with a contingency plan.
+const PlanWorkbookBytesMax = 1 << 20
+
+// ReadPlanFile reads a plan in any encoding: its YAML or JSON, or one record in any form that package record reads.
+func ReadPlanFile(r io.Reader) (p Plan, err error) {
+	raw, err := io.ReadAll(io.LimitReader(r, PlanWorkbookBytesMax+1))
+	if err != nil {
+		return p, err
+	}
+	if len(raw) > PlanWorkbookBytesMax {
+		return p, fmt.Errorf("the file has more than %d bytes; a plan has at most %d", PlanWorkbookBytesMax, PlanBytesMax)
+	}
+	text, err := record.Text(bytes.NewReader(raw), PlanBytesMax)
+	if err != nil && !errors.Is(err, record.ErrWorkbook) {
+		return p, err
+	}
+	if err == nil && (yamlName.Match(text) || !notYAML.Match(text)) {
+		return ReadPlan(text)
+	}
+	records, err := record.OpenRecords(bytes.NewReader(raw), record.LayoutOf[Plan](record.Rules{Required: []string{"name"}}), record.Options{})
+	if err != nil {
+		return p, err
+	}
+	defer records.Close()
+	first, err := records.Next()
+	if err == io.EOF {
+		return ReadPlan(nil)
+	}
+	if err != nil {
+		return p, err
+	}
+	if err := cmp.Or(first.Err, record.Read(first.JSON, &p)); err != nil {
+		return p, &record.LineError{Place: first.Place, Err: err}
+	}
+	if _, err := records.Next(); err != io.EOF {
+		return p, errors.New("the file has a second record; write one plan in each file")
+	}
+	return p, nil
+}
+
+var (
+	// notYAML matches a JSON array, and the header of a table; yamlName the line that the YAML of a plan has.
+	notYAML  = regexp.MustCompile(`(?im)\A\s*\[|(^|[,;|\t]) *"?name"? *($|[,;|\t])`)
+	yamlName = regexp.MustCompile(`(?m)^name *:|\A\s*\{`)
+)
 
 // readWorkers refuses a fraction, which the library would cut off.
 func readWorkers(into *uint32, text []byte) error {

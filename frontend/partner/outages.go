@@ -1,12 +1,12 @@
 package partner
 
 import (
-	"bufio"
-	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"log/slog"
 	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -89,36 +89,42 @@ func openOutages(path string) ([]Outage, error) {
 	return list, nil
 }
 
-// readOutages reads one JSON object per line.
+// outageRecord is an outage as its file has it.
+type outageRecord struct {
+	Start   string `json:"start"`
+	End     string `json:"end"`
+	Summary string `json:"summary"`
+}
+
+// readOutages reads a file of any form. All columns are required, so one that is not known is no misspelt one.
 func readOutages(from io.Reader) (list []Outage, err error) {
-	lines := bufio.NewScanner(from)
-	n := 1
-	for ; lines.Scan(); n++ {
-		line := bytes.TrimSpace(lines.Bytes())
-		if len(line) == 0 {
-			continue
+	layout := record.LayoutOf[outageRecord](record.Rules{Required: []string{"start", "end", "summary"}})
+	records, err := record.OpenRecords(from, layout, record.Options{IgnoreUnknown: true})
+	if err != nil {
+		return nil, err
+	}
+	defer records.Close()
+	for {
+		r, err := records.Next()
+		if err == io.EOF {
+			return list, nil
 		}
-		if len(list) == OutagesMax {
-			return nil, fmt.Errorf("line %d: only %d outages are allowed; remove those that are past", n, OutagesMax)
-		}
-		o, err := readOutage(line)
 		if err != nil {
-			return nil, fmt.Errorf("line %d: %w", n, err)
+			return nil, err
+		}
+		o, err := readOutage(r.JSON)
+		if len(list) == OutagesMax {
+			err = fmt.Errorf("only %d outages are allowed; remove those that are past", OutagesMax)
+		}
+		if err = cmp.Or(r.Err, err); err != nil {
+			return nil, &record.LineError{Place: r.Place, Err: err}
 		}
 		list = append(list, o)
 	}
-	if err := lines.Err(); err != nil {
-		return nil, fmt.Errorf("line %d cannot be read (%w); write one outage per line", n, err)
-	}
-	return list, nil
 }
 
 func readOutage(line []byte) (o Outage, err error) {
-	var in struct {
-		Start   string `json:"start"`
-		End     string `json:"end"`
-		Summary string `json:"summary"`
-	}
+	var in outageRecord
 	if err := record.Read(line, &in); err != nil {
 		return o, fmt.Errorf(`%.80q is not an outage (%w); write {"start":"2010-11-12T02:00:00Z","end":"2010-11-12T04:00:00Z","summary":"…"}`, line, err)
 	}
@@ -139,9 +145,11 @@ func readOutage(line []byte) (o Outage, err error) {
 }
 
 func readOutageTime(field, text string) (time.Time, error) {
-	t, err := time.Parse(time.RFC3339, text)
-	if err != nil {
-		return t, fmt.Errorf("%s is %.40q; write a time with its zone, such as 2010-11-12T02:00:00Z or 2010-11-12T10:00:00+08:00", field, text)
+	compact := strings.ReplaceAll(strings.Replace(strings.ToUpper(text), " ", "T", 1), " ", "")
+	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04Z07:00", "2006-01-02T15:04:05Z0700", "2006-01-02T15:04:05Z07"} {
+		if t, err := time.Parse(layout, compact); err == nil {
+			return t, nil
+		}
 	}
-	return t, nil
+	return time.Time{}, fmt.Errorf("%s is %.40q; write a time with its zone, such as 2010-11-12T02:00:00Z or 2010-11-12T10:00:00+08:00", field, text)
 }

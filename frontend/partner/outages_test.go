@@ -29,9 +29,9 @@ func TestOutagesAreReadOrTheLineValueAndRemedyAreNamed(t *testing.T) {
 		{`+08:00`, `+10:00`, `end is 2010-11-12T12:00:00+10:00; it must be later than start`},
 		{`a new core`, ``, `summary is "", 0 characters; write 1 to 140`},
 		{`a new core`, strings.Repeat("新", 141), `141 characters; write 1 to 140`},
-		{`a new core`, "\xd0\xc2", `is not UTF-8; convert it`},
+		{`a new core`, "M\xfcller", `such as Windows-1252`},
 		{`}`, `} {}`, `more than one JSON object`},
-		{`a new core`, strings.Repeat("x", 1<<16), `write one outage per line`},
+		{`a new core`, strings.Repeat("x", 1<<16), `write one record per line`},
 	} {
 		_, err := readOutages(strings.NewReader(outageLine + strings.Replace(outageLine, c.old, c.new, 1)))
 		if err == nil || !strings.HasPrefix(err.Error(), "line 2") || !strings.Contains(err.Error(), c.want) {
@@ -40,6 +40,18 @@ func TestOutagesAreReadOrTheLineValueAndRemedyAreNamed(t *testing.T) {
 	}
 	if _, err := readOutages(strings.NewReader(strings.Repeat(outageLine, OutagesMax+1))); err == nil || !strings.Contains(err.Error(), "remove those that are past") {
 		t.Errorf("%d outages: %v", OutagesMax+1, err)
+	}
+}
+
+func TestOutagesAreReadInEveryForm(t *testing.T) {
+	for _, text := range []string{
+		"\ufeff[\r\n" + strings.Replace(outageLine, "a new core", "新", 1) + "]",
+		"Outages\nSummary;Start;End;Ticket\n\xd0\xc2;2010-11-12 10:00+08:00;2010-11-12 12:00:00 +0800;4711\n",
+	} {
+		list, err := readOutages(strings.NewReader(text))
+		if err != nil || len(list) != 1 || list[0].Summary != "新" || list[0].Start.UTC().Hour() != 2 || list[0].End.UTC().Hour() != 4 {
+			t.Errorf("%q gives %+v, %v", text, list, err)
+		}
 	}
 }
 

@@ -106,6 +106,7 @@ func Read(r io.Reader) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
+	defer table.Close()
 	f := &File{seed: maphash.MakeSeed()}
 	for {
 		cells, err := table.Next()
@@ -120,7 +121,7 @@ func Read(r io.Reader) (*File, error) {
 			err = fmt.Errorf("a file may have %d lines; split it by time, and give each part its --from and --to", LinesMax)
 		}
 		if err != nil {
-			return nil, &record.LineError{Line: table.Line(), Err: err}
+			return nil, &record.LineError{Place: record.Place{Line: table.Line()}, Err: err}
 		}
 		b := &f.buckets[f.bucket(l.key)]
 		*b = append(*b, l)

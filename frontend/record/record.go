@@ -1,4 +1,3 @@
-// Package record reads the files that operators write for netbank: one JSON object per line, or a table in CSV.
 package record
 
 import (
@@ -7,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"reflect"
+	"strings"
 	"unicode/utf8"
 )
 
@@ -21,11 +22,34 @@ func Read(line []byte, into any) error {
 	}
 	d := json.NewDecoder(bytes.NewReader(line))
 	d.DisallowUnknownFields()
-	if err := d.Decode(into); err != nil {
+	var mistyped *json.UnmarshalTypeError
+	if err := d.Decode(into); errors.As(err, &mistyped) && mistyped.Field != "" {
+		kind, _, _ := strings.Cut(mistyped.Value, " ")
+		return fmt.Errorf("not the expected JSON object: %s cannot be this %s; write %s", mistyped.Field, kind, spelling(mistyped.Type))
+	} else if err != nil {
 		return fmt.Errorf("not the expected JSON object: %w", err)
 	}
 	if _, err := d.Token(); err != io.EOF {
 		return errors.New("the line has more than one JSON object; write one per line")
 	}
 	return nil
+}
+
+// spelling says how JSON writes a value of a type.
+func spelling(t reflect.Type) string {
+	switch zero := reflect.Zero(t); {
+	case t.Kind() == reflect.String:
+		return "a text in quotation marks"
+	case t.Kind() == reflect.Bool:
+		return "true or false, without quotation marks"
+	case t.Kind() == reflect.Slice:
+		return "a list in square brackets"
+	case zero.CanUint():
+		return fmt.Sprintf("a whole number from 0 to %d, without quotation marks", ^uint64(0)>>(64-t.Bits()))
+	case zero.CanInt():
+		return "a whole number, without quotation marks"
+	case zero.CanFloat():
+		return "a number, without quotation marks"
+	}
+	return "an object in braces"
 }

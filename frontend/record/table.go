@@ -1,135 +1,182 @@
 package record
 
 import (
-	"bufio"
-	"bytes"
-	"encoding/csv"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"unicode"
-	"unicode/utf8"
 
-	"golang.org/x/text/encoding/simplifiedchinese"
 	"golang.org/x/text/width"
 )
 
 // Bounds of a table.
 const (
-	// RowBytesMax bounds one row of a table, and also its header together with the lines above it.
+	// RowBytesMax bounds one row of a table or record of JSON, and also a header together with the lines above it.
 	RowBytesMax = 64 << 10
 	// TitleLinesMax bounds the lines above the header of a table.
 	TitleLinesMax = 100
 )
 
-// delimiters are those that spreadsheets and databases write. None is part of a common character in GB18030.
-const delimiters = ",;\t|"
-
-// Column is a column that a table must have, as the names that its header may give it: the usual one first. Case, spaces,
-// punctuation and a remark in brackets do not count. If the header has several of the names, the earliest one here wins.
+// Column is a column of a table, as the names that its header may give it: the usual one first. Case, spaces, punctuation
+// and a remark in brackets do not count. If the header has several of the names, the earliest one here wins.
 type Column []string
 
-// LineError is a fault of one line of a table.
-type LineError struct {
-	Line int // from 1, as an editor counts
-	Err  error
-}
-
-func (e *LineError) Error() string { return fmt.Sprintf("line %d: %v", e.Line, e.Err) }
-
-// Unwrap returns the fault without its line.
-func (e *LineError) Unwrap() error { return e.Err }
-
-// Table reads delimited text as people and spreadsheets save it, row by row: in UTF-8, UTF-16 or GB18030, with any line
-// ending and delimiter, and with title lines, blank rows, totals and further columns.
+// Table reads rows as people and spreadsheets save them, with title lines, blank rows, totals and further columns. In JSON,
+// each object is a row.
 type Table struct {
-	rows    *csv.Reader
-	source  *bounded
-	above   int      // lines above the header
-	header  []string // as in the file
-	at      []int    // where each wanted column is
-	gb18030 bool
-	cells   []string
-	line    int
-	mark    byte // the decimal mark of the numbers so far; 0 if none had one
+	file     *file
+	columns  []Column
+	required int  // the first so many columns must be there
+	exact    bool // spaces around a cell may matter
+
+	rows     func() (row, error)
+	header   []string // as in the file
+	at       []int    // where each wanted column is; -1: nowhere
+	noHeader error    // about the line that came closest to a header
+	fewest   int      // columns that it lacks
+	warnings []string
+
+	cells []string
+	line  int
+	mark  byte // the decimal mark of the numbers so far; 0 if none had one
 }
 
-// OpenTable finds the header. Its errors, and those of Next, say what to do about the file.
+// row is a row as the file has it.
+type row struct {
+	cells []string
+	kinds []cellKind // nil outside of workbooks
+	line  int
+	fault error // why its cells cannot be trusted; other rows are not affected
+}
+
+type cellKind uint8
+
+const (
+	textCell cellKind = iota
+	numberCell
+	dateCell
+)
+
+func (r *row) cell(i int) string {
+	if i < 0 || i >= len(r.cells) {
+		return ""
+	}
+	return r.cells[i]
+}
+
+var errEmpty = errors.New("the file is empty")
+
+// OpenTable finds a header that has all columns. Its errors, and those of Next, say what to do about the file. The caller
+// closes the table.
 func OpenTable(r io.Reader, columns ...Column) (*Table, error) {
-	text, err := decoded(r)
+	f, err := open(r)
 	if err != nil {
 		return nil, err
 	}
-	in := bufio.NewReaderSize(&newlines{from: text}, RowBytesMax)
-	head, err := in.Peek(RowBytesMax)
-	if err != nil && err != io.EOF {
-		return nil, err
+	t := &Table{file: f, columns: columns, required: len(columns)}
+	if err = t.findHeader(""); err == errEmpty {
+		err = fmt.Errorf("%w; %s", err, t.remedy())
 	}
-	if err == nil {
-		head = head[:bytes.LastIndexByte(head, '\n')+1]
-	}
-	t := &Table{gb18030: !utf8.Valid(head), source: &bounded{from: in}}
-	delimiter, offset, err := t.findHeader(head, columns)
 	if err != nil {
+		f.close()
 		return nil, err
 	}
-	_, _ = in.Discard(offset) // these bytes are in the buffer
-	t.rows = rowsOf(t.source, delimiter)
-	t.rows.ReuseRecord = true
 	return t, nil
 }
 
-func rowsOf(r io.Reader, delimiter rune) *csv.Reader {
-	rows := csv.NewReader(r)
-	rows.Comma, rows.FieldsPerRecord, rows.LazyQuotes, rows.TrimLeadingSpace = delimiter, -1, true, delimiter != '\t'
-	return rows
+// Close frees the temporary file, if there is one.
+func (t *Table) Close() { t.file.close() }
+
+func (t *Table) warn(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); !slices.Contains(t.warnings, text) {
+		t.warnings = append(t.warnings, text)
+	}
 }
 
-// findHeader returns the delimiter of the first line that names all columns, and where that line begins.
-func (t *Table) findHeader(head []byte, columns []Column) (delimiter rune, offset int, err error) {
+func (t *Table) remedy() string {
 	var usual []string
-	for _, c := range columns {
+	for _, c := range t.columns[:t.required] {
 		usual = append(usual, c[0])
 	}
-	remedy := "the table needs a header that names the columns " + strings.Join(usual, ", ")
-	err, fewest := errors.New("the file is empty, or its first line is too long; "+remedy), len(columns)+1
-	for line := range bytes.Lines(head) {
-		for _, delimiter := range delimiters {
-			cells, _ := rowsOf(bytes.NewReader(line), delimiter).Read()
-			if len(cells) == 0 {
-				continue
-			}
-			at, missing, twice := t.locate(cells, columns)
-			switch {
-			case len(missing) == 0 && twice != "":
-				return 0, 0, &LineError{t.above + 1, fmt.Errorf("two columns are called %.40q; rename or delete the one that is not meant", twice)}
-			case len(missing) == 0:
-				t.header, t.at = cells, at
-				return delimiter, offset, nil
-			case len(missing) < fewest:
-				fewest = len(missing)
-				err = &LineError{t.above + 1, fmt.Errorf("no column is called %s; %s", strings.Join(missing, " or "), remedy)}
-			}
+	return "the table needs a header that names the columns " + strings.Join(usual, ", ")
+}
+
+func (t *Table) findHeader(sheet string) error {
+	t.noHeader, t.fewest = fmt.Errorf("the file begins with too long a line, or with too many empty ones; %s", t.remedy()), t.required+1
+	switch t.file.form {
+	case blank:
+		return errEmpty
+	case xlsx:
+		return t.findSheet(sheet)
+	case delimited:
+		return t.findDelimiter()
+	}
+	objects := t.file.objects()
+	t.rows = func() (row, error) {
+		object, err := objects()
+		if err != nil {
+			return row{}, err
 		}
-		if offset, t.above = offset+len(line), t.above+1; t.above > TitleLinesMax {
-			break
+		return t.rowOf(object), nil
+	}
+	return nil
+}
+
+// rowOf makes the keys of an object the header, and its values the row.
+func (t *Table) rowOf(object Record) row {
+	r := row{line: object.Line, fault: object.Err}
+	var members map[string]json.RawMessage
+	if r.fault == nil {
+		r.fault = Read(object.JSON, &members)
+	}
+	keys := slices.Sorted(maps.Keys(members))
+	if r.fault == nil && (t.header == nil || !slices.Equal(keys, t.header)) {
+		if at, missing, _ := t.locate(keys); len(missing) > 0 {
+			r.fault = fmt.Errorf("the record has no %s", strings.Join(missing, " and no "))
+		} else {
+			t.header, t.at = keys, at
 		}
 	}
-	return 0, 0, err
+	for _, key := range keys {
+		var text string
+		if json.Unmarshal(members[key], &text) != nil {
+			text = string(members[key])
+		}
+		r.cells = append(r.cells, text)
+	}
+	return r
+}
+
+// tryHeader makes a line the header if it names all required columns.
+func (t *Table) tryHeader(cells []string, line int) (bool, error) {
+	at, missing, twice := t.locate(cells)
+	switch {
+	case len(missing) == 0 && twice != "":
+		return false, lineErrorf(line, "two columns are called %.40q; rename or delete the one that is not meant", twice)
+	case len(missing) == 0:
+		t.header, t.at = cells, at
+	case len(cells) > 0 && len(missing) < t.fewest:
+		t.fewest, t.noHeader = len(missing), lineErrorf(line, "no column is called %s; %s", strings.Join(missing, " or "), t.remedy())
+	}
+	return len(missing) == 0, nil
 }
 
 // locate looks for the columns in a line that may be the header.
-func (t *Table) locate(cells []string, columns []Column) (at []int, missing []string, twice string) {
+func (t *Table) locate(cells []string) (at []int, missing []string, twice string) {
 	names := make([]string, len(cells))
 	for i, cell := range cells {
-		names[i] = simplified(t.clean(cell))
+		names[i] = simplified(clean(cell))
 	}
-	for _, column := range columns {
+	for c, column := range t.columns {
 		n := slices.IndexFunc(column, func(name string) bool { return slices.Contains(names, simplified(name)) })
 		if n < 0 {
-			missing = append(missing, column[0])
+			if at = append(at, -1); c < t.required {
+				missing = append(missing, column[0])
+			}
 			continue
 		}
 		i := slices.Index(names, simplified(column[n]))
@@ -153,99 +200,72 @@ func simplified(name string) string {
 	}, name)
 }
 
-// clean decodes a cell, and removes the padding and the marks with which spreadsheets are made to keep a text as it is.
-func (t *Table) clean(cell string) string {
-	if strings.ContainsFunc(cell, func(r rune) bool { return r >= utf8.RuneSelf }) {
-		if t.gb18030 || !utf8.ValidString(cell) {
-			cell, _ = simplifiedchinese.GB18030.NewDecoder().String(cell) // it replaces what it cannot read
-		}
-		cell = width.Fold.String(cell)
-	}
-	cell = strings.TrimFunc(cell, func(r rune) bool { return unicode.IsSpace(r) || r == '\ufeff' || r == '\u200b' || r == endOfFile })
-	if inner, ok := strings.CutPrefix(cell, `="`); ok {
-		return strings.TrimSuffix(inner, `"`)
+// trimmed removes the padding of a cell. 0x1a is the character with which DOS programs end a text.
+func trimmed(cell string) string {
+	return strings.TrimFunc(cell, func(r rune) bool { return unicode.IsSpace(r) || r == '\ufeff' || r == '\u200b' || r == 0x1a || r == 0 })
+}
+
+// formulaText returns the text in a cell such as ="0123", which makes a spreadsheet keep it as it is.
+func formulaText(cell string) (string, bool) {
+	inner, ok := strings.CutPrefix(cell, `="`)
+	return strings.ReplaceAll(strings.TrimSuffix(inner, `"`), `""`, `"`), ok
+}
+
+// clean returns a cell that holds a number, a code or a keyword, without padding, marks of text and full-width forms.
+func clean(cell string) string {
+	cell = trimmed(width.Fold.String(cell))
+	if inner, ok := formulaText(cell); ok {
+		return inner
 	}
 	return strings.Trim(cell, "'`")
 }
 
-// endOfFile is the character with which DOS programs end a text.
-const endOfFile = 0x1a
-
 // Next returns the cells of the next row in the order of OpenTable's columns, or io.EOF. The slice is valid until the next
 // call.
 func (t *Table) Next() ([]string, error) {
+	r, err := t.nextRow()
+	if err != nil {
+		return nil, err
+	}
+	if r.fault != nil {
+		return nil, &LineError{Place{Line: r.line}, r.fault}
+	}
+	return t.cells, nil
+}
+
+// nextRow returns the next row with data, and sets the cells of the required columns.
+func (t *Table) nextRow() (row, error) {
 	for {
-		t.source.left = RowBytesMax
-		row, err := t.rows.Read()
-		if err == io.EOF {
-			return nil, err
-		}
-		if len(row) > 0 {
-			t.line, _ = t.rows.FieldPos(0)
-		}
-		if err == nil {
-			err = t.whole(row)
-		}
-		if err != nil {
-			return nil, &LineError{t.Line(), err}
+		r, err := t.rows()
+		if t.line = r.line; err != nil || r.fault != nil {
+			return r, err
 		}
 		t.cells = t.cells[:0]
-		for _, i := range t.at {
-			if t.cells = append(t.cells, ""); i < len(row) {
-				t.cells[len(t.cells)-1] = t.clean(row[i])
-			}
+		for _, i := range t.at[:t.required] {
+			t.cells = append(t.cells, clean(r.cell(i)))
 		}
-		if t.isData(row) {
-			return t.cells, nil
+		if t.isData(&r) {
+			return r, nil
 		}
 	}
 }
 
 // Line returns the line on which the last row begins.
-func (t *Table) Line() int { return t.above + t.line }
-
-// whole refuses a row whose cells may have moved to other columns, or that has swallowed the following rows.
-func (t *Table) whole(row []string) error {
-	for i, cell := range row {
-		if i >= len(t.header) && t.clean(cell) != "" {
-			return fmt.Errorf("the row has %d cells, but the header has %d; put values that contain %q in quotation marks", len(row), len(t.header), t.rows.Comma)
-		}
-		if _, rest, ok := strings.Cut(cell, "\n"); ok && strings.Count(rest, string(t.rows.Comma)) >= max(slices.Max(t.at), 1) {
-			return errors.New("a quotation mark is not closed on this line, so the next rows would be part of one cell; close or remove it")
-		}
-	}
-	return nil
-}
+func (t *Table) Line() int { return t.line }
 
 // isData reports whether a row is neither blank, nor the header (which joined files repeat), nor a total.
-func (t *Table) isData(row []string) bool {
-	if i := t.at[0]; len(row) == len(t.header) && strings.HasSuffix(row[i], t.header[i]) && t.cells[0] == t.clean(t.header[i]) {
+func (t *Table) isData(r *row) bool {
+	if i := t.at[0]; len(r.cells) == len(t.header) && strings.HasSuffix(r.cells[i], t.header[i]) && t.cells[0] == clean(t.header[i]) {
 		return false
 	}
 	if !slices.Contains(t.cells, "") {
 		return true
 	}
-	for _, cell := range row {
-		if cell = t.clean(cell); cell != "" {
-			return !slices.Contains([]string{"total", "totals", "subtotal", "grandtotal", "sum", "合计", "总计", "小计"}, simplified(cell))
+	for _, cell := range r.cells {
+		if cell = clean(cell); cell != "" {
+			// A customer may be called Sum, and have an id further right.
+			return t.exact && digits(t.cells[0]) || !slices.Contains([]string{"total", "totals", "subtotal", "grandtotal", "sum", "合计", "总计", "小计"}, simplified(cell))
 		}
 	}
 	return false
-}
-
-var errRowTooLong = fmt.Errorf("the row is longer than %d bytes; look for a quotation mark that is not closed", RowBytesMax)
-
-// bounded keeps encoding/csv from collecting a row of any length.
-type bounded struct {
-	from io.Reader
-	left int
-}
-
-func (b *bounded) Read(p []byte) (int, error) {
-	if b.left <= 0 {
-		return 0, errRowTooLong
-	}
-	n, err := b.from.Read(p)
-	b.left -= n
-	return n, err
 }

@@ -1,0 +1,88 @@
+package record
+
+import (
+	"bytes"
+	"encoding/csv"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// delimiters are those that spreadsheets, databases and Chinese keyboards write.
+const delimiters = ",;\t|，；^~\x01\x1f"
+
+// delimiterLine tells Excel the delimiter.
+var delimiterLine = regexp.MustCompile(`(?i)^"?sep=([^"\n])`)
+
+// findDelimiter prepares a table for delimited text. The delimiter is the one with which a line names all columns.
+func (t *Table) findDelimiter() error {
+	head, candidates := t.file.head, delimiters
+	if len(head) == RowBytesMax {
+		head = head[:bytes.LastIndexByte(head, '\n')+1]
+	}
+	if stated := delimiterLine.FindSubmatch(head); stated != nil {
+		candidates = string(stated[1]) + candidates
+	}
+	above, offset := 0, 0
+	for line := range bytes.Lines(head) {
+		for _, delimiter := range candidates {
+			cells, _ := rowsOf(bytes.NewReader(line), delimiter, true).Read()
+			found, err := t.tryHeader(cells, above+1)
+			if found {
+				// Unless the header has it too, a space after the delimiter may be part of a password.
+				return t.readDelimited(delimiter, !t.exact || bytes.Contains(line, []byte(string(delimiter)+" ")), above+1, offset+len(line))
+			}
+			if err != nil {
+				return err
+			}
+		}
+		if offset, above = offset+len(line), above+1; above > TitleLinesMax {
+			break
+		}
+	}
+	return t.noHeader
+}
+
+func rowsOf(r io.Reader, delimiter rune, spaced bool) *csv.Reader {
+	rows := csv.NewReader(r)
+	rows.Comma, rows.FieldsPerRecord, rows.LazyQuotes, rows.TrimLeadingSpace = delimiter, -1, true, spaced && delimiter != '\t' && delimiter != ' '
+	return rows
+}
+
+// readDelimited makes the table read the rows that follow the header, which ends at a line and an offset.
+func (t *Table) readDelimited(delimiter rune, spaced bool, above, offset int) error {
+	source := &bounded{from: t.file.text()}
+	if _, err := io.CopyN(io.Discard, source.from, int64(offset)); err != nil {
+		return err
+	}
+	rows, line, last := rowsOf(source, delimiter, spaced), above+1, slices.Max(t.at)
+	rows.ReuseRecord = true
+	t.rows = func() (row, error) {
+		source.left = RowBytesMax
+		cells, err := rows.Read()
+		if err == io.EOF {
+			return row{}, err
+		}
+		if len(cells) > 0 {
+			line, _ = rows.FieldPos(0)
+			line += above
+		}
+		r := row{cells: cells, line: line}
+		for i, cell := range cells {
+			if i >= len(t.header) && clean(cell) != "" {
+				r.fault = fmt.Errorf("the row has %d cells, but the header has %d; put values that contain %q in quotation marks", len(cells), len(t.header), delimiter)
+			}
+			if _, rest, ok := strings.Cut(cell, "\n"); ok && err == nil && strings.Count(rest, string(delimiter)) >= max(last, 1) {
+				err = errors.New("a quotation mark is not closed on this line, so the next rows would be part of one cell; close or remove it")
+			}
+		}
+		if err != nil {
+			return r, &LineError{Place{Line: line}, err}
+		}
+		return r, nil
+	}
+	return nil
+}

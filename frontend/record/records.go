@@ -1,0 +1,142 @@
+package record
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+)
+
+// Record is an object of a file in JSON, or a row of a table.
+type Record struct {
+	Place
+	JSON []byte // on one line; from a file in JSON, not yet checked
+	Err  error  // why this record is bad. JSON then has what could be read of it
+}
+
+// Options are an operator's choices about a file.
+type Options struct {
+	Sheet         string // of a workbook; empty: the only one that has the header
+	IgnoreUnknown bool   // columns that are no field are left out; otherwise a value in one refuses the file
+}
+
+// ErrUnknownColumn ends the error about a column that is no field. It may be a misspelt one, whose values would be lost.
+var ErrUnknownColumn = errors.New("rename or delete it")
+
+// Records reads a file of any form as JSON objects.
+type Records struct {
+	table   Table
+	layout  *Layout
+	options Options
+	next    func() (Record, error)
+	unknown []bool // by column of the file: nothing has been said yet about its not being a field
+	numbers []bool // by field: it has been said that it has number cells
+}
+
+// OpenRecords decides the form and the encoding of a file. An empty file has no records. The caller closes the result.
+func OpenRecords(r io.Reader, layout *Layout, options Options) (*Records, error) {
+	f, err := open(r)
+	if err != nil {
+		return nil, err
+	}
+	all := &Records{table: Table{file: f, required: layout.required, exact: true}, layout: layout, options: options, numbers: make([]bool, len(layout.fields))}
+	if !all.isTable() {
+		all.next = f.objects()
+		return all, nil
+	}
+	for _, f := range layout.fields {
+		all.table.columns = append(all.table.columns, f.Column)
+	}
+	switch err := all.table.findHeader(options.Sheet); {
+	case err == errEmpty:
+		all.next = func() (Record, error) { return Record{}, io.EOF }
+	case err != nil:
+		f.close()
+		return nil, err
+	default:
+		all.next = all.nextRow
+	}
+	return all, nil
+}
+
+// Close frees the temporary file, if there is one.
+func (r *Records) Close() { r.table.Close() }
+
+func (r *Records) isTable() bool { return r.table.file.form == delimited || r.table.file.form == xlsx }
+
+// Next returns the next record, or io.EOF. Any other error means that the file cannot be read.
+func (r *Records) Next() (Record, error) { return r.next() }
+
+func (r *Records) nextRow() (Record, error) {
+	row, err := r.table.nextRow()
+	if err == nil && row.fault == nil {
+		err = r.checkUnknown(&row)
+	}
+	if err != nil {
+		return Record{}, err
+	}
+	out := Record{Place: Place{Line: row.line}, JSON: append(make([]byte, 0, 512), '{'), Err: row.fault}
+	list := "" // whose object is open
+	for n := range r.layout.fields {
+		f, i, kind := &r.layout.fields[n], r.table.at[n], textCell
+		if i >= 0 && i < len(row.kinds) {
+			kind = row.kinds[i]
+		}
+		value, err := f.value(row.cell(i), kind)
+		if err != nil {
+			out.Err = cmp.Or(out.Err, fmt.Errorf("%s %w", f.Column[0], err))
+		}
+		if value == nil {
+			continue
+		}
+		if kind == numberCell && value[0] == '"' && !r.numbers[n] && !f.number {
+			r.numbers[n] = true
+			r.table.warn("line %d: the column %s has number cells, from which spreadsheets drop leading zeros; if its values may begin with 0, format it as text and enter them again", row.line, f.Column[0])
+		}
+		if f.list != list && list != "" {
+			out.JSON = append(out.JSON, "}]"...)
+		}
+		if len(out.JSON) > 1 {
+			out.JSON = append(out.JSON, ',')
+		}
+		if f.list != list && f.list != "" {
+			out.JSON = append(out.JSON, `"`+f.list+`":[{`...)
+		}
+		out.JSON, list = append(append(out.JSON, `"`+f.name+`":`...), value...), f.list
+	}
+	if list != "" {
+		out.JSON = append(out.JSON, "}]"...)
+	}
+	out.JSON = append(out.JSON, '}')
+	return out, nil
+}
+
+// checkUnknown looks for values in columns that are no field.
+func (r *Records) checkUnknown(row *row) error {
+	t := &r.table
+	for i := len(r.unknown); i < len(row.cells); i++ {
+		r.unknown = append(r.unknown, !slices.Contains(t.at, i))
+	}
+	for i, cell := range row.cells {
+		name := ""
+		if i < len(t.header) {
+			name = t.header[i]
+		}
+		if !r.unknown[i] || trimmed(cell) == "" || cell == name { // the last is the middle of a delimiter such as |@|
+			continue
+		}
+		if name = trimmed(name); name != "" {
+			name = fmt.Sprintf("the column %.40q", name)
+		} else {
+			name = fmt.Sprintf("column %d, which has no name,", i+1)
+		}
+		if !r.options.IgnoreUnknown {
+			return lineErrorf(row.line, "%s has a value, but is none of %s; %w", name, strings.Join(r.layout.usual, ", "), ErrUnknownColumn)
+		}
+		r.unknown[i] = false
+		t.warn("%s is left out", name)
+	}
+	return nil
+}
