@@ -2,12 +2,15 @@ package main
 
 import (
 	"bytes"
+	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -91,4 +94,53 @@ func TestImportThatIsInterruptedSaysWhatWasDone(t *testing.T) {
 	f(1, "interrupted; "+again, "imported 2 of 3", wait)
 	f(1, "interrupted; nothing was changed", "checked 2 of 3", wait, "--dry-run")
 	f(69, again, "", func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
+}
+
+func TestImportNamesLinesOfTheFileAndStrictChangesNothing(t *testing.T) {
+	token := filepath.Join(t.TempDir(), "token")
+	if err := os.WriteFile(token, []byte(secret), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var changes atomic.Int32
+	// This node rejects the customers called bad.
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var out ops.Imported
+		for lines, n := ops.Lines(r.Body), 1; lines.Scan(); n++ {
+			if !strings.Contains(lines.Text(), `"bad`) {
+				out.Imported++
+				continue
+			}
+			out.Failed, out.Errors = out.Failed+1, append(out.Errors, fmt.Sprintf("line %d: bad", n))
+		}
+		if !r.URL.Query().Has("dryRun") {
+			changes.Add(int32(out.Imported))
+		}
+		if out.Failed > 0 {
+			w.WriteHeader(http.StatusUnprocessableEntity)
+		}
+		_ = json.NewEncoder(w).Encode(out)
+	}))
+	defer server.Close()
+	f := func(file string, code int, changed int32, want string, more ...string) {
+		t.Helper()
+		var out bytes.Buffer
+		args := append([]string{"customers", "import", "--operator=" + server.URL, "--operator-token-file=" + token}, more...)
+		got := run(args, &terminal{in: strings.NewReader(file), out: &out, err: &out})
+		if done := changes.Swap(0); got != code || done != changed || !strings.Contains(out.String(), want) {
+			t.Errorf("%v: exit %d, %d changes: %s\nwant %d, %d: %s", more, got, done, &out, code, changed, want)
+		}
+	}
+	const good = "Title\nid;username\n1;a\n"
+	const mixed = good + "2;bad\nx;c\n4;bad too\n2;bad\n"
+	const lines = ":\n  line 4: bad\n  line 5: id is not a whole number from 0 to 18446744073709551615; check that the row's cells are in their columns\n  line 6: bad\n"
+	f(mixed, 1, 1, "imported 1, rejected 3"+lines, "-")
+	f(mixed, 1, 0, "1 lines can be imported, rejected 3; nothing was changed"+lines, "-", "--dry-run")
+	f(mixed, 1, 0, "nothing was changed, because of --strict"+lines, "-", "--strict")
+	f(mixed, 1, 0, `{"imported":0,"failed":3,`, "-", "--strict", "--json")
+	f(good, 0, 1, "imported 1\n", "-", "--strict")
+	f("", 0, 0, "warning: the file is empty", "-")
+	f(good+"2;\"b\n3;c\n", 64, 0, "standard input: line 4: a quotation mark is not closed", "-")
+	f("id,username,mail\n1,a,b\n", 64, 0, "--ignore-unknown-columns", "-")
+	f("", 0, 0, "id,username,password,", "--template")
+	f("", 64, 0, "name a file")
 }

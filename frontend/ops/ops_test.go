@@ -469,7 +469,7 @@ func TestImportNamesTheFieldThatTheJournalWouldNotTake(t *testing.T) {
 	}
 	f("customers", strings.Replace(customerLine, `"id":7`, `"id":0`, 1), "id is missing")
 	f("customers", strings.Replace(customerLine, "王小雨", strings.Repeat("王", 71), 1), "name may have 70 characters")
-	f("customers", strings.Replace(customerLine, "CNY", "cny", 1), "account 1: currency must be three capital letters")
+	f("customers", strings.Replace(customerLine, `"a"`, `"a\n"`, 1), "account 1: label may have")
 	f("partners", `{"id":1}`, "name must have 1 to 70 characters")
 }
 

@@ -16,6 +16,9 @@ import (
 // rows reads a table with two columns, and returns each row with its line, or the error.
 func rows(r io.Reader) string {
 	table, err := OpenTable(r, Column{"id", "编号"}, Column{"full name", "name"})
+	if err == nil {
+		defer table.Close()
+	}
 	var out []string
 	for err == nil {
 		var cells []string
@@ -49,6 +52,12 @@ func TestTablesAreReadAsPeopleSaveThem(t *testing.T) {
 	}
 	f("id,name\n01,示例商店\n02,b", "2:01/示例商店 3:02/b")
 	f("id,name\n", "")
+	f("id,name\n1,茅台\n2,郑伟\n", "2:1/茅台 3:2/郑伟") // in GB18030, these are valid UTF-8
+	f("id,name\n1,Zoë Müller\n", "2:1/Zoë Müller")
+	f("id,name\n1,да\n", "2:1/да")
+	f("一览\nid，name\n1，a\n", "3:1/a")
+	f("sep=:\nid:name\n1:a\n", "3:1/a")
+	f("[{\"ID\": 1.50, \"name\": \"示例\"},\n{\"编号\": \"2\", \"name\": null}]", "1:1.50/示例 2:2/")
 	f("Name;Note;ID\na, b;x;01\n", "2:01/a, b")
 	f("编号\tFull_Name (legal)\tname\n０１\ta\tb\n", "2:01/a")
 	f("id|name|\n 01 | a |\n", "2:01/a")
@@ -65,8 +74,16 @@ func TestABadTableIsRefusedWithItsLineAndRemedy(t *testing.T) {
 		}
 	}
 	f("", "the file is empty")
-	f("PK\x03\x04\x14\x00", "the file is a workbook or a ZIP archive; save the sheet as CSV")
-	f("\xd0\xcf\x11\xe0\xa1\xb1", "the file is a workbook")
+	f("PK\x03\x04\x14\x00", "the workbook is damaged")
+	f("\xd0\xcf\x11\xe0\xa1\xb1", "the file is an old Excel workbook (.xls), or a workbook that is encrypted")
+	f("%PDF-1.7\n", "the file is a PDF")
+	f("<html><table>", "the file is HTML or XML")
+	f("id,name\n1,M\xfcller\n", "line 2: the text is not UTF-8, UTF-16 or GB18030")
+	f("id,name\n1,Gr\xf6\xdfe\n", "line 2: the text is not UTF-8, UTF-16 or GB18030")
+	f("id,name\n1,林半夏\n2,\xca\xbe\xc0\xfd\n3,\xca\xbe\n", "line 3: the text is not UTF-8, but line 2 is")
+	f("\ufeffid,name\n2,\xca\xbe\xc0\xfd\n", "line 2: the text is not UTF-8, though")
+	f("\xff\xfei\x00\n\x00d", "line 2: the text is not UTF-16")
+	f(`{"id":1,"nome":"a"}`, "line 1: the record has no full name")
 	f("\x1f\x8b\x08", "the file is compressed")
 	f("\x7fELF\x00\x00\x00\x00", "the file is not text")
 	f("01,a\n", "line 1: no column is called id or full name; the table needs a header that names the columns id, full name")
@@ -124,6 +141,7 @@ func TestDecimalsAreReadExactlyOrRefused(t *testing.T) {
 
 func FuzzTable(f *testing.F) {
 	f.Add("id,name\n01,a\n")
+	f.Add(`[{"id":1,"name":"a"}]`)
 	f.Add("\xff\xfei\x00d\x00;\x00n\x00a\x00m\x00e\x00\r\x00\"\x00")
 	f.Add("Title\r\nname\tid\r\n\xca\xbe\t=\"01\"\r\n")
 	f.Fuzz(func(t *testing.T, text string) {
