@@ -64,6 +64,15 @@ func usernameForms(typed string) (names forms) {
 	return names
 }
 
+// MeantUsername returns the name that signing in takes a typed one to mean, or "" if nobody can have it. Two customers whose
+// names mean the same cannot both be sure to sign in.
+func MeantUsername(typed string) string {
+	if names := usernameForms(typed); names != nil {
+		return names[len(names)-1]
+	}
+	return ""
+}
+
 // passwordForms returns the passwords that typed may mean, or nil if nobody can have it: its normal form, the bytes as
 // they came, which is what other systems have hashed, and asMeant. There is no least length, because a password may be
 // older than the policy.

@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"golang.org/x/text/unicode/norm"
-	"golang.org/x/text/width"
 
 	"netbank/frontend/record"
 	"netbank/session"
@@ -61,8 +60,7 @@ func ReadCustomers(r io.Reader, options record.Options) (*record.Batch, error) {
 		var in Customer
 		_ = json.Unmarshal(text, &in) // the node names what is wrong
 		identity := record.Identity{ID: in.ID}
-		// Signing in also finds a name by its full-width form.
-		if username, err := session.NormalUsername(width.Fold.String(in.Username)); err == nil {
+		if username := session.MeantUsername(in.Username); username != "" {
 			identity.Holder, identity.Unique = username+"\n"+norm.NFC.String(in.Name), []string{username}
 		}
 		if !row {
