@@ -32,7 +32,7 @@ func (m *Machine) editAccess(customer uint64, out *Result) *accessRecord {
 		out.Verdict = NotFound
 		return nil
 	}
-	return m.access.cells.edit(slot)
+	return m.editAccessAt(slot)
 }
 
 // attempt counts a try at a factor before anyone checks it (rule 9). However many nodes try at the same time, the log
@@ -230,6 +230,7 @@ func (m *Machine) putCustomer(c *command.PutCustomer, out *Result) {
 		out.Access = m.access.cells.at(slot).access()
 	} else {
 		m.access.add(&accessRecord{id: id})
+		m.touchCustomer(PartAccess, id)
 		m.countOldHash(false, record.OldHash)
 	}
 	m.indexIBANs(record.Accounts, old.Accounts)
@@ -243,7 +244,7 @@ func (m *Machine) putCustomer(c *command.PutCustomer, out *Result) {
 // Banks may import all records every night, so a rehash is kept too if the import has the same password.
 func (m *Machine) choosePassword(record, old *Customer, reset bool, slot uint32) {
 	if reset {
-		m.access.cells.edit(slot).flags |= flagEnded
+		m.editAccessAt(slot).flags |= flagEnded
 	} else {
 		record.PasswordChanged = old.PasswordChanged
 	}
@@ -287,7 +288,7 @@ func (m *Machine) replacePassword(c *command.ReplacePassword, out *Result) {
 		}
 		m.spend(slot, Subject(c.Subject), &p)
 	}
-	m.newPassword(m.access.cells.edit(slot), record, c.KnownDevice, out)
+	m.newPassword(m.editAccessAt(slot), record, c.KnownDevice, out)
 }
 
 // replaced checks a change of password. It returns the customer's sign-in state and the record with the new password in
@@ -506,6 +507,7 @@ func (m *Machine) stored(id CustomerID) (Customer, bool) {
 }
 
 func (m *Machine) putRecord(c *Customer) {
+	m.touchCustomer(PartRecord, c.ID)
 	m.key = appendCustomerKey(m.key[:0], c.ID)
 	m.value = appendCustomer(m.value[:0], c)
 	m.set(m.key, m.value)

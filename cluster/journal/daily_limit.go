@@ -112,6 +112,7 @@ func (m *Machine) countDaily(r *paymentRecord) {
 	if slot := m.dailyLimits.find(r.customer, r.currency); slot != 0 {
 		limit := m.dailyLimits.cells.edit(slot)
 		limit.used, limit.day = limit.usedAt(m.now)+r.minor, DayOf(m.now, limit.offset)
+		m.touchCustomer(PartFactors, r.customer)
 	}
 }
 
@@ -123,6 +124,7 @@ func (m *Machine) uncountDaily(r *paymentRecord) {
 	}
 	if limit := m.dailyLimits.cells.edit(slot); limit.usedAt(r.granted) >= r.minor {
 		limit.used -= r.minor
+		m.touchCustomer(PartFactors, r.customer)
 	}
 }
 
@@ -156,6 +158,7 @@ func (m *Machine) setDailyLimit(c *command.SetDailyLimit, out *Result) {
 		out.Access = m.access.cells.at(access).access()
 	}
 	m.needs(VersionMandates)
+	m.touchCustomer(PartFactors, customer)
 	if slot != 0 && !c.Remove && t.cells.at(slot).offset == offset {
 		t.cells.edit(slot).minor = c.Minor
 		return

@@ -212,6 +212,7 @@ func (m *Machine) prepareRefund(c *command.Express) (Verdict, Reason) {
 	f.text = binary.BigEndian.AppendUint32(original.appendWire(f.text), original.stan)
 	original.refunded += r.minor
 	m.putFinished(&original, m.text)
+	m.touch(Touch{Part: PartFinished, Payment: original.id})
 	return Done, ReasonNone
 }
 
@@ -231,5 +232,6 @@ func (m *Machine) uncountRefund(r *paymentRecord) {
 	if original, ok := m.original(r.parent); ok {
 		original.refunded -= r.minor
 		m.putFinished(&original, m.text)
+		m.touch(Touch{Part: PartFinished, Payment: original.id})
 	}
 }

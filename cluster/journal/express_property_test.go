@@ -26,6 +26,7 @@ type expressHistory struct {
 	past     []*Command
 	log      []entry
 	granted  map[Kind]int
+	touches  touchChecker
 }
 
 func (h *expressHistory) number(from, to int, name string) int {
@@ -47,6 +48,7 @@ func (h *expressHistory) applyCommand(c *Command) Result {
 	}
 	h.log = append(h.log, entry{1, raw})
 	r := h.log[len(h.log)-1].apply(h.t, h.b.m)[0]
+	h.touches.check(h.t, h.b.m)
 	if r.Payment.State == StateRejected {
 		h.rejected[r.Payment.ID] = true
 	}

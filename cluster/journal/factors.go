@@ -130,7 +130,7 @@ func counterAdvanced(last, now uint32) bool { return now > last || now == 0 && l
 
 // spend marks a valid proof of a subject as used and clears the failed attempts at one-time codes.
 func (m *Machine) spend(slot uint32, subject Subject, p *Proof) {
-	access := m.access.cells.edit(slot)
+	access := m.editAccessAt(slot)
 	m.clearCodes(access, p.Factor)
 	if p.Factor == command.Factor_FACTOR_TOTP {
 		access.step = p.Step
@@ -288,6 +288,12 @@ var errFactors = errors.New("the record of a customer's factors is damaged")
 const factorsFormat = 1
 
 func (m *Machine) keepFactors(id CustomerID, f *factors) {
+	m.touchCustomer(PartFactors, id)
+	m.keepSentCode(id, f)
+}
+
+// keepSentCode is keepFactors if the passkeys have not changed.
+func (m *Machine) keepSentCode(id CustomerID, f *factors) {
 	m.key = appendFactorsKey(m.key[:0], id)
 	m.value = appendFactors(m.value[:0], f)
 	m.set(m.key, m.value)

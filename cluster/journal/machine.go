@@ -30,6 +30,7 @@ type Machine struct {
 	fault  atomic.Pointer[error] // set by reads, too, so that Apply learns of their failures
 
 	tables
+	touches *touchLog
 
 	// State of Apply while it works on one command.
 	version   uint32 // of the command's batch
@@ -118,7 +119,7 @@ func (f *found) payment() Payment { return f.rec.payment(f.text) }
 // whose store is as it was when the snapshot was taken.
 func New(store Store, limits Limits) *Machine {
 	limits = limits.within(DefaultLimits())
-	m := &Machine{store: store, limits: limits, tables: newTables(limits)}
+	m := &Machine{store: store, limits: limits, tables: newTables(limits), touches: new(touchLog)}
 	m.load = func(value []byte) { m.value = append(m.value[:0], value...) }
 	return m
 }
@@ -279,6 +280,9 @@ func (m *Machine) move(to State, reason Reason) {
 		f.rec.setExecutor(Executor{}) // it was never confirmed, and will not be
 	}
 	*m.open.cells.edit(f.slot) = f.rec
+	if from == StateReceived {
+		m.touch(Touch{Part: PartReceived, Payment: f.rec.id})
+	}
 	if to == StateRejected {
 		m.release(&f.rec)
 	}

@@ -60,7 +60,7 @@ func (m *Machine) sendCode(c *command.SendCode, out *Result) {
 	s.number, s.at = c.Number, m.now
 	s.times++
 	f.hourly++
-	m.keepFactors(id, &f)
+	m.keepSentCode(id, &f)
 	m.keepOtherCodes(id, others)
 }
 

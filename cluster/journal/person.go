@@ -62,11 +62,12 @@ func (m *Machine) forgetPerson(slot uint32) Verdict {
 	}
 	m.needs(VersionCores) // earlier versions would show the payments to the next person
 	m.dropTOTP(slot, func(*totpRecord) bool { return true })
-	r := m.access.cells.edit(slot)
+	r := m.editAccessAt(slot)
 	*r = accessRecord{id: r.id, epoch: last + 1, flags: r.flags&flagBlocked | flagEnded}
 	m.delete(appendFactorsKey(nil, r.id))
 	m.keepOtherCodes(r.id, nil)
 	m.dailyLimits.dropAll(r.id)
+	m.touchCustomer(PartFactors, r.id)
 	m.revokeAll(r.id)
 	return Done
 }

@@ -74,6 +74,7 @@ func (m *Machine) sumsByTOTP(id CustomerID) (sums []Money) {
 func (m *Machine) countTOTP(slot uint32, r *paymentRecord) {
 	t := &m.totp
 	m.addTOTP(totpRecord{at: m.now, minor: r.minor, reference: r.reference, access: slot, currency: r.currency})
+	m.touchCustomer(PartFactors, m.access.cells.at(slot).id)
 	for range 2 {
 		t.hand = t.hand%t.cells.used + 1
 		if old := t.cells.at(t.hand); old.access != 0 && old.over(m.now) {
@@ -86,6 +87,7 @@ func (m *Machine) countTOTP(slot uint32, r *paymentRecord) {
 func (m *Machine) uncountTOTP(r *paymentRecord) {
 	if slot, ok := m.access.index[r.customer]; ok {
 		m.dropTOTP(slot, func(c *totpRecord) bool { return c.reference == r.reference })
+		m.touchCustomer(PartFactors, r.customer)
 	}
 }
 
