@@ -69,6 +69,11 @@ const (
 	// KnownMax is the size of a worker's payment cache: it holds at least this many payments, and at most twice as
 	// many.
 	KnownMax = 8192
+	// CacheTrustedFor is how long a worker uses its cache after it has sent a heartbeat that its coordinator has answered.
+	// No revocation takes longer to get from that coordinator to the worker's pages.
+	CacheTrustedFor = 500 * time.Millisecond
+	// CacheEntriesMax bounds Config.CacheEntries.
+	CacheEntriesMax = 10_000_000
 	// EntryCommandsMax is the number of commands in one entry.
 	EntryCommandsMax = 1024
 	// EntriesInFlight is the number of entries that are being committed at once: one is written while the next one
@@ -195,6 +200,9 @@ type Config struct {
 	// SignIns returns how many passwords this node can check per second, or 0 if unknown. It must not block. nil means
 	// unknown.
 	SignIns func() float64
+	// CacheEntries is for how many customers, and for how many payments, the node caches what pages show: up to
+	// CacheEntriesMax. 0 turns the cache off.
+	CacheEntries int
 	// Registerer registers the node's metrics; nil means no metrics.
 	Registerer prometheus.Registerer
 	// Logger; nil means that nothing is logged.
@@ -256,6 +264,8 @@ func (c Config) validate() error {
 		return fmt.Errorf("cluster: the ceilings of reserve and emergency are %d and %d; each may be 0 to %d", c.Reserve, c.Emergency, gate.CeilingMax)
 	case c.CloseWait < 0 || c.CloseWait > time.Minute:
 		return fmt.Errorf("cluster: close wait %v is not between 0 and 1m; leave it 0 for %v", c.CloseWait, CloseWaitDefault)
+	case c.CacheEntries < 0 || c.CacheEntries > CacheEntriesMax:
+		return fmt.Errorf("cluster: a cache of %d entries; it may have up to %d, or 0 for none", c.CacheEntries, CacheEntriesMax)
 	}
 	if err := c.Gate.Validate(); err != nil {
 		return fmt.Errorf("cluster: %w", err)

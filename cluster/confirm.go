@@ -17,6 +17,16 @@ import (
 // seat, Confirm returns no more refusals, only states. After ErrNoLeader, ErrOverloaded and ErrClosed nothing was done.
 // ErrUnknown comes with the payment as last seen; ask again.
 func (n *Node) Confirm(x Confirmation) (Confirmed, error) {
+	if n.cache == nil || n.cache.worker {
+		return n.confirm(&x)
+	}
+	revision := n.paymentRevision(x.Payment)
+	done, err := n.confirm(&x)
+	n.cachePayment(&done.Payment, revision) // for the result page, which comes next
+	return done, err
+}
+
+func (n *Node) confirm(x *Confirmation) (Confirmed, error) {
 	budget := min(x.Budget, BudgetMax)
 	now := n.clock.elapsed()
 	c := &call{
@@ -35,7 +45,7 @@ func (n *Node) Confirm(x Confirmation) (Confirmed, error) {
 		}
 	}()
 	p, ok := n.payment(x.Payment)
-	done, over := n.earlyResult(&x, p, ok)
+	done, over := n.earlyResult(x, p, ok)
 	if over {
 		return done, nil
 	}
@@ -43,13 +53,13 @@ func (n *Node) Confirm(x Confirmation) (Confirmed, error) {
 		// Refused is not consulted here. Only the leader knows whether another confirmation of this payment is in
 		// progress, which a refusal must not contradict (rule 4).
 		n.awaitReconnect(budget)
-		n.authorise(c, &x)
+		n.authorise(c, x)
 		if err := n.request(c); err != nil {
 			return Confirmed{}, err
 		}
 		defer n.inbox.leave()
 	}
-	done, fired, err := n.awaitOutcome(c, w, &x, p, c.deadline-n.clock.elapsed())
+	done, fired, err := n.awaitOutcome(c, w, x, p, c.deadline-n.clock.elapsed())
 	return done, err
 }
 

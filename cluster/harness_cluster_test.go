@@ -204,10 +204,10 @@ func withCluster(t *testing.T, f func(t *testing.T, r *testCluster)) {
 	})
 }
 
-// withWorkers is withCluster with two more nodes, which have no journal.
+// withWorkers is withCluster with two more nodes, which have no journal. All nodes have a cache.
 func withWorkers(t *testing.T, f func(t *testing.T, r *testCluster)) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newTestCluster(t)
+		r := newTestCluster(t, func(n *testNode) { n.cfg.CacheEntries = testCacheEntries })
 		defer r.close()
 		r.addWorkers()
 		r.lead(0)
@@ -275,7 +275,7 @@ func (r *testCluster) bootWorker(i int) {
 	dead := new(atomic.Bool)
 	cfg := Config{Replica: replica.Config{Node: journal.NodeID(i + 1)}, Core: r.coreOf(i), Gate: r.testNode.cfg.Gate, Line: r.testNode.cfg.Line, SignIns: r.testNode.cfg.SignIns}
 	cfg.About, cfg.Connection = r.reportOf(i), r.connections[i]
-	cfg.Wall = r.walls[i].now
+	cfg.Wall, cfg.CacheEntries = r.walls[i].now, r.testNode.cfg.CacheEntries
 	cfg.Coordinators = func() []journal.NodeID {
 		if r.noReads.Load() {
 			return nil
@@ -309,7 +309,7 @@ func (r *testCluster) bootNode(i int) {
 	r.mu.Unlock()
 	cfg := Config{Replica: replica.Config{Node: journal.NodeID(i + 1)}, Core: r.coreOf(i), Gate: r.testNode.cfg.Gate, Line: r.testNode.cfg.Line, SignIns: r.testNode.cfg.SignIns}
 	cfg.About, cfg.Connection = r.reportOf(i), r.connections[i]
-	cfg.Wall = r.walls[i].now
+	cfg.Wall, cfg.CacheEntries = r.walls[i].now, r.testNode.cfg.CacheEntries
 	member.handOver = func(to journal.NodeID) { r.elect(int(to) - 1) }
 	cfg.Leader = func() (journal.NodeID, uint64) {
 		if r.leaderUnknown[i].Load() || dead.Load() {

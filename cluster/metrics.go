@@ -59,6 +59,9 @@ type metrics struct {
 
 	readStreams   prometheus.Counter
 	readerStreams prometheus.Counter
+	lookups       prometheus.Counter
+
+	cachedAccess, cachedPayments hitCounters
 }
 
 func histogram(name, help string, edges []float64) prometheus.HistogramOpts {
@@ -188,6 +191,13 @@ func (m *metrics) streamsOf(n *Node) {
 	m.lostPermits = m.count("netbank_stream_lost_grants_total", "Payments rejected as not sent because the permission to send them was lost between nodes.")
 	m.readStreams = m.count("netbank_stream_reads_total", "Connections established from this worker to a coordinator for reading.")
 	m.readerStreams = m.count("netbank_stream_readers_total", "Connections established from workers to this coordinator for reading.")
+	m.lookups = m.count("netbank_stream_lookups_total", "Lookups that this worker has sent to a coordinator.")
+	cached := prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "netbank_page_cache_total", Help: "Lookups for customers' pages that are not in the journal's memory, by part (access, payment) and result (hit, miss).",
+	}, []string{"part", "result"})
+	m.add(cached)
+	m.cachedAccess = hitCounters{cached.WithLabelValues("access", "hit"), cached.WithLabelValues("access", "miss")}
+	m.cachedPayments = hitCounters{cached.WithLabelValues("payment", "hit"), cached.WithLabelValues("payment", "miss")}
 	m.flag("netbank_stream_up", "1 if this node is connected to a leader, else 0.", func() bool { return n.linkTerm.Load() != 0 })
 	m.value("netbank_stream_guests", "Nodes connected to this one.", func() float64 { return float64(n.sessionCount.Load()) })
 	total := func(name, help, direction string, f func() uint64) {

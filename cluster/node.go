@@ -27,6 +27,7 @@ type Node struct {
 	logger   *slog.Logger
 	log      Log
 	reader   journalReader
+	cache    *pageCache // nil if it is off
 	clock    clock
 	metrics  *metrics
 	executor journal.Executor
@@ -149,6 +150,10 @@ func open(cfg Config, openLog func(replica.Config) (Log, error)) (*Node, error) 
 		return nil, err
 	}
 	n.log, n.reader = log, localReader{n}
+	if cfg.CacheEntries > 0 {
+		_, worker := log.(*workerLog)
+		n.cache = newPageCache(cfg.CacheEntries, worker)
+	}
 	if w, ok := log.(*workerLog); ok {
 		n.reader, w.reader.n = w.reader, n
 		n.loops.Go(w.reader.run)
@@ -298,6 +303,9 @@ func (n *Node) close() {
 	n.readServer.close()
 	n.closeErr = n.log.Close()
 	n.loops.Wait()
+	if n.cache != nil {
+		n.cache.close()
+	}
 	n.metrics.unregister(n.cfg.Registerer)
 }
 

@@ -49,6 +49,8 @@ type journalReader interface {
 	// catchUp makes later reads include the entry with this index. It returns false if the deadline comes first.
 	catchUp(index uint64, deadline gate.Time) bool
 	status() ReadsStatus
+	// cacheCurrent brings the revisions of the node's cache up to date, and reports whether it may be used.
+	cacheCurrent() bool
 
 	// subscribe registers a waiter for a payment's change. It returns false if too many are waiting already.
 	subscribe(w *waiter) bool

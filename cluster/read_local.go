@@ -128,6 +128,12 @@ func (r localReader) catchUp(index uint64, deadline gate.Time) bool {
 	return true
 }
 
+// cacheCurrent looks at the journal itself, so the cache is never older than any other read.
+func (r localReader) cacheCurrent() bool {
+	r.n.log.View(r.n.cache.follow)
+	return true
+}
+
 func (r localReader) subscribe(w *waiter) bool { return r.n.watch.add(w) }
 
 func (r localReader) unsubscribe(w *waiter) { r.n.watch.remove(w) }

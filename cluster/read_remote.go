@@ -22,6 +22,7 @@ type remoteReader struct {
 	version      atomic.Uint32 // journal.VersionNewest of the node that is asked; 0 before the first stream
 	settings     atomic.Pointer[settings]
 	cache        paymentCache
+	pushes       pushState
 	leaderHint   atomic.Pointer[leaderHint]
 	led          atomic.Bool   // the asked node has a leader
 	ready        chan struct{} // closed when the settings have arrived for the first time
@@ -258,6 +259,7 @@ func (r *remoteReader) behind() bool { return false }
 // catchUp need not wait: later reads go to coordinators that have applied the index.
 func (r *remoteReader) catchUp(index uint64, _ gate.Time) bool {
 	raise(&r.index, index)
+	raise(&r.pushes.needed, index)
 	return true
 }
 

@@ -68,7 +68,7 @@ func (r *remoteReader) readFrom(node journal.NodeID) error {
 		return err
 	}
 	r.version.Store(max(welcomed.Journal, journal.Version))
-	link.Beat(r.n.heartbeat(0))
+	link.Beat(r.heartbeat())
 	r.n.logger.Info("this worker now uses another node for its lookups", "node", node)
 	r.n.metrics.readStreams.Inc()
 	ended := make(chan struct{})
@@ -95,6 +95,7 @@ func (r *remoteReader) readFrom(node journal.NodeID) error {
 // connected starts using a new link, and repeats the unanswered lookups over it.
 func (r *remoteReader) connected(link *stream.Link, node journal.NodeID) {
 	r.partialSettings, r.leaderlessThere = nil, 0
+	raise(&r.pushes.needed, r.index.Load()) // this node may be behind the last one
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.link, r.node, r.since = link, node, time.Now()
@@ -104,6 +105,7 @@ func (r *remoteReader) connected(link *stream.Link, node journal.NodeID) {
 }
 
 func (r *remoteReader) disconnected(link *stream.Link) {
+	r.pushes.trustedUntil.Store(0)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.link == link {
@@ -144,6 +146,8 @@ func (r *remoteReader) handleMessage(m *wire.Message) error {
 		return r.handleReply(body.Told)
 	case *wire.Message_Settings:
 		return r.handleSettings(body.Settings)
+	case *wire.Message_Touched:
+		return r.handleTouched(body.Touched)
 	case *wire.Message_Heartbeat:
 		h := body.Heartbeat
 		if now := r.leaderHint.Load(); h.LeaderTerm > now.term || h.LeaderTerm == now.term && h.Leader != 0 {
@@ -247,6 +251,7 @@ func (r *remoteReader) begin(message *wire.Ask, told func(*wire.Told)) (id uint6
 	if len(r.requests) >= AsksMax {
 		return 0
 	}
+	r.n.metrics.lookups.Inc()
 	r.lastID++
 	message.Id = r.lastID
 	a := &readRequest{message: message, onReply: told}

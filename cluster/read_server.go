@@ -40,12 +40,14 @@ type readSession struct {
 	link *stream.Link
 	wake chan struct{}
 
+	subscription subscription
+
 	mu    sync.Mutex
 	waits map[uint64]*waiter // waiting lookups, by their id
 	due   []uint64           // ids of those whose change has come
 }
 
-// applied handles an applied entry: it notices changes of the settings.
+// applied handles an applied entry: it notices changes of the settings, and has touches pushed.
 func (r *readServer) applied(b *journal.Batch) {
 	if r.count.Load() == 0 || b == nil {
 		return
@@ -60,14 +62,19 @@ func (r *readServer) applied(b *journal.Batch) {
 		default:
 			continue
 		}
-		r.settingsChanged()
-		return
+		r.version.Add(1)
+		break
 	}
+	r.signalAll()
 }
 
 // settingsChanged sends the settings to all workers again.
 func (r *readServer) settingsChanged() {
 	r.version.Add(1)
+	r.signalAll()
+}
+
+func (r *readServer) signalAll() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for one := range r.all {
@@ -197,7 +204,9 @@ func (r *readSession) serve() {
 				err = r.handleRequest(body.Ask)
 			case *wire.Message_Forget:
 				r.forget(body.Forget.GetId())
-			case *wire.Message_Heartbeat, nil:
+			case *wire.Message_Heartbeat:
+				r.answerHeartbeat(body.Heartbeat.GetSentUs())
+			case nil:
 			default:
 				err = fmt.Errorf("%w: unexpected message %T from a node that looks things up", stream.ErrFrame, body)
 			}
@@ -283,9 +292,10 @@ func (r *readSession) handleRequest(a *wire.Ask) error {
 }
 
 // reply sends an answer. The applied index is read after the lookup, so it is never lower than the index at which the
-// answer was seen.
+// answer was seen. Touches go first, so that the worker's cache never shows less than an answer has shown.
 func (r *readSession) reply(t *wire.Told) {
 	t.Applied = r.n.log.Stats().AppliedIndex
+	r.pushTouches(t.Applied)
 	_ = r.link.Send(&wire.Message{Body: &wire.Message_Told{Told: t}}) // on an error, the link ends
 }
 
@@ -350,7 +360,7 @@ func (r *readSession) forget(id uint64) *waiter {
 	return w
 }
 
-// push sends answers to waiting lookups, and the settings at the beginning and whenever they have changed.
+// push sends touches, answers to waiting lookups, and the settings at the beginning and whenever they have changed.
 func (r *readSession) push() {
 	version := uint64(0)
 	for first := true; ; first = false {
@@ -358,6 +368,7 @@ func (r *readSession) push() {
 			version = now
 			r.sendSettings()
 		}
+		r.pushTouches(0)
 		r.mu.Lock()
 		due := r.due
 		r.due = nil

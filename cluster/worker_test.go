@@ -603,11 +603,14 @@ func FuzzFar(f *testing.F) {
 	seed(&wire.Message{Body: &wire.Message_Told{Told: &wire.Told{Id: 1, Found: true, Applied: 7, Payment: stream.PutPayment(&p)}}})
 	seed(&wire.Message{Body: &wire.Message_Told{Told: &wire.Told{Id: 1, Found: true, Customer: stream.PutCustomer(&journal.Customer{ID: 1, Accounts: make([]journal.Account, 1)})}}})
 	seed(&wire.Message{Body: &wire.Message_Told{Told: &wire.Told{Id: 1, Access: stream.PutAccess(&journal.Access{Epoch: 1})}}})
+	seed(&wire.Message{Body: &wire.Message_Touched{Touched: &wire.Touched{All: true, SentUs: 1, Touches: []*wire.Touch{{Part: 1, Customer: 1, Access: &wire.Access{Epoch: 1}}}}}})
 	partner := journal.Partner{ID: 1, Fingerprints: make([][32]byte, 1)}
 	seed(&wire.Message{Body: &wire.Message_Settings{Settings: &wire.Settings{First: true, Last: true, Keys: []*wire.Key{stream.PutKey(&journal.Key{ID: 1})}, Partners: []*wire.Partner{stream.PutPartner(&partner)}}}})
 	seed(&wire.Message{Body: &wire.Message_Settings{Settings: &wire.Settings{First: true, Last: true, Draining: &wire.Draining{SinceMs: 1, Reason: "a new kernel"}}}})
 	seed(&wire.Message{Body: &wire.Message_Heartbeat{Heartbeat: &wire.Heartbeat{Leader: 1, LeaderTerm: 2, Led: true}}})
 	seed(&wire.Message{Body: &wire.Message_Ask{Ask: &wire.Ask{Id: 1, What: wire.What_WHAT_CHANGE, Key: make([]byte, 16)}}})
+	cache := newPageCache(1, true)
+	f.Cleanup(cache.close)
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		var m wire.Message
 		if m.UnmarshalVT(raw) != nil {
@@ -615,7 +618,7 @@ func FuzzFar(f *testing.F) {
 		}
 		remote := newRemoteReader(nil)
 		n := &Node{reader: remote, log: newWorkerLog(newRemoteReader(nil), journal.DefaultLimits()), closing: make(chan struct{})}
-		remote.n = n
+		remote.n, n.cache, n.metrics = n, cache, newMetrics(n)
 		close(n.closing)
 		remote.begin(&wire.Ask{What: wire.What_WHAT_PAYMENT}, func(told *wire.Told) {
 			stream.TakeCustomer(told.GetCustomer())
@@ -687,6 +690,7 @@ func TestEverythingIsBounded_LookupsOfWorkers(t *testing.T) {
 			link.Send(&wire.Message{Body: &wire.Message_Ask{Ask: &wire.Ask{Id: 1, What: wire.What_WHAT_ACCESS, AtLeast: 1 << 60}}})
 		})
 		remote := newRemoteReader(nil)
+		remote.n = r.nodes[0]
 		for range AsksMax {
 			remote.begin(&wire.Ask{}, nil)
 		}

@@ -338,6 +338,7 @@ type Message struct {
 	//	*Message_Settings
 	//	*Message_About
 	//	*Message_Connection
+	//	*Message_Touched
 	Body          isMessage_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -542,6 +543,15 @@ func (x *Message) GetConnection() *Connection {
 	return nil
 }
 
+func (x *Message) GetTouched() *Touched {
+	if x != nil {
+		if x, ok := x.Body.(*Message_Touched); ok {
+			return x.Touched
+		}
+	}
+	return nil
+}
+
 type isMessage_Body interface {
 	isMessage_Body()
 }
@@ -618,6 +628,10 @@ type Message_Connection struct {
 	Connection *Connection `protobuf:"bytes,18,opt,name=connection,proto3,oneof"`
 }
 
+type Message_Touched struct {
+	Touched *Touched `protobuf:"bytes,19,opt,name=touched,proto3,oneof"`
+}
+
 func (*Message_Hello) isMessage_Body() {}
 
 func (*Message_Welcome) isMessage_Body() {}
@@ -653,6 +667,8 @@ func (*Message_Settings) isMessage_Body() {}
 func (*Message_About) isMessage_Body() {}
 
 func (*Message_Connection) isMessage_Body() {}
+
+func (*Message_Touched) isMessage_Body() {}
 
 // Hello is the first message, sent by the node that has dialled.
 type Hello struct {
@@ -1610,6 +1626,9 @@ type Heartbeat struct {
 	// accepted.
 	AcceptedOffMs int64       `protobuf:"zigzag64,10,opt,name=accepted_off_ms,json=acceptedOffMs,proto3" json:"accepted_off_ms,omitempty"`
 	Attendance    *Attendance `protobuf:"bytes,11,opt,name=attendance,proto3" json:"attendance,omitempty"` // only to the leader, once a second while there is a line
+	// Only from a worker with a cache, to the node that it reads at: when this was sent, by the sender's own clock. The first
+	// one subscribes to Touched, and each is answered by one.
+	SentUs        int64 `protobuf:"varint,20,opt,name=sent_us,json=sentUs,proto3" json:"sent_us,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1719,6 +1738,13 @@ func (x *Heartbeat) GetAttendance() *Attendance {
 		return x.Attendance
 	}
 	return nil
+}
+
+func (x *Heartbeat) GetSentUs() int64 {
+	if x != nil {
+		return x.SentUs
+	}
+	return 0
 }
 
 // Attendance says which customers in line have looked at their place lately at the sender.
@@ -3352,6 +3378,153 @@ func (x *Forget) GetId() uint64 {
 	return 0
 }
 
+// Touched tells a worker which of its cached copies are out of date: all that have changed since the last Touched on this
+// stream. It comes before any Told that shows one of these changes.
+type Touched struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	All           bool                   `protobuf:"varint,1,opt,name=all,proto3" json:"all,omitempty"` // the changes are not known, as in the first message; nothing that is cached may be used
+	Touches       []*Touch               `protobuf:"bytes,2,rep,name=touches,proto3" json:"touches,omitempty"`
+	Applied       uint64                 `protobuf:"varint,3,opt,name=applied,proto3" json:"applied,omitempty"`             // no change up to this entry is missing
+	Latest        uint64                 `protobuf:"varint,4,opt,name=latest,proto3" json:"latest,omitempty"`               // like Told.applied, for the values in touches
+	SentUs        int64                  `protobuf:"varint,5,opt,name=sent_us,json=sentUs,proto3" json:"sent_us,omitempty"` // of the last Heartbeat that had arrived before the changes were collected
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Touched) Reset() {
+	*x = Touched{}
+	mi := &file_stream_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Touched) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Touched) ProtoMessage() {}
+
+func (x *Touched) ProtoReflect() protoreflect.Message {
+	mi := &file_stream_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Touched.ProtoReflect.Descriptor instead.
+func (*Touched) Descriptor() ([]byte, []int) {
+	return file_stream_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *Touched) GetAll() bool {
+	if x != nil {
+		return x.All
+	}
+	return false
+}
+
+func (x *Touched) GetTouches() []*Touch {
+	if x != nil {
+		return x.Touches
+	}
+	return nil
+}
+
+func (x *Touched) GetApplied() uint64 {
+	if x != nil {
+		return x.Applied
+	}
+	return 0
+}
+
+func (x *Touched) GetLatest() uint64 {
+	if x != nil {
+		return x.Latest
+	}
+	return 0
+}
+
+func (x *Touched) GetSentUs() int64 {
+	if x != nil {
+		return x.SentUs
+	}
+	return 0
+}
+
+// Touch is a journal.Touch.
+type Touch struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Part          uint32                 `protobuf:"varint,1,opt,name=part,proto3" json:"part,omitempty"`
+	Customer      uint64                 `protobuf:"varint,2,opt,name=customer,proto3" json:"customer,omitempty"`
+	Payment       []byte                 `protobuf:"bytes,3,opt,name=payment,proto3" json:"payment,omitempty"`
+	Access        *Access                `protobuf:"bytes,4,opt,name=access,proto3" json:"access,omitempty"` // the new value, if that is the part
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Touch) Reset() {
+	*x = Touch{}
+	mi := &file_stream_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Touch) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Touch) ProtoMessage() {}
+
+func (x *Touch) ProtoReflect() protoreflect.Message {
+	mi := &file_stream_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Touch.ProtoReflect.Descriptor instead.
+func (*Touch) Descriptor() ([]byte, []int) {
+	return file_stream_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *Touch) GetPart() uint32 {
+	if x != nil {
+		return x.Part
+	}
+	return 0
+}
+
+func (x *Touch) GetCustomer() uint64 {
+	if x != nil {
+		return x.Customer
+	}
+	return 0
+}
+
+func (x *Touch) GetPayment() []byte {
+	if x != nil {
+		return x.Payment
+	}
+	return nil
+}
+
+func (x *Touch) GetAccess() *Access {
+	if x != nil {
+		return x.Access
+	}
+	return nil
+}
+
 // Settings is what a node without a journal must always know: all keys, all partners, and whether the node is being
 // drained. All of it is sent after Welcome and whenever a part has changed, in as many messages as necessary.
 type Settings struct {
@@ -3368,7 +3541,7 @@ type Settings struct {
 
 func (x *Settings) Reset() {
 	*x = Settings{}
-	mi := &file_stream_proto_msgTypes[31]
+	mi := &file_stream_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3380,7 +3553,7 @@ func (x *Settings) String() string {
 func (*Settings) ProtoMessage() {}
 
 func (x *Settings) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[31]
+	mi := &file_stream_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3393,7 +3566,7 @@ func (x *Settings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settings.ProtoReflect.Descriptor instead.
 func (*Settings) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{31}
+	return file_stream_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Settings) GetFirst() bool {
@@ -3448,7 +3621,7 @@ type Draining struct {
 
 func (x *Draining) Reset() {
 	*x = Draining{}
-	mi := &file_stream_proto_msgTypes[32]
+	mi := &file_stream_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3460,7 +3633,7 @@ func (x *Draining) String() string {
 func (*Draining) ProtoMessage() {}
 
 func (x *Draining) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[32]
+	mi := &file_stream_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3473,7 +3646,7 @@ func (x *Draining) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Draining.ProtoReflect.Descriptor instead.
 func (*Draining) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{32}
+	return file_stream_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Draining) GetSinceMs() int64 {
@@ -3501,7 +3674,7 @@ type About struct {
 
 func (x *About) Reset() {
 	*x = About{}
-	mi := &file_stream_proto_msgTypes[33]
+	mi := &file_stream_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3513,7 +3686,7 @@ func (x *About) String() string {
 func (*About) ProtoMessage() {}
 
 func (x *About) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[33]
+	mi := &file_stream_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3526,7 +3699,7 @@ func (x *About) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use About.ProtoReflect.Descriptor instead.
 func (*About) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{33}
+	return file_stream_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *About) GetText() []byte {
@@ -3548,7 +3721,7 @@ type Key struct {
 
 func (x *Key) Reset() {
 	*x = Key{}
-	mi := &file_stream_proto_msgTypes[34]
+	mi := &file_stream_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3560,7 +3733,7 @@ func (x *Key) String() string {
 func (*Key) ProtoMessage() {}
 
 func (x *Key) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[34]
+	mi := &file_stream_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3573,7 +3746,7 @@ func (x *Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Key.ProtoReflect.Descriptor instead.
 func (*Key) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{34}
+	return file_stream_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Key) GetId() uint32 {
@@ -3623,7 +3796,7 @@ type Partner struct {
 
 func (x *Partner) Reset() {
 	*x = Partner{}
-	mi := &file_stream_proto_msgTypes[35]
+	mi := &file_stream_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3635,7 +3808,7 @@ func (x *Partner) String() string {
 func (*Partner) ProtoMessage() {}
 
 func (x *Partner) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[35]
+	mi := &file_stream_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3648,7 +3821,7 @@ func (x *Partner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Partner.ProtoReflect.Descriptor instead.
 func (*Partner) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{35}
+	return file_stream_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Partner) GetId() uint32 {
@@ -3752,7 +3925,7 @@ type Customer struct {
 
 func (x *Customer) Reset() {
 	*x = Customer{}
-	mi := &file_stream_proto_msgTypes[36]
+	mi := &file_stream_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3764,7 +3937,7 @@ func (x *Customer) String() string {
 func (*Customer) ProtoMessage() {}
 
 func (x *Customer) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[36]
+	mi := &file_stream_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3777,7 +3950,7 @@ func (x *Customer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Customer.ProtoReflect.Descriptor instead.
 func (*Customer) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{36}
+	return file_stream_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Customer) GetId() uint64 {
@@ -3904,7 +4077,7 @@ type Block struct {
 
 func (x *Block) Reset() {
 	*x = Block{}
-	mi := &file_stream_proto_msgTypes[37]
+	mi := &file_stream_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3916,7 +4089,7 @@ func (x *Block) String() string {
 func (*Block) ProtoMessage() {}
 
 func (x *Block) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[37]
+	mi := &file_stream_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3929,7 +4102,7 @@ func (x *Block) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Block.ProtoReflect.Descriptor instead.
 func (*Block) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{37}
+	return file_stream_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Block) GetAtMs() int64 {
@@ -3963,7 +4136,7 @@ type Money struct {
 
 func (x *Money) Reset() {
 	*x = Money{}
-	mi := &file_stream_proto_msgTypes[38]
+	mi := &file_stream_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3975,7 +4148,7 @@ func (x *Money) String() string {
 func (*Money) ProtoMessage() {}
 
 func (x *Money) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[38]
+	mi := &file_stream_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3988,7 +4161,7 @@ func (x *Money) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Money.ProtoReflect.Descriptor instead.
 func (*Money) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{38}
+	return file_stream_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Money) GetMinor() int64 {
@@ -4019,7 +4192,7 @@ type Passkey struct {
 
 func (x *Passkey) Reset() {
 	*x = Passkey{}
-	mi := &file_stream_proto_msgTypes[39]
+	mi := &file_stream_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4031,7 +4204,7 @@ func (x *Passkey) String() string {
 func (*Passkey) ProtoMessage() {}
 
 func (x *Passkey) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[39]
+	mi := &file_stream_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4044,7 +4217,7 @@ func (x *Passkey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Passkey.ProtoReflect.Descriptor instead.
 func (*Passkey) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{39}
+	return file_stream_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Passkey) GetId() []byte {
@@ -4100,7 +4273,7 @@ type Account struct {
 
 func (x *Account) Reset() {
 	*x = Account{}
-	mi := &file_stream_proto_msgTypes[40]
+	mi := &file_stream_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4112,7 +4285,7 @@ func (x *Account) String() string {
 func (*Account) ProtoMessage() {}
 
 func (x *Account) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[40]
+	mi := &file_stream_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4125,7 +4298,7 @@ func (x *Account) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Account.ProtoReflect.Descriptor instead.
 func (*Account) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{40}
+	return file_stream_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Account) GetNumber() string {
@@ -4155,7 +4328,7 @@ const file_stream_proto_rawDesc = "" +
 	"\n" +
 	"\fstream.proto\x12\x0enetbank.stream\"<\n" +
 	"\x05Frame\x123\n" +
-	"\bmessages\x18\x01 \x03(\v2\x17.netbank.stream.MessageR\bmessages\"\x9e\a\n" +
+	"\bmessages\x18\x01 \x03(\v2\x17.netbank.stream.MessageR\bmessages\"\xd3\a\n" +
 	"\aMessage\x12-\n" +
 	"\x05hello\x18\x01 \x01(\v2\x15.netbank.stream.HelloH\x00R\x05hello\x123\n" +
 	"\awelcome\x18\x02 \x01(\v2\x17.netbank.stream.WelcomeH\x00R\awelcome\x129\n" +
@@ -4177,7 +4350,8 @@ const file_stream_proto_rawDesc = "" +
 	"\x05about\x18\x11 \x01(\v2\x15.netbank.stream.AboutH\x00R\x05about\x12<\n" +
 	"\n" +
 	"connection\x18\x12 \x01(\v2\x1a.netbank.stream.ConnectionH\x00R\n" +
-	"connectionB\x06\n" +
+	"connection\x123\n" +
+	"\atouched\x18\x13 \x01(\v2\x17.netbank.stream.TouchedH\x00R\atouchedB\x06\n" +
 	"\x04body\"\x96\x02\n" +
 	"\x05Hello\x12\x1f\n" +
 	"\vversion_min\x18\x01 \x01(\rR\n" +
@@ -4262,7 +4436,7 @@ const file_stream_proto_rawDesc = "" +
 	"\x05turns\x18\t \x03(\v2\x14.netbank.stream.TurnR\x05turnsJ\x04\b\x04\x10\x05\"9\n" +
 	"\x04Turn\x12\x16\n" +
 	"\x06places\x18\x01 \x01(\rR\x06places\x12\x19\n" +
-	"\bafter_ms\x18\x02 \x01(\rR\aafterMs\"\xec\x02\n" +
+	"\bafter_ms\x18\x02 \x01(\rR\aafterMs\"\x85\x03\n" +
 	"\tHeartbeat\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12\x16\n" +
@@ -4279,7 +4453,8 @@ const file_stream_proto_rawDesc = "" +
 	" \x01(\x12R\racceptedOffMs\x12:\n" +
 	"\n" +
 	"attendance\x18\v \x01(\v2\x1a.netbank.stream.AttendanceR\n" +
-	"attendanceB\x0f\n" +
+	"attendance\x12\x17\n" +
+	"\asent_us\x18\x14 \x01(\x03R\x06sentUsB\x0f\n" +
 	"\r_clock_off_us\"[\n" +
 	"\n" +
 	"Attendance\x12\x18\n" +
@@ -4449,7 +4624,18 @@ const file_stream_proto_rawDesc = "" +
 	"\n" +
 	"entered_ms\x18\x04 \x01(\x03R\tenteredMs\"\x18\n" +
 	"\x06Forget\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\x04R\x02id\"\xe2\x01\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\"\x97\x01\n" +
+	"\aTouched\x12\x10\n" +
+	"\x03all\x18\x01 \x01(\bR\x03all\x12/\n" +
+	"\atouches\x18\x02 \x03(\v2\x15.netbank.stream.TouchR\atouches\x12\x18\n" +
+	"\aapplied\x18\x03 \x01(\x04R\aapplied\x12\x16\n" +
+	"\x06latest\x18\x04 \x01(\x04R\x06latest\x12\x17\n" +
+	"\asent_us\x18\x05 \x01(\x03R\x06sentUs\"\x81\x01\n" +
+	"\x05Touch\x12\x12\n" +
+	"\x04part\x18\x01 \x01(\rR\x04part\x12\x1a\n" +
+	"\bcustomer\x18\x02 \x01(\x04R\bcustomer\x12\x18\n" +
+	"\apayment\x18\x03 \x01(\fR\apayment\x12.\n" +
+	"\x06access\x18\x04 \x01(\v2\x16.netbank.stream.AccessR\x06access\"\xe2\x01\n" +
 	"\bSettings\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\bR\x05first\x12\x12\n" +
 	"\x04last\x18\x02 \x01(\bR\x04last\x12\x18\n" +
@@ -4567,7 +4753,7 @@ func file_stream_proto_rawDescGZIP() []byte {
 }
 
 var file_stream_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_stream_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
+var file_stream_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
 var file_stream_proto_goTypes = []any{
 	(Role)(0),             // 0: netbank.stream.Role
 	(Kind)(0),             // 1: netbank.stream.Kind
@@ -4604,16 +4790,18 @@ var file_stream_proto_goTypes = []any{
 	(*Told)(nil),          // 32: netbank.stream.Told
 	(*Place)(nil),         // 33: netbank.stream.Place
 	(*Forget)(nil),        // 34: netbank.stream.Forget
-	(*Settings)(nil),      // 35: netbank.stream.Settings
-	(*Draining)(nil),      // 36: netbank.stream.Draining
-	(*About)(nil),         // 37: netbank.stream.About
-	(*Key)(nil),           // 38: netbank.stream.Key
-	(*Partner)(nil),       // 39: netbank.stream.Partner
-	(*Customer)(nil),      // 40: netbank.stream.Customer
-	(*Block)(nil),         // 41: netbank.stream.Block
-	(*Money)(nil),         // 42: netbank.stream.Money
-	(*Passkey)(nil),       // 43: netbank.stream.Passkey
-	(*Account)(nil),       // 44: netbank.stream.Account
+	(*Touched)(nil),       // 35: netbank.stream.Touched
+	(*Touch)(nil),         // 36: netbank.stream.Touch
+	(*Settings)(nil),      // 37: netbank.stream.Settings
+	(*Draining)(nil),      // 38: netbank.stream.Draining
+	(*About)(nil),         // 39: netbank.stream.About
+	(*Key)(nil),           // 40: netbank.stream.Key
+	(*Partner)(nil),       // 41: netbank.stream.Partner
+	(*Customer)(nil),      // 42: netbank.stream.Customer
+	(*Block)(nil),         // 43: netbank.stream.Block
+	(*Money)(nil),         // 44: netbank.stream.Money
+	(*Passkey)(nil),       // 45: netbank.stream.Passkey
+	(*Account)(nil),       // 46: netbank.stream.Account
 }
 var file_stream_proto_depIdxs = []int32{
 	5,  // 0: netbank.stream.Frame.messages:type_name -> netbank.stream.Message
@@ -4632,47 +4820,50 @@ var file_stream_proto_depIdxs = []int32{
 	29, // 13: netbank.stream.Message.ask:type_name -> netbank.stream.Ask
 	32, // 14: netbank.stream.Message.told:type_name -> netbank.stream.Told
 	34, // 15: netbank.stream.Message.forget:type_name -> netbank.stream.Forget
-	35, // 16: netbank.stream.Message.settings:type_name -> netbank.stream.Settings
-	37, // 17: netbank.stream.Message.about:type_name -> netbank.stream.About
+	37, // 16: netbank.stream.Message.settings:type_name -> netbank.stream.Settings
+	39, // 17: netbank.stream.Message.about:type_name -> netbank.stream.About
 	22, // 18: netbank.stream.Message.connection:type_name -> netbank.stream.Connection
-	0,  // 19: netbank.stream.Hello.role:type_name -> netbank.stream.Role
-	14, // 20: netbank.stream.Welcome.levels:type_name -> netbank.stream.Levels
-	1,  // 21: netbank.stream.Call.kind:type_name -> netbank.stream.Kind
-	2,  // 22: netbank.stream.Result.error:type_name -> netbank.stream.Error
-	23, // 23: netbank.stream.Result.payment:type_name -> netbank.stream.Payment
-	27, // 24: netbank.stream.Result.access:type_name -> netbank.stream.Access
-	23, // 25: netbank.stream.Go.payment:type_name -> netbank.stream.Payment
-	9,  // 26: netbank.stream.Answered.next:type_name -> netbank.stream.Call
-	15, // 27: netbank.stream.Levels.line:type_name -> netbank.stream.Line
-	16, // 28: netbank.stream.Line.turns:type_name -> netbank.stream.Turn
-	18, // 29: netbank.stream.Heartbeat.attendance:type_name -> netbank.stream.Attendance
-	20, // 30: netbank.stream.Open.seats:type_name -> netbank.stream.Seat
-	25, // 31: netbank.stream.Mandate.limits:type_name -> netbank.stream.PeriodicLimit
-	42, // 32: netbank.stream.DailyLimit.most:type_name -> netbank.stream.Money
-	28, // 33: netbank.stream.Access.lanes:type_name -> netbank.stream.Lane
-	3,  // 34: netbank.stream.Ask.what:type_name -> netbank.stream.What
-	31, // 35: netbank.stream.Ask.days:type_name -> netbank.stream.Days
-	30, // 36: netbank.stream.Ask.campaigns:type_name -> netbank.stream.Campaigns
-	23, // 37: netbank.stream.Told.payment:type_name -> netbank.stream.Payment
-	40, // 38: netbank.stream.Told.customer:type_name -> netbank.stream.Customer
-	27, // 39: netbank.stream.Told.access:type_name -> netbank.stream.Access
-	23, // 40: netbank.stream.Told.payments:type_name -> netbank.stream.Payment
-	33, // 41: netbank.stream.Told.place:type_name -> netbank.stream.Place
-	41, // 42: netbank.stream.Told.block:type_name -> netbank.stream.Block
-	24, // 43: netbank.stream.Told.mandates:type_name -> netbank.stream.Mandate
-	38, // 44: netbank.stream.Settings.keys:type_name -> netbank.stream.Key
-	39, // 45: netbank.stream.Settings.partners:type_name -> netbank.stream.Partner
-	36, // 46: netbank.stream.Settings.draining:type_name -> netbank.stream.Draining
-	42, // 47: netbank.stream.Partner.debit_max:type_name -> netbank.stream.Money
-	44, // 48: netbank.stream.Customer.accounts:type_name -> netbank.stream.Account
-	43, // 49: netbank.stream.Customer.passkeys:type_name -> netbank.stream.Passkey
-	42, // 50: netbank.stream.Customer.by_totp:type_name -> netbank.stream.Money
-	26, // 51: netbank.stream.Customer.daily_limits:type_name -> netbank.stream.DailyLimit
-	52, // [52:52] is the sub-list for method output_type
-	52, // [52:52] is the sub-list for method input_type
-	52, // [52:52] is the sub-list for extension type_name
-	52, // [52:52] is the sub-list for extension extendee
-	0,  // [0:52] is the sub-list for field type_name
+	35, // 19: netbank.stream.Message.touched:type_name -> netbank.stream.Touched
+	0,  // 20: netbank.stream.Hello.role:type_name -> netbank.stream.Role
+	14, // 21: netbank.stream.Welcome.levels:type_name -> netbank.stream.Levels
+	1,  // 22: netbank.stream.Call.kind:type_name -> netbank.stream.Kind
+	2,  // 23: netbank.stream.Result.error:type_name -> netbank.stream.Error
+	23, // 24: netbank.stream.Result.payment:type_name -> netbank.stream.Payment
+	27, // 25: netbank.stream.Result.access:type_name -> netbank.stream.Access
+	23, // 26: netbank.stream.Go.payment:type_name -> netbank.stream.Payment
+	9,  // 27: netbank.stream.Answered.next:type_name -> netbank.stream.Call
+	15, // 28: netbank.stream.Levels.line:type_name -> netbank.stream.Line
+	16, // 29: netbank.stream.Line.turns:type_name -> netbank.stream.Turn
+	18, // 30: netbank.stream.Heartbeat.attendance:type_name -> netbank.stream.Attendance
+	20, // 31: netbank.stream.Open.seats:type_name -> netbank.stream.Seat
+	25, // 32: netbank.stream.Mandate.limits:type_name -> netbank.stream.PeriodicLimit
+	44, // 33: netbank.stream.DailyLimit.most:type_name -> netbank.stream.Money
+	28, // 34: netbank.stream.Access.lanes:type_name -> netbank.stream.Lane
+	3,  // 35: netbank.stream.Ask.what:type_name -> netbank.stream.What
+	31, // 36: netbank.stream.Ask.days:type_name -> netbank.stream.Days
+	30, // 37: netbank.stream.Ask.campaigns:type_name -> netbank.stream.Campaigns
+	23, // 38: netbank.stream.Told.payment:type_name -> netbank.stream.Payment
+	42, // 39: netbank.stream.Told.customer:type_name -> netbank.stream.Customer
+	27, // 40: netbank.stream.Told.access:type_name -> netbank.stream.Access
+	23, // 41: netbank.stream.Told.payments:type_name -> netbank.stream.Payment
+	33, // 42: netbank.stream.Told.place:type_name -> netbank.stream.Place
+	43, // 43: netbank.stream.Told.block:type_name -> netbank.stream.Block
+	24, // 44: netbank.stream.Told.mandates:type_name -> netbank.stream.Mandate
+	36, // 45: netbank.stream.Touched.touches:type_name -> netbank.stream.Touch
+	27, // 46: netbank.stream.Touch.access:type_name -> netbank.stream.Access
+	40, // 47: netbank.stream.Settings.keys:type_name -> netbank.stream.Key
+	41, // 48: netbank.stream.Settings.partners:type_name -> netbank.stream.Partner
+	38, // 49: netbank.stream.Settings.draining:type_name -> netbank.stream.Draining
+	44, // 50: netbank.stream.Partner.debit_max:type_name -> netbank.stream.Money
+	46, // 51: netbank.stream.Customer.accounts:type_name -> netbank.stream.Account
+	45, // 52: netbank.stream.Customer.passkeys:type_name -> netbank.stream.Passkey
+	44, // 53: netbank.stream.Customer.by_totp:type_name -> netbank.stream.Money
+	26, // 54: netbank.stream.Customer.daily_limits:type_name -> netbank.stream.DailyLimit
+	55, // [55:55] is the sub-list for method output_type
+	55, // [55:55] is the sub-list for method input_type
+	55, // [55:55] is the sub-list for extension type_name
+	55, // [55:55] is the sub-list for extension extendee
+	0,  // [0:55] is the sub-list for field type_name
 }
 
 func init() { file_stream_proto_init() }
@@ -4699,6 +4890,7 @@ func file_stream_proto_init() {
 		(*Message_Settings)(nil),
 		(*Message_About)(nil),
 		(*Message_Connection)(nil),
+		(*Message_Touched)(nil),
 	}
 	file_stream_proto_msgTypes[13].OneofWrappers = []any{}
 	type x struct{}
@@ -4707,7 +4899,7 @@ func file_stream_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_stream_proto_rawDesc), len(file_stream_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   41,
+			NumMessages:   43,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
