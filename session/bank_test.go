@@ -242,16 +242,16 @@ func (b *fakeBank) count(kind string) int {
 // dropped is a cache that keeps nothing.
 type dropped struct{}
 
-func (dropped) get(string) (*cachedProfile, bool) { return nil, false }
-func (dropped) set(string, *cachedProfile)        {}
-func (dropped) close()                            {}
+func (dropped) get(journal.CustomerID) (*Profile, bool) { return nil, false }
+func (dropped) set(journal.CustomerID, *Profile)        {}
+func (dropped) close()                                  {}
 
 // kept is a cache that never loses anything, however old, so that tests know what it holds.
-type kept map[string]*cachedProfile
+type kept map[journal.CustomerID]*Profile
 
-func (k kept) get(key string) (*cachedProfile, bool) { p, ok := k[key]; return p, ok }
-func (k kept) set(key string, p *cachedProfile)      { k[key] = p }
-func (kept) close()                                  {}
+func (k kept) get(key journal.CustomerID) (*Profile, bool) { p, ok := k[key]; return p, ok }
+func (k kept) set(key journal.CustomerID, p *Profile)      { k[key] = p }
+func (kept) close()                                        {}
 
 // newStore returns a node's Store over a bank, with the given cache.
 func newStore(t testing.TB, b *fakeBank, cache profiles) *Store {

@@ -3,14 +3,15 @@
 //
 // A session is a sealed cookie. Any node can open it without fetching anything, so a node that has just started is as
 // good as one that has been up all day. Only what changes the meaning of a cookie has to be shared: which session of a
-// customer is in force, the attempts, and the one-time codes already used. The journal holds that, and Store.Open asks
-// it on every request.
+// customer is in force, the attempts, and the one-time codes already used. The journal holds that, and Store.Open
+// checks it on every request.
 //
 //	cookie ──> KeyRing: open ──> absolute limit ──> journal: in force? ──> idle limit ──> profile ──> Session
 //	             root key by id                      (on every request)                  cache, or directory
 //	             HKDF: a key per purpose
 //
-// Store is the only entry point. It keeps a cache of customers' profiles (name, accounts, tier, reserved message). The
+// Store is the only entry point. It keeps a cache of customers' profiles (name, accounts, tier, reserved message) and
+// factors. An entry is used only while the directory gives the revisions with which it was loaded (Revised). So the
 // package behaves the same if the cache forgets everything or returns an old entry.
 //
 // # Signing in

@@ -50,15 +50,10 @@ type Factors struct {
 	DailyLimits []journal.DailyLimit
 }
 
-// Factors returns the customer's present second factors.
-func (s *Store) Factors(session *Session) (Factors, error) {
-	c, err := s.customer(session.Customer)
-	if err != nil {
-		return Factors{}, err
-	}
+func (s *Store) factorsOf(c *journal.Customer) (Factors, error) {
 	f := Factors{TOTP: len(c.TOTPSealed) > 0, totp: c.TOTPSealed, Passkeys: c.Passkeys, ByTOTP: c.ByTOTP, DailyLimits: c.DailyLimits}
 	if len(c.PhoneSealed) > 0 {
-		number, err := s.phone(&c)
+		number, err := s.phone(c)
 		if err != nil {
 			return Factors{}, err
 		}

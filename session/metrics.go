@@ -73,7 +73,7 @@ func newMetrics(s *Store) *metrics {
 	}
 	m := &metrics{
 		opens:    counter("netbank_session_opened_total", "Session cookies checked, by result: ok, none, idle, expired, replaced, ended, blocked."),
-		cache:    counter("netbank_session_cache_total", "Look-ups of a session's profile in the cache, by result: hit, miss."),
+		cache:    counter("netbank_session_cache_total", "Look-ups of a session's profile or factors in the cache, by result: hit, miss."),
 		signIns:  counter("netbank_signin_total", "Sign-ins by result: ok, wrong, locked, blocked, malformed, busy, address, unavailable, credential, no-key."),
 		codes:    counter("netbank_signin_codes_total", "Authenticator codes checked, by result: ok, wrong, locked, used, replaced, ended, blocked, unavailable, credential."),
 		messages: counter("netbank_signin_messages_total", "Codes by message checked, by result: ok, wrong, locked, old, malformed, replaced, ended, blocked, unavailable."),

@@ -49,7 +49,10 @@ type Profile struct {
 	Locale          string         // in which the bank writes to the customer; may be empty
 	PasswordChanged journal.Millis // when the customer chose the password; 0: it is the one given by the bank
 
-	password passwordTag
+	password   passwordTag
+	origin     origin
+	factors    Factors // if the origin has a revision for them
+	factorsErr error
 }
 
 // BeganWithNewPassword reports whether the session began when the customer changed the password.

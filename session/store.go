@@ -70,7 +70,7 @@ type Config struct {
 
 // Limits bounds what the package holds. A field that is zero has its default.
 type Limits struct {
-	// CacheEntries is the number of profiles in the cache; default 100,000 (about 600 bytes each).
+	// CacheEntries is the number of profiles in the cache; default 100,000 (about 1 kB each).
 	CacheEntries int64
 	// HashWorkers is the number of passwords checked at once, each with the memory of its hash (19 MiB). The default is
 	// GOMAXPROCS, or one less if this process computes the hashes. Store.SetProcessors changes it.
@@ -255,7 +255,7 @@ func (s *Store) SetProcessors(n int) { s.hasher.resize(hashWorkers(n, s.deriver 
 func (s *Store) Close() { s.profiles.close() }
 
 // Open returns the session of a cookie's value, or ErrNoSession, ErrExpired, ErrReplaced, ErrNewPassword, ErrEnded,
-// ErrBlocked or ErrIdle. Every call asks the journal whether the session is in force. Open does not keep cookie.
+// ErrBlocked or ErrIdle. Every call checks whether the session is in force. Open does not keep cookie.
 func (s *Store) Open(cookie []byte) (*Session, error) {
 	session, err := s.openSession(cookie, false)
 	s.metrics.opened(err)
@@ -277,7 +277,14 @@ func (s *Store) openSession(cookie []byte, ending bool) (*Session, error) {
 	if ms-c.signedIn >= journal.Millis(AbsoluteLimit.Milliseconds()) || c.lastSeen-ms > journal.Millis(skewMax.Milliseconds()) {
 		return nil, ErrExpired
 	}
-	access, err := s.inForce(c.customer, c.epoch, c.signedIn, ms)
+	// The cache can only accept a session. It may not know the newest sign-in yet, so a refusal comes from the journal.
+	access, err := s.cachedAccess(c.customer)
+	if err != nil {
+		return nil, err
+	}
+	if !access.InForce(c.epoch, ms) || access.Blocked || access.SignedIn != c.signedIn {
+		access, err = s.inForce(c.customer, c.epoch, c.signedIn, ms)
+	}
 	if err != nil && !(ending && errors.Is(err, errBehind)) {
 		return nil, err
 	}
@@ -394,6 +401,7 @@ func (s *Store) SignOut(session *Session, deadline time.Time) error {
 	}
 	switch result.Verdict {
 	case journal.Done, journal.Repeated, journal.NoSession, journal.NotFound:
+		s.directory.CatchUp(catchUpMax) // so that this node refuses the cookie at once
 		return nil
 	}
 	return fmt.Errorf("%w: end of session: %s", ErrUnavailable, result.Verdict)

@@ -150,10 +150,9 @@ func TestOutMeansOut_StaleEntryOfAnOlderEpochIsNeverServed(t *testing.T) {
 		in := signedIn(t, s)
 		session := opened(t, s, in.Cookie)
 		now := journal.Millis(time.Now().UnixMilli())
-		key := profileKey(anna, session.Epoch, now)
 		plant := func(customer journal.CustomerID, epoch journal.Epoch, loaded journal.Millis) {
 			t.Helper()
-			cache[key] = &cachedProfile{Profile{Name: "stale"}, customer, epoch, loaded}
+			cache[anna] = &Profile{Name: "stale", origin: origin{customer: customer, epoch: epoch, loaded: loaded, record: 1}}
 			if opened(t, s, in.Cookie).Name == "stale" {
 				t.Fatalf("an entry of customer %d, epoch %d, %d ms old was served", customer, epoch, now-loaded)
 			}

@@ -54,7 +54,7 @@ func (c *Pages) confirm(q *request) {
 		})
 		return
 	}
-	// The session's profile is cached, and would miss a limit of the last minute. After an error, a later step tells.
+	// After an error, a later step tells.
 	if have, _ := c.Sessions.Factors(q.session); !c.withinDailyLimit(q, have.DailyLimits) {
 		return
 	}

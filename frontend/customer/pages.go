@@ -106,7 +106,17 @@ type MandateBank interface {
 	MandatesOf(customer journal.CustomerID) ([]journal.Mandate, error)
 }
 
-var _ MandateBank = (*cluster.Node)(nil)
+// CachingBank is a Bank that caches the payments that pages show.
+type CachingBank interface {
+	// CachedPayment is Payment, and may be a moment older.
+	CachedPayment(id journal.PaymentID) (journal.Payment, bool, error)
+}
+
+var (
+	_ MandateBank     = (*cluster.Node)(nil)
+	_ CachingBank     = (*cluster.Node)(nil)
+	_ session.Revised = (*cluster.Node)(nil)
+)
 
 // Config configures the pages.
 type Config struct {
@@ -135,6 +145,7 @@ type Pages struct {
 	Config
 	site        *web.Site
 	mandateBank MandateBank           // nil if Bank is none
+	caching     CachingBank           // the same
 	soon        map[web.Locale]string // the announcement of a session's end that most pages contain
 	traces      *edge.Recent[trace]
 	// Limits on how often one payment's link and one customer may come. People never reach them, and they do not depend
@@ -179,6 +190,7 @@ func New(c Config) (*Pages, error) {
 		sessionCookie: name, deviceCookie: name + "-device", languageCookie: name + "-lang", calmCookie: name + "-calm",
 	}
 	p.mandateBank, _ = c.Bank.(MandateBank)
+	p.caching, _ = c.Bank.(CachingBank)
 	if p.waits, err = newLineWaits(c.Registerer); err != nil {
 		return nil, fmt.Errorf("customer: register the metrics of the line: %w", err)
 	}

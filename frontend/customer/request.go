@@ -98,12 +98,20 @@ func (c *Pages) locate(q *request, id string) bool {
 	if q.rateLimitWait = c.links.Take(client); q.rateLimitWait > 0 {
 		return false
 	}
-	found, ok, err := c.Bank.Payment(payment)
+	found, ok, err := c.shownPayment(payment)
 	if ok {
 		q.payment, q.place, q.link = found, "/pay/"+payment.String(), "?s="+url.QueryEscape(string(s))
 	}
 	q.stale, q.lookupFailed = ok && err != nil, !ok && err != nil
 	return ok
+}
+
+// shownPayment looks up the payment of a page, in the bank's cache if it has one.
+func (c *Pages) shownPayment(id journal.PaymentID) (journal.Payment, bool, error) {
+	if c.caching != nil {
+		return c.caching.CachedPayment(id)
+	}
+	return c.Bank.Payment(id)
 }
 
 // update replaces the payment with its present state, if that could be looked up.

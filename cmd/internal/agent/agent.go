@@ -215,7 +215,7 @@ func (a *Agent) openJournal(ctx context.Context) (err error) {
 	config := cluster.Config{
 		Replica: replica.Config{Dir: filepath.Clean(c.DataDir), Node: 1, Logger: a.logger, SnapshotBytes: c.SnapshotBytes},
 		Core:    core{a.link}, Connection: a.link, Gate: c.gate(seats), Reserve: c.CoreReserve, Emergency: c.CoreEmergency, CoreLimit: c.CoreLimit, AcceptClock: c.AcceptClock,
-		AdmissionOff: c.Lab.AdmissionOff, Wall: c.Lab.Wall, Line: c.hasLine(), SignIns: a.signIns, Statistics: true,
+		AdmissionOff: c.Lab.AdmissionOff, Wall: c.Lab.Wall, Line: c.hasLine(), SignIns: a.signIns, Statistics: true, CacheEntries: c.SessionCache,
 		Registerer: a.registry, Logger: a.logger,
 	}
 	if c.MessageGateway != "" {

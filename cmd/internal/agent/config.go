@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"netbank/cluster"
 	"netbank/cluster/gate"
 	"netbank/cluster/kek"
 	"netbank/cluster/peer"
@@ -83,6 +84,7 @@ type Config struct {
 	CoreEmergency int   `name:"core-seats-emergency" help:"Maximum concurrent calls to the core while the level is 'emergency'. Default: --core-seats-reserve." group:"Core banking system:"`
 	CoreFixed     bool  `help:"Use --core-seats as a fixed concurrency limit. By default netbank measures at which concurrency the core works best, and allows no more." group:"Core banking system:"`
 	NoLine        bool  `help:"Refuse new customers when too many come, instead of holding them in the waiting room. The same on every node." group:"Customer pages:"`
+	SessionCache  int   `help:"For how many signed-in customers the node caches what their pages show, at about 2 kB each. 0 turns the cache off." default:"100000" group:"Customer pages:"`
 	AcceptClock   bool  `help:"Start although this machine's clock and the journal's time are more than 5 s apart. First check that the clock is right."`
 	SnapshotBytes int64 `help:"Write a snapshot each time the log has grown by this many bytes, or by as much as the last one copied from memory, if that is more." default:"67108864"`
 
@@ -165,6 +167,9 @@ func (c *Config) check() error {
 	}
 	if c.DataDir == "" && c.Role != peer.Worker.String() {
 		return usage("--data-dir is missing; name a directory for this node's journal (only a worker can run without one)")
+	}
+	if c.SessionCache < 0 || c.SessionCache > cluster.CacheEntriesMax {
+		return usage("--session-cache is %d; it must be 0 (no cache) to %d", c.SessionCache, cluster.CacheEntriesMax)
 	}
 	if err := c.checkCluster(); err != nil {
 		return err
