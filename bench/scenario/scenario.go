@@ -29,7 +29,7 @@ type Scenario struct {
 
 // Scenarios returns all scenarios in the recommended reading order.
 func Scenarios() []*Scenario {
-	return []*Scenario{singleScenario(), throughputConfirm(), throughputExpress(), statusFlood(), signInStorm(), overload(), coreWeather(), singlesDay2010(), waitingRoom(), soak(), replicated(), failover(), rolling(), scaleOut(), campaign(), generatorScenario()}
+	return []*Scenario{singleScenario(), throughputConfirm(), throughputExpress(), statusFlood(), signInStorm(), overload(), coreWeather(), singlesDay2010(), waitingRoom(), soak(), replicated(), pageViews(), failover(), rolling(), scaleOut(), campaign(), generatorScenario()}
 }
 
 // Find returns the scenario with a name.
@@ -52,6 +52,7 @@ type Bank struct {
 	CoreSeats    int
 	CoreFixed    bool
 	Line         bool // new customers wait in a line if more come than can be served
+	NoCache      bool // the nodes have no session cache
 	CoreSync     bool
 	Customers    int
 	// Nodes is the number of coordinators. Workers is the number of nodes without a journal. With at most 1 and 0, the

@@ -70,22 +70,30 @@ func single(ctx context.Context, b *bench) error {
 	return (&oneNode{bench: b}).all(ctx)
 }
 
-// all measures creates, status reads, confirmations of signed-in customers in a closed and an open loop, and the full
-// flow. The node has no payments at the start.
-func (s *oneNode) all(ctx context.Context) (err error) {
+// open connects to a new bank. The caller must close the doors.
+func (s *oneNode) open(ctx context.Context) (err error) {
 	if s.people, err = people.Of(s.target.Demo); err != nil {
 		return err
 	}
 	if s.doors, err = s.target.open(ctx, s.Connections); err != nil {
 		return err
 	}
-	defer s.doors.close()
 	s.m = &people.Maker{
 		// The bank is new, so its idempotency keys are unused. So the same seed can always offer the same requests,
 		// byte for byte.
 		Seed: s.Seed, Run: "b" + strconv.FormatUint(s.Seed, 36) + "-", CustomerHost: s.doors.customerHost,
 		PartnerHost: s.doors.partnerHost, Redirect: s.target.Demo.Partner.RedirectURI, Cookie: s.doors.cookie,
 	}
+	return nil
+}
+
+// all measures creates, status reads, confirmations of signed-in customers in a closed and an open loop, and the full
+// flow. The node has no payments at the start.
+func (s *oneNode) all(ctx context.Context) error {
+	if err := s.open(ctx); err != nil {
+		return err
+	}
+	defer s.doors.close()
 	for _, part := range []struct {
 		name string
 		do   func(context.Context) error

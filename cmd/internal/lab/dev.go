@@ -42,6 +42,7 @@ type Dev struct {
 	OwnCore      bool   `help:"Start no core, because your own listens on --core-addr. See docs/core-wire.md."`
 	CoreModel    string `help:"How the simulated core behaves under load: ps (slower with each call), servers:K (K calls at once) or fixed:LATENCY." default:"ps"`
 	CoreSeats    int    `help:"The most calls that may be inside the core at once." default:"64"`
+	NoCache      bool   `help:"Turn the nodes' session cache off."`
 	NoLine       bool   `help:"Refuse new customers when too many come, instead of letting them wait in line."`
 	CoreFixed    bool   `help:"Always allow that many calls. Without this flag netbank measures with how many calls the core works best, and allows no more."`
 	Admission    string `help:"on, or off to send every confirmation to the core at once and see what happens without admission control." enum:"on,off" default:"on"`
@@ -240,6 +241,9 @@ func (d *Dev) bankArgs(dir, customer, partner, operator string) []string {
 	}
 	if d.CoreFixed {
 		args = append(args, "--core-fixed")
+	}
+	if d.NoCache {
+		args = append(args, "--session-cache", "0")
 	}
 	if d.NoLine {
 		args = append(args, "--no-line")

@@ -74,6 +74,9 @@ func (r *rig) raiseCluster(ctx context.Context, d *lab.Dev, coreCapacity int) (s
 	if d.CoreFixed {
 		args = append(args, "--core-fixed")
 	}
+	if d.NoCache {
+		args = append(args, "--no-cache")
+	}
 	if d.NoLine {
 		args = append(args, "--no-line")
 	}
