@@ -14,6 +14,8 @@ type server struct {
 	addr  netip.AddrPort // invalid if it is not an address, such as a unix socket
 	check netip.AddrPort // invalid in the same cases
 	admin uint64
+	// checkApart means that the check has an address of its own, which does not follow addr.
+	checkApart bool
 }
 
 // Bits of srv_admin_state (from HAProxy's include/haproxy/server-t.h).
@@ -65,7 +67,8 @@ func parseServers(text, backend string) ([]server, error) {
 			return nil, fmt.Errorf("%w: srv_admin_state is %.20q", errServers, column(3))
 		}
 		s := server{name: column(1), addr: joined(column(2), column(4)), check: joined(column(6), column(5)), admin: admin}
-		if !s.check.IsValid() && column(5) != "0" { // a port without an address is checked at the server's own address
+		s.checkApart = s.check.IsValid()
+		if !s.checkApart { // a port without an address is checked at the server's own address
 			s.check = joined(column(2), column(5))
 		}
 		all = append(all, s)
@@ -87,6 +90,15 @@ func (s *server) slot() bool {
 	number, ok := strings.CutPrefix(s.name, SlotPrefix)
 	_, err := strconv.ParseUint(number, 10, 16)
 	return ok && err == nil
+}
+
+// checkOrder returns the command that makes a slot check a worker's readiness. It names the address only if it must,
+// because HAProxy 3.4.0 rejects check-addr.
+func (s *server) checkOrder(w wanted) string {
+	if !s.checkApart && w.check.Addr() == w.addr.Addr() {
+		return fmt.Sprintf("check-port %d", w.check.Port())
+	}
+	return fmt.Sprintf("check-addr %s port %d", w.check.Addr(), w.check.Port())
 }
 
 // plan returns the commands that bring the slots into the wanted state, or none if they are in it. A worker keeps its
@@ -123,7 +135,7 @@ func plan(backend string, have []server, want []wanted) ([]string, error) {
 		}
 		delete(held, w.addr)
 		if w.check.IsValid() && w.check != s.check {
-			order(s, "check-addr %s port %d", w.check.Addr(), w.check.Port())
+			order(s, "%s", s.checkOrder(w))
 		}
 		if drains := s.admin&adminDrain != 0; drains != w.draining {
 			state := "ready"
@@ -146,7 +158,7 @@ func plan(backend string, have []server, want []wanted) ([]string, error) {
 		s := free[i]
 		order(s, "addr %s port %d", w.addr.Addr(), w.addr.Port())
 		if w.check.IsValid() {
-			order(s, "check-addr %s port %d", w.check.Addr(), w.check.Port())
+			order(s, "%s", s.checkOrder(w))
 		}
 		order(s, "state ready")
 	}
