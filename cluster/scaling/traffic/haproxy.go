@@ -156,7 +156,11 @@ func (h *HAProxy) steer(ctx context.Context, backend string, want []wanted) erro
 		return err
 	}
 	if left, err := plan(backend, have, want); err != nil || len(left) > 0 {
-		return errors.Join(err, fmt.Errorf("%w at %s has not done what it was told: %d commands for backend %s are left, the first of them %q; it said %.300q. Is the socket's level admin?", ErrHAProxy, h.Address, len(left), backend, first(left), strings.Join(said, "; ")))
+		remedy := "Is the socket's level admin?"
+		if slices.ContainsFunc(said, func(answer string) bool { return strings.HasPrefix(answer, "invalid addr") }) {
+			remedy = "HAProxy 3.4 can check a worker only at the IP address at which it serves; give its --operator-addr that address"
+		}
+		return errors.Join(err, fmt.Errorf("%w at %s has not done what it was told: %d commands for backend %s are left, the first of them %q; it said %.300q. %s", ErrHAProxy, h.Address, len(left), backend, first(left), strings.Join(said, "; "), remedy))
 	}
 	return nil
 }

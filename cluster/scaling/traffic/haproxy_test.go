@@ -108,7 +108,7 @@ func (h *HAProxy) slots(t *testing.T, backend string) string {
 
 func route(node journal.NodeID) scaling.Route {
 	return scaling.Route{
-		Node: node, Customer: fmt.Sprintf("127.0.0.1:%d1", 100+node), Partner: fmt.Sprintf("[::1]:%d2", 100+node), Operator: fmt.Sprintf("127.0.0.1:%d3", 100+node),
+		Node: node, Customer: fmt.Sprintf("127.0.0.1:%d1", 100+node), Partner: fmt.Sprintf("127.0.0.1:%d2", 100+node), Operator: fmt.Sprintf("127.0.0.1:%d3", 100+node),
 	}
 }
 
@@ -130,19 +130,27 @@ func TestHAProxy_TheRealOneDoesWhatItIsTold(t *testing.T) {
 		}
 	}
 	f("", "")
-	f("worker1 127.0.0.1:1011 asked at 127.0.0.1:1013", "worker1 [::1]:1012 asked at 127.0.0.1:1013", route(1))
+	f("worker1 127.0.0.1:1011 asked at 127.0.0.1:1013", "worker1 127.0.0.1:1012 asked at 127.0.0.1:1013", route(1))
 	draining := route(1)
 	draining.Draining = true
 	f("worker1 127.0.0.1:1011 asked at 127.0.0.1:1013 drains; worker2 127.0.0.1:1021 asked at 127.0.0.1:1023",
-		"worker1 [::1]:1012 asked at 127.0.0.1:1013 drains; worker2 [::1]:1022 asked at 127.0.0.1:1023", route(2), draining)
-	f("worker2 127.0.0.1:1021 asked at 127.0.0.1:1023", "worker2 [::1]:1022 asked at 127.0.0.1:1023", route(2))
+		"worker1 127.0.0.1:1012 asked at 127.0.0.1:1013 drains; worker2 127.0.0.1:1022 asked at 127.0.0.1:1023", route(2), draining)
+	f("worker2 127.0.0.1:1021 asked at 127.0.0.1:1023", "worker2 127.0.0.1:1022 asked at 127.0.0.1:1023", route(2))
 	// A worker whose readiness is checked at another address, and one without a listener for partners.
 	moved, half := route(2), route(3)
 	moved.Operator, half.Partner = "127.0.0.1:999", ""
-	f("worker1 127.0.0.1:1031 asked at 127.0.0.1:1033; worker2 127.0.0.1:1021 asked at 127.0.0.1:999", "worker2 [::1]:1022 asked at 127.0.0.1:999", moved, half)
+	f("worker1 127.0.0.1:1031 asked at 127.0.0.1:1033; worker2 127.0.0.1:1021 asked at 127.0.0.1:999", "worker2 127.0.0.1:1022 asked at 127.0.0.1:999", moved, half)
 	f("worker1 127.0.0.1:1051 asked at 127.0.0.1:1053; worker3 127.0.0.1:1041 asked at 127.0.0.1:1043",
-		"worker1 [::1]:1042 asked at 127.0.0.1:1043; worker3 [::1]:1052 asked at 127.0.0.1:1053", route(4), route(5))
+		"worker1 127.0.0.1:1042 asked at 127.0.0.1:1043; worker3 127.0.0.1:1052 asked at 127.0.0.1:1053", route(4), route(5))
 	f("", "")
+
+	apart := []scaling.Route{{Node: 1, Partner: "[::1]:1012", Operator: "127.0.0.1:1013"}}
+	if err := h.Steer(t.Context(), apart); err == nil {
+		f("", "worker1 [::1]:1012 asked at 127.0.0.1:1013", apart...)
+		f("", "worker1 [::1]:1012 asked at [::1]:1013", scaling.Route{Node: 1, Partner: "[::1]:1012", Operator: "[::1]:1013"})
+	} else if !strings.Contains(err.Error(), "HAProxy 3.4 can check a worker only at") {
+		t.Error(err)
+	}
 
 	err := h.Steer(t.Context(), []scaling.Route{route(1), route(2), route(3), route(4)})
 	if err == nil || !strings.Contains(err.Error(), "backend customers has 3 slots, all of them taken, and 1 workers have come") || !errors.Is(err, ErrHAProxy) {

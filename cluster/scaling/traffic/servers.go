@@ -93,7 +93,7 @@ func (s *server) slot() bool {
 }
 
 // checkOrder returns the command that makes a slot check a worker's readiness. It names the address only if it must,
-// because HAProxy 3.4.0 rejects check-addr.
+// because HAProxy 3.4 rejects check-addr.
 func (s *server) checkOrder(w wanted) string {
 	if !s.checkApart && w.check.Addr() == w.addr.Addr() {
 		return fmt.Sprintf("check-port %d", w.check.Port())
