@@ -41,7 +41,7 @@ const (
 // target that belongs to a HorizontalPodAutoscaler is not changed.
 //
 // In the target's namespace, the service account needs get and patch on deployments/scale (or statefulsets/scale), and
-// list on horizontalpodautoscalers.
+// list on horizontalpodautoscalers. With get on deployments (or statefulsets) it sees which pods are ready.
 type Kubernetes struct {
 	target    Target
 	namespace string
@@ -152,15 +152,6 @@ type scale struct {
 	} `json:"status"`
 }
 
-// Status implements Provider.
-func (k *Kubernetes) Status(ctx context.Context) (Standing, error) {
-	s, err := k.get(ctx)
-	if err != nil {
-		return Standing{}, err
-	}
-	return Standing{Wanted: s.Spec.Replicas, Running: min(s.Status.Replicas, s.Spec.Replicas), Leaving: max(s.Status.Replicas-s.Spec.Replicas, 0)}, nil
-}
-
 // Scale implements Provider.
 func (k *Kubernetes) Scale(ctx context.Context, o Order) error {
 	if err := o.check(); err != nil {
@@ -218,11 +209,11 @@ func (k *Kubernetes) unowned(ctx context.Context) error {
 }
 
 func (k *Kubernetes) path() string {
-	return "/apis/apps/v1/namespaces/" + k.namespace + "/" + k.target.Resource + "/" + k.target.Name + "/scale"
+	return "/apis/apps/v1/namespaces/" + k.namespace + "/" + k.target.Resource + "/" + k.target.Name
 }
 
 func (k *Kubernetes) get(ctx context.Context) (s scale, err error) {
-	return s, k.call(ctx, http.MethodGet, k.path(), "", nil, &s)
+	return s, k.call(ctx, http.MethodGet, k.path()+"/scale", "", nil, &s)
 }
 
 func (k *Kubernetes) patch(ctx context.Context, next *scale) error {
@@ -235,7 +226,7 @@ func (k *Kubernetes) patch(ctx context.Context, next *scale) error {
 		return fmt.Errorf("scaling: %w", err)
 	}
 	var done scale
-	if err := k.call(ctx, http.MethodPatch, k.path(), "application/merge-patch+json", text, &done); err != nil {
+	if err := k.call(ctx, http.MethodPatch, k.path()+"/scale", "application/merge-patch+json", text, &done); err != nil {
 		return err
 	}
 	if done.Spec.Replicas != next.Spec.Replicas {

@@ -78,6 +78,9 @@ func (s *stage) RoundTrip(r *http.Request) (*http.Response, error) {
 		s.between = nil
 		f()
 	}
+	if r.Method == http.MethodGet && r.URL.Path == workersURL { // not in the recording, whose role does not allow it
+		return answered(&exchange{Status: http.StatusForbidden}), nil
+	}
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
 		return nil, err
@@ -192,7 +195,7 @@ func (s *stage) keep() {
 }
 
 // These are real answers of kube-apiserver 1.34.2 to this provider, with RBAC enabled and a service account that has
-// the permissions listed in the documentation.
+// only the permissions that it must have.
 func TestRecordedAnswersOfARealKubernetes(t *testing.T) {
 	s, k := newStage(t)
 	standsAt := func(want int) {

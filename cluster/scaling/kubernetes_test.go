@@ -26,6 +26,8 @@ type apiServer struct {
 	version   int
 	replicas  int
 	running   int
+	pending   int    // pods that are not ready
+	condition string // JSON items
 	hpa       string // JSON items
 	conflicts int    // number of PATCHes that conflict with another change
 	forbidden string // a verb and a resource
@@ -55,6 +57,8 @@ func (a *apiServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		fail(http.StatusForbidden, `"netbank" cannot do that`)
 	case r.Method == http.MethodGet && r.URL.Path == hpaPath:
 		fmt.Fprintf(w, `{"kind":"HorizontalPodAutoscalerList","apiVersion":"autoscaling/v2","items":[%s]}`, a.hpa)
+	case r.Method == http.MethodGet && r.URL.Path == workersURL:
+		fmt.Fprintf(w, `{"kind":"Deployment","spec":{"replicas":%d},"status":{"replicas":%d,"readyReplicas":%d,"conditions":[%s]}}`, a.replicas, a.running, a.running-a.pending, a.condition)
 	case r.Method == http.MethodGet && r.URL.Path == scalePath:
 		a.answer(w)
 	case r.Method == http.MethodPatch && r.URL.Path == scalePath:
@@ -126,7 +130,7 @@ func TestDeploymentIsScaledThroughItsSubresource(t *testing.T) {
 		t.Errorf("%d replicas", a.replicas)
 	}
 	const scale = "/apis/apps/v1/namespaces/bank/deployments/netbank-worker/scale"
-	want := []string{"GET " + scale, "GET /apis/autoscaling/v2/namespaces/bank/horizontalpodautoscalers", "GET " + scale, "PATCH " + scale}
+	want := []string{"GET " + workersURL, "GET /apis/autoscaling/v2/namespaces/bank/horizontalpodautoscalers", "GET " + scale, "PATCH " + scale}
 	if got := a.said(); !slices.Equal(got, want) {
 		t.Errorf("the calls were %q, want %q", got, want)
 	}
@@ -138,6 +142,35 @@ func TestDeploymentIsScaledThroughItsSubresource(t *testing.T) {
 	if s, err = k.Status(t.Context()); err != nil || s.Wanted != 2 || s.Running != 2 || s.Leaving != 3 {
 		t.Errorf("%+v, %v", s, err)
 	}
+}
+
+func TestOnlyReadyPodsRunAndTheDeploymentSaysWhyOthersDoNot(t *testing.T) {
+	k, a, _ := kubernetes(t)
+	f := func(pods, pending int, conditions string, running int, want string, stuck bool) {
+		t.Helper()
+		a.replicas, a.running, a.pending, a.condition = 3, pods, pending, conditions
+		s, err := k.Status(t.Context())
+		if err != nil || s.Wanted != 3 || s.Running != running || !strings.Contains(s.Condition, want) || (want == "") != (s.Condition == "") || (s.Stuck != nil) != stuck {
+			t.Errorf("%+v, %v", s, err)
+		}
+		r, seen := NewReconciler(nil, k, nil), &Seen{Standing: s}
+		if r.trackFailures(seen, Look, nil); strings.Contains(r.State().Remedy, "kubectl -n bank describe deployments/netbank-worker") != stuck {
+			t.Errorf("%+v", r.State())
+		}
+	}
+	const (
+		unavailable = `{"type":"Available","status":"False","reason":"MinimumReplicasUnavailable","message":"Deployment does not have minimum availability."}`
+		progressing = `{"type":"Progressing","status":"True","reason":"NewReplicaSetAvailable"}`
+		late        = `{"type":"Progressing","status":"False","reason":"ProgressDeadlineExceeded","message":"timed out"}`
+		quota       = `{"type":"ReplicaFailure","status":"True","reason":"FailedCreate","message":"pods is forbidden: exceeded quota: compute"}`
+	)
+	f(3, 0, late, 3, "", false)
+	f(3, 1, progressing, 2, "2 of 3 pods of deployments/netbank-worker are ready", false)
+	f(3, 3, progressing+","+unavailable, 0, "Available=False, MinimumReplicasUnavailable", false)
+	f(3, 2, unavailable+","+late, 1, "ProgressDeadlineExceeded", true)
+	f(1, 0, unavailable+","+quota, 1, "exceeded quota: compute", true)
+	a.forbidden = "GET " + workersURL // the role of an earlier version
+	f(3, 3, "", 3, "may not get deployments/netbank-worker", false)
 }
 
 func TestTheTokenIsReadForEachCall(t *testing.T) {

@@ -23,10 +23,14 @@ type Order struct {
 // Standing is the state that a provider reports.
 type Standing struct {
 	Wanted  int // workers that it was told to run
-	Running int // workers that run or are starting; -1 if unknown
+	Running int // workers that run, and those that start if it cannot tell them apart; -1 if unknown
 	Leaving int // workers that still run, but have been told to end; not included in Running
 	// Instances lists the workers, if the provider can distinguish them.
 	Instances []Instance
+	// Condition is what the provider says about workers that do not run yet; it may be empty.
+	Condition string
+	// Stuck is why they will not run until somebody acts; nil if nothing says so.
+	Stuck *Fault
 }
 
 // Present returns how many workers may have customers.

@@ -176,6 +176,9 @@ func (r *Reconciler) trackFailures(s *Seen, step Step, err error) {
 		switch {
 		case s.Alone:
 			r.recordProblem("no other node takes the customers of the last workers, so they stay", "start or undrain another node; then they are removed")
+		case s.fulfilled() && s.Standing.Stuck != nil:
+			s.Orders = 0
+			r.recordProblem(describeError(s.Standing.Stuck))
 		case s.fulfilled():
 			s.Orders = 0
 			r.report("", "")

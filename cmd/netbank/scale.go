@@ -215,6 +215,8 @@ func (f *scaleWatcher) watch(o *operator, wait time.Duration) error {
 		why = fmt.Sprintf("node %d leads now; ask that node with `netbank scale status`", last.Leader)
 	case last.Provider.Problem != "":
 		why = last.Provider.Problem + "; " + last.Provider.Remedy
+	case last.Provider.Condition != "" && last.Provider.Running != f.to:
+		why = last.Provider.Condition
 	case last.Balancers != "":
 		why = last.Balancers
 	case slices.ContainsFunc(last.Nodes, func(n ops.Node) bool { return !f.known[n.Node] && n.Ready && !n.Serving }):
@@ -227,6 +229,8 @@ func (f *scaleWatcher) watch(o *operator, wait time.Duration) error {
 func (f *scaleWatcher) done(s *ops.Scale) bool {
 	if p := &s.Provider; p.Problem != "" {
 		f.say("%s: %s; %s", p.Name, p.Problem, p.Remedy)
+	} else if p.Condition != "" {
+		f.say("%s: %s", p.Name, p.Condition)
 	}
 	if s.Balancers != "" {
 		f.say("balancers: %s", s.Balancers)
@@ -393,6 +397,9 @@ func (t *terminal) printScale(s *ops.Scale, asked *operator) {
 		t.say("provider   %s, no answer yet", p.Name)
 	default:
 		t.say("provider   %s: target %d, running %d, stopping %d", p.Name, p.Wanted, p.Running, p.Leaving)
+		if p.Condition != "" {
+			t.say("  ! %s", p.Condition)
+		}
 	}
 	if s.Balancers != "" {
 		t.say("balancers  ! %s", s.Balancers)

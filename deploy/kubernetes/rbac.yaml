@@ -1,4 +1,4 @@
-# Coordinators may read and set the number of workers, and see whether an autoscaler owns it. Nothing more.
+# Coordinators may read and set the number of workers, see how many are ready, and whether an autoscaler owns it. Nothing more.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -19,6 +19,10 @@ rules:
     resources: [deployments/scale]
     resourceNames: [netbank-worker]
     verbs: [get, patch]
+  - apiGroups: [apps]
+    resources: [deployments]
+    resourceNames: [netbank-worker]
+    verbs: [get]
   - apiGroups: [autoscaling]
     resources: [horizontalpodautoscalers]
     verbs: [list]

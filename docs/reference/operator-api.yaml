@@ -1320,6 +1320,7 @@ components:
         wanted: {type: integer, description: "The target that the provider has been given."}
         running: {type: integer, description: "Workers that run; -1: not known."}
         leaving: {type: integer, description: "Workers that are stopping."}
+        condition: {type: string, description: "What the provider says about workers that do not run yet, such as the condition of a Deployment."}
         problem: {type: string}
         remedy: {type: string}
         failures: {type: integer, description: "In a row."}

@@ -162,6 +162,8 @@ type Runner struct {
 	Problem  string `json:"problem,omitempty"`
 	Remedy   string `json:"remedy,omitempty"`
 	Failures int    `json:"failures"`
+	// Condition is what the provider says about workers that do not run yet.
+	Condition string `json:"condition,omitempty"`
 	// Again is the time of the next attempt.
 	Again     *time.Time `json:"again,omitempty"`
 	Instances []Instance `json:"instances"`
@@ -248,6 +250,7 @@ func (p *port) scaleNow() (s Scale, ok bool) {
 	name, state := p.Levers.Workers()
 	r := &s.Provider
 	r.Name, r.Known, r.Problem, r.Remedy, r.Failures = name, state.Known, state.Problem, state.Remedy, state.Failures
+	r.Condition = state.Standing.Condition
 	r.Wanted, r.Running, r.Leaving, r.Again = state.Standing.Wanted, state.Standing.Running, state.Standing.Leaving, utcOrNil(state.Again)
 	for _, i := range state.Standing.Instances {
 		r.Instances = append(r.Instances, Instance{Name: i.Name, Process: i.Process, Leaving: i.Leaving})

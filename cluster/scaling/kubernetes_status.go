@@ -1,0 +1,77 @@
+package scaling
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+)
+
+// workload is the part of a Deployment or StatefulSet that says how far its pods are.
+type workload struct {
+	Spec struct {
+		Replicas int `json:"replicas"`
+	} `json:"spec"`
+	Status struct {
+		Replicas   int         `json:"replicas"`
+		Ready      int         `json:"readyReplicas"`
+		Conditions []condition `json:"conditions"`
+	} `json:"status"`
+}
+
+type condition struct {
+	Type    string `json:"type"`
+	Status  string `json:"status"`
+	Reason  string `json:"reason"`
+	Message string `json:"message"`
+}
+
+// badConditions are those that explain missing pods, the most telling first. stuck means that waiting will not help.
+var badConditions = []struct {
+	kind, status string
+	stuck        bool
+}{{"ReplicaFailure", "True", true}, {"Progressing", "False", true}, {"Available", "False", false}}
+
+// Status implements Provider. Only pods that are ready count as running.
+func (k *Kubernetes) Status(ctx context.Context) (Standing, error) {
+	var w workload
+	err := k.call(ctx, http.MethodGet, k.path(), "", nil, &w)
+	if refused := new(statusError); errors.As(err, &refused) && (refused.code == http.StatusForbidden || refused.code == http.StatusNotFound) {
+		return k.scaleStatus(ctx)
+	} else if err != nil {
+		return Standing{}, err
+	}
+	s := standingOf(w.Spec.Replicas, w.Status.Replicas, w.Status.Ready)
+	if s.Running == s.Wanted {
+		return s, nil
+	}
+	s.Condition = fmt.Sprintf("%d of %d pods of %s are ready", s.Running, s.Wanted, k.target)
+	for _, bad := range badConditions {
+		for _, c := range w.Status.Conditions {
+			if c.Type != bad.kind || c.Status != bad.status {
+				continue
+			}
+			s.Condition += fmt.Sprintf(": %s=%s, %s (%s)", c.Type, c.Status, lastLine([]byte(c.Reason)), lastLine([]byte(c.Message)))
+			if bad.stuck {
+				s.Stuck = fault(nil, fmt.Sprintf("correct that, or lower the target: kubectl -n %s describe %s", k.namespace, k.target), "%s", s.Condition)
+			}
+			return s, nil
+		}
+	}
+	return s, nil
+}
+
+// scaleStatus is Status for an account that may read only the scale, which counts pods whether they are ready or not.
+func (k *Kubernetes) scaleStatus(ctx context.Context) (Standing, error) {
+	now, err := k.get(ctx)
+	if err != nil {
+		return Standing{}, err
+	}
+	s := standingOf(now.Spec.Replicas, now.Status.Replicas, now.Status.Replicas)
+	s.Condition = fmt.Sprintf("pods that are not ready count as running, because the service account may not get %s; grant that in namespace %s", k.target, k.namespace)
+	return s, nil
+}
+
+func standingOf(wanted, pods, ready int) Standing {
+	return Standing{Wanted: wanted, Running: min(ready, wanted), Leaving: max(pods-wanted, 0)}
+}
