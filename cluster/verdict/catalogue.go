@@ -102,8 +102,8 @@ var catalogue = map[Cause]entry{
 	},
 	ProxyMissing: {
 		translated{"`--proxy-from` on {nodes} does not fit the balancer", "{nodes} 的 `--proxy-from` 与负载均衡器不匹配"},
-		translated{"{name} is in `--proxy-from` of {nodes}, but sends no PROXY protocol header. Connections that were closed in the last {seconds} s: {count}.", "{name} 在{nodes} 的 `--proxy-from` 中，却没有发送 PROXY 协议头。最近 {seconds} 秒内有 {count} 个连接被关闭。"},
-		translated{"Let the balancer send the header (HAProxy: `send-proxy-v2`), or remove it from `--proxy-from` on {nodes} and restart there.", "请让负载均衡器发送该协议头（HAProxy：`send-proxy-v2`），或将其从{nodes} 的 `--proxy-from` 中移除并重启该节点。"},
+		translated{"{name} is in `--proxy-from` of {nodes}, but sends neither a PROXY protocol header nor X-Forwarded-For. Connections that were closed in the last {seconds} s: {count}.", "{name} 在{nodes} 的 `--proxy-from` 中，却既没有发送 PROXY 协议头，也没有发送 X-Forwarded-For。最近 {seconds} 秒内有 {count} 个连接被关闭。"},
+		translated{"Let the balancer send one of them (HAProxy: `send-proxy-v2`), or remove it from `--proxy-from` on {nodes} and restart there.", "请让负载均衡器发送其中之一（HAProxy：`send-proxy-v2`），或将其从{nodes} 的 `--proxy-from` 中移除并重启该节点。"},
 		notCore,
 	},
 	TrafficStopped: {

@@ -69,12 +69,14 @@ spec:
             - --join=netbank-coordinator-0.netbank-coordinators:7000,netbank-coordinator-1.netbank-coordinators:7000,netbank-coordinator-2.netbank-coordinators:7000
             # Only for a coordinator that has lost its disk: see docs/reference/kubernetes.md.
             - --join-token-file=/join/token
+            # For Prometheus; networkpolicy.yaml keeps others away.
+            - --metrics-addr=0.0.0.0:9091
             - --customer-addr=0.0.0.0:8080
             - --bank-name=Example Bank
             - --customer-url=https://pay.bank.example
             # Without a gateway that sends codes to customers' phones, leave this out.
             - --message-gateway=https://sms.bank.example/v1/messages
-            # The ingress, which sends customers' addresses with the PROXY protocol.
+            # The ingress, which sends customers' addresses with X-Forwarded-For or the PROXY protocol.
             - --proxy-from=10.0.0.10
             - --partner-addr=0.0.0.0:8443
             - --partner-cert=/partner/tls.crt
@@ -100,6 +102,7 @@ spec:
           ports:
             - {name: customers, containerPort: 8080}
             - {name: partners, containerPort: 8443}
+            - {name: metrics, containerPort: 9091}
             - {name: peer, containerPort: 7000}
           # There is no liveness probe, because a node whose disk hangs stops by itself, and a slow node must not be killed. The operator port
           # listens on loopback, so the probe runs netbank inside the pod: exit code 0 means that the node is ready for customers.

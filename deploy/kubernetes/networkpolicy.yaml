@@ -1,5 +1,5 @@
 # Everybody may connect to the ports for customers and partners, but only netbank's own nodes to the port for other nodes. The operator port
-# listens on loopback.
+# listens on loopback. Metrics are for the namespace in which Prometheus runs.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -17,3 +17,8 @@ spec:
             matchLabels: {app.kubernetes.io/name: netbank}
       ports:
         - {protocol: TCP, port: peer}
+    - from:
+        - namespaceSelector:
+            matchLabels: {kubernetes.io/metadata.name: monitoring}
+      ports:
+        - {protocol: TCP, port: metrics}

@@ -43,12 +43,14 @@ spec:
             - --join-token-file=/join/token
             - --kek-file=/kek/kek
             - --operator-token-file=/run/netbank/operator.token
+            # For Prometheus; networkpolicy.yaml keeps others away.
+            - --metrics-addr=0.0.0.0:9091
             - --customer-addr=0.0.0.0:8080
             - --bank-name=Example Bank
             - --customer-url=https://pay.bank.example
             # Without a gateway that sends codes to customers' phones, leave this out.
             - --message-gateway=https://sms.bank.example/v1/messages
-            # The ingress, which sends customers' addresses with the PROXY protocol.
+            # The ingress, which sends customers' addresses with X-Forwarded-For or the PROXY protocol.
             - --proxy-from=10.0.0.10
             - --partner-addr=0.0.0.0:8443
             - --partner-cert=/partner/tls.crt
@@ -64,6 +66,7 @@ spec:
           ports:
             - {name: customers, containerPort: 8080}
             - {name: partners, containerPort: 8443}
+            - {name: metrics, containerPort: 9091}
           readinessProbe:
             exec: {command: [/netbank, status]}
             periodSeconds: 2

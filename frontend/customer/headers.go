@@ -58,3 +58,10 @@ func (c *Pages) fromOurPage(ctx *fasthttp.RequestCtx) bool {
 	}
 	return true
 }
+
+// hidesOrigin reports whether the browser does not say from which site a form comes. Some old and embedded browsers never do, so
+// trying again would not help. A hostile page can cause the same, so the form is still refused.
+func hidesOrigin(ctx *fasthttp.RequestCtx) bool {
+	h := &ctx.Request.Header
+	return len(h.Peek("Sec-Fetch-Site")) == 0 && string(h.Peek("Origin")) == "null"
+}

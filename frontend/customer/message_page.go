@@ -30,6 +30,7 @@ type messagePage struct {
 	order     bool // show the payment
 	cancel    bool // show a button that cancels the payment
 	still     bool // show no link to open the payment again, because this is its page
+	bilingual bool // show the heading and the text in both languages
 	primary   *web.Link
 	also      *web.Link // another way on
 	follow    string    // key of the sentence that says what happens by itself
@@ -81,6 +82,9 @@ func (c *Pages) showMessage(q *request, status int, t messagePage) {
 	}
 	if q.link != "" {
 		c.addLinks(q, &view, &t)
+	}
+	if t.bilingual {
+		c.inBothLanguages(q, &view, t.page+"-title", text)
 	}
 	if view.Primary == nil && view.Back == "" && view.Cancel == nil && t.page != "home" {
 		view.Primary = &web.Link{Href: "/", Text: c.text(q, "home-go")}

@@ -180,9 +180,9 @@ func New(c Config) (*Pages, error) {
 	if c.Location == nil {
 		c.Location = time.UTC
 	}
-	secure, name := u.Scheme == "https", "netbank"
+	secure, name := u.Scheme == "https", cookieName
 	if secure {
-		name = "__Host-netbank"
+		name = "__Host-" + cookieName
 	}
 	p := &Pages{
 		Config: c, site: site, traces: edge.NewRecent[trace](TracesMax),
@@ -215,6 +215,9 @@ func (c *Pages) Handler() (fasthttp.RequestHandler, error) {
 	r.RedirectTrailingSlash, r.RedirectFixedPath, r.HandleOPTIONS = false, false, false
 	on := func(method, template, class string, h func(*request)) {
 		r.Handle(method, template, c.requests.Route(template, class, func(ctx *fasthttp.RequestCtx) { c.handle(ctx, h) }))
+		if method == fasthttp.MethodGet {
+			r.HEAD(template, c.requests.Route(template, class, c.head))
+		}
 	}
 	on("GET", "/", "read", c.home)
 	on("GET", "/pay/{id}", "read", c.entry)
@@ -267,7 +270,9 @@ func (c *Pages) Handler() (fasthttp.RequestHandler, error) {
 	for _, form := range []string{"remove", "message"} {
 		on("GET", "/factors/"+form, "read", c.factors)
 	}
-	r.GET("/static/{file}", c.requests.Route("/static/{file}", "static", c.static))
+	static := c.requests.Route("/static/{file}", "static", c.static)
+	r.GET("/static/{file}", static)
+	r.HEAD("/static/{file}", static)
 	lost := func(status int, page string) fasthttp.RequestHandler {
 		return c.requests.Route("other", "read", func(ctx *fasthttp.RequestCtx) {
 			c.handle(ctx, func(q *request) { c.showMessage(q, status, messagePage{tone: "bad", page: page}) })
@@ -305,6 +310,10 @@ func (c *Pages) retryAfterFault(q *request, wait time.Duration) int {
 
 // Fail writes the page for a request that no handler could answer. It is an edge.Fail.
 func (c *Pages) Fail(ctx *fasthttp.RequestCtx, status int) {
+	if status == fasthttp.StatusRequestHeaderFieldsTooLarge && strings.HasPrefix(string(ctx.Path()), "/static/") {
+		c.static(ctx) // the page that says so needs its style sheet, which is asked for with the same cookies
+		return
+	}
 	c.hardening.Set(ctx)
 	if status != fasthttp.StatusInternalServerError {
 		c.requests.Unrouted(status)
@@ -329,7 +338,7 @@ func (c *Pages) Fail(ctx *fasthttp.RequestCtx, status int) {
 	case fasthttp.StatusInternalServerError:
 		t.page = "error"
 	case fasthttp.StatusRequestHeaderFieldsTooLarge: // usually cookies of the bank's other sites; a retry fails too
-		t.text = "bad-request-cookies"
+		t.text, t.still, t.bilingual = "bad-request-cookies", true, true
 	case fasthttp.StatusServiceUnavailable:
 		c.countRefusal(q, CodeCapacity)
 		t.code = CodeCapacity

@@ -34,6 +34,7 @@ var shownPages = strings.Fields(`/
 	/alert-code-wrong /alert-code-used /alert-code-malformed /alert-code-old /alert-code-spent /alert-message-wrong /alert-message-soon
 	/alert-message-elsewhere /alert-message-down /alert-passkey-wrong /alert-passkey-gone /alert-way /alert-totp-max /alert-later
 	/alert-over-limit /alert-revoke-later /alert-revoke-unknown /alert-idle /alert-expired-session /alert-new-password /alert-replaced /alert-ended
+	forbidden/forbidden-browser
 `)
 
 // shownPositions has the position of each entry of shownPages, by heading and sentence.

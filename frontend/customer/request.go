@@ -53,7 +53,11 @@ func (c *Pages) handle(ctx *fasthttp.RequestCtx, h func(*request)) {
 	q := c.newRequest(ctx)
 	if ctx.IsPost() && !c.fromOurPage(ctx) {
 		c.locate(q, q.id())
-		c.showMessage(q, fasthttp.StatusForbidden, messagePage{tone: "bad", page: "forbidden"})
+		t := messagePage{tone: "bad", page: "forbidden"}
+		if hidesOrigin(ctx) {
+			t.text, t.still = "forbidden-browser", true
+		}
+		c.showMessage(q, fasthttp.StatusForbidden, t)
 		return
 	}
 	h(q)

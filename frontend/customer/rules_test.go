@@ -579,6 +579,9 @@ func TestFormsOfOtherSitesAreRefused(t *testing.T) {
 			}
 			if want == 403 {
 				p.want(t, 403, h.says("forbidden-title"), nokURI)
+				if hidden := v.header["Origin"] == "null" && v.header["Sec-Fetch-Site"] == ""; strings.Contains(p.body, "another browser") != hidden {
+					t.Errorf("%v: the advice does not fit:\n%s", header, p.body)
+				}
 			}
 		}
 		if got := h.state(id); want == 403 && got != journal.StateReceived {

@@ -121,7 +121,7 @@ func (c *Pages) pass(q *request) (session.Pass, bool) {
 
 // passCookie is the name of the cookie with a pass. Its path is that of the payment, so that the browser keeps one for
 // each.
-const passCookie = "netbank-pass"
+const passCookie = cookieName + "-pass"
 
 // storePass stores a pass in the browser, unless the same pass was stored a moment ago.
 func (c *Pages) storePass(q *request, pass session.Pass) {

@@ -6,7 +6,8 @@
 //	  │           │
 //	  │           └── Fail writes every answer that no handler gave: 400, 408, 413, 431, 500, 503
 //	  ├── goes on after EMFILE; replaces idle or slow clients when there are Limits.Connections
-//	  ├── Trust: the named balancers tell who their clients are (PROXY protocol, version 2)
+//	  ├── Trust: the named balancers tell who their clients are (PROXY protocol or X-Forwarded-For)
+//	  ├── AnswerReadiness: /readyz for balancers
 //	  └── Drain: sends the clients away without failing a request; Serve ends with it
 //
 // The package knows nothing about payments, partners and customers. It never copies bytes of a request into a header, a

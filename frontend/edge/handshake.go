@@ -33,6 +33,7 @@ type Secured struct {
 // Secure returns the server's side of TLS on a connection that l has accepted. The server's worker performs the
 // handshake.
 func (l *Listener) Secure(c net.Conn, config *tls.Config) *Secured {
+	c.(*conn).secured = true
 	t := &handshakeConn{Conn: c, listener: l}
 	return &Secured{Conn: tls.Server(t, config), turns: t}
 }
@@ -56,7 +57,7 @@ func (s *Secured) Read(b []byte) (int, error) {
 	if s.failed {
 		return 0, io.EOF
 	}
-	return s.Conn.Read(b)
+	return s.accepted().ahead.read(s.Conn, b)
 }
 
 // peerLeft reports whether a handshake failed only because one side has closed the connection or waits no longer.

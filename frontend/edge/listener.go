@@ -48,6 +48,10 @@ type Listener struct {
 	max         int64
 	readTimeout time.Duration // of a request; a connection with a later deadline is idle
 	proxies     Proxies
+	anonymous   bool // balancers need not tell who their clients are
+	untrusted   untrustedProxy
+	ready       func() bool // nil: /readyz is the handler's business
+	readsAhead  bool
 	node        uint32
 	config      *tls.Config // nil: plain HTTP, or TLS that a wrapper of this listener adds
 	busiest     int64       // requests that can be handled at once
@@ -72,6 +76,7 @@ func NewListener(ln net.Listener, limits Limits, logger *slog.Logger) *Listener 
 	limits = limits.withDefaults()
 	return &Listener{
 		Listener: ln, logger: logger, max: int64(limits.Connections), busiest: int64(min(limits.Connections, limits.RequestsInFlight)), readTimeout: limits.ReadTimeout,
+		readsAhead: limits.sharesBuffers(),
 		handshakes: places.New(runtime.GOMAXPROCS(0)), closed: make(chan struct{}), conns: make(map[*conn]struct{}),
 	}
 }
@@ -138,13 +143,16 @@ func (l *Listener) accept() (net.Conn, error) {
 
 // adopt adds an accepted connection to the listener's open ones.
 func (l *Listener) adopt(c net.Conn) *conn {
-	own := &conn{raw: inspectedConn{Conn: c, listener: l}, listener: l, closed: make(chan struct{})}
+	own := &conn{raw: inspectedConn{Conn: c, listener: l}, listener: l, opened: time.Now(), closed: make(chan struct{})}
+	if l.readsAhead {
+		own.ahead.start = make([]byte, 0, readAheadBytes)
+	}
 	own.Conn = l.withProxyHeader(&own.raw)
 	if tcp, ok := c.RemoteAddr().(*net.TCPAddr); ok {
 		address := tcp.AddrPort().Addr().Unmap()
 		own.from, _ = address.Prefix(min(address.BitLen(), 64))
 	}
-	own.since.Store(time.Now().UnixNano())
+	own.since.Store(own.opened.UnixNano())
 	l.lock.Lock()
 	l.conns[own] = struct{}{}
 	l.lock.Unlock()
@@ -213,6 +221,10 @@ type conn struct {
 	from     netip.Prefix // an address, or with IPv6 the network that each customer has (RFC 6177)
 	until    atomic.Int64 // the read deadline that the server has set, in nanoseconds since 1970
 	since    atomic.Int64 // when it began to wait for its client, in nanoseconds since 1970; or handled, or replaced
+	opened   time.Time
+	ahead    readAhead
+	secured  bool        // TLS is above it
+	unread   atomic.Bool // the client may still be sending a request that has been refused
 	once     sync.Once
 	closed   chan struct{}
 }
@@ -237,6 +249,7 @@ func (c *conn) begin() bool {
 // end is called after that.
 func (c *conn) end() {
 	c.listener.handling.Add(-1)
+	c.ahead.begun = false
 	c.since.Store(time.Now().UnixNano())
 }
 
@@ -248,6 +261,9 @@ func (c *conn) accepted() *conn { return c }
 func (s *Secured) accepted() *conn { return s.turns.Conn.(*conn) }
 
 func (c *conn) Close() error {
+	if c.unread.Swap(false) && c.since.Load() != replaced {
+		c.linger()
+	}
 	c.once.Do(func() {
 		close(c.closed)
 		l := c.listener

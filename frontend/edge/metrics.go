@@ -109,7 +109,7 @@ func (m *Metrics) Watch(registerer prometheus.Registerer, l *Listener) error {
 		Name: "netbank_http_connections_shed_total", Help: "Connections closed because too many were open or being opened, by listener. If too many are open, a new one replaces one that waits for its client.", ConstLabels: labels,
 	}, func() float64 { return float64(l.Shed()) })
 	unannounced := prometheus.NewCounterFunc(prometheus.CounterOpts{
-		Name: "netbank_http_connections_unannounced_total", Help: "Connections from balancers (--proxy-from) closed because they had no PROXY protocol header, by listener.", ConstLabels: labels,
+		Name: "netbank_http_connections_unannounced_total", Help: "Connections from balancers (--proxy-from) closed because they had neither a PROXY protocol header nor X-Forwarded-For, by listener.", ConstLabels: labels,
 	}, func() float64 { return float64(l.Unannounced()) })
 	for _, c := range []prometheus.Collector{open, shed, unannounced} {
 		if err := registerer.Register(c); err != nil {

@@ -9,11 +9,11 @@ import (
 	proxyproto "github.com/pires/go-proxyproto"
 )
 
-// Mismatches counts the connections that broke because a listener and its balancer disagree about the PROXY protocol.
+// Mismatches counts the connections that broke because a listener and its balancer disagree about clients' addresses.
 // Connections that send nothing, as some health checks do, are not counted.
 type Mismatches struct {
 	Untrusted   uint64     // began with a header, but did not come from a trusted balancer
-	Unannounced uint64     // came from a trusted balancer, and began with something else
+	Unannounced uint64     // came from a trusted balancer, with neither a header nor X-Forwarded-For
 	From        netip.Addr // of the last one
 	At          time.Time
 }
@@ -25,7 +25,7 @@ func (l *Listener) Mismatches() Mismatches {
 	return l.mismatches
 }
 
-// inspectedConn compares the first bytes of a connection with what the listener expects from its address.
+// inspectedConn looks for a PROXY protocol header from an address that may send none.
 type inspectedConn struct {
 	net.Conn
 	listener *Listener
@@ -35,35 +35,33 @@ type inspectedConn struct {
 func (c *inspectedConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if !c.begun && n > 0 {
-		if c.begun = true; n >= len(proxyproto.SIGV2) {
-			c.listener.inspect(c.RemoteAddr(), bytes.HasPrefix(b[:n], proxyproto.SIGV2))
+		c.begun = true
+		if bytes.HasPrefix(b[:n], proxyproto.SIGV2) || bytes.HasPrefix(b[:n], []byte("PROXY ")) {
+			c.listener.sawHeader(addrOf(c.RemoteAddr()))
 		}
 	}
 	return n, err
 }
 
-func (l *Listener) inspect(remote net.Addr, header bool) {
-	tcp, ok := remote.(*net.TCPAddr)
-	if !ok || header == l.proxies.has(remote) {
+// sawHeader notes a connection that began with a PROXY protocol header.
+func (l *Listener) sawHeader(from netip.Addr) {
+	// A node without balancers may face the internet, and operators must not be advised to trust a stranger.
+	if l.proxies.contains(from) || len(l.proxies) == 0 && !private(from) {
 		return
 	}
-	from := tcp.AddrPort().Addr().Unmap().WithZone("")
-	if len(l.proxies) == 0 && !from.IsPrivate() && !from.IsLoopback() {
-		return // a node that faces the internet: operators must not be advised to trust a stranger
+	l.mismatch(from, true)
+	if _, due := l.warned.Due(time.Now(), time.Minute); due {
+		l.logger.Warn("edge: a connection began with a PROXY protocol header, but its address is not in --proxy-from; add it if it is your balancer's",
+			"listener", l.Addr().String(), "balancer", from.String())
 	}
-	now := time.Now()
+}
+
+func (l *Listener) mismatch(from netip.Addr, untrusted bool) {
 	l.lock.Lock()
-	if l.mismatches.From, l.mismatches.At = from, now; header {
+	defer l.lock.Unlock()
+	if l.mismatches.From, l.mismatches.At = from, time.Now(); untrusted {
 		l.mismatches.Untrusted++
 	} else {
 		l.mismatches.Unannounced++
-	}
-	l.lock.Unlock()
-	if !header {
-		return // refuse logs it
-	}
-	if _, due := l.warned.Due(now, time.Minute); due {
-		l.logger.Warn("edge: a connection began with a PROXY protocol header, but its address is not in --proxy-from; add it if it is your balancer's",
-			"listener", l.Addr().String(), "balancer", from.String())
 	}
 }

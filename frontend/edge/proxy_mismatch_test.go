@@ -16,5 +16,7 @@ func TestAListenerCountsConnectionsThatDoNotFitItsProxies(t *testing.T) {
 	f(request, 0, 0)
 	f(announced, 1, 0)
 	f(announced, 1, 0, "127.0.0.9")
-	f(request, 0, 1, "127.0.0.1")
+	f(header(t, 1, "203.0.113.7:4711")+request, 1, 0)
+	f(request, 0, 0, "127.0.0.1")
+	f(requestWith(closing), 0, 1, "127.0.0.1")
 }

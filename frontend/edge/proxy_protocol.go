@@ -1,10 +1,10 @@
 package edge
 
 import (
-	"errors"
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,9 +14,9 @@ import (
 // ProxiesMax is how many addresses and networks of balancers can be named.
 const ProxiesMax = 64
 
-// Proxies are the balancers that may tell who their clients are. Each of their connections begins with a header of the
-// PROXY protocol, version 2 (HAProxy Technologies, "The PROXY protocol", 2.2), which contains the client's address. TLS
-// can follow after it. No other client is trusted with this, and X-Forwarded-For is never read.
+// Proxies are the balancers that may tell who their clients are. Either a connection begins with a header of the PROXY
+// protocol, version 1 or 2 (HAProxy Technologies, "The PROXY protocol"), after which TLS can follow, or each of its requests
+// has X-Forwarded-For. No other client is trusted with this.
 type Proxies []netip.Prefix
 
 // ParseProxies reads addresses and networks, such as 10.0.0.7, 10.0.0.0/28 and fd00::/64.
@@ -47,48 +47,26 @@ func ParseProxies(all []string) (Proxies, error) {
 	return p, nil
 }
 
-func (p Proxies) has(a net.Addr) bool {
-	if len(p) == 0 {
-		return false
-	}
-	tcp, ok := a.(*net.TCPAddr)
-	if !ok {
-		return false
-	}
-	addr := tcp.AddrPort().Addr().Unmap().WithZone("")
-	for _, prefix := range p {
-		if prefix.Contains(addr) {
-			return true
-		}
-	}
-	return false
+func (p Proxies) contains(addr netip.Addr) bool {
+	return slices.ContainsFunc(p, func(prefix netip.Prefix) bool { return prefix.Contains(addr) })
 }
 
 // Trust sets the balancers that may tell who their clients are. It must be called before the first Accept.
 func (l *Listener) Trust(p Proxies) { l.proxies = p }
 
-// Unannounced returns how many connections from balancers were closed because they did not begin with a valid header.
+// Unannounced returns how many connections from balancers were closed because they did not tell who their clients are.
 func (l *Listener) Unannounced() uint64 { return l.unannounced.Load() }
 
 // withProxyHeader returns a connection that has the client's address if it comes from a balancer. The server's worker reads
 // the header, together with the first byte, so a silent balancer delays nobody else.
 func (l *Listener) withProxyHeader(c net.Conn) net.Conn {
-	if !l.proxies.has(c.RemoteAddr()) {
+	if !l.proxies.contains(addrOf(c.RemoteAddr())) {
 		return c
 	}
 	return &proxiedConn{
-		Conn: proxyproto.NewConn(c, proxyproto.WithPolicy(proxyproto.REQUIRE), proxyproto.ValidateHeader(versionTwo), proxyproto.SetReadHeaderTimeout(l.readTimeout)),
+		Conn: proxyproto.NewConn(c, proxyproto.WithPolicy(proxyproto.USE), proxyproto.SetReadHeaderTimeout(l.readTimeout)),
 		l:    l, from: c.RemoteAddr(),
 	}
-}
-
-var errVersionOne = errors.New("edge: version 1 of the PROXY protocol is not supported; use version 2")
-
-func versionTwo(h *proxyproto.Header) error {
-	if h.Version != 2 {
-		return errVersionOne
-	}
-	return nil
 }
 
 // proxiedConn is a connection from a balancer.
@@ -103,19 +81,19 @@ func (a *proxiedConn) Read(b []byte) (int, error) {
 	n, err := a.Conn.Read(b)
 	if !a.read {
 		a.read = true
-		if err != nil && a.Conn.ProxyHeader() == nil {
+		if err != nil && !peerLeft(err) && a.Conn.ProxyHeader() == nil {
 			a.l.refuse(a.from, err)
 		}
 	}
 	return n, err
 }
 
-// refuse counts a connection without a valid header, and logs it at most once a minute: if a balancer never sends the
-// header, none of its clients are served.
+// refuse counts a connection that does not tell who its client is, and logs it at most once a minute: if a balancer never
+// does, none of its clients are served.
 func (l *Listener) refuse(from net.Addr, why error) {
 	l.unannounced.Add(1)
 	if _, due := l.warned.Due(time.Now(), time.Minute); due {
-		l.logger.Warn("edge: closed a connection from a balancer that did not begin with a PROXY protocol header, version 2; configure the balancer to send it (HAProxy: send-proxy-v2), or remove its address from --proxy-from",
+		l.logger.Warn("edge: closed a connection from a balancer that did not tell the address of its client; configure the balancer to send X-Forwarded-For or the PROXY protocol (HAProxy: send-proxy-v2), or remove its address from --proxy-from",
 			"listener", l.Addr().String(), "balancer", from.String(), "error", why, "unannounced", l.unannounced.Load())
 	}
 }

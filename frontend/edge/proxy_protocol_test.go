@@ -87,7 +87,7 @@ func TestProxies_OthersCannotNameAClient(t *testing.T) {
 func TestProxies_ABalancerMustNameItsClient(t *testing.T) {
 	var logs bytes.Buffer
 	addr, ln := behind(t, slog.New(slog.NewTextHandler(&logs, nil)), "127.0.0.1")
-	for i, text := range []string{request, header(t, 1, "203.0.113.7:4711") + request, header(t, 2, "203.0.113.7:4711")[:20]} {
+	for i, text := range []string{requestWith(closing), "PROXY TCP4 nobody\r\n" + request, header(t, 2, "203.0.113.7:4711")[:20]} {
 		c, err := net.Dial("tcp", addr)
 		if err != nil {
 			t.Fatal(err)

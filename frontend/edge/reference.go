@@ -18,7 +18,7 @@ const NodesKnown = 32 * 32
 // answered, since only that node remembers the answer. The others are 40 bits of a hash of the connection's time and
 // number and the request's number, so it costs nothing unless it is needed. It is not a secret and identifies nobody.
 func Reference(ctx *fasthttp.RequestCtx) string {
-	h, node := mix(uint64(ctx.ConnTime().UnixNano())^bits.RotateLeft64(mix(ctx.ID()), 17)), uint32(0)
+	h, node := mix(uint64(connTime(ctx).UnixNano())^bits.RotateLeft64(mix(ctx.ID()), 17)), uint32(0)
 	if c, ok := ctx.Conn().(accepted); ok {
 		node = c.accepted().listener.node
 	}

@@ -21,9 +21,12 @@ type Limits struct {
 	RequestsInFlight int
 	// BodyBytes is the size of the largest request body; larger ones are answered 413. Default 16 KiB.
 	BodyBytes int
-	// HeaderBytes is the size of the largest request line and header together; larger ones are answered 431. Every
-	// connection that has sent something has a read buffer of this size. Default 8 KiB.
+	// HeaderBytes is the size of the largest request line and header together; larger ones are answered 431. Up to
+	// 8 KiB, every connection keeps a read buffer of this size. With more, it has one only during a request. Default 8 KiB.
 	HeaderBytes int
+	// OwnCookies is a part of the name of each cookie that the handler reads. Other cookies are dropped if a request would
+	// have more than FieldsMax fields with them. Default: none are dropped.
+	OwnCookies string
 	// ReadTimeout is how long a request may take from its first byte to its last, and how long a TLS handshake may
 	// take. Default 5 s.
 	ReadTimeout time.Duration
@@ -93,15 +96,16 @@ func NewServer(name string, handler fasthttp.RequestHandler, fail Fail, limits L
 	if fail == nil {
 		fail = func(ctx *fasthttp.RequestCtx, status int) { ctx.SetStatusCode(status) }
 	}
-	g := &middleware{handler: handler, fail: fail, inFlightMax: int64(limits.RequestsInFlight), age: limits.ConnectionAge, logger: logger}
+	g := &middleware{handler: handler, fail: fail, inFlightMax: int64(limits.RequestsInFlight), age: limits.ConnectionAge, ownCookies: limits.OwnCookies, logger: logger}
 	return &fasthttp.Server{
 		Handler:      g.serve,
-		ErrorHandler: func(ctx *fasthttp.RequestCtx, err error) { g.reject(ctx, StatusOf(err)) },
+		ErrorHandler: g.unreadable,
 		Logger:       serverLog{logger},
 		// Twice as many as the listener keeps, because those that are replaced take a moment to end. fasthttp must never
 		// refuse a connection itself: its refusal is plain text.
 		Concurrency:                  2 * limits.Connections,
 		ReadBufferSize:               limits.HeaderBytes,
+		ReduceMemoryUsage:            limits.sharesBuffers(),
 		WriteBufferSize:              AnswerBytes,
 		MaxRequestBodySize:           limits.BodyBytes,
 		ReadTimeout:                  limits.ReadTimeout,
@@ -139,21 +143,35 @@ type middleware struct {
 	inFlight    atomic.Int64
 	inFlightMax int64
 	age         time.Duration
+	ownCookies  string
 	logger      *slog.Logger
 }
 
 func (g *middleware) serve(ctx *fasthttp.RequestCtx) {
-	if c, ok := ctx.Conn().(accepted); ok {
-		if !c.accepted().begin() {
-			ctx.SetConnectionClose()
-			return
-		}
-		defer c.accepted().end()
-	}
 	if g.aged(ctx) {
 		defer ctx.SetConnectionClose()
 	}
-	if fields(&ctx.Request) > FieldsMax {
+	if a, ok := ctx.Conn().(accepted); ok {
+		c := a.accepted()
+		if !c.begin() {
+			ctx.SetConnectionClose()
+			return
+		}
+		defer c.end()
+		if c.listener.servedReadiness(ctx) {
+			return
+		}
+		if !c.identify(ctx) {
+			c.Close()
+			ctx.SetConnectionClose()
+			return
+		}
+	}
+	n := fields(&ctx.Request)
+	if n > FieldsMax && g.ownCookies != "" {
+		n -= dropForeignCookies(&ctx.Request.Header, g.ownCookies)
+	}
+	if n > FieldsMax {
 		g.reject(ctx, fasthttp.StatusRequestHeaderFieldsTooLarge)
 		return
 	}
@@ -176,6 +194,16 @@ func fields(r *fasthttp.Request) int {
 	return n
 }
 
+// unreadable answers a request that the server could not read.
+func (g *middleware) unreadable(ctx *fasthttp.RequestCtx, err error) {
+	status := StatusOf(err)
+	if c, ok := ctx.Conn().(accepted); ok && status == fasthttp.StatusRequestHeaderFieldsTooLarge {
+		c.accepted().ahead.restore(&ctx.Request)
+		c.accepted().unread.Store(true)
+	}
+	g.reject(ctx, status)
+}
+
 // reject answers a request that no handler may see, and closes its connection. fasthttp would use the request's memory for
 // another connection, which might then keep it. So the request gets new memory.
 func (g *middleware) reject(ctx *fasthttp.RequestCtx, status int) {
@@ -189,7 +217,16 @@ func (g *middleware) reject(ctx *fasthttp.RequestCtx, status int) {
 func (g *middleware) aged(ctx *fasthttp.RequestCtx) bool {
 	const shares = 256
 	most := g.age - g.age/4*time.Duration(mix(ctx.ConnID())%shares)/shares
-	return ctx.Time().Sub(ctx.ConnTime()) >= most
+	opened := connTime(ctx)
+	return !opened.IsZero() && ctx.Time().Sub(opened) >= most
+}
+
+// connTime returns when the request's connection was opened. A server that shares its buffers does not remember that.
+func connTime(ctx *fasthttp.RequestCtx) time.Time {
+	if c, ok := ctx.Conn().(accepted); ok {
+		return c.accepted().opened
+	}
+	return ctx.ConnTime()
 }
 
 // finish must be deferred, so that recover catches the handler's panic.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -76,22 +77,54 @@ func (c *checker) run() Checked {
 }
 
 // readiness runs all checks concurrently.
-func (p *port) readiness() Readiness {
-	out := Readiness{Ready: true, Checks: make([]Checked, len(p.checkers))}
-	done := make(chan struct{}, len(p.checkers))
-	for i, c := range p.checkers {
+func (p *port) readiness() Readiness { return runChecks(p.checkers) }
+
+func newCheckers(checks []Check) (all []*checker) {
+	for _, check := range checks {
+		all = append(all, &checker{Check: check})
+	}
+	return all
+}
+
+func runChecks(checkers []*checker) Readiness {
+	out := Readiness{Ready: true, Checks: make([]Checked, len(checkers))}
+	done := make(chan struct{}, len(checkers))
+	for i, c := range checkers {
 		go func() {
 			out.Checks[i] = c.run()
 			done <- struct{}{}
 		}()
 	}
-	for range p.checkers {
+	for range checkers {
 		<-done
 	}
 	for _, c := range out.Checks {
 		out.Ready = out.Ready && (c.OK || c.serves)
 	}
 	return out
+}
+
+// readyFresh is how long the result of the checks answers balancers on the public ports.
+const readyFresh = 100 * time.Millisecond
+
+// Ready returns a function that reports whether /readyz would answer 200. Anybody may cause calls of it, because it runs the
+// checks at most every readyFresh.
+func Ready(checks []Check) func() bool {
+	var (
+		checkers = newCheckers(checks)
+		lock     sync.Mutex
+		ready    bool
+		at       time.Time
+	)
+	return func() bool {
+		lock.Lock()
+		defer lock.Unlock()
+		if time.Since(at) >= readyFresh {
+			ready = runChecks(checkers).Ready
+			at = time.Now()
+		}
+		return ready
+	}
 }
 
 // live says that the process runs. It uses nothing that can block.

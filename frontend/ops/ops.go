@@ -182,7 +182,7 @@ func (p *port) routes() []route {
 	return []route{
 		{pattern: "GET /livez", handle: live},
 		{pattern: "GET /readyz", handle: p.ready},
-		{pattern: "GET /metrics", handle: p.scrape()},
+		{pattern: "GET /metrics", handle: scrape(p.Gatherer)},
 		{pattern: "GET /{$}", handle: p.nowPage},
 		{pattern: "GET /cluster", handle: p.clusterPage},
 		{pattern: "GET /scale", handle: p.scalePage},
@@ -263,10 +263,7 @@ func New(c Config) (http.Handler, error) {
 	if err := tokens.Check(); err != nil {
 		return nil, err
 	}
-	p := &port{Config: c, opened: time.Now(), changing: make(chan struct{}, 1), sessions: newSessions(c.Tokens)}
-	for _, check := range c.Checks {
-		p.checkers = append(p.checkers, &checker{Check: check})
-	}
+	p := &port{Config: c, opened: time.Now(), changing: make(chan struct{}, 1), sessions: newSessions(c.Tokens), checkers: newCheckers(c.Checks)}
 	var err error
 	if p.metrics, err = newMetrics(c.Registerer); err != nil {
 		return nil, err
@@ -300,8 +297,15 @@ func New(c Config) (http.Handler, error) {
 // tokenMin is how many characters a token must have.
 const tokenMin = 32
 
-func (p *port) scrape() http.HandlerFunc {
-	return promhttp.HandlerFor(p.Gatherer, promhttp.HandlerOpts{EnableOpenMetrics: true, MaxRequestsInFlight: ScrapesMax, Timeout: 5 * time.Second}).ServeHTTP
+// Metrics returns the handler of a port that serves /metrics and nothing else, to anybody who can reach it.
+func Metrics(g prometheus.Gatherer) http.Handler {
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /metrics", withDeadline(scrape(g)))
+	return mux
+}
+
+func scrape(g prometheus.Gatherer) http.HandlerFunc {
+	return promhttp.HandlerFor(g, promhttp.HandlerOpts{EnableOpenMetrics: true, MaxRequestsInFlight: ScrapesMax, Timeout: 5 * time.Second}).ServeHTTP
 }
 
 // withDeadline bounds the time of a call that should be quick.

@@ -165,18 +165,25 @@ type Link struct {
 // Message is any page that tells the customer something and leads on or back.
 type Message struct {
 	Frame
-	Tone       string // good, bad, wait or info: selects the sign next to the heading
-	Heading    string
-	Paragraphs []string
-	Line       *Line // nil if the page is not about a place in the waiting room
-	Order      *Order
-	Primary    *Link  // the one thing to do now
-	Also       *Link  // another thing to do; nil if there is none
-	Follow     string // what will happen by itself
-	Stay       *Link  // prevents that; nil if nothing happens by itself
-	Pace       *Link  // has the page look again less often, or more often; nil if it makes no difference
-	Hurried    bool   // the next page comes so soon that nobody finds Pace, or without it Stay, in time: that link has the focus
-	Cancel     *Form
+	Tone        string // good, bad, wait or info: selects the sign next to the heading
+	Heading     string
+	Paragraphs  []string
+	Translation *Translation // nil if the page has one language
+	Line        *Line        // nil if the page is not about a place in the waiting room
+	Order       *Order
+	Primary     *Link  // the one thing to do now
+	Also        *Link  // another thing to do; nil if there is none
+	Follow      string // what will happen by itself
+	Stay        *Link  // prevents that; nil if nothing happens by itself
+	Pace        *Link  // has the page look again less often, or more often; nil if it makes no difference
+	Hurried     bool   // the next page comes so soon that nobody finds Pace, or without it Stay, in time: that link has the focus
+	Cancel      *Form
+}
+
+// Translation is a message in a second language.
+type Translation struct {
+	Lang          Locale
+	Heading, Text string
 }
 
 // leaves reports whether the page goes elsewhere within seconds. Then it says so first.

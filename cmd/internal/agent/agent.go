@@ -122,6 +122,11 @@ func Run(ctx context.Context, c Config, logger *slog.Logger, ready func()) error
 	defer ls.close()
 	a.arrivals.listeners = []*edge.Listener{ls.customer, ls.partner.Listener}
 	defer a.close()
+	stopMetrics, err := a.serveMetrics()
+	if err != nil {
+		return err
+	}
+	defer stopMetrics()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // before close, which waits for the scaling loops: they must also end if a listener fails
 	// The operator port is open before the journal is, whose replay may take long. It answers in full even before there

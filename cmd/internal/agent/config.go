@@ -67,7 +67,7 @@ type Config struct {
 
 	PlannedOutages string `help:"File with planned outages, one JSON object per line, which the partner API announces. Can be changed while the node runs. See docs/customers.md. Default: none." type:"path" group:"Partner API:"`
 
-	ProxyFrom   []string      `help:"Balancers that send the client's address with the PROXY protocol, version 2: addresses or networks, separated by commas. Connections from them without that header are closed. Applies to customer pages and partner API. Default: none." group:"Balancers:"`
+	ProxyFrom   []string      `help:"Balancers and proxies that may tell the client's address, with the PROXY protocol (version 1 or 2) or X-Forwarded-For: addresses or networks, separated by commas. Their requests for customer pages must have one of the two. Default: none." group:"Balancers:"`
 	DrainNotice time.Duration `help:"How long balancers need to notice that a node is not ready any more. A node that is being stopped accepts connections for this long. At most 1m." default:"1s" group:"Balancers:"`
 
 	OperatorAddr      string `help:"Address of the operator port. With plain HTTP it must be on loopback; with --operator-cert it can be any address." default:"127.0.0.1:9090" group:"Operator port:"`
@@ -77,6 +77,7 @@ type Config struct {
 	OperatorCert      string `help:"Certificate of the operator port (PEM file). The port then uses TLS 1.3 and asks for client certificates." type:"path" group:"Operator port:"`
 	OperatorKey       string `help:"Private key of --operator-cert (PEM file)." type:"path" group:"Operator port:"`
 	OperatorCA        string `name:"operator-ca" help:"Certificate authority that signs operators' certificates (PEM file). Everybody with such a certificate can run all commands, unless --operator-token-file is given too." type:"path" group:"Operator port:"`
+	MetricsAddr       string `help:"Another address for /metrics alone, with plain HTTP and open to all who can reach it, such as 0.0.0.0:9091 in a Kubernetes pod. Default: none." group:"Operator port:"`
 
 	CoreConnection
 	CoreSeats     int   `help:"Maximum concurrent calls to the core (seats), 1 to 4096." default:"64" group:"Core banking system:"`
@@ -158,6 +159,9 @@ func (c *Config) check() error {
 		if _, port, err := net.SplitHostPort(addr); err != nil || port == "" { // without a port, the system would choose one
 			return usage("%s is %q; write host:port", flag, addr)
 		}
+	}
+	if _, port, err := net.SplitHostPort(c.MetricsAddr); c.MetricsAddr != "" && (err != nil || port == "") {
+		return usage("--metrics-addr is %q; write host:port", c.MetricsAddr)
 	}
 	if err := c.checkOperator(); err != nil {
 		return err

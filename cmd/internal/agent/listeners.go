@@ -6,7 +6,9 @@ import (
 	"net"
 	"syscall"
 
+	"netbank/frontend/customer"
 	"netbank/frontend/edge"
+	"netbank/frontend/ops"
 	"netbank/frontend/partner"
 )
 
@@ -39,6 +41,7 @@ func (a *Agent) listen() (*listeners, error) {
 		return nil, usage("--proxy-from: %w", err)
 	}
 	a.customerLimits, a.partnerLimits, a.filesNote = connectionLimits()
+	a.customerLimits = customer.Limits(a.customerLimits)
 	var d listeners
 	if d.customer, err = edge.Listen(c.CustomerAddr, a.customerLimits, a.logger); err != nil {
 		return nil, listenError("--customer-addr", err)
@@ -57,5 +60,30 @@ func (a *Agent) listen() (*listeners, error) {
 	}
 	d.customer.Trust(proxies)
 	d.partner.Trust(proxies)
+	d.partner.AllowUnannounced()
 	return &d, nil
+}
+
+// serveMetrics opens the port of --metrics-addr, if there is one, and returns what closes it.
+func (a *Agent) serveMetrics() (stop func(), err error) {
+	if a.config.MetricsAddr == "" {
+		return func() {}, nil
+	}
+	l, err := net.Listen("tcp", a.config.MetricsAddr)
+	if err != nil {
+		return nil, listenError("--metrics-addr", fmt.Errorf("bank: cannot listen on %s: %w", a.config.MetricsAddr, err))
+	}
+	port := ops.Serve(l, nil, a.logger)
+	port.Handle(ops.Metrics(a.registry))
+	return port.Close, nil
+}
+
+// proxyAdvice says that customers seem to come through a proxy that is not trusted, if they do.
+func (a *Agent) proxyAdvice() (advice []string) {
+	for _, l := range a.arrivals.listeners {
+		if text := l.ProxyAdvice(); text != "" {
+			advice = append(advice, text)
+		}
+	}
+	return advice
 }

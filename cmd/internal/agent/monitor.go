@@ -28,7 +28,7 @@ type arrivals struct {
 // countVisits wraps the handler of the customer pages. Only pages of payments count: monitoring may ask for others.
 func (t *arrivals) countVisits(next fasthttp.RequestHandler) fasthttp.RequestHandler {
 	return func(ctx *fasthttp.RequestCtx) {
-		if bytes.HasPrefix(ctx.Path(), []byte("/pay/")) {
+		if bytes.HasPrefix(ctx.Path(), []byte("/pay/")) && !ctx.IsHead() {
 			t.visits.Add(1)
 		}
 		next(ctx)

@@ -46,7 +46,7 @@ func (a *Agent) openOperator(ctx context.Context) error {
 		Tokens: func() ops.Tokens { return *a.tokens.Load() }, ClientCertificates: c.OperatorCert != "", Checks: a.checks(), Version: c.Version, BankName: c.BankName, Logger: a.logger,
 		Search: a.node, Partners: a.node, Webhooks: &a.hookHistory,
 		Extra: c.Lab.Operator, Backup: a.backup, LeaderAdvice: a.rekeyAdvice, Advice: func() []string {
-			return slices.Concat(a.coreAdvice(), a.gatewayAdvice(), a.certificateAdvice(), a.joinTokenAdvice(), a.sheddingAdvice())
+			return slices.Concat(a.coreAdvice(), a.gatewayAdvice(), a.certificateAdvice(), a.joinTokenAdvice(), a.sheddingAdvice(), a.proxyAdvice())
 		},
 	})
 	if err != nil {

@@ -62,6 +62,17 @@ func (a *Agent) checks() []ops.Check {
 	return checks
 }
 
+// answerReadiness lets balancers check the ports to which they send customers and partners.
+func (a *Agent) answerReadiness(d *listeners) {
+	passes := ops.Ready(a.checks())
+	ready := func() bool {
+		a.arrivals.checks.Add(1)
+		return passes()
+	}
+	d.customer.AnswerReadiness(ready)
+	d.partner.AnswerReadiness(ready)
+}
+
 // left returns membership.LocalStatus.Left.
 func (a *Agent) left() *int64 {
 	n, known := a.drainState.remaining(a.config.DrainNotice)

@@ -121,7 +121,7 @@ func (c Config) workerArgs(slot int, token string) ([]string, error) {
 	c.OperatorAddr, errs[2] = addr(c.OperatorAddr, 2)
 	c.DataDir, c.Role, c.JoinTokenFile = "", peer.Worker.String(), token // its identity ends with it
 	c.PeerAddr, c.PeerAdvertise, c.OperatorAdvertise, c.BootstrapExpect, c.Join, c.AcceptClock = "", "", "", 0, nil, false
-	c.Scaling = Scaling{}
+	c.Scaling, c.MetricsAddr = Scaling{}, ""
 	return append(append([]string{}, c.Again...), flagsOf(reflect.ValueOf(c))...), errors.Join(errs[:]...)
 }
 

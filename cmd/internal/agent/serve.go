@@ -79,6 +79,7 @@ func (a *Agent) serve(ctx context.Context, d *listeners, ready func()) error {
 		d.customer.Number(uint32(a.member.ID()))
 		d.partner.Number(uint32(a.member.ID()))
 	}
+	a.answerReadiness(d)
 	a.drainState.open(d.customer, d.partner)
 	group.Go(serve(edge.NewServer("customer", handler, pages.Fail, a.customerLimits, a.logger), d.customer))
 	group.Go(serve(a.api.Server(a.partnerLimits), d.partner))
@@ -95,7 +96,7 @@ func (a *Agent) serve(ctx context.Context, d *listeners, ready func()) error {
 		a.logger.Warn("bank: " + a.filesNote)
 	}
 	if c.hidesCustomers() {
-		a.logger.Warn("bank: all customers seem to have the address of the balancer at which their TLS ends, so wrong sign-ins are not counted by address; let it send the PROXY protocol, version 2, and name it in --proxy-from")
+		a.logger.Warn("bank: all customers seem to have the address of the balancer at which their TLS ends, so wrong sign-ins are not counted by address; let it send X-Forwarded-For or the PROXY protocol, and name it in --proxy-from")
 	}
 	a.open.Store(true)
 	ready()
