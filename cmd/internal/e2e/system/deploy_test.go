@@ -519,6 +519,9 @@ func TestDeployedManifestsFitTogether(t *testing.T) {
 				t.Errorf("%s: a node is asked whether it is ready, and ends by itself when it cannot go on", name)
 			}
 			knownFlags(t, name, strings.Join(c.Args, "\n"))
+			if !slices.Contains(c.Args, "--metrics-addr=0.0.0.0:9091") || !bytes.Contains(all[name].text, []byte("{name: metrics, containerPort: 9091}")) {
+				t.Errorf("%s has no port that Prometheus can scrape", name)
+			}
 			for _, arg := range c.Args {
 				if target, ok := strings.CutPrefix(arg, "--scale-kubernetes=deployments/"); ok && all["Deployment/"+target].Kind == "" {
 					t.Errorf("%s scales %s, which there is not", name, target)

@@ -25,6 +25,8 @@ type hand struct {
 	*rig
 	door    string // the node's address for customers
 	cookies map[string]string
+	from    net.IP      // nil: any
+	header  http.Header // of every request
 }
 
 // shown is a page, and where it led if nobody followed.
@@ -53,6 +55,7 @@ func (h *hand) send(method, address string, form url.Values) (*shown, error) {
 	if err != nil {
 		return nil, err
 	}
+	maps.Copy(req.Header, h.header)
 	for name, value := range h.cookies {
 		req.AddCookie(&http.Cookie{Name: name, Value: value})
 	}
@@ -61,7 +64,7 @@ func (h *hand) send(method, address string, form url.Values) (*shown, error) {
 		req.Header.Set("Origin", h.demo.Customer.URL)
 	}
 	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, network, h.door)
+		return (&net.Dialer{LocalAddr: &net.TCPAddr{IP: h.from}}).DialContext(ctx, network, h.door)
 	}}
 	defer transport.CloseIdleConnections()
 	resp, err := (&http.Client{Transport: transport, Timeout: 30 * time.Second, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}).Do(req)

@@ -264,6 +264,7 @@ func TestNoRequestFails_NodesComeAndGoBehindHAProxy(t *testing.T) {
 func TestWithoutAMajority_HAProxyLeadsToTheBanksOwnPages(t *testing.T) {
 	p := newProxied(t, 10)
 	defer p.explainFailure()
+	p.checkLargeHeaders(p.dev.CustomerAddr) // here, because a cluster of its own would take seconds
 	order := p.rig.order("open", nil)
 	left := p.nodes[0]
 	for _, n := range p.nodes[1:] {

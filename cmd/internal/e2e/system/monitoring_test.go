@@ -21,6 +21,7 @@ func promtool(t *testing.T, args ...string) {
 }
 
 func TestDeployedAlertsFireAndEndAsTheirTestsSay(t *testing.T) {
+	promtool(t, "check", "config", "--syntax-only", deployed(t, "prometheus", "prometheus.yml"))
 	promtool(t, "check", "rules", deployed(t, "prometheus", "alerts.yaml"))
 	promtool(t, "test", "rules", deployed(t, "prometheus", "alerts_test.yaml"), deployed(t, "prometheus", "alerts_daily_test.yaml"))
 }

@@ -1,0 +1,150 @@
+package system
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"netbank/bench/ports"
+	"netbank/session"
+)
+
+// otherSites returns cookies of the bank's other sites that take about so many KiB.
+func otherSites(kib int) map[string]string {
+	all := make(map[string]string)
+	for i := range 4 * kib {
+		all[fmt.Sprintf("site%03d", i)] = strings.Repeat("x", 246)
+	}
+	return all
+}
+
+// checkLargeHeaders pays at a balancer's door with 32 KiB of cookies, and is led back with more.
+func (r *rig) checkLargeHeaders(door string) {
+	t := r.t
+	t.Helper()
+	order, who, h := r.order("cookies", nil), r.demo.Customers[0], r.hand(door)
+	for kib, back := range map[int]string{48: `class="go" href="http`, 100: "history.back()"} { // the node's page, and the balancer's
+		h.cookies = otherSites(kib)
+		if p := h.open(order.Link); p.Status/100 != 4 || !regexp.MustCompile(`(?s)Delete the cookies.*返回|清除.*Delete the cookies`).Match(p.Body) || !strings.Contains(string(p.Body), back) {
+			t.Errorf("%d KiB of cookies: %d %s", kib, p.Status, p.Body)
+		}
+	}
+	h.cookies = otherSites(32)
+	action, form := h.toCode(order.Link, who)
+	h.goOn(http.MethodPost, action, typed(form, codeOf(t, who, 0)))
+	r.await("the payment with 32 KiB of cookies", func() bool { return r.stands(order.PaymentID) == "ACSC" })
+}
+
+// startNginx runs nginx with the files of deploy/nginx, in which only addresses, names and paths are replaced.
+func (r *rig) startNginx(replace ...string) (partners bool) {
+	t, dir := r.t, r.t.TempDir()
+	t.Helper()
+	write := func(name, text string) string {
+		path := filepath.Join(dir, name)
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return path
+	}
+	include := func(name string) string {
+		return "include " + write(name, strings.NewReplacer(replace...).Replace(read(t, deployed(t, "nginx", name)))) + ";\n"
+	}
+	main := "daemon off; master_process off; pid nginx.pid; error_log stderr;\nevents {}\nhttp {\naccess_log off;\n"
+	for _, kind := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
+		main += kind + "_temp_path " + kind + ";\n"
+	}
+	main += include("customers.conf") + "}\n"
+	for _, module := range []string{"/usr/local/lib/nginx/modules/ngx_stream_module.so", "/usr/lib/nginx/modules/ngx_stream_module.so"} {
+		if _, err := os.Stat(module); err == nil && !partners {
+			main, partners = "load_module "+module+";\n"+main+include("partners.conf"), true
+		}
+	}
+	nginx := start(t, tool(t, "nginx"), r.log("nginx"), "-p", dir, "-c", write("nginx.conf", main))
+	r.await("nginx", func() bool { return r.answers(r.demo.Customer.URL + "/readyz") }, nginx)
+	return partners
+}
+
+// One node behind a real nginx, whose other two nodes are down.
+func TestBehindNginx_CustomersPayAndAreToldApart(t *testing.T) {
+	tool(t, "nginx")
+	r := prepare(t, 10, "fixed:1ms")
+	addr := ports.ForTest(t, 5).Addrs
+	node, secure, partnerDoor, down, metrics := addr[0], addr[1], addr[2], addr[3], addr[4]
+	pki := func(name string) string { return filepath.Join(r.dev.DataDir, "pki", name) }
+	r.dev.BehindAddr = node
+	r.bankArgs = []string{"--proxy-from=127.0.0.1", "--customer-cert=" + pki("server.pem"), "--customer-key=" + pki("server-key.pem"), "--metrics-addr=" + metrics}
+	r.open()
+	door := r.dev.CustomerAddr
+	partners := r.startNginx(
+		"10.0.0.1:8080", node, "10.0.0.1:8443", r.dev.PartnerAddr, "10.0.0.2:8080", down, "10.0.0.3:8080", down, "10.0.0.2:8443", down, "10.0.0.3:8443", down,
+		"listen 443 ssl http2;", "listen "+secure+" ssl http2; listen "+door+";", "listen 8443;", "listen "+partnerDoor+";", "node.netbank.internal", "localhost",
+		"/etc/nginx/netbank/pay.pem", pki("server.pem"), "/etc/nginx/netbank/pay-key.pem", pki("server-key.pem"), "/etc/nginx/netbank/operators-ca.pem", pki("ca.pem"),
+	)
+
+	// One client guesses, and claims another address each time.
+	guesser, neighbour := r.hand(door), r.hand(door)
+	guesser.from, neighbour.from = net.IPv4(127, 0, 0, 2), net.IPv4(127, 0, 0, 3)
+	shutOut := func(h *hand, n int) bool {
+		h.header = http.Header{"X-Forwarded-For": {fmt.Sprintf("198.51.100.%d, 127.0.0.1", n)}}
+		p := h.tries(http.MethodPost, "/sign-in", map[string][]string{"username": {fmt.Sprint("nobody", n)}, "password": {"not the password"}})
+		return strings.Contains(p.location, "why=address")
+	}
+	n := 0
+	for ; !shutOut(guesser, n); n++ {
+		if n == 2*session.AddressFailuresMax {
+			t.Fatalf("%d wrong sign-ins from one address are not refused", n)
+		}
+	}
+	if n < session.AddressFailuresMax || shutOut(neighbour, n) {
+		t.Errorf("after %d wrong sign-ins of one client, another is shut out", n)
+	}
+
+	r.checkLargeHeaders(door)
+	if p := neighbour.tries(http.MethodHead, r.order("head", nil).Link, nil); p.Status != http.StatusOK {
+		t.Errorf("HEAD: %d", p.Status)
+	}
+
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM([]byte(read(t, pki("ca.pem"))))
+	client := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, ForceAttemptHTTP2: true}}
+	defer client.CloseIdleConnections()
+	f := func(url string, kib, status int, want string) {
+		t.Helper()
+		req, _ := http.NewRequest(http.MethodGet, url, nil)
+		for name, value := range otherSites(kib) {
+			req.AddCookie(&http.Cookie{Name: name, Value: value})
+		}
+		resp, err := client.Do(req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		if body, _ := io.ReadAll(resp.Body); resp.StatusCode != status || !strings.Contains(resp.Proto+" "+string(body), want) {
+			t.Errorf("%s: %s %s %.200s", url, resp.Proto, resp.Status, body)
+		}
+	}
+	f("https://"+secure+"/sign-in", 32, 200, "HTTP/2.0")
+	// Health checks come with neither a client's address nor a certificate.
+	f("https://"+node+"/readyz", 0, 200, "ok\n")
+	f("https://"+r.dev.PartnerAddr+"/readyz", 0, 200, "ok\n")
+	f("http://"+metrics+"/metrics", 0, 200, `netbank_http_connections_unannounced_total{listener="customer"} 0`)
+	f("http://"+metrics+"/api/v1/status", 0, 404, "")
+	if partners {
+		f("https://"+partnerDoor+"/discovery/status", 0, 200, "{")
+	} else {
+		t.Log("partners.conf is not tested, because nginx has no stream module (Debian: libnginx-mod-stream)")
+	}
+	if report := r.audit(); report.Settled != 1 {
+		t.Errorf("%d payments were settled", report.Settled)
+	}
+	r.bank.kill()
+	f("https://"+secure+"/sign-in", 0, 502, "do not pay in another way yet")
+}
