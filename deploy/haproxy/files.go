@@ -18,3 +18,8 @@ var Refusal []byte
 //
 //go:embed 502.http
 var Broken []byte
+
+// TooLarge is 431.http, the answer to customers whose headers HAProxy cannot pass on.
+//
+//go:embed 431.http
+var TooLarge []byte

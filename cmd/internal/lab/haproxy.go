@@ -61,8 +61,8 @@ func (d *Dev) haproxy(note func(string, ...any)) (*child, error) {
 	if err != nil {
 		return nil, err
 	}
-	config, refusal, broken := d.path("haproxy.cfg"), d.path("503.http"), d.path("502.http")
-	for path, text := range map[string][]byte{config: haproxy.Config, refusal: haproxy.Refusal, broken: haproxy.Broken} {
+	config, refusal, broken, tooLarge := d.path("haproxy.cfg"), d.path("503.http"), d.path("502.http"), d.path("431.http")
+	for path, text := range map[string][]byte{config: haproxy.Config, refusal: haproxy.Refusal, broken: haproxy.Broken, tooLarge: haproxy.TooLarge} {
 		if err := os.WriteFile(path, text, 0o600); err != nil {
 			return nil, fmt.Errorf("lab: %w", err)
 		}
@@ -70,6 +70,7 @@ func (d *Dev) haproxy(note func(string, ...any)) (*child, error) {
 	port := func(door int) string { return strconv.Itoa(d.NodePort + door) }
 	env := []string{
 		"NETBANK_CUSTOMERS=" + d.CustomerAddr, "NETBANK_PARTNERS=" + d.PartnerAddr, "NETBANK_SOCKET=" + d.haproxySocket(), "NETBANK_503=" + refusal, "NETBANK_502=" + broken,
+		"NETBANK_431=" + tooLarge,
 		"NETBANK_CUSTOMER_PORT=" + port(0), "NETBANK_PARTNER_PORT=" + port(1), "NETBANK_OPERATOR_PORT=" + port(2),
 	}
 	for i, m := range d.members()[:d.Nodes] {

@@ -213,7 +213,7 @@ func TestDeployedHAProxyConfigurationIsValid(t *testing.T) {
 	whole := maps.Clone(base)
 	maps.Copy(whole, map[string]string{
 		"COORDINATOR_2": "10.0.0.2", "COORDINATOR_3": "10.0.0.3", "COORDINATOR_4": "10.0.0.4", "COORDINATOR_5": "10.0.0.5", "USER": "root", "CUSTOMERS_CRT": both, "CHECK_PEM": both, "CHECK_CA": r.demo.Path(r.demo.Partner.CA),
-		"502": deployed(t, "haproxy", "502.http"),
+		"502": deployed(t, "haproxy", "502.http"), "431": deployed(t, "haproxy", "431.http"),
 	})
 	for name, variables := range map[string]map[string]string{"one coordinator": base, "five, with TLS": whole} {
 		cmd := exec.Command(haproxy, "-c", "-f", deployed(t, "haproxy", "haproxy.cfg"))

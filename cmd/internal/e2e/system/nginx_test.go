@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -31,10 +30,11 @@ func (r *rig) checkLargeHeaders(door string) {
 	t := r.t
 	t.Helper()
 	order, who, h := r.order("cookies", nil), r.demo.Customers[0], r.hand(door)
-	for kib, back := range map[int]string{48: `class="go" href="http`, 100: "history.back()"} { // the node's page, and the balancer's
-		h.cookies = otherSites(kib)
-		if p := h.open(order.Link); p.Status/100 != 4 || !regexp.MustCompile(`(?s)Delete the cookies.*返回|清除.*Delete the cookies`).Match(p.Body) || !strings.Contains(string(p.Body), back) {
-			t.Errorf("%d KiB of cookies: %d %s", kib, p.Status, p.Body)
+	h.cookies = otherSites(64)
+	p := h.open(order.Link)
+	for _, want := range []string{"Delete the cookies", "返回商户", `class="go" href="http`} {
+		if p.Status != http.StatusRequestHeaderFieldsTooLarge || !strings.Contains(string(p.Body), want) {
+			t.Fatalf("with 64 KiB of cookies: %d %s", p.Status, p.Body)
 		}
 	}
 	h.cookies = otherSites(32)
@@ -132,6 +132,7 @@ func TestBehindNginx_CustomersPayAndAreToldApart(t *testing.T) {
 		}
 	}
 	f("https://"+secure+"/sign-in", 32, 200, "HTTP/2.0")
+	f("http://"+door+"/sign-in", 100, 431, "返回 · Go back")
 	// Health checks come with neither a client's address nor a certificate.
 	f("https://"+node+"/readyz", 0, 200, "ok\n")
 	f("https://"+r.dev.PartnerAddr+"/readyz", 0, 200, "ok\n")
