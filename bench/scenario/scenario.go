@@ -29,7 +29,7 @@ type Scenario struct {
 
 // Scenarios returns all scenarios in the recommended reading order.
 func Scenarios() []*Scenario {
-	return []*Scenario{singleScenario(), throughputConfirm(), throughputExpress(), statusFlood(), signInStorm(), overload(), coreWeather(), singlesDay2010(), waitingRoom(), soak(), replicated(), pageViews(), failover(), rolling(), scaleOut(), campaign(), generatorScenario()}
+	return []*Scenario{singleScenario(), throughputConfirm(), throughputExpress(), statusFlood(), signInStorm(), busyMachine(), overload(), coreWeather(), singlesDay2010(), waitingRoom(), soak(), replicated(), pageViews(), failover(), rolling(), scaleOut(), campaign(), generatorScenario()}
 }
 
 // Find returns the scenario with a name.

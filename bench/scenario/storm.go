@@ -62,31 +62,11 @@ func (b *bench) signInStorm(ctx context.Context) error {
 		name    string
 		signIns float64
 	}{{"quiet-before", 0}, {"storm", storm * raw}, {"quiet-after", 0}} {
-		b.Do(part.name)
-		phases := []report.Phase{{
-			Name: "confirm-" + part.name, What: "payments confirmed by customers who are signed in", Server: "bank", Unit: "payments", RequestsEach: requestsEach[people.Confirm], OfferedPerSecond: stormConfirmations,
-		}}
-		jobs := []people.Job{{
-			Kind: people.Confirm, Curve: load.Constant(stormConfirmations), WarmUp: b.warmUp(), Measure: b.measure(), Grace: overloadGrace, SLO: confirmObjective, Connections: b.Connections,
-		}}
-		if part.signIns > 0 {
-			phases = append(phases, report.Phase{
-				Name: "sign-in-" + part.name, What: "people who open a payment's link and sign in", Server: "bank", Unit: "sign-ins", RequestsEach: requestsEach[people.SignIn], OfferedPerSecond: part.signIns,
-			})
-			jobs = append(jobs, people.Job{
-				Kind: people.SignIn, Curve: load.Constant(part.signIns), WarmUp: b.warmUp(), Measure: b.measure(), CoolDown: signInObjective, Grace: overloadGrace, SLO: signInObjective, Connections: customerConnections,
-				Trace: true,
-			})
-		}
-		var began time.Time
-		b.onStart = func() { began = time.Now() }
-		outcomes, err := b.together(ctx, phases, jobs)
+		got, err := b.confirmAndSignIn(ctx, part.name, part.signIns, func() {})
 		if err != nil {
 			return err
 		}
-		if part.signIns > 0 {
-			rate = signInRate(outcomes[1].SignIns, began)
-		}
+		rate = max(rate, got)
 	}
 	b.beforeAndAfter("confirm", "storm", "p99 of confirmations in the storm", "The longest wait of 99 % of the customers who confirmed, while twenty times as many people signed in as passwords can be checked.")
 	b.headline(report.Headline{
@@ -95,6 +75,37 @@ func (b *bench) signInStorm(ctx context.Context) error {
 	})
 	b.note("A password hash is argon2id with %d MiB, %d passes and %d lane, as in the product.", argonKiB>>10, argonPasses, argonLanes)
 	return b.audit(ctx, "")
+}
+
+// confirmAndSignIn measures steady confirmations beside this many sign-ins a second, and returns the rate of those that
+// succeeded. It calls onStart when the customers are prepared.
+func (b *bench) confirmAndSignIn(ctx context.Context, name string, signIns float64, onStart func()) (float64, error) {
+	b.Do(name)
+	phases := []report.Phase{{
+		Name: "confirm-" + name, What: "payments confirmed by customers who are signed in", Server: "bank", Unit: "payments", RequestsEach: requestsEach[people.Confirm], OfferedPerSecond: stormConfirmations,
+	}}
+	jobs := []people.Job{{
+		Kind: people.Confirm, Curve: load.Constant(stormConfirmations), WarmUp: b.warmUp(), Measure: b.measure(), Grace: overloadGrace, SLO: confirmObjective, Connections: b.Connections,
+	}}
+	if signIns > 0 {
+		phases = append(phases, report.Phase{
+			Name: "sign-in-" + name, What: "people who open a payment's link and sign in", Server: "bank", Unit: "sign-ins", RequestsEach: requestsEach[people.SignIn], OfferedPerSecond: signIns,
+		})
+		jobs = append(jobs, people.Job{
+			Kind: people.SignIn, Curve: load.Constant(signIns), WarmUp: b.warmUp(), Measure: b.measure(), CoolDown: signInObjective, Grace: overloadGrace, SLO: signInObjective, Connections: customerConnections,
+			Trace: true,
+		})
+	}
+	var began time.Time
+	b.onStart = func() {
+		onStart()
+		began = time.Now()
+	}
+	outcomes, err := b.together(ctx, phases, jobs)
+	if err != nil || signIns == 0 {
+		return 0, err
+	}
+	return signInRate(outcomes[1].SignIns, began), nil
 }
 
 // signInRate returns the rate of sign-ins from the start of a storm until the last one succeeded. It counts all

@@ -97,9 +97,9 @@ func (s *sampler) addNodes(second *verdict.Second, members []Member) {
 		if !known {
 			continue
 		}
-		t := verdict.Trouble{Node: m.ID, Counters: m.Activity.Since(before), SignInsWait: m.Activity.SignInsWait}
+		t := verdict.Trouble{Node: m.ID, Counters: m.Activity.Since(before), SignInsWait: m.Activity.SignInsWait, SignInsStarved: m.Activity.SignInsStarved}
 		second.Visits, second.Checks = second.Visits+t.Visits, second.Checks+t.Checks
-		if (t.SignInsRefused+t.Untrusted+t.Unannounced > 0 || t.SignInsWait) && len(second.Troubles) < verdict.NodesMax {
+		if (t.SignInsRefused+t.Untrusted+t.Unannounced > 0 || t.SignInsWait || t.SignInsStarved) && len(second.Troubles) < verdict.NodesMax {
 			second.Troubles = append(second.Troubles, t)
 		}
 		if m.Activity.Shedding && second.Bottleneck == "" {

@@ -124,6 +124,12 @@ var catalogue = map[Cause]entry{
 		translated{"Add workers with `netbank scale out 2 --for 2h --reason \"sign-ins\"`. If the sign-ins are an attack, block their addresses at the balancer.", "请用 `netbank scale out 2 --for 2h --reason \"sign-ins\"` 增加工作节点。如果这些登录是攻击，请在负载均衡器上封禁其地址。"},
 		translated{"A higher level: the core is not the cause.", "提高档位：原因不在核心系统。"},
 	},
+	SignInsStarved: {
+		translated{"other programs slow down sign-ins on {nodes}", "{nodes} 上的其他程序拖慢了登录"},
+		translated{"On {nodes}, other programs take the processors, so that checking a password takes a second or more.", "{nodes} 的处理器被其他程序占用，校验一个密码需要一秒以上。"},
+		translated{"Find them with `top`, and stop them. `netbank node drain NODE --reason \"busy\"` keeps customers away meanwhile.", "请用 `top` 找出并停止这些程序。在此期间可用 `netbank node drain NODE --reason \"busy\"` 将客户引开。"},
+		translated{"A higher level: the core is not the cause.", "提高档位：原因不在核心系统。"},
+	},
 	NodeCutOff: {
 		translated{"{nodes} cannot reach the core", "{nodes} 无法连接核心系统"},
 		translated{"Payments at {nodes} are refused. Other nodes reach the core.", "{nodes} 上的支付被拒绝。其他节点可以连接核心系统。"},

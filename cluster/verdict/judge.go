@@ -41,6 +41,7 @@ func Judge(now time.Time, seconds []Second, facts Facts, previous Verdict) Verdi
 	j.inWindows(proxyRule(ProxyUntrusted, 1, func(t *Trouble) int { return t.Untrusted }))
 	j.inWindows(proxyRule(ProxyMissing, few, func(t *Trouble) int { return t.Unannounced })) // one may be a person on the balancer's machine
 	j.inWindows(partnerFlood)
+	j.inWindows(signInsStarved)
 	j.inWindows(signInStorm)
 	j.add(j.failingStreak())
 	j.add(j.trafficStopped(previous))
@@ -237,6 +238,15 @@ func signInStorm(w window) Finding {
 	}
 	nodes, _, _ := w.troubled(func(t *Trouble) int { return t.SignInsRefused + count(t.SignInsWait) })
 	return Finding{Level: failingIf(paying >= few && w.sum(decided) == 0), Cause: SignInStorm, Count: max(refused, paying), Nodes: nodes}
+}
+
+// signInsStarved finds nodes whose password checks have had too little processor time for half of the time.
+func signInsStarved(w window) Finding {
+	nodes, seconds, _ := w.troubled(func(t *Trouble) int { return count(t.SignInsStarved) })
+	if 2*seconds < max(len(w), shortWindow) {
+		return Finding{}
+	}
+	return Finding{Level: Degraded, Cause: SignInsStarved, Nodes: nodes}
 }
 
 func count(b bool) int {

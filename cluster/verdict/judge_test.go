@@ -126,6 +126,7 @@ func TestAnIncidentIsNamedWithin15SecondsAndEndsWithinAMinute(t *testing.T) {
 	f("a dead worker", 20, fact(func(f *Facts) { f.Down = []uint32{4} }), Finding{Level: Degraded, Cause: NodeDown, Nodes: []uint32{4}})
 	f("a sign-in storm", 20, trouble(Trouble{Node: 4, Counters: Counters{SignInsRefused: 50}}), Finding{Level: Degraded, Cause: SignInStorm, Nodes: []uint32{4}})
 	f("sign-ins wait", 20, trouble(Trouble{Node: 1, SignInsWait: true}), Finding{Level: Degraded, Cause: SignInStorm, Nodes: []uint32{1}})
+	f("sign-ins starve", 20, trouble(Trouble{Node: 1, SignInsStarved: true}), Finding{Level: Degraded, Cause: SignInsStarved, Nodes: []uint32{1}})
 	f("a line for sign-ins", 20, lined(BottleneckSignIn), Finding{Level: Degraded, Cause: SignInStorm})
 	f("a line for processors", 20, lined(BottleneckNodes), Finding{Level: Degraded, Cause: NodesOverloaded})
 	f("a line for the core", 500, lined(BottleneckCore), Finding{Level: Degraded, Cause: AtCapacity})

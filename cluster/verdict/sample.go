@@ -118,7 +118,8 @@ func (c Counters) Since(earlier Counters) Counters {
 type Trouble struct {
 	Node uint32 `json:"node"`
 	Counters
-	SignInsWait bool `json:"signInsWait,omitempty"` // for a second or more
+	SignInsWait    bool `json:"signInsWait,omitempty"` // for a second or more
+	SignInsStarved bool `json:"signInsStarved,omitempty"`
 }
 
 // Facts are what holds now, besides the figures.
@@ -146,4 +147,6 @@ type NodeReport struct {
 	Counters
 	SignInsWait bool `json:"signInsWait,omitempty"` // for a second or more
 	Shedding    bool `json:"shedding,omitempty"`    // it refuses new payments to spare its processors
+	// SignInsStarved says that other programs leave too little processor time for checking passwords.
+	SignInsStarved bool `json:"signInsStarved,omitempty"`
 }

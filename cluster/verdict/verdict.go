@@ -30,15 +30,16 @@ const (
 	ClassClosed     Cause = "class-closed" // Name is the class
 	Maintenance     Cause = "maintenance"  // a plan stops all payments; Name is the plan
 	BankFull        Cause = "bank-full"
-	CoreErrors      Cause = "core-errors"     // Count of Total payments in Seconds; Name is the core's code, if known
-	CoreSlow        Cause = "core-slow"       // Millis against UsualMillis; Count refusals in Seconds
-	ProxyUntrusted  Cause = "proxy-untrusted" // Count connections at Nodes in Seconds; Name is the balancer's address
-	ProxyMissing    Cause = "proxy-missing"   // the same
-	TrafficStopped  Cause = "traffic-stopped" // nobody for Seconds, after Count a minute
-	PartnerFlood    Cause = "partner-flood"   // Partner, called Name: Count of Total refusals in Seconds
-	SignInStorm     Cause = "sign-in-storm"   // at Nodes; Count refusals in Seconds
-	NodeCutOff      Cause = "node-cut-off"    // Nodes cannot reach the core
-	NodeDown        Cause = "node-down"       // Nodes
+	CoreErrors      Cause = "core-errors"      // Count of Total payments in Seconds; Name is the core's code, if known
+	CoreSlow        Cause = "core-slow"        // Millis against UsualMillis; Count refusals in Seconds
+	ProxyUntrusted  Cause = "proxy-untrusted"  // Count connections at Nodes in Seconds; Name is the balancer's address
+	ProxyMissing    Cause = "proxy-missing"    // the same
+	TrafficStopped  Cause = "traffic-stopped"  // nobody for Seconds, after Count a minute
+	PartnerFlood    Cause = "partner-flood"    // Partner, called Name: Count of Total refusals in Seconds
+	SignInStorm     Cause = "sign-in-storm"    // at Nodes; Count refusals in Seconds
+	SignInsStarved  Cause = "sign-ins-starved" // at Nodes, by other programs
+	NodeCutOff      Cause = "node-cut-off"     // Nodes cannot reach the core
+	NodeDown        Cause = "node-down"        // Nodes
 	NodesOverloaded Cause = "nodes-overloaded"
 	AtCapacity      Cause = "at-capacity" // Count wait in line; Total refusals in Seconds
 	Refusals        Cause = "refusals"    // Count of Total in Seconds, for no reason above
@@ -49,7 +50,7 @@ const (
 func Causes() []Cause {
 	return []Cause{
 		NoQuorum, NoLeader, ClockWrong, Maintenance, CoreUnreachable, CoreSilent, ClassClosed, BankFull, CoreErrors, CoreSlow, ProxyUntrusted, ProxyMissing,
-		TrafficStopped, PartnerFlood, SignInStorm, NodeCutOff, NodeDown, NodesOverloaded, AtCapacity, Refusals, Stale, None,
+		TrafficStopped, PartnerFlood, SignInsStarved, SignInStorm, NodeCutOff, NodeDown, NodesOverloaded, AtCapacity, Refusals, Stale, None,
 	}
 }
 

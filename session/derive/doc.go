@@ -1,8 +1,8 @@
 // Package derive computes password hashes in a separate process, which the operating system runs only when nothing else
-// needs the processor.
+// needs the processor. A Pair adds a second one for the times when other programs take all processors.
 //
 //	bank: Process.Key ── request, numbered ──> stdin  │ hashing process: one goroutine for each request
-//	             ^                                    │ argon2id, at the lowest priority
+//	             ^                                    │ the key, at the lowest priority
 //	             └────── answer, numbered ─── stdout  │
 //
 // Within one Go process this is not possible. Goroutines have no priority, and a hash's 19 MiB make the garbage

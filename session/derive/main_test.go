@@ -2,6 +2,7 @@ package derive
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"testing"
 
@@ -29,6 +30,8 @@ func TestMain(m *testing.M) {
 			_, _ = os.Stdout.Write(appendAnswer(nil, number, nil))
 			_, _ = os.Stdin.Read(make([]byte, 1))
 		}
+	case "silent": // reads all requests and answers none
+		_, _ = io.Copy(io.Discard, os.Stdin)
 	case "end": // reads a request and ends
 		_, _, _ = readRequest(os.Stdin)
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -48,6 +49,20 @@ func TestIsolation_EveryThreadOfTheHashingProcessHasTheLowestPriority(t *testing
 		}
 	}
 	own := nices(os.Getpid())
+	if used, ok := cpuTime(p.PID()); !ok || used <= 0 {
+		t.Errorf("the process has used %v (known: %v)", used, ok)
+	}
+	t.Setenv(secondVariable, "1")
+	second, _ := started(t, "serve")
+	if _, err := second.Key(request("password")); err != nil {
+		t.Fatal(err)
+	}
+	base, _ := strconv.Atoi(own[0])
+	for _, nice := range nices(second.PID()) {
+		if want := min(base+secondNicer, Nice); nice != fmt.Sprint(want) {
+			t.Errorf("a thread of a second process has nice %s, want %d", nice, want)
+		}
+	}
 	for _, nice := range own {
 		if nice == fmt.Sprint(Nice) {
 			t.Errorf("a thread of the process that started it has nice %s", nice)

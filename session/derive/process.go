@@ -19,6 +19,8 @@ const (
 	// answerTimeout is how long a hashing process may take for an answer before it counts as hung and is killed. At the
 	// lowest priority, with every processor busy, a hash of 20 ms takes about 1.5 s.
 	answerTimeout = 10 * time.Second
+	// abandonedTimeout takes its place for a request that a Pair has given to its second process.
+	abandonedTimeout = 2 * time.Minute
 	// restartAfter is the least time between two starts.
 	restartAfter = time.Second
 	// closeTimeout is how long Close waits for the process to end by itself.
@@ -51,7 +53,10 @@ func New(command func() *exec.Cmd, logger *slog.Logger) *Process {
 
 // Key computes a key in the hashing process. It fails with ErrRequest, or with ErrGone if the process ends in the
 // meantime, has just ended, or does not answer within 10 s. It blocks while PendingMax requests are under way.
-func (p *Process) Key(r *Request) ([]byte, error) {
+func (p *Process) Key(r *Request) ([]byte, error) { return p.key(r, nil) }
+
+// key is Key, but waits for abandonedTimeout once abandon is closed.
+func (p *Process) key(r *Request, abandon <-chan struct{}) ([]byte, error) {
 	if err := r.check(); err != nil {
 		return nil, err
 	}
@@ -61,7 +66,7 @@ func (p *Process) Key(r *Request) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	key, err := l.call(r)
+	key, err := l.call(r, abandon)
 	if err == nil && len(key) != int(r.KeySize) {
 		return nil, fmt.Errorf("%w: it answered %d bytes for a key of %d", ErrGone, len(key), r.KeySize)
 	}
@@ -69,7 +74,9 @@ func (p *Process) Key(r *Request) ([]byte, error) {
 }
 
 // Close lets the process finish its requests and ends it. Later calls of Key fail with ErrGone.
-func (p *Process) Close() {
+func (p *Process) Close() { p.close(closeTimeout) }
+
+func (p *Process) close(grace time.Duration) {
 	p.mu.Lock()
 	l := p.life
 	p.closed = true
@@ -78,7 +85,7 @@ func (p *Process) Close() {
 		return
 	}
 	l.in.Close()
-	limit := time.AfterFunc(closeTimeout, l.kill)
+	limit := time.AfterFunc(grace, l.kill)
 	defer limit.Stop()
 	p.lives.Wait()
 }
@@ -174,7 +181,7 @@ func (l *child) readReplies() error {
 	return err
 }
 
-func (l *child) call(r *Request) ([]byte, error) {
+func (l *child) call(r *Request, abandon <-chan struct{}) ([]byte, error) {
 	// The timer starts before the request is written, since writing may block as well.
 	limit := time.AfterFunc(answerTimeout, l.kill)
 	defer limit.Stop()
@@ -186,11 +193,16 @@ func (l *child) call(r *Request) ([]byte, error) {
 	// An error needs no handling here: if the process no longer reads, it ends, and gone is closed.
 	_, _ = l.in.Write(appendRequest(nil, number, r))
 	l.mu.Unlock()
-	select {
-	case key := <-waiter:
-		return key, nil
-	case <-l.gone:
-		return nil, ErrGone
+	for {
+		select {
+		case key := <-waiter:
+			return key, nil
+		case <-l.gone:
+			return nil, ErrGone
+		case <-abandon:
+			limit.Reset(abandonedTimeout)
+			abandon = nil
+		}
 	}
 }
 

@@ -57,7 +57,7 @@ type Agent struct {
 	node            *cluster.Node
 	sessions        *session.Store
 	signing         atomic.Pointer[session.Store] // the same, for the node's goroutines
-	hashing         *derive.Process               // nil: passwords are hashed in this process
+	hashing         *derive.Pair                  // nil: passwords are hashed in this process
 	breached        *breached.File                // nil: there is no file of leaked passwords
 	api             *partner.API
 	outages         func() []partner.Outage // nil: none are planned

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"netbank/frontend/edge"
+	"netbank/session/derive"
 )
 
 // watchShedding registers the metric of load shedding.
@@ -33,6 +34,22 @@ func (a *Agent) sheddingAdvice() []string {
 	return nil
 }
 
+// contention says how other programs affect the checking of passwords.
+func (a *Agent) contention() derive.Contention {
+	if a.hashing == nil || a.config.Lab.AllowCheapHash {
+		return derive.Contention{}
+	}
+	return a.hashing.Contention()
+}
+
+// contentionAdvice says that other programs take this node's processors, if they do.
+func (a *Agent) contentionAdvice() []string {
+	if a.contention().Lasting {
+		return []string{"Other programs keep this machine's processors busy, so fewer customers can sign in here. Stop them, or start them with `chrt --idle 0`."}
+	}
+	return nil
+}
+
 // runLoadShedding sheds new payments when admitted customers need the processors, until ctx is done.
 func (a *Agent) runLoadShedding(ctx context.Context) {
 	if a.hashing == nil || a.config.Lab.AllowCheapHash {
@@ -41,17 +58,21 @@ func (a *Agent) runLoadShedding(ctx context.Context) {
 	ticker := time.NewTicker(edge.ShedEvery)
 	defer ticker.Stop()
 	own, _ := ownCPUTime()
-	signIns := schedStatOf(a.hashing.PID())
+	pid := a.hashing.PID()
+	signIns := schedStatOf(pid)
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
 		}
-		lastOwn, last := own, signIns
+		lastOwn, last, lastPID := own, signIns, pid
 		own, _ = ownCPUTime()
-		signIns = schedStatOf(a.hashing.PID())
-		// A hashing process that was started again begins at zero.
+		pid = a.hashing.PID()
+		if signIns = schedStatOf(pid); pid != lastPID {
+			continue
+		}
+		// Threads that have ended take their times with them.
 		u := edge.Used{All: time.Duration(processors.Load()) * edge.ShedEvery, Own: own - lastOwn, SignIns: max(signIns.ran-last.ran, 0), Waits: max(signIns.waited-last.waited, 0)}
 		if !a.signingIn() { // only an import has passwords hashed
 			u.Waits = 0

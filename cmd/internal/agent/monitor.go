@@ -90,8 +90,9 @@ func (a *Agent) monitoredMembers() []monitor.Member {
 // ownActivity returns what this node tells the leader's monitor.
 func (a *Agent) ownActivity() *verdict.NodeReport {
 	r := &verdict.NodeReport{
-		Counters: verdict.Counters{Visits: int(a.arrivals.visits.Load()), Checks: int(a.arrivals.checks.Load())},
-		Shedding: a.shedder.Part() > 0,
+		Counters:       verdict.Counters{Visits: int(a.arrivals.visits.Load()), Checks: int(a.arrivals.checks.Load())},
+		Shedding:       a.shedder.Part() > 0,
+		SignInsStarved: a.contention().Starved,
 	}
 	if pages := a.pages.Load(); pages != nil {
 		r.SignInsRefused = int(pages.SignInsRefused())

@@ -23,7 +23,7 @@ func (a *Agent) openOperator(ctx context.Context) error {
 	}
 	var deriver session.Deriver
 	if c.Deriving != nil {
-		a.hashing = derive.New(c.Deriving, a.logger)
+		a.hashing = derive.NewPair(c.Deriving, a.logger)
 		deriver = a.hashing
 	}
 	var members ops.Cluster
@@ -46,7 +46,7 @@ func (a *Agent) openOperator(ctx context.Context) error {
 		Tokens: func() ops.Tokens { return *a.tokens.Load() }, ClientCertificates: c.OperatorCert != "", Checks: a.checks(), Version: c.Version, BankName: c.BankName, Logger: a.logger,
 		Search: a.node, Partners: a.node, Webhooks: &a.hookHistory,
 		Extra: c.Lab.Operator, Backup: a.backup, LeaderAdvice: a.rekeyAdvice, Advice: func() []string {
-			return slices.Concat(a.coreAdvice(), a.gatewayAdvice(), a.certificateAdvice(), a.joinTokenAdvice(), a.sheddingAdvice(), a.proxyAdvice())
+			return slices.Concat(a.coreAdvice(), a.gatewayAdvice(), a.certificateAdvice(), a.joinTokenAdvice(), a.sheddingAdvice(), a.contentionAdvice(), a.proxyAdvice())
 		},
 	})
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -24,6 +25,10 @@ func (r *rig) hashing() int {
 		}
 		all = append(all, strings.Fields(string(text))...)
 	}
+	all = slices.DeleteFunc(all, func(pid string) bool { // on a busy machine the bank starts a second one
+		environment, _ := os.ReadFile("/proc/" + pid + "/environ")
+		return strings.Contains(string(environment), "NETBANK_DERIVE_SECOND=")
+	})
 	if len(all) == 0 {
 		return 0
 	}
