@@ -152,3 +152,24 @@ func TestPasswordsOfAnImportAreHashedAFewAtATime(t *testing.T) {
 		t.Errorf("%d hashes with %d places took %d MiB, want at most %d", lines, processors.Load(), grown>>20, most>>20)
 	}
 }
+
+// A file with the old system's hashes may be imported again after the customer's first sign-in.
+func TestAnImportKeepsTheSuccessorOfAnOldHash(t *testing.T) {
+	const old = "pbkdf2_sha256$1000$salt$AAECAwQFBgcICQoLDA0ODw=="
+	key, err := kek.New(make([]byte, kek.Size))
+	if err != nil {
+		t.Fatal(err)
+	}
+	// The salt is the start of the SHA-256 of "netbank rehash", the old salt and the old digest.
+	all := records{1: key.Seal(session.PasswordPurpose(1), []byte("$argon2id$v=19$m=19456,t=2,p=1$NdRktmnNwesupKlx0C5bjg$AAECAwQFBgcICQoLDA0ODw"))}
+	c := newCredentials(key, session.Standard, false, nil, all, never)
+	f := func(hash string, kept bool) {
+		t.Helper()
+		sealed, err := c.PasswordHash(1, hash)
+		if err != nil || bytes.Equal(sealed, all[1]) != kept || c.IsOldHash(1, sealed) == kept {
+			t.Errorf("%s: %v; want the successor kept: %v", hash, err, kept)
+		}
+	}
+	f(old, true)
+	f("pbkdf2_sha256$1000$other$AAECAwQFBgcICQoLDA0ODw==", false)
+}
