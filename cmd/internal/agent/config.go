@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
@@ -65,6 +66,8 @@ type Config struct {
 	PartnerKey  string `help:"Private key of --partner-cert (PEM file)." required:"" type:"path" group:"Partner API:"`
 	PartnerCA   string `name:"partner-ca" help:"Certificate authority that signs partners' certificates (PEM file)." required:"" type:"path" group:"Partner API:"`
 
+	Currencies []string `help:"Currencies in which partners can create payments and mandates: codes of ISO 4217, separated by commas. The same on every node. See also --totp-max." default:"CNY,EUR,GBP,JPY,USD" group:"Partner API:"`
+
 	PlannedOutages string `help:"File with planned outages, one JSON object per line, which the partner API announces. Can be changed while the node runs. See docs/customers.md. Default: none." type:"path" group:"Partner API:"`
 
 	ProxyFrom   []string      `help:"Balancers and proxies that may tell the client's address, with the PROXY protocol (version 1 or 2) or X-Forwarded-For: addresses or networks, separated by commas. Their requests for customer pages must have one of the two. Default: none." group:"Balancers:"`
@@ -90,6 +93,8 @@ type Config struct {
 	SnapshotBytes int64 `help:"Write a snapshot each time the log has grown by this many bytes, or by as much as the last one copied from memory, if that is more." default:"67108864"`
 
 	SecondFactors
+
+	OutboundProxyFlags
 
 	Scaling
 
@@ -185,7 +190,7 @@ func (c *Config) check() error {
 	} else if c.Scale == scaleLocal && auto.Max > scaling.SlotsMax {
 		return usage("--scale-auto: max is %d; with --scale local it must be 1 to %d", auto.Max, scaling.SlotsMax)
 	}
-	if err := c.checkFactors(); err != nil {
+	if err := cmp.Or(c.checkFactors(), c.checkPartners()); err != nil {
 		return err
 	}
 	if c.DrainNotice < 0 || c.DrainNotice > DrainNoticeMax {

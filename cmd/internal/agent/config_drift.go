@@ -15,6 +15,7 @@ const coreTimeoutKey = "--core-limit"
 // on the node that the balancer has chosen. Of files only their use counts, because their paths may differ.
 func (c *Config) settingChecksums() map[string]uint32 {
 	totpMax, _ := c.totpMax() // checked at the start
+	currencies, _ := c.currencies()
 	all := make(map[string]uint32)
 	for flag, value := range map[string]any{
 		"--bank-name": c.BankName, "--customer-url": c.CustomerURL, "--no-line": c.NoLine,
@@ -22,7 +23,7 @@ func (c *Config) settingChecksums() map[string]uint32 {
 		"--core-acquirer": c.CoreAcquirer, "--core-terminal": c.CoreTerminal, "--core-acceptor": c.CoreAcceptor, coreTimeoutKey: c.CoreLimit,
 		"--core-dialect": c.dialectChecksum(), "--core-url": c.CoreURL != "", "--core-refunds": c.refundSettings(),
 		"--message-gateway": c.MessageGateway, "--passkey-domain": c.PasskeyDomain, "--totp-max": totpMax,
-		"TZ": time.Now().Format("-0700"),
+		"--currencies": currencies, "TZ": time.Now().Format("-0700"),
 	} {
 		all[flag] = crc32.ChecksumIEEE(fmt.Append(nil, value))
 	}

@@ -8,9 +8,9 @@ import (
 )
 
 const (
-	// ownFilesMax is how many file descriptors are reserved for the operator port, other nodes, the core and the
-	// journal's files. Otherwise operators could not look into a node whose customer listener is full.
-	ownFilesMax = 2_048
+	// ownFilesMax is how many file descriptors are reserved for the operator port, other nodes, the core, webhooks and
+	// the journal's files. Otherwise operators could not look into a node whose customer listener is full.
+	ownFilesMax = 4_096
 	// partnerShare is the share of the remaining descriptors for partners if there are not enough for all: one in
 	// eight.
 	partnerShare = 8

@@ -14,7 +14,7 @@ func TestEverythingIsBounded_OpenFilesAreKeptForTheOperator(t *testing.T) {
 		}
 	}
 	f(1<<20, 20_000, 20_000)
-	f(20_000, 15_708, 2_244)
+	f(20_000, 13_916, 1_988)
 	f(1_024, 448, 64)
 	f(256, 112, 16)
 	f(1<<63, 20_000, 20_000)

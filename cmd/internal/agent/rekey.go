@@ -15,6 +15,7 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 	"netbank/cluster/peer"
+	"netbank/frontend/partner/webhook"
 	"netbank/session"
 )
 
@@ -144,6 +145,9 @@ func (a *Agent) resealAll(ctx context.Context) (int, error) {
 	}
 	for _, authority := range a.node.Membership().Authorities {
 		seal(command.Secret_SECRET_AUTHORITY, uint64(authority.ID), peer.AuthorityPurpose, authority.Sealed)
+	}
+	for _, p := range a.node.Partners() {
+		seal(command.Secret_SECRET_WEBHOOK, uint64(p.ID), webhook.SecretPurpose(p.ID), p.WebhookSecretSealed)
 	}
 	page, err := a.node.Customers(0)
 	for len(page) > 0 && err == nil {

@@ -16,6 +16,7 @@ import (
 	"netbank/cluster/journal/command"
 	"netbank/cluster/kek"
 	"netbank/cluster/replica"
+	"netbank/frontend/partner/webhook"
 	"netbank/session"
 )
 
@@ -57,6 +58,9 @@ func TestTheKeyEncryptionKeyIsReplacedWhileTheBankIsOpen(t *testing.T) {
 			t.Fatal(result.Verdict)
 		}
 	}
+	shop := &command.PutPartner{Id: 7, Name: "Shop", WebhookSecretSealed: key.Seal(webhook.SecretPurpose(7), []byte("secret"))}
+	_, err = node.Submit(&journal.Command{Body: &command.Command_PutPartner{PutPartner: shop}}, time.Now().Add(time.Minute))
+	must(err)
 	next, err := kek.Add(path)
 	must(err)
 	must(key.Reload(path))
@@ -83,6 +87,10 @@ func TestTheKeyEncryptionKeyIsReplacedWhileTheBankIsOpen(t *testing.T) {
 	must(os.WriteFile(path, []byte(newest), 0o600))
 	only, err := kek.Load(path)
 	must(err)
+	partner, _ := node.Partner(7)
+	if secret, err := only.Open(webhook.SecretPurpose(7), partner.WebhookSecretSealed); string(secret) != "secret" {
+		t.Errorf("the partner's secret does not open with the new key alone: %v", err)
+	}
 	for id := journal.CustomerID(1); id <= customers; id++ {
 		c, _, _ := node.CustomerByID(id)
 		if secret, err := only.Open(session.PasswordPurpose(id), c.PasswordSealed); string(secret) != "hash" {

@@ -72,7 +72,11 @@ func (a *Agent) openMessages() (customer.Messenger, func(), error) {
 			return nil, nil, usage("--message-gateway-token-file: %w", err)
 		}
 	}
-	g, err := message.New(message.Config{URL: c.MessageGateway, Token: token, Registerer: a.registry, Logger: a.logger})
+	proxy, err := c.proxy()
+	if err != nil {
+		return nil, nil, err
+	}
+	g, err := message.New(message.Config{URL: c.MessageGateway, Token: token, Proxy: proxy, Registerer: a.registry, Logger: a.logger})
 	if err != nil {
 		return nil, nil, fmt.Errorf("bank: %w", err)
 	}

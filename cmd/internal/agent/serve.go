@@ -109,8 +109,14 @@ func (a *Agent) openPartner() (err error) {
 	if err := a.signer.refresh(a.node.Keys(), a.key); err != nil {
 		return err
 	}
+	proxy, err := a.config.proxy()
+	if err != nil {
+		return err
+	}
+	currencies, _ := a.config.currencies() // checked at the start
 	a.hooks, err = webhook.New(webhook.Config{
-		Outbox: a.node, PartnerSigner: a.signer, Transport: webhook.NewTransport(nil), Logger: a.logger, Registerer: a.registry, History: &a.hookHistory,
+		Outbox: a.node, PartnerSigner: a.signer, Transport: webhook.NewProxyTransport(nil, proxy), Logger: a.logger, Registerer: a.registry,
+		History: &a.hookHistory, Secrets: a.key,
 	})
 	if err != nil {
 		return err
@@ -118,6 +124,7 @@ func (a *Agent) openPartner() (err error) {
 	a.api, err = partner.New(partner.Config{
 		Bank: a.node, Links: a.sessions, PartnerKeys: a.signer, Logger: a.logger, Registerer: a.registry, PublicURL: a.config.CustomerURL,
 		Outages: a.plannedOutages, Sheds: a.shedder.Sheds, Verdict: a.monitor.Verdict, Mandates: a.node, Campaigns: a.node, Reports: a.reports(), Location: time.Local,
+		Currencies: currencies,
 	})
 	return err
 }

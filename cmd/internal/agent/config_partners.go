@@ -1,0 +1,57 @@
+package agent
+
+import (
+	"slices"
+
+	"netbank/frontend/egress"
+	"netbank/frontend/money"
+)
+
+// OutboundProxyFlags are the flags of the proxy through which a node reaches partners and the message gateway.
+type OutboundProxyFlags struct {
+	OutboundProxy                string   `help:"HTTP proxy for webhooks and the message gateway: http://HOST:PORT or https://HOST:PORT. It must allow CONNECT. Default: none; HTTPS_PROXY is not read." group:"Outbound proxy:"`
+	OutboundProxyCredentialsFile string   `help:"File with USER:PASSWORD for --outbound-proxy." type:"path" group:"Outbound proxy:"`
+	OutboundProxyExcept          []string `help:"Hosts, domains (.bank.example) and networks (10.0.0.0/8) that are reached without --outbound-proxy, separated by commas. Loopback always is." group:"Outbound proxy:"`
+}
+
+// proxy returns nil if there is none.
+func (f *OutboundProxyFlags) proxy() (p *egress.Proxy, err error) {
+	if f.OutboundProxy == "" {
+		if f.OutboundProxyCredentialsFile != "" || len(f.OutboundProxyExcept) > 0 {
+			return nil, usage("--outbound-proxy-credentials-file and --outbound-proxy-except need --outbound-proxy; give it, or leave them out")
+		}
+		return nil, nil
+	}
+	credentials := ""
+	if f.OutboundProxyCredentialsFile != "" {
+		if credentials, err = readSecret(f.OutboundProxyCredentialsFile); err != nil {
+			return nil, usage("--outbound-proxy-credentials-file: %w", err)
+		}
+	}
+	if p, err = egress.NewProxy(f.OutboundProxy, credentials, f.OutboundProxyExcept); err != nil {
+		return nil, usage("--outbound-proxy: %w", err)
+	}
+	return p, nil
+}
+
+// currencies returns the codes of --currencies in alphabetical order.
+func (c *Config) currencies() (codes []string, err error) {
+	for _, text := range c.Currencies {
+		code, err := money.Currency(text)
+		if err != nil {
+			return nil, usage("--currencies: %w", err)
+		}
+		codes = append(codes, code)
+	}
+	slices.Sort(codes)
+	return slices.Compact(codes), nil
+}
+
+// checkPartners refuses invalid flags.
+func (c *Config) checkPartners() error {
+	if _, err := c.currencies(); err != nil {
+		return err
+	}
+	_, err := c.proxy()
+	return err
+}
