@@ -117,6 +117,9 @@ type Job struct {
 	CoolDown time.Duration `json:"coolDown,omitempty"`
 	Grace    time.Duration `json:"grace"`
 
+	// Notify is where the bank sends the webhooks of the job's payments; empty: they have none.
+	Notify string `json:"notify,omitempty"`
+
 	// Customers are the customers of demo.json that the job may use.
 	Customers Range `json:"customers"`
 	// Share and Of split the job among processes. This process makes the requests whose number modulo Of is Share, with

@@ -106,6 +106,7 @@ func prepareAt(ctx context.Context, d *demo.Demo, doors *Doors, j Job) (_ *Prepa
 func (p *Prepared) open(doors *Doors) (err error) {
 	j := &p.job
 	p.maker = doors.Maker(j.Seed)
+	p.maker.Notify = j.Notify
 	p.device = p.maker.Cookie + deviceSuffix
 	for i := range p.index {
 		p.index[i] = -1

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/valyala/fasthttp"
 )
@@ -50,9 +51,12 @@ func (r *receiver) Close() {
 type Webhooks struct{ receiver }
 
 // NewWebhooks listens at a URL. The caller must call Close.
-func NewWebhooks(address string) (*Webhooks, error) {
+func NewWebhooks(address string) (*Webhooks, error) { return NewDelayedWebhooks(address, 0) }
+
+// NewDelayedWebhooks is NewWebhooks for a partner that takes some time for each answer.
+func NewDelayedWebhooks(address string, delay time.Duration) (*Webhooks, error) {
 	w := new(Webhooks)
-	return w, w.listen(address, func([]byte) {})
+	return w, w.listen(address, func([]byte) { time.Sleep(delay) })
 }
 
 // Phones is the bank's message gateway together with the customers' telephones.

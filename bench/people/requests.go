@@ -40,6 +40,7 @@ type Maker struct {
 	CustomerHost, PartnerHost string
 	Redirect                  string // where the bank sends customers back to the shop
 	Cookie                    string // name of the session cookie
+	Notify                    string // where the bank sends the webhooks of payments; empty: they have none
 }
 
 // Status requests a payment's status.
@@ -53,7 +54,7 @@ func (m *Maker) Status(b []byte, id string, n int64) []byte {
 	return append(b, "\r\n\r\n"...)
 }
 
-// Create creates payment n. It has no notification address, because the cost of webhooks is measured separately.
+// Create creates payment n.
 func (m *Maker) Create(b []byte, n int64) []byte {
 	var room [320]byte
 	body := m.appendOrder(room[:0], n, 100+int64(load.Mix(m.Seed, uint64(n))%50_000))
@@ -62,6 +63,9 @@ func (m *Maker) Create(b []byte, n int64) []byte {
 	b = m.post(append(b, "POST "+payments...), n)
 	b = strconv.AppendInt(append(b, m.Run...), n, 10)
 	b = append(append(b, "\r\nTPP-Redirect-URI: "...), m.Redirect...)
+	if m.Notify != "" {
+		b = append(append(b, "\r\nTPP-Notification-URI: "...), m.Notify...)
+	}
 	return appendBody(b, body)
 }
 

@@ -68,6 +68,12 @@ func (r *Result) benchLine(b *strings.Builder, p *Phase) {
 	if each := p.CPUEach(); each > 0 {
 		fmt.Fprintf(b, "\t%.0f cpu-ns/op", 1e9*each)
 	}
+	if w := p.Webhooks; w != nil {
+		fmt.Fprintf(b, "\t%.1f webhooks/s", w.PerSecond)
+		if w.Backlog != nil {
+			fmt.Fprintf(b, "\t%d webhook-backlog", *w.Backlog)
+		}
+	}
 	if p.Baseline != nil {
 		fmt.Fprintf(b, "\t%.2f hello-%%\t%.2f hello-cpu-%%", 100*p.Baseline.Ratio, 100*p.Baseline.CPURatio)
 	}

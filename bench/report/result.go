@@ -164,7 +164,8 @@ type Setting struct {
 	CoreSought      bool    `json:"coreSought,omitempty"` // the gate searches for the best number of seats, up to CoreSeats
 	JournalSync     bool    `json:"journalSync"`          // the bank syncs its journal before it answers
 	Webhooks        bool    `json:"webhooks"`
-	GeneratorShares bool    `json:"generatorShares"` // the generator runs on the measured machine
+	WebhookSeconds  float64 `json:"webhookSeconds,omitempty"` // how long the partner takes to answer one
+	GeneratorShares bool    `json:"generatorShares"`          // the generator runs on the measured machine
 	// Processes are the kinds of process in the run. If there are several of a kind, their number follows, as in
 	// "generator ×3".
 	Processes []string `json:"processes,omitempty"`
@@ -211,6 +212,8 @@ type Phase struct {
 	GoodputPercent float64 `json:"goodputPercent,omitempty"`
 	RequestsEach   int     `json:"requestsEach"`          // HTTP requests per Unit
 	HoldsAtOnce    int64   `json:"holdsAtOnce,omitempty"` // highest number of concurrent flows
+
+	Webhooks *Webhooks `json:"webhooks,omitempty"` // nil: there were none
 
 	Latency *Quantiles `json:"latency"`
 	Service *Quantiles `json:"service,omitempty"` // open loops: from the sending, which hides earlier waits

@@ -34,9 +34,6 @@ func (r *Result) promises() []promise {
 	if slices.ContainsFunc(r.audited(), func(a Audited) bool { return a.Report.Mandates > 0 }) {
 		all = append(all, promise{audit.Unconsented, "Every debit under a mandate was granted while the mandate was in force, and within its limits."})
 	}
-	if r.Setting.Webhooks {
-		all = append(all, promise{audit.Untold, "Every payment’s last state was sent by webhook."})
-	}
 	for _, a := range r.audited() {
 		for _, rule := range slices.Sorted(maps.Keys(a.Report.FindingsByRule)) {
 			if !slices.ContainsFunc(all, func(p promise) bool { return p.rule == rule }) {
@@ -175,7 +172,7 @@ func (r *Result) machineSection() section {
 		{"the core’s peak", listed(peaks)},
 		{"customers", grouped(int64(s.Customers))},
 		{"customers’ behaviour", listed(peoples)},
-		{"webhooks", yes(s.Webhooks, "on", "off: payments have no notification address")},
+		{"webhooks", r.webhookSetting()},
 		{"generator", plural(int64(max(1, r.Generators)), "process", "processes") + ", " + yes(s.GeneratorShares, "on the same machine and cores as the bank", "on a separate machine")},
 		{"connections", grouped(int64(s.Connections)) + " to each address"},
 		{"processes", strings.Join(s.Processes, ", ")},

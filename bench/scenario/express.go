@@ -26,28 +26,20 @@ func throughputExpress() *Scenario {
 	}
 }
 
-// mandated is the other side of a bank with mandates: the partner's webhook address and the customers' telephones.
+// mandated is the other side of a bank with mandates: the customers' telephones.
 type mandated struct {
-	ids      []string
-	webhooks *people.Webhooks
-	phones   *people.Phones
+	ids    []string
+	phones *people.Phones
 }
 
-func (m *mandated) close() {
-	m.webhooks.Close()
-	m.phones.Close()
-}
+func (m *mandated) close() { m.phones.Close() }
 
 // mandates gives the first customers of the current bank a mandate each, and waits until the partner has been told of all.
 // The caller must close the result.
 func (b *bench) mandates(ctx context.Context, customers int) (_ *mandated, err error) {
 	b.Do(fmt.Sprintf("%d customers consent to a mandate", customers))
 	d, m := b.target.Demo, new(mandated)
-	if m.webhooks, err = people.NewWebhooks(d.Partner.NotificationURI); err != nil {
-		return nil, err
-	}
 	if m.phones, err = people.NewPhones(b.target.Gateway); err != nil {
-		m.webhooks.Close()
 		return nil, err
 	}
 	began := time.Now()
@@ -128,7 +120,7 @@ func (b *bench) express(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	webhooks, messages := m.webhooks.Received(), m.phones.Received()
+	webhooks, messages := b.webhooks.Received(), m.phones.Received()
 	for i := range routes {
 		if err := b.debits(ctx, &routes[i], m.ids); err != nil {
 			return err
@@ -136,7 +128,7 @@ func (b *bench) express(ctx context.Context) error {
 	}
 	b.note("%d customers had one mandate each, made over the partner API and the consent pages. During the %d debits, warm-up included, the generator received %d webhooks for the partner and %d messages for customers. "+
 		"A final answer needs no webhook, and the bank limits the rate of its notices to customers.",
-		len(m.ids), b.number, m.webhooks.Received()-webhooks, m.phones.Received()-messages)
+		len(m.ids), b.number, b.webhooks.Received()-webhooks, m.phones.Received()-messages)
 	b.leftOut("The network; a balancer; a store that holds days of payments.")
 	return b.audit(ctx, "")
 }

@@ -24,23 +24,30 @@ func (b *bench) raise(ctx context.Context, bank Bank) (err error) {
 		bank.Workers = b.Workers
 	}
 	bank.Line = b.Line && !bank.AdmissionOff
+	b.closeWebhooks()
 	if b.target, err = b.rig.Raise(ctx, bank); err != nil {
 		return err
 	}
 	b.told, b.number, b.customer = nil, 0, 0
-	b.auditor, err = audit.NewBank(b.target.Demo)
-	return err
+	if b.auditor, err = audit.NewBank(b.target.Demo); err != nil {
+		return err
+	}
+	return b.receiveWebhooks()
 }
 
 // lower drops the references to the bank. The rig stops its processes when it raises the next bank, or when it ends.
-func (b *bench) lower() { b.target, b.auditor, b.told = nil, nil, nil }
+func (b *bench) lower() {
+	b.closeWebhooks()
+	b.target, b.auditor, b.told = nil, nil, nil
+}
 
 // audit compares what clients were told with the journal and the ledger of the current bank.
 func (b *bench) audit(ctx context.Context, of string) error {
 	b.Do("audit")
 	waiting, cancel := context.WithTimeout(ctx, auditWait)
 	defer cancel()
-	if err := b.auditor.Await(waiting, false); err != nil && ctx.Err() == nil {
+	// A slower receiver than the default one is allowed to fall behind.
+	if err := b.auditor.Await(waiting, b.WebhookDelay <= webhookDelay); err != nil && ctx.Err() == nil {
 		b.fail("%v after %v", err, auditWait)
 	}
 	found, err := b.auditor.Collect(ctx, b.told, false)
@@ -117,7 +124,7 @@ func (b *bench) together(ctx context.Context, phases []report.Phase, jobs []peop
 	for i := range jobs {
 		j := &jobs[i]
 		// Each job has its own seed, so that jobs differ in their arrival times and idempotency keys.
-		j.Name, j.Seed = phases[i].Name, load.Mix(b.Seed, uint64(b.jobs))
+		j.Name, j.Seed, j.Notify = phases[i].Name, load.Mix(b.Seed, uint64(b.jobs)), b.notify()
 		b.jobs++
 		if err := b.crowd(ctx, j); err != nil {
 			return nil, err

@@ -15,6 +15,7 @@ import (
 	"netbank/bench/audit"
 	"netbank/bench/load"
 	"netbank/bench/machine"
+	"netbank/bench/people"
 	"netbank/bench/report"
 )
 
@@ -31,6 +32,7 @@ type bench struct {
 	onStart func()    // called once, when the next load starts
 	loadEnd time.Time // when the last customer of a disturbed load is due
 	// The following fields belong to the current bank.
+	webhooks *people.Webhooks
 	told     []audit.Told
 	number   int64 // of the next create or debit, if the scenario makes its requests itself
 	customer int   // the first customer who was not used yet
@@ -83,12 +85,16 @@ func (b *bench) take(p report.Phase, r *load.Result, before usage) *report.Phase
 		p.Processes[name] = report.Used{CPUSeconds: used.Seconds(), ResidentMB: process.ResidentMB}
 	}
 	p.OthersShare = max(0, others.Seconds()/(now.at.Sub(before.at).Seconds()*float64(runtime.NumCPU())))
+	p.Webhooks = b.webhooksBetween(before, now)
 	if void := r.Void(); void != nil {
 		b.void("%s: %v", p.Name, void)
 	}
 	b.result.Phases = append(b.result.Phases, p)
 	b.Say("  %-26s %9.0f %s/s   p50 %v   p99 %v%s", p.Name, p.PerSecond, p.Unit,
 		time.Duration(p.Latency.P50).Round(time.Microsecond), time.Duration(p.Latency.P99).Round(time.Microsecond), complaints(r))
+	if w := p.Webhooks; w != nil {
+		b.Say("  %-26s %9.0f webhooks/s   %s", "", w.PerSecond, w.Left())
+	}
 	return &b.result.Phases[len(b.result.Phases)-1]
 }
 
@@ -109,12 +115,16 @@ type usage struct {
 	at        time.Time
 	busy      time.Duration // of all processors, for all processes
 	processes map[string]machine.Process
+	webhooks  int64 // received so far
 }
 
 func (b *bench) used() usage {
 	u := usage{at: time.Now(), busy: machine.Busy(), processes: make(map[string]machine.Process, len(b.target.Processes))}
 	for name, pid := range b.target.Processes {
 		u.processes[name] = machine.Used(pid)
+	}
+	if b.webhooks != nil {
+		u.webhooks = b.webhooks.Received()
 	}
 	if b.target.Cluster != nil {
 		maps.Copy(u.processes, b.target.Cluster.Used())
@@ -152,6 +162,7 @@ func (b *bench) beside(ctx context.Context, p report.Phase, same request, run lo
 	}
 	eachHello := 0.
 	side := func(when string) (float64, error) {
+		b.awaitWebhooks(ctx)
 		h := report.Phase{
 			Name: "hello-" + p.Name + "-" + when, What: "hello world server: the requests of " + p.Name, Server: "hello", TLS: p.TLS, Unit: "requests", RequestsEach: 1,
 		}

@@ -92,6 +92,6 @@ func (b *bench) replicated(ctx context.Context) error {
 	})
 	b.note("On average, a journal entry had %.1f commands and %.0f bytes, and a confirmed payment needed %.2f commands. Bare Raft is %d processes with the bank's log and settings, plain TCP, two entries in flight, and a state machine that does nothing; "+
 		"its leader generates the load.", each, bytes, commands, nodes)
-	b.leftOut("Creating the payments and signing in the customers, which happened before; TLS between customers and the bank's balancer; webhooks.")
+	b.leftOut("Creating the payments and signing in the customers, which happened before; TLS between customers and the bank's balancer.")
 	return nil
 }

@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -152,6 +153,9 @@ type Options struct {
 	MandateShare float64 // for singles-day-2010: the share of customers who pay by mandate
 	NoMandates   bool    // the share is 0, not the default
 
+	WebhookDelay time.Duration // how long the partner takes to answer a webhook
+	NoWebhooks   bool          // redirect payments have no notification address
+
 	ProfileDir string // directory for profiles of the bank; empty: no profiles
 }
 
@@ -237,11 +241,12 @@ func (o Options) over(under Options) Options {
 		o.MandateShare = 0
 	}
 	o.KillLeader = o.KillLeader || under.KillLeader
+	o.WebhookDelay, o.NoWebhooks = cmp.Or(o.WebhookDelay, under.WebhookDelay), o.NoWebhooks || under.NoWebhooks
 	return o
 }
 
 // common are the defaults of all scenarios.
-var common = Options{Nodes: 1, Seconds: 10, Connections: 128, Customers: 50_000, Seed: 1, OpenShare: .6, CoreModel: "fixed:0", CoreSeats: 256, Pace: 1}
+var common = Options{Nodes: 1, Seconds: 10, Connections: 128, Customers: 50_000, Seed: 1, OpenShare: .6, CoreModel: "fixed:0", CoreSeats: 256, Pace: 1, WebhookDelay: webhookDelay}
 
 // With returns the options for a run of this scenario: the given ones, and defaults for the rest.
 func (s *Scenario) With(o Options, short bool) Options {
@@ -293,6 +298,8 @@ func (o *Options) Check() error {
 		return fmt.Errorf("scenario: a share of %v pays by mandate; it must be at least 0 and below 1", o.MandateShare)
 	case o.Waiting < 0 || o.Waiting > WaitingMax:
 		return fmt.Errorf("scenario: %d people in the line; up to %d are possible", o.Waiting, WaitingMax)
+	case o.WebhookDelay < 0 || o.WebhookDelay > WebhookDelayMax:
+		return fmt.Errorf("scenario: webhooks are answered after %v; up to %v are possible", o.WebhookDelay, WebhookDelayMax)
 	case len(o.Multiples) > MultiplesMax:
 		return fmt.Errorf("scenario: %d multiples of the core's peak; up to %d in one run", len(o.Multiples), MultiplesMax)
 	}

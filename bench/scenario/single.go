@@ -82,7 +82,7 @@ func (s *oneNode) open(ctx context.Context) (err error) {
 		// The bank is new, so its idempotency keys are unused. So the same seed can always offer the same requests,
 		// byte for byte.
 		Seed: s.Seed, Run: "b" + strconv.FormatUint(s.Seed, 36) + "-", CustomerHost: s.doors.customerHost,
-		PartnerHost: s.doors.partnerHost, Redirect: s.target.Demo.Partner.RedirectURI, Cookie: s.doors.cookie,
+		PartnerHost: s.doors.partnerHost, Redirect: s.target.Demo.Partner.RedirectURI, Cookie: s.doors.cookie, Notify: s.notify(),
 	}
 	return nil
 }
@@ -114,7 +114,8 @@ func (s *oneNode) all(ctx context.Context) error {
 			s.headline(report.Headline{Name: h.name, Value: p.PerSecond, Unit: p.Unit + "/s", Against: "a hello world server with the same requests, right before and after", Baseline: p.Baseline.PerSecond, Text: h.text})
 		}
 	}
-	s.leftOut("Webhooks, password hashes as strong as the product's, the network, thinking times, style sheets.")
+	s.webhookHeadline("confirm")
+	s.leftOut("Password hashes as strong as the product's, the network, thinking times, style sheets.")
 	return s.audit(ctx, "")
 }
 

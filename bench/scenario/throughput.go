@@ -82,6 +82,6 @@ func (b *bench) throughput(ctx context.Context) error {
 			Text: fmt.Sprintf("At %.0f %% of the highest rate, 99 %% of the customers had a definite answer within this time of sending the code.", 100*b.OpenShare),
 		})
 	}
-	b.leftOut("Style sheet and icon, which a browser caches for a year; TLS between customers and the bank's balancer; webhooks.")
+	b.leftOut("Style sheet and icon, which a browser caches for a year; TLS between customers and the bank's balancer.")
 	return nil
 }

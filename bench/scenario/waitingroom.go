@@ -72,6 +72,7 @@ func (b *bench) crowdInLine(ctx context.Context) error {
 	defer doors.close()
 	maker := &people.Maker{
 		Seed: b.Seed, Run: "b" + strconv.FormatUint(b.Seed, 36) + "-", CustomerHost: doors.customerHost, PartnerHost: doors.partnerHost, Redirect: b.target.Demo.Partner.RedirectURI, Cookie: doors.cookie,
+		Notify: b.notify(),
 	}
 	b.Do(fmt.Sprintf("creating %d payments", b.Waiting))
 	links, said := make([]string, b.Waiting), people.NewWords(b.Connections)

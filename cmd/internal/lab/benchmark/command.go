@@ -27,46 +27,48 @@ import (
 
 // Command is `netbank-lab bench`.
 type Command struct {
-	Scenario      string    `arg:"" help:"What to measure: ${scenarios}; or all, which runs every scenario in its short form."`
-	Short         bool      `help:"Run the scenario's short form, which takes a minute or two."`
-	Seconds       float64   `help:"How long to measure each phase, in seconds. 0: as defined by the scenario."`
-	Seed          uint64    `help:"Random seed. The same seed gives exactly the same load." default:"1"`
-	Connections   int       `help:"Connections to each port. 0: as defined by the scenario."`
-	Customers     int       `help:"Number of demo customers; in throughput-express, each has one mandate. 0: as defined by the scenario."`
-	Generators    int       `help:"Number of processes that generate the load." default:"1"`
-	OpenShare     float64   `help:"Load of the open-loop phase, as a share of the highest throughput. 0: 0.6."`
-	Admission     string    `help:"overload, core-weather, singles-day-2010: run with admission control on, off, or both in turn; neither if only --front is measured." enum:"both,on,off,neither" default:"both"`
-	Front         []string  `help:"overload, core-weather, singles-day-2010: also measure another limiter, NAME=PROGRAM ARGUMENTS. The program is started with --listen ADDRESS --bank ADDRESS in front of a bank without admission control. Can be repeated." sep:"none"`
-	Multiples     []float64 `help:"overload, core-weather: load as multiples of the core's highest throughput; core-weather takes one."`
-	Habits        string    `help:"overload, core-weather, singles-day-2010: patient or impatient customers." enum:"patient,impatient," default:""`
-	NoLine        bool      `help:"overload, singles-day-2010: refuse new customers when too many come, instead of letting them wait in line."`
-	Waiting       int       `help:"waiting-room: customers waiting in line. 0: as defined by the scenario."`
-	MandateShare  *float64  `help:"singles-day-2010: share of the customers who pay by mandate, at least 0 and below 1. Default: 0.2."`
-	RealHashes    bool      `help:"overload, core-weather, singles-day-2010: check passwords with the product's hashes, each of which takes about 20 ms of a processor, instead of cheap ones."`
-	Pace          float64   `help:"Multiply the time that customers need for reading and typing by this. 0: as defined by the scenario."`
-	Cold          bool      `help:"overload: offer each load to a bank that has just started, without a warm-up."`
-	Human         bool      `help:"overload: customers take six seconds for each of three pages. The defaults are then a core of 10 payments a second and 2, 5 and 10 times that load, with admission control."`
-	CoreSpeed     float64   `help:"overload: multiply the speed of the core's model by this. 0: 1."`
-	CoreModel     string    `help:"How the simulated core behaves: fixed:LATENCY, ps[:SIGMA,KAPPA] or servers:K. Default: as defined by the scenario."`
-	CoreSync      bool      `help:"Let the core write to disk before it answers. Without this flag only the bank uses the disk."`
-	CoreSeats     int       `help:"The most calls that may be inside the core at once. 0: as defined by the scenario."`
-	CoreFixed     bool      `help:"Always allow that many calls. Without this flag netbank measures with how many calls the core works best, and allows no more."`
-	Nodes         int       `help:"Number of coordinators: 1, 3 or 5. 0: as defined by the scenario."`
-	Workers       int       `help:"Number of workers. 0: as defined by the scenario."`
-	Kills         int       `help:"failover: number of leaders to kill, one every --seconds. 0: 20."`
-	WorkersAfter  int       `help:"scale-out: number of workers to add under load; campaign: the most that automatic expansion runs. 0: 5."`
-	WorkerSignIns float64   `help:"scale-out, campaign: passwords that each worker can check per second. 0: 15."`
-	Settle        float64   `help:"scale-out: seconds to wait after each command before sign-ins are counted. 0: 6, the time that balancers need to use new workers fully. campaign: seconds by which workers are started ahead. 0: 12."`
-	KillLeader    bool      `help:"scale-out: kill the leader as soon as the request for more workers is recorded."`
-	Balancer      string    `help:"scale-out, campaign: balancer in front of the nodes: own (part of the lab) or haproxy (must be installed)." enum:"own,haproxy," default:""`
-	Rate          float64   `help:"failover, rolling, scale-out: customers per second; campaign: those during the sale. 0: as defined by the scenario."`
-	Down          float64   `help:"failover, scale-out: seconds until a killed node is restarted. 0: as defined by the scenario."`
-	Out           string    `help:"Directory for the results; each run gets its own subdirectory." default:"results" type:"path"`
-	DataDir       string    `help:"Directory for the bank's data, on the disk to be measured." default:"data/bench" type:"path"`
-	JSON          bool      `name:"json" help:"Print the result as JSON on standard output."`
-	Keep          bool      `help:"Keep the bank's data and logs."`
-	Commit        string    `help:"Commit to name in the report, if the program does not know it itself; the suffix -dirty marks uncommitted changes."`
-	Quiet         bool      `help:"Print no progress on standard error."`
+	Scenario      string        `arg:"" help:"What to measure: ${scenarios}; or all, which runs every scenario in its short form."`
+	Short         bool          `help:"Run the scenario's short form, which takes a minute or two."`
+	Seconds       float64       `help:"How long to measure each phase, in seconds. 0: as defined by the scenario."`
+	Seed          uint64        `help:"Random seed. The same seed gives exactly the same load." default:"1"`
+	Connections   int           `help:"Connections to each port. 0: as defined by the scenario."`
+	Customers     int           `help:"Number of demo customers; in throughput-express, each has one mandate. 0: as defined by the scenario."`
+	Generators    int           `help:"Number of processes that generate the load." default:"1"`
+	OpenShare     float64       `help:"Load of the open-loop phase, as a share of the highest throughput. 0: 0.6."`
+	Admission     string        `help:"overload, core-weather, singles-day-2010: run with admission control on, off, or both in turn; neither if only --front is measured." enum:"both,on,off,neither" default:"both"`
+	Front         []string      `help:"overload, core-weather, singles-day-2010: also measure another limiter, NAME=PROGRAM ARGUMENTS. The program is started with --listen ADDRESS --bank ADDRESS in front of a bank without admission control. Can be repeated." sep:"none"`
+	Multiples     []float64     `help:"overload, core-weather: load as multiples of the core's highest throughput; core-weather takes one."`
+	Habits        string        `help:"overload, core-weather, singles-day-2010: patient or impatient customers." enum:"patient,impatient," default:""`
+	NoLine        bool          `help:"overload, singles-day-2010: refuse new customers when too many come, instead of letting them wait in line."`
+	Waiting       int           `help:"waiting-room: customers waiting in line. 0: as defined by the scenario."`
+	MandateShare  *float64      `help:"singles-day-2010: share of the customers who pay by mandate, at least 0 and below 1. Default: 0.2."`
+	RealHashes    bool          `help:"overload, core-weather, singles-day-2010: check passwords with the product's hashes, each of which takes about 20 ms of a processor, instead of cheap ones."`
+	Pace          float64       `help:"Multiply the time that customers need for reading and typing by this. 0: as defined by the scenario."`
+	Cold          bool          `help:"overload: offer each load to a bank that has just started, without a warm-up."`
+	Human         bool          `help:"overload: customers take six seconds for each of three pages. The defaults are then a core of 10 payments a second and 2, 5 and 10 times that load, with admission control."`
+	CoreSpeed     float64       `help:"overload: multiply the speed of the core's model by this. 0: 1."`
+	CoreModel     string        `help:"How the simulated core behaves: fixed:LATENCY, ps[:SIGMA,KAPPA] or servers:K. Default: as defined by the scenario."`
+	CoreSync      bool          `help:"Let the core write to disk before it answers. Without this flag only the bank uses the disk."`
+	CoreSeats     int           `help:"The most calls that may be inside the core at once. 0: as defined by the scenario."`
+	CoreFixed     bool          `help:"Always allow that many calls. Without this flag netbank measures with how many calls the core works best, and allows no more."`
+	Nodes         int           `help:"Number of coordinators: 1, 3 or 5. 0: as defined by the scenario."`
+	Workers       int           `help:"Number of workers. 0: as defined by the scenario."`
+	Kills         int           `help:"failover: number of leaders to kill, one every --seconds. 0: 20."`
+	WorkersAfter  int           `help:"scale-out: number of workers to add under load; campaign: the most that automatic expansion runs. 0: 5."`
+	WorkerSignIns float64       `help:"scale-out, campaign: passwords that each worker can check per second. 0: 15."`
+	Settle        float64       `help:"scale-out: seconds to wait after each command before sign-ins are counted. 0: 6, the time that balancers need to use new workers fully. campaign: seconds by which workers are started ahead. 0: 12."`
+	KillLeader    bool          `help:"scale-out: kill the leader as soon as the request for more workers is recorded."`
+	Balancer      string        `help:"scale-out, campaign: balancer in front of the nodes: own (part of the lab) or haproxy (must be installed)." enum:"own,haproxy," default:""`
+	Rate          float64       `help:"failover, rolling, scale-out: customers per second; campaign: those during the sale. 0: as defined by the scenario."`
+	Down          float64       `help:"failover, scale-out: seconds until a killed node is restarted. 0: as defined by the scenario."`
+	WebhookDelay  time.Duration `help:"How long the partner takes to answer a webhook. 0: 20ms."`
+	NoWebhooks    bool          `help:"Create redirect payments without a notification address."`
+	Out           string        `help:"Directory for the results; each run gets its own subdirectory." default:"results" type:"path"`
+	DataDir       string        `help:"Directory for the bank's data, on the disk to be measured." default:"data/bench" type:"path"`
+	JSON          bool          `name:"json" help:"Print the result as JSON on standard output."`
+	Keep          bool          `help:"Keep the bank's data and logs."`
+	Commit        string        `help:"Commit to name in the report, if the program does not know it itself; the suffix -dirty marks uncommitted changes."`
+	Quiet         bool          `help:"Print no progress on standard error."`
 }
 
 // Everything is the value of Command.Scenario for all scenarios.
@@ -162,7 +164,7 @@ func (c *Command) options() (scenario.Options, error) {
 	o := scenario.Options{
 		Seconds: c.Seconds, Connections: c.Connections, Customers: c.Customers, Seed: c.Seed, OpenShare: c.OpenShare, CoreModel: c.CoreModel, CoreSeats: c.CoreSeats, CoreFixed: c.CoreFixed,
 		CoreSync: c.CoreSync, Multiples: c.Multiples, Habits: c.Habits, RealHashes: c.RealHashes, Pace: c.Pace,
-		Cold: c.Cold, Human: c.Human, CoreSpeed: c.CoreSpeed, NoLine: c.NoLine, Waiting: c.Waiting,
+		Cold: c.Cold, Human: c.Human, CoreSpeed: c.CoreSpeed, NoLine: c.NoLine, Waiting: c.Waiting, WebhookDelay: c.WebhookDelay, NoWebhooks: c.NoWebhooks,
 		Nodes: c.Nodes, Workers: c.Workers, Kills: c.Kills, Rate: c.Rate, Down: c.Down,
 		WorkersAfter: c.WorkersAfter, WorkerSignIns: c.WorkerSignIns, Settle: c.Settle, KillLeader: c.KillLeader, Balancer: c.Balancer,
 	}
@@ -283,6 +285,7 @@ func (c *Command) measure(ctx context.Context, s *scenario.Scenario, dir string,
 		Nodes: max(o.Nodes, 1), Workers: o.Workers, Connections: o.Connections, Seconds: o.Seconds, Customers: o.Customers, PartnerTLS: "mutual, version 1.3, kept-alive connections",
 		PasswordHash: r.hashes(), CoreModel: o.CoreModel, CoreSync: o.CoreSync, CoreSeats: o.CoreSeats, CoreSought: !o.CoreFixed, JournalSync: true, GeneratorShares: true,
 		Processes: r.kinds(o, c.Generators), WorkerSignIns: o.WorkerSignIns, Balancer: strings.TrimPrefix(o.Balancer, "own"),
+		Webhooks: !o.NoWebhooks, WebhookSeconds: o.WebhookDelay.Seconds(),
 	}
 	result.Notes = append(result.Notes,
 		"Bank, core, generator and whatever stands beside them share one machine: the bank has what the others leave it. Processor time by process is in the table above.",
@@ -316,6 +319,12 @@ func (c *Command) line(s *scenario.Scenario, o scenario.Options) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "bin/netbank-lab bench %s --seed %d --seconds %v --connections %d --customers %d --generators %d --core-model %s --core-seats %d --open-share %v --pace %v",
 		s.Name, o.Seed, o.Seconds, o.Connections, o.Customers, c.Generators, o.CoreModel, o.CoreSeats, o.OpenShare, o.Pace)
+	if c.NoWebhooks {
+		b.WriteString(" --no-webhooks")
+	}
+	if c.WebhookDelay != 0 {
+		fmt.Fprintf(&b, " --webhook-delay %v", c.WebhookDelay)
+	}
 	if o.CoreFixed {
 		b.WriteString(" --core-fixed")
 	}
