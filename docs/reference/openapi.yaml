@@ -679,7 +679,7 @@ webhooks:
   payment:
     post:
       operationId: paymentChanged
-      summary: A payment has changed. Sent to the payment's TPP-Notification-URI, signed as Standard Webhooks v1a (Ed25519).
+      summary: A payment has changed. Sent to the payment's TPP-Notification-URI, signed as Standard Webhooks v1a (Ed25519), and v1 for a partner with a secret.
       description: A debit or refund that ends within 3 seconds gets no webhook, because the answer has its outcome.
       parameters:
         - $ref: '#/components/parameters/WebhookID'
@@ -720,8 +720,8 @@ components:
     RequestID:
       name: X-Request-ID
       in: header
-      description: Names the call; echoed. Without it the bank gives one.
-      schema: {$ref: '#/components/schemas/UUID'}
+      description: Names the call; echoed. Without it the bank gives one. It is the idempotency key of a POST that has no other.
+      schema: {$ref: '#/components/schemas/RequestID'}
     PaymentID:
       name: id
       in: path
@@ -735,16 +735,16 @@ components:
     IdempotencyKey:
       name: Idempotency-Key
       in: header
-      required: true
       description: >
+        Required, unless X-Idempotency-Key or else X-Request-ID takes its place.
         Makes the create take effect once: a repeat with the same key and the same request gets the first call's payment or mandate. Per
         partner, for payments and mandates together, and kept for 48 hours at least.
       schema: {type: string, minLength: 1, maxLength: 128, pattern: '^[!-~]+$'}
     ExpressKey:
       name: Idempotency-Key
       in: header
-      required: true
       description: >
+        Required, unless X-Idempotency-Key or else X-Request-ID takes its place.
         Makes the call take effect once: a repeat with the same key and the same values gets the present status. Per mandate, or per
         payment to refund. Kept for 72 hours at least, and for as long as the outcome is open.
       schema: {type: string, minLength: 1, maxLength: 128, pattern: '^[!-~]+$'}
@@ -766,7 +766,7 @@ components:
       schema: {type: string, maxLength: 1024}
     WebhookID: {name: webhook-id, in: header, required: true, description: The same for every attempt., schema: {type: string}}
     WebhookTimestamp: {name: webhook-timestamp, in: header, required: true, description: Seconds since 1970 of this attempt., schema: {type: string, pattern: '^[0-9]+$'}}
-    WebhookSignature: {name: webhook-signature, in: header, required: true, schema: {type: string, pattern: '^v1a,[A-Za-z0-9+/]{86}==( v1a,[A-Za-z0-9+/]{86}==)?$'}}
+    WebhookSignature: {name: webhook-signature, in: header, required: true, schema: {type: string, pattern: '^(v1,[A-Za-z0-9+/]{43}= )?v1a,[A-Za-z0-9+/]{86}==( v1a,[A-Za-z0-9+/]{86}==)?$'}}
   headers:
     Replayed:
       description: An earlier call with this key has created it.
@@ -776,7 +776,7 @@ components:
       schema: {type: string}
     RequestID:
       required: true
-      schema: {$ref: '#/components/schemas/UUID'}
+      schema: {$ref: '#/components/schemas/RequestID'}
     RateLimit:
       description: What is left of the quota, and in how many seconds it is whole again (draft-ietf-httpapi-ratelimit-headers).
       required: true
@@ -880,7 +880,8 @@ components:
       description: Why the payment has its status. Reasons may be added, so accept those that you do not know.
       examples: [declined, not-sent, expired, cancelled-by-partner, cancelled-by-customer, reversed, no-answer, core-uncertain, core-unavailable, restored, core-differs, resolved-by-operator,
         mandate-not-in-force, single-limit, period-limit, customer-limit, customer-blocked, account-removed, not-refundable, refund-limit]
-    Currency: {type: string, pattern: '^[A-Z]{3}$'}
+    RequestID: {type: string, minLength: 8, maxLength: 128, pattern: '^[!-~]+$', description: Usually a UUID.}
+    Currency: {type: string, pattern: '^[A-Z]{3}$', description: ISO 4217. The bank decides which it accepts.}
     Amount:
       type: object
       required: [currency, amount]
@@ -891,9 +892,11 @@ components:
       type: string
       maxLength: 16
       pattern: '^[0-9]+(\.[0-9]+)?$'
-      description: At most as many decimal places as the currency has (JPY 0, the others 2).
+      description: At most as many decimal places as the currency has in ISO 4217 (JPY 0, CNY 2, KWD 3).
     Account:
-      description: Either an IBAN, or any other identification.
+      description: >
+        Either an IBAN, or any other identification. Without both, either bban or pan. A debtor's is a number of up to 19 digits, or an
+        IBAN that the bank has registered for an account in the amount's currency.
       type: object
       properties:
         iban: {type: string, maxLength: 42}
@@ -903,23 +906,41 @@ components:
             - type: object
               required: [identification]
               properties: {identification: {$ref: '#/components/schemas/AccountID'}}
-      oneOf:
+        bban: {type: string}
+        pan: {type: string}
+        currency: {$ref: '#/components/schemas/Currency', description: 'That of the amount, or XXX.'}
+      anyOf:
         - required: [iban]
         - required: [other]
+        - required: [bban]
+        - required: [pan]
     AccountID: {type: string, maxLength: 34, pattern: '^[A-Za-z0-9-]+$'}
+    EndToEndID: {type: string, minLength: 1, maxLength: 35, default: NOTPROVIDED}
+    ExecutionDate: {type: string, format: date, description: Today by the bank's calendar.}
+    Remittance:
+      description: Appended to remittanceInformationUnstructured after a space. All together may have 140 characters.
+      oneOf:
+        - {type: string, minLength: 1, maxLength: 140}
+        - type: object
+          properties: {reference: {type: string, minLength: 1, maxLength: 140}, referenceType: {type: string}, referenceIssuer: {type: string}}
+    Remittances: {type: array, items: {$ref: '#/components/schemas/Remittance'}}
     Order:
       type: object
       description: >
-        Fields that are not listed are ignored, but for requestedExecutionDate, requestedExecutionTime, frequency, dayOfExecution,
-        startDate and endDate, which are refused: every payment is executed at once.
-      required: [endToEndIdentification, instructedAmount, creditorAccount, creditorName]
+        Fields that are not listed are ignored, but for other spellings of listed ones, and those that ask for a schedule, a conversion,
+        several payments or the terms of a mandate, which are refused. partner-api.md names them.
+      required: [instructedAmount, creditorAccount, creditorName]
       properties:
-        endToEndIdentification: {type: string, minLength: 1, maxLength: 35}
+        endToEndIdentification: {$ref: '#/components/schemas/EndToEndID'}
         instructedAmount: {$ref: '#/components/schemas/Amount'}
         creditorAccount: {$ref: '#/components/schemas/Account'}
         creditorName: {type: string, minLength: 1, maxLength: 70, pattern: '\S'}
         debtorAccount: {$ref: '#/components/schemas/Account'}
         remittanceInformationUnstructured: {type: string, minLength: 1, maxLength: 140}
+        remittanceInformationUnstructuredArray: {$ref: '#/components/schemas/Remittances'}
+        remittanceInformationStructured: {$ref: '#/components/schemas/Remittance'}
+        remittanceInformationStructuredArray: {$ref: '#/components/schemas/Remittances'}
+        requestedExecutionDate: {$ref: '#/components/schemas/ExecutionDate'}
         expiresAt:
           type: string
           format: date-time
@@ -1111,11 +1132,15 @@ components:
       description: >
         Fields that are not listed are ignored, but for creditorAccount, creditorName, debtorAccount, expiresAt and those that an Order
         refuses.
-      required: [endToEndIdentification, instructedAmount]
+      required: [instructedAmount]
       properties:
-        endToEndIdentification: {type: string, minLength: 1, maxLength: 35}
+        endToEndIdentification: {$ref: '#/components/schemas/EndToEndID'}
         instructedAmount: {$ref: '#/components/schemas/Amount'}
         remittanceInformationUnstructured: {type: string, minLength: 1, maxLength: 140}
+        remittanceInformationUnstructuredArray: {$ref: '#/components/schemas/Remittances'}
+        remittanceInformationStructured: {$ref: '#/components/schemas/Remittance'}
+        remittanceInformationStructuredArray: {$ref: '#/components/schemas/Remittances'}
+        requestedExecutionDate: {$ref: '#/components/schemas/ExecutionDate'}
     Refund:
       type: object
       description: Fields that are not listed are ignored, but for endToEndIdentification and those that a Debit refuses.
@@ -1123,6 +1148,10 @@ components:
       properties:
         instructedAmount: {$ref: '#/components/schemas/Amount'}
         remittanceInformationUnstructured: {type: string, minLength: 1, maxLength: 140}
+        remittanceInformationUnstructuredArray: {$ref: '#/components/schemas/Remittances'}
+        remittanceInformationStructured: {$ref: '#/components/schemas/Remittance'}
+        remittanceInformationStructuredArray: {$ref: '#/components/schemas/Remittances'}
+        requestedExecutionDate: {$ref: '#/components/schemas/ExecutionDate'}
     ExpressLinks:
       type: object
       required: [self, status]
@@ -1441,6 +1470,6 @@ components:
           enum: [quota, no-leader, open-payments, bank-full, capacity, error, queue-full, too-late, stalled, breaker, plan, upgrading, held]
           description: Only in a 429, 500 or 503. Why nothing was done, or error if something went wrong at the bank.
         detail: {type: string}
-        requestId: {$ref: '#/components/schemas/UUID'}
+        requestId: {$ref: '#/components/schemas/RequestID'}
         reference: {type: string, pattern: '^[0-9A-Z]{5}-[0-9A-Z]{5}$', description: 'After a 429, 500 or 503: what the bank explains the answer by.'}
       additionalProperties: false

@@ -167,15 +167,15 @@ func TestBadDebitOrRefundNamesTheFieldAndStoresNothing(t *testing.T) {
 	}
 	f(refund, debitJSON("1"), "endToEndIdentification: is taken from the original payment")
 	for path, body := range map[string]string{debit: debitJSON("1"), refund: refundJSON("1")} {
-		with := func(from, to string) string { return strings.Replace(body, from, to, 1) }
-		f(path, with(`"instructedAmount"`, `"x"`), "instructedAmount: is required")
-		f(path, with(`"1"`, `"-1"`), "instructedAmount.amount: ")
-		f(path, with(`"1"`, `"1","amount":"2"`), "instructedAmount.amount: is given twice")
-		f(path, with("CNY", "EUR"), "instructedAmount.currency: EUR is not the currency of the ")
-		f(path, with("{", `{"creditorAccount":{"other":"1"},`), "creditorAccount: is taken from the ")
-		f(path, with("{", `{"requestedExecutionDate":"2027-12-01",`), "requestedExecutionDate: ")
-		f(path, with("{", `{"expiresAt":"2027-11-11T10:00:00Z",`), "expiresAt: ")
-		f(path, with("{", `{"remittanceInformationUnstructured":"`+strings.Repeat("鞋", 141)+`",`), "remittanceInformationUnstructured: has 141 characters; 1 to 140")
+		changed := func(from, to string) string { return strings.Replace(body, from, to, 1) }
+		f(path, changed(`"instructedAmount"`, `"x"`), "instructedAmount: is required")
+		f(path, changed(`"1"`, `"-1"`), "instructedAmount.amount: ")
+		f(path, changed(`"1"`, `"1","amount":"2"`), "instructedAmount.amount: is given twice")
+		f(path, changed("CNY", "EUR"), "instructedAmount.currency: EUR is not the currency of the ")
+		f(path, changed("{", `{"creditorAccount":{"other":"1"},`), "creditorAccount: is taken from the ")
+		f(path, changed("{", `{"requestedExecutionDate":"2027-12-01",`), "requestedExecutionDate: ")
+		f(path, changed("{", `{"expiresAt":"2027-11-11T10:00:00Z",`), "expiresAt: ")
+		f(path, changed("{", `{"remittanceInformationUnstructured":"`+strings.Repeat("鞋", 141)+`",`), "remittanceInformationUnstructured: has 141 characters; 1 to 140")
 		f(path, body, "Idempotency-Key: ", "Idempotency-Key", "")
 		f(path, body, "TPP-Notification-URI: ", "TPP-Notification-URI", "https://elsewhere.example/hook")
 		if r := h.call("POST", path, body); r.StatusCode != 201 || r.Header.Get(headerReplayed) != "" {

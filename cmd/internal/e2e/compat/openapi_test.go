@@ -24,7 +24,8 @@ func TestRoutesAndJSONFieldsOnlyGrow(t *testing.T) {
 				if current[name] == nil {
 					t.Fatal("the document is gone")
 				}
-				reportMissing(t, contractOf(t, text.Data), contractOf(t, current[name].Data))
+				before := contractOf(t, text.Data)
+				reportMissing(t, before, contractOf(t, current[name].Data).keeping(before))
 			})
 		}
 	})
@@ -70,6 +71,27 @@ func contractOf(t *testing.T, text []byte) contract {
 	}
 	slices.Sort(c)
 	return slices.Compact(c)
+}
+
+// keeping adds the released demands on input of which the contract now makes only a part.
+func (c contract) keeping(released contract) contract {
+	demands := func(line string) (at string, names []string, ok bool) {
+		at, list, ok := strings.Cut(line, " requires only ")
+		return at, strings.Fields(strings.Trim(list, "[]")), ok
+	}
+	now := map[string][]string{}
+	for _, line := range c {
+		if at, names, ok := demands(line); ok {
+			now[at] = append(now[at], names...)
+		}
+	}
+	for _, line := range released {
+		at, before, ok := demands(line)
+		if names, known := now[at]; ok && known && len(missing(names, before)) == 0 {
+			c = append(c, line)
+		}
+	}
+	return c
 }
 
 func (c *contract) add(format string, args ...any) { *c = append(*c, fmt.Sprintf(format, args...)) }
@@ -149,11 +171,12 @@ func (c *contract) schema(at string, ref *openapi3.SchemaRef, input bool, parent
 
 func TestOpenAPICheckFindsBreaks(t *testing.T) {
 	const released = `{openapi: 3.1.0, paths: {/a: {post: {
-  requestBody: {content: {json: {schema: {required: [], properties: {in: {type: string}}}}}},
+  requestBody: {content: {json: {schema: {required: [old], properties: {in: {type: string}}}}}},
   responses: {"200": {content: {json: {schema: {required: [out], properties: {out: {type: integer, enum: [1, 2]}}}}}}}}}}}`
 	f := func(from, to, want string) {
 		t.Helper()
-		lost := missing(contractOf(t, []byte(released)), contractOf(t, []byte(strings.ReplaceAll(released, from, to))))
+		before := contractOf(t, []byte(released))
+		lost := missing(before, contractOf(t, []byte(strings.ReplaceAll(released, from, to))).keeping(before))
 		if want == "" && len(lost) > 0 || want != "" && !slices.Contains(lost, want) {
 			t.Errorf("%s to %s: got %q, want %q", from, to, lost, want)
 		}
@@ -161,7 +184,9 @@ func TestOpenAPICheckFindsBreaks(t *testing.T) {
 	f("{out:", "{added: {type: string}, out:", "")
 	f("/a", "/b", "POST /a response 200")
 	f("{in:", "{renamed:", "POST /a request json $.in")
-	f("required: []", "required: [in]", "POST /a request json $ requires only []")
+	f("[old]", "[]", "")
+	f("[old]", "[old, in]", "POST /a request json $ requires only [old]")
+	f("[old]", "[in]", "POST /a request json $ requires only [old]")
 	f("required: [out]", "required: []", "POST /a response 200 json $ always has out")
 	f("integer", "number", "POST /a response 200 json $.out has type integer")
 	f("[1, 2]", "[1]", "POST /a response 200 json $.out can be 2")
