@@ -46,6 +46,7 @@ type Dev struct {
 	NoLine       bool   `help:"Refuse new customers when too many come, instead of letting them wait in line."`
 	CoreFixed    bool   `help:"Always allow that many calls. Without this flag netbank measures with how many calls the core works best, and allows no more."`
 	Admission    string `help:"on, or off to send every confirmation to the core at once and see what happens without admission control." enum:"on,off" default:"on"`
+	Currencies   string `help:"Currencies in which partners can create payments, such as CNY,HKD,KWD. The demo customers have only CNY. Default: those of 'netbank serve'."`
 	Customers    int    `help:"Number of demo customers." default:"100"`
 	PasswordHash string `help:"standard (argon2id, 19 MiB), or cheap for measurements in which sign-ins should cost little." enum:"standard,cheap" default:"standard"`
 
@@ -256,6 +257,9 @@ func (d *Dev) bankArgs(dir, customer, partner, operator string) []string {
 	}
 	if d.TOTPMax != "" {
 		args = append(args, "--totp-max", d.TOTPMax)
+	}
+	if d.Currencies != "" {
+		args = append(args, "--currencies", d.Currencies)
 	}
 	return args
 }
