@@ -126,6 +126,9 @@ func (c *partnersShow) Run(t *terminal) error {
 		list("certificates", "none: it is locked out", p.Fingerprints)
 		list("redirects to", "none", p.RedirectURIs)
 		list("webhooks to", "none", p.NotificationURIs)
+		if p.Webhooks.HasSecret {
+			line("", "also signed with the partner's secret (v1)")
+		}
 		if p.Webhooks.Disabled || p.Webhooks.Suppressed > 0 {
 			t.say("It has answered 410. Once it wants webhooks again:")
 			c.command(t, fmt.Sprintf("netbank partners resume %d --reason REASON", p.ID))

@@ -931,6 +931,7 @@ components:
             oldest: {type: string, format: date-time, description: "Since when one waits."}
             disabled: {type: boolean, description: "None is sent until they are resumed."}
             suppressed: {type: integer, description: "Addresses that get none for an hour, after a 410."}
+            hasSecret: {type: boolean, description: "They also have the signature v1."}
         lastDay:
           type: object
           description: Payments, debits and refunds of this hour and the 23 before it, by the groups of the monthly report.

@@ -26,6 +26,7 @@ type Partner struct {
 	PollsPerSecond   uint32   `json:"pollsPerSecond"`
 	DebitMax         []Amount `json:"debitMax,omitempty"`        // the largest debit under a mandate, by currency; none: no mandates
 	DebitsPerSecond  uint32   `json:"debitsPerSecond,omitempty"` // debits and refunds, for the whole cluster
+	WebhookSecret    string   `json:"webhookSecret,omitempty"`   // for signatures v1: whsec_ and base64
 }
 
 // Amount is a sum of money, written as in the partner API.
@@ -56,6 +57,7 @@ type Account struct {
 	Number   string `json:"number"`
 	Currency string `json:"currency"`
 	Label    string `json:"label"`
+	IBAN     string `json:"iban,omitempty"` // by which partners may name the account
 }
 
 // Imported is the result of an import.
@@ -110,6 +112,9 @@ func (p *port) importPartners(w http.ResponseWriter, r *http.Request) {
 			}
 			put.Fingerprints = append(put.Fingerprints, sum)
 		}
+		if err := p.sealWebhookSecret(put, in.WebhookSecret); err != nil {
+			return nil, fmt.Errorf("partner %d: webhookSecret: %w", in.ID, err)
+		}
 		return &journal.Command{Body: &command.Command_PutPartner{PutPartner: put}}, nil
 	})
 }
@@ -162,7 +167,7 @@ func (p *port) importCustomers(w http.ResponseWriter, r *http.Request) {
 			if err := a.normalise(); err != nil {
 				return nil, fmt.Errorf("customer %d: %w", in.ID, err)
 			}
-			put.Accounts = append(put.Accounts, &command.Account{Number: a.Number, Currency: a.Currency, Label: a.Label})
+			put.Accounts = append(put.Accounts, &command.Account{Number: a.Number, Currency: a.Currency, Label: a.Label, Iban: a.IBAN})
 		}
 		p.markOldHash(put)
 		if err := p.checkPerson(put, dry); err != nil {

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -264,10 +265,14 @@ func refused(cmd *journal.Command, verdict journal.Verdict) error {
 	switch put := cmd.GetPutCustomer(); {
 	case verdict == journal.Exists && put != nil:
 		return personNeeded(put.Id)
+	case verdict == journal.KeyConflict && put != nil:
+		return fmt.Errorf("customer %d: another customer has one of these IBANs for another account number; correct it, or first import that customer without it", put.Id)
 	case verdict == journal.BadCommand && put.GetOldHash():
 		return fmt.Errorf("customer %d: this passwordHash needs this version of netbank on all nodes; finish the upgrade and import the line again", put.Id)
 	case verdict == journal.BadCommand && put.GetPerson() == command.Person_PERSON_OTHER:
 		return fmt.Errorf(`customer %d: "samePerson":false needs this version of netbank on all coordinators; finish the upgrade and import the line again`, put.Id)
+	case verdict == journal.BadCommand && journal.KindSince(cmd) >= journal.VersionSignIn:
+		return errors.New("iban and webhookSecret need this version of netbank on all coordinators; finish the upgrade and import the line again")
 	}
 	why := ""
 	switch verdict {

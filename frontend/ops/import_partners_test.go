@@ -30,3 +30,27 @@ func TestImportOfPartnersTakesLargestDebitsAndTheirQuota(t *testing.T) {
 	f(&fakeBank{}, "JPY", "CNY", "CNY is there twice")
 	f(&fakeBank{verdict: journal.NotUpgraded}, "", "", "finish the upgrade")
 }
+
+func TestImportTakesIBANsAndSaysWhatIsWrongWithThem(t *testing.T) {
+	const line = `{"id":1,"username":"li","password":"correct horse","phone":"+8613800001234","accounts":[{"number":"1","currency":"EUR","iban":"de89 3704 0044 0532 0130 00"}]}`
+	b := &fakeBank{}
+	if w := send(newPort(t, b), "POST", "/api/v1/customers", token, line); w.Code != http.StatusOK || b.commands[0].GetPutCustomer().Accounts[0].Iban != "DE89370400440532013000" {
+		t.Fatalf("answered %d %s", w.Code, w.Body)
+	}
+	f := func(b *fakeBank, line, want string) {
+		t.Helper()
+		if w := send(newPort(t, b), "POST", "/api/v1/customers", token, line); !strings.Contains(w.Body.String(), want) || strings.Contains(w.Body.String(), "3704") {
+			t.Errorf("answered %d %s, want %s", w.Code, w.Body, want)
+		}
+	}
+	f(&fakeBank{}, strings.Replace(line, "de89", "de88", 1), "check digits")
+	f(&fakeBank{verdict: journal.KeyConflict}, line, "another customer has one of these IBANs")
+	f(&fakeBank{verdict: journal.BadCommand}, line, "finish the upgrade")
+}
+
+func TestImportDoesNotShowAWebhookSecretThatItRefuses(t *testing.T) {
+	w := send(newPort(t, &fakeBank{}), "POST", "/api/v1/partners", token, `{"id":1,"name":"Shop","webhookSecret":"whsec_hunter22"}`)
+	if text := w.Body.String(); !strings.Contains(text, "24 to 64 random bytes") || strings.Contains(text, "hunter") {
+		t.Errorf("answered %d %s", w.Code, text)
+	}
+}

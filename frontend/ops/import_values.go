@@ -18,6 +18,7 @@ import (
 	"golang.org/x/text/width"
 
 	"netbank/frontend/money"
+	"netbank/frontend/partner"
 	"netbank/frontend/partner/callback"
 	"netbank/frontend/record"
 	"netbank/session"
@@ -48,6 +49,11 @@ func (a *Account) normalise() (err error) {
 	}
 	if a.Number = number; a.Currency == "" {
 		return errors.New("an account has no currency; give its code, such as CNY")
+	}
+	if a.IBAN != "" {
+		if a.IBAN, err = partner.ParseIBAN(ungrouped(a.IBAN, "")); err != nil {
+			return fmt.Errorf("iban: %w", err)
+		}
 	}
 	a.Currency, err = money.Currency(a.Currency)
 	return err

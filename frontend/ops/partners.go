@@ -52,6 +52,7 @@ type WebhookState struct {
 	Oldest     time.Time `json:"oldest,omitzero"`      // since when one waits
 	Disabled   bool      `json:"disabled,omitempty"`   // none is sent until an operator resumes them
 	Suppressed int       `json:"suppressed,omitempty"` // addresses that get none for an hour, after a 410
+	HasSecret  bool      `json:"hasSecret,omitempty"`  // they also have the signature v1
 }
 
 // Outcomes counts a partner's payments, debits and refunds since a moment.
@@ -110,7 +111,7 @@ func (p *port) partnerState(in *journal.Partner) (PartnerState, error) {
 		ID: uint32(in.ID), Name: in.Name, Fingerprints: []string{}, RedirectURIs: withoutSecrets(in.RedirectURIs), NotificationURIs: withoutSecrets(in.NotificationURIs),
 		OpenPaymentsMax: cmp.Or(in.OpenPaymentsMax, uint32(journal.DefaultLimits().PartnerOpen)), CreatesPerSecond: in.CreatesPerSecond, PollsPerSecond: in.PollsPerSecond,
 		DebitsPerSecond: cmp.Or(in.DebitsPerSecond, cluster.DebitsPerSecondDefault), OpenPayments: load.Open,
-		Webhooks: WebhookState{Waiting: load.Notices, Disabled: in.WebhooksDisabled, Suppressed: p.Webhooks.Suppressed(in.ID)},
+		Webhooks: WebhookState{Waiting: load.Notices, Disabled: in.WebhooksDisabled, Suppressed: p.Webhooks.Suppressed(in.ID), HasSecret: len(in.WebhookSecretSealed) > 0},
 	}
 	for _, sum := range in.Fingerprints {
 		out.Fingerprints = append(out.Fingerprints, hex.EncodeToString(sum[:]))

@@ -11,6 +11,7 @@ import (
 	"netbank/cluster/journal/command"
 	"netbank/cluster/kek"
 	"netbank/frontend/ops"
+	"netbank/frontend/partner/webhook"
 	"netbank/session"
 )
 
@@ -119,6 +120,11 @@ func (c credentials) ResealPassword(id journal.CustomerID, sealed []byte) ([]byt
 
 func (c credentials) TOTP(id journal.CustomerID, seed []byte) []byte {
 	return c.key.Seal(session.TOTPPurpose(id), seed)
+}
+
+// WebhookSecret implements ops.WebhookSealer.
+func (c credentials) WebhookSecret(id journal.PartnerID, secret []byte) []byte {
+	return c.key.Seal(webhook.SecretPurpose(id), secret)
 }
 
 // Phone returns the sealed number as it is if it is the same. Sealed again it would look like another number, and a code
