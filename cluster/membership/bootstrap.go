@@ -18,18 +18,41 @@ import (
 // authoritySeedPurpose is the purpose for which the secret of a cluster's first certificate authority is derived.
 const authoritySeedPurpose = "cluster-authority-seed"
 
+var errNotJoined = errorf(ErrConfig, "this worker has not joined the cluster yet; give --join-token-file and an empty data directory")
+
+// storedIdentity returns the identity in the data directory; nil: there is none to keep. again says that the node is one
+// of the first coordinators, and begins anew.
+func (c *Config) storedIdentity() (id *identity, again bool, err error) {
+	id, err = readIdentity(c.DataDir, c.Key)
+	// Until the journal has told who else there is, an identity follows from the flags and the key-encryption key. So nodes
+	// that were started with wrong ones can start again with others.
+	early := id != nil && id.List.Version == 0
+	again = early && id.Beginning == "founding" && len(c.Founders) > 1
+	if again || errors.Is(err, kek.ErrSealed) && early && id.Beginning == "alone" {
+		return nil, again, nil
+	}
+	return id, false, err
+}
+
+// checkIdentity refuses a stored identity that contradicts the flags, or has expired.
+func (c *Config) checkIdentity(id *identity) error {
+	if s := id.credentials.Subject(); s.Cluster != c.Cluster {
+		return errorf(ErrConfig, "--cluster is %s, but the data directory belongs to node %d of cluster %s; correct --cluster or --data-dir", c.Cluster, s.Node, s.Cluster)
+	} else if c.Role != "" && c.Role != s.Role.String() {
+		return errorf(ErrConfig, "--role is %s, but the data directory belongs to a %s, and a node cannot change its role; name an empty directory to let a new node join", c.Role, s.Role)
+	}
+	if id.expiredWorker() {
+		return errorf(ErrConfig, "this worker's certificate expired on %s while it was stopped; give --join-token-file with a new token, and it joins as a new node", id.credentials.NotAfter().Format(time.RFC3339))
+	}
+	return nil
+}
+
 // identify determines this node's identity from its data directory, from its join token, or from the list of first
 // coordinators.
 func (mb *Member) identify(ctx context.Context) error {
 	c := mb.config
-	id, err := readIdentity(c.DataDir, mb.key)
-	// Until the journal has told who else there is, an identity follows from the flags and the key-encryption key. So nodes
-	// that were started with wrong ones can start again with others.
-	early := id != nil && id.List.Version == 0
-	again := early && id.Beginning == "founding" && len(c.Founders) > 1
-	if otherKey := errors.Is(err, kek.ErrSealed); otherKey && early && id.Beginning == "alone" {
-		id = nil
-	} else if err != nil && !(otherKey && again) {
+	id, again, err := c.storedIdentity()
+	if err != nil {
 		return err
 	}
 	if c.DataDir == "" {
@@ -40,18 +63,13 @@ func (mb *Member) identify(ctx context.Context) error {
 		return classify(ErrUnreadable, err)
 	}
 	switch {
-	case id != nil && !again:
+	case id != nil:
 		mb.id = id
 		if id.expiredWorker() && c.JoinToken != nil {
 			return mb.join(ctx)
 		}
-		if s := id.credentials.Subject(); s.Cluster != c.Cluster {
-			return errorf(ErrConfig, "--cluster is %s, but the data directory belongs to node %d of cluster %s; correct --cluster or --data-dir", c.Cluster, s.Node, s.Cluster)
-		} else if c.Role != "" && c.Role != s.Role.String() {
-			return errorf(ErrConfig, "--role is %s, but the data directory belongs to a %s, and a node cannot change its role; name an empty directory to let a new node join", c.Role, s.Role)
-		}
-		if id.expiredWorker() {
-			return errorf(ErrConfig, "this worker's certificate expired on %s while it was stopped; give --join-token-file with a new token, and it joins as a new node", id.credentials.NotAfter().Format(time.RFC3339))
+		if err := c.checkIdentity(id); err != nil {
+			return err
 		}
 		return mb.recertify()
 	case c.JoinToken != nil && node == 0:
@@ -60,7 +78,7 @@ func (mb *Member) identify(ctx context.Context) error {
 		return mb.bootstrap(c.Founders)
 	}
 	if c.Role == peer.Worker.String() {
-		return errorf(ErrConfig, "this worker has not joined the cluster yet; give --join-token-file and an empty data directory")
+		return errNotJoined
 	}
 	// A single node that others can join, with or without a journal.
 	return mb.createIdentity("alone", max(node, 1), []peer.Member{{Node: max(node, 1), Role: peer.Coordinator, Addr: c.PeerAdvertise}})

@@ -20,27 +20,36 @@ const (
 	tokenLookupsMax = 4
 )
 
-// join asks the cluster for a number and a certificate. It waits if the coordinators cannot answer yet.
-func (mb *Member) join(ctx context.Context) error {
-	c := mb.config
+// joinToken reads the token, and refuses one that contradicts the flags.
+func (c *Config) joinToken() (token peer.Token, err error) {
 	if c.JoinToken == nil {
-		return errorf(ErrConfig, "a node without a data directory joins the cluster at each start; give --join-token-file")
+		return token, errorf(ErrConfig, "a node without a data directory joins the cluster at each start; give --join-token-file")
 	}
 	line, err := c.JoinToken()
 	if err != nil {
-		return errorf(ErrConfig, "--join-token-file: %w", err)
+		return token, errorf(ErrConfig, "--join-token-file: %w", err)
 	}
-	token, err := peer.ParseToken(line)
+	token, err = peer.ParseToken(line)
 	if err != nil {
-		return classify(ErrConfig, err)
+		return token, classify(ErrConfig, err)
 	}
 	switch {
 	case token.Cluster != c.Cluster:
-		return errorf(ErrConfig, "--cluster is %s, but the token is for cluster %s; correct --cluster, or use another token", c.Cluster, token.Cluster)
+		return token, errorf(ErrConfig, "--cluster is %s, but the token is for cluster %s; correct --cluster, or use another token", c.Cluster, token.Cluster)
 	case c.Role != "" && c.Role != token.Role.String():
-		return errorf(ErrConfig, "--role is %s, but the token is for a %s; use another token, or correct --role", c.Role, token.Role)
+		return token, errorf(ErrConfig, "--role is %s, but the token is for a %s; use another token, or correct --role", c.Role, token.Role)
 	case token.Role == peer.Coordinator && c.PeerAddr == "":
-		return errorf(ErrConfig, "the token is for a coordinator, which needs --peer-addr, the address for the other nodes")
+		return token, errorf(ErrConfig, "the token is for a coordinator, which needs --peer-addr, the address for the other nodes")
+	}
+	return token, nil
+}
+
+// join asks the cluster for a number and a certificate. It waits if the coordinators cannot answer yet.
+func (mb *Member) join(ctx context.Context) error {
+	c := mb.config
+	token, err := c.joinToken()
+	if err != nil {
+		return err
 	}
 	addr := c.PeerAdvertise
 	if token.Role == peer.Worker {

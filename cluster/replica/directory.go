@@ -143,27 +143,39 @@ func lockDirectory(path string) (*os.File, error) {
 	return f, nil
 }
 
-// checkVersion reads the version file, or writes it if the directory holds no journal yet.
-func checkVersion(path string, cfg Config) (identity, error) {
+// readVersion reads the version file. found is false if the directory holds no journal yet.
+func readVersion(path string) (id identity, found bool, err error) {
 	name := filepath.Join(path, versionName)
 	text, err := readSmall(name, versionBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		for _, part := range []string{logName, snapshotsName} {
 			if _, err := os.Lstat(filepath.Join(path, part)); err == nil {
-				return identity{}, fmt.Errorf("%w: %s contains %s/ but no version file; %s", ErrDamaged, path, part, remedy)
+				return id, false, fmt.Errorf("%w: %s contains %s/ but no version file; %s", ErrDamaged, path, part, remedy)
 			}
 		}
-		return writeVersion(path, cfg)
+		return id, false, nil
 	}
 	if err != nil {
-		return identity{}, unwritable(path, err)
+		return id, false, unwritable(path, err)
 	}
 	format, id, err := parseVersion(string(text))
 	if err != nil {
-		return identity{}, fmt.Errorf("%w: %s: %w; %s", ErrDamaged, name, err, remedy)
+		return id, false, fmt.Errorf("%w: %s: %w; %s", ErrDamaged, name, err, remedy)
 	}
 	if format > Format {
-		return identity{}, fmt.Errorf("%w: %s has format %d, this program knows up to %d; run the version of netbank that wrote it, or a later one", ErrNewer, path, format, Format)
+		return id, false, fmt.Errorf("%w: %s has format %d, this program knows up to %d; run the version of netbank that wrote it, or a later one", ErrNewer, path, format, Format)
+	}
+	return id, true, nil
+}
+
+// checkVersion reads the version file, or writes it if the directory holds no journal yet.
+func checkVersion(path string, cfg Config) (identity, error) {
+	id, found, err := readVersion(path)
+	if err != nil {
+		return identity{}, err
+	}
+	if !found {
+		return writeVersion(path, cfg)
 	}
 	if id.node != cfg.Node {
 		return identity{}, fmt.Errorf("%w: %s belongs to node %d, this is node %d; name this node's own directory", ErrOtherNode, path, id.node, cfg.Node)

@@ -15,12 +15,10 @@ import (
 
 var update = flag.Bool("update", false, "regenerate docs/reference/configuration.md")
 
-const configurationHead = `# Configuration
+// flagsHeading begins the part of the page that is generated.
+const flagsHeading = "\n## Flags\n"
 
-A node is configured by the flags of ` + "`netbank serve`" + `, and by ` + "`TZ`" + ` for its time zone. ` + "`--help`" + ` after any other command lists that command's flags.
-
-This page is generated from the flags: ` + "`go test ./cmd/netbank -run ConfigurationPage -update`" + `.
-`
+const flagsIntroduction = "\nThese tables are generated from the flags: `go test ./cmd/netbank -run ConfigurationPage -update`.\n"
 
 // The forms of help texts that are written differently in Markdown.
 var (
@@ -67,26 +65,25 @@ func configurationPage(t *testing.T) string {
 		}
 		rows[group] += configurationRow(f)
 	}
-	page := configurationHead
+	page := flagsHeading + flagsIntroduction
 	for _, group := range groups {
-		page += "\n## " + group + "\n\n| flag | default | meaning |\n| --- | --- | --- |\n" + rows[group]
+		page += "\n### " + group + "\n\n| flag | default | meaning |\n| --- | --- | --- |\n" + rows[group]
 	}
 	return page
 }
 
 func TestConfigurationPageListsTheFlagsOfServe(t *testing.T) {
 	const path = "../../docs/reference/configuration.md"
-	want := configurationPage(t)
-	if *update {
-		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
 	got, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if string(got) != want {
+	head, _, _ := strings.Cut(string(got), flagsHeading)
+	if want := head + configurationPage(t); *update {
+		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	} else if string(got) != want {
 		t.Error("docs/reference/configuration.md differs from the flags; `go test ./cmd/netbank -run ConfigurationPage -update` regenerates it")
 	}
 }

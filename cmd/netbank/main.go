@@ -48,6 +48,7 @@ Exit codes:
 
 type program struct {
 	Serve         serve            `cmd:"" help:"Run a node."`
+	Config        configCommand    `cmd:"" help:"Check a node's configuration."`
 	Keygen        keygen           `cmd:"" help:"Create a key-encryption key."`
 	Status        status           `cmd:"" help:"Show whether payments are getting through, and what to do if not."`
 	Cluster       clusterCommand   `cmd:"" help:"List, add and remove nodes; change the leader."`

@@ -98,3 +98,9 @@ func (c *Config) complete() (*url.URL, error) {
 	}
 	return u, nil
 }
+
+// Check returns what Open would find wrong with the configuration, without connecting.
+func (c Config) Check() error {
+	_, err := c.complete()
+	return err
+}

@@ -239,3 +239,12 @@ func (c *Credentials) TLS(addr string) *tls.Config {
 	}
 	return t
 }
+
+// Check returns the error that Open would return, without connecting.
+func (c Config) Check() error {
+	c, err := c.withDefaults()
+	if err == nil {
+		_, err = c.codec()
+	}
+	return err
+}

@@ -119,7 +119,8 @@ func (c *Pages) newPasskey(q *request) {
 		return
 	}
 	have, err := c.Sessions.Factors(q.session)
-	site := c.Sessions.PasskeySite()
+	site := *c.Sessions.PasskeySite()
+	site.Name = c.Brand.Name(q.locale, site.Name)
 	switch {
 	case err != nil:
 		c.redirect(q, "/factors?why=later")

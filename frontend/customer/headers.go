@@ -15,6 +15,10 @@ import (
 // a link, to which the rule for forms does not apply.
 const policy = "default-src 'none'; style-src 'self'; img-src 'self'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'"
 
+// svgPolicy lets a logo have its own styles and embedded images. Opened by itself, it runs no script and is not of this
+// site's origin.
+const svgPolicy = "default-src 'none'; style-src 'unsafe-inline'; img-src data:; font-src data:; frame-ancestors 'none'; sandbox"
+
 // permissions turns off access to things outside the page. Our script needs none of them.
 const permissions = "camera=(), display-capture=(), geolocation=(), hid=(), microphone=(), midi=(), payment=(), serial=(), usb=()"
 

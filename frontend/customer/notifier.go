@@ -46,6 +46,7 @@ type NotifierConfig struct {
 	Sessions   *session.Store
 	Gateway    NoticeGateway
 	BankName   string
+	Brand      web.Brand
 	Location   *time.Location // nil means UTC
 	Registerer prometheus.Registerer
 	Logger     *slog.Logger
@@ -74,7 +75,7 @@ type notice struct {
 
 // NewNotifier returns a Notifier and starts its senders. Call Close when it is not needed any more.
 func NewNotifier(c NotifierConfig) (*Notifier, error) {
-	site, err := web.New()
+	site, err := web.NewBranded(c.Brand)
 	if err != nil {
 		return nil, err
 	}
@@ -202,6 +203,7 @@ func (n *Notifier) compose(what notice) (message.Message, error) {
 
 func (n *Notifier) messageTo(customer journal.CustomerID, epoch journal.Epoch, id, key string, args ...string) (message.Message, error) {
 	phone, locale, err := n.config.Sessions.Contact(customer, epoch)
-	text := n.site.Text(n.site.Match([]byte(locale), []byte(locale)), key, append(args, "Bank", n.config.BankName)...)
+	language := n.site.Match([]byte(locale), []byte(locale))
+	text := n.site.Text(language, key, append(args, "Bank", n.config.Brand.Name(language, n.config.BankName))...)
 	return message.Message{ID: id, To: phone, Text: text}, err
 }

@@ -123,6 +123,7 @@ type Config struct {
 	Bank       Bank // for mandates, it must be a MandateBank too
 	Sessions   *session.Store
 	BankName   string // the bank's name, as the pages show it
+	Brand      web.Brand
 	PublicURL  string // scheme and host under which customers reach the pages, such as https://pay.bank.example
 	Registerer prometheus.Registerer
 	Logger     *slog.Logger
@@ -167,13 +168,22 @@ type Pages struct {
 	sessionCookie, deviceCookie, languageCookie, calmCookie string
 }
 
+// ParsePublicURL reads Config.PublicURL.
+func ParsePublicURL(text string) (*url.URL, error) {
+	u, err := url.Parse(text)
+	if err != nil || u.Host == "" || u.Path != "" && u.Path != "/" || u.Scheme != "https" && u.Scheme != "http" {
+		return nil, fmt.Errorf("customer: the public address %q is not a scheme and a host, such as https://pay.bank.example", text)
+	}
+	return u, nil
+}
+
 // New returns the pages. Its error says what is wrong with the configuration.
 func New(c Config) (*Pages, error) {
-	u, err := url.Parse(c.PublicURL)
-	if err != nil || u.Host == "" || u.Path != "" && u.Path != "/" || u.Scheme != "https" && u.Scheme != "http" {
-		return nil, fmt.Errorf("customer: the public address %q is not a scheme and a host, such as https://pay.bank.example", c.PublicURL)
+	u, err := ParsePublicURL(c.PublicURL)
+	if err != nil {
+		return nil, err
 	}
-	site, err := web.New()
+	site, err := web.NewBranded(c.Brand)
 	if err != nil {
 		return nil, err
 	}
@@ -390,7 +400,7 @@ func faulty(why string) string {
 func (c *Pages) frame(q *request, title string) web.Frame {
 	here := q.here()
 	f := web.Frame{
-		Lang: q.locale, Title: c.text(q, title), Bank: c.BankName, Reference: q.reference(&trace{page: strings.TrimSuffix(title, "-title")}),
+		Lang: q.locale, Title: c.text(q, title), Bank: c.Brand.Name(q.locale, c.BankName), Reference: q.reference(&trace{page: strings.TrimSuffix(title, "-title")}),
 		Langs: web.Languages(q.locale, here),
 	}
 	if q.link != "" {

@@ -421,7 +421,7 @@ func (c *Pages) composeMessage(q *request, key string, args ...string) string {
 	if own := []byte(q.session.Locale); c.site.Known(own) {
 		locale = c.site.Match(own, nil)
 	}
-	return c.site.Text(locale, key, append(args, "Bank", c.BankName)...)
+	return c.site.Text(locale, key, append(args, "Bank", c.Brand.Name(locale, c.BankName))...)
 }
 
 // messageText returns the message with a code. It says what the code is for, because it is the only information about

@@ -2,7 +2,7 @@ package customer
 
 import "github.com/valyala/fasthttp"
 
-// static sends the style sheet, the icon and the script.
+// static sends the style sheet, the icon, the logo and the script.
 func (c *Pages) static(ctx *fasthttp.RequestCtx) {
 	c.hardening.Set(ctx)
 	a, ok := c.site.Asset(ctx.Path())
@@ -15,6 +15,9 @@ func (c *Pages) static(ctx *fasthttp.RequestCtx) {
 		return
 	}
 	ctx.SetContentType(a.ContentType)
+	if a.ContentType == "image/svg+xml" {
+		ctx.Response.Header.Set("Content-Security-Policy", svgPolicy)
+	}
 	ctx.Response.Header.Set("Vary", "Accept-Encoding")
 	body := a.Body
 	// Pages are not compressed. They are small enough to be sent at once, and they contain secrets next to text that

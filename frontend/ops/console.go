@@ -2,6 +2,7 @@ package ops
 
 import (
 	"bytes"
+	"cmp"
 	"embed"
 	"html/template"
 	"net/http"
@@ -10,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"netbank/frontend/report"
 )
 
 // consoleFiles holds the console's templates, messages and static files. docs/internals/console.md says how to add a page.
@@ -105,6 +108,9 @@ func (p *port) render(w http.ResponseWriter, r *http.Request, status int, name s
 
 func (p *port) frameOf(w http.ResponseWriter, r *http.Request, l locale, view any) *frame {
 	f := &frame{View: view, Language: l.language, Bank: p.BankName, Version: p.Version, Written: time.Now(), Account: p.accountOf(r)}
+	if l.language == string(report.Chinese) {
+		f.Bank = cmp.Or(p.ChineseBankName, p.BankName)
+	}
 	// Now and Cluster say it themselves, and take it back when it is over.
 	if mark := staleMarkOf(r); mark != nil && r.URL.Path != "/" && r.URL.Path != "/cluster" {
 		f.Stale = mark.Load()

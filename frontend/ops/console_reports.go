@@ -66,7 +66,7 @@ func (p *port) getReport(r *http.Request, monthText, partner string) (*report.Re
 	if err != nil {
 		return nil, new(problemOf(p.reportProblem(err)).problem)
 	}
-	found := new(report.Report)
+	found := &report.Report{ChineseBank: p.ChineseBankName}
 	return found, p.get(r, "/api/v1/reports/"+month.String()+"?partner="+url.QueryEscape(partner), found)
 }
 

@@ -101,6 +101,7 @@ type Config struct {
 	Webhooks           *webhook.History // of this node's dispatcher; nil: it has none
 	Search             Searcher         // nil: payments cannot be searched for here
 	BankName           string
+	ChineseBankName    string         // empty: BankName
 	Location           *time.Location // the bank's time zone, for the times that pages show; nil means UTC
 	Logger             *slog.Logger
 	// InDoubt returns the oldest payments that are in doubt or being reversed; nil: the node has no journal.

@@ -4,11 +4,12 @@ import "time"
 
 // Report is one month of the whole bank, or of one partner. Times are in the bank's time zone.
 type Report struct {
-	Month   Month     `json:"month"`
-	Bank    string    `json:"bank"`
-	Partner *Partner  `json:"partner,omitempty"` // nil: the whole bank
-	From    time.Time `json:"from"`
-	To      time.Time `json:"to"` // exclusive
+	Month       Month     `json:"month"`
+	Bank        string    `json:"bank"`
+	ChineseBank string    `json:"-"`                 // the bank's name in a Chinese document; empty: Bank
+	Partner     *Partner  `json:"partner,omitempty"` // nil: the whole bank
+	From        time.Time `json:"from"`
+	To          time.Time `json:"to"` // exclusive
 	// Closed says that no figure will change any more. Until then, AsOf says how recent they are.
 	Closed bool      `json:"closed"`
 	AsOf   time.Time `json:"asOf,omitzero"`

@@ -16,8 +16,12 @@ func (r *Report) document(l Language) *document {
 	if p := r.Partner; p != nil {
 		scope = w.f("partner-name", p.Name, p.ID)
 	}
-	if d.Subject = scope; r.Bank != "" {
-		d.Subject = r.Bank + " · " + scope
+	bank := r.Bank
+	if l == Chinese && r.ChineseBank != "" {
+		bank = r.ChineseBank
+	}
+	if d.Subject = scope; bank != "" {
+		d.Subject = bank + " · " + scope
 	}
 	if !r.Closed {
 		status = w.T("status.open")

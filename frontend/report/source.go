@@ -21,8 +21,9 @@ type Statistics interface {
 
 // Source makes a bank's reports. It is safe for concurrent use.
 type Source struct {
-	Statistics Statistics
-	BankName   string
+	Statistics      Statistics
+	BankName        string
+	ChineseBankName string // empty: BankName
 	// Location is the bank's time zone. If it is nil, or not the leader's, the leader's present offset is used.
 	Location *time.Location
 }
@@ -112,6 +113,6 @@ func (s *Source) report(m Month, partner journal.PartnerID, x *journal.Extract) 
 	if err != nil {
 		return nil, err
 	}
-	r.Bank, r.Campaigns = s.BankName, campaigns
+	r.Bank, r.ChineseBank, r.Campaigns = s.BankName, s.ChineseBankName, campaigns
 	return r, nil
 }

@@ -17,10 +17,11 @@ type edition struct {
 	written   map[string]markup // the sentences without arguments, escaped
 	links     markup            // links to the icon and the style sheet
 	script    string            // address of the script for passkeys
+	logo      string            // address of the bank's logo; empty if it has none
 }
 
 // newEdition reads the sentences of a language. assets maps the names of static files to their addresses.
-func newEdition(locale Locale, assets map[string]string) (*edition, error) {
+func newEdition(locale Locale, assets map[string]string, brand *Brand) (*edition, error) {
 	name := "locales/" + string(locale) + ".json"
 	file, err := files.ReadFile(name)
 	if err != nil {
@@ -36,6 +37,10 @@ func newEdition(locale Locale, assets map[string]string) (*edition, error) {
 		}
 	}
 	e := &edition{sentences: make(map[string]sentence, len(all)), written: make(map[string]markup, len(all)), script: assets["passkey.js"]}
+	e.logo = assets[brand.Logo.name]
+	if brand.Hotline.shown != "" {
+		brand.Hotline.insert(all)
+	}
 	for key, text := range all {
 		s, err := readSentence(text)
 		if err != nil {
@@ -45,6 +50,9 @@ func newEdition(locale Locale, assets map[string]string) (*edition, error) {
 		if len(s) == 1 {
 			e.written[key] = markup(templ.EscapeString(text))
 		}
+	}
+	if brand.Hotline.shown != "" {
+		e.written["help"] = brand.Hotline.link(all["help-hotline"])
 	}
 	var head strings.Builder
 	if err := links(assets["icon.svg"], assets["style.css"]).Render(context.Background(), &head); err != nil {

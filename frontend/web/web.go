@@ -52,18 +52,21 @@ type Asset struct {
 const versionSize = 6
 
 // New reads the embedded files. An error means that the binary was built from broken files.
-func New() (*Site, error) {
+func New() (*Site, error) { return NewBranded(Brand{}) }
+
+// NewBranded is New for a bank with its own logo, colour and hotline.
+func NewBranded(brand Brand) (*Site, error) {
 	s := &Site{
 		editions: make(map[Locale]*edition),
 		assets:   make(map[string]Asset),
 		address:  make(map[string]string),
 		matcher:  language.NewMatcher([]language.Tag{language.English, language.SimplifiedChinese}),
 	}
-	if err := s.loadAssets(); err != nil {
+	if err := s.loadAssets(&brand); err != nil {
 		return nil, err
 	}
 	for _, l := range locales {
-		e, err := newEdition(l.Tag, s.address)
+		e, err := newEdition(l.Tag, s.address, &brand)
 		if err != nil {
 			return nil, err
 		}
@@ -93,26 +96,35 @@ func (s *Site) ForMandates() *Site { return s.mandates }
 // ForRefunds returns the same site in the words for a refund, which brings the customer money.
 func (s *Site) ForRefunds() *Site { return s.refunds }
 
-func (s *Site) loadAssets() error {
-	types := map[string]string{".css": "text/css; charset=utf-8", ".svg": "image/svg+xml", ".js": "text/javascript; charset=utf-8"}
+var contentTypes = map[string]string{
+	".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8", ".svg": "image/svg+xml", ".png": "image/png", ".jpeg": "image/jpeg",
+}
+
+func (s *Site) loadAssets(brand *Brand) error {
 	entries, err := files.ReadDir("static")
 	if err != nil {
 		return fmt.Errorf("web: %w", err)
 	}
+	bodies := map[string][]byte{}
 	for _, e := range entries {
-		body, err := files.ReadFile("static/" + e.Name())
-		if err != nil {
+		if bodies[e.Name()], err = files.ReadFile("static/" + e.Name()); err != nil {
 			return fmt.Errorf("web: %w", err)
 		}
+	}
+	bodies["style.css"], bodies["icon.svg"] = brand.Colour.paint(bodies["style.css"], bodies["icon.svg"])
+	if brand.Logo.name != "" {
+		bodies[brand.Logo.name] = brand.Logo.body
+	}
+	for name, body := range bodies {
 		sum := sha256.Sum256(body)
-		ext := path.Ext(e.Name())
-		address := "/static/" + strings.TrimSuffix(e.Name(), ext) + "." + hex.EncodeToString(sum[:versionSize]) + ext
+		ext := path.Ext(name)
+		address := "/static/" + strings.TrimSuffix(name, ext) + "." + hex.EncodeToString(sum[:versionSize]) + ext
 		packed, err := pack(body)
 		if err != nil {
-			return fmt.Errorf("web: %s: %w", e.Name(), err)
+			return fmt.Errorf("web: %s: %w", name, err)
 		}
-		s.assets[address] = Asset{Body: body, Packed: packed, ContentType: types[ext]}
-		s.address[e.Name()] = address
+		s.assets[address] = Asset{Body: body, Packed: packed, ContentType: contentTypes[ext]}
+		s.address[name] = address
 	}
 	return nil
 }

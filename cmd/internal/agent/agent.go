@@ -31,6 +31,7 @@ import (
 	"netbank/frontend/ops"
 	"netbank/frontend/partner"
 	"netbank/frontend/partner/webhook"
+	"netbank/frontend/web"
 	"netbank/session"
 	"netbank/session/breached"
 	"netbank/session/derive"
@@ -50,6 +51,7 @@ const (
 // Agent is a running node with its listeners.
 type Agent struct {
 	config          Config
+	brand           web.Brand
 	logger          *slog.Logger
 	registry        *prometheus.Registry
 	key             *kek.Key
@@ -102,6 +104,10 @@ func Run(ctx context.Context, c Config, logger *slog.Logger, ready func()) error
 		return err
 	}
 	a := &Agent{config: c, logger: logger, registry: prometheus.NewRegistry()}
+	var err error
+	if a.brand, err = c.brand(); err != nil {
+		return err
+	}
 	if c.PlannedOutages != "" {
 		outages, err := partner.OpenOutages(c.PlannedOutages, logger)
 		if err != nil {
@@ -178,8 +184,8 @@ func (c *Config) gate(seats int) gate.Config {
 // openJournal opens the connection to the core and the node, which replays its journal.
 func (a *Agent) openJournal(ctx context.Context) (err error) {
 	c := &a.config
-	if a.key, err = kek.Load(c.KEKFile); err != nil {
-		return &Error{Code: ExitUsage, Err: err}
+	if a.key, err = c.loadKey(); err != nil {
+		return err
 	}
 	if err := a.openMembership(ctx); err != nil {
 		return err

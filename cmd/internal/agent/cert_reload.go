@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"os"
 	"slices"
@@ -159,9 +160,9 @@ func reloadingTLS(r *reloadable[tls.Config]) *tls.Config {
 
 // customerTLS accepts version 1.2 as well, for old telephones.
 func (c *Config) customerTLS() (*tls.Config, error) {
-	pair, err := tls.LoadX509KeyPair(c.CustomerCert, c.CustomerKey)
+	pair, err := readPair("customer", c.CustomerCert, c.CustomerKey)
 	if err != nil {
-		return nil, fmt.Errorf("bank: --customer-cert and --customer-key: %w", err)
+		return nil, err
 	}
 	return &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"}}, nil
 }
@@ -184,19 +185,35 @@ func (c *Config) operatorTLS() (*tls.Config, error) {
 
 // readTLS reads a listener's certificate and key, and the authority of its clients.
 func readTLS(listener, cert, key, ca string) (tls.Certificate, *x509.CertPool, error) {
-	pair, err := tls.LoadX509KeyPair(cert, key)
+	pair, err := readPair(listener, cert, key)
 	if err != nil {
-		return pair, nil, fmt.Errorf("bank: --%s-cert and --%s-key: %w", listener, listener, err)
+		return pair, nil, err
 	}
-	text, err := os.ReadFile(ca)
+	pool, err := readPool("--"+listener+"-ca", ca)
+	return pair, pool, err
+}
+
+// readPair reads --NAME-cert and --NAME-key.
+func readPair(name, cert, key string) (tls.Certificate, error) {
+	pair, err := tls.LoadX509KeyPair(cert, key)
+	if errors.As(err, new(*fs.PathError)) {
+		return pair, fmt.Errorf("bank: --%s-cert and --%[1]s-key: %w", name, err)
+	} else if err != nil {
+		return pair, fmt.Errorf("bank: --%s-cert and --%[1]s-key: %w; %s must begin with the certificate, and %s must hold its key without a passphrase, both in PEM form", name, err, cert, key)
+	}
+	return pair, nil
+}
+
+func readPool(flag, path string) (*x509.CertPool, error) {
+	text, err := os.ReadFile(path)
 	if err != nil {
-		return pair, nil, fmt.Errorf("bank: --%s-ca: %w", listener, err)
+		return nil, fmt.Errorf("bank: %s: %w", flag, err)
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(text) {
-		return pair, nil, fmt.Errorf("bank: --%s-ca: %s holds no certificate in PEM form", listener, ca)
+		return nil, fmt.Errorf("bank: %s: %s holds no certificate in PEM form", flag, path)
 	}
-	return pair, pool, nil
+	return pool, nil
 }
 
 // watchCertificates adds metrics with the time left of the certificates that the bank renews, and warns of those that
@@ -267,7 +284,7 @@ func (a *Agent) certificateAdvice() (all []string) {
 			expires, then = "expired", "Since then"
 		}
 		all = append(all, fmt.Sprintf("The certificate of --%s-cert, %s, %s on %s. %s, %s. Replace the file and its key; the node reads them within seconds.",
-			c.name, c.file, expires, end.UTC().Format(time.DateOnly), then, c.loss))
+			c.name, c.file, expires, day(end), then, c.loss))
 	}
 	return all
 }

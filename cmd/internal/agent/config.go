@@ -18,11 +18,14 @@ import (
 
 	"netbank/cluster"
 	"netbank/cluster/gate"
+	"netbank/cluster/journal"
 	"netbank/cluster/kek"
 	"netbank/cluster/peer"
 	"netbank/cluster/replica"
 	"netbank/cluster/scaling"
 	"netbank/cluster/scaling/expansion"
+	"netbank/frontend/customer"
+	"netbank/frontend/edge"
 	"netbank/session"
 	"netbank/session/derive"
 )
@@ -43,7 +46,8 @@ const DrainNoticeMax = time.Minute
 type Config struct {
 	DataDir  string `help:"Directory for the journal, used by one node only. A worker (--role worker) can run without it; it then joins the cluster anew at each start." path:"whole"`
 	KEKFile  string `name:"kek-file" help:"File with the key-encryption key, created by 'netbank keygen'. All nodes need the same file. Keep a copy, but not with the backups." required:"" type:"path"`
-	BankName string `help:"Name of the bank on all pages." default:"netbank"`
+	BankName string `help:"Name of the bank on all pages, in messages and in reports." default:"netbank"`
+	Branding
 
 	CustomerAddr string `help:"Address on which the customer pages listen (plain HTTP, or TLS with --customer-cert)." default:"localhost:8080" group:"Customer pages:"`
 	CustomerCert string `help:"Certificate of the customer pages (PEM file), for balancers or for customers themselves." type:"path" group:"Customer pages:"`
@@ -149,8 +153,18 @@ func usage(format string, args ...any) error {
 	return &Error{Code: ExitUsage, Err: fmt.Errorf(format, args...)}
 }
 
+// flagError names the flag that an error is about; nil stays nil.
+func flagError(flag string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return usage("%s: %w", flag, err)
+}
+
 // hasLine reports whether new customers wait in the waiting room.
 func (c *Config) hasLine() bool { return !c.NoLine && !c.Lab.AdmissionOff }
+
+const hiddenCustomers = "all customers seem to have the address of the balancer at which their TLS ends, so wrong sign-ins are not counted by address; let it send X-Forwarded-For or the PROXY protocol, and name it in --proxy-from"
 
 // hidesCustomers reports whether customers' TLS ends at a balancer that does not tell their addresses.
 func (c *Config) hidesCustomers() bool {
@@ -159,64 +173,84 @@ func (c *Config) hidesCustomers() bool {
 }
 
 // check refuses invalid and unsafe flags before anything is opened.
-func (c *Config) check() error {
-	for flag, addr := range map[string]string{"--customer-addr": c.CustomerAddr, "--partner-addr": c.PartnerAddr, "--operator-addr": c.OperatorAddr} {
-		if _, port, err := net.SplitHostPort(addr); err != nil || port == "" { // without a port, the system would choose one
-			return usage("%s is %q; write host:port", flag, addr)
-		}
+func (c *Config) check() error { return cmp.Or(c.mistakes()...) }
+
+// mistakes returns the results of all checks of the flags; those that passed are nil.
+func (c *Config) mistakes() []error {
+	_, proxies := edge.ParseProxies(c.ProxyFrom)
+	wrong := []error{
+		checkHostPort("--customer-addr", c.CustomerAddr), checkHostPort("--partner-addr", c.PartnerAddr), checkHostPort("--operator-addr", c.OperatorAddr),
+		c.checkOperator(), c.checkCustomerURL(), flagError("--proxy-from", proxies), c.checkCluster(), c.checkAutoscaler(), c.checkFactors(),
+		c.checkPartners(), c.CoreConnection.Check(),
 	}
-	if _, port, err := net.SplitHostPort(c.MetricsAddr); c.MetricsAddr != "" && (err != nil || port == "") {
-		return usage("--metrics-addr is %q; write host:port", c.MetricsAddr)
-	}
-	if err := c.checkOperator(); err != nil {
-		return err
-	}
-	if u, err := url.Parse(c.CustomerURL); err == nil && u.Scheme == "http" && !onLoopback(u.Hostname()) {
-		return usage("--customer-url is %s: http is allowed only on loopback, because cookies would be sent unencrypted; terminate TLS in front of netbank and give the https address", c.CustomerURL)
+	refuse := func(format string, args ...any) { wrong = append(wrong, usage(format, args...)) }
+	if c.MetricsAddr != "" {
+		wrong = append(wrong, checkHostPort("--metrics-addr", c.MetricsAddr))
 	}
 	if c.DataDir == "" && c.Role != peer.Worker.String() {
-		return usage("--data-dir is missing; name a directory for this node's journal (only a worker can run without one)")
+		refuse("--data-dir is missing; name a directory for this node's journal (only a worker can run without one)")
 	}
 	if c.SessionCache < 0 || c.SessionCache > cluster.CacheEntriesMax {
-		return usage("--session-cache is %d; it must be 0 (no cache) to %d", c.SessionCache, cluster.CacheEntriesMax)
-	}
-	if err := c.checkCluster(); err != nil {
-		return err
-	}
-	if auto, err := expansion.Parse(c.ScaleAuto); err != nil {
-		return usage("--scale-auto: %w", err)
-	} else if auto.On() && c.Scale == "" {
-		return usage("--scale-auto needs --scale; add --scale local, exec or kubernetes")
-	} else if c.Scale == scaleLocal && auto.Max > scaling.SlotsMax {
-		return usage("--scale-auto: max is %d; with --scale local it must be 1 to %d", auto.Max, scaling.SlotsMax)
-	}
-	if err := cmp.Or(c.checkFactors(), c.checkPartners()); err != nil {
-		return err
+		refuse("--session-cache is %d; it must be 0 (no cache) to %d", c.SessionCache, cluster.CacheEntriesMax)
 	}
 	if c.DrainNotice < 0 || c.DrainNotice > DrainNoticeMax {
-		return usage("--drain-notice is %v; it must be 0s to %v", c.DrainNotice, DrainNoticeMax)
+		refuse("--drain-notice is %v; it must be 0s to %v", c.DrainNotice, DrainNoticeMax)
+	}
+	if lead := c.CampaignLead; c.Role != peer.Worker.String() && (lead < 0 || lead.Milliseconds() > int64(journal.LeadMax)) {
+		refuse("--campaign-lead is %v; choose 0s to 24h", lead)
 	}
 	if (c.CustomerCert == "") != (c.CustomerKey == "") {
-		return usage("--customer-cert and --customer-key belong together; give both, or neither")
+		refuse("--customer-cert and --customer-key belong together; give both, or neither")
 	}
-	if err := c.CoreConnection.Check(); err != nil {
-		return err
+	if c.CoreSeats < 1 || c.CoreSeats > gate.CeilingMax {
+		refuse("--core-seats is %d; it must be 1 to %d", c.CoreSeats, gate.CeilingMax)
 	}
-	if c.CoreSeats < 1 || c.CoreSeats > 4096 {
-		return usage("--core-seats is %d; it must be 1 to 4096", c.CoreSeats)
+	if c.CoreReserve < 0 || c.CoreReserve > gate.CeilingMax {
+		refuse("--core-seats-reserve is %d; it must be 0 to %d", c.CoreReserve, gate.CeilingMax)
 	}
-	for flag, seats := range map[string]int{"--core-seats-reserve": c.CoreReserve, "--core-seats-emergency": c.CoreEmergency} {
-		if seats < 0 || seats > gate.CeilingMax {
-			return usage("%s is %d; it must be 0 to %d", flag, seats, gate.CeilingMax)
-		}
+	if c.CoreEmergency < 0 || c.CoreEmergency > gate.CeilingMax {
+		refuse("--core-seats-emergency is %d; it must be 0 to %d", c.CoreEmergency, gate.CeilingMax)
 	}
 	if c.SnapshotBytes != 0 && c.SnapshotBytes < replica.SnapshotBytesMin {
-		return usage("--snapshot-bytes is %d; it must be %d or more", c.SnapshotBytes, replica.SnapshotBytesMin)
+		refuse("--snapshot-bytes is %d; it must be %d or more", c.SnapshotBytes, replica.SnapshotBytesMin)
 	}
-	if _, err := c.passkeySite(); err != nil {
-		return usage("--customer-url and --passkey-domain: %w", err)
+	return wrong
+}
+
+func checkHostPort(flag, addr string) error {
+	if _, port, err := net.SplitHostPort(addr); err != nil || port == "" { // without a port, the system would choose one
+		return usage("%s is %q; write host:port", flag, addr)
 	}
 	return nil
+}
+
+func (c *Config) checkCustomerURL() error {
+	u, err := customer.ParsePublicURL(c.CustomerURL)
+	if err != nil {
+		return flagError("--customer-url", err)
+	}
+	if u.Scheme == "http" && !onLoopback(u.Hostname()) {
+		return usage("--customer-url is %s: http is allowed only on loopback, because cookies would be sent unencrypted; terminate TLS in front of netbank and give the https address", c.CustomerURL)
+	}
+	_, err = c.passkeySite()
+	return flagError("--passkey-domain", err)
+}
+
+func (c *Config) checkAutoscaler() error {
+	switch auto, err := expansion.Parse(c.ScaleAuto); {
+	case err != nil:
+		return usage("--scale-auto: %w", err)
+	case auto.On() && c.Scale == "":
+		return usage("--scale-auto needs --scale; add --scale local, exec or kubernetes")
+	case c.Scale == scaleLocal && auto.Max > scaling.SlotsMax:
+		return usage("--scale-auto: max is %d; with --scale local it must be 1 to %d", auto.Max, scaling.SlotsMax)
+	}
+	return nil
+}
+
+func (c *Config) loadKey() (*kek.Key, error) {
+	key, err := kek.Load(c.KEKFile)
+	return key, flagError("--kek-file", err)
 }
 
 func (c *Config) passkeySite() (session.PasskeySite, error) {
@@ -261,7 +295,7 @@ func EnsureToken(path string) error {
 	rand.Read(token)
 	f, err := os.CreateTemp(filepath.Dir(path), ".token-*") // mode 0600
 	if err != nil {
-		return fmt.Errorf("bank: the token file %s does not exist and cannot be created (%w); create it with `openssl rand -hex 32 > %[1]s`, readable by its owner only", path, err)
+		return uncreatableToken(path, err)
 	}
 	defer os.Remove(f.Name())
 	_, err = fmt.Fprintln(f, hex.EncodeToString(token))
@@ -272,6 +306,10 @@ func EnsureToken(path string) error {
 		return fmt.Errorf("bank: token: %w", err)
 	}
 	return nil
+}
+
+func uncreatableToken(path string, err error) error {
+	return fmt.Errorf("bank: the token file %s does not exist and cannot be created (%w); create it with `openssl rand -hex 32 > %[1]s`, readable by its owner only", path, err)
 }
 
 // secretBytesMax is the greatest size of a file with a token.

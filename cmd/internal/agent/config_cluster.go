@@ -11,10 +11,12 @@ import (
 	"netbank/cluster/replica"
 )
 
+func (c *Config) runsAlone() bool { return c.PeerAddr == "" && c.Role != peer.Worker.String() }
+
 // checkCluster refuses flags that contradict each other, and sets the advertised address.
 func (c *Config) checkCluster() error {
 	worker := c.Role == peer.Worker.String()
-	alone := c.PeerAddr == "" && !worker
+	alone := c.runsAlone()
 	switch {
 	case alone && (c.PeerAdvertise != "" || c.BootstrapExpect != 0 || len(c.Join) > 0 || c.JoinTokenFile != "" || c.Role != ""):
 		return usage("--peer-advertise, --bootstrap-expect, --join, --join-token-file and --role need --peer-addr, the address for the other nodes (only workers do without: --role worker)")
@@ -50,7 +52,7 @@ func (c *Config) checkCluster() error {
 		c.PeerAdvertise = c.PeerAddr
 	}
 	host, _, err := net.SplitHostPort(c.PeerAdvertise)
-	if ip := net.ParseIP(host); err != nil || host == "" || ip != nil && ip.IsUnspecified() {
+	if err != nil || anyHost(host) {
 		return usage("other nodes cannot reach this node at %q; give --peer-advertise with a host:port that they can reach", c.PeerAdvertise)
 	}
 	if err := peer.CheckAddr(c.PeerAdvertise); err != nil {
@@ -100,7 +102,7 @@ func (c *Config) operatorURL() string {
 	if at == "" {
 		at = c.OperatorAddr
 		host, port, _ := net.SplitHostPort(at)
-		if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
+		if anyHost(host) {
 			host, _, _ = net.SplitHostPort(c.PeerAdvertise)
 			if host == "" {
 				host, _ = os.Hostname()

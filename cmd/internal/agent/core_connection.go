@@ -119,9 +119,9 @@ func (c *CoreConnection) Credentials() (*CoreCredentials, error) {
 		return nil, err
 	}
 	if c.CoreCert != "" {
-		pair, err := tls.LoadX509KeyPair(c.CoreCert, c.CoreKey)
+		pair, err := readPair("core", c.CoreCert, c.CoreKey)
 		if err != nil {
-			return nil, fmt.Errorf("bank: --core-cert and --core-key: %w", err)
+			return nil, err
 		}
 		read.Certificate = &pair
 	}
@@ -158,7 +158,7 @@ type ConnectOptions struct {
 // Connect opens the connector that the flags choose. Check must have passed.
 func (c *CoreConnection) Connect(o ConnectOptions) (connector coreadapter.Connector, err error) {
 	if c.CoreURL != "" {
-		connector, err = c.connectHTTP(o)
+		connector, err = corehttp.Open(c.httpConfig(o))
 	} else {
 		connector, err = corelink.Open(c.LinkConfig(o))
 	}
@@ -180,7 +180,7 @@ func (c *CoreConnection) LinkConfig(o ConnectOptions) corelink.Config {
 	return config
 }
 
-func (c *CoreConnection) connectHTTP(o ConnectOptions) (*corehttp.Client, error) {
+func (c *CoreConnection) httpConfig(o ConnectOptions) corehttp.Config {
 	config := corehttp.Config{
 		URL: c.CoreURL, Refunds: c.CoreRefunds, ConnsMax: min(2*o.Calls+cluster.FirstStepsMax+cluster.ResolversMax, corehttp.MaxConns),
 		Acquirer: c.CoreAcquirer, Terminal: c.CoreTerminal, Acceptor: c.CoreAcceptor, Now: o.Now, OnLate: o.OnLate, Logger: o.Logger,
@@ -195,5 +195,5 @@ func (c *CoreConnection) connectHTTP(o ConnectOptions) (*corehttp.Client, error)
 			return t
 		}
 	}
-	return corehttp.Open(config)
+	return config
 }

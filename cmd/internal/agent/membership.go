@@ -10,7 +10,6 @@ import (
 
 	"netbank/cluster"
 	"netbank/cluster/membership"
-	"netbank/cluster/peer"
 	"netbank/frontend/ops"
 )
 
@@ -20,9 +19,15 @@ const QuietAfter = 10 * time.Second
 // openMembership makes this node a member of its cluster, unless it runs alone.
 func (a *Agent) openMembership(ctx context.Context) (err error) {
 	c := &a.config
-	if c.PeerAddr == "" && c.Role != peer.Worker.String() {
+	if c.runsAlone() {
 		return withExitCode(membership.CheckStandalone(c.DataDir, a.key))
 	}
+	a.member, err = membership.Open(ctx, a.membershipConfig())
+	return withExitCode(err)
+}
+
+func (a *Agent) membershipConfig() membership.Config {
+	c := &a.config
 	config := membership.Config{
 		Cluster: c.Cluster, Role: c.Role, DataDir: c.DataDir, PeerAddr: c.PeerAddr, PeerAdvertise: c.PeerAdvertise,
 		Key: a.key, CheckKey: func(n *cluster.Node) error { return checkKey(n, a.key) },
@@ -34,8 +39,7 @@ func (a *Agent) openMembership(ctx context.Context) (err error) {
 	if c.JoinTokenFile != "" {
 		config.JoinToken = func() (string, error) { return readSecret(c.JoinTokenFile) }
 	}
-	a.member, err = membership.Open(ctx, config)
-	return withExitCode(err)
+	return config
 }
 
 // withExitCode gives an error of package membership its exit code.

@@ -43,7 +43,7 @@ func (a *Agent) openOperator(ctx context.Context) error {
 		Cluster: members, Peers: peers, Levers: scaleSettings, Plans: a.node, Campaigns: a.node, Records: a.node, Archive: a.node, Mandates: a.node, Reports: a.reports(),
 		Bank: a.node, Credentials: newCredentials(a.key, params, c.Lab.AllowCheapHash, deriver, a.node, a.signingIn), Gatherer: a.registry, Registerer: a.registry,
 		Why: a.why, Waits: a.waits, Location: time.Local, InDoubt: a.node.InDoubt,
-		Tokens: func() ops.Tokens { return *a.tokens.Load() }, ClientCertificates: c.OperatorCert != "", Checks: a.checks(), Version: c.Version, BankName: c.BankName, Logger: a.logger,
+		Tokens: func() ops.Tokens { return *a.tokens.Load() }, ClientCertificates: c.OperatorCert != "", Checks: a.checks(), Version: c.Version, BankName: c.BankName, ChineseBankName: c.BankNameZH, Logger: a.logger,
 		Search: a.node, Partners: a.node, Webhooks: &a.hookHistory,
 		Extra: c.Lab.Operator, Backup: a.backup, LeaderAdvice: a.rekeyAdvice, Advice: func() []string {
 			return slices.Concat(a.coreAdvice(), a.gatewayAdvice(), a.certificateAdvice(), a.joinTokenAdvice(), a.sheddingAdvice(), a.contentionAdvice(), a.proxyAdvice())
@@ -85,7 +85,7 @@ func (a *Agent) waits() ops.Waits {
 }
 
 func (a *Agent) reports() *report.Source {
-	return &report.Source{Statistics: a.node, BankName: a.config.BankName, Location: time.Local}
+	return &report.Source{Statistics: a.node, BankName: a.config.BankName, ChineseBankName: a.config.BankNameZH, Location: time.Local}
 }
 
 // backup begins a backup of this node.

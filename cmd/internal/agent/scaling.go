@@ -78,9 +78,6 @@ func (a *Agent) openScaleSettings(ctx context.Context) (ops.Levers, error) {
 	if err != nil {
 		return nil, usage("--scale-auto: %w", err)
 	}
-	if lead := a.config.CampaignLead; lead < 0 || lead.Milliseconds() > int64(journal.LeadMax) {
-		return nil, usage("--campaign-lead is %v; choose 0s to 24h", lead)
-	}
 	if a.member != nil {
 		if err := a.openScaling(ctx, l); err != nil {
 			return nil, err

@@ -9,7 +9,6 @@ import (
 	"netbank/frontend/customer"
 	"netbank/frontend/message"
 	"netbank/frontend/money"
-	"netbank/session"
 )
 
 // SecondFactors are the flags for customers' second factors. They must be the same on every node.
@@ -30,13 +29,8 @@ func (c *Config) checkFactors() error {
 			return usage("--message-gateway: %w", err)
 		}
 	}
-	if _, err := c.totpMax(); err != nil {
-		return err
-	}
-	if _, err := session.NewPasskeySite(c.CustomerURL, c.PasskeyDomain, c.BankName); c.PasskeyDomain != "" && err != nil {
-		return usage("--passkey-domain: %w", err)
-	}
-	return nil
+	_, err := c.totpMax()
+	return err
 }
 
 // totpMax returns the limits in minor units. nil means no limits; it occurs only if the flag's default was not applied.
@@ -59,18 +53,23 @@ func (c *Config) totpMax() (map[string]int64, error) {
 	return most, nil
 }
 
+func (c *Config) gatewayToken() (string, error) {
+	if c.MessageGatewayTokenFile == "" {
+		return "", nil
+	}
+	token, err := readSecret(c.MessageGatewayTokenFile)
+	return token, flagError("--message-gateway-token-file", err)
+}
+
 // openMessages starts the senders of the message gateway; nil: there is no gateway.
 func (a *Agent) openMessages() (customer.Messenger, func(), error) {
 	c := &a.config
 	if c.MessageGateway == "" {
 		return nil, func() {}, nil
 	}
-	token := ""
-	if c.MessageGatewayTokenFile != "" {
-		var err error
-		if token, err = readSecret(c.MessageGatewayTokenFile); err != nil {
-			return nil, nil, usage("--message-gateway-token-file: %w", err)
-		}
+	token, err := c.gatewayToken()
+	if err != nil {
+		return nil, nil, err
 	}
 	proxy, err := c.proxy()
 	if err != nil {
@@ -91,7 +90,7 @@ func (a *Agent) startNotifier() (stop func(), err error) {
 		return func() {}, nil
 	}
 	n, err := customer.NewNotifier(customer.NotifierConfig{
-		Bank: a.node, Sessions: a.sessions, Gateway: g, BankName: a.config.BankName, Location: time.Local, Registerer: a.registry, Logger: a.logger,
+		Bank: a.node, Sessions: a.sessions, Gateway: g, BankName: a.config.BankName, Brand: a.brand, Location: time.Local, Registerer: a.registry, Logger: a.logger,
 	})
 	if err != nil {
 		return nil, err

@@ -28,7 +28,7 @@ func (a *Agent) serve(ctx context.Context, d *listeners, ready func()) error {
 		return err
 	}
 	pages, err := customer.New(customer.Config{
-		Bank: a.node, Sessions: a.sessions, BankName: c.BankName, PublicURL: c.CustomerURL, Registerer: a.registry, Logger: a.logger, Location: time.Local, Line: c.hasLine(),
+		Bank: a.node, Sessions: a.sessions, BankName: c.BankName, Brand: a.brand, PublicURL: c.CustomerURL, Registerer: a.registry, Logger: a.logger, Location: time.Local, Line: c.hasLine(),
 		Messages: messages, TOTPMax: totpMax, Hidden: c.hidesCustomers(), Maintenance: a.maintenanceEnds,
 	})
 	if err != nil {
@@ -96,7 +96,7 @@ func (a *Agent) serve(ctx context.Context, d *listeners, ready func()) error {
 		a.logger.Warn("bank: " + a.filesNote)
 	}
 	if c.hidesCustomers() {
-		a.logger.Warn("bank: all customers seem to have the address of the balancer at which their TLS ends, so wrong sign-ins are not counted by address; let it send X-Forwarded-For or the PROXY protocol, and name it in --proxy-from")
+		a.logger.Warn("bank: " + hiddenCustomers)
 	}
 	a.open.Store(true)
 	ready()

@@ -64,9 +64,9 @@ func Logger(verbose bool) *slog.Logger {
 // derive is the hidden command of both programs that runs agent.Derive.
 const derive = "derive"
 
-// checkZone refuses a value of TZ that names no time zone. Go would use UTC, for the times that customers see and in the
+// CheckZone refuses a value of TZ that names no time zone. Go would use UTC, for the times that customers see and in the
 // messages to the core.
-func checkZone() error {
+func CheckZone() error {
 	name := strings.TrimPrefix(os.Getenv("TZ"), ":")
 	if name != "" && name != "UTC" && time.Local.String() == "UTC" {
 		return &agent.Error{Code: agent.ExitUsage, Err: fmt.Errorf("the environment variable TZ is %.80q, which is no time zone; write it like Asia/Shanghai", name)}
@@ -77,7 +77,7 @@ func checkZone() error {
 // RunNode runs a node until it is interrupted or terminated. Other processes of the same program hash passwords and
 // serve as workers; again is the command that starts a worker.
 func RunNode(c agent.Config, logger *slog.Logger, again ...string) error {
-	if err := checkZone(); err != nil {
+	if err := CheckZone(); err != nil {
 		return err
 	}
 	self, err := os.Executable()

@@ -2,6 +2,7 @@
 package configfile
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -22,7 +23,7 @@ const flagName = "config"
 
 // File is the flag --config, and what was read from its file. A command embeds it, and calls Load in its hook BeforeResolve.
 type File struct {
-	Path string `name:"config" help:"Configuration file (YAML). Its keys are the names of the other flags, without the dashes in front. A flag wins over the file. See docs/reference/configuration.md." type:"path" placeholder:"FILE"`
+	Path string `name:"config" help:"Configuration file (YAML). Its keys are the names of the other flags, without the dashes in front. A flag wins over the file." type:"path" placeholder:"FILE"`
 
 	path     string                // Path, which kong sets only after the hook
 	flags    map[string]*kong.Flag // by name and by alias
@@ -128,29 +129,37 @@ func (f *File) at(line int, err error) error { return fmt.Errorf("%s, line %d: %
 // mention matches a flag in a message, or a quotation, in which flags stay flags.
 var mention = regexp.MustCompile("`[^`]*`|'netbank [^']*'|\"[^\"]*\"|--[a-z][a-z0-9-]*[a-z0-9]")
 
-// Explain rewrites an error about flags for somebody who wrote the file: it names keys, and the line of the first of them.
+// InKeys rewrites a text about flags for somebody who wrote the file: it names keys, except for flags that were given.
+func (f *File) InKeys(text string) string {
+	text, _ = f.inKeys(text)
+	return text
+}
+
+// inKeys also returns the line of the first key that is in the file; 0: none is.
+func (f *File) inKeys(text string) (rewritten string, line int) {
+	rewritten = mention.ReplaceAllStringFunc(text, func(word string) string {
+		flag, ok := f.flags[strings.TrimPrefix(word, "--")]
+		if !ok || f.path == "" || f.given[flag.Name] {
+			return word
+		}
+		line = cmp.Or(line, f.settings[flag.Name].line)
+		return flag.Name
+	})
+	return rewritten, line
+}
+
+// Explain rewrites each line of an error like InKeys, and says where in the file the mistake is.
 func (f *File) Explain(err error) error {
-	if err == nil || f.path == "" {
-		return err
+	if err == nil {
+		return nil
 	}
 	lines := strings.Split(err.Error(), "\n")
-	for i, text := range lines {
-		line, named := 0, false
-		text = mention.ReplaceAllStringFunc(text, func(word string) string {
-			flag, ok := f.flags[strings.TrimPrefix(word, "--")]
-			if !ok || f.given[flag.Name] {
-				return word
-			}
-			if named = true; line == 0 {
-				line = f.settings[flag.Name].line
-			}
-			return flag.Name
-		})
-		switch rest := strings.TrimPrefix(text, "bank: "); {
-		case line > 0:
-			lines[i] = f.at(line, errors.New(rest)).Error()
-		case named:
-			lines[i] = f.path + ": " + rest
+	for i := range lines {
+		text := strings.TrimPrefix(lines[i], "bank: ")
+		if rewritten, line := f.inKeys(text); line > 0 {
+			lines[i] = f.at(line, errors.New(rewritten)).Error()
+		} else if rewritten != text {
+			lines[i] = f.path + ": " + rewritten
 		}
 	}
 	return &explained{strings.Join(lines, "\n"), err}

@@ -1,0 +1,216 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"netbank/cluster/kek"
+	"netbank/cluster/membership"
+	"netbank/cluster/peer"
+	"netbank/cluster/replica"
+	"netbank/cluster/scaling"
+	"netbank/frontend/partner"
+)
+
+// Severity says what a finding means for the node.
+type Severity string
+
+// The severities.
+const (
+	SeverityOK      Severity = "ok"
+	SeverityWarning Severity = "warning" // it may be meant, or can wait
+	SeverityError   Severity = "error"   // the node would not start, or some of its clients could not use it
+)
+
+// Finding is one result of Check.
+type Finding struct {
+	Severity Severity
+	Text     string
+}
+
+// checker collects the findings about a configuration. The functions that it calls are those of the start.
+type checker struct {
+	*Agent
+	findings []Finding
+	holder   int // the process that has the data directory open; 0: none
+}
+
+// Check tests a configuration and the files and addresses that it names. It changes nothing and connects to nothing.
+func Check(ctx context.Context, c Config) []Finding {
+	wrong := errors.Join(c.mistakes()...) // before c is copied: it completes the flags
+	k := &checker{Agent: &Agent{config: c, logger: slog.New(slog.DiscardHandler)}}
+	k.failed(wrong)
+	k.checkBrand()
+	k.checkSecrets()
+	k.checkDataDir()
+	k.checkLists()
+	k.checkCertificates()
+	k.checkCore()
+	k.checkScaling()
+	k.checkListeners()
+	k.checkNames(ctx)
+	if c.hidesCustomers() {
+		k.add(SeverityWarning, "%s", hiddenCustomers)
+	}
+	if _, _, note := connectionLimits(); note != "" {
+		k.add(SeverityWarning, "in this shell, %s", note)
+	}
+	return k.findings
+}
+
+func (k *checker) add(s Severity, format string, args ...any) {
+	if f := (Finding{s, strings.TrimPrefix(fmt.Sprintf(format, args...), "bank: ")}); !slices.Contains(k.findings, f) {
+		k.findings = append(k.findings, f)
+	}
+}
+
+// failed records each line of an error, and reports whether there was one.
+func (k *checker) failed(err error) bool {
+	if err == nil {
+		return false
+	}
+	for line := range strings.SplitSeq(err.Error(), "\n") {
+		k.add(SeverityError, "%s", line)
+	}
+	return true
+}
+
+func (k *checker) checkBrand() {
+	if _, err := k.config.brand(); !k.failed(err) && k.config.BankLogo != "" {
+		k.add(SeverityOK, "--bank-logo: %s can be shown", k.config.BankLogo)
+	}
+}
+
+func (k *checker) checkSecrets() {
+	c := k.config
+	if c.KEKFile != "" {
+		var err error
+		if k.key, err = c.loadKey(); !k.failed(err) {
+			k.add(SeverityOK, "--kek-file: %s has key %s", c.KEKFile, strings.Join(k.key.IDs(), " and "))
+		}
+	}
+	good := true
+	for _, token := range []struct {
+		flag string
+		path *string
+	}{{"--operator-token-file", &c.OperatorTokenFile}, {"--support-token-file", &c.SupportTokenFile}} {
+		path := *token.path
+		if _, err := os.Lstat(path); path != "" && errors.Is(err, fs.ErrNotExist) {
+			if err := unix.Access(filepath.Dir(path), unix.W_OK|unix.X_OK); err != nil {
+				k.failed(flagError(token.flag, uncreatableToken(path, err)))
+			} else {
+				k.add(SeverityOK, "%s: %s will be created at the start", token.flag, path)
+			}
+			*token.path = ""
+		} else if _, err := tokenOf(token.flag, path); k.failed(err) {
+			good = false
+		}
+	}
+	if good && c.OperatorTokenFile != "" {
+		_, err := c.tokens()
+		k.failed(flagError("--operator-token-file and --support-token-file", err))
+	} else if c.SupportTokenFile == "" && k.config.SupportTokenFile != "" && k.config.SupportTokenFile == k.config.OperatorTokenFile {
+		k.add(SeverityError, "--support-token-file is the same as --operator-token-file; name another file")
+	}
+	_, err := c.gatewayToken()
+	k.failed(err)
+}
+
+func (k *checker) checkDataDir() {
+	c := &k.config
+	if c.DataDir != "" {
+		var err error
+		if k.holder, err = replica.Inspect(c.DataDir); k.failed(flagError("--data-dir", err)) {
+			return
+		}
+		switch _, err := os.Stat(c.DataDir); {
+		case err != nil:
+			k.add(SeverityOK, "--data-dir: %s will be created at the start", c.DataDir)
+		case k.holder != 0:
+			k.add(SeverityOK, "--data-dir: %s is open in process %d, which must stop before another starts", c.DataDir, k.holder)
+		default:
+			k.add(SeverityOK, "--data-dir: %s can be written", c.DataDir)
+		}
+	}
+	switch {
+	case k.key == nil:
+	case c.runsAlone():
+		k.failed(membership.CheckStandalone(c.DataDir, k.key))
+	default:
+		k.failed(membership.Check(k.membershipConfig()))
+	}
+}
+
+func (k *checker) checkLists() {
+	c := &k.config
+	if c.PlannedOutages != "" {
+		_, err := partner.OpenOutages(c.PlannedOutages, k.logger)
+		k.failed(flagError("--planned-outages", err))
+	}
+	_, _, err := k.openBreached()
+	k.failed(err)
+	if k.breached != nil {
+		k.breached.Close()
+	}
+}
+
+func (k *checker) checkCore() {
+	c := &k.config
+	if c.CoreURL == "" && c.Dialect == nil {
+		return // Config.check has said why
+	}
+	o := ConnectOptions{Calls: max(c.CoreSeats, c.CoreReserve, c.CoreEmergency, 1)}
+	if c.CoreURL != "" {
+		k.failed(flagError("--core-url", c.httpConfig(o).Check()))
+	} else {
+		k.failed(flagError("the connection to --core-addr", c.LinkConfig(o).Check()))
+	}
+}
+
+func (k *checker) checkScaling() {
+	c := &k.config
+	if c.Role == peer.Worker.String() {
+		return
+	}
+	program := func(flag string, words []string) {
+		if _, err := exec.LookPath(words[0]); err != nil {
+			k.add(SeverityError, "%s: %v; install the program, and make it executable", flag, err)
+		}
+	}
+	provider, err := k.provider()
+	k.failed(err)
+	switch p := provider.(type) {
+	case *scaling.Exec:
+		program("--scale-exec", p.Words)
+	case *scaling.Local:
+		if err := replica.CheckWritable(p.Dir); err != nil {
+			k.add(SeverityError, "--scale-dir: %v; name a directory that this user may write to", err)
+		}
+	}
+	balancers, err := parseTraffic(c.Traffic)
+	k.failed(err)
+	for _, b := range balancers {
+		if hook, ok := b.(*scaling.Hook); ok {
+			program("--traffic", hook.Words)
+		}
+	}
+}
+
+// checkKeyFile warns of a private key that others can read. The start accepts it.
+func (k *checker) checkKeyFile(flag, path string) {
+	if info, err := os.Stat(path); err == nil && !info.IsDir() {
+		if err := kek.CheckSecret(path, info); err != nil {
+			k.add(SeverityWarning, "%s: %v", flag, err)
+		}
+	}
+}

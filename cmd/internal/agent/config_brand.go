@@ -1,0 +1,62 @@
+package agent
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"netbank/frontend/web"
+)
+
+// BankNameMax is the length of the bank's name, in characters. It is part of every message.
+const BankNameMax = 100
+
+// Branding has the flags that make pages and messages the bank's own, besides --bank-name.
+type Branding struct {
+	BankNameZH  string `name:"bank-name-zh" help:"Name of the bank in Chinese. Default: --bank-name."`
+	BankLogo    string `help:"Logo on the customer pages: a PNG, JPEG or SVG file of at most 256 KiB. It is shown 32 pixels high, beside the name. Default: a plain symbol." type:"path"`
+	BankColour  string `aliases:"bank-color" help:"Colour of the customer pages, such as \"#c7000b\". Links and buttons get the nearest shade that is easy to read, in light and in dark mode. Default: dark blue."`
+	BankHotline string `help:"Telephone number on the customer pages and in the messages that ask customers to call, such as 95588. Default: the pages refer to the back of the card."`
+}
+
+// brand reads the logo, and returns all that is wrong with the bank's names and Branding.
+func (c *Config) brand() (b web.Brand, err error) {
+	var wrong []error
+	refuse := func(flag string, err error) { wrong = append(wrong, flagError(flag, err)) }
+	b.ChineseName = c.BankNameZH
+	refuse("--bank-name", checkBankName(c.BankName))
+	refuse("--bank-name-zh", checkBankName(c.BankNameZH))
+	b.Logo, err = readLogo(c.BankLogo)
+	refuse("--bank-logo", err)
+	b.Colour, err = web.ParseColour(c.BankColour)
+	refuse("--bank-colour", err)
+	b.Hotline, err = web.ParseHotline(c.BankHotline)
+	refuse("--bank-hotline", err)
+	return b, errors.Join(wrong...)
+}
+
+func checkBankName(name string) error {
+	if !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl) || utf8.RuneCountInString(name) > BankNameMax {
+		return fmt.Errorf("%.120q is not one line of at most %d characters in UTF-8; write the name by which customers know the bank", name, BankNameMax)
+	}
+	return nil
+}
+
+func readLogo(path string) (web.Logo, error) {
+	if path == "" {
+		return web.Logo{}, nil
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return web.Logo{}, err
+	}
+	defer f.Close()
+	logo, err := web.ReadLogo(f)
+	if err != nil {
+		return logo, fmt.Errorf("%s: %w", path, err)
+	}
+	return logo, nil
+}
