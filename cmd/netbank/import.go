@@ -23,7 +23,7 @@ type importCommand struct {
 	Strict               bool   `help:"Check the whole file first, and import nothing if any record is rejected."`
 	Template             bool   `help:"Print a CSV file to start from."`
 	Sheet                string `help:"The sheet of a workbook. Default: the only one that has the header." placeholder:"NAME"`
-	IgnoreUnknownColumns bool   `help:"Leave out columns that are not known, instead of refusing the file."`
+	IgnoreUnknownColumns bool   `help:"Also leave out an unknown column whose name resembles a known one, instead of refusing the file."`
 	PhoneRegion          string `help:"For customers: the country of telephone numbers without a country code, such as CN." placeholder:"COUNTRY"`
 	JSON                 bool   `name:"json" help:"Print JSON."`
 }
@@ -137,6 +137,9 @@ func (i *importCommand) print(t *terminal, result *ops.Imported, dry bool) error
 	if dry {
 		summary = fmt.Sprintf("%d lines can be imported", result.Imported)
 	}
+	if result.OldHashes > 0 {
+		summary += fmt.Sprintf(" (%d with the password hash of another system, which the next sign-in replaces)", result.OldHashes)
+	}
 	if result.Failed > 0 {
 		summary += fmt.Sprintf(", rejected %d", result.Failed)
 	}
@@ -144,7 +147,7 @@ func (i *importCommand) print(t *terminal, result *ops.Imported, dry bool) error
 		summary += "; nothing was changed"
 	}
 	if dry && !i.DryRun {
-		summary, result.Imported = summary+", because of --strict", 0
+		summary, result.Imported, result.OldHashes = summary+", because of --strict", 0, 0
 	}
 	if i.JSON {
 		if err := json.NewEncoder(t.out).Encode(result); err != nil {

@@ -140,7 +140,7 @@ func TestImportNamesLinesOfTheFileAndStrictChangesNothing(t *testing.T) {
 	f(good, 0, 1, "imported 1\n", "-", "--strict")
 	f("", 0, 0, "warning: the file is empty", "-")
 	f(good+"2;\"b\n3;c\n", 64, 0, "standard input: line 4: a quotation mark is not closed", "-")
-	f("id,username,mail\n1,a,b\n", 64, 0, "--ignore-unknown-columns", "-")
+	f("id,username,phnoe\n1,a,b\n", 64, 0, "--ignore-unknown-columns", "-")
 	f("", 0, 0, "id,username,password,", "--template")
 	f("", 64, 0, "name a file")
 }

@@ -150,15 +150,11 @@ func timeFlag(flag, text string) (time.Time, error) {
 
 // read reads the file, and notes when it was written. A pipe is being written now.
 func (c *reconcileCommand) read(t *terminal, period *reconcile.Period) (*reconcile.File, error) {
-	in := t.in
-	if c.File != "-" {
-		opened, err := os.Open(c.File)
-		if err != nil {
-			return nil, usage("%w; name the core's end-of-day file", err)
-		}
-		defer opened.Close()
-		in = opened
+	in, err := t.open(c.File)
+	if err != nil {
+		return nil, usage("%w; name the core's end-of-day file", err)
 	}
+	defer in.Close()
 	period.Written = time.Now()
 	if opened, ok := in.(*os.File); ok {
 		if info, err := opened.Stat(); err == nil && info.Mode().IsRegular() && info.ModTime().Before(period.Written) {

@@ -1593,6 +1593,7 @@ components:
         imported: {type: integer}
         failed: {type: integer}
         errors: {type: array, maxItems: 100000, items: {type: string}, description: "The first ones, in the order of their lines."}
+        oldHashes: {type: integer, description: "Imported lines with the password hash of another system."}
         warned: {type: integer}
         warnings: {type: array, maxItems: 100, items: {type: string}, description: "About lines that are imported, but may not work as meant."}
     ReportMonth: {type: string, pattern: '^[0-9]{4}-(0[1-9]|1[0-2])$', description: "A month in the bank's time zone."}

@@ -67,6 +67,8 @@ type Imported struct {
 	Errors   []string `json:"errors,omitempty"`   // the first ten, or with ?allErrors ImportErrorsMax; in order, each with its line
 	Warned   int      `json:"warned,omitempty"`   // how many warnings there are
 	Warnings []string `json:"warnings,omitempty"` // about lines that are imported, but may not work as meant; as Errors
+	// OldHashes is how many of the imported lines have the password hash of another system.
+	OldHashes int `json:"oldHashes,omitempty"`
 }
 
 const (

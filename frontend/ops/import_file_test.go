@@ -63,7 +63,7 @@ func TestReadImports_FindWhatTheNodeCannotSee(t *testing.T) {
 	f(ReadCustomers, header+"1,a,6222000000000010000,CNY\n", 1, allRounded)
 	f(ReadCustomers, header+"1,a,6222000000000010000,CNY\n2,b,6222000000000020000,CNY\n", 0, allRounded)
 	f(ReadPartners, fmt.Sprintf("id,name,fingerprint\n1,a,%s\n2,b,%sAB\n", strings.Repeat("ab", 32), strings.Repeat("AB:", 31)), 0, "line 2: the fingerprint is also on line 3")
-	if lines, _ := uploadOf(ReadPartners, "id,name,Debit Max,currency\n1,a,1000,CNY\n1,a,20,HKD\n"); !strings.Contains(lines, `[{"currency":"CNY","amount":"1000"},{"currency":"HKD","amount":"20"}]`) {
+	if lines, _ := uploadOf(ReadPartners, "id,name,Debit Max,currency\n1,a,1000,CNY\n1,a,\"20,5\",HKD\n"); !strings.Contains(lines, `[{"currency":"CNY","amount":"1000"},{"currency":"HKD","amount":"20.5"}]`) {
 		t.Error(lines)
 	}
 }

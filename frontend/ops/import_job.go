@@ -87,6 +87,7 @@ type importJob struct {
 
 	lock             sync.Mutex
 	imported         int
+	oldHashes        int
 	errors, warnings record.Faults
 	broken           bool // the lines ended too early, because the client has gone
 }
@@ -135,10 +136,12 @@ func (i *importJob) reject(line int, err error) {
 }
 
 // accept counts a line that is imported.
-func (i *importJob) accept(line int, warnings []error) {
+func (i *importJob) accept(line int, cmd *journal.Command, warnings []error) {
 	i.lock.Lock()
 	defer i.lock.Unlock()
-	i.imported++
+	if i.imported++; cmd.GetPutCustomer().GetOldHash() {
+		i.oldHashes++
+	}
 	for _, warning := range warnings {
 		i.warnings.Add(record.Place{Line: line}, warning)
 	}
@@ -210,7 +213,10 @@ func (i *importJob) all(ctx context.Context, from io.Reader) Imported {
 	case tooMany:
 		i.reject(n+1, fmt.Errorf("%w, %d; put the remaining lines into another file", errTooManyLines, ImportLinesMax))
 	}
-	return Imported{Imported: i.imported, Failed: i.errors.Count, Errors: i.errors.Texts(), Warned: i.warnings.Count, Warnings: i.warnings.Texts()}
+	return Imported{
+		Imported: i.imported, Failed: i.errors.Count, Errors: i.errors.Texts(),
+		Warned: i.warnings.Count, Warnings: i.warnings.Texts(), OldHashes: i.oldHashes,
+	}
 }
 
 // Lines returns the lines of an import. Of a line with more than LineBytesMax bytes, it returns only the beginning, which
@@ -238,7 +244,7 @@ func (i *importJob) line(n int, text []byte) {
 	if err != nil {
 		i.reject(n, err)
 	} else {
-		i.accept(n, warnings)
+		i.accept(n, cmd, warnings)
 	}
 }
 

@@ -124,8 +124,12 @@ func TestCellsBecomeTheFieldsOfTheirColumns(t *testing.T) {
 
 func TestAValueInAnUnknownColumnIsNotLostSilently(t *testing.T) {
 	const table = "id,user,nite,\n1,a,,\n2,b,x,y\n"
-	expectLines(t, table, Options{}, `line 3: the column "nite" has a value, but is none of id, user, password, note, active, links, account, currency;`)
-	expectLines(t, table, Options{IgnoreUnknown: true}, "line 2", "line 3", `the column "nite" is left out`, "column 4, which has no name, is left out")
+	expectLines(t, table, Options{}, `line 3: the column "nite" is not known, and may be meant as note;`)
+	expectLines(t, "id,user,Account 2\n1,a,5\n", Options{}, `line 2: the column "Account 2" is not known, and may be meant as account;`)
+	expectLines(t, "id,user,\n1,a,b\n", Options{}, "line 2: column 3 has a value, but no name")
+	expectLines(t, ",id,user,备注\n0,1,a,x\n", Options{}, "line 2 {id:1,user:a}", "column 1 is left out",
+		`the column "备注" is left out, because it is none of id, user, password, note, active, links, account, currency`)
+	expectLines(t, table, Options{IgnoreUnknown: true}, "line 2", "line 3", `the column "nite" is left out`, "column 4 is left out")
 }
 
 func TestRowsWithOneIDAreJoinedOrRejectedTogether(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 type Rules struct {
 	Required []string          // a line that has these columns is the header
 	Names    map[string]Column // the usual name of a column, and others, besides that of its field
-	Decimal  []string          // texts that are numbers, so that leading zeros do not matter
+	Decimal  []string          // texts that are numbers, which may have a decimal comma
 	Secret   []string          // taken character by character, or refused
 }
 
@@ -74,6 +74,31 @@ func (l *Layout) add(record reflect.Type, list string, rules *Rules) {
 	}
 }
 
+// resembling returns the column that a name may be meant as, or "": one whose name contains it, is contained in it, or has
+// nearly the same letters.
+func (l *Layout) resembling(name string) string {
+	name = simplified(clean(name))
+	for _, f := range l.fields {
+		for _, known := range f.Column {
+			known = simplified(known)
+			if min(len(name), len(known)) < 4 {
+				continue
+			}
+			rest, surplus := name, 0
+			for _, letter := range known {
+				before, after, found := strings.Cut(rest, string(letter))
+				if rest = before + after; !found {
+					surplus++
+				}
+			}
+			if strings.Contains(name, known) || strings.Contains(known, name) || name[0] == known[0] && surplus+len(rest) <= max(2, len(known)/3) {
+				return f.Column[0]
+			}
+		}
+	}
+	return ""
+}
+
 // Template returns a CSV file with all columns, and rows that have values by the columns' usual names. Without its byte
 // order mark, Excel would not read it as UTF-8.
 func (l *Layout) Template(rows ...map[string]string) []byte {
@@ -95,6 +120,8 @@ var (
 	errorValue = regexp.MustCompile(`^#(N/A|REF!|VALUE!|NAME\?|DIV/0!|NUM!|NULL!|SPILL!|CALC!|#{3,})$`)
 	// marked matches the apostrophe that makes a spreadsheet keep a text, but not that of a name such as 't Hooft.
 	marked = regexp.MustCompile("^['`]([^ ']*|[-+=@].*|[-\\d ()]*)$")
+	// decimalComma matches a number whose comma cannot separate thousands.
+	decimalComma = regexp.MustCompile(`^(\d+),(\d\d?)$`)
 	// wholeNumber allows what spreadsheets and data frames add: separators of thousands, and a fraction of zeros.
 	wholeNumber = regexp.MustCompile(`^(\d+|[1-9]\d{0,2}(?:,\d{3})+)(?:\.00?)?$`)
 )
@@ -130,6 +157,8 @@ func (f *field) value(cell string, kind cellKind) ([]byte, error) {
 	switch zero := reflect.Zero(f.of); {
 	case text == "":
 		return nil, nil
+	case f.number:
+		return json.Marshal(decimalComma.ReplaceAllString(text, "$1.$2"))
 	case f.of.Kind() == reflect.String:
 		return json.Marshal(text)
 	case f.of.Kind() == reflect.Bool:

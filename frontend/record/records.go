@@ -19,10 +19,10 @@ type Record struct {
 // Options are an operator's choices about a file.
 type Options struct {
 	Sheet         string // of a workbook; empty: the only one that has the header
-	IgnoreUnknown bool   // columns that are no field are left out; otherwise a value in one refuses the file
+	IgnoreUnknown bool   // a column that is no field is left out with a warning, even if it may be a misspelt one
 }
 
-// ErrUnknownColumn ends the error about a column that is no field. It may be a misspelt one, whose values would be lost.
+// ErrUnknownColumn ends the error about a column that is no field, but may be meant as one. Its values would be lost.
 var ErrUnknownColumn = errors.New("rename or delete it")
 
 // Records reads a file of any form as JSON objects.
@@ -77,6 +77,9 @@ func (r *Records) nextRow() (Record, error) {
 	if err != nil {
 		return Record{}, err
 	}
+	if row.hidden {
+		r.table.warn("the sheet has rows that are hidden or filtered out; they are read like the others")
+	}
 	out := Record{Place: Place{Line: row.line}, JSON: append(make([]byte, 0, 512), '{'), Err: row.fault}
 	list := "" // whose object is open
 	for n := range r.layout.fields {
@@ -127,16 +130,20 @@ func (r *Records) checkUnknown(row *row) error {
 		if !r.unknown[i] || trimmed(cell) == "" || cell == name { // the last is the middle of a delimiter such as |@|
 			continue
 		}
-		if name = trimmed(name); name != "" {
-			name = fmt.Sprintf("the column %.40q", name)
-		} else {
-			name = fmt.Sprintf("column %d, which has no name,", i+1)
+		what, doubt := fmt.Sprintf("the column %.40q", trimmed(name)), r.layout.resembling(name)
+		if doubt != "" {
+			doubt = "is not known, and may be meant as " + doubt
 		}
-		if !r.options.IgnoreUnknown {
-			return lineErrorf(row.line, "%s has a value, but is none of %s; %w", name, strings.Join(r.layout.usual, ", "), ErrUnknownColumn)
+		if trimmed(name) == "" {
+			if what = fmt.Sprintf("column %d", i+1); i > 0 { // the first often numbers the rows
+				doubt = "has a value, but no name"
+			}
+		}
+		if doubt != "" && !r.options.IgnoreUnknown {
+			return lineErrorf(row.line, "%s %s; %w", what, doubt, ErrUnknownColumn)
 		}
 		r.unknown[i] = false
-		t.warn("%s is left out", name)
+		t.warn("%s is left out, because it is none of %s", what, strings.Join(r.layout.usual, ", "))
 	}
 	return nil
 }

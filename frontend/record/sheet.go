@@ -109,6 +109,7 @@ func (s *sheet) next() (r row, err error) {
 	number, _ := strconv.ParseUint(attribute(start, "r"), 10, 31)
 	s.line = cmp.Or(int(number), s.line+1)
 	r.line = s.line
+	r.hidden, _ = strconv.ParseBool(cmp.Or(attribute(start, "hidden"), "0"))
 	for column := 0; ; {
 		token, err := s.part.Token()
 		if err != nil {

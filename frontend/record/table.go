@@ -50,6 +50,7 @@ type row struct {
 	cells []string
 	kinds []cellKind // nil outside of workbooks
 	line  int
+	hidden bool
 	fault error // why its cells cannot be trusted; other rows are not affected
 }
 

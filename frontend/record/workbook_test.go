@@ -36,6 +36,7 @@ func TestWorkbooksTellNumbersFromTexts(t *testing.T) {
 	book := saved(t, func(book *excelize.File) {
 		zeros, _ := book.NewStyle(&excelize.Style{CustomNumFmt: new("0000 0000")})
 		_ = book.SetCellStyle("Sheet1", "D7", "D7", zeros)
+		_ = book.SetRowVisible("Sheet1", 7, false)
 		_ = book.SetCellFormula("Sheet1", "D9", `"009"`)
 		_ = book.SetCellRichText("Sheet1", "C9", []excelize.RichTextRun{{Text: "半"}, {Text: "夏_x0041_", Font: &excelize.Font{Bold: true}}})
 	},
@@ -54,7 +55,8 @@ func TestWorkbooksTellNumbersFromTexts(t *testing.T) {
 		"line 9 {id:6,user:半夏",
 		"line 5: account is a number that a spreadsheet has rounded or abbreviated; format the column as text",
 		"line 8: user is a date cell",
-		"line 6: the column account has number cells, from which spreadsheets drop leading zeros")
+		"line 6: the column account has number cells, from which spreadsheets drop leading zeros",
+		"the sheet has rows that are hidden")
 	if got := rows(strings.NewReader(saved(t, nil, []any{"id", "name"}, []any{0.30000000000000004, "a"}))); got != "2:0.3/a" {
 		t.Error(got)
 	}
