@@ -13,7 +13,7 @@ import (
 )
 
 type partners struct {
-	Import   importCommand    `cmd:"" help:"Add or replace partners from a file with one JSON object per line."`
+	Import   importCommand    `cmd:"" help:"Add or replace partners from a file: CSV, xlsx or JSON."`
 	List     partnersList     `cmd:"" help:"List the partners, with their open payments, waiting webhooks and last day."`
 	Show     partnersShow     `cmd:"" help:"Show a partner's settings and how it is doing."`
 	Webhooks partnersWebhooks `cmd:"" help:"List the latest attempts to deliver a partner's webhooks."`

@@ -64,8 +64,8 @@ func (n *node) get(key string) *node {
 
 func join(path, key string) string { return strings.TrimPrefix(path+"."+key, ".") }
 
-// UTF8 decodes a file as editors save it: with a byte order mark, in UTF-16, or in GB18030.
-func UTF8(text []byte) []byte {
+// inUTF8 decodes a file as editors save it: with a byte order mark, in UTF-16, or in GB18030.
+func inUTF8(text []byte) []byte {
 	if decoded, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), text); err == nil {
 		text = decoded
 	}
@@ -76,7 +76,7 @@ func UTF8(text []byte) []byte {
 }
 
 func parseDocument(file string, text []byte) (*node, error) {
-	parsed, err := parser.ParseBytes(UTF8(text), 0)
+	parsed, err := parser.ParseBytes(inUTF8(text), 0)
 	if err != nil {
 		line, problem := 1, err.Error()
 		if syntax := yaml.Error(nil); errors.As(err, &syntax) && syntax.GetToken() != nil {

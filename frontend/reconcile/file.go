@@ -117,15 +117,17 @@ func Read(r io.Reader) (*File, error) {
 			return nil, err
 		}
 		l, err := lineOf(table, cells[0], cells[1], cells[2], cells[3])
-		if err == nil && table.Line() > LinesMax {
+		// Lines are told apart by their numbers, also in JSON that has several on one line.
+		if f.last = max(table.Line(), f.last+1); err == nil && f.last > LinesMax {
 			err = fmt.Errorf("a file may have %d lines; split it by time, and give each part its --from and --to", LinesMax)
 		}
 		if err != nil {
 			return nil, &record.LineError{Place: record.Place{Line: table.Line()}, Err: err}
 		}
+		l.number = uint32(f.last)
 		b := &f.buckets[f.bucket(l.key)]
 		*b = append(*b, l)
-		f.lines, f.last = f.lines+1, table.Line()
+		f.lines++
 		f.byID = f.byID || len(cells[0]) != referenceChars
 	}
 	for _, b := range &f.buckets {
@@ -161,7 +163,7 @@ func lineOf(table *record.Table, reference, amount, currency, word string) (l li
 	if l.key, err = keyOf(reference); err != nil {
 		return l, err
 	}
-	if l.number, l.state = uint32(table.Line()), stateOf(word); l.state == absent {
+	if l.state = stateOf(word); l.state == absent {
 		return l, fmt.Errorf("the state %.24q is not known; write debited, refunded, reversed or declined", word)
 	}
 	if !l.state.posted() && amount == "" {

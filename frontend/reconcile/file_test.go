@@ -32,6 +32,17 @@ func TestLinesAreReadAsCoresWriteThem(t *testing.T) {
 	f("状态;金额（元）;币种;参考号\n成功;1.234,50;人民币;01000000001A", "debited {123450 CNY}")
 }
 
+func TestRecordsOnOneLineOfJSONKeepTheirOrder(t *testing.T) {
+	const debit = `{"reference":"018VRLUXW2C1","amount":12.34,"currency":"CNY","state":"debited"}`
+	file, err := Read(strings.NewReader("[" + debit + "," + strings.Replace(debit, "debited", "reversed", 1) + "]"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if b := bookingOf(file.find(referenceKey("018VRLUXW2C1")), debited); b.state != reversed || b.line != 2 {
+		t.Errorf("%+v", b)
+	}
+}
+
 func TestABadLineIsRefusedWithItsNumberValueAndRemedy(t *testing.T) {
 	f := func(line, want string) {
 		t.Helper()

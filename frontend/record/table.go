@@ -47,11 +47,11 @@ type Table struct {
 
 // row is a row as the file has it.
 type row struct {
-	cells []string
-	kinds []cellKind // nil outside of workbooks
-	line  int
+	cells  []string
+	kinds  []cellKind // nil outside of workbooks
+	line   int
 	hidden bool
-	fault error // why its cells cannot be trusted; other rows are not affected
+	fault  error // why its cells cannot be trusted; other rows are not affected
 }
 
 type cellKind uint8

@@ -1,20 +1,20 @@
 package configfile
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 	"unicode"
-	"unicode/utf8"
 
 	"github.com/goccy/go-yaml"
 	"github.com/goccy/go-yaml/ast"
 	"github.com/goccy/go-yaml/parser"
 	"github.com/goccy/go-yaml/token"
 
-	"netbank/core-adapter/dialect"
+	"netbank/frontend/record"
 )
 
 // entry is a key with its value.
@@ -54,30 +54,19 @@ type document struct {
 	anchors map[string]value
 }
 
-// western matches what a word with an accent becomes if a Western encoding is read as GB18030.
-var western = regexp.MustCompile(`(?m)(^|[ -~])\p{Han}[a-z]`)
-
-// decode returns the text in UTF-8, with a replacement character for what cannot be read.
-func decode(raw []byte) string {
-	switch {
-	case len(raw) < 2, raw[0] >= 0xfe:
-	case raw[0] == 0: // UTF-16 without its byte order mark
-		raw = append([]byte{0xfe, 0xff}, raw...)
-	case raw[1] == 0:
-		raw = append([]byte{0xff, 0xfe}, raw...)
-	case !utf8.Valid(raw):
-		return western.ReplaceAllString(string(dialect.UTF8(raw)), "${1}\ufffd")
-	}
-	return string(dialect.UTF8(raw))
-}
-
 func parse(raw []byte) ([]entry, *syntaxError) {
-	text := decode(raw)
+	decoded, err := record.Text(bytes.NewReader(raw), 2*BytesMax) // UTF-8 may be longer
+	if at := new(record.LineError); errors.As(err, &at) {
+		return nil, &syntaxError{at.Line, at.Err}
+	} else if err != nil {
+		return nil, &syntaxError{1, err}
+	}
+	text := string(decoded)
 	d := document{lines: strings.Split(text, "\n"), anchors: map[string]value{}}
 	if wrong := d.checkLines(); wrong != nil {
 		return nil, wrong
 	}
-	file, err := parser.ParseBytes([]byte(text), 0, parser.AllowDuplicateMapKey())
+	file, err := parser.ParseBytes(decoded, 0, parser.AllowDuplicateMapKey())
 	if err != nil {
 		line, problem := 1, err.Error()
 		if syntax := yaml.Error(nil); errors.As(err, &syntax) && syntax.GetToken() != nil {
