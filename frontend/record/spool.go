@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 )
 
 // SpoolMemoryMax bounds the bytes of a pipe, and of an import's records, that are kept in memory. The rest goes to a
@@ -33,6 +34,9 @@ func (s *spool) Write(p []byte) (int, error) {
 		if err := s.flush(); err != nil {
 			return 0, fmt.Errorf("a file of this size needs temporary space: %w; set TMPDIR to a folder with room, or split the file", err)
 		}
+	}
+	if len(s.tail) > s.memoryMax/64 { // growing step by step would leave several times as much garbage
+		s.tail = slices.Grow(s.tail, max(s.memoryMax-len(s.tail), 0))
 	}
 	s.tail = append(s.tail, p...)
 	return len(p), nil
