@@ -147,6 +147,7 @@ func FuzzReadOrder(f *testing.F) {
 	f.Add([]byte(`{"a":[1,2.5e-3,{"b":"\u0041\n"}],"creditorName":"\ud83d\ude00"}`))
 	f.Add([]byte(`{"expiresAt":"2027-01-15T10:00:00Z","creditorAccount":{"other":"1"}}`))
 	f.Add([]byte(`{"creditorName":"a","creditorName":"b"}`))
+	f.Add([]byte(with(orderJSON, `"debtorAccount":{"pan":"1 2","currency":"CNY"},"remittanceInformationStructuredArray":[{"reference":"\u0628\u200c\ud83c\udff4"}]`)))
 	f.Fuzz(func(t *testing.T, body []byte) {
 		s := scanner{in: body}
 		names := map[string]string{}
