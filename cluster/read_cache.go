@@ -29,11 +29,14 @@ type pageCache struct {
 
 	mu   sync.Mutex
 	mark journal.TouchMark // up to which a coordinator's revisions follow its journal
+
+	following func(*journal.Machine) // follow; made once, because a method value for each read would allocate
 }
 
 func newPageCache(entries int, worker bool) *pageCache {
 	const parts = 4 // three of a customer, and a payment
 	c := &pageCache{worker: worker, revisions: newRevisions(parts * entries), payments: newCopies[journal.Payment](entries)}
+	c.following = c.follow
 	if worker {
 		c.access = newCopies[journal.Access](entries)
 	}

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -11,14 +12,36 @@ import (
 // localReader is the journalReader of a coordinator. It reads the node's own copy of the journal, and never fails.
 type localReader struct{ n *Node }
 
+// frequentView has the arguments, results and functions of the reads that every page makes. A closure for each read would
+// move them all to the heap, because Log is an interface.
+type frequentView struct {
+	id       journal.PaymentID
+	customer journal.CustomerID
+	payment  journal.Payment
+	access   journal.Access
+	ok       bool
+
+	readPayment, readAccess func(*journal.Machine)
+}
+
+var frequentViews = sync.Pool{New: func() any {
+	v := new(frequentView)
+	v.readPayment = func(m *journal.Machine) { v.payment, v.ok = m.Payment(v.id) }
+	v.readAccess = func(m *journal.Machine) { v.access, v.ok = m.Access(v.customer) }
+	return v
+}}
+
 func (r localReader) payment(id journal.PaymentID) (journal.Payment, bool, error) {
 	p, ok := r.cachedPayment(id)
 	return p, ok, nil
 }
 
 func (r localReader) cachedPayment(id journal.PaymentID) (p journal.Payment, ok bool) {
-	r.n.log.View(func(m *journal.Machine) { p, ok = m.Payment(id) })
-	return p, ok
+	v := frequentViews.Get().(*frequentView)
+	defer frequentViews.Put(v)
+	v.id = id
+	r.n.log.View(v.readPayment)
+	return v.payment, v.ok
 }
 
 func (r localReader) standing(id journal.PaymentID) (s journal.Standing, ok bool) {
@@ -70,8 +93,11 @@ func (r localReader) customerByID(id journal.CustomerID) (c journal.Customer, ok
 }
 
 func (r localReader) access(id journal.CustomerID) (a journal.Access, ok bool, _ error) {
-	r.n.log.View(func(m *journal.Machine) { a, ok = m.Access(id) })
-	return a, ok, nil
+	v := frequentViews.Get().(*frequentView)
+	defer frequentViews.Put(v)
+	v.customer = id
+	r.n.log.View(v.readAccess)
+	return v.access, v.ok, nil
 }
 
 func (r localReader) block(id journal.CustomerID) (b journal.Block, _ error) {
@@ -130,7 +156,7 @@ func (r localReader) catchUp(index uint64, deadline gate.Time) bool {
 
 // cacheCurrent looks at the journal itself, so the cache is never older than any other read.
 func (r localReader) cacheCurrent() bool {
-	r.n.log.View(r.n.cache.follow)
+	r.n.log.View(r.n.cache.following)
 	return true
 }
 

@@ -1,15 +1,15 @@
 package session
 
 import (
+	"crypto/hmac"
+	"crypto/sha1"
 	"crypto/subtle"
-	"encoding/base32"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"strconv"
 	"time"
-
-	"github.com/pquerna/otp"
-	"github.com/pquerna/otp/hotp"
 
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
@@ -138,15 +138,20 @@ func (s *Store) seed(id journal.CustomerID, sealed []byte) ([]byte, error) {
 // matchCode looks for a code in the window around now and returns the latest step that has it. It takes the same time
 // for every step.
 func matchCode(seed []byte, code string, now time.Time) (step int64, ok bool) {
-	secret := base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(seed)
+	typed, err := strconv.ParseUint(code, 10, 31)
+	if err != nil || len(code) != CodeDigits {
+		return 0, false
+	}
+	// RFC 4226, 5.3. One keyed hash serves all steps: this is the dearest part of a confirmation's checks.
+	mac, memory := hmac.New(sha1.New, seed), make([]byte, 0, sha1.Size)
 	current := now.Unix() / int64(CodeStep/time.Second)
 	found := 0
 	for i := int64(-codeWindow); i <= codeWindow; i++ {
-		want, err := hotp.GenerateCodeCustom(secret, uint64(current+i), hotp.ValidateOpts{Digits: otp.DigitsSix, Algorithm: otp.AlgorithmSHA1})
-		if err != nil {
-			return 0, false
-		}
-		same := subtle.ConstantTimeCompare([]byte(want), []byte(code))
+		mac.Reset()
+		mac.Write(binary.BigEndian.AppendUint64(memory, uint64(current+i)))
+		sum := mac.Sum(memory)
+		want := (binary.BigEndian.Uint32(sum[sum[sha1.Size-1]&0xf:]) & math.MaxInt32) % 1_000_000
+		same := subtle.ConstantTimeEq(int32(want), int32(typed))
 		step = int64(subtle.ConstantTimeSelect(same, int(current+i), int(step)))
 		found |= same
 	}

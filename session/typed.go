@@ -97,6 +97,9 @@ func normalCode(typed string) (string, bool) {
 	if len(typed) > typedCodeMax {
 		return "", false
 	}
+	if wellFormedCode(typed) {
+		return typed, true
+	}
 	code := strings.Map(func(r rune) rune {
 		// Modifier letters include "ー", which Japanese keyboards write for a hyphen.
 		if invisible(r) || unicode.Is(unicode.Lm, r) || !unicode.In(r, unicode.Letter, unicode.Number) {
@@ -104,5 +107,9 @@ func normalCode(typed string) (string, bool) {
 		}
 		return r
 	}, width.Fold.String(typed))
-	return code, len(code) == CodeDigits && strings.Trim(code, "0123456789") == ""
+	return code, wellFormedCode(code)
+}
+
+func wellFormedCode(code string) bool {
+	return len(code) == CodeDigits && strings.Trim(code, "0123456789") == ""
 }

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -35,38 +36,54 @@ type verifiedCode struct {
 // everything right. Finding a code here accepts nothing: it is compared once more, and its step may have been used.
 type verifiedCodes struct {
 	mu   sync.Mutex
-	at   map[sessionKey]map[string]time.Time
-	next []verifiedCode // in the order of their times
+	at   map[sessionKey][]foundCorrect // nearly always one
+	next []verifiedCode                // in the order of their times
+}
+
+type foundCorrect struct {
+	code string
+	at   time.Time
 }
 
 func newVerifiedCodes() *verifiedCodes {
-	return &verifiedCodes{at: make(map[sessionKey]map[string]time.Time)}
+	return &verifiedCodes{at: make(map[sessionKey][]foundCorrect)}
+}
+
+// find returns a code's place among those of its session, or -1, and whether it may still be valid.
+func (r *verifiedCodes) find(c verifiedCode, now time.Time) (place int, valid bool) {
+	all := r.at[c.sessionKey]
+	place = slices.IndexFunc(all, func(f foundCorrect) bool { return f.code == c.code })
+	return place, place >= 0 && now.Sub(all[place].at) < rightCodeLifetime
 }
 
 func (r *verifiedCodes) has(c verifiedCode, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	at, ok := r.at[c.sessionKey][c.code]
-	return ok && now.Sub(at) < rightCodeLifetime
+	_, valid := r.find(c, now)
+	return valid
 }
 
 func (r *verifiedCodes) add(c verifiedCode, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if _, ok := r.at[c.sessionKey][c.code]; ok {
+	if place, _ := r.find(c, now); place >= 0 {
 		return // two at once: the first one's time is good enough
 	}
-	for len(r.next) > 0 && (len(r.next) >= rightCodesMax || now.Sub(r.at[r.next[0].sessionKey][r.next[0].code]) >= rightCodeLifetime) {
+	for ; len(r.next) > 0; r.next = r.next[1:] {
 		oldest := r.next[0]
-		if delete(r.at[oldest.sessionKey], oldest.code); len(r.at[oldest.sessionKey]) == 0 {
-			delete(r.at, oldest.sessionKey)
+		place, valid := r.find(oldest, now)
+		if valid && len(r.next) < rightCodesMax {
+			break
 		}
-		r.next = r.next[1:]
+		switch all := r.at[oldest.sessionKey]; {
+		case place < 0:
+		case len(all) == 1:
+			delete(r.at, oldest.sessionKey)
+		default:
+			r.at[oldest.sessionKey] = slices.Delete(all, place, place+1)
+		}
 	}
-	if r.at[c.sessionKey] == nil {
-		r.at[c.sessionKey] = make(map[string]time.Time, 1)
-	}
-	r.at[c.sessionKey][c.code] = now
+	r.at[c.sessionKey] = append(r.at[c.sessionKey], foundCorrect{c.code, now})
 	r.next = append(r.next, c)
 }
 

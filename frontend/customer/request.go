@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -61,7 +62,12 @@ func (c *Pages) handle(ctx *fasthttp.RequestCtx, h func(*request)) {
 		return
 	}
 	h(q)
+	*q = request{}
+	requests.Put(q)
 }
+
+// requests holds zeroed requests. Like its RequestCtx, a request must not be used after its handler has returned.
+var requests = sync.Pool{New: func() any { return new(request) }}
 
 // preferenceKept is how long the browser keeps a customer's preferences.
 const preferenceKept = 365 * 24 * time.Hour
@@ -70,7 +76,8 @@ const preferenceKept = 365 * 24 * time.Hour
 // by themselves do so only once a minute. A preference in the address comes first, and is remembered. Then comes the
 // remembered one and, for the language, the browser's.
 func (c *Pages) newRequest(ctx *fasthttp.RequestCtx) *request {
-	q := &request{RequestCtx: ctx}
+	q := requests.Get().(*request)
+	q.RequestCtx = ctx
 	if chosen := ctx.QueryArgs().Peek("lang"); c.site.Known(chosen) {
 		q.locale = c.site.Match(chosen, nil)
 		c.setCookie(ctx, c.languageCookie, string(q.locale), preferenceKept)
@@ -95,7 +102,7 @@ func (c *Pages) locate(q *request, id string) bool {
 		return false
 	}
 	q.linked = payment
-	client := payment[:]
+	client := append(make([]byte, 0, 32), payment[:]...)
 	if q.wantsJSON() { // a shop's API client that asks all the time must not keep the customer out
 		client = append(client, "program"...)
 	}
