@@ -15,6 +15,7 @@ import (
 const description = `A bank's net-banking front end: the login and confirmation pages in front of the core banking system.
 
 Examples:
+  netbank init --hosts 10.0.0.1,10.0.0.2,10.0.0.3
   netbank keygen --kek-file /etc/netbank/kek
   netbank serve --data-dir /var/lib/netbank --kek-file /etc/netbank/kek --operator-token-file /etc/netbank/operator.token \
       --partner-cert server.pem --partner-key server-key.pem --partner-ca partners.pem --customer-url https://pay.bank.example
@@ -47,6 +48,7 @@ Exit codes:
   78  the data was written by a newer version of netbank`
 
 type program struct {
+	Init          initCommand      `cmd:"" help:"Write all that a new node or cluster needs, and print the next steps."`
 	Serve         serve            `cmd:"" help:"Run a node."`
 	Config        configCommand    `cmd:"" help:"Check a node's configuration."`
 	Keygen        keygen           `cmd:"" help:"Create a key-encryption key."`

@@ -1,0 +1,97 @@
+package setup
+
+import (
+	"fmt"
+	"net"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"netbank/deploy/haproxy"
+	"netbank/deploy/prometheus"
+	"netbank/deploy/systemd"
+)
+
+// unit returns the coordinator's unit with another command, and without its file of flags.
+func unit(description, zone, command string) []byte {
+	_, body, _ := strings.Cut(systemd.Coordinator, "[Unit]\n")
+	text := []byte("[Unit]\n")
+	for line := range strings.Lines(body) {
+		switch key, _, _ := strings.Cut(line, "="); key {
+		case "Description":
+			line = "Description=" + description + "\n"
+		case "Environment", "EnvironmentFile":
+			continue
+		case "ExecStart":
+			if line = "ExecStart=" + command + "\n"; zone != "" {
+				line = "Environment=TZ=" + zone + "\n" + line
+			}
+		}
+		text = append(text, line...)
+	}
+	return text
+}
+
+// haproxy writes the deployed configuration, behind lines that set its variables.
+func (w *writer) haproxy() {
+	p := w.plan
+	in := func(name string) string { return HAProxyFolder + "/" + name }
+	check := w.issue(w.operators, "haproxy")
+	w.write(in("check.pem"), secret, slices.Concat(check.Cert, check.Key))
+	w.write(in(operatorsCA+".pem"), public, w.operators.Cert)
+	w.write(in("502.http"), public, haproxy.Broken)
+	w.write(in("503.http"), public, haproxy.Refusal)
+	if p.TLS() {
+		pay := w.issue(w.operators, "netbank customer pages", p.names()...)
+		w.write(in("pay.pem"), secret, slices.Concat(pay.Cert, pay.Key))
+	}
+	if !p.Local {
+		w.write(in("install.sh"), script, w.render("haproxy.sh", p))
+	}
+	// The deployed file has one set of ports for all nodes.
+	config, first := string(haproxy.Config), p.Nodes[0]
+	for i, n := range p.Nodes {
+		for name, port := range map[string]int{"CUSTOMER": n.Customer.Port, "PARTNER": n.Partner.Port} {
+			if host := fmt.Sprintf("${NETBANK_COORDINATOR_%d}:", i+1); n.Operator.Port != first.Operator.Port {
+				config = strings.ReplaceAll(config, host+"${NETBANK_"+name+`_PORT}"`, fmt.Sprintf(`%s%d" port %d`, host, port, n.Operator.Port))
+			}
+		}
+	}
+	w.write(in("haproxy.cfg"), public, append(w.render("haproxy.cfg", p), config...))
+}
+
+// Bind returns the address at which HAProxy listens on a port.
+func (p *plan) Bind(port int) string {
+	host := ""
+	switch {
+	case p.Local && len(p.Balancers) == 0:
+		host = "127.0.0.1"
+	case p.Local:
+		host = numeric(p.Balancers[0])
+	case slices.ContainsFunc(p.Balancers, func(ip string) bool { return strings.Contains(ip, ":") }):
+		host = "::"
+	}
+	return net.JoinHostPort(host, strconv.Itoa(port))
+}
+
+var targets = regexp.MustCompile(`(?m)\{role: (\w+)\}\n +targets: \[.*\]$`)
+
+// prometheus writes the deployed configuration with this bank's coordinators, and with no workers yet.
+func (w *writer) prometheus() {
+	var coordinators []string
+	for _, n := range w.plan.Nodes {
+		coordinators = append(coordinators, "'"+n.Operator.String()+"'")
+	}
+	config := targets.ReplaceAllStringFunc(prometheus.Config, func(group string) string {
+		head, _, _ := strings.Cut(group, "[")
+		if strings.Contains(head, "coordinator") {
+			return head + "[" + strings.Join(coordinators, ", ") + "]"
+		}
+		return head + "[]"
+	})
+	w.write("prometheus/prometheus.yml", public, []byte(config))
+	w.write("prometheus/alerts.yaml", public, prometheus.Alerts)
+	w.write("prometheus/"+operatorsCA+".pem", public, w.operators.Cert)
+	w.writePair("prometheus/monitoring", w.issue(w.operators, "prometheus"))
+}

@@ -1,0 +1,8 @@
+// Package setup writes the folder of `netbank init`: all that a new bank needs, for the hosts given.
+//
+//	Options ──> plan (addresses, names) ──> files ──> the next steps, as commands
+//
+// The units and the configurations of HAProxy and Prometheus are made from the files in deploy/, so that there is one
+// source for each. The package overwrites nothing, starts nothing and opens no connection. `netbank-lab up` and
+// `netbank-lab pay` read the folder through Load.
+package setup

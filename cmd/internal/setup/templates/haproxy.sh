@@ -1,0 +1,15 @@
+#!/bin/sh
+# Installs this folder and restarts HAProxy. Run it on HAProxy's machine, as root. Files that differ are kept, as NAME.~1~.
+set -eu
+cd "$(dirname "$0")"
+home=${DESTDIR:-}/etc/haproxy
+[ -d "$home" ] || { echo "there is no $home; install HAProxy first" >&2; exit 1; }
+config=$(mktemp)
+trap 'rm -f "$config"' EXIT
+sed "s|^\tcrt-base .*|\tcrt-base $home|" haproxy.cfg >"$config"
+put() { cmp -s "$1" "$home/$2" || install --backup=numbered -m 0600 "$1" "$home/$2"; }
+for file in *.http *.pem; do put "$file" "$file"; done
+put "$config" haproxy.cfg
+PATH=$PATH:/usr/sbin haproxy -c -f "$home/haproxy.cfg"
+systemctl enable haproxy
+systemctl restart haproxy

@@ -1,0 +1,50 @@
+# A coordinator on {{.Node.Host}}. The keys are the flags of `netbank serve --help`. Paths are relative to this file.
+# After a change, run `netbank config check --config netbank.yaml`, and restart one node at a time.
+
+# This node.
+data-dir: {{if .Local}}data{{else}}{{.Node.DataDir}}{{end}}
+customer-addr: {{printf "%q" .Node.Customer.Listen}}
+partner-addr: {{printf "%q" .Node.Partner.Listen}}
+operator-addr: {{printf "%q" .Node.Operator.Listen}}
+peer-addr: {{printf "%q" .Node.Peer.Listen}}
+peer-advertise: {{printf "%q" .Node.Peer.String}}
+
+# All that follows is the same on every node.
+bank-name: {{printf "%q" .BankName}}
+customer-url: {{printf "%q" .URL.String}}
+# Without a gateway for text messages, customers need an authenticator or a passkey.
+# message-gateway: https://sms.bank.example/v1/messages
+
+# HAProxy's addresses. Connections from them must tell the client's address.
+{{if .Balancers}}proxy-from:
+{{- range .ProxyFrom}}
+  - {{printf "%q" .}}
+{{- end}}
+{{- else}}# proxy-from: [10.0.0.10]{{end}}
+
+{{if .Simulated}}# A simulated core, which moves no real money. A journal that has used it must not be used with a real core.
+{{end -}}
+core-addr: {{printf "%q" .CoreAddress}}
+{{- if .Pinned}}
+core-pin: core.pem
+{{- end}}
+
+# The first nodes, which find each other and know each other by the key in kek. Ignored once there is a journal.
+bootstrap-expect: {{len .Nodes}}
+join:
+{{- range .Nodes}}
+  - {{printf "%q" .Peer.String}}
+{{- end}}
+
+kek-file: kek
+{{- if .TLS}}
+customer-cert: operator.pem
+customer-key: operator-key.pem
+{{- end}}
+partner-cert: partner.pem
+partner-key: partner-key.pem
+partner-ca: partners-ca.pem
+operator-cert: operator.pem
+operator-key: operator-key.pem
+operator-ca: operators-ca.pem
+operator-token-file: operator.token
