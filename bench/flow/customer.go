@@ -1,6 +1,7 @@
 package flow
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net/url"
@@ -38,13 +39,17 @@ type Site struct {
 // NewSite returns the customer pages of the bank that a demo.json describes.
 func NewSite(d *demo.Demo, o Options) (*Site, error) {
 	base, err := url.Parse(d.Customer.URL)
-	if err != nil || base.Scheme != "http" || base.Host == "" {
-		return nil, fmt.Errorf("flow: the customer door %q is not http://host:port", d.Customer.URL)
+	if err != nil || base.Scheme != "http" && base.Scheme != "https" || base.Host == "" {
+		return nil, fmt.Errorf("flow: the customer door %q is not http://host:port or https://host:port", d.Customer.URL)
 	}
 	if o.Timeout == 0 {
 		o.Timeout = TimeoutDefault
 	}
-	return &Site{client: o.client(base.Host, nil), base: base, merchant: d.Partner.RedirectURI, timeout: o.Timeout, wait: time.Sleep}, nil
+	var config *tls.Config
+	if base.Scheme == "https" {
+		config = &tls.Config{RootCAs: o.Roots, ServerName: base.Hostname()}
+	}
+	return &Site{client: o.client(base.Host, config), base: base, merchant: d.Partner.RedirectURI, timeout: o.Timeout, wait: time.Sleep}, nil
 }
 
 // Close closes idle connections.

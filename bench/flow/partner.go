@@ -2,6 +2,7 @@ package flow
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/ed25519"
 	"crypto/tls"
 	"crypto/x509"
@@ -36,7 +37,14 @@ type Options struct {
 	Conns   int
 	Timeout time.Duration
 	Idle    time.Duration // how long an unused connection is kept
+	// ConnectTo is the host:port to connect to instead of the URL's. The certificate must still be for the URL's host.
+	ConnectTo string
+	// Roots are the authorities of customer pages with https; nil: this machine's.
+	Roots *x509.CertPool
 }
+
+// ErrClosed means that the server closed the connection without an answer.
+var ErrClosed = fasthttp.ErrConnectionClosed
 
 func (o Options) client(address string, config *tls.Config) *fasthttp.HostClient {
 	if o.Conns == 0 {
@@ -52,7 +60,7 @@ func (o Options) client(address string, config *tls.Config) *fasthttp.HostClient
 	return &fasthttp.HostClient{
 		Addr: address, IsTLS: config != nil, TLSConfig: config, MaxConns: o.Conns, MaxConnWaitTimeout: o.Timeout,
 		ReadTimeout: o.Timeout, WriteTimeout: o.Timeout, MaxIdleConnDuration: o.Idle, MaxResponseBodySize: BodyMax,
-		Dial:                     func(addr string) (net.Conn, error) { return dialer.Dial("tcp", addr) },
+		Dial:                     func(addr string) (net.Conn, error) { return dialer.Dial("tcp", cmp.Or(o.ConnectTo, addr)) },
 		NoDefaultUserAgentHeader: true, DisablePathNormalizing: true,
 	}
 }

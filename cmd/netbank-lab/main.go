@@ -37,6 +37,8 @@ Examples:
   netbank-lab dev --nodes 3                           # the same as a cluster of three processes behind a balancer
   netbank-lab dev --core postgres                     # the same with a core that keeps its ledger in PostgreSQL
   netbank-lab dev --customers 200000 --password-hash cheap
+  netbank-lab up bank                                 # run what 'netbank init' has written to the folder bank
+  netbank-lab pay bank --enroll                       # make a test payment there
   netbank-lab rush                                    # watch a sale hit a small cluster, with narration
   netbank-lab crowd --people 60                       # send 60 customers to the running demo bank
   netbank-lab core --dir data/core --model ps         # only the simulated core
@@ -45,6 +47,8 @@ Examples:
 
 type program struct {
 	Dev      lab.Dev            `cmd:"" help:"Run a whole bank on this machine: core, bank, shop, and a phone that shows one-time codes."`
+	Up       lab.Up             `cmd:"" help:"Run on this machine the bank that 'netbank init' has written, with its simulated core."`
+	Pay      lab.Pay            `cmd:"" help:"Make a test payment at any bank, as partner and as customer."`
 	Rush     rush.Command       `cmd:"" help:"Show in three minutes what netbank does: a small cluster, a crowd that grows to 20 times, and narration."`
 	Crowd    lab.Crowd          `cmd:"" help:"Send customers to the running demo bank."`
 	Node     lab.Node           `cmd:"" help:"List, restart or replace nodes of the running demo cluster."`
@@ -76,6 +80,7 @@ type core struct {
 	Audit   bool   `help:"Print a summary of the ledger; exit with 1 if it has errors."`
 	Verbose bool   `help:"Also log debug messages."`
 
+	Accounts string `help:"Open these accounts at the start, unless they exist: lines with number, currency and balanceMinor, in JSON." type:"path" placeholder:"FILE"`
 	EndOfDay string `help:"Write the end-of-day file for 'netbank reconcile', and exit. The core may be running." type:"path" placeholder:"FILE"`
 }
 
@@ -113,11 +118,20 @@ func (c *core) Run() error {
 		}
 		secured = &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS13}
 	}
+	var accounts io.Reader
+	if c.Accounts != "" {
+		file, err := os.Open(c.Accounts)
+		if err != nil {
+			return &agent.Error{Code: agent.ExitUsage, Err: fmt.Errorf("--accounts: %w", err)}
+		}
+		defer file.Close()
+		accounts = file
+	}
 	logger := cli.Logger(c.Verbose)
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer cancel()
 	err = simulated.Run(ctx, simulated.Config{
-		Addr: c.Addr, AdminAddr: c.Admin, Dir: c.Dir, Model: model, Sync: !c.NoSync, TLS: secured, Logger: logger,
+		Addr: c.Addr, AdminAddr: c.Admin, Dir: c.Dir, Model: model, Sync: !c.NoSync, TLS: secured, Logger: logger, Accounts: accounts,
 		Ready: func(wire, admin net.Addr) {
 			logger.Info("the simulated core is ready", "wire", wire, "admin", admin, "model", c.Model, "sync", !c.NoSync)
 		},

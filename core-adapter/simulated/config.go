@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"time"
@@ -24,6 +25,9 @@ type Config struct {
 	TLS       *tls.Config // nil: plain TCP
 	Limits    Limits      // zero fields have the values of DefaultLimits
 	Logger    *slog.Logger
+
+	// Accounts, if set, has lines for Server.OpenAccounts, which Run opens before it serves.
+	Accounts io.Reader
 
 	// Ready, if set, is called once when both ports listen. admin is nil if there is no admin port.
 	Ready func(wire, admin net.Addr)

@@ -48,6 +48,11 @@ func Run(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return err
 	}
+	if cfg.Accounts != nil {
+		if _, err := s.OpenAccounts(cfg.Accounts); err != nil {
+			return errors.Join(err, s.Close())
+		}
+	}
 	cfg.Logger.Info("core: listening", "wire", wire.Addr().String(), "admin", addrText(adminAddr), "tls", cfg.TLS != nil, "model", cfg.Model.Kind, "sync", cfg.Sync)
 	if !cfg.Sync {
 		cfg.Logger.Warn("core: answers are given before the disk has them (sync is off): a crash of the machine loses acknowledged debits")

@@ -21,9 +21,25 @@ var ErrSilent = errors.New("no answer")
 
 // Await requests an address until it answers 200, failed returns an error, or a minute has passed (ErrSilent).
 func Await(ctx context.Context, url string, failed func() error) error {
+	return awaitOver(ctx, http.DefaultTransport, url, failed)
+}
+
+// firstOf returns a function that returns a failure if one has come.
+func firstOf(failures chan error) func() error {
+	return func() error {
+		select {
+		case err := <-failures:
+			return err
+		default:
+			return nil
+		}
+	}
+}
+
+func awaitOver(ctx context.Context, transport http.RoundTripper, url string, failed func() error) error {
 	limit := time.NewTimer(readyLimit)
 	defer limit.Stop()
-	client := &http.Client{Timeout: 2 * time.Second}
+	client := &http.Client{Transport: transport, Timeout: 2 * time.Second}
 	for {
 		if resp, err := client.Get(url); err == nil {
 			resp.Body.Close()

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"netbank/cmd/internal/agent"
+	"netbank/cmd/internal/cli"
 )
 
 // Settings for supervising child processes.
@@ -147,10 +148,10 @@ func (c *child) log() string { return filepath.Join(c.dir, c.name+".log") }
 func (c *child) staysDown(pid int, ended error) (bool, error) {
 	var exit *exec.ExitError
 	configured := errors.As(ended, &exit) && exitConfigured(exit.ExitCode())
-	why := strings.TrimPrefix(LastLine(c.log()), "netbank-lab: ")
+	why := strings.TrimPrefix(strings.TrimPrefix(LastLine(c.log()), "netbank-lab: "), "netbank: ")
 	switch {
 	case c.stands.Load() && (configured || !c.kept):
-		c.note("%s (process %d) has ended (%v); the other nodes continue. To restart it: bin/netbank-lab node start %s --data-dir %s", c.name, pid, ending(ended), c.name, shown(c.dir))
+		c.note("%s (process %d) has ended (%v); the other nodes continue. To restart it: %s node start %s --data-dir %s", c.name, pid, ending(ended), cli.Program("netbank-lab"), c.name, shown(c.dir))
 		if configured {
 			c.note("Its last line: %s", why)
 		}

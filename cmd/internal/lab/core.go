@@ -43,7 +43,7 @@ func (d *Dev) checkCore() error {
 		other, otherDir = "simulated", simulatedDir
 	}
 	if _, err := os.Stat(d.path(otherDir)); err == nil {
-		return fmt.Errorf("%s has the data of a bank with --core %s; use that flag, choose another --data-dir, or delete the data with `bin/netbank-lab reset --data-dir %s`", d.DataDir, other, shown(d.DataDir))
+		return fmt.Errorf("%s has the data of a bank with --core %s; use that flag, choose another --data-dir, or delete the data with `%s`", d.DataDir, other, d.resetCommand())
 	}
 	if d.onPostgres() {
 		return postgres.CheckInstalled()

@@ -122,7 +122,7 @@ func errand(shop *flow.Partner, site *flow.Site, who demo.Identity) (flow.Told, 
 	key := make([]byte, 8)
 	rand.Read(key)
 	order := flow.Order{
-		EndToEndID: "crowd-" + hex.EncodeToString(key), Amount: "12.50", Currency: "CNY", CreditorAccount: "6228480000000000017", CreditorName: "A busy shop",
+		EndToEndID: "crowd-" + hex.EncodeToString(key), Amount: "12.50", Currency: "CNY", CreditorAccount: demoPayee, CreditorName: "A busy shop",
 	}
 	return patiently(func() (flow.Told, error) {
 		created, err := shop.Create(&order, order.EndToEndID) // again under the same key, it is the same payment

@@ -165,7 +165,7 @@ func elsewhere(err error, flag string) string {
 	if flag == "--node-port" {
 		value = "PORT"
 	}
-	other := fmt.Sprintf("choose another one: bin/netbank-lab dev %s %s", flag, value)
+	other := fmt.Sprintf("choose another one: %s dev %s %s", cli.Program("netbank-lab"), flag, value)
 	if errors.Is(err, syscall.EADDRINUSE) {
 		return "stop the program that uses it (another demo bank?), or " + other
 	}
@@ -295,14 +295,7 @@ func printTail(w io.Writer, paths ...string) {
 
 // waitFor requests an address until it answers 200 or a child has failed.
 func (d *Dev) waitFor(ctx context.Context, failures chan error, url string) error {
-	err := Await(ctx, url, func() error {
-		select {
-		case err := <-failures:
-			return err
-		default:
-			return nil
-		}
-	})
+	err := Await(ctx, url, firstOf(failures))
 	if errors.Is(err, ErrSilent) {
 		return fmt.Errorf("%w; see the logs in %s", err, d.DataDir)
 	}
@@ -461,14 +454,7 @@ func (d *Dev) send(ctx context.Context, url, token string, body io.Reader) error
 }
 
 // shown returns a path as short as a command in this directory can take it.
-func shown(path string) string {
-	if here, err := os.Getwd(); err == nil {
-		if short, err := filepath.Rel(here, path); err == nil && filepath.IsLocal(short) {
-			path = short
-		}
-	}
-	return cli.Quoted(path)
-}
+func shown(path string) string { return cli.Quoted(cli.Relative(path)) }
 
 // SignInLink returns an address that signs a browser in to the console. It contains the demo's operator token.
 func (d *Dev) SignInLink() string {

@@ -40,7 +40,7 @@ func haproxyProgram() (string, error) {
 			return path, nil
 		}
 	}
-	return "", fmt.Errorf("--balancer is haproxy, but haproxy is not installed; install it (Debian: apt-get install haproxy), or leave out the flag")
+	return "", fmt.Errorf("--balancer asks for HAProxy, but haproxy is not installed; install it (Debian: apt-get install haproxy), or leave out the flag")
 }
 
 // checkHAProxy refuses flags that do not work with HAProxy.

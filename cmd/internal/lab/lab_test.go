@@ -2,7 +2,6 @@ package lab
 
 import (
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -57,23 +56,6 @@ func TestDemoCustomersHaveBothTiersOnlyOnRequest(t *testing.T) {
 	f(false, 5, 1)
 	f(true, 4, 1)
 	f(true, 5, 0)
-}
-
-// clientTLS returns a partner's TLS configuration: it trusts the authority and presents the partner's certificate.
-func clientTLS(ca, cert, key string) (*tls.Config, error) {
-	text, err := os.ReadFile(ca)
-	if err != nil {
-		return nil, err
-	}
-	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(text) {
-		return nil, fmt.Errorf("%s holds no certificate", ca)
-	}
-	pair, err := tls.LoadX509KeyPair(cert, key)
-	if err != nil {
-		return nil, err
-	}
-	return &tls.Config{RootCAs: pool, Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS13}, nil
 }
 
 func TestCertificatesLetTheShopInAndNobodyElse(t *testing.T) {
@@ -193,7 +175,7 @@ func TestAnAddressThatCannotBeUsedSaysWhy(t *testing.T) {
 			t.Errorf("%q: %v, exit code %d", addr, err, cli.Code(err))
 		}
 	}
-	f(l.Addr().String(), agent.ExitAddress, "bin/netbank-lab dev --customer-addr HOST:PORT")
+	f(l.Addr().String(), agent.ExitAddress, "netbank-lab dev --customer-addr HOST:PORT")
 	f("8080", agent.ExitUsage, `--customer-addr is "8080"; write host:port`)
 	f("", agent.ExitUsage, `--customer-addr is ""; write host:port`)
 }

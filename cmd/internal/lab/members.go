@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"netbank/bench/demo"
+	"netbank/cmd/internal/cli"
 	"netbank/frontend/ops"
 )
 
@@ -117,20 +118,20 @@ func (d *Dev) checkFounded() error {
 	switch {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR): // whoever makes the directory will say what is wrong with it
 		if _, err := os.Stat(d.path("bank")); err == nil && d.clustered() {
-			return fmt.Errorf("%s has the data of a bank with one process; add --alone, choose another --data-dir, or delete the data with `bin/netbank-lab reset --data-dir %s`", d.DataDir, shown(d.DataDir))
+			return fmt.Errorf("%s has the data of a bank with one process; add --alone, choose another --data-dir, or delete the data with `%s`", d.DataDir, d.resetCommand())
 		}
 		return nil
 	case err != nil:
 		return fmt.Errorf("cannot read with which flags the cluster was created: %w", rootCause(err))
 	case d.Alone:
-		return fmt.Errorf("%s has the data of a cluster; leave out --alone, choose another --data-dir, or delete the data with `bin/netbank-lab reset --data-dir %s`", d.DataDir, shown(d.DataDir))
+		return fmt.Errorf("%s has the data of a cluster; leave out --alone, choose another --data-dir, or delete the data with `%s`", d.DataDir, d.resetCommand())
 	}
 	if err := json.Unmarshal(text, &was); err != nil {
-		return fmt.Errorf("%s: %w; delete the data with `bin/netbank-lab reset --data-dir %s`", d.path(clusterFile), err, shown(d.DataDir))
+		return fmt.Errorf("%s: %w; delete the data with `%s`", d.path(clusterFile), err, d.resetCommand())
 	}
 	if was != d.founding() {
-		return fmt.Errorf("%s has the data of a cluster created with --nodes %d --node-port %d%s; use these flags, choose another --data-dir, or delete the data with `bin/netbank-lab reset --data-dir %s`",
-			d.DataDir, was.Nodes, was.NodePort, strings.TrimSuffix(" --balancer "+was.Balancer, " --balancer "), shown(d.DataDir))
+		return fmt.Errorf("%s has the data of a cluster created with --nodes %d --node-port %d%s; use these flags, choose another --data-dir, or delete the data with `%s`",
+			d.DataDir, was.Nodes, was.NodePort, strings.TrimSuffix(" --balancer "+was.Balancer, " --balancer "), d.resetCommand())
 	}
 	return nil
 }
@@ -241,18 +242,18 @@ func (d *Dev) aboutNodes() string {
 	}
 	expand := fmt.Sprintf(`  Add three workers while customers pay; they are removed after ten minutes:
 
-    bin/netbank scale out 3 --reason "to see it" --for 10m \
+    %s scale out 3 --reason "to see it" --for 10m \
       --operator-token-file %s%s
 
-`, shown(d.path("operator.token")), operator)
+`, cli.Program("netbank"), shown(d.path("operator.token")), operator)
 	if d.Nodes+d.Workers == 1 {
 		return expand
 	}
 	return fmt.Sprintf(`  Each node is a process. Kill one, even the leader, and payments go on:
 
-    bin/netbank-lab node list --data-dir %s
+    %[1]s node list --data-dir %[2]s
     kill -9 <process id>
-    bin/netbank-lab node start <name> --data-dir %s
+    %[1]s node start <name> --data-dir %[2]s
 
-`, shown(d.DataDir), shown(d.DataDir)) + expand
+`, cli.Program("netbank-lab"), shown(d.DataDir)) + expand
 }

@@ -25,12 +25,17 @@ func Netbank() (string, error) {
 
 // Operate runs a command of netbank against the URL of an operator port, as an operator would, and returns its output.
 func Operate(ctx context.Context, operator, tokenFile string, words ...string) (string, error) {
+	return operateWith(ctx, []string{"NETBANK_OPERATOR=" + operator, "NETBANK_OPERATOR_TOKEN_FILE=" + tokenFile}, words...)
+}
+
+// operateWith does the same with the environment variables that say how to reach the bank.
+func operateWith(ctx context.Context, env []string, words ...string) (string, error) {
 	program, err := Netbank()
 	if err != nil {
 		return "", err
 	}
 	cmd := exec.CommandContext(ctx, program, words...)
-	cmd.Env = append(os.Environ(), "NETBANK_OPERATOR="+operator, "NETBANK_OPERATOR_TOKEN_FILE="+tokenFile)
+	cmd.Env = append(os.Environ(), env...)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		err = fmt.Errorf("netbank %s: %w: %s", strings.Join(words, " "), err, bytes.TrimSpace(out))

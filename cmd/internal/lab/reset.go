@@ -8,7 +8,13 @@ import (
 
 	"netbank/bench/demo"
 	"netbank/cmd/internal/agent"
+	"netbank/cmd/internal/cli"
 )
+
+// resetCommand returns the command that deletes this bank's data.
+func (d *Dev) resetCommand() string {
+	return cli.Program("netbank-lab") + " reset --data-dir " + shown(d.DataDir)
+}
 
 // Reset deletes a demo bank's data, so that the next start begins from scratch. It refuses a directory that does not
 // look like one.

@@ -29,11 +29,17 @@ type demoBank struct {
 	failures   chan error // of the child processes and the shop
 }
 
-// supervise runs core, bank and shop until use returns.
-func (d *Dev) supervise(ctx context.Context, use func(context.Context, []demo.Identity) error) error {
+// newDemoBank returns a bank of which nothing runs yet. d is needed only by open.
+func newDemoBank(ctx context.Context, d *Dev) *demoBank {
 	r := &demoBank{dev: d, failures: make(chan error, 3+nodesMax+workersMax)}
 	r.core.ctx, r.core.stop = context.WithCancel(context.WithoutCancel(ctx))
 	r.bank.ctx, r.bank.stop = context.WithCancel(r.core.ctx)
+	return r
+}
+
+// supervise runs core, bank and shop until use returns.
+func (d *Dev) supervise(ctx context.Context, use func(context.Context, []demo.Identity) error) error {
+	r := newDemoBank(ctx, d)
 	err := r.open(ctx)
 	if err == nil {
 		running, cancel := context.WithCancel(ctx)

@@ -86,7 +86,7 @@ func (c *Command) check() error {
 	}
 	l, err := net.Listen("tcp", c.OperatorAddr)
 	if err != nil {
-		remedy := "choose another address: bin/netbank-lab rush --operator-addr HOST:PORT"
+		remedy := "choose another address: " + cli.Program("netbank-lab") + " rush --operator-addr HOST:PORT"
 		if errors.Is(err, syscall.EADDRINUSE) {
 			remedy = "stop the program that uses it (another demo bank?), or " + remedy
 		}
@@ -122,8 +122,8 @@ The bank keeps running until Ctrl-C, which deletes its data.
   Console, signed in   %s
   Shop                 http://%s (%s or %s, password %s)
   Codes and messages   http://%s/demo-phone
-  Commands             bin/netbank status --operator http://%[6]s --operator-token-file %s
-`, d.SignInLink(), d.ShopAddr, people[0].Username, people[1].Username, lab.Password, c.OperatorAddr, cli.Quoted(b.tokenFile))
+  Commands             %[8]s status --operator http://%[6]s --operator-token-file %[7]s
+`, d.SignInLink(), d.ShopAddr, people[0].Username, people[1].Username, lab.Password, c.OperatorAddr, cli.Quoted(b.tokenFile), cli.Program("netbank"))
 	<-ctx.Done()
 	return nil
 }

@@ -141,7 +141,7 @@ func TestBadFlagsAndATakenPortAreReportedBeforeAnythingStarts(t *testing.T) {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}
-	f(Command{OperatorAddr: taken.Addr().String()}, agent.ExitAddress, "another demo bank?), or choose another address: bin/netbank-lab rush --operator-addr")
+	f(Command{OperatorAddr: taken.Addr().String()}, agent.ExitAddress, "another demo bank?), or choose another address: "+cli.Program("netbank-lab")+" rush --operator-addr")
 	f(Command{OperatorAddr: "9090"}, agent.ExitUsage, "write host:port")
 	f(Command{OperatorAddr: taken.Addr().String(), Pause: -time.Second}, agent.ExitUsage, "0s to 1h")
 }
