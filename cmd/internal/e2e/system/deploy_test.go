@@ -170,7 +170,7 @@ func TestTheStandbyScriptOfTheGuidePassesOverMachinesThatCannotJoin(t *testing.T
 // an operator.
 func TestTheGuideMakesCertificatesThatFit(t *testing.T) {
 	tool(t, "openssl")
-	_, script, _ := strings.Cut(read(t, "../../../../docs/install.md"), "```\numask 077\n")
+	_, script, _ := strings.Cut(read(t, "../../../../docs/reference/manual-setup.md"), "```\numask 077\n")
 	script, _, _ = strings.Cut(script, "```")
 	dir := t.TempDir()
 	cmd := exec.Command("sh", "-ec", script)
