@@ -28,7 +28,7 @@ const (
 	// exitNotNow is netbank's exit code for a node that is not ready.
 	exitNotNow     = 75
 	dialLimit      = 2 * time.Second
-	recordBytesMax = 64 << 10
+	recordBytesMax = 64 << 10 // of a test customer's or a test partner's file
 )
 
 // target is the bank at which a test payment is made, and who makes it.

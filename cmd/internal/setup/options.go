@@ -36,8 +36,8 @@ type Options struct {
 }
 
 const (
-	bankNameRunesMax = 64
-	hostBytesMax     = 200 // with a number, it is the name of a folder
+	bankNameRunesMax = 64  // of the name that init writes
+	hostBytesMax     = 200 // of a host, which with a number is the name of a folder
 )
 
 var (
