@@ -88,19 +88,25 @@ func TestADataDirectoryIsThatOfOneKindOfBank(t *testing.T) {
 	}
 }
 
-// Nothing that was built here is found by its name alone, and no path is cut in two by a shell or a narrow terminal.
+// Programs are named as this one was called, and no path is cut in two by a shell or a narrow terminal.
 func TestCommandsOfTheWelcomeWorkWhenCopied(t *testing.T) {
 	t.Chdir(t.TempDir())
+	defer func(self string) { os.Args[0] = self }(os.Args[0])
 	d := &Dev{Nodes: 3, NodePort: 7000, OperatorAddr: "127.0.0.1:9090", DataDir: "my data"}
-	var w strings.Builder
-	d.welcome(&w, []demo.Identity{{Username: "wang"}, {Username: "smith"}})
-	for line := range strings.Lines(w.String()) {
-		if strings.HasPrefix(strings.TrimSpace(line), "netbank") || len(line) > 80 {
-			t.Errorf("%s", line)
+	for _, dir := range []string{"bin/", ""} {
+		os.Args[0] = dir + "netbank-lab"
+		var w strings.Builder
+		d.welcome(&w, []demo.Identity{{Username: "wang"}, {Username: "smith"}})
+		for line := range strings.Lines(w.String()) {
+			if len(line) > 80 {
+				t.Errorf("%s", line)
+			}
 		}
-	}
-	if !strings.Contains(w.String(), "--operator-token-file 'my data/operator.token'\n") {
-		t.Error(w.String())
+		for _, want := range []string{"  " + dir + "netbank-lab node list", "  " + dir + "netbank scale out", "--operator-token-file 'my data/operator.token'\n"} {
+			if !strings.Contains(w.String(), want) {
+				t.Errorf("it lacks %q:\n%s", want, w.String())
+			}
+		}
 	}
 }
 
