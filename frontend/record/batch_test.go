@@ -118,6 +118,7 @@ func TestCellsBecomeTheFieldsOfTheirColumns(t *testing.T) {
 	f("note", "???", "has lost its characters")
 	f("active", "perhaps", "is neither true nor false")
 	expectLines(t, "user,id\nsum,1\nb,1.000\nTotal,\n", Options{}, "line 2 {id:1,user:sum}", "line 3: id is not a whole number")
+	expectLines(t, "id,user,note\n1,a\n2,b", Options{}, "line 3: the file ends in the middle of this row")
 	expectLines(t, "id|@|user\n1|@|a\n", Options{}, "line 2 {id:1,user:a}")
 	expectLines(t, "id,user\n1,a,b\n2,c\n", Options{}, "line 3 {id:2", "line 2: the row has 3 cells")
 }

@@ -43,6 +43,7 @@ type file struct {
 	spool   *spool // holds the content of a pipe
 	form    form
 	charset charset
+	unended int    // the last line, if it has no line ending
 	head    []byte // the first RowBytesMax bytes of the text
 }
 
@@ -108,7 +109,7 @@ func (f *file) examine() error {
 	if err := f.readHead(); err != nil {
 		return err
 	}
-	decided, err := f.charset.decide(f.text(), f.form)
+	decided, err := f.scan()
 	if err != nil || decided == f.charset {
 		return err
 	}

@@ -77,6 +77,9 @@ func (r *Records) nextRow() (Record, error) {
 	if err != nil {
 		return Record{}, err
 	}
+	if t := &r.table; row.line == t.file.unended && row.fault == nil && len(row.cells) <= slices.Max(t.at) && digits(t.cells[0]) {
+		return Record{}, lineErrorf(row.line, "the file ends in the middle of this row; export or copy it again, or complete the row")
+	}
 	if row.hidden {
 		r.table.warn("the sheet has rows that are hidden or filtered out; they are read like the others")
 	}

@@ -57,11 +57,11 @@ func (c charset) decoder(r io.Reader) io.Reader {
 
 const saveAsUTF8 = "save the whole file in UTF-8"
 
-// decide reads a whole text, as c decodes it, and returns its real encoding. It also refuses a file with too many lines,
-// which is much quicker here than while they are parsed.
-func (c charset) decide(text io.Reader, form form) (charset, error) {
+// scan reads the whole text, and returns its real encoding. It also refuses a file with too many lines, which is much
+// quicker here than while they are parsed.
+func (f *file) scan() (charset, error) {
 	var e evidence
-	pieces := bufio.NewScanner(text)
+	c, pieces := f.charset, bufio.NewScanner(f.text())
 	pieces.Buffer(make([]byte, RowBytesMax), 2*RowBytesMax)
 	pieces.Split(splitPieces)
 	for line, filled := 1, 0; pieces.Scan(); {
@@ -72,13 +72,13 @@ func (c charset) decide(text io.Reader, form form) (charset, error) {
 		if c.encoding == nil && !ascii(piece) {
 			e.add(piece, line)
 		}
-		if piece[len(piece)-1] == '\n' {
-			line, filled = line+1, filled+min(len(piece)-1, 1)
+		if f.unended = line; piece[len(piece)-1] == '\n' {
+			line, filled, f.unended = line+1, filled+min(len(piece)-1, 1), 0
 		}
 		switch {
-		case form == jsonLines && filled > RecordsMax:
+		case f.form == jsonLines && filled > RecordsMax:
 			return c, errTooManyRecords
-		case form == delimited && line > TableLinesMax+1:
+		case f.form == delimited && line > TableLinesMax+1:
 			return c, errTooManyLines
 		}
 	}
