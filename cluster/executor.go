@@ -79,12 +79,30 @@ func (n *Node) send(c *call, term uint64, p *journal.Payment) Answer {
 	if !now.Before(sendBefore) {
 		return Answer{Word: NotSent, Err: errTooLateToSend}
 	}
-	ctx, cancel := context.WithDeadline(n.coreCtx, now.Add(n.cfg.CoreLimit))
-	defer cancel()
+	ctx := n.debitContext(now)
 	if p.Kind == journal.KindRefund { // only a node whose core has refunds asks for one
 		return n.refunder.Refund(ctx, debitOf(p), sendBefore)
 	}
 	return n.core.Debit(ctx, debitOf(p), sendBefore)
+}
+
+// sharedContext is the context of the debits that are sent until a certain time.
+type sharedContext struct {
+	ctx    context.Context
+	cancel context.CancelFunc // not needed: the deadline, or closing the node, frees the context
+	until  time.Time
+}
+
+// debitContext returns a context that ends CoreLimit from now, or up to a thousandth of that earlier. Debits share it,
+// which saves each a timer and a lock on the parent.
+func (n *Node) debitContext(now time.Time) context.Context {
+	shared := n.debitCtx.Load()
+	if shared == nil || !now.Before(shared.until) {
+		shared = &sharedContext{until: now.Add(n.cfg.CoreLimit / 1000)}
+		shared.ctx, shared.cancel = context.WithDeadline(n.coreCtx, now.Add(n.cfg.CoreLimit))
+		n.debitCtx.Store(shared)
+	}
+	return shared.ctx
 }
 
 // outcomeCall returns the command that commits the core's answer to a debit. timedOut means that the debit may continue

@@ -22,6 +22,7 @@ func (n *Node) commitLoop() {
 			for i, c := range e.calls {
 				n.deliverResult(c, e.term, &out.Results[i])
 			}
+			out.Release()
 		}
 		n.inbox.do(func(l *leader) { l.committed(e) })
 		select {
@@ -71,6 +72,7 @@ func (l *leader) committed(e *entry) {
 			l.commandCommitted(c)
 		}
 	}
+	l.pacePruning(len(e.calls))
 }
 
 // commandCommitted handles a command whose result is known.

@@ -13,9 +13,7 @@ func (l *leader) housekeeping() {
 	if l.now-l.expired >= expireEvery && !l.expiring {
 		l.expire()
 	}
-	if l.now-l.pruned >= pruneEvery && !l.pruning {
-		l.prune()
-	}
+	l.pruneIfDue()
 }
 
 func (l *leader) expire() {
@@ -46,15 +44,29 @@ func (l *leader) expire() {
 func (l *leader) prune() {
 	l.pruned = l.now
 	c := pruneCall(l.n.clock.now())
-	l.pruning = true
+	l.pruning, l.sincePrune = true, 0
 	c.done = func(l *leader) {
 		l.pruning = false
 		if c.result.Verdict == journal.TooMany {
-			// The rest follows with the next coarse tick. Continuing at once would leave no room for payments.
-			l.pruned = l.now - pruneEvery
+			l.pruned = l.now - pruneEvery // continuing at once would leave no room for payments
 		}
 	}
 	l.queue(c)
+}
+
+// pacePruning lets pruning that is behind continue before the next coarse tick, after as many commands as one Prune drops
+// records. A payment takes at least two commands, so records go twice as fast as they come, at any rate.
+func (l *leader) pacePruning(committed int) {
+	l.sincePrune += committed
+	if l.sincePrune >= l.n.cfg.Replica.Limits.PruneRecords && l.phase == ready {
+		l.pruneIfDue()
+	}
+}
+
+func (l *leader) pruneIfDue() {
+	if l.now-l.pruned >= pruneEvery && !l.pruning {
+		l.prune()
+	}
 }
 
 func expireCall(ids []journal.PaymentID) *call {

@@ -69,6 +69,7 @@ type Node struct {
 	idleExecutors atomic.Int64
 
 	coreCtx    context.Context // context of every call to the core
+	debitCtx   atomic.Pointer[sharedContext]
 	coreCancel context.CancelFunc
 	closing    chan struct{} // closed when Close begins
 	stop       chan struct{} // closed when the leader's goroutine must end
@@ -179,7 +180,9 @@ func (n *Node) applied(a replica.Applied) {
 	for i := range a.Changes {
 		c := &a.Changes[i]
 		var p *journal.Payment
-		p, results = paymentIn(results, c)
+		if c.To != journal.StateExpired { // one command expires a thousand, and has none in its result
+			p, results = paymentIn(results, c)
+		}
 		n.watch.changed(c, p)
 		n.metrics.changed(c)
 		if c.Mandate == journal.MandateRevoked { // a restore loses it, and operators must then be able to repeat it

@@ -15,6 +15,7 @@ import (
 
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
+	"netbank/cluster/journal/command"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -319,4 +320,40 @@ func TestRefused_AllocatesNothing(t *testing.T) {
 	if _, ok := n.Refused(gate.Express); ok {
 		t.Error("refused although admitted")
 	}
+}
+
+func TestPrune_KeepsUpWithABusyBankBetweenTicks(t *testing.T) {
+	withNode(t, func(t *testing.T, r *testNode) {
+		r.cfg.Replica.Limits = journal.DefaultLimits()
+		r.cfg.Replica.Limits.PruneRecords = 2
+		r.boot()
+		old := make([]Confirmation, 100)
+		for i := range old {
+			old[i] = r.create()
+			r.put(&journal.Command{Body: &command.Command_CancelPayment{CancelPayment: &command.CancelPayment{PaymentId: old[i].Payment[:]}}})
+		}
+		left := func() (n int) {
+			for _, x := range old {
+				if r.state(x) != journal.StateNone {
+					n++
+				}
+			}
+			return n
+		}
+		r.close()
+		time.Sleep(PaymentsKept + time.Hour)
+		r.boot()
+		for end := time.Now().Add(2 * pruneEvery); r.state(old[0]) != journal.StateNone && time.Now().Before(end); {
+			time.Sleep(coarseTick)
+		}
+		before, began := left(), time.Now()
+		const added = 20
+		for range added {
+			r.confirm(r.create())
+		}
+		ticks := int(time.Since(began)/coarseTick) + 1
+		if dropped := before - left(); dropped < added || 2*ticks >= added {
+			t.Errorf("%d of %d payments were dropped while %d were added, in %d ticks", dropped, before, added, ticks)
+		}
+	})
 }

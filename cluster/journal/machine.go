@@ -357,6 +357,10 @@ const (
 // because it is only looked up if the customer is known.
 func MayBeMissing(key []byte) bool { return key[0] != keyCustomer }
 
+// IsRequestKey reports whether a key of the Store is an idempotency key. They are random, and nearly every look-up of one
+// finds nothing. Only the first byte counts.
+func IsRequestKey(key []byte) bool { return key[0] == keyIdempotency || key[0] == keyExpress }
+
 func (m *Machine) paymentKey(id PaymentID) []byte {
 	m.key = append(append(m.key[:0], keyPayment), id[:]...)
 	return m.key

@@ -119,7 +119,7 @@ func TestRestoredBackupIsComplete_AndRaisesTheEpochFirst(t *testing.T) {
 	}); err != nil || len(files) == 0 {
 		t.Fatal(err)
 	}
-	store, err := openStore(filepath.Join(dir, pebbleName), testLogger(), newFatalOnce(func(err error) { t.Error(err) }))
+	store, err := openStore(filepath.Join(dir, pebbleName), Config{}.storeSize(), testLogger(), newFatalOnce(func(err error) { t.Error(err) }))
 	if err != nil {
 		t.Fatal(err)
 	}

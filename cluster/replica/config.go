@@ -82,6 +82,9 @@ type Config struct {
 	// SnapshotBytes is how much log is written between two snapshots: SnapshotBytesMin or more. 0 means
 	// SnapshotBytesDefault. It is as much as the last snapshot had to copy from memory, if that is more.
 	SnapshotBytes int64
+	// Memory is how many bytes of memory the machine, or the container, has. The store takes its shares of that. 0 means
+	// the smallest sizes.
+	Memory int64
 	// OnFatal is called once, when the node cannot continue because the disk failed or hung, or because an entry cannot
 	// be applied. It must end the process. If it returns, the goroutine that met the failure is blocked until Close, so
 	// that nothing continues as if the write had succeeded. nil means to log the error and call os.Exit.

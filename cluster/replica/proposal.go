@@ -27,6 +27,15 @@ type Outcome struct {
 	Term    uint64           // term in which the entry was appended
 	Results []journal.Result // one for each command of the batch
 	Changes []journal.Change
+
+	owner *response
+}
+
+// Release lets a later entry reuse the slices, which nobody may read afterwards. It need not be called.
+func (o Outcome) Release() {
+	if o.owner != nil {
+		o.owner.release()
+	}
 }
 
 // proposal implements Future.
@@ -187,7 +196,7 @@ func outcomeOf(f raft.ApplyFuture) (Outcome, error) {
 		if !ok {
 			return Outcome{}, fmt.Errorf("%w: this node stopped while it was applied", ErrUnknown)
 		}
-		return Outcome{Index: f.Index(), Term: r.term, Results: r.results, Changes: r.changes}, nil
+		return Outcome{Index: f.Index(), Term: r.term, Results: r.results, Changes: r.changes, owner: r}, nil
 	}
 	// Raft assigns the index when it appends an entry. Without an index, these errors mean that the entry never will be
 	// appended.

@@ -106,7 +106,7 @@ func (r *Replica) openParts(hooks testHooks) error {
 	r.failStop = &failStopLog{disk: r.disk, path: path, logger: r.cfg.Logger, fatal: r.fatal, floor: r.floor, blocks: func() bool { return false }}
 	r.elections = &elections{StableStore: r.failStop, raft: &r.started}
 	r.machine = &stateMachine{
-		dir: filepath.Join(r.directory.path, stateName), limits: r.cfg.Limits, logger: r.cfg.Logger,
+		dir: filepath.Join(r.directory.path, stateName), limits: r.cfg.Limits, size: r.cfg.storeSize(), logger: r.cfg.Logger,
 		snapshots: r.snapshots, failStop: r.failStop, fatal: r.fatal, onApplied: r.cfg.OnApplied, onInstalled: r.cfg.OnInstalled,
 		decoded: func(entry []byte) (*journal.Batch, bool) { return r.proposer.decoded(entry) },
 		grown:   r.grown,

@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -17,6 +18,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"golang.org/x/sync/errgroup"
 )
 
 const (
@@ -148,14 +150,19 @@ func (m manifest) encode() ([]byte, error) {
 // verify reads every file of a snapshot and checks its checksum.
 func (s *snapshots) verify(m manifest) error {
 	dir := filepath.Join(s.path, m.Meta.ID)
+	var readers errgroup.Group
+	readers.SetLimit(runtime.GOMAXPROCS(0))
 	for _, f := range m.Files {
-		crc, err := sumFile(dir, f)
-		if err != nil {
+		readers.Go(func() error {
+			crc, err := sumFile(dir, f)
+			if err == nil && crc != f.CRC {
+				err = fmt.Errorf("the checksum of %s does not match", f.Name)
+			}
 			return err
-		}
-		if crc != f.CRC {
-			return fmt.Errorf("the checksum of %s does not match", f.Name)
-		}
+		})
+	}
+	if err := readers.Wait(); err != nil {
+		return err
 	}
 	entries, err := os.ReadDir(filepath.Join(dir, pebbleName))
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -25,6 +26,7 @@ const entryOverhead = 64
 type stateMachine struct {
 	dir       string // state/, with a numbered directory for each store that was opened
 	limits    journal.Limits
+	size      storeSize
 	logger    *slog.Logger
 	snapshots *snapshots
 	failStop  *failStopLog
@@ -51,10 +53,6 @@ type stateMachine struct {
 
 	// unrestored is why the snapshot with which this node was to start could not be restored. Owned by Open.
 	unrestored error
-
-	// Owned by Raft's state machine goroutine. They are reused when nobody on this node waits for the results.
-	results []journal.Result
-	changes []journal.Change
 }
 
 var (
@@ -64,7 +62,7 @@ var (
 
 // start opens an empty state, for a data directory without snapshots.
 func (s *stateMachine) start() error {
-	store, err := openStore(s.nextDir(), s.logger, s.fatal)
+	store, err := openStore(s.nextDir(), s.size, s.logger, s.fatal)
 	if err != nil {
 		return err
 	}
@@ -84,10 +82,16 @@ type response struct {
 	changes []journal.Change
 }
 
+// responses are reused, because a Result takes half a kilobyte.
+var responses = sync.Pool{New: func() any { return new(response) }}
+
+func (r *response) release() {
+	clear(r.results) // lets go of their strings
+	responses.Put(r)
+}
+
 // Apply implements raft.FSM.
 func (s *stateMachine) Apply(entry *raft.Log) any {
-	var results []journal.Result
-	var changes []journal.Change
 	batch, wanted := s.decoded(entry.Data)
 	if !wanted {
 		batch = new(journal.Batch)
@@ -95,15 +99,11 @@ func (s *stateMachine) Apply(entry *raft.Log) any {
 			s.failEntry(entry, err)
 		}
 	}
-	if wanted {
-		results = make([]journal.Result, 0, len(batch.Commands))
-	} else {
-		results, changes = s.results[:0], s.changes[:0]
-	}
+	r := responses.Get().(*response)
 	slot := s.failStop.begin("applying an entry to the store of finished payments")
 	s.mu.Lock()
 	s.store.begin()
-	results, changes, err := s.journal.Apply(entry.Term, batch, results, changes)
+	results, changes, err := s.journal.Apply(entry.Term, batch, slices.Grow(r.results[:0], len(batch.Commands)), r.changes[:0])
 	err = errors.Join(err, s.store.commit())
 	stamp := s.journal.Now()
 	s.mu.Unlock()
@@ -114,13 +114,11 @@ func (s *stateMachine) Apply(entry *raft.Log) any {
 	s.applied.Store(entry.Index)
 	s.onApplied(Applied{Index: entry.Index, Term: entry.Term, Stamp: stamp, Results: results, Changes: changes, Batch: batch})
 	s.grown(s.bytes.Add(int64(len(entry.Data)) + entryOverhead))
+	*r = response{entry.Term, results, changes}
 	if wanted {
-		return &response{term: entry.Term, results: results, changes: changes}
+		return r
 	}
-	// Clear the results, because the strings in them would otherwise stay in memory until the next batch of the same
-	// length.
-	clear(results)
-	s.results, s.changes = results, changes
+	r.release()
 	return nil
 }
 
@@ -242,7 +240,7 @@ func (s *stateMachine) restore(from io.ReadCloser) error {
 		return err
 	}
 	dir := s.nextDir()
-	store, err := linkStore(filepath.Join(opened.dir, pebbleName), dir, s.logger, s.fatal)
+	store, err := linkStore(filepath.Join(opened.dir, pebbleName), dir, s.size, s.logger, s.fatal)
 	if err != nil {
 		return err
 	}

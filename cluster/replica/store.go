@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -11,24 +12,11 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/bloom"
 
 	"netbank/cluster/journal"
 )
 
-// Bounds of the store of finished payments. It uses memory for the cache and for at most four memtables.
-const (
-	StoreCacheBytes     = 64 << 20
-	StoreMemtableBytes  = 16 << 20
-	storeMemtablesMax   = 4
-	StoreOpenFilesMax   = 512
-	storeBloomBits      = 10 // 1 % of the lookups of missing keys read a block
-	storeCompactionsMax = 1  // concurrent compactions; payments need the second core more
-	preflushWait        = 30 * time.Second
-)
-
-// storeFormat is fixed, so that a newer Pebble does not upgrade a directory that an older version may have to read.
-const storeFormat = pebble.FormatTableFormatV6
+const preflushWait = 30 * time.Second
 
 // store implements journal.Store with Pebble. It needs no write-ahead log: see doc.go.
 type store struct {
@@ -42,7 +30,8 @@ type store struct {
 
 	// highest has, for each first byte, a key that no stored key with that byte exceeds. Payments' ids begin with their
 	// time, so this answers the lookup of nearly every new one.
-	highest [256][]byte
+	highest  [256][]byte
+	requests keyFilter
 }
 
 // readWriter is what Pebble's database and its indexed batches have in common.
@@ -54,20 +43,9 @@ type readWriter interface {
 var _ journal.Store = (*store)(nil)
 
 // openStore opens the Pebble directory at path, or creates it.
-func openStore(path string, logger *slog.Logger, f *fatalOnce) (*store, error) {
-	cache := pebble.NewCache(StoreCacheBytes)
-	defer cache.Unref()
-	lines := storeLogger{out: logger.With("from", "store"), fatal: f.stop}
-	options := &pebble.Options{
-		Cache:                       cache,
-		DisableWAL:                  true,
-		FormatMajorVersion:          storeFormat,
-		Logger:                      lines,
-		MaxOpenFiles:                StoreOpenFilesMax,
-		MemTableSize:                StoreMemtableBytes,
-		MemTableStopWritesThreshold: storeMemtablesMax,
-		CompactionConcurrencyRange:  func() (int, int) { return 1, storeCompactionsMax },
-	}
+func openStore(path string, size storeSize, logger *slog.Logger, f *fatalOnce) (*store, error) {
+	options := size.options()
+	options.Logger = storeLogger{out: logger.With("from", "store"), fatal: f.stop}
 	options.EventListener = &pebble.EventListener{
 		// Pebble retries a failed flush or compaction for ever, and writes hang once the memtables are full. The state
 		// can be rebuilt from snapshot and log, so it is better to end the process at once.
@@ -77,16 +55,13 @@ func openStore(path string, logger *slog.Logger, f *fatalOnce) (*store, error) {
 			}
 		},
 	}
-	for i := range options.Levels {
-		options.Levels[i].FilterPolicy = bloom.FilterPolicy(storeBloomBits)
-		options.Levels[i].FilterType = pebble.TableFilter
-	}
 	db, err := pebble.Open(path, options)
 	if err != nil {
 		return nil, fmt.Errorf("replica: open the store of finished payments: %w", err)
 	}
 	s := &store{db: db, path: path, target: db, batch: db.NewIndexedBatch()}
-	if err := s.findHighest(); err != nil {
+	s.requests = keyFilter{seed: maphash.MakeSeed(), bytesMax: int(size.filter)}
+	if err := errors.Join(s.findHighest(), s.requests.maintain(db)); err != nil {
 		return nil, fmt.Errorf("replica: open the store of finished payments: %w", errors.Join(err, s.close()))
 	}
 	return s, nil
@@ -107,7 +82,7 @@ func (s *store) findHighest() error {
 
 // linkStore creates a working directory at path from a snapshot's checkpoint, and opens it. Tables never change, so
 // they are linked. The few small files that Pebble may write to are copied.
-func linkStore(checkpoint, path string, logger *slog.Logger, f *fatalOnce) (*store, error) {
+func linkStore(checkpoint, path string, size storeSize, logger *slog.Logger, f *fatalOnce) (*store, error) {
 	entries, err := os.ReadDir(checkpoint)
 	if err != nil {
 		return nil, fmt.Errorf("replica: link the store of finished payments: %w", err)
@@ -125,7 +100,7 @@ func linkStore(checkpoint, path string, logger *slog.Logger, f *fatalOnce) (*sto
 			return nil, fmt.Errorf("replica: link the store of finished payments: %w", err)
 		}
 	}
-	return openStore(path, logger, f)
+	return openStore(path, size, logger, f)
 }
 
 // immutable reports whether a Pebble file is never written again once it is complete.
@@ -145,6 +120,9 @@ func (s *store) commit() (err error) {
 	if err == nil && !s.batch.Empty() {
 		err = s.batch.Commit(pebble.NoSync)
 	}
+	if err == nil {
+		err = s.requests.maintain(s.db)
+	}
 	s.batch.Reset()
 	s.target, s.lookup = s.db, nil
 	if err != nil {
@@ -154,11 +132,10 @@ func (s *store) commit() (err error) {
 }
 
 // Get implements journal.Store. Unlike Pebble's own Get, it also uses the Bloom filters of the lowest level, which
-// holds nearly all keys. Without them, each lookup of a missing key reads a block, and every new payment looks up two
-// missing keys. For a key that is there, a filter is of no use, and those of millions of customers would drive the others
+// holds nearly all keys. Without them, each lookup of a missing key reads a block. For a key that is there, a filter is of no use, and those of millions of customers would drive the others
 // out of the cache (docs/internals/admission.md#tuning-notes).
 func (s *store) Get(key []byte, f func(value []byte)) (found bool, err error) {
-	if bytes.Compare(key, s.highest[key[0]]) > 0 {
+	if bytes.Compare(key, s.highest[key[0]]) > 0 || s.requests.excludes(key) {
 		return false, nil
 	}
 	options := &unfiltered
@@ -195,6 +172,7 @@ func (s *store) Set(key, value []byte) error {
 	if highest := &s.highest[key[0]]; bytes.Compare(key, *highest) > 0 {
 		*highest = append((*highest)[:0], key...)
 	}
+	s.requests.add(key)
 	return s.target.Set(key, value, pebble.NoSync)
 }
 
@@ -234,4 +212,7 @@ func (s *store) checkpoint(dir string) error {
 	return nil
 }
 
-func (s *store) close() error { return errors.Join(s.batch.Close(), s.db.Close()) }
+func (s *store) close() error {
+	s.requests.close()
+	return errors.Join(s.batch.Close(), s.db.Close())
+}

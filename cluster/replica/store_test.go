@@ -16,7 +16,7 @@ import (
 // TestPrunedPaymentsAreNotInTheWayOfTheNextPrune counts what a scan steps over. Pruning runs while payments are under
 // way, and begins each time where it began before.
 func TestPrunedPaymentsAreNotInTheWayOfTheNextPrune(t *testing.T) {
-	s, err := openStore(t.TempDir(), testLogger(), nil)
+	s, err := openStore(t.TempDir(), Config{}.storeSize(), testLogger(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -62,7 +62,7 @@ func TestPrunedPaymentsAreNotInTheWayOfTheNextPrune(t *testing.T) {
 
 // The cache has no room for the filters of millions of customers beside those of payments.
 func TestLookingUpACustomerUsesNoFilterOfTheLowestLevel(t *testing.T) {
-	s, err := openStore(t.TempDir(), testLogger(), nil)
+	s, err := openStore(t.TempDir(), Config{}.storeSize(), testLogger(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,7 +94,7 @@ func TestLookingUpACustomerUsesNoFilterOfTheLowestLevel(t *testing.T) {
 // Random operations are compared with a map, within entries and between them, in memtables and in tables, and after the store
 // was opened again.
 func TestReadsWithinAnEntrySeeItsWrites(t *testing.T) {
-	s, err := openStore(t.TempDir(), testLogger(), nil)
+	s, err := openStore(t.TempDir(), Config{}.storeSize(), testLogger(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -151,7 +151,7 @@ func TestReadsWithinAnEntrySeeItsWrites(t *testing.T) {
 		if entry%50 == 25 {
 			must(s.db.Flush())
 			must(s.close())
-			s, err = openStore(s.path, testLogger(), nil)
+			s, err = openStore(s.path, Config{}.storeSize(), testLogger(), nil)
 			must(err)
 			for key := range want {
 				get(key, false)

@@ -224,7 +224,7 @@ func (a *Agent) openJournal(ctx context.Context) (err error) {
 	a.link = guard.New(inner, guard.Config{NoInquiries: !c.Inquires(), Timeout: cmp.Or(c.CoreLimit, cluster.CoreLimitDefault), Now: now, Logger: a.logger})
 	a.watchCore()
 	config := cluster.Config{
-		Replica: replica.Config{Dir: filepath.Clean(c.DataDir), Node: 1, Logger: a.logger, SnapshotBytes: c.SnapshotBytes},
+		Replica: replica.Config{Dir: filepath.Clean(c.DataDir), Node: 1, Logger: a.logger, SnapshotBytes: c.SnapshotBytes, Memory: machineMemory(meminfo, ownCgroup())},
 		Core:    core{a.link}, Connection: a.link, Gate: c.gate(seats), Reserve: c.CoreReserve, Emergency: c.CoreEmergency, CoreLimit: c.CoreLimit, AcceptClock: c.AcceptClock,
 		AdmissionOff: c.Lab.AdmissionOff, Wall: c.Lab.Wall, Line: c.hasLine(), SignIns: a.signIns, Statistics: true, CacheEntries: c.SessionCache,
 		Registerer: a.registry, Logger: a.logger,

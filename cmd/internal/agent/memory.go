@@ -2,10 +2,14 @@ package agent
 
 import (
 	"context"
+	"fmt"
 	"math"
 	"os"
+	"path/filepath"
 	"runtime/debug"
 	"runtime/metrics"
+	"strconv"
+	"strings"
 	"time"
 )
 
@@ -56,4 +60,23 @@ func boundMemory(ctx context.Context) {
 		case <-ticker.C:
 		}
 	}
+}
+
+const meminfo = "/proc/meminfo"
+
+// machineMemory returns the bytes of memory of the machine, or the limit of the control group or of one above it if that is
+// less. It returns 0 if it cannot tell.
+func machineMemory(meminfo, group string) (bytes int64) {
+	text, _ := os.ReadFile(meminfo)
+	if _, err := fmt.Sscanf(string(text), "MemTotal: %d kB", &bytes); err != nil {
+		return 0
+	}
+	bytes <<= 10
+	for ; len(group) > 1; group = filepath.Dir(group) {
+		text, _ := os.ReadFile(filepath.Join(group, "memory.max"))
+		if most, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil {
+			bytes = min(bytes, most)
+		}
+	}
+	return bytes
 }

@@ -2,7 +2,10 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"math"
+	"os"
+	"path/filepath"
 	"runtime/debug"
 	"testing"
 	"testing/synctest"
@@ -45,4 +48,25 @@ func TestEverythingIsBounded_TheLimitIsInForceAndTheEnvironmentIsNotOverruled(t 
 	f("", "", MemoryLimit, -1)
 	f("", "50", MemoryLimit, 50)
 	f("1GiB", "", math.MaxInt64, 50)
+}
+
+func TestMachineMemory_IsTheLeastOfTheMachineAndItsControlGroups(t *testing.T) {
+	root := t.TempDir()
+	for name, text := range map[string]string{
+		"meminfo": "MemTotal:        8388608 kB\nMemFree: 1 kB\n", "open/memory.max": "max\n", "large/memory.max": "99999999999\n",
+		"slice/memory.max": "1073741824\n", "slice/unit/memory.max": "max\n",
+	} {
+		path := filepath.Join(root, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(text), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for group, want := range map[string]int64{"open": 8 << 30, "large": 8 << 30, "slice/unit": 1 << 30} {
+		if got := machineMemory(filepath.Join(root, "meminfo"), filepath.Join(root, group)); got != want {
+			t.Errorf("%s: %d bytes, want %d", group, got, want)
+		}
+	}
+	if got := machineMemory(filepath.Join(root, "missing"), ""); got != 0 {
+		t.Errorf("%d bytes without a file", got)
+	}
 }
