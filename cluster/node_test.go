@@ -326,6 +326,12 @@ func TestPrune_KeepsUpWithABusyBankBetweenTicks(t *testing.T) {
 	withNode(t, func(t *testing.T, r *testNode) {
 		r.cfg.Replica.Limits = journal.DefaultLimits()
 		r.cfg.Replica.Limits.PruneRecords = 2
+		r.disk.machine = journal.New(journal.NewMemoryStore(), r.cfg.Replica.Limits)
+		for _, b := range r.puts {
+			if _, err := r.disk.apply(0, b, nil); err != nil {
+				t.Fatal(err)
+			}
+		}
 		r.boot()
 		old := make([]Confirmation, 100)
 		for i := range old {

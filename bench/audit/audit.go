@@ -42,6 +42,8 @@ type Input struct {
 	// Webhooks means that every payment has a notification address at which somebody listened, so each final state must
 	// have been reported by webhook.
 	Webhooks bool
+	// Parts divides the payments, so that only one part is in memory at a time and the others in temporary files. 0 means 1.
+	Parts int
 }
 
 // Rules that a finding can violate.
@@ -178,6 +180,25 @@ type sums struct {
 // Check compares the inputs. It returns an error only if it cannot read an input. Contradictions are in the report.
 func Check(in Input) (*Report, error) {
 	r := &Report{Told: len(in.Told), Findings: []Finding{}}
+	mandates, err := readMandates(in.Mandates)
+	if err != nil {
+		return nil, fmt.Errorf("audit: the journal's mandates: %w", err)
+	}
+	var s sums
+	if err := json.UnmarshalRead(in.Ledger, &s); err != nil {
+		return nil, fmt.Errorf("audit: the core's ledger: %w", err)
+	}
+	standing := make(map[string]int64) // by currency
+	if err := inParts(in, func(part Input) error { return r.compare(part, mandates, standing) }); err != nil {
+		return nil, err
+	}
+	r.balance(&s, standing)
+	r.revocations(mandates, in.Express.Revocations)
+	return r, nil
+}
+
+// compare checks the payments of one part, and adds what the core has booked for them to standing.
+func (r *Report) compare(in Input, mandates map[string]*mandate, standing map[string]int64) error {
 	all := make(map[string]*payment)
 	var listed []*payment           // in the journal's order, so that equal inputs give equal reports
 	idOf := make(map[string]string) // by reference
@@ -189,13 +210,8 @@ func Check(in Input) (*Report, error) {
 		all[p.ID], idOf[p.RRN], listed = p, p.ID, append(listed, p)
 	})
 	if err != nil {
-		return nil, fmt.Errorf("audit: the journal's payments: %w", err)
+		return fmt.Errorf("audit: the journal's payments: %w", err)
 	}
-	mandates, err := readMandates(in.Mandates)
-	if err != nil {
-		return nil, fmt.Errorf("audit: the journal's mandates: %w", err)
-	}
-	standing := make(map[string]int64)
 	err = lines(in.References, func(f *reference) {
 		if f.Payment == "" { // most dialects do not carry the payment's ID
 			f.Payment = idOf[f.Reference]
@@ -203,13 +219,8 @@ func Check(in Input) (*Report, error) {
 		r.reference(all, standing, f)
 	})
 	if err != nil {
-		return nil, fmt.Errorf("audit: the core's references: %w", err)
+		return fmt.Errorf("audit: the core's references: %w", err)
 	}
-	var s sums
-	if err := json.UnmarshalRead(in.Ledger, &s); err != nil {
-		return nil, fmt.Errorf("audit: the core's ledger: %w", err)
-	}
-	r.balance(&s, standing)
 	for i := range in.Told {
 		r.told(all, &in.Told[i])
 	}
@@ -220,8 +231,7 @@ func Check(in Input) (*Report, error) {
 	r.refunds(listed, all)
 	r.keys(listed)
 	r.requests(listed, all, &in.Express)
-	r.revocations(mandates, in.Express.Revocations)
-	return r, nil
+	return nil
 }
 
 // lines decodes NDJSON, one value per line.

@@ -60,14 +60,12 @@ func sound() *account {
 
 func (a *account) check(t *testing.T) *Report {
 	t.Helper()
-	r, err := Check(Input{
-		Payments: strings.NewReader(strings.Join(a.payments, "\n")), References: strings.NewReader(strings.Join(a.references, "\n")),
-		Ledger: strings.NewReader(a.ledger), Told: a.told, Webhooks: a.webhooks,
+	return checkWholeAndInParts(t, func() Input {
+		return Input{
+			Payments: strings.NewReader(strings.Join(a.payments, "\n")), References: strings.NewReader(strings.Join(a.references, "\n")),
+			Ledger: strings.NewReader(a.ledger), Told: a.told, Webhooks: a.webhooks,
+		}
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return r
 }
 
 func TestReferenceWithoutAPaymentID_IsMatchedByItself(t *testing.T) {

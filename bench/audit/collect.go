@@ -22,7 +22,7 @@ import (
 
 // Timeouts of a collection.
 const (
-	fetchTimeout = 5 * time.Minute
+	fetchTimeout = 30 * time.Minute
 	pollEvery    = 100 * time.Millisecond
 )
 
@@ -95,7 +95,7 @@ func (b *Bank) Standing(ctx context.Context) (Standing, error) {
 
 // unresolved returns the number of payments that may or may not have been charged.
 func (b *Bank) unresolved(ctx context.Context) (int, error) {
-	body, err := b.get(ctx, b.operator+"/api/v1/payments", b.token)
+	body, err := b.get(ctx, b.operator+"/api/v1/payments?since=9000-01-01T00:00:00Z&earlierOpen=true", b.token) // only open ones
 	if err != nil {
 		return 0, err
 	}
@@ -121,7 +121,6 @@ func (b *Bank) Await(ctx context.Context, webhooks bool) error {
 	for {
 		if s, err := b.Standing(ctx); err == nil {
 			left = fmt.Sprintf("in doubt %d, notifications %d", s.InDoubt, s.Outbox)
-			// The list is long, so it is requested only when the counts are right.
 			if s.InDoubt == 0 && (s.Outbox == 0 || !webhooks) {
 				n, err := b.unresolved(ctx)
 				if err == nil && n == 0 {
@@ -151,12 +150,22 @@ func (b *Bank) CollectExpress(ctx context.Context, told []Told, express Express,
 	if err != nil {
 		return nil, err
 	}
-	text, err := io.ReadAll(journal)
+	named, payments := make(map[string]bool), 0
+	for _, v := range express.Revocations {
+		named[v.Mandate] = true
+	}
+	listing, err := split(journal, 1, func(p *listedPayment) uint8 {
+		if payments++; p.Mandate != "" {
+			named[p.Mandate] = true
+		}
+		return 0
+	})
 	journal.Close()
+	defer listing.close()
 	if err != nil {
 		return nil, fmt.Errorf("audit: the journal's payments: %w", err)
 	}
-	mandates, err := b.mandates(ctx, mandatesIn(text, express.Revocations))
+	mandates, err := b.mandates(ctx, slices.Collect(maps.Keys(named)))
 	if err != nil {
 		return nil, err
 	}
@@ -171,24 +180,9 @@ func (b *Bank) CollectExpress(ctx context.Context, told []Told, express Express,
 	}
 	defer ledger.Close()
 	return Check(Input{
-		Payments: bytes.NewReader(text), Mandates: mandates, References: references, Ledger: ledger, Told: told, Express: express, Webhooks: webhooks,
+		Payments: listing[0], Mandates: mandates, References: references, Ledger: ledger, Told: told, Express: express, Webhooks: webhooks,
+		Parts: min(1+payments/paymentsInPart, PartsMax),
 	})
-}
-
-// mandatesIn returns the IDs of the mandates that the listing or a revocation names. Searching the text saves decoding
-// it twice; Check reports a mandate that was missed.
-func mandatesIn(listing []byte, revocations []Revocation) []string {
-	ids := make(map[string]bool)
-	for _, v := range revocations {
-		ids[v.Mandate] = true
-	}
-	for found := true; found; {
-		if _, listing, found = bytes.Cut(listing, []byte(`"mandateId":"`)); found {
-			id, _, _ := bytes.Cut(listing, []byte(`"`))
-			ids[string(id)] = true
-		}
-	}
-	return slices.Collect(maps.Keys(ids))
 }
 
 // mandates fetches those of the mandates that the bank knows.

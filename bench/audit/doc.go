@@ -24,5 +24,5 @@
 //     or refund that ended within three seconds of its request.
 //   - Postings add up to zero, and the clearing account has the settled debits less the settled refunds.
 //
-// Check is a pure function over readers. Collect calls it with the data of a running bank, which it fetches over HTTP.
+// Check is a function over readers. Collect calls it with the data of a running bank, which it fetches over HTTP.
 package audit

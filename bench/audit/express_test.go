@@ -121,14 +121,12 @@ func (b *books) atTheCore() (references, ledger string) {
 func (b *books) check(t *testing.T) *Report {
 	t.Helper()
 	references, ledger := b.atTheCore()
-	r, err := Check(Input{
-		Payments: strings.NewReader(ndjson(b.payments...)), Mandates: strings.NewReader(ndjson(b.mandate)),
-		References: strings.NewReader(references), Ledger: strings.NewReader(ledger), Express: b.express, Webhooks: b.webhooks,
+	return checkWholeAndInParts(t, func() Input {
+		return Input{
+			Payments: strings.NewReader(ndjson(b.payments...)), Mandates: strings.NewReader(ndjson(b.mandate)),
+			References: strings.NewReader(references), Ledger: strings.NewReader(ledger), Express: b.express, Webhooks: b.webhooks,
+		}
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return r
 }
 
 // finds changes sound books, and wants a finding of the rule with these words.

@@ -104,7 +104,7 @@ func (r *Report) debits(listed []*payment, mandates map[string]*mandate) {
 		start int64
 	}
 	used := make(map[period]int64)
-	seen := make(map[*mandate]bool, len(mandates))
+	seen := make(map[*mandate]bool)
 	for _, p := range listed {
 		if p.Kind != kindDebit || p.Granted == 0 {
 			continue
@@ -138,7 +138,7 @@ func (r *Report) debits(listed []*payment, mandates map[string]*mandate) {
 			}
 		}
 	}
-	r.Mandates = len(seen)
+	r.Mandates += len(seen)
 }
 
 // revocations checks that the journal has every revocation that was confirmed.

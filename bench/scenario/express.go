@@ -102,29 +102,44 @@ func (r *route) open(ctx context.Context, partner load.Dialer, connections int) 
 	return load.NewPoolOf(ctx, dialers, connections)
 }
 
+// raiseMandated starts a bank whose customers have a mandate each.
+func (b *bench) raiseMandated(ctx context.Context) (*mandated, []route, error) {
+	b.Do("starting a bank")
+	if err := b.raise(ctx, Bank{PasswordHash: "cheap", Mandates: true, Hello: true}); err != nil {
+		return nil, nil, err
+	}
+	m, err := b.mandates(ctx, b.Customers)
+	if err != nil {
+		return nil, nil, err
+	}
+	routes, err := b.routes(ctx)
+	if err != nil {
+		m.close()
+	}
+	return m, routes, err
+}
+
 func (b *bench) express(ctx context.Context) error {
 	b.result.Asked = "How many debits under mandates can the bank make per second? A partner sends each over mutual TLS, for a random mandate and with a random idempotency key, and waits for the core's answer. " +
 		"Before and after, a hello world server takes the same requests over the same kind of connections."
 	b.Plan(time.Duration(min(b.Nodes, 2))*3*b.measure() + time.Duration(b.Customers/consentsPerSecond+10)*time.Second)
-	b.Do("starting a bank")
-	if err := b.raise(ctx, Bank{PasswordHash: "cheap", Mandates: true, Hello: true}); err != nil {
+	m, routes, err := b.raiseMandated(ctx)
+	if err != nil {
 		return err
 	}
 	defer b.lower()
-	m, err := b.mandates(ctx, b.Customers)
-	if err != nil {
-		return err
-	}
 	defer m.close()
-	routes, err := b.routes(ctx)
-	if err != nil {
-		return err
-	}
 	webhooks, messages := b.webhooks.Received(), m.phones.Received()
 	for i := range routes {
-		if err := b.debits(ctx, &routes[i], m.ids); err != nil {
+		r := &routes[i]
+		if _, err := b.debits(ctx, r, m.ids, load.Run{WarmUp: b.warmUp(), Measure: b.measure()}); err != nil {
 			return err
 		}
+		p := b.result.Phase(r.phase)
+		b.headline(report.Headline{
+			Name: r.headline, Value: p.PerSecond, Unit: "payments/s", Against: "a hello world server with the same requests, right before and after", Baseline: p.Baseline.PerSecond,
+			Text: "Sent to " + r.where + ". Before it answers, the bank checks the mandate's limits, writes the payment to disk, sends the debit to the core, and writes the core's answer to disk.",
+		})
 	}
 	b.note("%d customers had one mandate each, made over the partner API and the consent pages. During the %d debits, warm-up included, the generator received %d webhooks for the partner and %d messages for customers. "+
 		"A final answer needs no webhook, and the bank limits the rate of its notices to customers.",
@@ -133,40 +148,34 @@ func (b *bench) express(ctx context.Context) error {
 	return b.audit(ctx, "")
 }
 
-// debits measures a closed loop of debits on one route.
-func (b *bench) debits(ctx context.Context, r *route, mandates []string) error {
+// debits measures a closed loop of debits on one route. run says for how long.
+func (b *bench) debits(ctx context.Context, r *route, mandates []string, run load.Run) (*load.Result, error) {
 	b.Do("debits at " + r.where)
 	bank, err := people.DoorsOf(b.target.Demo)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	b.doors = new(doors)
 	defer b.doors.close()
 	if b.doors.helloTLS, err = load.NewPool(ctx, load.Dialer{Addr: b.target.HelloTLS, TLS: bank.Partner.TLS}, b.Connections); err != nil {
-		return err
+		return nil, err
 	}
 	if b.doors.partner, err = r.open(ctx, bank.Partner, b.Connections); err != nil {
-		return err
+		return nil, err
 	}
 	b.doors.partner.Close() // the run opens it again: the bank does not wait for a first request as long as the hello world runs
 	m, said := bank.Maker(b.Seed), people.NewWords(b.Connections)
+	run.Pool, run.From = b.doors.partner, b.number
+	run.Work = func(c *load.Client, n int64) load.Verdict { return m.Charge(c, mandates, n, said) }
 	result, err := b.beside(ctx, report.Phase{
 		Name: r.phase, What: "debits under mandates, settled by the core, at " + r.where, Server: "bank", TLS: true, Unit: "payments", RequestsEach: 1,
-	}, func(into []byte, n int64) []byte { return m.Debit(into, mandates, n) }, load.Run{
-		Pool: b.doors.partner, WarmUp: b.warmUp(), Measure: b.measure(), From: b.number,
-		Work: func(c *load.Client, n int64) load.Verdict { return m.Charge(c, mandates, n, said) },
-	})
+	}, func(into []byte, n int64) []byte { return m.Debit(into, mandates, n) }, run)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	b.number, b.told = result.Next, append(b.told, said.All()...)
 	if result.Failed > 0 {
 		b.fail("%s: %d debits failed: %v", r.phase, result.Failed, result.Reasons)
 	}
-	p := b.result.Phase(r.phase)
-	b.headline(report.Headline{
-		Name: r.headline, Value: p.PerSecond, Unit: "payments/s", Against: "a hello world server with the same requests, right before and after", Baseline: p.Baseline.PerSecond,
-		Text: "Sent to " + r.where + ". Before it answers, the bank checks the mandate's limits, writes the payment to disk, sends the debit to the core, and writes the core's answer to disk.",
-	})
-	return nil
+	return result, nil
 }

@@ -30,7 +30,7 @@ type Scenario struct {
 
 // Scenarios returns all scenarios in the recommended reading order.
 func Scenarios() []*Scenario {
-	return []*Scenario{singleScenario(), throughputConfirm(), throughputExpress(), statusFlood(), signInStorm(), busyMachine(), overload(), coreWeather(), singlesDay2010(), waitingRoom(), soak(), replicated(), pageViews(), failover(), rolling(), scaleOut(), campaign(), generatorScenario()}
+	return []*Scenario{singleScenario(), throughputConfirm(), throughputExpress(), wholeDay(), statusFlood(), signInStorm(), busyMachine(), overload(), coreWeather(), singlesDay2010(), waitingRoom(), soak(), replicated(), pageViews(), failover(), rolling(), scaleOut(), campaign(), generatorScenario()}
 }
 
 // Find returns the scenario with a name.
@@ -152,6 +152,7 @@ type Options struct {
 
 	MandateShare float64 // for singles-day-2010: the share of customers who pay by mandate
 	NoMandates   bool    // the share is 0, not the default
+	Debits       int     // for whole-day
 
 	WebhookDelay time.Duration // how long the partner takes to answer a webhook
 	NoWebhooks   bool          // redirect payments have no notification address
@@ -177,6 +178,8 @@ const (
 	DownMax      = 60
 	WaitingMax   = 5_000_000
 	SettleMax    = 600
+	DebitsMin    = 100
+	DebitsMax    = 50_000_000 // the references of the simulated core
 	// SignInsMax is more passwords per second than any machine can check.
 	SignInsMax = 1_000_000
 )
@@ -210,6 +213,7 @@ func (o Options) over(under Options) Options {
 	whole(&o.Nodes, under.Nodes)
 	whole(&o.Workers, under.Workers)
 	whole(&o.Kills, under.Kills)
+	whole(&o.Debits, under.Debits)
 	whole(&o.Waiting, under.Waiting)
 	whole(&o.WorkersAfter, under.WorkersAfter)
 	number(&o.WorkerSignIns, under.WorkerSignIns)
@@ -269,6 +273,8 @@ func (s *Scenario) Check(o *Options) error {
 		return fmt.Errorf("scenario: %s needs a bank with several nodes; use 3 or %d", s.Name, NodesMax)
 	case !s.cluster && !s.anyNodes && (several || o.Workers > 0):
 		return fmt.Errorf("scenario: %s uses one node; do not set the number of nodes or workers", s.Name)
+	case o.Debits != 0 && s.Defaults.Debits == 0:
+		return fmt.Errorf("scenario: %s runs for a time; do not set a number of debits", s.Name)
 	case o.MandateShare > 0 && s.Defaults.MandateShare == 0:
 		return fmt.Errorf("scenario: %s does not mix the channels; do not set a share of mandates", s.Name)
 	case (o.Cold || o.Human || o.CoreSpeed != 0) && s.Name != overloadScenario:
@@ -296,6 +302,8 @@ func (o *Options) Check() error {
 		return fmt.Errorf("scenario: a core at %v times its speed; %v to %v are possible", o.CoreSpeed, CoreSpeedMin, CoreSpeedMax)
 	case !(o.MandateShare >= 0 && o.MandateShare < 1):
 		return fmt.Errorf("scenario: a share of %v pays by mandate; it must be at least 0 and below 1", o.MandateShare)
+	case o.Debits != 0 && (o.Debits < DebitsMin || o.Debits > DebitsMax):
+		return fmt.Errorf("scenario: %d debits; %d to %d are possible", o.Debits, DebitsMin, DebitsMax)
 	case o.Waiting < 0 || o.Waiting > WaitingMax:
 		return fmt.Errorf("scenario: %d people in the line; up to %d are possible", o.Waiting, WaitingMax)
 	case o.WebhookDelay < 0 || o.WebhookDelay > WebhookDelayMax:

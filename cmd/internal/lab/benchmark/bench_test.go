@@ -183,6 +183,18 @@ func TestThroughputExpressMeasuresDebitsBesideAHelloWorld(t *testing.T) {
 	f("3", "express", "express-leader")
 }
 
+func TestWholeDayMakesExactlyItsDebitsAndAuditsThem(t *testing.T) {
+	r := measured(t, "whole-day", "--debits", "1003", "--seconds", "0.2", "--customers", "100", "--connections", "6")
+	if a := r.Audit; a == nil || a.ByMandate != 1003 || a.Debited != 1003 || a.FindingsCount != 0 {
+		t.Errorf("the audit says %+v", a)
+	}
+	for _, h := range r.Headlines {
+		if h.Value <= 0 {
+			t.Errorf("%s is %v", h.Name, h.Value)
+		}
+	}
+}
+
 // TestSingleMeasuresARealBank runs the scenario as short as it goes, with the real programs. It looks at what is
 // counted, never at how fast it was.
 func TestSingleMeasuresARealBank(t *testing.T) {

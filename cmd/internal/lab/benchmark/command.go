@@ -32,7 +32,8 @@ type Command struct {
 	Seconds       float64       `help:"How long to measure each phase, in seconds. 0: as defined by the scenario."`
 	Seed          uint64        `help:"Random seed. The same seed gives exactly the same load." default:"1"`
 	Connections   int           `help:"Connections to each port. 0: as defined by the scenario."`
-	Customers     int           `help:"Number of demo customers; in throughput-express, each has one mandate. 0: as defined by the scenario."`
+	Customers     int           `help:"Number of demo customers; in throughput-express and whole-day, each has one mandate. 0: as defined by the scenario."`
+	Debits        int           `help:"whole-day: number of debits. 0: 12.61 million."`
 	Generators    int           `help:"Number of processes that generate the load." default:"1"`
 	OpenShare     float64       `help:"Load of the open-loop phase, as a share of the highest throughput. 0: 0.6."`
 	Admission     string        `help:"overload, core-weather, singles-day-2010: run with admission control on, off, or both in turn; neither if only --front is measured." enum:"both,on,off,neither" default:"both"`
@@ -165,7 +166,7 @@ func (c *Command) options() (scenario.Options, error) {
 		Seconds: c.Seconds, Connections: c.Connections, Customers: c.Customers, Seed: c.Seed, OpenShare: c.OpenShare, CoreModel: c.CoreModel, CoreSeats: c.CoreSeats, CoreFixed: c.CoreFixed,
 		CoreSync: c.CoreSync, Multiples: c.Multiples, Habits: c.Habits, RealHashes: c.RealHashes, Pace: c.Pace,
 		Cold: c.Cold, Human: c.Human, CoreSpeed: c.CoreSpeed, NoLine: c.NoLine, Waiting: c.Waiting, WebhookDelay: c.WebhookDelay, NoWebhooks: c.NoWebhooks,
-		Nodes: c.Nodes, Workers: c.Workers, Kills: c.Kills, Rate: c.Rate, Down: c.Down,
+		Nodes: c.Nodes, Workers: c.Workers, Debits: c.Debits, Kills: c.Kills, Rate: c.Rate, Down: c.Down,
 		WorkersAfter: c.WorkersAfter, WorkerSignIns: c.WorkerSignIns, Settle: c.Settle, KillLeader: c.KillLeader, Balancer: c.Balancer,
 	}
 	if c.MandateShare != nil {
@@ -339,6 +340,9 @@ func (c *Command) line(s *scenario.Scenario, o scenario.Options) string {
 	}
 	if s.Defaults.MandateShare > 0 {
 		fmt.Fprintf(&b, " --mandate-share %v", o.MandateShare)
+	}
+	if o.Debits > 0 {
+		fmt.Fprintf(&b, " --debits %d", o.Debits)
 	}
 	if o.Waiting > 0 {
 		fmt.Fprintf(&b, " --waiting %d", o.Waiting)
