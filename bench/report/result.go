@@ -234,6 +234,9 @@ const (
 	ArmOff = "admission off"
 )
 
+// PostgresCore is Setting.CoreModel for the PostgreSQL core, which has no model.
+const PostgresCore = "postgres"
+
 // shortArm returns the arm as part of a name: "on", "off", or the whole name.
 func (p *Phase) shortArm() string { return strings.TrimPrefix(p.Arm, "admission ") }
 

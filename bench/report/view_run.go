@@ -168,7 +168,7 @@ func (r *Result) machineSection() section {
 		{"journal", yes(s.JournalSync, "synced to disk before each answer", "not synced to disk before answers")},
 		{"TLS", yes(s.CustomerTLS, "customers: on", "customers: off") + "; partners: " + s.PartnerTLS},
 		{"password hash", s.PasswordHash},
-		{"core", fmt.Sprintf("simulated, model %s%s, %s, %s", s.CoreModel, speed, yes(s.CoreSync, "synced to disk before each answer", "not synced to disk before answers"), seats)},
+		{"core", fmt.Sprintf("%s, %s, %s", yes(s.CoreModel == PostgresCore, "PostgreSQL", "simulated, model "+s.CoreModel+speed), yes(s.CoreSync, "synced to disk before each answer", "not synced to disk before answers"), seats)},
 		{"the core’s peak", listed(peaks)},
 		{"customers", grouped(int64(s.Customers))},
 		{"customers’ behaviour", listed(peoples)},

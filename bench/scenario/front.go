@@ -16,6 +16,7 @@ type Front struct {
 	// Command is a program with its arguments. It is called with the additional flags --listen and --bank and an
 	// address for each. It must forward requests from the first to the second, and end on SIGTERM.
 	Command []string
+	Proxy   Proxy // instead of Command
 }
 
 // FrontsMax limits the fronts of one run.
@@ -68,7 +69,10 @@ func (b *bench) bankOf(arm string) Bank {
 		bank.PasswordHash = "standard"
 	}
 	if f := b.front(arm); f != nil {
-		bank.Front = f.Command
+		bank.Front, bank.Proxy = f.Command, f.Proxy
+	}
+	if b.Postgres {
+		bank.HistoryRows = b.HistoryRows
 	}
 	return bank
 }
@@ -84,8 +88,22 @@ func (b *bench) frontHeadlines(figure string, name func(arm string) string) {
 				Text: "The bank's own admission control is off, and another program is in front of the bank. The notes say which.",
 			})
 		}
-		b.note("In the arm %q, the bank's own admission control is off, and this program runs as a separate process between the customers and the bank: %s.", f.Name, strings.Join(f.Command, " "))
+		b.noteFront(&f)
 	}
+}
+
+func (b *bench) noteFront(f *Front) {
+	b.note("In the arm %q, the bank's own admission control is off, and this program runs as a separate process between the customers and the bank: %s.", f.Name, f.describe())
+}
+
+func (f *Front) describe() string {
+	switch f.Proxy.Peer {
+	case HAProxy:
+		return fmt.Sprintf("HAProxy with maxconn %d for confirmations, and a priority queue", f.Proxy.MaxConn)
+	case Envoy:
+		return "Envoy with adaptive concurrency for confirmations"
+	}
+	return strings.Join(f.Command, " ")
 }
 
 // armWord returns an arm as part of a name.

@@ -89,10 +89,10 @@ const confirmRoom = 15_000
 // codeLife is how long a customer must wait after using a one-time code, including one step of clock difference.
 const codeLife = 61 * time.Second
 
-// crowd gives a job customers that no earlier job has used. When all have been used, it waits until their codes are
+// crowd gives a job customers that no earlier job has used, unless it has some. When all have been used, it waits until their codes are
 // valid again and starts over.
 func (b *bench) crowd(ctx context.Context, j *people.Job) error {
-	if !people.ByCustomers(j.Kind) {
+	if !people.ByCustomers(j.Kind) || j.Customers.To > 0 {
 		return nil
 	}
 	span := (j.WarmUp + j.Measure + j.CoolDown).Seconds()

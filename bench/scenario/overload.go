@@ -134,7 +134,7 @@ func (b *bench) overloadBank(ctx context.Context, arm, name string, multiples ..
 	defer b.lower()
 	waits := [3]float64{}
 	for _, multiple := range multiples {
-		if err := b.target.coreSpeed(ctx, cmp.Or(b.CoreSpeed, 1)); err != nil {
+		if err := b.setCoreSpeed(ctx, cmp.Or(b.CoreSpeed, 1)); err != nil {
 			return err
 		}
 		peak, err := b.corePeak(ctx)
@@ -154,8 +154,19 @@ func (b *bench) overloadBank(ctx context.Context, arm, name string, multiples ..
 	return b.audit(ctx, name)
 }
 
+// setCoreSpeed multiplies the speed of the simulated core. PostgreSQL has only one.
+func (b *bench) setCoreSpeed(ctx context.Context, speed float64) error {
+	if b.Postgres {
+		return nil
+	}
+	return b.target.coreSpeed(ctx, speed)
+}
+
 // corePeak returns how many payments per second the core can handle at most, at its current speed.
 func (b *bench) corePeak(ctx context.Context) (float64, error) {
+	if b.Postgres {
+		return b.swept, nil
+	}
 	peak, err := b.target.peak(ctx)
 	if err != nil {
 		return 0, err
@@ -212,7 +223,7 @@ func (b *bench) overloadStep(ctx context.Context, arm string, multiple, peak flo
 
 // heal makes the core fast after a load has ended, and waits until no payment is being processed.
 func (b *bench) heal(ctx context.Context, after string) error {
-	if err := b.target.coreSpeed(ctx, healed); err != nil {
+	if err := b.setCoreSpeed(ctx, healed); err != nil {
 		return err
 	}
 	doubtful := b.result.Phases[len(b.result.Phases)-1].InDoubt

@@ -36,7 +36,7 @@ func Scenarios() []*Scenario {
 // Find returns the scenario with a name.
 func Find(name string) (*Scenario, error) {
 	var names []string
-	for _, s := range Scenarios() {
+	for _, s := range append(Scenarios(), PeerScenarios()...) {
 		if s.Name == name {
 			return s, nil
 		}
@@ -69,6 +69,8 @@ type Bank struct {
 	Mandates      bool     // provide Target.Gateway
 	Hello         bool     // provide Target.Hello and Target.HelloTLS even for a bank with several nodes
 	Tiers         bool     // a fifth of the customers have the professional edition; otherwise all have the mass edition
+	Proxy         Proxy    // instead of Front
+	HistoryRows   int      // the core is PostgreSQL, and reads so many rows for each debit; 0: it is simulated
 	// For a cluster: the payments per second that an operator states for the core, and --scale-auto and --campaign-lead
 	// of the coordinators. Zero: not set.
 	CoreCapacity int
@@ -157,6 +159,8 @@ type Options struct {
 	WebhookDelay time.Duration // how long the partner takes to answer a webhook
 	NoWebhooks   bool          // redirect payments have no notification address
 
+	PeerOptions
+
 	ProfileDir string // directory for profiles of the bank; empty: no profiles
 }
 
@@ -231,6 +235,10 @@ func (o Options) over(under Options) Options {
 	if len(o.Arms) == 0 {
 		o.Arms = under.Arms
 	}
+	if o.Peers == nil {
+		o.Peers = under.Peers
+	}
+	whole(&o.HistoryRows, under.HistoryRows)
 	if len(o.Fronts) == 0 {
 		o.Fronts = under.Fronts
 	}
@@ -277,12 +285,12 @@ func (s *Scenario) Check(o *Options) error {
 		return fmt.Errorf("scenario: %s runs for a time; do not set a number of debits", s.Name)
 	case o.MandateShare > 0 && s.Defaults.MandateShare == 0:
 		return fmt.Errorf("scenario: %s does not mix the channels; do not set a share of mandates", s.Name)
-	case (o.Cold || o.Human || o.CoreSpeed != 0) && s.Name != overloadScenario:
+	case (o.Cold || o.Human || o.CoreSpeed != 0 && s.Defaults.CoreSpeed == 0) && s.Name != overloadScenario:
 		return fmt.Errorf("scenario: %s has no cold start, human pace or speed of the core to choose; only %s has", s.Name, overloadScenario)
 	case len(o.Fronts) > 0 && len(s.Defaults.Arms) == 0:
 		return fmt.Errorf("scenario: %s compares no arms; do not set fronts", s.Name)
 	}
-	return nil
+	return s.checkPeers(o)
 }
 
 // Check returns an error if an option is out of range.

@@ -21,6 +21,9 @@ func (d *Dev) startsCore() bool { return !d.OwnCore && d.CoreURL == "" }
 
 func (d *Dev) onPostgres() bool { return d.Core == "postgres" }
 
+// PostgresDir returns the directory of the PostgreSQL core.
+func (d *Dev) PostgresDir() string { return d.path(postgresDir) }
+
 // checkCore refuses flags about the core that contradict each other or the data directory.
 func (d *Dev) checkCore() error {
 	switch {
@@ -55,7 +58,7 @@ func (d *Dev) checkCore() error {
 func (d *Dev) CoreArgs() []string {
 	if d.onPostgres() {
 		return []string{
-			"postgres-core", "--addr", d.CoreAddr, "--admin", d.CoreAdmin, "--dir", d.path(postgresDir),
+			"postgres-core", "--addr", d.CoreAddr, "--admin", d.CoreAdmin, "--dir", d.PostgresDir(),
 			"--cert", d.path(corePKIDir, serverCertFile), "--key", d.path(corePKIDir, serverKeyFile), "--client-ca", d.path(corePKIDir, caFile),
 		}
 	}

@@ -47,7 +47,7 @@ type Command struct {
 	Pace          float64       `help:"Multiply the time that customers need for reading and typing by this. 0: as defined by the scenario."`
 	Cold          bool          `help:"overload: offer each load to a bank that has just started, without a warm-up."`
 	Human         bool          `help:"overload: customers take six seconds for each of three pages. The defaults are then a core of 10 payments a second and 2, 5 and 10 times that load, with admission control."`
-	CoreSpeed     float64       `help:"overload: multiply the speed of the core's model by this. 0: 1."`
+	CoreSpeed     float64       `help:"overload, peers-overload: multiply the speed of the core's model by this. 0: as defined by the scenario."`
 	CoreModel     string        `help:"How the simulated core behaves: fixed:LATENCY, ps[:SIGMA,KAPPA] or servers:K. Default: as defined by the scenario."`
 	CoreSync      bool          `help:"Let the core write to disk before it answers. Without this flag only the bank uses the disk."`
 	CoreSeats     int           `help:"The most calls that may be inside the core at once. 0: as defined by the scenario."`
@@ -70,6 +70,8 @@ type Command struct {
 	Keep          bool          `help:"Keep the bank's data and logs."`
 	Commit        string        `help:"Commit to name in the report, if the program does not know it itself; the suffix -dirty marks uncommitted changes."`
 	Quiet         bool          `help:"Print no progress on standard error."`
+
+	PeerFlags
 }
 
 // Everything is the value of Command.Scenario for all scenarios.
@@ -78,7 +80,7 @@ const Everything = "all"
 // Scenarios lists the scenarios for the help text.
 func Scenarios() string {
 	var names []string
-	for _, s := range scenario.Scenarios() {
+	for _, s := range append(scenario.Scenarios(), scenario.PeerScenarios()...) {
 		names = append(names, s.Name)
 	}
 	return strings.Join(names, ", ")
@@ -87,8 +89,8 @@ func Scenarios() string {
 // Help lists the scenarios with example commands.
 func (Command) Help() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "  netbank-lab bench %-20s every scenario in its short form, within ten minutes\n", Everything)
-	for _, s := range scenario.Scenarios() {
+	fmt.Fprintf(&b, "  netbank-lab bench %-20s every scenario without peers in its short form, within ten minutes\n", Everything)
+	for _, s := range append(scenario.Scenarios(), scenario.PeerScenarios()...) {
 		fmt.Fprintf(&b, "  netbank-lab bench %-20s %s\n", s.Name, s.Help)
 	}
 	b.WriteString("  netbank-lab bench throughput-express --nodes 3\n")
@@ -96,6 +98,7 @@ func (Command) Help() string {
 	b.WriteString("  netbank-lab bench overload --cold --human\n")
 	b.WriteString("  netbank-lab bench overload --no-line --admission on --multiples 2,5\n")
 	b.WriteString("  netbank-lab bench overload --admission neither --front 'gradient2=bin/peers live --limiter Gradient2'\n")
+	b.WriteString("  netbank-lab bench peers-overload --core postgres\n")
 	b.WriteString("  netbank-lab bench failover --nodes 3 --workers 2 --kills 20 --rate 100\n")
 	b.WriteString("  netbank-lab bench scale-out --balancer haproxy\n")
 	return b.String()
@@ -121,6 +124,9 @@ func (c *Command) Run() error {
 	for _, s := range scenarios {
 		o := s.With(given, short)
 		if err := s.Check(&o); err != nil {
+			return usage(err)
+		}
+		if _, err := c.find(o.PeerOptions); err != nil {
 			return usage(err)
 		}
 		if o.Customers > lab.CustomersMax {
@@ -169,6 +175,7 @@ func (c *Command) options() (scenario.Options, error) {
 		Nodes: c.Nodes, Workers: c.Workers, Debits: c.Debits, Kills: c.Kills, Rate: c.Rate, Down: c.Down,
 		WorkersAfter: c.WorkersAfter, WorkerSignIns: c.WorkerSignIns, Settle: c.Settle, KillLeader: c.KillLeader, Balancer: c.Balancer,
 	}
+	o.PeerOptions = c.PeerFlags.options()
 	if c.MandateShare != nil {
 		o.MandateShare, o.NoMandates = *c.MandateShare, *c.MandateShare == 0
 	}
@@ -267,6 +274,10 @@ func (c *Command) measure(ctx context.Context, s *scenario.Scenario, dir string,
 		return nil, err
 	}
 	defer r.close()
+	notes, err := r.preparePeers(ctx, &c.PeerFlags, o.PeerOptions)
+	if err != nil {
+		return nil, err
+	}
 	var shown scenario.Progress
 	if !c.Quiet {
 		c.say("%s: %s", s.Name, s.Help)
@@ -288,7 +299,10 @@ func (c *Command) measure(ctx context.Context, s *scenario.Scenario, dir string,
 		Processes: r.kinds(o, c.Generators), WorkerSignIns: o.WorkerSignIns, Balancer: strings.TrimPrefix(o.Balancer, "own"),
 		Webhooks: !o.NoWebhooks, WebhookSeconds: o.WebhookDelay.Seconds(),
 	}
-	result.Notes = append(result.Notes,
+	if o.Postgres {
+		result.Setting.CoreModel, result.Setting.CoreSync = report.PostgresCore, true
+	}
+	result.Notes = append(append(result.Notes, notes...),
 		"Bank, core, generator and whatever stands beside them share one machine: the bank has what the others leave it. Processor time by process is in the table above.",
 		"The customer door is plain HTTP, as it is behind a balancer that ends TLS. The partner door is mutual TLS 1.3.",
 		"Loopback has no latency to speak of and no loss.",
@@ -379,5 +393,5 @@ func (c *Command) line(s *scenario.Scenario, o scenario.Options) string {
 			fmt.Fprintf(&b, " --front '%s'", &f)
 		}
 	}
-	return b.String()
+	return b.String() + peerLine(s, o)
 }

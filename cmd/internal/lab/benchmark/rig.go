@@ -27,6 +27,9 @@ type rig struct {
 	ports      []*ports.Block // of the same
 	generators *generator.Processes
 	afar       *generator.Processes // for the bank that is raised, if it asks for it
+
+	peers        map[string]string // their programs, by name
+	coreLauncher []string          // what precedes the command of the PostgreSQL core
 }
 
 // newRig starts the processes that generate the load; this process is one of them.
@@ -124,7 +127,7 @@ func (r *rig) Raise(ctx context.Context, b scenario.Bank) (_ *scenario.Target, e
 			err = r.raiseHello(ctx, d, t)
 		}
 	} else {
-		err = r.raiseOne(ctx, d, t, b.Front)
+		err = r.raiseOne(ctx, d, t, b)
 	}
 	if err != nil {
 		return nil, err
@@ -166,7 +169,10 @@ func (r *rig) bank(dir string, b scenario.Bank) (*lab.Dev, error) {
 	if b.AdmissionOff {
 		d.Admission = "off"
 	}
-	if len(b.Front) > 0 {
+	if b.HistoryRows > 0 {
+		d.Core, d.CoreModel, d.CoreNoSync = "postgres", "", false
+	}
+	if len(b.Front) > 0 || b.Proxy.Peer != "" {
 		d.BehindAddr = addrs[8]
 	}
 	if b.Mandates {
@@ -188,21 +194,37 @@ func (r *rig) run(ctx context.Context, dir, name, ready string, args ...string) 
 	return p.await(ctx, ready)
 }
 
+// runProgram is run for any program.
+func (r *rig) runProgram(ctx context.Context, dir, name, ready string, command []string) error {
+	p, err := launch(dir, name, command[0], command[1:]...)
+	if err != nil {
+		return err
+	}
+	r.processes = append(r.processes, p)
+	return p.await(ctx, ready)
+}
+
 // raiseOne starts a bank of one process, and another limiter in front of it if one was given.
-func (r *rig) raiseOne(ctx context.Context, d *lab.Dev, t *scenario.Target, front []string) error {
-	if err := r.run(ctx, d.DataDir, "core", "http://"+d.CoreAdmin+"/status", d.CoreArgs()...); err != nil {
+func (r *rig) raiseOne(ctx context.Context, d *lab.Dev, t *scenario.Target, b scenario.Bank) (err error) {
+	if b.HistoryRows > 0 {
+		err = r.raisePostgres(ctx, d, b.HistoryRows)
+	} else {
+		err = r.run(ctx, d.DataDir, "core", "http://"+d.CoreAdmin+"/status", d.CoreArgs()...)
+	}
+	if err != nil {
 		return err
 	}
 	if err := r.run(ctx, d.DataDir, "bank", "http://"+d.OperatorAddr+"/readyz", d.BankArgs()...); err != nil {
 		return err
 	}
-	if len(front) > 0 {
-		p, err := launch(d.DataDir, "front", front[0], append(slices.Clone(front[1:]), "--listen", d.CustomerAddr, "--bank", d.BehindAddr)...)
-		if err != nil {
-			return err
+	if d.BehindAddr != "" {
+		front := append(slices.Clone(b.Front), "--listen", d.CustomerAddr, "--bank", d.BehindAddr)
+		if b.Proxy.Peer != "" {
+			if front, err = r.proxyCommand(d, b.Proxy); err != nil {
+				return err
+			}
 		}
-		r.processes = append(r.processes, p)
-		if err := p.await(ctx, "http://"+d.CustomerAddr+"/sign-in"); err != nil {
+		if err := r.runProgram(ctx, d.DataDir, "front", "http://"+d.CustomerAddr+"/sign-in", front); err != nil {
 			return err
 		}
 	}
@@ -212,7 +234,7 @@ func (r *rig) raiseOne(ctx context.Context, d *lab.Dev, t *scenario.Target, fron
 	if err := d.Seed(ctx); err != nil {
 		return err
 	}
-	_, err := d.WriteDemo()
+	_, err = d.WriteDemo()
 	return err
 }
 
@@ -245,7 +267,7 @@ func (r *rig) kinds(o scenario.Options, generators int) []string {
 	if len(o.Fronts) > 0 {
 		all = append(all, "what stands before the bank")
 	}
-	return all
+	return append(all, o.Peers...)
 }
 
 // Generate is the hidden command of a process that generates a part of the load.
