@@ -8,8 +8,8 @@ TOOL = $(GO) tool -modfile=.ci/tools.mod
 SYSTEM = netbank/cmd/internal/e2e/browser netbank/cmd/internal/e2e/system netbank/cmd/internal/lab/benchmark
 # Their tests that allow no failed request, or that have only seconds for a step. These run after the others, which use up the processors.
 STRICT = TestNoRequestFails_|TestNobodyNotices|TestScaleOut|TestRule7_
-# The compatibility guard runs them too, but also compiles, which would starve the others' nodes. It runs after them.
-COMPAT = netbank/cmd/internal/e2e/compat
+# The compatibility guard and the test of the packages run them too, but also compile, which would starve the others' nodes. They run after them.
+COMPILING = netbank/cmd/internal/e2e/compat netbank/cmd/internal/e2e/install
 # Packages that only calculate, in one goroutine. The race detector would find nothing, and take five times as long.
 PURE = netbank/bench/report netbank/bench/sim netbank/cluster/gate netbank/cluster/journal netbank/cmd/internal/e2e/repository
 # Tests of package cluster that simulate days, hundreds of clusters or thousands of customers, without the race detector.
@@ -28,8 +28,8 @@ BASE ?= HEAD~1
 export CGO_ENABLED = 0
 # With cgo, Pebble would bring a C library that the product does not use, and that takes long to compile.
 RACE = -race -tags pebblegozstd
-# Tests need no information for debuggers, which takes a sixth of the compiler's time.
-quick test unit race histories pure system check format lint chaos: export GOFLAGS := $(filter-out -gcflags=all=-dwarf=false,$(shell $(GO) env GOFLAGS 2>/dev/null)) -gcflags=all=-dwarf=false
+# Tests need no information for debuggers, which takes a sixth of the compiler's time. With -trimpath, a copy of this tree is not compiled again.
+quick test unit race histories pure system check format lint chaos: export GOFLAGS := $(filter-out -trimpath -gcflags=all=-dwarf=false,$(shell $(GO) env GOFLAGS 2>/dev/null)) -trimpath -gcflags=all=-dwarf=false
 
 .DEFAULT_GOAL := help
 .PHONY: help build install dist run rush quick test test-long unit race histories pure system needs check format lint screenshots console-picture generate limits fuzz bench bench-compare chaos chaos-bugs peers clean go-version
@@ -88,7 +88,7 @@ unit: race ## run the unit and property tests
 	@$(MAKE) --no-print-directory -j 2 -O histories pure
 
 race: go-version
-	CGO_ENABLED=1 $(GOTEST) $(RACE) -p $$(($$(nproc) + 1)) -parallel 4 -skip '$(LONG)' $$($(GO) list ./... | grep -v -F -x $(SYSTEM:%=-e %) -e $(COMPAT) $(PURE:%=-e %))
+	CGO_ENABLED=1 $(GOTEST) $(RACE) -p $$(($$(nproc) + 1)) -parallel 4 -skip '$(LONG)' $$($(GO) list ./... | grep -v -F -x $(SYSTEM:%=-e %) $(COMPILING:%=-e %) $(PURE:%=-e %))
 
 histories:
 	CGO_ENABLED=1 nice -n 19 $(GOTEST) $(RACE) ./cluster -run HistoriesOfThree $(call checks,3,10)
@@ -106,7 +106,7 @@ system: go-version build bin/netbank-0.1.0 ## test the real programs, with brows
 	$(GO) build -o bin/ ./cmd/internal/e2e/testhost
 	NETBANK_PROGRAMS=$(CURDIR)/bin $(GOTEST) -p 3 -count=1 -skip '$(STRICT)' $(SYSTEM)
 	NETBANK_PROGRAMS=$(CURDIR)/bin $(GOTEST) -p 2 -count=1 -parallel 1 -run '$(STRICT)' $(SYSTEM)
-	NETBANK_PROGRAMS=$(CURDIR)/bin $(GOTEST) -count=1 $(COMPAT)
+	NETBANK_PROGRAMS=$(CURDIR)/bin $(GOTEST) -p 1 -count=1 $(COMPILING)
 
 screenshots: go-version needs ## save pictures of the customer pages and the console in results/screenshots, in both languages, light and dark
 	@mkdir -p results/screenshots
