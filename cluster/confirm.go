@@ -206,8 +206,8 @@ func (n *Node) refuseWithdrawn(c *call, budget time.Duration) (*Refusal, error) 
 // Unconfirmed reports whether it is certain that no confirmation of the payment by this customer has taken effect or is
 // on its way, at any node. For this, the node catches up with the leader, which must not have such a confirmation. Then the
 // payment must still be received, and no other process may have an open attempt at a factor for it: a confirmation may wait at
-// a node that has lost the leader, and every confirmation begins with such an attempt (rule 9). It is open until the payment is
-// authorised, or the same process says that nothing waits there any more.
+// a node that has lost the leader, and every confirmation begins with such an attempt (rule 9), or with a sign-in by passkey that
+// counts as one. It is open until the payment is authorised, or the same process says that nothing waits there any more.
 //
 // The attempts of earlier versions name no payment, so the customer must have no open one at all. Customer 0 stands for
 // somebody who has not signed in. Unconfirmed takes at most UnconfirmedWait, and as long as a leader needs to verify that it

@@ -79,6 +79,7 @@ func (l *leader) committed(e *entry) {
 func (l *leader) commandCommitted(c *call) {
 	l.noteAdmission(c)
 	l.noteSignIn(c)
+	l.notePasskey(c)
 	switch {
 	case c.remote != nil:
 		c.finish()

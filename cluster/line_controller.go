@@ -38,6 +38,7 @@ type lineController struct {
 	pending   pendingAdmissions
 	retrying  pendingAdmissions // customers inside whose confirmation was refused, and who will try again
 	confirmed recentPayments    // payments whose customers have reached the confirmation
+	byPasskey recentPayments    // payments whose customers have signed in with the passkey that confirms them
 	moving    bool              // an entry that moves the watermark is being committed
 	moved     gate.Time         // when the last one was proposed
 	published gate.Time         // when the line was last checked for publishing
@@ -202,6 +203,18 @@ func (l *leader) noteSignIn(c *call) {
 	}
 }
 
+// notePasskey tells the waiting room of a flow that has needed no password. It goes by what was committed, and counts a
+// payment once, so nobody can make the room let more in by claiming a passkey or by signing in again and again.
+func (l *leader) notePasskey(c *call) {
+	subject, lc := c.cmd.GetSignInByPasskey().GetSubject(), &l.line
+	if lc.room == nil || c.result.Verdict != journal.Done || len(subject) != len(journal.PaymentID{}) || !lc.byPasskey.first(journal.PaymentID(subject)) {
+		return
+	}
+	var p journal.Place
+	l.n.log.View(func(m *journal.Machine) { p, _ = m.Place(journal.PaymentID(subject)) })
+	lc.room.UsedPasskey(p.Entered != 0)
+}
+
 // moveLine proposes a new state of the line. It takes effect when it is committed.
 func (l *leader) moveLine(now journal.Line, due int) {
 	lc := &l.line
@@ -245,9 +258,9 @@ func (l *leader) publishLine(now journal.Line) {
 	if !now.Closed && !was.Closed {
 		return
 	}
-	next := Line{Closed: now.Closed, Watermark: now.Watermark, Waiting: now.Waiting, Pace: room.Pace}
+	next := Line{Closed: now.Closed, Watermark: now.Watermark, Waiting: now.Waiting, Pace: room.Pace, Passkeys: now.Closed && room.Passkeys}
 	if l.linePaused() {
-		next.Pace = gate.Pace{}
+		next.Pace, next.Passkeys = gate.Pace{}, false
 	}
 	if next == was {
 		return

@@ -17,6 +17,7 @@ type Line struct {
 	Watermark journal.Millis // all places before this time have been called
 	Waiting   int            // number of places that have not been called
 	Pace      gate.Pace
+	Passkeys  bool // the line waits for the checking of passwords, and the core has room for customers who need none
 }
 
 // Line returns the state of the waiting line as far as this node knows it. It costs one atomic read.
@@ -72,7 +73,7 @@ func encodeLine(l *Line) *wire.Line {
 		}
 	}
 	return &wire.Line{
-		Turns:  turns,
+		Turns: turns, Passkeys: l.Passkeys,
 		Closed: l.Closed, WatermarkMs: int64(l.Watermark), Waiting: uint32(min(l.Waiting, math.MaxInt32)),
 		PerSecond: l.Pace.PerSecond, Guessed: l.Pace.Guessed, SlowForMs: l.Pace.SlowFor.Milliseconds(), Then: l.Pace.Then,
 	}
@@ -80,7 +81,7 @@ func encodeLine(l *Line) *wire.Line {
 
 func decodeLine(w *wire.Line) (Line, error) {
 	l := Line{
-		Closed: w.GetClosed(), Watermark: journal.Millis(w.GetWatermarkMs()), Waiting: int(w.GetWaiting()),
+		Closed: w.GetClosed(), Watermark: journal.Millis(w.GetWatermarkMs()), Waiting: int(w.GetWaiting()), Passkeys: w.GetPasskeys(),
 		Pace: gate.Pace{PerSecond: w.GetPerSecond(), Guessed: w.GetGuessed(), SlowFor: time.Duration(w.GetSlowForMs()) * time.Millisecond, Then: w.GetThen()},
 	}
 	sound := func(x float64) bool { return x >= 0 && x <= signInsMax }

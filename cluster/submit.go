@@ -29,6 +29,9 @@ func (n *Node) setExecutor(cmd *journal.Command) {
 	if a := cmd.GetAttempt(); len(a.GetSubject()) > 0 {
 		a.Node, a.Incarnation = uint32(n.executor.Node), n.executor.Incarnation
 	}
+	if in := cmd.GetSignInByPasskey(); len(in.GetSubject()) > 0 {
+		in.Node, in.Incarnation = uint32(n.executor.Node), n.executor.Incarnation
+	}
 	if f := cmd.GetFactorPassed(); len(f.GetSubject()) == len(journal.PaymentID{}) && !n.Confirming(journal.PaymentID(f.Subject)) {
 		f.Node, f.Incarnation = uint32(n.executor.Node), n.executor.Incarnation
 	}

@@ -109,19 +109,27 @@ const consentFixed = 16 + 8 + 3
 // SealConsent returns the value for the confirm form's hidden field. It fails if a text is longer than ConsentTextMax,
 // if the currency does not have three letters, and with ErrNoKey.
 func (s *Store) SealConsent(session *Session, c Consent) (string, error) {
-	for _, text := range [...]string{c.CreditorAccount, c.CreditorName, c.DebtorAccount} {
-		if len(text) > ConsentTextMax {
-			return "", fmt.Errorf("session: a text of %d bytes in a consent; at most %d", len(text), ConsentTextMax)
-		}
-	}
-	if len(c.Amount.Currency) != 3 {
-		return "", fmt.Errorf("session: currency %q in a consent is not three letters", c.Amount.Currency)
+	if err := c.check(); err != nil {
+		return "", err
 	}
 	memory := scratches.Get().(*scratch)
 	defer scratches.Put(memory)
 	now := s.clock()
 	c.begin(session, now)
 	return s.seal(&consentKind, c.encode(memory.plain[:0]), memory, now)
+}
+
+// check returns an error if the consent does not fit into a token.
+func (c *Consent) check() error {
+	for _, text := range [...]string{c.CreditorAccount, c.CreditorName, c.DebtorAccount} {
+		if len(text) > ConsentTextMax {
+			return fmt.Errorf("session: a text of %d bytes in a consent; at most %d", len(text), ConsentTextMax)
+		}
+	}
+	if len(c.Amount.Currency) != 3 {
+		return fmt.Errorf("session: currency %q in a consent is not three letters", c.Amount.Currency)
+	}
+	return nil
 }
 
 func (c *Consent) encode(b []byte) []byte {

@@ -77,7 +77,7 @@ func newMetrics(s *Store) *metrics {
 		signIns:  counter("netbank_signin_total", "Sign-ins by result: ok, wrong, locked, blocked, malformed, busy, address, unavailable, credential, no-key."),
 		codes:    counter("netbank_signin_codes_total", "Authenticator codes checked, by result: ok, wrong, locked, used, replaced, ended, blocked, unavailable, credential."),
 		messages: counter("netbank_signin_messages_total", "Codes by message checked, by result: ok, wrong, locked, old, malformed, replaced, ended, blocked, unavailable."),
-		passkeys: counter("netbank_signin_passkeys_total", "Passkeys checked, by result: ok, wrong, locked, passkey (removed or unknown), malformed, replaced, ended, blocked, unavailable."),
+		passkeys: counter("netbank_signin_passkeys_total", "Passkeys checked, by result: ok, wrong, locked, passkey (removed or unknown), used (a challenge that is no longer valid), malformed, replaced, ended, blocked, unavailable."),
 	}
 	m.changes = counter("netbank_password_changes_total", "Password changes by customers, by result: ok, wrong, locked, unfit, busy, replaced, ended, blocked, unavailable, credential, no-key.")
 	m.unasked = prometheus.NewCounter(prometheus.CounterOpts{

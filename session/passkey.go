@@ -94,20 +94,19 @@ func (p *PasskeySite) AssertionOptions(challenge [sha256.Size]byte, keys []journ
 }
 
 // CreationOptions returns the options for making a passkey: PublicKeyCredentialCreationOptionsJSON. The browser refuses
-// to make one that the customer already has.
+// to make one that the customer already has. The passkey is discoverable, unless the authenticator cannot store it; it
+// then signs in only on a known device.
 func (p *PasskeySite) CreationOptions(session *Session, challenge [sha256.Size]byte, keys []journal.Passkey) string {
 	parameters := make([]map[string]any, len(algorithms))
 	for i, algorithm := range algorithms {
 		parameters[i] = map[string]any{"type": "public-key", "alg": algorithm}
 	}
-	// The handle identifies the customer to the authenticator and reveals nothing by itself.
-	handle := sha256.Sum256(fmt.Appendf(nil, "netbank passkey user v1/%s/%d", p.Domain, session.Customer))
 	return optionsJSON(map[string]any{
 		"challenge": protocol.URLEncodedBase64(challenge[:]), "rp": map[string]string{"id": p.Domain, "name": p.Name},
-		"user":             map[string]any{"id": protocol.URLEncodedBase64(handle[:16]), "name": session.Username, "displayName": session.Name},
+		"user":             map[string]any{"id": protocol.URLEncodedBase64(userHandle(session.Customer)), "name": session.Username, "displayName": session.Name},
 		"pubKeyCredParams": parameters, "timeout": PasskeyWait.Milliseconds(), "attestation": protocol.PreferNoAttestation,
 		"excludeCredentials":     descriptors(keys),
-		"authenticatorSelection": map[string]any{"userVerification": protocol.VerificationRequired, "residentKey": protocol.ResidentKeyRequirementDiscouraged, "requireResidentKey": false},
+		"authenticatorSelection": map[string]any{"userVerification": protocol.VerificationRequired, "residentKey": protocol.ResidentKeyRequirementPreferred, "requireResidentKey": false},
 	})
 }
 
@@ -147,17 +146,27 @@ func (s *Store) checkPasskey(session *Session, subject journal.Subject, challeng
 	if err != nil {
 		return journal.Proof{}, err
 	}
-	at := slices.IndexFunc(c.Passkeys, func(k journal.Passkey) bool { return bytes.Equal(k.ID, given.RawID) })
-	if at < 0 {
+	key := passkeyOf(&c, given.RawID)
+	if key == nil {
 		return journal.Proof{}, ErrPasskey
 	}
-	if err := s.site.verify(given, challenge, c.Passkeys[at].PublicKey); err != nil {
+	if err := s.site.verify(given, challenge, key.PublicKey); err != nil {
 		return journal.Proof{}, fmt.Errorf("%w: %w", wrongFactor(&access), err)
 	}
 	s.verified.add(tried, s.wall())
-	return journal.Proof{
-		Factor: command.Factor_FACTOR_PASSKEY, Credential: c.Passkeys[at].ID, SignCount: given.Response.AuthenticatorData.Counter,
-	}, nil
+	return passkeyProof(given), nil
+}
+
+func passkeyProof(a *protocol.ParsedCredentialAssertionData) journal.Proof {
+	return journal.Proof{Factor: command.Factor_FACTOR_PASSKEY, Credential: a.RawID, SignCount: a.Response.AuthenticatorData.Counter}
+}
+
+// passkeyOf returns the customer's passkey with that id, or nil.
+func passkeyOf(c *journal.Customer, id []byte) *journal.Passkey {
+	if at := slices.IndexFunc(c.Passkeys, func(k journal.Passkey) bool { return bytes.Equal(k.ID, id) }); at >= 0 {
+		return &c.Passkeys[at]
+	}
+	return nil
 }
 
 func encodedChallenge(challenge [sha256.Size]byte) string {

@@ -15,6 +15,8 @@ type Pass struct {
 	Payment journal.PaymentID // zero if the customer has no payment
 	// In is true if the customer has been let in, and false while the customer waits.
 	In bool
+	// PasskeyOnly says that the customer was let in without a turn, which is not valid for a sign-in by password.
+	PasskeyOnly bool
 	// Began is when the customer was let in, to the millisecond.
 	Began time.Time
 	// Since is the first visit of a waiting customer, or the last use of the pass, to the millisecond.
@@ -25,7 +27,7 @@ type Pass struct {
 
 // The content of a pass, big-endian:
 //
-//	in (1) | payment (16) | since, ms (8) | began, ms (8) | from, s (4) | to, s (4)
+//	0: waits, 1: in, 2: in with a passkey only (1) | payment (16) | since, ms (8) | began, ms (8) | from, s (4) | to, s (4)
 const passSize = 1 + 16 + 8 + 8 + 4 + 4
 
 var (
@@ -39,7 +41,10 @@ func (r *KeyRing) SealPass(p Pass) (string, error) {
 	memory := scratches.Get().(*scratch)
 	defer scratches.Put(memory)
 	in := byte(0)
-	if p.In {
+	switch {
+	case p.In && p.PasskeyOnly:
+		in = 2
+	case p.In:
 		in = 1
 	}
 	b := append(memory.plain[:0], in)
@@ -56,10 +61,10 @@ func (r *KeyRing) OpenPass(token []byte) (p Pass, err error) {
 	memory := scratches.Get().(*scratch)
 	defer scratches.Put(memory)
 	b, err := r.open(&passKind, token, memory, r.now())
-	if err != nil || len(b) != passSize || b[0] > 1 {
+	if err != nil || len(b) != passSize || b[0] > 2 {
 		return Pass{}, ErrPass
 	}
-	p.In = b[0] == 1
+	p.In, p.PasskeyOnly = b[0] > 0, b[0] == 2
 	copy(p.Payment[:], b[1:17])
 	p.Since = time.UnixMilli(int64(binary.BigEndian.Uint64(b[17:])))
 	p.Began = time.UnixMilli(int64(binary.BigEndian.Uint64(b[25:])))

@@ -194,6 +194,7 @@ type Room struct {
 	pending     float64       // called customers who have arrived and are not yet in
 	waits       float64       // confirmations that wait for seats
 	again       float64       // customers whose confirmation was refused, and who will try again
+	passkeys    passkeyFlows
 
 	told      Pace    // what an earlier leader expected, which holds until pace is known
 	pace      float64 // lasting, smoothed
@@ -255,6 +256,7 @@ func (r *Room) Pass(now Time, load Load, waiting int, signIns float64) {
 	r.unsent.see(load.Unsent, dt, gain)
 	r.seats, r.stalls = float64(load.Seats), load.Stalls
 	r.rate = r.carried(load, signIns)
+	r.passkeys.pass(dt, r.flows.mean, r.closed)
 	// Before that, the core seems to be as fast as cores usually are.
 	r.tried = load.Done >= priorAnswers
 	if !r.tried || first {
@@ -291,7 +293,7 @@ func usedOf(l Load) float64 { return min(max(float64(l.Taken), 1)/max(float64(l.
 // carried returns how many flows per second can be carried to their end.
 func (r *Room) carried(l Load, signIns float64) float64 {
 	if l.Halted {
-		r.signIns = false
+		r.signIns, r.passkeys.spare = false, 0
 		if r.closed && l.Unasked {
 			return roomTries
 		}
@@ -310,7 +312,7 @@ func (r *Room) carried(l Load, signIns float64) float64 {
 	now := cost.SignIn + cost.View
 	whole := now + r.flows.goOn*cost.Confirm
 	if signIns > 0 {
-		signIns *= signInUse
+		signIns = signIns*signInUse + r.passkeys.unhashed(r.closed)
 	} else {
 		signIns = math.Inf(1)
 	}
@@ -334,6 +336,7 @@ func (r *Room) carried(l Load, signIns float64) float64 {
 	}
 	rate *= min(max(1+roomFeedback*(1-(committed+rate*now)/max(free, WeightMin)), 0), more)
 	r.signIns = rate > signIns
+	r.passkeys.spare = max(min(rate, free/max(whole, WeightMin))-signIns, 0)
 	// Customers who have just come in confirm later. So few customers inside are no reason to let in twice as many as
 	// can be carried.
 	if !r.closed {
@@ -498,6 +501,7 @@ func (r *Room) Entered(n int) {
 	if !r.closed { // otherwise they are inside, and count there
 		r.tokens -= float64(n)
 	}
+	r.passkeys.entered(float64(n), r.closed)
 }
 
 // Knocked records a pending admission: a called customer has arrived; after is the time since the call. It is used once
@@ -516,7 +520,7 @@ func (r *Room) Lets(after time.Duration) bool {
 		return true
 	}
 	slack := pendingSlack * (0.5 + after.Seconds()/DoorMax.Seconds())
-	return r.unpaid() <= r.lasting*r.flows.goOn*(r.flows.mean+slack)
+	return r.unpaid() <= (r.lasting+r.passkeys.early.perSecond)*r.flows.goOn*(r.flows.mean+slack)
 }
 
 // Came records that a customer whose admission was pending has come in.
@@ -571,6 +575,8 @@ type RoomSnapshot struct {
 	GoOn    float64 // part of the flows that reach the confirmation
 	Think   time.Duration
 	Pace    Pace
+	// Passkeys says that customers who need no password may come in without being called. They are then Entered.
+	Passkeys bool
 }
 
 // Snapshot returns the state as of the last event.
@@ -582,5 +588,6 @@ func (r *Room) Snapshot() RoomSnapshot {
 	return RoomSnapshot{
 		Closed: r.closed, Carries: carries, Rate: r.rate, SignIns: r.signIns, Tokens: r.tokens, There: r.abandonment.people(), NoShows: r.noShows,
 		GoOn: r.flows.goOn, Think: time.Duration(r.flows.mean * float64(time.Second)), Pace: r.Pace(),
+		Passkeys: r.closed && r.passkeys.open(),
 	}
 }

@@ -69,13 +69,18 @@ func (m *Machine) attempt(c *command.Attempt, out *Result) {
 	if m.version >= VersionGuesses && c.Factor == command.Factor_FACTOR_MESSAGE {
 		r.flags += flagGuess
 	}
-	if p, by := m.tried(c.Subject), (Executor{NodeID(c.Node), c.Incarnation}); p != nil && p.executor() != by {
+	m.awaitConfirmation(c.Subject, Executor{NodeID(c.Node), c.Incarnation})
+	out.Access = r.access()
+}
+
+// awaitConfirmation records that a confirmation of the subject may wait at a process, if the subject is a received payment.
+func (m *Machine) awaitConfirmation(subject []byte, by Executor) {
+	if p := m.tried(subject); p != nil && p.executor() != by {
 		if p.executor() != (Executor{}) {
 			by = SeveralExecutors
 		}
 		p.setExecutor(by)
 	}
-	out.Access = r.access()
 }
 
 // tried returns the received payment that a factor is to confirm, for writing, or nil if it is to confirm something else. Until
@@ -121,9 +126,13 @@ func (m *Machine) signIn(c *command.SignIn, out *Result) {
 
 // begin puts a new session in force and clears the failed attempts of the lane that the password was counted in.
 func (r *accessRecord) begin(now Millis, knownDevice bool) {
+	r.replaceSession(now)
+	r.clear(passwordLane(knownDevice))
+}
+
+func (r *accessRecord) replaceSession(now Millis) {
 	r.epoch++
 	r.signedIn, r.flags = now, r.flags&^flagEnded
-	r.clear(passwordLane(knownDevice))
 }
 
 // passwordLane returns the lane in which attempts at a password are counted.
@@ -145,6 +154,7 @@ func (m *Machine) endSession(c *command.EndSession, out *Result) {
 		return
 	}
 	r.flags |= flagEnded
+	m.signedOut(r.id)
 	out.Access = r.access()
 }
 

@@ -46,6 +46,8 @@ type factors struct {
 	since    Millis   // start of the hour that hourly counts
 	hourly   uint64   // codes sent in that hour
 	passkeys []Passkey
+
+	challengesFrom Millis // no challenge that was made earlier signs in; see signInByPasskey
 }
 
 // proofOf decodes the proof that a command carries.
@@ -284,8 +286,11 @@ func appendFactorsKey(to []byte, id CustomerID) []byte {
 
 var errFactors = errors.New("the record of a customer's factors is damaged")
 
-// factorsFormat is the first byte of every stored record.
-const factorsFormat = 1
+// The format is the first byte of every stored record.
+const (
+	factorsFormat           = 1
+	factorsFormatChallenges = 2 // adds challengesFrom at the end
+)
 
 func (m *Machine) keepFactors(id CustomerID, f *factors) {
 	m.touchCustomer(PartFactors, id)
@@ -313,7 +318,11 @@ func (m *Machine) factorsOf(id CustomerID) (f factors) {
 }
 
 func appendFactors(to []byte, f *factors) []byte {
-	to = appendSentCode(append(to, factorsFormat), &f.sent)
+	format := byte(factorsFormat)
+	if f.challengesFrom != 0 {
+		format = factorsFormatChallenges
+	}
+	to = appendSentCode(append(to, format), &f.sent)
 	for _, v := range [...]uint64{uint64(f.since), f.hourly, uint64(len(f.passkeys))} {
 		to = binary.AppendUvarint(to, v)
 	}
@@ -324,13 +333,17 @@ func appendFactors(to []byte, f *factors) []byte {
 			to = binary.AppendUvarint(to, v)
 		}
 	}
+	if format == factorsFormatChallenges {
+		to = binary.AppendUvarint(to, uint64(f.challengesFrom))
+	}
 	return to
 }
 
 // readFactors decodes what appendFactors wrote. The result shares no memory with b.
 func readFactors(b []byte) (f factors, ok bool) {
 	p := parser{rest: b}
-	if p.byte() != factorsFormat {
+	format := p.byte()
+	if format != factorsFormat && format != factorsFormatChallenges {
 		return f, false
 	}
 	f.sent, f.since, f.hourly = p.sentCode(), p.millis(), p.uint()
@@ -338,6 +351,9 @@ func readFactors(b []byte) (f factors, ok bool) {
 		k := Passkey{ID: append([]byte(nil), p.text(storedTextMax)...), PublicKey: append([]byte(nil), p.text(storedTextMax)...), Name: string(p.text(storedTextMax))}
 		k.SignCount, k.Added, k.Used = uint32(p.atMost(math.MaxUint32)), p.millis(), p.millis()
 		f.passkeys = append(f.passkeys, k)
+	}
+	if format == factorsFormatChallenges {
+		f.challengesFrom = p.millis()
 	}
 	return f, !p.bad && len(p.rest) == 0
 }

@@ -246,7 +246,13 @@ func (c *commandGenerator) credential() []byte {
 // factors draws a command about second factors.
 func (c *commandGenerator) factors(id []byte, who uint64) any {
 	a, _ := c.m.Access(CustomerID(who))
-	switch c.number(0, 5, "factors") {
+	switch c.number(0, 7, "factors") {
+	case 6, 7:
+		in := passkeySignIn(string(c.credential()), uint32(c.number(0, 3, "count")), c.now-Millis(c.number(0, 1, "age"))*minute)
+		if in.Customer = who; rapid.Bool().Draw(c.t, "pays") {
+			in.Subject, in.Node, in.Incarnation = id, uint32(c.number(1, 2, "node")), 1
+		}
+		return in
 	case 0, 1:
 		c.sent[who] = &command.SendCode{Customer: who, SessionEpoch: c.session(who), Subject: id, Number: int64(c.number(1, 3, "code"))}
 		return c.sent[who]
@@ -254,7 +260,7 @@ func (c *commandGenerator) factors(id []byte, who uint64) any {
 		credential := c.credential()
 		return &command.PutPasskey{
 			Customer: who, SessionEpoch: c.session(who), Subject: id, Proof: c.proof(who, a.TOTPStep),
-			Credential: credential, PublicKey: credential, SignCount: uint32(c.number(0, 2, "count")), Name: "Telephone",
+			Credential: credential, PublicKey: append([]byte("key of "), credential...), SignCount: uint32(c.number(0, 2, "count")), Name: "Telephone",
 		}
 	case 4:
 		return &command.DropPasskey{Customer: who, SessionEpoch: c.session(who), Subject: id, Proof: c.proof(who, a.TOTPStep), Credential: c.credential()}
@@ -512,6 +518,10 @@ func TestOutMeansOut_EndedSessionGetsNoGrant(t *testing.T) {
 			switch {
 			case s.cmd.GetSignIn() != nil && s.result.Verdict == Done:
 				who := s.cmd.GetSignIn().Customer
+				ended[session{who, newest[who]}] = true
+				newest[who] = s.result.Access.Epoch
+			case s.cmd.GetSignInByPasskey() != nil && s.result.Verdict == Done:
+				who := s.cmd.GetSignInByPasskey().Customer
 				ended[session{who, newest[who]}] = true
 				newest[who] = s.result.Access.Epoch
 			case s.cmd.GetChangePassword() != nil && s.result.Verdict == Done:

@@ -191,6 +191,8 @@ func signInNeeds(c *command.SignIn) versions {
 	return firstVersion
 }
 
+func endSessionNeeds(*command.EndSession) versions { return effectiveFrom(VersionSignIn) }
+
 func factorPassedNeeds(c *command.FactorPassed) versions {
 	switch {
 	case len(c.GetSubject()) > 0:

@@ -1,5 +1,5 @@
-// Package passkeytest is an authenticator for tests. It makes passkeys and assertions in the form that a browser sends,
-// and can be told to make mistakes. It is not part of any program.
+// Package passkeytest is an authenticator for tests and benchmarks. It makes passkeys and assertions in the form that a
+// browser sends, and can be told to make mistakes. It is not part of the product.
 package passkeytest
 
 import (
@@ -12,6 +12,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
+	"slices"
 )
 
 // Authenticator holds passkeys, like a customer's device, and acts as the browser in front of it.
@@ -21,13 +22,21 @@ type Authenticator struct {
 	Count    uint32 // the last value of the counter
 	Careless bool   // it does not verify the user
 	IDBytes  int    // size of the ids of new passkeys; 0 means 32
+	// Handle replaces the user handle that the site gives to new passkeys, if it is not nil. With an empty one they are not
+	// discoverable.
+	Handle []byte
 
-	keys map[string]*ecdsa.PrivateKey // by id
+	keys []passkey // oldest first
+}
+
+type passkey struct {
+	id, handle string // in base64url
+	key        *ecdsa.PrivateKey
 }
 
 // New returns an authenticator that counts, behind a browser at this origin.
 func New(origin string) *Authenticator {
-	return &Authenticator{Origin: origin, Counts: true, keys: make(map[string]*ecdsa.PrivateKey)}
+	return &Authenticator{Origin: origin, Counts: true}
 }
 
 // Flags of authenticator data (WebAuthn level 3, 6.1).
@@ -43,9 +52,12 @@ type options struct {
 	RP        struct {
 		ID string `json:"id"`
 	} `json:"rp"`
-	AllowCredentials []struct {
-		ID string `json:"id"`
-	} `json:"allowCredentials"`
+	User             identified   `json:"user"`
+	AllowCredentials []identified `json:"allowCredentials"`
+}
+
+type identified struct {
+	ID string `json:"id"`
 }
 
 func read(text string) (o options, err error) {
@@ -93,7 +105,10 @@ func (a *Authenticator) Create(creation string) (string, error) {
 	}
 	id := make([]byte, cmp.Or(a.IDBytes, 32))
 	rand.Read(id)
-	a.keys[string(id)] = key
+	if a.Handle != nil {
+		o.User.ID = encode(a.Handle)
+	}
+	a.keys = append(a.keys, passkey{encode(id), o.User.ID, key})
 	data := append(a.data(o.RPID, attested), make([]byte, 16)...) // an empty AAGUID
 	data = append(binary.BigEndian.AppendUint16(data, uint16(len(id))), id...)
 	// COSE_Key (RFC 9053, 7.1.1): kty EC2, alg ES256, crv P-256, x, y.
@@ -112,34 +127,31 @@ func (a *Authenticator) Create(creation string) (string, error) {
 	return string(text), err
 }
 
-// Get signs the challenge of AssertionOptions with the first allowed passkey that it has, and returns the browser's
-// AuthenticationResponseJSON.
+// Get signs the challenge of AssertionOptions with its oldest passkey that they allow, or with a discoverable one if they
+// name none. It returns the browser's AuthenticationResponseJSON.
 func (a *Authenticator) Get(request string) (string, error) {
 	o, err := read(request)
 	if err != nil {
 		return "", err
 	}
-	for _, allowed := range o.AllowCredentials {
-		id, err := base64.RawURLEncoding.DecodeString(allowed.ID)
-		if err != nil {
-			return "", fmt.Errorf("passkeytest: %w", err)
-		}
-		key, ok := a.keys[string(id)]
-		if !ok {
-			continue
-		}
-		data, client := a.data(o.RPID, 0), a.client("webauthn.get", o.Challenge)
-		sum := sha256.Sum256(client)
-		digest := sha256.Sum256(append(append([]byte{}, data...), sum[:]...))
-		signature, err := ecdsa.SignASN1(rand.Reader, key, digest[:])
-		if err != nil {
-			return "", err
-		}
-		text, err := json.Marshal(map[string]any{
-			"id": encode(id), "rawId": encode(id), "type": "public-key", "clientExtensionResults": map[string]any{},
-			"response": map[string]any{"clientDataJSON": encode(client), "authenticatorData": encode(data), "signature": encode(signature)},
-		})
-		return string(text), err
+	at := slices.IndexFunc(a.keys, func(k passkey) bool {
+		return slices.Contains(o.AllowCredentials, identified{k.id}) || len(o.AllowCredentials) == 0 && k.handle != ""
+	})
+	if at < 0 {
+		return "", fmt.Errorf("passkeytest: none of the %d passkeys that are allowed is here", len(o.AllowCredentials))
 	}
-	return "", fmt.Errorf("passkeytest: none of the %d passkeys that are allowed is here", len(o.AllowCredentials))
+	k := a.keys[at]
+	data, client := a.data(o.RPID, 0), a.client("webauthn.get", o.Challenge)
+	sum := sha256.Sum256(client)
+	digest := sha256.Sum256(append(append([]byte{}, data...), sum[:]...))
+	signature, err := ecdsa.SignASN1(rand.Reader, k.key, digest[:])
+	if err != nil {
+		return "", err
+	}
+	response := map[string]any{"clientDataJSON": encode(client), "authenticatorData": encode(data), "signature": encode(signature)}
+	if k.handle != "" {
+		response["userHandle"] = k.handle
+	}
+	text, err := json.Marshal(map[string]any{"id": k.id, "rawId": k.id, "type": "public-key", "clientExtensionResults": map[string]any{}, "response": response})
+	return string(text), err
 }

@@ -615,6 +615,7 @@ type Command struct {
 	//	*Command_ResendNotice
 	//	*Command_ResumeWebhooks
 	//	*Command_RehashPassword
+	//	*Command_SignInByPasskey
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1348,6 +1349,15 @@ func (x *Command) GetRehashPassword() *RehashPassword {
 	return nil
 }
 
+func (x *Command) GetSignInByPasskey() *SignInByPasskey {
+	if x != nil {
+		if x, ok := x.Body.(*Command_SignInByPasskey); ok {
+			return x.SignInByPasskey
+		}
+	}
+	return nil
+}
+
 type isCommand_Body interface {
 	isCommand_Body()
 }
@@ -1656,6 +1666,10 @@ type Command_RehashPassword struct {
 	RehashPassword *RehashPassword `protobuf:"bytes,130,opt,name=rehash_password,json=rehashPassword,proto3,oneof"`
 }
 
+type Command_SignInByPasskey struct {
+	SignInByPasskey *SignInByPasskey `protobuf:"bytes,132,opt,name=sign_in_by_passkey,json=signInByPasskey,proto3,oneof"`
+}
+
 func (*Command_PutPartner) isCommand_Body() {}
 
 func (*Command_PutCustomer) isCommand_Body() {}
@@ -1807,6 +1821,8 @@ func (*Command_ResendNotice) isCommand_Body() {}
 func (*Command_ResumeWebhooks) isCommand_Body() {}
 
 func (*Command_RehashPassword) isCommand_Body() {}
+
+func (*Command_SignInByPasskey) isCommand_Body() {}
 
 // PutPartner adds a partner, or replaces the one with the same id.
 type PutPartner struct {
@@ -5498,6 +5514,109 @@ func (x *PutPasskey) GetName() string {
 	return ""
 }
 
+// SignInByPasskey starts a session after a node has verified a passkey's assertion. It uses up the assertion's challenge.
+type SignInByPasskey struct {
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Customer   uint64                 `protobuf:"varint,1,opt,name=customer,proto3" json:"customer,omitempty"`
+	Credential []byte                 `protobuf:"bytes,2,opt,name=credential,proto3" json:"credential,omitempty"`                 // as in Proof
+	SignCount  uint32                 `protobuf:"varint,3,opt,name=sign_count,json=signCount,proto3" json:"sign_count,omitempty"` // as in Proof
+	Checked    []byte                 `protobuf:"bytes,4,opt,name=checked,proto3" json:"checked,omitempty"`                       // SHA-256 of the public key that verified the assertion
+	IssuedMs   int64                  `protobuf:"varint,5,opt,name=issued_ms,json=issuedMs,proto3" json:"issued_ms,omitempty"`    // when the challenge was made
+	// The payment that the same assertion is about to confirm, and the process at which that confirmation may wait, as in
+	// Attempt. Empty if the assertion only signs in.
+	Subject       []byte `protobuf:"bytes,6,opt,name=subject,proto3" json:"subject,omitempty"`
+	Node          uint32 `protobuf:"varint,7,opt,name=node,proto3" json:"node,omitempty"`
+	Incarnation   uint64 `protobuf:"varint,8,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SignInByPasskey) Reset() {
+	*x = SignInByPasskey{}
+	mi := &file_journal_proto_msgTypes[54]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SignInByPasskey) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SignInByPasskey) ProtoMessage() {}
+
+func (x *SignInByPasskey) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[54]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SignInByPasskey.ProtoReflect.Descriptor instead.
+func (*SignInByPasskey) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{54}
+}
+
+func (x *SignInByPasskey) GetCustomer() uint64 {
+	if x != nil {
+		return x.Customer
+	}
+	return 0
+}
+
+func (x *SignInByPasskey) GetCredential() []byte {
+	if x != nil {
+		return x.Credential
+	}
+	return nil
+}
+
+func (x *SignInByPasskey) GetSignCount() uint32 {
+	if x != nil {
+		return x.SignCount
+	}
+	return 0
+}
+
+func (x *SignInByPasskey) GetChecked() []byte {
+	if x != nil {
+		return x.Checked
+	}
+	return nil
+}
+
+func (x *SignInByPasskey) GetIssuedMs() int64 {
+	if x != nil {
+		return x.IssuedMs
+	}
+	return 0
+}
+
+func (x *SignInByPasskey) GetSubject() []byte {
+	if x != nil {
+		return x.Subject
+	}
+	return nil
+}
+
+func (x *SignInByPasskey) GetNode() uint32 {
+	if x != nil {
+		return x.Node
+	}
+	return 0
+}
+
+func (x *SignInByPasskey) GetIncarnation() uint64 {
+	if x != nil {
+		return x.Incarnation
+	}
+	return 0
+}
+
 // DropPasskey removes a passkey.
 type DropPasskey struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5512,7 +5631,7 @@ type DropPasskey struct {
 
 func (x *DropPasskey) Reset() {
 	*x = DropPasskey{}
-	mi := &file_journal_proto_msgTypes[54]
+	mi := &file_journal_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5524,7 +5643,7 @@ func (x *DropPasskey) String() string {
 func (*DropPasskey) ProtoMessage() {}
 
 func (x *DropPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[54]
+	mi := &file_journal_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5537,7 +5656,7 @@ func (x *DropPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropPasskey.ProtoReflect.Descriptor instead.
 func (*DropPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{54}
+	return file_journal_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *DropPasskey) GetCustomer() uint64 {
@@ -5588,7 +5707,7 @@ type ResetFactors struct {
 
 func (x *ResetFactors) Reset() {
 	*x = ResetFactors{}
-	mi := &file_journal_proto_msgTypes[55]
+	mi := &file_journal_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5600,7 +5719,7 @@ func (x *ResetFactors) String() string {
 func (*ResetFactors) ProtoMessage() {}
 
 func (x *ResetFactors) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[55]
+	mi := &file_journal_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5613,7 +5732,7 @@ func (x *ResetFactors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetFactors.ProtoReflect.Descriptor instead.
 func (*ResetFactors) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{55}
+	return file_journal_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ResetFactors) GetCustomer() uint64 {
@@ -5654,7 +5773,7 @@ type ReplacePassword struct {
 
 func (x *ReplacePassword) Reset() {
 	*x = ReplacePassword{}
-	mi := &file_journal_proto_msgTypes[56]
+	mi := &file_journal_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5666,7 +5785,7 @@ func (x *ReplacePassword) String() string {
 func (*ReplacePassword) ProtoMessage() {}
 
 func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[56]
+	mi := &file_journal_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5679,7 +5798,7 @@ func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplacePassword.ProtoReflect.Descriptor instead.
 func (*ReplacePassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{56}
+	return file_journal_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ReplacePassword) GetCustomer() uint64 {
@@ -5746,7 +5865,7 @@ type CloseContradictions struct {
 
 func (x *CloseContradictions) Reset() {
 	*x = CloseContradictions{}
-	mi := &file_journal_proto_msgTypes[57]
+	mi := &file_journal_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5758,7 +5877,7 @@ func (x *CloseContradictions) String() string {
 func (*CloseContradictions) ProtoMessage() {}
 
 func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[57]
+	mi := &file_journal_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5771,7 +5890,7 @@ func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseContradictions.ProtoReflect.Descriptor instead.
 func (*CloseContradictions) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{57}
+	return file_journal_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *CloseContradictions) GetPaymentId() []byte {
@@ -5813,7 +5932,7 @@ type ListDifferences struct {
 
 func (x *ListDifferences) Reset() {
 	*x = ListDifferences{}
-	mi := &file_journal_proto_msgTypes[58]
+	mi := &file_journal_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5825,7 +5944,7 @@ func (x *ListDifferences) String() string {
 func (*ListDifferences) ProtoMessage() {}
 
 func (x *ListDifferences) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[58]
+	mi := &file_journal_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5838,7 +5957,7 @@ func (x *ListDifferences) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDifferences.ProtoReflect.Descriptor instead.
 func (*ListDifferences) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{58}
+	return file_journal_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ListDifferences) GetDifferences() []*Difference {
@@ -5862,7 +5981,7 @@ type Difference struct {
 
 func (x *Difference) Reset() {
 	*x = Difference{}
-	mi := &file_journal_proto_msgTypes[59]
+	mi := &file_journal_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5874,7 +5993,7 @@ func (x *Difference) String() string {
 func (*Difference) ProtoMessage() {}
 
 func (x *Difference) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[59]
+	mi := &file_journal_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5887,7 +6006,7 @@ func (x *Difference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Difference.ProtoReflect.Descriptor instead.
 func (*Difference) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{59}
+	return file_journal_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Difference) GetPaymentId() []byte {
@@ -5940,7 +6059,7 @@ type Reconciled struct {
 
 func (x *Reconciled) Reset() {
 	*x = Reconciled{}
-	mi := &file_journal_proto_msgTypes[60]
+	mi := &file_journal_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5952,7 +6071,7 @@ func (x *Reconciled) String() string {
 func (*Reconciled) ProtoMessage() {}
 
 func (x *Reconciled) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[60]
+	mi := &file_journal_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5965,7 +6084,7 @@ func (x *Reconciled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reconciled.ProtoReflect.Descriptor instead.
 func (*Reconciled) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{60}
+	return file_journal_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Reconciled) GetUntilMs() int64 {
@@ -6025,7 +6144,7 @@ type Resolve struct {
 
 func (x *Resolve) Reset() {
 	*x = Resolve{}
-	mi := &file_journal_proto_msgTypes[61]
+	mi := &file_journal_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6037,7 +6156,7 @@ func (x *Resolve) String() string {
 func (*Resolve) ProtoMessage() {}
 
 func (x *Resolve) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[61]
+	mi := &file_journal_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6050,7 +6169,7 @@ func (x *Resolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resolve.ProtoReflect.Descriptor instead.
 func (*Resolve) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{61}
+	return file_journal_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Resolve) GetPaymentId() []byte {
@@ -6108,7 +6227,7 @@ type ApproveResolution struct {
 
 func (x *ApproveResolution) Reset() {
 	*x = ApproveResolution{}
-	mi := &file_journal_proto_msgTypes[62]
+	mi := &file_journal_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6120,7 +6239,7 @@ func (x *ApproveResolution) String() string {
 func (*ApproveResolution) ProtoMessage() {}
 
 func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[62]
+	mi := &file_journal_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6133,7 +6252,7 @@ func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveResolution.ProtoReflect.Descriptor instead.
 func (*ApproveResolution) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{62}
+	return file_journal_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *ApproveResolution) GetPaymentId() []byte {
@@ -6178,7 +6297,7 @@ type BlockCustomer struct {
 
 func (x *BlockCustomer) Reset() {
 	*x = BlockCustomer{}
-	mi := &file_journal_proto_msgTypes[63]
+	mi := &file_journal_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6190,7 +6309,7 @@ func (x *BlockCustomer) String() string {
 func (*BlockCustomer) ProtoMessage() {}
 
 func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[63]
+	mi := &file_journal_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6203,7 +6322,7 @@ func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockCustomer.ProtoReflect.Descriptor instead.
 func (*BlockCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{63}
+	return file_journal_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *BlockCustomer) GetCustomer() uint64 {
@@ -6247,7 +6366,7 @@ type Reseal struct {
 
 func (x *Reseal) Reset() {
 	*x = Reseal{}
-	mi := &file_journal_proto_msgTypes[64]
+	mi := &file_journal_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6259,7 +6378,7 @@ func (x *Reseal) String() string {
 func (*Reseal) ProtoMessage() {}
 
 func (x *Reseal) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[64]
+	mi := &file_journal_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6272,7 +6391,7 @@ func (x *Reseal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reseal.ProtoReflect.Descriptor instead.
 func (*Reseal) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{64}
+	return file_journal_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Reseal) GetSecret() Secret {
@@ -6319,7 +6438,7 @@ type CreateMandate struct {
 
 func (x *CreateMandate) Reset() {
 	*x = CreateMandate{}
-	mi := &file_journal_proto_msgTypes[65]
+	mi := &file_journal_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6331,7 +6450,7 @@ func (x *CreateMandate) String() string {
 func (*CreateMandate) ProtoMessage() {}
 
 func (x *CreateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[65]
+	mi := &file_journal_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6344,7 +6463,7 @@ func (x *CreateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateMandate.ProtoReflect.Descriptor instead.
 func (*CreateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{65}
+	return file_journal_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *CreateMandate) GetRequest() *CreatePayment {
@@ -6393,7 +6512,7 @@ type PeriodicLimit struct {
 
 func (x *PeriodicLimit) Reset() {
 	*x = PeriodicLimit{}
-	mi := &file_journal_proto_msgTypes[66]
+	mi := &file_journal_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6405,7 +6524,7 @@ func (x *PeriodicLimit) String() string {
 func (*PeriodicLimit) ProtoMessage() {}
 
 func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[66]
+	mi := &file_journal_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6418,7 +6537,7 @@ func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeriodicLimit.ProtoReflect.Descriptor instead.
 func (*PeriodicLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{66}
+	return file_journal_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *PeriodicLimit) GetPeriod() uint32 {
@@ -6459,7 +6578,7 @@ type ConsentMandate struct {
 
 func (x *ConsentMandate) Reset() {
 	*x = ConsentMandate{}
-	mi := &file_journal_proto_msgTypes[67]
+	mi := &file_journal_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6471,7 +6590,7 @@ func (x *ConsentMandate) String() string {
 func (*ConsentMandate) ProtoMessage() {}
 
 func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[67]
+	mi := &file_journal_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6484,7 +6603,7 @@ func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsentMandate.ProtoReflect.Descriptor instead.
 func (*ConsentMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{67}
+	return file_journal_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *ConsentMandate) GetMandateId() []byte {
@@ -6558,7 +6677,7 @@ type RevokeMandate struct {
 
 func (x *RevokeMandate) Reset() {
 	*x = RevokeMandate{}
-	mi := &file_journal_proto_msgTypes[68]
+	mi := &file_journal_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6570,7 +6689,7 @@ func (x *RevokeMandate) String() string {
 func (*RevokeMandate) ProtoMessage() {}
 
 func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[68]
+	mi := &file_journal_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6583,7 +6702,7 @@ func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeMandate.ProtoReflect.Descriptor instead.
 func (*RevokeMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{68}
+	return file_journal_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *RevokeMandate) GetMandateId() []byte {
@@ -6637,7 +6756,7 @@ type ExpireMandates struct {
 
 func (x *ExpireMandates) Reset() {
 	*x = ExpireMandates{}
-	mi := &file_journal_proto_msgTypes[69]
+	mi := &file_journal_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6649,7 +6768,7 @@ func (x *ExpireMandates) String() string {
 func (*ExpireMandates) ProtoMessage() {}
 
 func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[69]
+	mi := &file_journal_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6662,7 +6781,7 @@ func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireMandates.ProtoReflect.Descriptor instead.
 func (*ExpireMandates) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{69}
+	return file_journal_proto_rawDescGZIP(), []int{70}
 }
 
 // Express creates and grants a payment in one step: a debit under a mandate, or a refund. Like Authorise, it needs a seat.
@@ -6685,7 +6804,7 @@ type Express struct {
 
 func (x *Express) Reset() {
 	*x = Express{}
-	mi := &file_journal_proto_msgTypes[70]
+	mi := &file_journal_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6697,7 +6816,7 @@ func (x *Express) String() string {
 func (*Express) ProtoMessage() {}
 
 func (x *Express) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[70]
+	mi := &file_journal_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6710,7 +6829,7 @@ func (x *Express) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Express.ProtoReflect.Descriptor instead.
 func (*Express) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{70}
+	return file_journal_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Express) GetPaymentId() []byte {
@@ -6808,7 +6927,7 @@ type SetDailyLimit struct {
 
 func (x *SetDailyLimit) Reset() {
 	*x = SetDailyLimit{}
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6820,7 +6939,7 @@ func (x *SetDailyLimit) String() string {
 func (*SetDailyLimit) ProtoMessage() {}
 
 func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6833,7 +6952,7 @@ func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDailyLimit.ProtoReflect.Descriptor instead.
 func (*SetDailyLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{71}
+	return file_journal_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *SetDailyLimit) GetCustomer() uint64 {
@@ -6906,7 +7025,7 @@ type PutRetention struct {
 
 func (x *PutRetention) Reset() {
 	*x = PutRetention{}
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6918,7 +7037,7 @@ func (x *PutRetention) String() string {
 func (*PutRetention) ProtoMessage() {}
 
 func (x *PutRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6931,7 +7050,7 @@ func (x *PutRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRetention.ProtoReflect.Descriptor instead.
 func (*PutRetention) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{72}
+	return file_journal_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *PutRetention) GetPaymentsMs() int64 {
@@ -6988,7 +7107,7 @@ type Plan struct {
 
 func (x *Plan) Reset() {
 	*x = Plan{}
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7000,7 +7119,7 @@ func (x *Plan) String() string {
 func (*Plan) ProtoMessage() {}
 
 func (x *Plan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7013,7 +7132,7 @@ func (x *Plan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Plan.ProtoReflect.Descriptor instead.
 func (*Plan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{73}
+	return file_journal_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Plan) GetName() string {
@@ -7099,7 +7218,7 @@ type PutPlan struct {
 
 func (x *PutPlan) Reset() {
 	*x = PutPlan{}
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7111,7 +7230,7 @@ func (x *PutPlan) String() string {
 func (*PutPlan) ProtoMessage() {}
 
 func (x *PutPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7124,7 +7243,7 @@ func (x *PutPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPlan.ProtoReflect.Descriptor instead.
 func (*PutPlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{74}
+	return file_journal_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *PutPlan) GetPlan() *Plan {
@@ -7171,7 +7290,7 @@ type ActivatePlan struct {
 
 func (x *ActivatePlan) Reset() {
 	*x = ActivatePlan{}
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7183,7 +7302,7 @@ func (x *ActivatePlan) String() string {
 func (*ActivatePlan) ProtoMessage() {}
 
 func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7196,7 +7315,7 @@ func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivatePlan.ProtoReflect.Descriptor instead.
 func (*ActivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{75}
+	return file_journal_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *ActivatePlan) GetPlan() *Plan {
@@ -7259,7 +7378,7 @@ type ApprovePlan struct {
 
 func (x *ApprovePlan) Reset() {
 	*x = ApprovePlan{}
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7271,7 +7390,7 @@ func (x *ApprovePlan) String() string {
 func (*ApprovePlan) ProtoMessage() {}
 
 func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7284,7 +7403,7 @@ func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApprovePlan.ProtoReflect.Descriptor instead.
 func (*ApprovePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{76}
+	return file_journal_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *ApprovePlan) GetNumber() uint64 {
@@ -7313,7 +7432,7 @@ type DeactivatePlan struct {
 
 func (x *DeactivatePlan) Reset() {
 	*x = DeactivatePlan{}
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7325,7 +7444,7 @@ func (x *DeactivatePlan) String() string {
 func (*DeactivatePlan) ProtoMessage() {}
 
 func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7338,7 +7457,7 @@ func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeactivatePlan.ProtoReflect.Descriptor instead.
 func (*DeactivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{77}
+	return file_journal_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *DeactivatePlan) GetNumber() uint64 {
@@ -7378,7 +7497,7 @@ type NoticeCampaign struct {
 
 func (x *NoticeCampaign) Reset() {
 	*x = NoticeCampaign{}
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7390,7 +7509,7 @@ func (x *NoticeCampaign) String() string {
 func (*NoticeCampaign) ProtoMessage() {}
 
 func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7403,7 +7522,7 @@ func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoticeCampaign.ProtoReflect.Descriptor instead.
 func (*NoticeCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{78}
+	return file_journal_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *NoticeCampaign) GetCampaignId() []byte {
@@ -7465,7 +7584,7 @@ type CampaignStep struct {
 
 func (x *CampaignStep) Reset() {
 	*x = CampaignStep{}
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7477,7 +7596,7 @@ func (x *CampaignStep) String() string {
 func (*CampaignStep) ProtoMessage() {}
 
 func (x *CampaignStep) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7490,7 +7609,7 @@ func (x *CampaignStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CampaignStep.ProtoReflect.Descriptor instead.
 func (*CampaignStep) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{79}
+	return file_journal_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *CampaignStep) GetFromMs() int64 {
@@ -7520,7 +7639,7 @@ type DecideCampaign struct {
 
 func (x *DecideCampaign) Reset() {
 	*x = DecideCampaign{}
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7532,7 +7651,7 @@ func (x *DecideCampaign) String() string {
 func (*DecideCampaign) ProtoMessage() {}
 
 func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7545,7 +7664,7 @@ func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideCampaign.ProtoReflect.Descriptor instead.
 func (*DecideCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{80}
+	return file_journal_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *DecideCampaign) GetCampaignId() []byte {
@@ -7589,7 +7708,7 @@ type CancelCampaign struct {
 
 func (x *CancelCampaign) Reset() {
 	*x = CancelCampaign{}
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7601,7 +7720,7 @@ func (x *CancelCampaign) String() string {
 func (*CancelCampaign) ProtoMessage() {}
 
 func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7614,7 +7733,7 @@ func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelCampaign.ProtoReflect.Descriptor instead.
 func (*CancelCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{81}
+	return file_journal_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *CancelCampaign) GetCampaignId() []byte {
@@ -7658,7 +7777,7 @@ type RecordNodeCapacity struct {
 
 func (x *RecordNodeCapacity) Reset() {
 	*x = RecordNodeCapacity{}
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7670,7 +7789,7 @@ func (x *RecordNodeCapacity) String() string {
 func (*RecordNodeCapacity) ProtoMessage() {}
 
 func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7683,7 +7802,7 @@ func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordNodeCapacity.ProtoReflect.Descriptor instead.
 func (*RecordNodeCapacity) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{82}
+	return file_journal_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *RecordNodeCapacity) GetSignIns() uint32 {
@@ -7724,7 +7843,7 @@ type StartStatistics struct {
 
 func (x *StartStatistics) Reset() {
 	*x = StartStatistics{}
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7736,7 +7855,7 @@ func (x *StartStatistics) String() string {
 func (*StartStatistics) ProtoMessage() {}
 
 func (x *StartStatistics) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7749,7 +7868,7 @@ func (x *StartStatistics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartStatistics.ProtoReflect.Descriptor instead.
 func (*StartStatistics) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{83}
+	return file_journal_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *StartStatistics) GetUtcOffset() int32 {
@@ -7770,7 +7889,7 @@ type CountRefusals struct {
 
 func (x *CountRefusals) Reset() {
 	*x = CountRefusals{}
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7782,7 +7901,7 @@ func (x *CountRefusals) String() string {
 func (*CountRefusals) ProtoMessage() {}
 
 func (x *CountRefusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7795,7 +7914,7 @@ func (x *CountRefusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRefusals.ProtoReflect.Descriptor instead.
 func (*CountRefusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{84}
+	return file_journal_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *CountRefusals) GetCounts() []*Refusals {
@@ -7825,7 +7944,7 @@ type Refusals struct {
 
 func (x *Refusals) Reset() {
 	*x = Refusals{}
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7837,7 +7956,7 @@ func (x *Refusals) String() string {
 func (*Refusals) ProtoMessage() {}
 
 func (x *Refusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7850,7 +7969,7 @@ func (x *Refusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusals.ProtoReflect.Descriptor instead.
 func (*Refusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{85}
+	return file_journal_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Refusals) GetPartner() uint32 {
@@ -7904,7 +8023,7 @@ type RecordMinute struct {
 
 func (x *RecordMinute) Reset() {
 	*x = RecordMinute{}
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7916,7 +8035,7 @@ func (x *RecordMinute) String() string {
 func (*RecordMinute) ProtoMessage() {}
 
 func (x *RecordMinute) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7929,7 +8048,7 @@ func (x *RecordMinute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordMinute.ProtoReflect.Descriptor instead.
 func (*RecordMinute) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{86}
+	return file_journal_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *RecordMinute) GetStartMs() int64 {
@@ -7990,7 +8109,7 @@ const file_journal_proto_rawDesc = "" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x19\n" +
 	"\bstamp_ms\x18\x03 \x01(\x03R\astampMs\x124\n" +
-	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\"\xa2'\n" +
+	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\"\xf4'\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12>\n" +
 	"\vput_partner\x18\x02 \x01(\v2\x1b.netbank.journal.PutPartnerH\x00R\n" +
@@ -8082,7 +8201,8 @@ const file_journal_proto_rawDesc = "" +
 	"noteBackup\x12D\n" +
 	"\rresend_notice\x18{ \x01(\v2\x1d.netbank.journal.ResendNoticeH\x00R\fresendNotice\x12J\n" +
 	"\x0fresume_webhooks\x18| \x01(\v2\x1f.netbank.journal.ResumeWebhooksH\x00R\x0eresumeWebhooks\x12K\n" +
-	"\x0frehash_password\x18\x82\x01 \x01(\v2\x1f.netbank.journal.RehashPasswordH\x00R\x0erehashPasswordB\x06\n" +
+	"\x0frehash_password\x18\x82\x01 \x01(\v2\x1f.netbank.journal.RehashPasswordH\x00R\x0erehashPassword\x12P\n" +
+	"\x12sign_in_by_passkey\x18\x84\x01 \x01(\v2 .netbank.journal.SignInByPasskeyH\x00R\x0fsignInByPasskeyB\x06\n" +
 	"\x04body\"\xec\x03\n" +
 	"\n" +
 	"PutPartner\x12\x0e\n" +
@@ -8398,7 +8518,19 @@ const file_journal_proto_rawDesc = "" +
 	"public_key\x18\x06 \x01(\fR\tpublicKey\x12\x1d\n" +
 	"\n" +
 	"sign_count\x18\a \x01(\rR\tsignCount\x12\x12\n" +
-	"\x04name\x18\b \x01(\tR\x04name\"\xb6\x01\n" +
+	"\x04name\x18\b \x01(\tR\x04name\"\xf3\x01\n" +
+	"\x0fSignInByPasskey\x12\x1a\n" +
+	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12\x1e\n" +
+	"\n" +
+	"credential\x18\x02 \x01(\fR\n" +
+	"credential\x12\x1d\n" +
+	"\n" +
+	"sign_count\x18\x03 \x01(\rR\tsignCount\x12\x18\n" +
+	"\achecked\x18\x04 \x01(\fR\achecked\x12\x1b\n" +
+	"\tissued_ms\x18\x05 \x01(\x03R\bissuedMs\x12\x18\n" +
+	"\asubject\x18\x06 \x01(\fR\asubject\x12\x12\n" +
+	"\x04node\x18\a \x01(\rR\x04node\x12 \n" +
+	"\vincarnation\x18\b \x01(\x04R\vincarnation\"\xb6\x01\n" +
 	"\vDropPasskey\x12\x1a\n" +
 	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12#\n" +
 	"\rsession_epoch\x18\x02 \x01(\x04R\fsessionEpoch\x12\x18\n" +
@@ -8678,7 +8810,7 @@ func file_journal_proto_rawDescGZIP() []byte {
 }
 
 var file_journal_proto_enumTypes = make([]protoimpl.EnumInfo, 8)
-var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 87)
+var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 88)
 var file_journal_proto_goTypes = []any{
 	(Person)(0),                 // 0: netbank.journal.Person
 	(Factor)(0),                 // 1: netbank.journal.Factor
@@ -8742,39 +8874,40 @@ var file_journal_proto_goTypes = []any{
 	(*Weight)(nil),              // 59: netbank.journal.Weight
 	(*SendCode)(nil),            // 60: netbank.journal.SendCode
 	(*PutPasskey)(nil),          // 61: netbank.journal.PutPasskey
-	(*DropPasskey)(nil),         // 62: netbank.journal.DropPasskey
-	(*ResetFactors)(nil),        // 63: netbank.journal.ResetFactors
-	(*ReplacePassword)(nil),     // 64: netbank.journal.ReplacePassword
-	(*CloseContradictions)(nil), // 65: netbank.journal.CloseContradictions
-	(*ListDifferences)(nil),     // 66: netbank.journal.ListDifferences
-	(*Difference)(nil),          // 67: netbank.journal.Difference
-	(*Reconciled)(nil),          // 68: netbank.journal.Reconciled
-	(*Resolve)(nil),             // 69: netbank.journal.Resolve
-	(*ApproveResolution)(nil),   // 70: netbank.journal.ApproveResolution
-	(*BlockCustomer)(nil),       // 71: netbank.journal.BlockCustomer
-	(*Reseal)(nil),              // 72: netbank.journal.Reseal
-	(*CreateMandate)(nil),       // 73: netbank.journal.CreateMandate
-	(*PeriodicLimit)(nil),       // 74: netbank.journal.PeriodicLimit
-	(*ConsentMandate)(nil),      // 75: netbank.journal.ConsentMandate
-	(*RevokeMandate)(nil),       // 76: netbank.journal.RevokeMandate
-	(*ExpireMandates)(nil),      // 77: netbank.journal.ExpireMandates
-	(*Express)(nil),             // 78: netbank.journal.Express
-	(*SetDailyLimit)(nil),       // 79: netbank.journal.SetDailyLimit
-	(*PutRetention)(nil),        // 80: netbank.journal.PutRetention
-	(*Plan)(nil),                // 81: netbank.journal.Plan
-	(*PutPlan)(nil),             // 82: netbank.journal.PutPlan
-	(*ActivatePlan)(nil),        // 83: netbank.journal.ActivatePlan
-	(*ApprovePlan)(nil),         // 84: netbank.journal.ApprovePlan
-	(*DeactivatePlan)(nil),      // 85: netbank.journal.DeactivatePlan
-	(*NoticeCampaign)(nil),      // 86: netbank.journal.NoticeCampaign
-	(*CampaignStep)(nil),        // 87: netbank.journal.CampaignStep
-	(*DecideCampaign)(nil),      // 88: netbank.journal.DecideCampaign
-	(*CancelCampaign)(nil),      // 89: netbank.journal.CancelCampaign
-	(*RecordNodeCapacity)(nil),  // 90: netbank.journal.RecordNodeCapacity
-	(*StartStatistics)(nil),     // 91: netbank.journal.StartStatistics
-	(*CountRefusals)(nil),       // 92: netbank.journal.CountRefusals
-	(*Refusals)(nil),            // 93: netbank.journal.Refusals
-	(*RecordMinute)(nil),        // 94: netbank.journal.RecordMinute
+	(*SignInByPasskey)(nil),     // 62: netbank.journal.SignInByPasskey
+	(*DropPasskey)(nil),         // 63: netbank.journal.DropPasskey
+	(*ResetFactors)(nil),        // 64: netbank.journal.ResetFactors
+	(*ReplacePassword)(nil),     // 65: netbank.journal.ReplacePassword
+	(*CloseContradictions)(nil), // 66: netbank.journal.CloseContradictions
+	(*ListDifferences)(nil),     // 67: netbank.journal.ListDifferences
+	(*Difference)(nil),          // 68: netbank.journal.Difference
+	(*Reconciled)(nil),          // 69: netbank.journal.Reconciled
+	(*Resolve)(nil),             // 70: netbank.journal.Resolve
+	(*ApproveResolution)(nil),   // 71: netbank.journal.ApproveResolution
+	(*BlockCustomer)(nil),       // 72: netbank.journal.BlockCustomer
+	(*Reseal)(nil),              // 73: netbank.journal.Reseal
+	(*CreateMandate)(nil),       // 74: netbank.journal.CreateMandate
+	(*PeriodicLimit)(nil),       // 75: netbank.journal.PeriodicLimit
+	(*ConsentMandate)(nil),      // 76: netbank.journal.ConsentMandate
+	(*RevokeMandate)(nil),       // 77: netbank.journal.RevokeMandate
+	(*ExpireMandates)(nil),      // 78: netbank.journal.ExpireMandates
+	(*Express)(nil),             // 79: netbank.journal.Express
+	(*SetDailyLimit)(nil),       // 80: netbank.journal.SetDailyLimit
+	(*PutRetention)(nil),        // 81: netbank.journal.PutRetention
+	(*Plan)(nil),                // 82: netbank.journal.Plan
+	(*PutPlan)(nil),             // 83: netbank.journal.PutPlan
+	(*ActivatePlan)(nil),        // 84: netbank.journal.ActivatePlan
+	(*ApprovePlan)(nil),         // 85: netbank.journal.ApprovePlan
+	(*DeactivatePlan)(nil),      // 86: netbank.journal.DeactivatePlan
+	(*NoticeCampaign)(nil),      // 87: netbank.journal.NoticeCampaign
+	(*CampaignStep)(nil),        // 88: netbank.journal.CampaignStep
+	(*DecideCampaign)(nil),      // 89: netbank.journal.DecideCampaign
+	(*CancelCampaign)(nil),      // 90: netbank.journal.CancelCampaign
+	(*RecordNodeCapacity)(nil),  // 91: netbank.journal.RecordNodeCapacity
+	(*StartStatistics)(nil),     // 92: netbank.journal.StartStatistics
+	(*CountRefusals)(nil),       // 93: netbank.journal.CountRefusals
+	(*Refusals)(nil),            // 94: netbank.journal.Refusals
+	(*RecordMinute)(nil),        // 95: netbank.journal.RecordMinute
 }
 var file_journal_proto_depIdxs = []int32{
 	9,   // 0: netbank.journal.Batch.commands:type_name -> netbank.journal.Command
@@ -8818,78 +8951,79 @@ var file_journal_proto_depIdxs = []int32{
 	56,  // 38: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
 	60,  // 39: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
 	61,  // 40: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
-	62,  // 41: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
-	63,  // 42: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
-	64,  // 43: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
+	63,  // 41: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
+	64,  // 42: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
+	65,  // 43: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
 	30,  // 44: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
 	58,  // 45: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
-	65,  // 46: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
-	71,  // 47: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
-	72,  // 48: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
+	66,  // 46: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
+	72,  // 47: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
+	73,  // 48: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
 	21,  // 49: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
 	22,  // 50: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
-	66,  // 51: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
-	68,  // 52: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
-	69,  // 53: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
-	70,  // 54: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
-	73,  // 55: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
-	75,  // 56: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
-	76,  // 57: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
-	77,  // 58: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
-	78,  // 59: netbank.journal.Command.express:type_name -> netbank.journal.Express
-	79,  // 60: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
-	80,  // 61: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
-	91,  // 62: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
-	92,  // 63: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
-	94,  // 64: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
-	82,  // 65: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
-	83,  // 66: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
-	84,  // 67: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
-	85,  // 68: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
-	86,  // 69: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
-	88,  // 70: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
-	89,  // 71: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
-	90,  // 72: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
+	67,  // 51: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
+	69,  // 52: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
+	70,  // 53: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
+	71,  // 54: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
+	74,  // 55: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
+	76,  // 56: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
+	77,  // 57: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
+	78,  // 58: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
+	79,  // 59: netbank.journal.Command.express:type_name -> netbank.journal.Express
+	80,  // 60: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
+	81,  // 61: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
+	92,  // 62: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
+	93,  // 63: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
+	95,  // 64: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
+	83,  // 65: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
+	84,  // 66: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
+	85,  // 67: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
+	86,  // 68: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
+	87,  // 69: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
+	89,  // 70: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
+	90,  // 71: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
+	91,  // 72: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
 	52,  // 73: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
 	35,  // 74: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
 	36,  // 75: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
 	31,  // 76: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
-	11,  // 77: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
-	13,  // 78: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
-	0,   // 79: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
-	1,   // 80: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
-	1,   // 81: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
-	2,   // 82: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
-	3,   // 83: netbank.journal.Settle.source:type_name -> netbank.journal.Source
-	3,   // 84: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
-	1,   // 85: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
-	1,   // 86: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
-	4,   // 87: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
-	2,   // 88: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
-	5,   // 89: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
-	5,   // 90: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
-	6,   // 91: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
-	6,   // 92: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
-	59,  // 93: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
-	18,  // 94: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
-	18,  // 95: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
-	18,  // 96: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
-	67,  // 97: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
-	7,   // 98: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
-	15,  // 99: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
-	74,  // 100: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
-	18,  // 101: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
-	18,  // 102: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
-	59,  // 103: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
-	81,  // 104: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
-	81,  // 105: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
-	87,  // 106: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
-	93,  // 107: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
-	108, // [108:108] is the sub-list for method output_type
-	108, // [108:108] is the sub-list for method input_type
-	108, // [108:108] is the sub-list for extension type_name
-	108, // [108:108] is the sub-list for extension extendee
-	0,   // [0:108] is the sub-list for field type_name
+	62,  // 77: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
+	11,  // 78: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
+	13,  // 79: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
+	0,   // 80: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
+	1,   // 81: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
+	1,   // 82: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
+	2,   // 83: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
+	3,   // 84: netbank.journal.Settle.source:type_name -> netbank.journal.Source
+	3,   // 85: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
+	1,   // 86: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
+	1,   // 87: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
+	4,   // 88: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
+	2,   // 89: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
+	5,   // 90: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
+	5,   // 91: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
+	6,   // 92: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
+	6,   // 93: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
+	59,  // 94: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
+	18,  // 95: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
+	18,  // 96: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
+	18,  // 97: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
+	68,  // 98: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
+	7,   // 99: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
+	15,  // 100: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
+	75,  // 101: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
+	18,  // 102: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
+	18,  // 103: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
+	59,  // 104: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
+	82,  // 105: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
+	82,  // 106: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
+	88,  // 107: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
+	94,  // 108: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
+	109, // [109:109] is the sub-list for method output_type
+	109, // [109:109] is the sub-list for method input_type
+	109, // [109:109] is the sub-list for extension type_name
+	109, // [109:109] is the sub-list for extension extendee
+	0,   // [0:109] is the sub-list for field type_name
 }
 
 func init() { file_journal_proto_init() }
@@ -8974,6 +9108,7 @@ func file_journal_proto_init() {
 		(*Command_ResendNotice)(nil),
 		(*Command_ResumeWebhooks)(nil),
 		(*Command_RehashPassword)(nil),
+		(*Command_SignInByPasskey)(nil),
 	}
 	file_journal_proto_msgTypes[50].OneofWrappers = []any{}
 	type x struct{}
@@ -8982,7 +9117,7 @@ func file_journal_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_journal_proto_rawDesc), len(file_journal_proto_rawDesc)),
 			NumEnums:      8,
-			NumMessages:   87,
+			NumMessages:   88,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1465,6 +1465,7 @@ type Line struct {
 	SlowForMs     int64                  `protobuf:"varint,7,opt,name=slow_for_ms,json=slowForMs,proto3" json:"slow_for_ms,omitempty"` // for how long the line is expected to stay this slow
 	Then          float64                `protobuf:"fixed64,8,opt,name=then,proto3" json:"then,omitempty"`                             // customers called per second after that
 	Turns         []*Turn                `protobuf:"bytes,9,rep,name=turns,proto3" json:"turns,omitempty"`                             // when places in line will be called; none if nobody knows who is still there
+	Passkeys      bool                   `protobuf:"varint,10,opt,name=passkeys,proto3" json:"passkeys,omitempty"`                     // customers who need no password may come in without a turn
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1553,6 +1554,13 @@ func (x *Line) GetTurns() []*Turn {
 		return x.Turns
 	}
 	return nil
+}
+
+func (x *Line) GetPasskeys() bool {
+	if x != nil {
+		return x.Passkeys
+	}
+	return false
 }
 
 // Turn says how long it will take until the places up to this one have been called, after the turn before it.
@@ -4423,7 +4431,7 @@ const file_stream_proto_rawDesc = "" +
 	"\bnot_sent\x18\t \x01(\bR\anotSent\"H\n" +
 	"\x06Levels\x12\x14\n" +
 	"\x05words\x18\x01 \x03(\x06R\x05words\x12(\n" +
-	"\x04line\x18\x02 \x01(\v2\x14.netbank.stream.LineR\x04line\"\xfa\x01\n" +
+	"\x04line\x18\x02 \x01(\v2\x14.netbank.stream.LineR\x04line\"\x96\x02\n" +
 	"\x04Line\x12\x16\n" +
 	"\x06closed\x18\x01 \x01(\bR\x06closed\x12!\n" +
 	"\fwatermark_ms\x18\x02 \x01(\x03R\vwatermarkMs\x12\x1d\n" +
@@ -4433,7 +4441,9 @@ const file_stream_proto_rawDesc = "" +
 	"\aguessed\x18\x06 \x01(\bR\aguessed\x12\x1e\n" +
 	"\vslow_for_ms\x18\a \x01(\x03R\tslowForMs\x12\x12\n" +
 	"\x04then\x18\b \x01(\x01R\x04then\x12*\n" +
-	"\x05turns\x18\t \x03(\v2\x14.netbank.stream.TurnR\x05turnsJ\x04\b\x04\x10\x05\"9\n" +
+	"\x05turns\x18\t \x03(\v2\x14.netbank.stream.TurnR\x05turns\x12\x1a\n" +
+	"\bpasskeys\x18\n" +
+	" \x01(\bR\bpasskeysJ\x04\b\x04\x10\x05\"9\n" +
 	"\x04Turn\x12\x16\n" +
 	"\x06places\x18\x01 \x01(\rR\x06places\x12\x19\n" +
 	"\bafter_ms\x18\x02 \x01(\rR\aafterMs\"\x85\x03\n" +

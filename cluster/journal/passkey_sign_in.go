@@ -1,0 +1,73 @@
+package journal
+
+import (
+	"bytes"
+	"crypto/sha256"
+
+	"netbank/cluster/journal/command"
+)
+
+// ChallengeFor is how long after it was made a challenge can sign in. It is fixed: changing it changes the algorithm.
+const ChallengeFor = 10 * minute
+
+// signInByPasskey starts a session for an assertion that a node has verified. No attempt precedes it: a signature cannot be
+// guessed, and counting failures would let anybody lock a customer out. Wrong passwords do not keep a passkey out, but a
+// lock on second factors does.
+//
+// Many authenticators keep no counter, so the time of the challenge makes an assertion valid only once. A challenge must
+// be newer than the customer's last sign-in and sign-out, and than the last challenge that was used, which a node whose
+// clock is ahead may have dated later than its sign-in.
+func (m *Machine) signInByPasskey(c *command.SignInByPasskey, out *Result) {
+	issued, pays := Millis(c.GetIssuedMs()), len(c.GetSubject()) > 0
+	if !m.validCredential(c.GetCredential()) || len(c.Checked) != sha256.Size || pays && len(c.Subject) != len(PaymentID{}) {
+		out.Verdict = BadCommand
+		return
+	}
+	r := m.editAccess(c.Customer, out)
+	if r == nil {
+		return
+	}
+	out.Access = r.access()
+	f := m.factorsOf(r.id)
+	k := f.passkey(c.Credential)
+	switch {
+	case k == nil || !k.hasKey(c.Checked):
+		out.Verdict = FactorRefused
+	case issued < max(r.signedIn, f.challengesFrom) || issued <= m.now-ChallengeFor || issued > m.now+m.limits.ClockSlack:
+		out.Verdict = FactorUsed
+	case !counterAdvanced(k.SignCount, c.SignCount):
+		out.Verdict = FactorRefused
+	case out.Access.Blocked || out.Access.Lanes[LaneOneTimeCode].LockedUntil(m.now) != 0:
+		out.Verdict = Locked
+	default:
+		if k.Used = m.now; !pays { // otherwise the grant checks the same counter, and records it
+			k.SignCount = c.SignCount
+		}
+		m.voidChallenges(r.id, &f, issued+1)
+		m.awaitConfirmation(c.Subject, Executor{NodeID(c.Node), c.Incarnation})
+		r.replaceSession(m.now)
+		out.Access = r.access()
+	}
+}
+
+func (k *Passkey) hasKey(checked []byte) bool {
+	sum := sha256.Sum256(k.PublicKey)
+	return bytes.Equal(sum[:], checked)
+}
+
+// voidChallenges stores a customer's factors, with which no challenge from before a time signs in any more.
+func (m *Machine) voidChallenges(id CustomerID, f *factors, before Millis) {
+	f.challengesFrom = max(f.challengesFrom, before)
+	m.needs(VersionSignIn)
+	m.keepFactors(id, f)
+}
+
+// signedOut keeps assertions that were made before a sign-out from signing in after it (OutMeansOut).
+func (m *Machine) signedOut(id CustomerID) {
+	if m.version < VersionSignIn {
+		return
+	}
+	if f := m.factorsOf(id); len(f.passkeys) > 0 {
+		m.voidChallenges(id, &f, m.now)
+	}
+}
