@@ -5,6 +5,8 @@ import "math"
 const (
 	// passkeySmooth is the time, in seconds, over which the rate of flows without a password is averaged.
 	passkeySmooth = 2.0
+	// passkeyUse is the part of the core's capacity up to which flows come in early. The rest keeps them from slowing the line.
+	passkeyUse = 0.9
 	// passkeyBurst is how many seconds' worth of spare capacity is saved up.
 	passkeyBurst = 0.5
 )

@@ -43,6 +43,9 @@ var seed = []byte("12345678901234567890") // the secret in the examples of RFC 6
 // fakeBank is a node without Raft: a real journal behind a lock, and a core that does what the test says. Its clock can be
 // put forward.
 type fakeBank struct {
+	passkeys bool // a closed line lets passkeys in
+	old      bool // some coordinators are not upgraded
+
 	mu       sync.RWMutex
 	machine  *journal.Machine
 	kek      *kek.Key
@@ -153,6 +156,11 @@ func (b *fakeBank) Submit(cmd *journal.Command, _ time.Time) (journal.Result, er
 		a.Node, a.Incarnation = 1, 1
 	} else if f != nil {
 		f.Node, f.Incarnation = 1, 1
+	}
+	if in := cmd.GetSignInByPasskey(); in != nil {
+		if in.Node, in.Incarnation = 1, 1; b.old {
+			return journal.Result{Verdict: journal.NotUpgraded}, nil
+		}
 	}
 	return b.apply(cmd)
 }
@@ -637,6 +645,12 @@ func (v *browser) choose(confirm page) page {
 	return v.follow(v.submit(confirm, "confirm"))
 }
 
+// toConfirm opens the confirm page of a customer who is signed in. On a known device, the link itself does not lead there.
+func (v *browser) toConfirm(link string) page {
+	v.h.t.Helper()
+	return v.open(strings.Replace(link, "?", "/confirm?", 1))
+}
+
 // toCode signs in as anna and returns the page of a payment that asks for a code.
 func (v *browser) toCode(link string) page { v.h.t.Helper(); return v.choose(v.signIn(link, "anna")) }
 
@@ -694,7 +708,7 @@ func (b *fakeBank) Line() cluster.Line {
 	b.mu.RLock()
 	defer b.mu.RUnlock()
 	l := b.machine.Line()
-	return cluster.Line{Closed: l.Closed || b.outdated, Watermark: l.Watermark, Waiting: l.Waiting, Pace: b.pace}
+	return cluster.Line{Closed: l.Closed || b.outdated, Watermark: l.Watermark, Waiting: l.Waiting, Pace: b.pace, Passkeys: l.Closed && b.passkeys}
 }
 
 func (b *fakeBank) FlowBegan() { b.flows.Add(1) }

@@ -19,9 +19,9 @@ import (
 
 // payable returns the accounts that can pay: those in the payment's currency. If the partner has named an account, only
 // that one can.
-func (q *request) payable() []journal.Account {
+func (q *request) payable(customer *session.Profile) []journal.Account {
 	var accounts []journal.Account
-	for _, a := range q.session.Accounts {
+	for _, a := range customer.Accounts {
 		if a.Currency == q.payment.Amount.Currency && (q.payment.DebtorAccount == "" || q.payment.DebtorAccount == a.Number) {
 			accounts = append(accounts, a)
 		}
@@ -47,7 +47,7 @@ func (c *Pages) confirm(q *request) {
 	if !c.due(q) || !c.admitted(q) || !c.findTerms(q) || !c.roomForMandate(q) {
 		return
 	}
-	accounts := q.payable()
+	accounts := q.payable(q.session.Profile)
 	if len(accounts) == 0 {
 		c.showMessage(q, fasthttp.StatusOK, messagePage{
 			tone: "bad", page: "no-account", args: []string{"Currency", q.payment.Amount.Currency}, order: true, cancel: true, still: true,
@@ -62,7 +62,7 @@ func (c *Pages) confirm(q *request) {
 		Frame: c.frame(q, "confirm-title"), Order: c.order(q), Reserved: q.session.ReservedMessage,
 		Action: q.step("confirm"), CSRF: q.csrf(), Cancel: &web.Form{Action: q.step("cancel"), CSRF: q.csrf()},
 	}
-	c.alert(q, &view.Frame, "account", "consent-old", "cancel-unknown")
+	c.alert(q, &view.Frame, "account", "consent-old", "cancel-unknown", "passkey-later")
 	for i := range accounts {
 		a := &accounts[i]
 		view.Accounts = append(view.Accounts, web.Account{Value: q.choice(i, a), Label: a.Label, Masked: mask(a.Number), Checked: len(accounts) == 1})
@@ -114,7 +114,7 @@ func (c *Pages) chooseAccount(q *request) {
 		return
 	}
 	given := string(q.PostArgs().Peek("account"))
-	accounts := q.payable()
+	accounts := q.payable(q.session.Profile)
 	for i := range accounts {
 		if given == q.choice(i, &accounts[i]) {
 			c.seal(q, &accounts[i])
@@ -126,6 +126,17 @@ func (c *Pages) chooseAccount(q *request) {
 
 // seal seals the customer's consent to what was shown, and leads to the page that asks for a code.
 func (c *Pages) seal(q *request, account *journal.Account) {
+	consent := q.consentFrom(account)
+	token, err := c.Sessions.SealConsent(q.session, consent)
+	if err != nil {
+		c.notSealed(q, err)
+		return
+	}
+	c.redirect(q, q.at(&challenge{consent: &consent, token: token}, "code", byDefault, ""))
+}
+
+// consentFrom returns the consent to the request's payment or mandate, from an account.
+func (q *request) consentFrom(account *journal.Account) session.Consent {
 	p := &q.payment
 	consent := session.Consent{
 		Payment: p.ID, Amount: p.Amount, CreditorAccount: p.CreditorAccount, CreditorName: p.CreditorName, DebtorAccount: account.Number,
@@ -133,11 +144,11 @@ func (c *Pages) seal(q *request, account *journal.Account) {
 	if q.linking() {
 		consent.Terms = q.mandate.TermsHash()
 	}
-	token, err := c.Sessions.SealConsent(q.session, consent)
-	if err != nil {
-		c.Logger.Error("customer: a consent cannot be sealed", "payment", p.ID.String(), "reference", edge.Reference(q.RequestCtx), "error", err)
-		c.refuse(q, noLeader(), "")
-		return
-	}
-	c.redirect(q, q.at(&challenge{consent: &consent, token: token}, "code", byDefault, ""))
+	return consent
+}
+
+// notSealed answers a request whose consent could not be sealed.
+func (c *Pages) notSealed(q *request, err error) {
+	c.Logger.Error("customer: a consent cannot be sealed", "payment", q.payment.ID.String(), "reference", edge.Reference(q.RequestCtx), "error", err)
+	c.refuse(q, noLeader(), "")
 }

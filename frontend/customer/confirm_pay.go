@@ -49,6 +49,10 @@ func (c *Pages) message(q *request) {
 
 // pay handles the one request that moves money.
 func (c *Pages) pay(q *request) {
+	if q.hasAssertion() {
+		c.payInOneTouch(q)
+		return
+	}
 	if !c.checked(q) {
 		return
 	}
@@ -56,7 +60,6 @@ func (c *Pages) pay(q *request) {
 	if !ok {
 		return
 	}
-	consent := a.consent
 	c.paying.begin(q.payment.ID)
 	defer c.paying.end(q.payment.ID)
 	if q.linking() {
@@ -75,6 +78,12 @@ func (c *Pages) pay(q *request) {
 		c.factorRefused(q, &a, err)
 		return
 	}
+	c.authorise(q, &a, &proof, started)
+}
+
+// authorise confirms a payment with a factor that was found right at about the time started, and leads to the outcome.
+func (c *Pages) authorise(q *request, a *challenge, proof *journal.Proof, started time.Time) {
+	consent := a.consent
 	var totpMax int64
 	if proof.Factor == command.Factor_FACTOR_TOTP {
 		totpMax = c.TOTPMax[consent.Amount.Currency]
@@ -82,7 +91,7 @@ func (c *Pages) pay(q *request) {
 	confirmed, err := c.Bank.Confirm(cluster.Confirmation{
 		Payment: q.payment.ID, Customer: q.session.Customer, SessionEpoch: q.session.Epoch, SessionExpires: q.session.Expires(),
 		Amount: consent.Amount, CreditorAccount: consent.CreditorAccount, CreditorName: consent.CreditorName, DebtorAccount: consent.DebtorAccount,
-		Proof: proof, TOTPMax: totpMax, KnownDevice: q.session.KnownDevice, Tier: q.session.Tier, Partner: q.payment.Partner,
+		Proof: *proof, TOTPMax: totpMax, KnownDevice: q.session.KnownDevice, Tier: q.session.Tier, Partner: q.payment.Partner,
 		Budget: ConfirmBudget - time.Since(started), Within: c.within(), Began: c.admittedAt(q),
 	})
 	switch {
@@ -98,7 +107,10 @@ func (c *Pages) pay(q *request) {
 		c.refundAttempt(q, proof.Factor)
 		c.refuse(q, *confirmed.Refusal, a.token)
 	default:
-		c.confirmed(q, &a, proof.Factor, &confirmed)
+		if confirmed.Verdict == journal.Done && proof.Factor == command.Factor_FACTOR_PASSKEY {
+			c.rememberPasskey(q, proof.Credential, consent.DebtorAccount)
+		}
+		c.confirmed(q, a, proof.Factor, &confirmed)
 	}
 }
 

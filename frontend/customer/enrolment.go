@@ -249,6 +249,9 @@ func (c *Pages) applyChange(q *request) {
 	var locked *session.LockedError
 	switch {
 	case err == nil:
+		if a.change.Kind == session.AddPasskey {
+			c.rememberPasskey(q, a.change.Passkey.ID, "")
+		}
 		c.notifyAndRedirect(q, a.change)
 	case isSpent(err) && c.isMade(q, a.change): // by the other half of a double click
 		c.redirect(q, listOf(a.change))

@@ -19,23 +19,34 @@ import (
 // typingTime is about how long customers take to type their user name and password.
 const typingTime = 10 * time.Second
 
-// entry handles the partner's link. It leads to the step that is due, or shows the sign-in page.
+// entry handles the partner's link. It leads to the step that is due, or shows the sign-in page or, on a
+// device that a passkey has made known, the payment itself.
 func (c *Pages) entry(q *request) {
 	if !c.find(q) || !c.open(q) {
 		return
 	}
-	_, err := c.openSession(q)
+	s, err := c.openSession(q)
 	if errors.Is(err, session.ErrUnavailable) { // the customer is probably signed in, and need not do it again
 		q.polls = true
 		c.refuse(q, noLeader(), "")
 		return
 	}
-	why := string(q.QueryArgs().Peek("why"))
-	if c.redirectBlocked(q, err) || !c.admitted(q) {
+	if len(q.Request.Header.Cookie(c.sessionCookie)) == 0 && q.justSignedIn() {
+		c.redirectToStep(q, "", "cookies")
 		return
 	}
-	if err == nil {
-		if why != "cancel-unknown" {
+	why := string(q.QueryArgs().Peek("why"))
+	c.rememberWay(q)
+	own := c.passkeyDevice(q, s)
+	if c.redirectBlocked(q, err) || own == nil && s == nil && c.offeredPasskeyOnly(q) {
+		return
+	}
+	if q.byPasskey = own != nil && !q.prefersPassword(); !c.admitted(q) {
+		return
+	}
+	oneTouch := q.byPasskey && !q.linking() && len(q.payable(&own.Profile)) > 0
+	if err == nil && !oneTouch {
+		if why != "cancel-unknown" && why != "passkey-later" {
 			why = ""
 		}
 		c.redirectToStep(q, "confirm", why)
@@ -48,8 +59,12 @@ func (c *Pages) entry(q *request) {
 		c.refuse(q, refusal, "")
 		return
 	}
-	order := c.order(q)
-	view := web.SignIn{Frame: c.frame(q, "sign-in-title"), Order: &order, Action: q.step("sign-in"), Cancel: &web.Form{Action: q.step("cancel")}}
+	if oneTouch {
+		q.session = s
+		c.showOneTouch(q, own)
+		return
+	}
+	view := c.signInView(q, own)
 	c.alert(q, &view.Frame, "wrong", "malformed", "address", "sign-in-busy", "cookies", "cancel-unknown")
 	if reason := lostSession(err); why == "session" && reason != "" {
 		// Only a customer who was sent here from a later step had been signed in for this payment.
@@ -100,7 +115,7 @@ func (c *Pages) open(q *request) bool {
 }
 
 func (c *Pages) signIn(q *request) {
-	if c.find(q) && c.open(q) && c.admitted(q) {
+	if c.find(q) && c.open(q) && (c.signsInEarly(q) || c.admitted(q)) {
 		c.checkIfOpen(q, "confirm")
 	}
 }
@@ -114,8 +129,23 @@ func (c *Pages) checkIfOpen(q *request, next string) {
 	c.check(q, next)
 }
 
-// check checks a user name and a password. If they are right, it leads to the step next.
+// beginSession gives the browser the cookie of a new session, and leads to an address.
+func (c *Pages) beginSession(q *request, signed *session.SignedIn, next string) {
+	if c.Line && q.link == "" && !q.forMandates() && c.countVisit(binary.BigEndian.AppendUint64(nil, uint64(signed.Session.Customer))) {
+		had, _ := c.pass(q)
+		early := q.byPasskey && c.Bank.Line().Closed && (!had.In || had.PasskeyOnly)
+		c.storePass(q, session.Pass{In: true, PasskeyOnly: early, Began: c.Bank.Now().Time()})
+	}
+	c.setCookie(q.RequestCtx, c.sessionCookie, signed.Cookie, 0)
+	c.redirect(q, with(next, "in", strconv.FormatInt(time.Now().Unix(), 10)))
+}
+
+// check checks a user name and a password, or a passkey. If they are right, it leads to the step next.
 func (c *Pages) check(q *request, next string) {
+	if q.hasAssertion() {
+		c.signInByPasskey(q, next)
+		return
+	}
 	// Neither field is trimmed here: package session decides what user names and passwords may be.
 	from := session.Client{Device: q.Request.Header.Cookie(c.deviceCookie), Form: string(q.Path()) + " " + string(q.UserAgent())}
 	if !c.Hidden {
@@ -127,11 +157,7 @@ func (c *Pages) check(q *request, next string) {
 	var crowded *session.AddressError
 	switch {
 	case err == nil:
-		if c.Line && q.link == "" && !q.forMandates() && c.countVisit(binary.BigEndian.AppendUint64(nil, uint64(signed.Session.Customer))) {
-			c.storePass(q, session.Pass{In: true, Began: c.Bank.Now().Time()})
-		}
-		c.setCookie(q.RequestCtx, c.sessionCookie, signed.Cookie, 0)
-		c.redirect(q, with(q.step(next), "in", strconv.FormatInt(time.Now().Unix(), 10)))
+		c.beginSession(q, &signed, q.step(next))
 	case errors.As(err, &locked):
 		c.lockedUntil(q, "sign-in", locked.Until)
 	case errors.Is(err, session.ErrBlocked):

@@ -16,10 +16,10 @@ func TestAnotherPerson_TheFirstOnesPasskeyDoesNotPayAndHerPaymentsAreNotShown(t 
 	first := h.browser()
 	first.signIn(paidLink, "anna")
 	passkey := first.enrols(phone)
-	p := first.choose(first.open(paidLink))
+	p := first.choose(first.toConfirm(paidLink))
 	first.follow(first.submit(p, "code", "credential", signs(t, passkey, p))).want(t, 200, h.says("settled-title"), mask(account))
 	id, link := h.pay()
-	asked := first.choose(first.open(link))
+	asked := first.choose(first.toConfirm(link))
 	answer := signs(t, passkey, asked)
 
 	phc, err := session.HashPassword(password, session.Cheap)
@@ -46,7 +46,7 @@ func TestAnotherPerson_TheFirstOnesPasskeyDoesNotPayAndHerPaymentsAreNotShown(t 
 
 	// Even in the second person's session, and over the very challenge, the first one's passkey is worth nothing.
 	own := second.enrols(phone)
-	p = second.choose(second.open(link))
+	p = second.choose(second.toConfirm(link))
 	challenge := regexp.MustCompile(`"challenge":"[^"]+"`)
 	if answer, err = passkey.Get(challenge.ReplaceAllLiteralString(optionsOf(t, asked), challenge.FindString(optionsOf(t, p)))); err != nil {
 		t.Fatal(err)

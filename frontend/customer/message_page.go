@@ -33,11 +33,12 @@ type messagePage struct {
 	bilingual bool // show the heading and the text in both languages
 	primary   *web.Link
 	also      *web.Link // another way on
-	follow    string    // key of the sentence that says what happens by itself
-	next      string    // address that the page loads by itself; empty if it stays
-	after     int       // seconds until then
-	polls     bool      // the page only polls, so it may do that less often
-	stay      string    // address of the same page that stays
+	offer     *web.Offer
+	follow    string // key of the sentence that says what happens by itself
+	next      string // address that the page loads by itself; empty if it stays
+	after     int    // seconds until then
+	polls     bool   // the page only polls, so it may do that less often
+	stay      string // address of the same page that stays
 }
 
 // pollAfter makes the page poll again after some seconds.
@@ -66,7 +67,7 @@ func (c *Pages) showMessage(q *request, status int, t messagePage) {
 		text = t.page + "-text"
 	}
 	view := web.Message{
-		Frame: c.frame(q, t.page+"-title"), Tone: t.tone, Heading: c.text(q, t.page+"-title"), Line: t.place, Primary: t.primary, Also: t.also,
+		Frame: c.frame(q, t.page+"-title"), Tone: t.tone, Heading: c.text(q, t.page+"-title"), Line: t.place, Primary: t.primary, Also: t.also, Offer: t.offer,
 		Paragraphs: []string{c.text(q, text, t.args...)},
 	}
 	c.noteShown(q, &view.Frame, trace{page: t.page, text: text, code: t.code, refusal: t.code != ""})

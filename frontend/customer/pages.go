@@ -165,7 +165,7 @@ type Pages struct {
 	origin           string
 	secure           bool // customers use https, so cookies are bound to it
 	// Names of cookies. That of the waiting room is passCookie.
-	sessionCookie, deviceCookie, languageCookie, calmCookie string
+	sessionCookie, deviceCookie, passkeyCookie, languageCookie, calmCookie string
 }
 
 // ParsePublicURL reads Config.PublicURL.
@@ -197,7 +197,7 @@ func New(c Config) (*Pages, error) {
 	p := &Pages{
 		Config: c, site: site, traces: edge.NewRecent[trace](TracesMax),
 		origin: originOf(u), secure: secure, hardening: securityHeaders(secure),
-		sessionCookie: name, deviceCookie: name + "-device", languageCookie: name + "-lang", calmCookie: name + "-calm",
+		sessionCookie: name, deviceCookie: name + "-device", passkeyCookie: name + "-passkey", languageCookie: name + "-lang", calmCookie: name + "-calm",
 	}
 	p.mandateBank, _ = c.Bank.(MandateBank)
 	p.caching, _ = c.Bank.(CachingBank)
@@ -244,6 +244,8 @@ func (c *Pages) Handler() (fasthttp.RequestHandler, error) {
 	on("GET", "/pay/{id}/blocked", "read", c.blocked)
 	on("POST", "/pay/{id}/cancel", "confirm", c.cancel)
 	on("POST", "/pay/{id}/sign-out", "sign-in", c.signOut)
+	on("POST", "/pay/{id}/forget", "sign-in", c.forget)
+	on("GET", "/pay/{id}/add-passkey", "read", c.addPasskey)
 	on("GET", "/pay/{id}/signed-out", "read", c.signedOut)
 	on("GET", "/pay/{id}/session", "read", c.inForce)
 	// The same for customers without a payment.
@@ -270,11 +272,13 @@ func (c *Pages) Handler() (fasthttp.RequestHandler, error) {
 	on("GET", "/mandates/{mandate}", "read", c.mandate)
 	on("POST", "/mandates/{mandate}", "sign-in", c.revoke)
 	on("POST", "/sign-out", "sign-in", c.signOut)
+	on("POST", "/forget", "sign-in", c.forget)
+	on("GET", "/forget", "read", c.home)
 	on("GET", "/signed-out", "read", c.signedOut)
 	on("GET", "/sign-out", "read", c.home)
 	on("GET", passwordAction, "read", c.security)
 	// If somebody opens the address of a form by hand or from the browser's history, it leads to the step that is due.
-	for _, form := range []string{"sign-in", "cancel", "sign-out", "message"} {
+	for _, form := range []string{"sign-in", "cancel", "sign-out", "message", "forget"} {
 		on("GET", "/pay/{id}/"+form, "read", c.entry)
 	}
 	for _, form := range []string{"remove", "message"} {
@@ -405,6 +409,8 @@ func (c *Pages) frame(q *request, title string) web.Frame {
 	}
 	if q.link != "" {
 		f.Back = c.back(q)
+	} else {
+		f.Back = c.backFromEnrolment(q)
 	}
 	if q.session != nil {
 		f.SignOut = &web.SignOut{Name: q.session.Name, Where: q.step("session"), Action: q.step("sign-out"), CSRF: q.csrf()}

@@ -35,6 +35,7 @@ var shownPages = strings.Fields(`/
 	/alert-message-elsewhere /alert-message-down /alert-passkey-wrong /alert-passkey-gone /alert-way /alert-totp-max /alert-later
 	/alert-over-limit /alert-revoke-later /alert-revoke-unknown /alert-idle /alert-expired-session /alert-new-password /alert-replaced /alert-ended
 	forbidden/forbidden-browser
+	touch/ /alert-passkey-refused /alert-passkey-old /alert-passkey-whose /alert-passkey-later
 `)
 
 // shownPositions has the position of each entry of shownPages, by heading and sentence.

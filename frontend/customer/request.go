@@ -36,6 +36,7 @@ type request struct {
 	ahead         int            // customers ahead in the waiting room, if this was looked up
 	waits         journal.Millis // the payment's place, if it waits to be called
 	called        bool           // its turn has come
+	byPasskey     bool           // the customer comes by passkey, or may, so that no password has to be checked
 	refused       string         // why the request was refused, as a code; empty if it was not
 	unsure        bool           // a confirmation may have been submitted, and it is not known whether it was recorded
 }
@@ -257,7 +258,7 @@ func (c *Pages) redirect(q *request, address string) {
 }
 
 // shownParameters are the parameters that a page's links to other languages keep.
-var shownParameters = [...]string{"s", "c", "f", "why", "reason", "wait", "balances", "what", "until", "sent", "stay", "before", "line", "to", "currency"}
+var shownParameters = [...]string{"s", "c", "f", "why", "reason", "wait", "balances", "what", "until", "sent", "stay", "before", "line", "to", "currency", "way", "account"}
 
 // here returns the address of this page, for its links to other languages.
 func (q *request) here() string {

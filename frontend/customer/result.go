@@ -47,6 +47,8 @@ func (c *Pages) result(q *request) {
 	case journal.StateSettled:
 		if q.linking() {
 			c.describeLink(q, &t)
+		} else {
+			t.offer = c.passkeyOffer(q)
 		}
 		c.showMessage(q, fasthttp.StatusOK, c.returning(q, t))
 	case journal.StateRejected:

@@ -229,9 +229,14 @@ func (c *Pages) addChallengePayment(q *request, a *challenge, view *web.Code) {
 	if view.Way == string(byPasskey) {
 		button = "passkey-pay"
 	}
-	// Where the button is too narrow, the line breaks after the currency, and not within the number.
-	view.Button = c.text(q, button, "Amount", strings.ReplaceAll(order.Amount, "\u00a0", " "))
+	view.Button = c.payButton(q, button, &order)
 	view.Cancel = &web.Form{Action: q.step("cancel"), CSRF: view.CSRF}
+}
+
+// payButton returns the text of a button with the amount. Where it is too narrow, the line breaks after the currency, and not
+// within the number.
+func (c *Pages) payButton(q *request, key string, order *web.Order) string {
+	return c.text(q, key, "Amount", strings.ReplaceAll(order.Amount, "\u00a0", " "))
 }
 
 // backLink returns a link back to the page where the change was begun. The change is then not made.

@@ -509,7 +509,7 @@ func TestPasskey_IsEnrolledAndPaysWhatItsCustomerSaw(t *testing.T) {
 	if text, _ := phone.last(t); !strings.Contains(text, "was added") {
 		t.Fatalf("the last message says %q", text)
 	}
-	p := v.choose(v.open(link))
+	p := v.choose(v.toConfirm(link))
 	p.want(t, 200, h.says("passkey-title"), h.says("way-message"), h.says("passkey-noscript"))
 	v.follow(v.submit(p, "code", "credential", signs(t, a, p))).want(t, 200, h.says("settled-title"))
 	if h.state(id) != journal.StateSettled {
@@ -524,11 +524,11 @@ func TestDynamicLinking_AChangedPayeeOrAmountVoidsTheAssertion_OnThePages(t *tes
 	v := h.browser()
 	v.signIn(link, "anna")
 	a := v.enrols(phone)
-	seen := signs(t, a, v.choose(v.open(link)))
+	seen := signs(t, a, v.choose(v.toConfirm(link)))
 	f := func(change func(*command.CreatePayment)) {
 		t.Helper()
 		id, other := h.pay(change)
-		v.follow(v.submit(v.choose(v.open(other)), "code", "credential", seen)).want(t, 200, h.says("alert-passkey-wrong"))
+		v.follow(v.submit(v.choose(v.toConfirm(other)), "code", "credential", seen)).want(t, 200, h.says("alert-passkey-wrong"))
 		if h.state(id) != journal.StateReceived {
 			t.Fatal(h.state(id))
 		}
@@ -555,10 +555,10 @@ func TestPasskey_ThatIsACopyOrWasRemovedIsRefused_OnThePages(t *testing.T) {
 	v := h.browser()
 	v.signIn(link, "anna")
 	a := v.enrols(phone)
-	p := v.choose(v.open(link))
+	p := v.choose(v.toConfirm(link))
 	v.follow(v.submit(p, "code", "credential", signs(t, a, p))).want(t, 200, h.says("settled-title"))
 	next, nextLink := h.pay()
-	p = v.choose(v.open(nextLink))
+	p = v.choose(v.toConfirm(nextLink))
 	a.Count -= 2 // a copy of the key goes on counting from where it was copied
 	v.follow(v.submit(p, "code", "credential", signs(t, a, p))).want(t, 200, h.says("alert-passkey-gone"))
 	a.Count += 5
@@ -696,7 +696,7 @@ func TestPasskey_PaysAfterACodeWentToANumberThatTheBankHasChanged(t *testing.T) 
 	v.signIn(link, "anna")
 	a := v.enrols(phone)
 	h.wait(30 * time.Second)
-	p := v.choose(v.open(link))
+	p := v.choose(v.toConfirm(link))
 	p = v.open(strings.Replace(p.address, "&f=passkey", "", 1) + "&f=message")
 	p = v.follow(v.submit(p, "message"))
 	h.reimportWith(t, true, "+8613800009999")

@@ -87,10 +87,10 @@ func (c *Pages) signInPage(q *request) {
 		c.redirect(q, "/payments")
 		return
 	}
-	if c.redirectBlocked(q, err) || !q.forMandates() && !c.admitted(q) {
+	if c.redirectBlocked(q, err) || !q.forMandates() && (c.offeredPasskeyOnly(q) || !c.admitted(q)) {
 		return
 	}
-	view := web.SignIn{Frame: c.frame(q, "enter-title"), Action: q.step("")}
+	view := c.signInView(q, c.passkeyDevice(q, nil))
 	if !q.forMandates() && string(q.QueryArgs().Peek("why")) == "away" {
 		view.Also = c.toRevoke(q)
 	}
@@ -109,7 +109,7 @@ func (c *Pages) signInPage(q *request) {
 func (c *Pages) signInWithoutPayment(q *request) {
 	if q.forMandates() {
 		c.signInToRevoke(q)
-	} else if c.admitted(q) {
+	} else if c.signsInEarly(q) || c.admitted(q) {
 		c.checkIfOpen(q, "payments")
 	}
 }

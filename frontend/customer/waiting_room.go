@@ -45,11 +45,12 @@ func (c *Pages) admitted(q *request) bool {
 	if !c.Line {
 		return true
 	}
-	pass, ok := c.pass(q)
-	switch {
+	pass, ok := c.usablePass(q)
+	switch line := c.Bank.Line(); {
 	case ok && pass.In:
-	case !c.Bank.Line().Closed:
+	case !line.Closed || line.Passkeys && q.byPasskey:
 		pass = c.admit(q)
+		pass.PasskeyOnly = line.Closed
 		if began, ok := c.continuesVisit(q); ok {
 			pass.Began = began
 		} else if q.link != "" {
@@ -117,6 +118,16 @@ func (c *Pages) pass(q *request) (session.Pass, bool) {
 		return session.Pass{}, false
 	}
 	return pass, true
+}
+
+// usablePass is pass, but ignores a pass that was given without a turn if the request may lead to the check of a password.
+// So whoever claims a passkey and then uses a password waits like everybody else.
+func (c *Pages) usablePass(q *request) (session.Pass, bool) {
+	pass, ok := c.pass(q)
+	if pass.PasskeyOnly && !q.byPasskey && q.session == nil {
+		return session.Pass{}, false
+	}
+	return pass, ok
 }
 
 // passCookie is the name of the cookie with a pass. Its path is that of the payment, so that the browser keeps one for

@@ -34,8 +34,9 @@ func (c *Pages) waitingRoom(q *request) {
 			return
 		}
 	}
-	ticket, has := c.pass(q)
-	if !c.Line || !c.Bank.Line().Closed || has && ticket.In {
+	q.byPasskey = c.leavesLineByPasskey(q)
+	ticket, has := c.usablePass(q)
+	if !c.Line || !c.Bank.Line().Closed || has && ticket.In || q.byPasskey {
 		// The customer is let in here, because the next request may reach a node that does not know yet that the line
 		// is open.
 		if q.wantsJSON() || c.admitted(q) {
@@ -227,6 +228,7 @@ func (c *Pages) showPlace(q *request, since time.Time) {
 		t.text, t.more = "line-visit-text", []string{"line-visit-next"}
 		t.also = c.toRevoke(q)
 	}
+	t.offer = c.earlyOffer(q)
 	if o.risky {
 		t.sentences = []string{c.text(q, "line-late-expires", "Time", c.at(q.payment.Expires, "15:04:05 MST"))}
 	}

@@ -83,6 +83,38 @@ type SignIn struct {
 	Action string
 	Cancel *Form
 	Also   *Link // another way on; nil if there is none
+
+	Passkey *PasskeyForm // nil if passkeys are not accepted
+	// ByPassword replaces the form for the password, if only a passkey may sign in now. It is nil otherwise.
+	ByPassword *Link
+	Forget     *Form // makes the browser forget its customer; nil if it knows none
+}
+
+// PasskeyForm asks the browser for a passkey that signs in.
+type PasskeyForm struct {
+	Action    string
+	CSRF      string // empty if nobody is signed in
+	Challenge string // sealed
+	Options   string // for the browser's passkeys, in JSON
+}
+
+// OneTouch shows a payment on a known device, where one use of a passkey signs in and confirms it.
+type OneTouch struct {
+	Frame
+	Order    Order
+	Reserved string
+	Passkey  PasskeyForm
+	Button   string
+	Accounts []Link // the same page with each of the other accounts
+	Other    Link   // the way without this page
+	Forget   *Form
+	Cancel   *Form
+}
+
+// Offer suggests something that the page is not about.
+type Offer struct {
+	Text string
+	Link Link
 }
 
 // Account is an account that can be chosen on the page Confirm.
@@ -178,6 +210,7 @@ type Message struct {
 	Pace        *Link  // has the page look again less often, or more often; nil if it makes no difference
 	Hurried     bool   // the next page comes so soon that nobody finds Pace, or without it Stay, in time: that link has the focus
 	Cancel      *Form
+	Offer       *Offer // nil if there is none
 }
 
 // Translation is a message in a second language.

@@ -154,8 +154,8 @@ func (s *Site) Text(locale Locale, key string, args ...string) string {
 	return text
 }
 
-// View is the content of a page: a pointer to a SignIn, Confirm, Code, NewPasskey, Factors, Message, Payments, Mandates,
-// Security or Session.
+// View is the content of a page: a pointer to a SignIn, OneTouch, Confirm, Code, NewPasskey, Factors, Message, Payments,
+// Mandates, Security or Session.
 type View interface {
 	frame() *Frame
 	content(e *edition) templ.Component

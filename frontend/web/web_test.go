@@ -119,16 +119,19 @@ func everyPage(locale Locale, text, address string) []View {
 		Frame: frame, Step: text, Heading: text, Order: &order, What: text, Way: "passkey", Action: address, CSRF: text, Button: text, Options: text,
 		Phone: text, Others: []Link{*link}, Cancel: form, Leave: link,
 	}
+	passkey := PasskeyForm{Action: address, CSRF: text, Challenge: text, Options: text}
 	sent, send := code, code
 	sent.Way, sent.Resend, send.Way, send.Send = "message", form, "message", form
 	return []View{
 		&SignIn{Frame: frame, Order: &order, Action: address, Cancel: form, Also: link},
+		&SignIn{Frame: frame, Passkey: &passkey, ByPassword: link, Forget: form},
+		&OneTouch{Frame: frame, Order: order, Reserved: text, Passkey: passkey, Button: text, Accounts: []Link{*link}, Other: *link, Forget: form, Cancel: form},
 		&Confirm{Frame: frame, Order: order, Meaning: []string{text}, Reserved: text, Action: address, CSRF: text, Accounts: []Account{{Value: text, Label: text, Masked: text, Balance: text}}, Balances: address, Note: text, Cancel: form},
 		&code, &sent, &send,
 		&NewPasskey{Frame: frame, Action: address, CSRF: text, Options: text, Name: text},
 		&Factors{Frame: frame, Done: text, Passkeys: []Passkey{{Name: text, When: text, Value: text, CSRF: text, Remove: text}}, Add: link, Rows: []Row{{Term: text, Text: text}}},
 		&Factors{Frame: frame, None: text},
-		&Message{Frame: frame, Tone: text, Heading: text, Paragraphs: []string{text}, Line: &Line{Ahead: text, Wait: text, At: text}, Order: &order, Primary: link, Also: link, Follow: text, Stay: link, Pace: link, Hurried: true, Cancel: form},
+		&Message{Frame: frame, Tone: text, Heading: text, Paragraphs: []string{text}, Line: &Line{Ahead: text, Wait: text, At: text}, Order: &order, Primary: link, Also: link, Follow: text, Stay: link, Pace: link, Hurried: true, Cancel: form, Offer: &Offer{text, *link}},
 		&Payments{Frame: frame, Note: text, Intro: text, Rows: []Payment{{Href: address, CreditorName: text, Amount: text, When: text, Tone: text, State: text, Number: text, Kind: text}}, Older: link, Newest: link},
 		&Payments{Frame: frame, None: text, Later: true},
 		&Security{Frame: frame, Done: text, Action: address, CSRF: text, Username: text, Since: text, Limits: []DailyLimit{{Currency: text, Rows: order.Terms.Rows, Hint: text, Action: address}}},

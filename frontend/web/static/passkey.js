@@ -6,7 +6,8 @@
   if (!form) return;
   const part = (name) => document.querySelector(`[data-${name}]`);
   if (!window.PublicKeyCredential || !navigator.credentials) {
-    part("unsupported").classList.remove("late");
+    const notice = part("unsupported"); // a page that asks for the password has none
+    if (notice) notice.classList.remove("late");
     return;
   }
   const bytes = (text) => Uint8Array.from(atob(text.replace(/-/g, "+").replace(/_/g, "/")), (c) => c.charCodeAt(0));
@@ -45,6 +46,10 @@
       } else {
         response.authenticatorData = text(c.response.authenticatorData);
         response.signature = text(c.response.signature);
+        if (c.response.userHandle) response.userHandle = text(c.response.userHandle);
+        // Passkeys from before they could sign in do not say whose they are.
+        const name = document.getElementById("username");
+        if (name) form.elements.username.value = name.value;
       }
       form.elements.credential.value = JSON.stringify({ id: c.id, rawId: text(c.rawId), type: c.type, clientExtensionResults: {}, response });
       form.submit();

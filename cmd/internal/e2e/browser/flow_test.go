@@ -46,6 +46,7 @@ func TestInABrowser(t *testing.T) {
 	part("PaymentThatTakesLongFollowsByItself", takesLong)
 	part("PasskeyPaysWhatIsSeen_AndWhoIsNotRecognisedPaysByMessage", passkeyPays)
 	part("PasskeyOfAnotherOriginOrPayment_ACopyOfIt_ARemovedOne_AreRefusedWithWhatToDo", passkeyRefused)
+	part("OneTouchPays_AndAPasskeySignsInWithoutAPassword", oneTouch)
 	part("BackButtonToAPasskeyPageFindsItReady", backToPasskey)
 	t.Run("CodeByMessagePays_WithoutJavaScript", func(t *testing.T) { messagePays(visit(t, browser, lab, "en", false)) })
 	t.Run("SlowNetworkWithoutJavaScript", func(t *testing.T) { slowNetwork(visit(t, browser, lab, "en", false)) })

@@ -69,6 +69,13 @@ func (v *visitor) account() {
 	v.click(`form[action*="/confirm"] button`)
 }
 
+// toConfirm leaves the page of a known device for the one on which an account is chosen.
+func (v *visitor) toConfirm(link string) {
+	v.t.Helper()
+	v.open(link)
+	v.click(`a[href*="/confirm"]`)
+}
+
 // sendCode has a code sent, and types it.
 func (v *visitor) sendCode(words string) {
 	v.t.Helper()
@@ -96,7 +103,7 @@ func passkeyPays(v *visitor) {
 	v.open(link)
 	v.signIn()
 	v.enrol()
-	v.open(link)
+	v.toConfirm(link)
 	v.account()
 	v.sees(`form[data-passkey] button`)
 	for _, shown := range []string{"CNY\u00a01,280.00", "Demo Shop 示例商店"} {
@@ -109,7 +116,7 @@ func passkeyPays(v *visitor) {
 		t.Fatalf("the payment is %s", status)
 	}
 	_, link = v.lab.pay(t, "CNY", dear, "Demo Shop", "Lamps", 15*time.Minute)
-	v.open(link)
+	v.toConfirm(link)
 	v.account()
 	v.sees(`form[data-passkey] button`)
 	// Whom the device does not recognise can still pay by message.
@@ -120,6 +127,57 @@ func passkeyPays(v *visitor) {
 	v.sendCode("Demo Shop")
 	v.click(`form[action*="/code"] button`)
 	v.sees(".state.good")
+}
+
+// oneTouch adds a passkey where the result of a payment by password offers it. Then it pays with that alone: on the known
+// device, and on one that has forgotten its customer.
+func oneTouch(v *visitor) {
+	const ask = `form[data-passkey] button`
+	t := v.t
+	device := v.authenticator()
+	touches := func() (n float64) {
+		for _, key := range call(v, webauthn.GetCredentials, webauthn.GetCredentialsParams{AuthenticatorID: device}).Credentials {
+			n += float64(key.SignCount)
+		}
+		return n
+	}
+	id, link := v.lab.simplePay(t)
+	v.toCode(link)
+	v.pays()
+	v.open(link + "&calm=1") // the result stays
+	v.click(".offer a")
+	v.click(ask)
+	v.sendCode("通行密钥")
+	v.click(`form[action*="/factors/code"] button`)
+	v.sees(".done")
+	v.sees(`.back a[href*="paymentId=` + id + `"]`)
+	v.click(`form[action="/sign-out"] button`)
+	v.reads("You are signed out")
+
+	id, link = v.lab.pay(t, "CNY", dear, "Demo Shop 示例商店", "Lamps", 15*time.Minute)
+	v.open(link)
+	v.sees(".reserved-text")
+	v.reads("CNY\u00a01,280.00")
+	before := touches()
+	v.click(ask)
+	v.sees(".state.good")
+	if status, n := v.lab.status(t, id), touches()-before; status != "ACSC" || n != 1 {
+		t.Fatalf("the payment is %s after %v touches", status, n)
+	}
+
+	id, link = v.lab.pay(t, "CNY", dear, "Demo Shop", "Lamps", 15*time.Minute)
+	v.open(link)
+	v.click(".forget button")
+	v.reads("You are signed out")
+	v.open(link)
+	v.sees("#password")
+	v.click(ask)
+	v.sees(".reserved-text")
+	v.click(ask)
+	v.sees(".state.good")
+	if status := v.lab.status(t, id); status != "ACSC" {
+		t.Fatalf("the payment is %s", status)
+	}
 }
 
 // backToPasskey goes back to a page that has asked for a passkey, and finds its button switched on.
@@ -171,7 +229,7 @@ func passkeyRefused(v *visitor) {
 	v.enrol()
 	toAsk := func(link string) {
 		t.Helper()
-		v.open(link)
+		v.toConfirm(link)
 		v.account()
 		v.sees(ask)
 	}
@@ -301,7 +359,9 @@ func (i *inspector) factors() {
 	i.sees(".done")
 	i.look("factors")
 	_, link := i.lab.pay(i.t, "CNY", dear, "Demo Shop 示例商店", "Lamps", 15*time.Minute)
-	i.open(link)
+	i.at("one-touch", link)
+	i.at("one-touch-old", link+"&why=passkey-old")
+	i.toConfirm(link)
 	i.account()
 	i.sees(`form[data-passkey] button`)
 	i.look("passkey")

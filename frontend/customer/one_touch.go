@@ -1,0 +1,145 @@
+package customer
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"netbank/cluster/gate"
+	"netbank/cluster/journal"
+	"netbank/frontend/web"
+	"netbank/session"
+)
+
+// showOneTouch shows the payment on a known device, with a form in which one passkey signs in and confirms it. Whoever
+// has the browser sees the page, so it has no name, no balance and no label of an account unless the customer is signed in.
+func (c *Pages) showOneTouch(q *request, own *session.PasskeyDevice) {
+	accounts := q.payable(&own.Profile)
+	chosen := max(slices.IndexFunc(accounts, func(a journal.Account) bool { return own.Usual(&a) }), 0)
+	for i := range accounts {
+		if string(q.QueryArgs().Peek("account")) == q.choice(i, &accounts[i]) {
+			chosen = i
+		}
+	}
+	prompt, err := c.Sessions.PromptPayment(own, q.consentFrom(&accounts[chosen]))
+	if err != nil {
+		c.notSealed(q, err)
+		return
+	}
+	view := web.OneTouch{
+		Frame: c.frame(q, "touch-title"), Order: c.order(q), Reserved: own.ReservedMessage,
+		Passkey: web.PasskeyForm{Challenge: prompt.Token, Options: prompt.Options},
+		Other:   web.Link{Href: with(q.step(""), "way", wayPassword), Text: c.text(q, "way-password")},
+	}
+	if q.session != nil {
+		view.Passkey.CSRF, view.Other = q.csrf(), web.Link{Href: q.step("confirm"), Text: c.text(q, "touch-ways")}
+	}
+	view.Forget = &web.Form{Action: q.step("forget"), CSRF: view.Passkey.CSRF}
+	view.Cancel = &web.Form{Action: q.step("cancel"), CSRF: view.Passkey.CSRF}
+	view.Button = c.payButton(q, "passkey-pay", &view.Order)
+	for i := range accounts {
+		a := &accounts[i]
+		shown := mask(a.Number)
+		if q.session != nil {
+			shown = q.accountOf(a.Number, a.Currency)
+		}
+		if i == chosen {
+			view.Order.Account, view.Passkey.Action = shown, with(q.step("code"), "account", q.choice(i, a))
+		} else {
+			view.Accounts = append(view.Accounts, web.Link{Href: with(q.step(""), "account", q.choice(i, a)), Text: shown})
+		}
+	}
+	if c.alert(q, &view.Frame, passkeyAlerts...); view.Alert != "" {
+		view.Alert += " " + c.text(q, "touch-nothing")
+	}
+	c.alert(q, &view.Frame, "cancel-unknown")
+	c.allowScript(q, &view.Frame)
+	c.render(q, fasthttp.StatusOK, &view)
+}
+
+// payInOneTouch handles the form of that page. It commits the sign-in first, and then confirms in the new session, as every
+// payment is confirmed. That commit uses the assertion up, whatever the gate says, and tells all nodes that a confirmation
+// may wait here (RefusedMeansNotCharged). The form needs no CSRF token: the signature covers the page's origin and challenge.
+func (c *Pages) payInOneTouch(q *request) {
+	if q.byPasskey = true; !c.find(q) || !c.open(q) || !c.admitted(q) {
+		return
+	}
+	id, started := q.payment.ID, time.Now()
+	second := c.paying.any(id) || c.Bank.Confirming(id) // the other half of a double click is under way
+	c.paying.begin(id)
+	defer c.paying.end(id)
+	for _, class := range [...]gate.Class{gate.Confirm, gate.SignIn} {
+		if refusal, refused := c.Bank.Refused(class); refused && !second {
+			c.refuse(q, refusal, "")
+			return
+		}
+	}
+	a, ok := c.assertion(q, id)
+	if !ok {
+		return
+	}
+	signed, err := c.Sessions.SignInByPasskey(&a, q.Request.Header.Cookie(c.deviceCookie), started.Add(SignInBudget))
+	switch {
+	case second && errors.Is(err, session.ErrChallenge):
+		c.outcomeUnknown(q)
+		return
+	case err != nil:
+		c.passkeyRefused(q, err)
+		return
+	}
+	q.session = signed.Session
+	c.setCookie(q.RequestCtx, c.sessionCookie, signed.Cookie, 0)
+	// If the payment is refused, the next try needs a consent of this session, with a challenge of its own.
+	consent := a.Consent
+	consent.Bond = session.Bond{}
+	token, err := c.Sessions.SealConsent(q.session, consent)
+	if err != nil {
+		c.refundAttempt(q, a.Proof.Factor)
+		c.notSealed(q, err)
+		return
+	}
+	c.authorise(q, &challenge{consent: &consent, token: token, method: byPasskey}, &a.Proof, started)
+}
+
+// passkeyOffer returns what the page of a settled payment says to a customer who has used no passkey in this browser, or nil.
+func (c *Pages) passkeyOffer(q *request) *web.Offer {
+	if q.session == nil || !c.Sessions.PasskeySite().On() || c.Sessions.RemembersPasskey(q.session, q.Request.Header.Cookie(c.passkeyCookie)) {
+		return nil
+	}
+	return &web.Offer{Text: c.text(q, "offer-passkey"), Link: web.Link{Href: q.step("add-passkey"), Text: c.text(q, "passkey-add")}}
+}
+
+// paidCookie names the payment whose result has led to the pages below enrolmentPath.
+const (
+	paidCookie    = "netbank-paid"
+	enrolmentPath = "/factors"
+)
+
+// addPasskey follows that offer. The passkey is enrolled as any other, and those pages keep the way back to the merchant.
+func (c *Pages) addPasskey(q *request) {
+	if !c.find(q) || !c.signedIn(q) {
+		return
+	}
+	c.setCookieFor(q.RequestCtx, enrolmentPath, paidCookie, q.payment.ID.String(), session.AbsoluteLimit)
+	c.redirect(q, "/factors/new")
+}
+
+// backFromEnrolment returns the way back to the merchant on those pages, or "". The payment must be the customer's own.
+func (c *Pages) backFromEnrolment(q *request) string {
+	paid := q.Request.Header.Cookie(paidCookie)
+	if len(paid) == 0 || q.session == nil || !strings.HasPrefix(string(q.Path()), enrolmentPath) {
+		return ""
+	}
+	id, err := journal.ParsePaymentID(string(paid))
+	if err != nil {
+		return ""
+	}
+	p, ok, _ := c.Bank.Payment(id)
+	if !ok || !p.ConfirmedBy(q.session.Customer, q.session.Epoch) || c.Bank.LockedOut(p.Partner) {
+		return ""
+	}
+	return merchantURL(&p, false)
+}
