@@ -93,7 +93,8 @@ func (s *Store) PasskeyDevice(cookie []byte) *PasskeyDevice {
 	if err != nil || access.Blocked || !access.Epoch.SamePerson(c.epoch) {
 		return nil
 	}
-	return &PasskeyDevice{profileOf(&record), c.customer, access.Epoch, record.Passkeys, c.account}
+	newest := max(access.Epoch, c.epoch) // this node may not have applied the sign-in that has just set the cookie
+	return &PasskeyDevice{profileOf(&record), c.customer, newest, record.Passkeys, c.account}
 }
 
 func (s *Store) openPasskeyCookie(cookie []byte, now time.Time) (passkeyCookie, bool) {

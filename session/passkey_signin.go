@@ -199,7 +199,8 @@ func (s *Store) SignInByPasskey(a *Assertion, device []byte, deadline time.Time)
 
 func (s *Store) commitAssertion(a *Assertion, deadline time.Time) (journal.Access, error) {
 	in := &command.SignInByPasskey{
-		Customer: uint64(a.Customer), Credential: a.Proof.Credential, SignCount: a.Proof.SignCount, Checked: a.key[:], IssuedMs: a.Consent.Issued.UnixMilli(),
+		Customer: uint64(a.Customer), Credential: a.Proof.Credential, SignCount: a.Proof.SignCount, Checked: a.key[:],
+		IssuedMs: a.Consent.Issued.UnixMilli(), AfterEpoch: uint64(a.Consent.epoch),
 	}
 	if a.Consent.Payment != (journal.PaymentID{}) {
 		in.Subject = a.Consent.Payment[:]

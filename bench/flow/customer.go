@@ -19,6 +19,7 @@ const (
 	redirectsMax = 8
 	stepsMax     = 16 // pages of one payment
 	codesMax     = 2  // one-time codes of one payment
+	touchesMax   = 4  // uses of a passkey for one payment
 	// lineMax is how long a customer stays in the waiting line in all. The bank keeps an order for as long.
 	lineMax  = 15 * time.Minute
 	looksMax = 2000 // requests for the page with the place in the line
@@ -87,7 +88,7 @@ type Customer struct {
 	cookies  []cookie
 	Language string // value of Accept-Language; if empty, the header is not sent
 	Last     string // status and path of the last page shown, such as "503 /pay/…/busy", without the query
-	// Consent needs one of these two.
+	// Consent needs one of these two. Pay uses the passkey wherever a page asks for one.
 	Inbox   Inbox
 	Passkey PasskeyDevice
 }
@@ -113,6 +114,16 @@ func (c *Customer) Cookies() []string {
 		values = append(values, k.value)
 	}
 	return values
+}
+
+// Cookie returns the value of one of the browser's cookies, or "".
+func (c *Customer) Cookie(name string) string {
+	for _, k := range c.cookies {
+		if k.name == name {
+			return k.value
+		}
+	}
+	return ""
 }
 
 // Forget deletes the browser's cookies, so that the next request starts without a session.
@@ -272,9 +283,15 @@ func (f *Form) choose() {
 func (c *Customer) Pay(link string, twice bool) (Told, error) {
 	spent := c.codes.last
 	page, err := c.Open(link)
-	signIns, codes := 0, 0
+	signIns, codes, touches := 0, 0, 0
 	for steps := 0; err == nil && steps < stepsMax; steps++ {
-		if f := page.Asks("current-password"); f != nil {
+		password := page.Asks("current-password") != nil
+		if c.Passkey != nil && passkeyOptions.Match(page.Body) && (!password || touches == 0) {
+			if touches++; touches > touchesMax {
+				return ToldOther, fmt.Errorf("%w: the passkey was used %d times: %s", ErrLost, touchesMax, page.why())
+			}
+			page, err = c.touch(page, twice && !password)
+		} else if f := page.Asks("current-password"); f != nil {
 			if signIns++; signIns > 2 {
 				return ToldRefused, refusedSignIn(page)
 			}
@@ -368,6 +385,20 @@ func (c *Customer) confirm(page *Page, f *Form, twice bool) (*Page, error) {
 		return nil, fmt.Errorf("%w (%v)", ErrNoCode, wait.Round(time.Second))
 	}
 	f.field("one-time-code").Value = code
+	return c.click(page, f, twice)
+}
+
+// touch answers a page that asks for a passkey.
+func (c *Customer) touch(page *Page, twice bool) (*Page, error) {
+	f, err := page.SignedBy(c.Passkey.Get)
+	if err != nil {
+		return nil, err
+	}
+	return c.click(page, f, twice)
+}
+
+// click sends a form that confirms a payment, once or two times at once.
+func (c *Customer) click(page *Page, f *Form, twice bool) (*Page, error) {
 	if !twice {
 		return c.Submit(page, f)
 	}

@@ -78,18 +78,27 @@ var passkeyOptions = regexp.MustCompile(`data-options="([^"]*)"`)
 
 // withPasskey sends the page's form with what the device answers to the page's options.
 func (c *Customer) withPasskey(page *Page, answer func(options string) (string, error)) (*Page, error) {
-	options := passkeyOptions.FindSubmatch(page.Body)
-	for i := range page.Forms {
-		f := &page.Forms[i]
+	f, err := page.SignedBy(answer)
+	if err != nil {
+		return nil, err
+	}
+	return c.Submit(page, f)
+}
+
+// SignedBy returns the page's form for a passkey, filled in with what a device answers to the page's options.
+func (p *Page) SignedBy(answer func(options string) (string, error)) (*Form, error) {
+	options := passkeyOptions.FindSubmatch(p.Body)
+	for i := range p.Forms {
+		f := &p.Forms[i]
 		if at := slices.IndexFunc(f.Fields, func(k Field) bool { return k.Name == "credential" }); at >= 0 && options != nil {
 			var err error
 			if f.Fields[at].Value, err = answer(html.UnescapeString(string(options[1]))); err != nil {
 				return nil, fmt.Errorf("flow: passkey: %w", err)
 			}
-			return c.Submit(page, f)
+			return f, nil
 		}
 	}
-	return nil, fmt.Errorf("%w: %s asks for no passkey", ErrLost, pathOf(page.URL))
+	return nil, fmt.Errorf("%w: %s asks for no passkey", ErrLost, pathOf(p.URL))
 }
 
 // prove answers the page that asks for a second factor.

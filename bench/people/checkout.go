@@ -67,7 +67,12 @@ func (w Browser) do(cookie *string) (*load.Response, *load.Verdict) {
 
 // Open loads a page and expects status 200.
 func (w Browser) Open(path string, cookie *string) (*load.Response, *load.Verdict) {
-	w.Client.Scratch = w.Maker.Page(w.Client.Scratch[:0], path, *cookie)
+	return w.openOn("", path, cookie)
+}
+
+// openOn is Open in a browser with this value of PasskeyCookie.
+func (w Browser) openOn(device, path string, cookie *string) (*load.Response, *load.Verdict) {
+	w.Client.Scratch = w.Maker.page(w.Client.Scratch[:0], path, &cookies{session: *cookie, passkey: device})
 	r, v := w.do(cookie)
 	switch {
 	case v != nil:
@@ -81,7 +86,12 @@ func (w Browser) Open(path string, cookie *string) (*load.Response, *load.Verdic
 
 // Send sends a form and expects a redirect to the given step. It returns the step's path.
 func (w Browser) Send(path string, cookie *string, expected string, fields ...string) (string, *load.Verdict) {
-	w.Client.Scratch = w.Maker.Form(w.Client.Scratch[:0], path, *cookie, fields...)
+	return w.sendOn("", path, cookie, expected, fields...)
+}
+
+// sendOn is Send in a browser with this value of PasskeyCookie.
+func (w Browser) sendOn(device, path string, cookie *string, expected string, fields ...string) (string, *load.Verdict) {
+	w.Client.Scratch = w.Maker.form(w.Client.Scratch[:0], path, &cookies{session: *cookie, passkey: device}, fields)
 	r, v := w.do(cookie)
 	if v != nil {
 		return "", v

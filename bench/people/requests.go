@@ -11,6 +11,9 @@ import (
 // recognises a customer's browser.
 const deviceSuffix = "-device"
 
+// PasskeyCookie is the name of the cookie by which a bank without TLS recognises a browser in which a passkey was used.
+const PasskeyCookie = SessionCookie + "-passkey"
+
 // passCookie is the name of the cookie with a customer's pass or ticket for the waiting line.
 const passCookie = "netbank-pass"
 
@@ -160,7 +163,7 @@ func (m *Maker) browser(b []byte, c *cookies) []byte {
 	b = append(b, "\r\nUser-Agent: Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/142.0.0.0 Safari/537.36\r\n"+
 		"Accept: text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8\r\nAccept-Language: zh-CN,zh;q=0.9,en;q=0.8\r\n"...)
 	before := "Cookie: "
-	for _, k := range [...]struct{ name, suffix, value string }{{m.Cookie, "", c.session}, {m.Cookie, deviceSuffix, c.device}, {passCookie, "", c.pass}} {
+	for _, k := range [...]struct{ name, suffix, value string }{{m.Cookie, "", c.session}, {m.Cookie, deviceSuffix, c.device}, {passCookie, "", c.pass}, {PasskeyCookie, "", c.passkey}} {
 		if k.value == "" {
 			continue
 		}

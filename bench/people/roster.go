@@ -22,7 +22,7 @@ type member struct {
 }
 
 // cookies are a browser's cookies for a bank.
-type cookies struct{ session, device, pass string }
+type cookies struct{ session, device, pass, passkey string }
 
 // roster has the customers that a process may use. The flow's number alone determines whose turn it is, so the same
 // seed always sends the same people with the same orders. Only customers who are not free are passed over.

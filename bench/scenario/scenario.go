@@ -30,7 +30,7 @@ type Scenario struct {
 
 // Scenarios returns all scenarios in the recommended reading order.
 func Scenarios() []*Scenario {
-	return []*Scenario{singleScenario(), throughputConfirm(), throughputExpress(), wholeDay(), statusFlood(), signInStorm(), busyMachine(), overload(), coreWeather(), singlesDay2010(), waitingRoom(), soak(), replicated(), pageViews(), failover(), rolling(), scaleOut(), campaign(), generatorScenario()}
+	return []*Scenario{singleScenario(), throughputConfirm(), oneTouch(), throughputExpress(), wholeDay(), statusFlood(), signInStorm(), busyMachine(), overload(), coreWeather(), singlesDay2010(), waitingRoom(), soak(), replicated(), pageViews(), failover(), rolling(), scaleOut(), campaign(), generatorScenario()}
 }
 
 // Find returns the scenario with a name.
@@ -66,6 +66,7 @@ type Bank struct {
 	Balancer      string   // in front of a cluster's nodes: own or haproxy
 	Front         []string // command of a process between customers and a bank of one process; empty: none
 	Afar          bool     // provide Target.Afar
+	Passkeys      bool     // customers reach the bank under a host name, which passkeys need
 	Mandates      bool     // provide Target.Gateway
 	Hello         bool     // provide Target.Hello and Target.HelloTLS even for a bank with several nodes
 	Tiers         bool     // a fifth of the customers have the professional edition; otherwise all have the mass edition

@@ -336,7 +336,7 @@ func (r *Room) carried(l Load, signIns float64) float64 {
 	}
 	rate *= min(max(1+roomFeedback*(1-(committed+rate*now)/max(free, WeightMin)), 0), more)
 	r.signIns = rate > signIns
-	r.passkeys.spare = max(passkeyUse*min(rate, free/max(whole, WeightMin))-signIns, 0)
+	r.passkeys.spare = max(min(rate, free/max(whole, WeightMin))-signIns, 0)
 	// Customers who have just come in confirm later. So few customers inside are no reason to let in twice as many as
 	// can be carried.
 	if !r.closed {

@@ -5,16 +5,14 @@ import "math"
 const (
 	// passkeySmooth is the time, in seconds, over which the rate of flows without a password is averaged.
 	passkeySmooth = 2.0
-	// passkeyUse is the part of the core's capacity up to which flows come in early. The rest keeps them from slowing the line.
-	passkeyUse = 0.9
 	// passkeyBurst is how many seconds' worth of spare capacity is saved up.
 	passkeyBurst = 0.5
 )
 
 // passkeyFlows accounts for customers who sign in by passkey. They cost the core as much as others, and the checking of
 // passwords nothing. So they do not count against that. And while a line waits for it, what the core can carry beyond
-// the line's pace is of no use to anybody with a password: they may take it without a turn, and nobody's turn comes
-// later. Once the core is the limit, there is no such capacity, and everybody stands in the same line.
+// the line's pace is of no use to anybody with a password: they may take that much without a turn. Those for whom it
+// is not enough stand in the same line as everybody else.
 type passkeyFlows struct {
 	all    eventRate // flows that turned out to need no password
 	called eventRate // those of them that had taken a turn in the line

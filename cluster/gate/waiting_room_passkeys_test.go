@@ -80,5 +80,5 @@ func TestFairLine_PasskeysUseWhatPasswordsLeaveOfTheCore(t *testing.T) {
 	f(100, 0, 19, 0)
 	f(10, 120, 9.9, 119)  // nobody has to wait
 	f(100, 120, 19, 119)  // only passwords wait, and no longer than without passkeys
-	f(100, 1000, 19, 150) // the core is the limit, too
+	f(100, 1000, 15, 150) // the core is the limit, too
 }

@@ -16,7 +16,8 @@ const ChallengeFor = 10 * minute
 //
 // Many authenticators keep no counter, so the time of the challenge makes an assertion valid only once. A challenge must
 // be newer than the customer's last sign-in and sign-out, and than the last challenge that was used, which a node whose
-// clock is ahead may have dated later than its sign-in.
+// clock is ahead may have dated later than its sign-in. A challenge that names the newest session is void after the next
+// sign-in, whatever the clocks say.
 func (m *Machine) signInByPasskey(c *command.SignInByPasskey, out *Result) {
 	issued, pays := Millis(c.GetIssuedMs()), len(c.GetSubject()) > 0
 	if !m.validCredential(c.GetCredential()) || len(c.Checked) != sha256.Size || pays && len(c.Subject) != len(PaymentID{}) {
@@ -33,7 +34,8 @@ func (m *Machine) signInByPasskey(c *command.SignInByPasskey, out *Result) {
 	switch {
 	case k == nil || !k.hasKey(c.Checked):
 		out.Verdict = FactorRefused
-	case issued < max(r.signedIn, f.challengesFrom) || issued <= m.now-ChallengeFor || issued > m.now+m.limits.ClockSlack:
+	case issued < max(r.signedIn, f.challengesFrom) || issued <= m.now-ChallengeFor || issued > m.now+m.limits.ClockSlack,
+		c.AfterEpoch != 0 && r.epoch > Epoch(c.AfterEpoch):
 		out.Verdict = FactorUsed
 	case !counterAdvanced(k.SignCount, c.SignCount):
 		out.Verdict = FactorRefused

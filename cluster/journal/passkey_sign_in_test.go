@@ -76,6 +76,10 @@ func TestSignInByPasskey_ChecksEveryField(t *testing.T) {
 	})
 	f(FactorUsed, func(b *bank, _ *command.SignInByPasskey) { b.now += ChallengeFor })
 	f(FactorUsed, func(_ *bank, c *command.SignInByPasskey) { c.IssuedMs += int64(2 * minute) })
+	f(FactorUsed, func(b *bank, c *command.SignInByPasskey) {
+		c.AfterEpoch = 1
+		b.must(Done, &command.SignIn{Customer: 1})
+	})
 	f(Locked, func(b *bank, _ *command.SignInByPasskey) { b.must(Done, blocking(1, true)) })
 	f(Locked, attempts(command.Factor_FACTOR_TOTP))
 	f(Done, attempts(command.Factor_FACTOR_PASSWORD))

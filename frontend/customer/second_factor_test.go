@@ -539,7 +539,7 @@ func TestDynamicLinking_AChangedPayeeOrAmountVoidsTheAssertion_OnThePages(t *tes
 	f(func(c *command.CreatePayment) { c.CreditorAccount = "DE02120300000000202051" })
 	f(func(*command.CreatePayment) {}) // the same details, but another payment
 	// The same payment, but from another account.
-	confirm := v.open(link)
+	confirm := v.toConfirm(link)
 	_, fields := confirm.form(t, "confirm")
 	value := regexp.MustCompile(`value="(1-[0-9a-f]{8})"`).FindStringSubmatch(confirm.body)[1]
 	if fields.Get("account") == value {

@@ -5524,9 +5524,11 @@ type SignInByPasskey struct {
 	IssuedMs   int64                  `protobuf:"varint,5,opt,name=issued_ms,json=issuedMs,proto3" json:"issued_ms,omitempty"`    // when the challenge was made
 	// The payment that the same assertion is about to confirm, and the process at which that confirmation may wait, as in
 	// Attempt. Empty if the assertion only signs in.
-	Subject       []byte `protobuf:"bytes,6,opt,name=subject,proto3" json:"subject,omitempty"`
-	Node          uint32 `protobuf:"varint,7,opt,name=node,proto3" json:"node,omitempty"`
-	Incarnation   uint64 `protobuf:"varint,8,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
+	Subject     []byte `protobuf:"bytes,6,opt,name=subject,proto3" json:"subject,omitempty"`
+	Node        uint32 `protobuf:"varint,7,opt,name=node,proto3" json:"node,omitempty"`
+	Incarnation uint64 `protobuf:"varint,8,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
+	// The customer's newest session when the challenge was made, if that was known; otherwise 0. No later one may have begun.
+	AfterEpoch    uint64 `protobuf:"varint,9,opt,name=after_epoch,json=afterEpoch,proto3" json:"after_epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5613,6 +5615,13 @@ func (x *SignInByPasskey) GetNode() uint32 {
 func (x *SignInByPasskey) GetIncarnation() uint64 {
 	if x != nil {
 		return x.Incarnation
+	}
+	return 0
+}
+
+func (x *SignInByPasskey) GetAfterEpoch() uint64 {
+	if x != nil {
+		return x.AfterEpoch
 	}
 	return 0
 }
@@ -8518,7 +8527,7 @@ const file_journal_proto_rawDesc = "" +
 	"public_key\x18\x06 \x01(\fR\tpublicKey\x12\x1d\n" +
 	"\n" +
 	"sign_count\x18\a \x01(\rR\tsignCount\x12\x12\n" +
-	"\x04name\x18\b \x01(\tR\x04name\"\xf3\x01\n" +
+	"\x04name\x18\b \x01(\tR\x04name\"\x94\x02\n" +
 	"\x0fSignInByPasskey\x12\x1a\n" +
 	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12\x1e\n" +
 	"\n" +
@@ -8530,7 +8539,9 @@ const file_journal_proto_rawDesc = "" +
 	"\tissued_ms\x18\x05 \x01(\x03R\bissuedMs\x12\x18\n" +
 	"\asubject\x18\x06 \x01(\fR\asubject\x12\x12\n" +
 	"\x04node\x18\a \x01(\rR\x04node\x12 \n" +
-	"\vincarnation\x18\b \x01(\x04R\vincarnation\"\xb6\x01\n" +
+	"\vincarnation\x18\b \x01(\x04R\vincarnation\x12\x1f\n" +
+	"\vafter_epoch\x18\t \x01(\x04R\n" +
+	"afterEpoch\"\xb6\x01\n" +
 	"\vDropPasskey\x12\x1a\n" +
 	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12#\n" +
 	"\rsession_epoch\x18\x02 \x01(\x04R\fsessionEpoch\x12\x18\n" +

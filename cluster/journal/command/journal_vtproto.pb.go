@@ -4886,6 +4886,11 @@ func (m *SignInByPasskey) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.AfterEpoch != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.AfterEpoch))
+		i--
+		dAtA[i] = 0x48
+	}
 	if m.Incarnation != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Incarnation))
 		i--
@@ -9367,6 +9372,9 @@ func (m *SignInByPasskey) SizeVT() (n int) {
 	}
 	if m.Incarnation != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Incarnation))
+	}
+	if m.AfterEpoch != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.AfterEpoch))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -22104,6 +22112,25 @@ func (m *SignInByPasskey) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.Incarnation |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 9:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field AfterEpoch", wireType)
+			}
+			m.AfterEpoch = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.AfterEpoch |= uint64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}

@@ -166,6 +166,9 @@ func (r *rig) bank(dir string, b scenario.Bank) (*lab.Dev, error) {
 		Balancer: cmp.Or(b.Balancer, "own"), WorkersFirst: b.WorkersFirst, WorkerSignIns: b.WorkerSignIns, TOTPMax: lab.TOTPMaxForLoads, Tiers: b.Tiers,
 		ScaleAuto: b.ScaleAuto, CampaignLead: b.CampaignLead, NoCache: b.NoCache,
 	}
+	if b.Passkeys {
+		d.CustomerAddr = fmt.Sprint("localhost:", reserved.First)
+	}
 	if b.AdmissionOff {
 		d.Admission = "off"
 	}

@@ -47,6 +47,7 @@ type load struct {
 	// twice are people who sign in a second time while they confirm. They run no other errands, which would not know
 	// which of their codes are used up.
 	twice   chan *person
+	owners  chan *person // people who pay by passkey; they are few, so that each does so many times
 	errands sync.WaitGroup
 	session atomic.Int64
 	clients atomic.Int64
@@ -55,6 +56,7 @@ type load struct {
 	begun, turnedAway, settled, unknown atomic.Int64
 	replaced                            atomic.Int64 // sessions ended by a second sign-in
 	linked                              atomic.Int64
+	touched, withheld                   atomic.Int64 // payments settled by passkey; assertions sent although the customer signed in elsewhere
 	revoked                             [revokers]atomic.Int64
 	inboxes                             *lab.Inboxes
 
@@ -75,10 +77,11 @@ type door struct {
 
 // person is a customer with a browser at one of the nodes.
 type person struct {
-	who     demo.Identity
-	home    int
-	browser *flow.Customer
-	codes   *flow.Authenticator // of one who signs in twice
+	who      demo.Identity
+	home     int
+	browser  *flow.Customer
+	codes    *flow.Authenticator // of one who signs in twice
+	enrolled bool                // the bank has said that the passkey was added
 }
 
 func newLoad(r *rig, h *History, seed uint64) (*load, error) {
@@ -100,7 +103,7 @@ func newLoad(r *rig, h *History, seed uint64) (*load, error) {
 		return nil, err
 	}
 	all := r.nodes[0].demo.Customers
-	l.people, l.twice = make(chan *person, len(all)), make(chan *person, len(all))
+	l.people, l.twice, l.owners = make(chan *person, len(all)), make(chan *person, len(all)), make(chan *person, ownersMax)
 	for i, who := range all {
 		home := i % len(l.doors)
 		browser, err := l.doors[home].site.NewCustomer(who)
@@ -109,6 +112,10 @@ func newLoad(r *rig, h *History, seed uint64) (*load, error) {
 		}
 		browser.Inbox = l.inboxes.Texts
 		p := &person{who: who, home: home, browser: browser}
+		if i < ownersMax {
+			l.owners <- p
+			continue
+		}
 		if i%6 != 0 {
 			l.people <- p
 			continue
@@ -168,8 +175,12 @@ func (l *load) errand(ctx context.Context, number int64) {
 		e.signInTwice()
 	case kind < 45:
 		e.useMandate()
+	case kind < 50:
+		e.withholdAssertion()
+	case kind < 65:
+		e.buy(l.owners, kind < 55)
 	default:
-		e.buy(kind < 66)
+		e.buy(l.people, kind < 78)
 	}
 }
 
@@ -258,17 +269,20 @@ func (e *errand) at(door int) string {
 }
 
 // buy creates a payment and pays. Some payments are then refunded.
-func (e *errand) buy(twice bool) {
+func (e *errand) buy(among chan *person, twice bool) {
 	if !e.create() {
 		return
 	}
 	var p *person
 	select {
-	case p = <-e.load.people:
+	case p = <-among:
 	default:
 		return // all of them are busy
 	}
-	defer func() { e.load.people <- p }()
+	defer func() { among <- p }()
+	if among == e.load.owners {
+		e.enrol(p)
+	}
 	if !pause(e.ctx, p.browser.CodeWait(time.Now())) {
 		return
 	}
@@ -287,7 +301,9 @@ func (e *errand) buy(twice bool) {
 			o.Return, again = Never, true
 		case told == flow.ToldSettled:
 			o.Status = Settled
-			e.load.settled.Add(1)
+			if e.load.settled.Add(1); p.enrolled {
+				e.load.touched.Add(1)
+			}
 		case told == flow.ToldRejected, told == flow.ToldExpired:
 			o.Status = Rejected
 		case told == flow.ToldCancelled:

@@ -152,6 +152,9 @@ func (n *node) reachedBy(d *lab.Dev) (err error) {
 	n.clock = filepath.Join(d.DataDir, n.name+".clock")
 	n.ready = n.demo.Operator.URL + "/readyz"
 	args := d.BankArgs()
+	// Passkeys need a host name.
+	n.demo.Customer.URL = strings.Replace(n.demo.Customer.URL, "127.0.0.1", "localhost", 1)
+	args[slices.Index(args, "--customer-url")+1] = n.demo.Customer.URL
 	// The demo phone would hold every customer in the node's memory.
 	if i := slices.Index(args, "--demo-file"); i >= 0 {
 		args = slices.Delete(args, i, i+2)

@@ -221,6 +221,7 @@ func (c *Command) settle(ctx context.Context, r *rig, l *load, h *heard) error {
 	say("half of the customers had paid after: %s", paces(l.history.Operations(), len(r.nodes)))
 	say("load: %d customers, %d turned away, %d told that they have paid; %d operations without a certain answer; %d sessions ended by a second sign-in while their customer was confirming",
 		l.begun.Load(), l.turnedAway.Load(), l.settled.Load(), l.unknown.Load(), l.replaced.Load())
+	say("passkeys: %d payments settled; %d assertions were sent although the customer signed in elsewhere", l.touched.Load(), l.withheld.Load())
 	say("mandates: %d linked; revoked were %d by the partner, %d by an operator and %d by the customer; %d calls for %d debits and refunds",
 		l.linked.Load(), l.revoked[byPartner].Load(), l.revoked[byOperator].Load(), l.revoked[byCustomer].Load(), len(l.requests), len(l.transfers))
 	found = append(append(found, l.unexpected...), untoldMandates(l.history.Operations(), h))

@@ -31,6 +31,19 @@ func (e *errand) signInTwice() {
 	if err != nil {
 		return
 	}
+	e.confirmWhileReplaced(p, session, func() bool {
+		code, _, ok := p.codes.Next(time.Now())
+		if ok {
+			fill(form, "one-time-code", code)
+			_, _ = p.browser.Submit(page, form)
+		}
+		return ok
+	})
+}
+
+// confirmWhileReplaced sends a confirmation that belongs to a session, while or after the customer signs in elsewhere. send
+// reports whether it has sent it.
+func (e *errand) confirmWhileReplaced(p *person, session int, send func() bool) {
 	elsewhere := e.door()
 	end := func() {
 		o := e.begin(SignOut, elsewhere)
@@ -52,9 +65,7 @@ func (e *errand) signInTwice() {
 	}
 	o := e.begin(Confirm, p.home)
 	o.Session, o.Return = session, Never // what it is told, any session may be told
-	if code, _, ok := p.codes.Next(time.Now()); ok {
-		fill(form, "one-time-code", code)
-		_, _ = p.browser.Submit(page, form)
+	if send() {
 		e.load.note(o)
 	}
 	both.Wait()
