@@ -178,6 +178,7 @@ func (i *inspector) walk() {
 	i.click("form.inline button")
 	i.sees(".state.good")
 	i.look("signed-out")
+	i.knownDevice()
 	i.mandates()
 	i.who = lab.somebody()
 	_, next := lab.simplePay(t)

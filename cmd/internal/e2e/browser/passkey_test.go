@@ -380,3 +380,14 @@ func (i *inspector) factors() {
 	i.run(chromedp.Navigate(i.host() + "/factors"))
 	i.sees("h1")
 }
+
+// knownDevice looks at the pages of a browser that knows a customer who is signed out, and makes it forget.
+func (i *inspector) knownDevice() {
+	i.t.Helper()
+	_, link := i.lab.pay(i.t, "CNY", dear, "Demo Shop 示例商店", "Lamps", 15*time.Minute)
+	i.at("one-touch-signed-out", link)
+	i.at("sign-in-known", link+"&way=password")
+	i.click(".forget button")
+	i.sees("#password")
+	i.until("the browser forgets", func() bool { return i.glance(`String(document.querySelector(".forget"))`) == "null" })
+}
