@@ -57,7 +57,7 @@ func (s *Secured) Read(b []byte) (int, error) {
 	if s.failed {
 		return 0, io.EOF
 	}
-	return s.accepted().ahead.read(s.Conn, b)
+	return s.accepted().readRequest(s.Conn, b)
 }
 
 // peerLeft reports whether a handshake failed only because one side has closed the connection or waits no longer.

@@ -15,6 +15,9 @@ const (
 	idleBufferMax = 8 << 10
 	// readAheadBytes is the buffer that a connection keeps instead. Most requests fit into it.
 	readAheadBytes = 2 << 10
+	// unfinishedMax is how many connections may hold a shared buffer while they wait for the rest of a request. Another one
+	// replaces one of them.
+	unfinishedMax = 4_096
 	// lingerTime is how long the rest of a request that is too large is read and dropped.
 	lingerTime = 2 * time.Second
 	// lingerBytes is how much of it is dropped at most.
@@ -69,7 +72,20 @@ func (c *conn) Read(b []byte) (int, error) {
 	if c.secured {
 		return c.Conn.Read(b)
 	}
-	return c.ahead.read(c.Conn, b)
+	return c.readRequest(c.Conn, b)
+}
+
+// readRequest reads for the server, from the layer that has the plain text.
+func (c *conn) readRequest(from io.Reader, b []byte) (int, error) {
+	if a, l := &c.ahead, c.listener; a.begun && a.taken == len(a.start) {
+		c.unfinished.Store(true)
+		defer c.unfinished.Store(false)
+		defer l.unfinished.Add(-1)
+		if l.unfinished.Add(1) > l.unfinishedMax && l.evictIdle(true) {
+			l.shed.Add(1)
+		}
+	}
+	return c.ahead.read(from, b)
 }
 
 // linger lets the client finish sending. A socket that is closed with unread bytes is reset, and the client then shows an error

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+	"time"
 
 	"github.com/valyala/fasthttp"
 )
@@ -126,4 +127,24 @@ func FuzzReadAhead(f *testing.F) {
 		a.restore(&r)
 		r.URI()
 	})
+}
+
+func TestEverythingIsBounded_UnfinishedRequestsReplaceEachOtherAndNoIdleConnection(t *testing.T) {
+	limits := Limits{HeaderBytes: 36 << 10, ReadTimeout: time.Hour, IdleTimeout: time.Hour, ConnectionAge: time.Hour}
+	ln, err := Listen("127.0.0.1:0", limits, quiet())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ln.Close()
+	ln.unfinishedMax = 3
+	go NewServer("test", func(*fasthttp.RequestCtx) {}, nil, limits, quiet()).Serve(ln)
+	idle := dial(t, ln.Addr().String())
+	idle.ask()
+	for n := range int64(9) {
+		io.WriteString(dial(t, ln.Addr().String()), []string{"G", "GET / HTTP/1.1\r\nA: ", "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\n\r\na"}[n%3])
+		await(t, "the connection", func() bool { return ln.unfinished.Load() == min(n+1, 3) && ln.Shed() == uint64(max(n-2, 0)) })
+	}
+	if idle.ask() {
+		t.Error("the answer closes the connection")
+	}
 }

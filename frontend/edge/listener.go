@@ -44,27 +44,29 @@ func Listen(addr string, limits Limits, logger *slog.Logger) (*Listener, error) 
 // balancers tell it the addresses of their clients.
 type Listener struct {
 	net.Listener
-	logger      *slog.Logger
-	max         int64
-	readTimeout time.Duration // of a request; a connection with a later deadline is idle
-	proxies     Proxies
-	anonymous   bool // balancers need not tell who their clients are
-	untrusted   untrustedProxy
-	ready       func() bool // nil: /readyz is the handler's business
-	readsAhead  bool
-	node        uint32
-	config      *tls.Config // nil: plain HTTP, or TLS that a wrapper of this listener adds
-	busiest     int64       // requests that can be handled at once
-	open        atomic.Int64
-	handling    atomic.Int64 // connections whose request is being handled
-	shed        atomic.Uint64
-	unannounced atomic.Uint64
-	warned      seldom.Line // of an unannounced connection
-	complained  seldom.Line // of a failed handshake
-	draining    atomic.Bool
-	handshakes  *places.Places // one is taken by each handshake that is being computed
-	closed      chan struct{}
-	once        sync.Once
+	logger        *slog.Logger
+	max           int64
+	readTimeout   time.Duration // of a request; a connection with a later deadline is idle
+	proxies       Proxies
+	anonymous     bool // balancers need not tell who their clients are
+	untrusted     untrustedProxy
+	ready         func() bool // nil: /readyz is the handler's business
+	readsAhead    bool
+	node          uint32
+	config        *tls.Config // nil: plain HTTP, or TLS that a wrapper of this listener adds
+	busiest       int64       // requests that can be handled at once
+	open          atomic.Int64
+	handling      atomic.Int64 // connections whose request is being handled
+	unfinished    atomic.Int64 // connections that hold a shared buffer and wait for the rest of a request
+	unfinishedMax int64
+	shed          atomic.Uint64
+	unannounced   atomic.Uint64
+	warned        seldom.Line // of an unannounced connection
+	complained    seldom.Line // of a failed handshake
+	draining      atomic.Bool
+	handshakes    *places.Places // one is taken by each handshake that is being computed
+	closed        chan struct{}
+	once          sync.Once
 
 	lock       sync.Mutex
 	conns      map[*conn]struct{} // the open connections
@@ -76,7 +78,7 @@ func NewListener(ln net.Listener, limits Limits, logger *slog.Logger) *Listener 
 	limits = limits.withDefaults()
 	return &Listener{
 		Listener: ln, logger: logger, max: int64(limits.Connections), busiest: int64(min(limits.Connections, limits.RequestsInFlight)), readTimeout: limits.ReadTimeout,
-		readsAhead: limits.sharesBuffers(),
+		readsAhead: limits.sharesBuffers(), unfinishedMax: unfinishedMax,
 		handshakes: places.New(runtime.GOMAXPROCS(0)), closed: make(chan struct{}), conns: make(map[*conn]struct{}),
 	}
 }
@@ -131,7 +133,7 @@ func (l *Listener) accept() (net.Conn, error) {
 		backoff = acceptBackoffMin
 		if l.open.Add(1) > l.max {
 			l.shed.Add(1)
-			if !l.evictIdle() {
+			if !l.evictIdle(false) {
 				l.open.Add(-1)
 				c.Close()
 				continue
@@ -162,10 +164,11 @@ func (l *Listener) adopt(c net.Conn) *conn {
 // evictIdle closes a connection that waits for its client, and reports false if it finds none. No address has a limit of
 // its own, because thousands of customers can share a carrier's or a balancer's. But if most of a sample comes from one
 // network, one of these connections is closed: a client that connects thousands of times a second replaces only itself.
-// Otherwise it may be any. In both cases it is the one that has waited for longest.
-func (l *Listener) evictIdle() bool {
+// Otherwise it may be any. In both cases it is the one that has waited for longest. With unfinished, only those
+// count that wait for the rest of a request.
+func (l *Listener) evictIdle(unfinished bool) bool {
 	for {
-		sample := l.sampleIdle()
+		sample := l.sampleIdle(unfinished)
 		if len(sample) == 0 {
 			return false
 		}
@@ -189,11 +192,14 @@ type idleConn struct {
 }
 
 // sampleIdle returns those that wait for their clients among a few connections that the map happens to return first.
-func (l *Listener) sampleIdle() (sample []idleConn) {
+func (l *Listener) sampleIdle(unfinished bool) (sample []idleConn) {
 	seen := 0
 	l.lock.Lock()
 	defer l.lock.Unlock()
 	for c := range l.conns {
+		if unfinished && !c.unfinished.Load() {
+			continue
+		}
 		if at := c.since.Load(); at > 0 {
 			sample = append(sample, idleConn{c, at})
 		}
@@ -216,17 +222,18 @@ func passes(err error) bool {
 // conn is a connection that counts as open until it is closed for the first time.
 type conn struct {
 	net.Conn
-	raw      inspectedConn // under the PROXY protocol
-	listener *Listener
-	from     netip.Prefix // an address, or with IPv6 the network that each customer has (RFC 6177)
-	until    atomic.Int64 // the read deadline that the server has set, in nanoseconds since 1970
-	since    atomic.Int64 // when it began to wait for its client, in nanoseconds since 1970; or handled, or replaced
-	opened   time.Time
-	ahead    readAhead
-	secured  bool        // TLS is above it
-	unread   atomic.Bool // the client may still be sending a request that has been refused
-	once     sync.Once
-	closed   chan struct{}
+	raw        inspectedConn // under the PROXY protocol
+	listener   *Listener
+	from       netip.Prefix // an address, or with IPv6 the network that each customer has (RFC 6177)
+	until      atomic.Int64 // the read deadline that the server has set, in nanoseconds since 1970
+	since      atomic.Int64 // when it began to wait for its client, in nanoseconds since 1970; or handled, or replaced
+	opened     time.Time
+	ahead      readAhead
+	secured    bool        // TLS is above it
+	unfinished atomic.Bool // it counts in the listener's unfinished
+	unread     atomic.Bool // the client may still be sending a request that has been refused
+	once       sync.Once
+	closed     chan struct{}
 }
 
 // Values of conn.since that are no times.
