@@ -40,6 +40,7 @@ func (w *writer) haproxy() {
 	check := w.issue(w.operators, "haproxy")
 	w.write(in("check.pem"), secret, slices.Concat(check.Cert, check.Key))
 	w.write(in(operatorsCA+".pem"), public, w.operators.Cert)
+	w.write(in("431.http"), public, haproxy.TooLarge)
 	w.write(in("502.http"), public, haproxy.Broken)
 	w.write(in("503.http"), public, haproxy.Refusal)
 	if p.TLS() {
