@@ -91,6 +91,21 @@ func (p *Phones) deliver(body []byte) {
 	}
 }
 
+// Inbox returns a function that lists the next code that is sent to a number once it has come, as a flow.Inbox does, and one
+// that stops watching.
+func (p *Phones) Inbox(number string) (texts func(string) ([]string, error), stop func()) {
+	next, stop := p.watch(number)
+	var got []string
+	return func(string) ([]string, error) {
+		select {
+		case code := <-next:
+			got = append(got, code)
+		default:
+		}
+		return got, nil
+	}, stop
+}
+
 // watch returns a channel for the next code that is sent to a number, and a function that stops watching.
 func (p *Phones) watch(number string) (code <-chan string, stop func()) {
 	next := make(chan string, 1)

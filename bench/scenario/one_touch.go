@@ -18,8 +18,8 @@ const (
 	// devicesEach is how many customers with a passkey take turns at each connection. A customer may sign in twenty times
 	// a second.
 	devicesEach = 8
-	// enrolAtOnce is how many of them enrol at a time.
-	enrolAtOnce = 8
+	// enrolAtOnce is how many of them enrol at a time: so few that not even a busy machine refuses their sign-ins.
+	enrolAtOnce = 2
 	// passwordsAtOnce is how many customers pay by password at a time: enough to keep every hash worker busy, and too few
 	// to be refused.
 	passwordsAtOnce = 16
@@ -52,8 +52,13 @@ func (b *bench) oneTouch(ctx context.Context) (err error) {
 	if owners == 0 {
 		return fmt.Errorf("%d customers are too few for %d connections; create at least twice as many with --customers", len(all), b.Connections)
 	}
+	phones, err := people.NewPhones(b.target.Gateway)
+	if err != nil {
+		return err
+	}
+	defer phones.Close()
 	b.Do(fmt.Sprintf("%d customers add a passkey", owners))
-	devices, err := b.enrol(ctx, owners)
+	devices, err := b.enrol(ctx, phones, owners)
 	if err != nil {
 		return err
 	}
@@ -94,7 +99,7 @@ func (b *bench) oneTouch(ctx context.Context) (err error) {
 }
 
 // enrol has the first n customers add a passkey on the bank's pages. Like most, their authenticators keep no counter.
-func (b *bench) enrol(ctx context.Context, n int) ([]people.Device, error) {
+func (b *bench) enrol(ctx context.Context, phones *people.Phones, n int) ([]people.Device, error) {
 	d := b.target.Demo
 	site, err := flow.NewSite(d, flow.Options{})
 	if err != nil {
@@ -110,6 +115,9 @@ func (b *bench) enrol(ctx context.Context, n int) ([]people.Device, error) {
 			if err != nil {
 				return err
 			}
+			inbox, stop := phones.Inbox(d.Customers[i].Phone)
+			defer stop()
+			customer.Inbox = inbox
 			key := passkeytest.New(d.Customer.URL)
 			key.Counts = false
 			err = customer.AddPasskey(key)

@@ -66,7 +66,7 @@ type Bank struct {
 	Balancer      string   // in front of a cluster's nodes: own or haproxy
 	Front         []string // command of a process between customers and a bank of one process; empty: none
 	Afar          bool     // provide Target.Afar
-	Passkeys      bool     // customers reach the bank under a host name, which passkeys need
+	Passkeys      bool     // customers reach the bank under a host name, which passkeys need; provide Target.Gateway
 	Mandates      bool     // provide Target.Gateway
 	Hello         bool     // provide Target.Hello and Target.HelloTLS even for a bank with several nodes
 	Tiers         bool     // a fifth of the customers have the professional edition; otherwise all have the mass edition

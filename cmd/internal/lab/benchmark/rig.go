@@ -178,7 +178,7 @@ func (r *rig) bank(dir string, b scenario.Bank) (*lab.Dev, error) {
 	if len(b.Front) > 0 || b.Proxy.Peer != "" {
 		d.BehindAddr = addrs[8]
 	}
-	if b.Mandates {
+	if b.Mandates || b.Passkeys {
 		d.Gateway = "http://" + addrs[9] + "/messages"
 	}
 	if err := d.Prepare(); err != nil {
