@@ -61,7 +61,7 @@ func TestAWorkerGetsEveryFlagOfItsNodeButThoseThatMakeItThisNode(t *testing.T) {
 	want.CustomerAddr, want.PartnerAddr, want.OperatorAddr = "localhost:7230", "127.0.0.1:7231", "[::1]:7232"
 	want.DataDir, want.Role, want.JoinTokenFile = "", "worker", "/a/token"
 	want.PeerAddr, want.PeerAdvertise, want.OperatorAdvertise, want.BootstrapExpect, want.Join, want.AcceptClock = "", "", "", 0, nil, false
-	want.Scaling, want.Again = got.Scaling, nil
+	want.Scaling, want.Again, want.MetricsAddr = got.Scaling, nil, ""
 	if got.Scaling.Scale != "" || !reflect.DeepEqual(got, want) {
 		t.Errorf("the worker gets\n%+v\nwant\n%+v", got, want)
 	}
