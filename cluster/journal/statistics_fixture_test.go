@@ -68,16 +68,7 @@ func TestRecordedJournalAndSnapshotOfVersion16(t *testing.T) {
 	if *record {
 		recordStatistics(t)
 	}
-	m := replayed(t, fixtureStatistics)
-	snapshot, err := os.Open(snapshotStatistics)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer snapshot.Close()
-	again := New(m.store, DefaultLimits())
-	if _, err := again.ReadFrom(snapshot); err != nil || again.Digest() != m.Digest() {
-		t.Fatalf("the recorded snapshot gives another state: %v", err)
-	}
+	again := replayedAndRestored(t, fixtureStatistics, snapshotStatistics)
 	s, total := again.Schedule(), again.Statistics().Total()
 	if sum := total.Sum(); sum.Created != 3 || sum.Of(GroupSettled) != 1 || sum.Refusals() != 1 {
 		t.Errorf("the recorded totals are %+v", sum)
