@@ -57,7 +57,7 @@ type leader struct {
 	expiring        bool
 	pruned          gate.Time // last check of what is past its retention
 	pruning         bool
-	sincePrune      int // commands committed since the last Prune was queued
+	sincePrune      int    // commands committed since the last Prune was queued
 	countingIn      uint64 // the last term in which it was made sure that the journal counts payments
 	limit           storedLimit
 	expiringTargets bool

@@ -42,7 +42,9 @@ func TestBrand_IsOnThePagesAndInTheMessages(t *testing.T) {
 		handler(&ctx)
 		return ctx.Response.String()
 	}
-	in := func(locale web.Locale) *request { return &request{locale: locale, session: &session.Session{Profile: new(session.Profile)}} }
+	in := func(locale web.Locale) *request {
+		return &request{locale: locale, session: &session.Session{Profile: new(session.Profile)}}
+	}
 	english := get("/sign-in?lang=en")
 	has(english, "· Example Bank</title>", `href="tel:01095588">010-95588</a>`, "call us on 010-95588.")
 	has(get("/sign-in?lang=zh-CN"), "· 示范&lt;银行&gt;</title>", "致电客服（010-95588）")
