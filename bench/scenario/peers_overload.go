@@ -131,9 +131,10 @@ func (b *bench) sweep(ctx context.Context) (peak, error) {
 		b.Do(name)
 		job := people.Job{Kind: people.Confirm, AtOnce: max(calls, b.rig.Generators().Number()), Measure: measure, Grace: overloadGrace, Connections: b.Connections}
 		customers := sweepFirst
-		if i > 0 { // each needs a sign-in first
-			job.WarmUp = measure / 4
-			customers = int(2*slices.Max(rates)*(job.WarmUp+measure).Seconds()) + 2*calls
+		if best := slices.Max(rates); best > 0 {
+			// The first calls begin together, and some are answered sooner than any later one.
+			job.WarmUp = max(measure/4, time.Duration(float64(calls)/best*float64(time.Second)))
+			customers = int(2*best*(job.WarmUp+measure).Seconds()) + 2*calls // no more, because each must sign in first
 		}
 		if job.Customers = (people.Range{From: b.customer, To: b.customer + customers}); job.Customers.To > b.Customers {
 			return peak{}, fmt.Errorf("the sweep needs more than %d customers; raise --customers, or slow the core with --history-rows", b.Customers)
