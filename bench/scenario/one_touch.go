@@ -11,7 +11,6 @@ import (
 	"netbank/bench/load"
 	"netbank/bench/people"
 	"netbank/bench/report"
-	"netbank/session/passkeytest"
 )
 
 const (
@@ -98,7 +97,7 @@ func (b *bench) oneTouch(ctx context.Context) (err error) {
 	return b.audit(ctx, "")
 }
 
-// enrol has the first n customers add a passkey on the bank's pages. Like most, their authenticators keep no counter.
+// enrol has the first n customers add a passkey on the bank's pages.
 func (b *bench) enrol(ctx context.Context, phones *people.Phones, n int) ([]people.Device, error) {
 	d := b.target.Demo
 	site, err := flow.NewSite(d, flow.Options{})
@@ -118,8 +117,7 @@ func (b *bench) enrol(ctx context.Context, phones *people.Phones, n int) ([]peop
 			inbox, stop := phones.Inbox(d.Customers[i].Phone)
 			defer stop()
 			customer.Inbox = inbox
-			key := passkeytest.New(d.Customer.URL)
-			key.Counts = false
+			key := b.target.NewAuthenticator(d.Customer.URL)
 			err = customer.AddPasskey(key)
 			devices[i] = people.Device{Cookie: customer.Cookie(people.PasskeyCookie), Sign: key.Get}
 			return err

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"netbank/bench/demo"
+	"netbank/bench/flow"
 	"netbank/bench/load"
 	"netbank/bench/people"
 )
@@ -20,6 +21,8 @@ type Target struct {
 	Hello, HelloTLS string
 	// Gateway is the URL to which the bank sends its messages to customers. The scenario may listen there.
 	Gateway string
+	// NewAuthenticator returns a customer's device for passkeys, behind a browser at an origin.
+	NewAuthenticator func(origin string) flow.PasskeyDevice
 	// Processes are the ids of processes whose processor time is reported, by name, such as bank, core and generator.
 	Processes map[string]int
 	// Afar generates load in place of clients on other machines. It only uses processor time that no other process

@@ -11,11 +11,13 @@ import (
 	"slices"
 
 	"netbank/bench/demo"
+	"netbank/bench/flow"
 	"netbank/bench/generator"
 	"netbank/bench/ports"
 	"netbank/bench/scenario"
 	"netbank/cmd/internal/agent"
 	"netbank/cmd/internal/lab"
+	"netbank/session/passkeytest"
 )
 
 // rig starts banks, each with its core and a minimal HTTP server for comparison, and the processes that generate the
@@ -121,7 +123,7 @@ func (r *rig) Raise(ctx context.Context, b scenario.Bank) (_ *scenario.Target, e
 			r.lower()
 		}
 	}()
-	t := &scenario.Target{Gateway: d.Gateway, Processes: map[string]int{"generator": os.Getpid()}}
+	t := &scenario.Target{Gateway: d.Gateway, NewAuthenticator: newAuthenticator, Processes: map[string]int{"generator": os.Getpid()}}
 	if b.Nodes > 1 || b.Workers > 0 {
 		if t.Cluster, err = r.raiseCluster(ctx, d, b.CoreCapacity); err == nil && b.Hello {
 			err = r.raiseHello(ctx, d, t)
@@ -150,6 +152,13 @@ func (r *rig) Raise(ctx context.Context, b scenario.Bank) (_ *scenario.Target, e
 		t.Afar, t.Processes["generator-afar"] = r.afar, r.afar.PIDs()[0]
 	}
 	return t, nil
+}
+
+// newAuthenticator returns a device for passkeys that keeps no counter, like most.
+func newAuthenticator(origin string) flow.PasskeyDevice {
+	a := passkeytest.New(origin)
+	a.Counts = false
+	return a
 }
 
 // bank returns the demo bank that a scenario needs, on its own addresses.
