@@ -26,6 +26,7 @@ import (
 // slash.
 var fuzzed = []string{
 	"", "sign-in", "confirm", "code", "message", "result", "busy", "wait", "locked", "cancel", "sign-out", "signed-out", "session", "x",
+	"forget", "add-passkey", "/forget",
 	"/", "/sign-in", "/sign-out", "/session", "/wait", "/mandates", "/payments", "/payments/{payment}", "/security", passwordAction,
 	"/factors", "/factors/new", "/factors/remove", "/factors/code", "/factors/message", "/mandates/{payment}", limitAction,
 }
@@ -93,6 +94,9 @@ func FuzzPages(f *testing.F) {
 	seed("locked", true, "{link}&until=9223372036854775807&what="+odd, "", "", "en", "")
 	seed("cancel", false, "{link}", "csrf="+odd, "netbank="+marker, "en", "cross-site")
 	seed("sign-out", false, "{link}", "csrf={csrf}", "", "en", "")
+	seed("code", false, "{link}&account=0-x", "challenge={consent}&credential={credential}", "", "en", "")
+	seed("sign-in", false, "{link}&way=passkey", "challenge=x&credential={credential}&username=anna", "", "en", "")
+	seed("forget", false, "{link}", "csrf={csrf}", "", "en", "")
 	seed("signed-out", true, "s=%00&s=&lang="+odd, "", "__Host-netbank=x", "en", "")
 	seed("session", true, marker, "", "", "en", marker)
 	seed("/sign-in", false, "", "username="+odd+"&password=x", "netbank=x", "en", "")

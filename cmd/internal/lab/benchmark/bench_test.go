@@ -269,7 +269,7 @@ func TestScenariosMeasureARealBank(t *testing.T) {
 		}
 		return r
 	}
-	f([]string{"password", "passkey"}, "one-touch", "--seconds", "1", "--customers", "1000", "--connections", "4")
+	f([]string{"password", "passkey"}, "one-touch", "--seconds", "1", "--customers", "400")
 	f([]string{"returning", "flow", "flow-open"}, "throughput-confirm", "--seconds", "2", "--customers", "40000", "--pace", "0.01", "--open-share", "0.2")
 	f([]string{"confirm-quiet", "confirm-elsewhere", "status-elsewhere", "confirm-flood", "status-flood", "status-few-flood"}, "status-flood", "--seconds", "0.3", "--customers", "3000")
 	storm := f([]string{"confirm-quiet-before", "confirm-storm", "confirm-quiet-after"}, "sign-in-storm", "--seconds", "0.5", "--customers", "8000")
