@@ -91,8 +91,8 @@ func listenerOf(at *net.TCPAddr) (pid int, program string) {
 	if err != nil {
 		return 0, ""
 	}
-	v4, _ := proc.NetTCP()
-	v6, _ := proc.NetTCP6()
+	v4, _ := proc.NetTCP()  //lint:ignore SA1019 netlink is only faster, and this runs once
+	v6, _ := proc.NetTCP6() //lint:ignore SA1019 the same
 	var sockets []string
 	for _, s := range slices.Concat(v4, v6) {
 		if s.St == listening && overlap(at, &net.TCPAddr{IP: s.LocalAddr, Port: int(s.LocalPort)}) {
