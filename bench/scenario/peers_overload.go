@@ -14,9 +14,9 @@ import (
 const peersOverloadScenario = "peers-overload"
 
 const (
-	// quarterCore is the reference core with a quarter of its capacity. Its knee is near 16, and not at the eight calls
-	// with which the gate begins its search.
-	quarterCore = "ps:0.08,0.00384"
+	// smallCore is the reference core with a twelfth of its capacity, so that two processors can carry ten times its peak
+	// through a proxy. Its knee is near five, and not at the eight calls with which the gate begins its search.
+	smallCore = "ps:0.24,0.03456"
 	// mistuned is the factor by which HAProxy's limit misses the knee, in each direction.
 	mistuned = 4
 	// kneeShare is the share of the peak from which more calls at once count as no gain.
@@ -36,8 +36,8 @@ func peersOverload() *Scenario {
 		Name: peersOverloadScenario,
 		Help: "ten times the core's peak: netbank's gate beside HAProxy and Envoy, which must be installed",
 		Defaults: Options{
-			Seconds: 15, CoreModel: quarterCore, CoreSpeed: .4, CoreSeats: 64, Pace: .1, Multiples: []float64{10}, Arms: []string{report.ArmOn}, Habits: "impatient",
-			Customers: 25_000, Line: true, PeerOptions: PeerOptions{Peers: []string{HAProxy, Envoy}, HistoryRows: 600_000},
+			Seconds: 15, CoreModel: smallCore, CoreSpeed: .75, CoreSeats: 64, Pace: .1, Multiples: []float64{10}, Arms: []string{report.ArmOn}, Habits: "impatient",
+			Customers: 15_000, Line: true, PeerOptions: PeerOptions{Peers: []string{HAProxy, Envoy}, HistoryRows: 1_000_000},
 		},
 		Short: Options{Seconds: 2, Multiples: []float64{3}, Customers: 5000},
 		run:   func(ctx context.Context, b *bench) error { return b.peersOverload(ctx) },
