@@ -22,9 +22,14 @@ func (o *order) account(s *scanner, field uint32, name string, into, currency *s
 		return badField(name, "must be an object with iban, bban, pan or other")
 	}
 	var ids, numbers []string
+	notText := false // a bban or pan is no string
 	err := s.object(func(s *scanner, member []byte) error {
 		kind := string(member)
 		if s.peek() == 'n' || kind != "iban" && kind != "other" && kind != "bban" && kind != "pan" && kind != "currency" {
+			return s.skip()
+		}
+		if s.peek() != '"' && kind != "iban" && kind != "other" {
+			notText = notText || kind != "currency"
 			return s.skip()
 		}
 		text, err := identification(s, name, kind != "other")
@@ -53,6 +58,8 @@ func (o *order) account(s *scanner, field uint32, name string, into, currency *s
 		return err
 	case len(ids) == 1:
 		*into = ids[0]
+	case len(ids) == 0 && notText:
+		return badField(name, "bban and pan must be strings")
 	case len(ids) > 1 || len(numbers) != 1:
 		return badField(name, "must contain one of iban, bban, pan and other, once")
 	default:
@@ -81,7 +88,7 @@ func identification(s *scanner, name string, plain bool) (string, error) {
 		return text, err
 	}
 	if s.peek() != '"' {
-		return "", badField(name, "an account's identification and currency must be strings")
+		return "", badField(name, "an account's identification must be a string")
 	}
 	text, err := s.text()
 	return string(text), err

@@ -59,7 +59,7 @@ func readExpress(body []byte, route *expressRoute, today journal.Day) (order, er
 	if route == debits {
 		o.endToEndID = cmp.Or(o.endToEndID, notProvided)
 	}
-	err = cmp.Or(o.checkAmount(&instructedAmount, nil), o.joinRemittance(), o.checkExecutionDate(today))
+	err = cmp.Or(o.checkUnknown(body, today), o.checkAmount(&instructedAmount, nil), o.joinRemittance(), o.checkExecutionDate(today))
 	return o, err
 }
 

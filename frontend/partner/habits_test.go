@@ -111,6 +111,35 @@ func TestFieldsThatChangeWhatIsPaidOrWhenAreNotIgnored(t *testing.T) {
 	}
 }
 
+func TestWhatChangesNothingIsNotRefused(t *testing.T) {
+	h := newPatientFixture(t)
+	for path, body := range h.paymentRoutes() {
+		for _, charset := range []string{"Shift_JIS", "MS936", "windows-874", "KOI8-R", "ANSI_X3.4-1968", "null"} {
+			h.expectPost(path, with(body, `"x":"\u8305"`), 201, "", "Content-Type", "application/json; charset="+charset)
+		}
+		for _, name := range []string{"utf8mb4", "utf-8-sig", "CP65001", "UTF-8, application/json", "none", "identity, identity"} {
+			h.expectPost(path, with(body, `"x":"茅台"`), 201, "", "Content-Type", "application/json; charset="+name, "Content-Encoding", name)
+		}
+		for _, members := range []string{
+			`"valueDate":"2027-11-11","execution_date":"2027-11-10","executionRule":"following"`, `"currencyOfTransfer":"CNY","numberOfPayments":1`,
+			`"validUntil":"","payments":[ ],"exchangeRateInformation":{},"debtor_account":{}`,
+			`"remittance_information_structured":{"reference":"a"},"remittanceInformationStructured":{"reference":"a"}`,
+		} {
+			h.expectPost(path, with(body, members), 201, "")
+		}
+		for _, members := range []string{
+			`"valueDate":"2027-11-12","valueDate":""`, `"currencyOfTransfer":"EUR"`, `"numberOfPayments":2`, `"payments":[{}]`,
+			`"InstructedAmount":{"currency":"CNY","amount":"2"}`, `"debtor_account":{"bban":"1"},"DebtorAccount":{"bban":"1"}`,
+		} {
+			h.expectPost(path, with(body, members), 400, strings.Split(members, `"`)[1]+": ")
+		}
+	}
+	for _, members := range []string{`"bban":370400440532013000`, `"pan":{}`, `"currency":156`, `"currency":"RMB"`} {
+		h.expectPost(pathPayments, strings.Replace(orderJSON, `"iban":`, members+`,"iban":`, 1), 201, "")
+	}
+	h.expectPost(pathPayments, with(orderJSON, `"debtorAccount":{"bban":1,"pan":"2"}`), 400, "debtorAccount: bban and pan must be strings")
+}
+
 func TestRequestedExecutionDateIsTodayByTheBanksCalendar(t *testing.T) {
 	h := newPatientFixture(t) // in UTC it is still the 10th
 	on := func(body, day string) string { return with(body, `"requestedExecutionDate":"2027-11-`+day+`"`) }
@@ -139,6 +168,8 @@ func TestAllRemittanceInformationReachesThePayment(t *testing.T) {
 			`"remittanceInformationStructured":"RF18","remittanceInformationUnstructured":"shoes"`:                             "shoes RF18",
 			`"remittanceInformationStructured":"RF18","remittanceInformationUnstructured":"order RF18"`:                        "order RF18",
 			`"remittanceInformationUnstructuredArray":["a","b"],"remittanceInformationStructuredArray":[{"reference":"c"}]`:    "a b c",
+			`"remittanceInformationUnstructuredArray":["","a"],"remittanceInformationStructured":{"reference":""}`:             "a",
+			`"remittanceInformationStructured":{"creditorReferenceInformation":{"reference":12345678901234567890}}`:            "12345678901234567890",
 		} {
 			if p := h.stored(path, with(body, members)); p.Remittance != want || p.EndToEndID != notProvided && p.Kind != journal.KindRefund {
 				t.Errorf("%s %s: %q, %q", path, members, p.Remittance, p.EndToEndID)

@@ -87,7 +87,7 @@ func checkMediaType(ctx *fasthttp.RequestCtx) error {
 	}
 	for _, coding := range header.PeekAll(fasthttp.HeaderContentEncoding) {
 		// Some clients name their charset here.
-		if !bytes.EqualFold(coding, []byte("identity")) && !readsAsUTF8(body, coding) {
+		if !readsAsUTF8(body, coding) {
 			ctx.Response.Header.Set(fasthttp.HeaderAcceptEncoding, "identity")
 			return &fieldError{problemMediaType, fmt.Sprintf("Content-Encoding: %.24q is not supported; send the body in UTF-8, not compressed", coding)}
 		}
@@ -95,17 +95,26 @@ func checkMediaType(ctx *fasthttp.RequestCtx) error {
 	return nil
 }
 
-// asciiCharsets are the beginnings of the names of charsets in which ASCII means what it does in UTF-8.
-var asciiCharsets = []string{"usascii", "ascii", "iso8859", "latin", "windows125", "cp125", "gb", "cp936", "big5", "euc"}
+// The beginnings of folded names of charsets and content codings.
+var (
+	utf8Names = []string{"utf8", "unicode11utf8", "cp65001", "identity", "none", "binary", "8bit", "chunked"} // leave UTF-8 as it is
+	notASCII  = []string{"utf7", "utf16", "utf32", "ucs", "hz", "gzip", "xgzip", "deflate", "br", "zstd", "compress"}
+)
 
-// readsAsUTF8 reports whether a body in a charset means the same if it is read as UTF-8.
-func readsAsUTF8(body, charset []byte) bool {
-	name := foldName(string(bytes.Trim(charset, " \t\"'")))
-	if name == "utf8" || name == "" {
-		return true
+// readsAsUTF8 reports whether a body in some charsets or content codings, separated by commas, means the same if it is
+// read as UTF-8.
+func readsAsUTF8(body, names []byte) bool {
+	for part := range bytes.SplitSeq(names, []byte(",")) {
+		name := foldName(string(bytes.Trim(part, " \t\"'")))
+		begins := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
+		if name == "" || name == "application/json" || slices.ContainsFunc(utf8Names, begins) {
+			continue
+		}
+		if slices.ContainsFunc(notASCII, begins) || slices.ContainsFunc(body, func(c byte) bool { return c >= utf8.RuneSelf }) {
+			return false
+		}
 	}
-	return slices.ContainsFunc(asciiCharsets, func(prefix string) bool { return strings.HasPrefix(name, prefix) }) &&
-		!slices.ContainsFunc(body, func(c byte) bool { return c >= utf8.RuneSelf })
+	return true
 }
 
 // withRequestID copies the request's X-Request-ID to the answer, or makes a new one.

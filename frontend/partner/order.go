@@ -43,9 +43,10 @@ type order struct {
 	expiresAt         string
 	expires           journal.Millis
 	executionDate     journal.Day
-	overdue           bool      // executionDate is over, so the request can only be a repeat
-	moreRemittance    []string  // from the other fields for remittance information
-	accountCurrencies [2]string // of creditorAccount and debtorAccount, where they have one
+	overdue           bool           // executionDate is over, so the request can only be a repeat
+	moreRemittance    []string       // from the other fields for remittance information
+	accountCurrencies [2]string      // of creditorAccount and debtorAccount, where they have one
+	unknown           []refusedField // for checkUnknown
 }
 
 // The fields of an order, as bits of order.seen. Each may occur once.
@@ -86,7 +87,8 @@ func readOrder(body []byte, currencies []string, now journal.Millis, offset jour
 	if err := readBody(body, o.member); err != nil {
 		return o, err
 	}
-	err := o.check(currencies, now, journal.DayOf(now, offset))
+	today := journal.DayOf(now, offset)
+	err := cmp.Or(o.checkUnknown(body, today), o.check(currencies, now, today))
 	return o, err
 }
 
@@ -131,7 +133,11 @@ func (o *order) member(s *scanner, name []byte) error {
 	case "remittanceInformationStructured", "remittanceInformationStructuredArray", "remittanceInformationUnstructuredArray":
 		return o.readRemittance(s, string(name))
 	}
-	return skipUnknown(s, name, orderFields)
+	f, err := readUnknown(s, name, orderFields)
+	if f != nil {
+		o.unknown = append(o.unknown, *f)
+	}
+	return err
 }
 
 // amountNames are the names of an amount and of its two members, for error messages.
@@ -190,11 +196,15 @@ func (o *order) text(s *scanner, field uint32, name string, runesMax int, into *
 	if err != nil {
 		return err
 	}
-	if n := utf8.RuneCount(text); n == 0 || n > runesMax {
+	*into = string(text)
+	return checkText(name, *into, runesMax)
+}
+
+func checkText(name, text string, runesMax int) error {
+	if n := utf8.RuneCountInString(text); n == 0 || n > runesMax {
 		return badField(name, "has %d characters; 1 to %d are allowed", n, runesMax)
 	}
-	*into = string(text)
-	if r, found := unshowable(*into); found {
+	if r, found := unshowable(text); found {
 		return badField(name, "contains a control, invisible or direction-changing character (U+%04X); leave it out", r)
 	}
 	return nil
@@ -277,8 +287,9 @@ func (o *order) checkParties() error {
 		return badField("creditorName", "has only spaces; give the name of the payee, which the customer must see")
 	}
 	for i, name := range [...]string{"creditorAccount", "debtorAccount"} {
-		// In the Berlin Group's messages, XXX stands for an account in several currencies.
-		if c := o.accountCurrencies[i]; c != "" && c != "XXX" && c != o.currency {
+		// What is no code of a currency is ignored, such as the Berlin Group's XXX for an account in several.
+		c := o.accountCurrencies[i]
+		if _, known := money.Exponent(c); known && c != o.currency {
 			return &fieldError{problemParameter, fmt.Sprintf("%s.currency: %q differs from the amount's, %s, and the bank converts nothing; name an account in that currency", name, c, o.currency)}
 		}
 	}

@@ -18,7 +18,7 @@ func (o *order) readRemittance(s *scanner, name string) error {
 			switch foldName(string(member)) {
 			case "referencetype", "referenceissuer":
 				return s.skip()
-			case "reference":
+			case "reference", "creditorreferenceinformation":
 				return o.readRemittance(s, name)
 			}
 			if s.peek() == 'n' {
@@ -27,10 +27,18 @@ func (o *order) readRemittance(s *scanner, name string) error {
 			return &fieldError{problemParameter, name + ": may have only reference, referenceType and referenceIssuer; put anything else into remittanceInformationUnstructured"}
 		})
 	}
-	var text string
-	err := new(order).text(s, fieldRemittance, name, remittanceMax, &text)
-	o.moreRemittance = append(o.moreRemittance, text)
-	return err
+	read := s.text
+	if kind := s.peek(); kind == '0' {
+		read = s.raw // a number, digit for digit
+	} else if kind != '"' {
+		return badField(name, "must be a string, an object with a reference, or an array of them")
+	}
+	text, err := read()
+	if err != nil || len(text) == 0 {
+		return err
+	}
+	o.moreRemittance = append(o.moreRemittance, string(text))
+	return checkText(name, string(text), remittanceMax)
 }
 
 // joinRemittance makes one text of all remittance information.

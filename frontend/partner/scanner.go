@@ -115,6 +115,15 @@ func (s *scanner) text() ([]byte, error) {
 	return s.scratch, nil
 }
 
+// raw reads a value of any type, and returns it as it is written. The result is valid until the next read.
+func (s *scanner) raw() ([]byte, error) {
+	value, err := s.json.ReadValue()
+	if err != nil {
+		return nil, errJSON
+	}
+	return value, nil
+}
+
 // skip reads a value of any type and ignores it. Decoder.SkipValue would not enforce depthMax.
 func (s *scanner) skip() error {
 	for depth := s.json.StackDepth(); ; {

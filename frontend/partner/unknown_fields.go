@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"netbank/cluster/journal"
 )
 
 // fieldRules says why a field that a call does not read must not be ignored, by its folded name.
@@ -26,15 +28,19 @@ var (
 	partyFields = []string{"creditorAccount", "creditorName", "debtorAccount", "expiresAt"}
 )
 
+// usedFields are those that an order is made of.
+var usedFields = append([]string{
+	"endToEndIdentification", "instructedAmount", "requestedExecutionDate", "remittanceInformationUnstructured",
+	"remittanceInformationStructured", "remittanceInformationStructuredArray", "remittanceInformationUnstructuredArray",
+}, partyFields...)
+
 var (
 	orderFields = fieldRules{}.
 			refuse("every payment is executed at once; leave this field out", scheduleFields...).
 			refuse("the bank converts nothing; leave this field out", conversionFields...).
 			refuse("a call makes one payment, of its instructedAmount; leave this field out", amountFields...).
 			refuse("is a term of a mandate, and no payment has it; leave this field out", slices.Concat(termsFields, otherTermsFields)...).
-			spell(partyFields...).
-			spell("endToEndIdentification", "instructedAmount", "requestedExecutionDate", "remittanceInformationUnstructured").
-			spell("remittanceInformationStructured", "remittanceInformationStructuredArray", "remittanceInformationUnstructuredArray")
+			spell(usedFields...)
 
 	mandateFields = fieldRules{}.
 			refuse("a mandate pays nothing by itself; leave this field out, and request each debit when it is due",
@@ -71,10 +77,68 @@ func foldName(name string) string {
 	}, name)
 }
 
-// skipUnknown skips the value of a field that the call does not read, or refuses the field. With null it asks for nothing.
-func skipUnknown(s *scanner, name []byte, rules fieldRules) error {
-	if why, refused := rules[foldName(string(name))]; refused && s.peek() != 'n' {
-		return &fieldError{problemParameter, string(name) + ": " + why}
+// refusedField is a field that fieldRules name, with its value as it is written.
+type refusedField struct{ name, value string }
+
+func (f *refusedField) refusal(rules fieldRules) error {
+	return &fieldError{problemParameter, f.name + ": " + rules[foldName(f.name)]}
+}
+
+// readUnknown reads the value of a field that the call does not use. It returns the field if the rules name it, unless the
+// value is null or empty and so asks for nothing.
+func readUnknown(s *scanner, name []byte, rules fieldRules) (*refusedField, error) {
+	if _, refused := rules[foldName(string(name))]; !refused {
+		return nil, s.skip()
 	}
-	return s.skip()
+	f := refusedField{name: string(name)}
+	value, err := s.raw()
+	f.value = string(value)
+	if err != nil || slices.Contains([]string{"null", `""`, "[]", "{}"}, strings.Join(strings.Fields(f.value), "")) {
+		return nil, err
+	}
+	return &f, nil
+}
+
+// skipUnknown skips the value of a field that the call does not use, or refuses the field.
+func skipUnknown(s *scanner, name []byte, rules fieldRules) error {
+	f, err := readUnknown(s, name, rules)
+	if f != nil {
+		return f.refusal(rules)
+	}
+	return err
+}
+
+// checkUnknown refuses the fields in o.unknown, except those that ask for what happens anyway.
+func (o *order) checkUnknown(body []byte, today journal.Day) error {
+	if len(o.unknown) == 0 {
+		return nil
+	}
+	used := map[refusedField]bool{} // with folded names
+	err := readBody(body, func(s *scanner, member []byte) error {
+		name := string(member)
+		value, err := s.raw()
+		if slices.Contains(usedFields, name) {
+			used[refusedField{foldName(name), string(value)}] = true
+		}
+		return err
+	})
+	for _, f := range o.unknown {
+		name, text := foldName(f.name), strings.Trim(f.value, `"`)
+		harmless := used[refusedField{name, f.value}]
+		switch name {
+		case "requestedexecutiondate", "executiondate", "valuedate", "scheduleddate":
+			day, err := journal.ParseDay(text)
+			harmless = err == nil && day <= today && day >= today-repeatDays
+		case "currencyoftransfer":
+			harmless = strings.EqualFold(text, o.currency)
+		case "numberofpayments":
+			harmless = text == "1"
+		case "executionrule": // moves a day without business, and the bank has none
+			harmless = text == "following" || text == "preceding"
+		}
+		if !harmless {
+			return f.refusal(orderFields)
+		}
+	}
+	return err
 }
