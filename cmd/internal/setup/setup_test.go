@@ -77,6 +77,11 @@ func TestKeysAreWhereTheyBelong(t *testing.T) {
 	f("nodes/fd00__3/operator", operatorsCA, "fd00::3", server, true)
 	f("nodes/fd00__3/operator", operatorsCA, "10.0.0.2", server, false)
 	f("nodes/10.0.0.2/operator", operatorsCA, "", client, false)
+	nginx, _ := os.ReadFile("../../../deploy/nginx/customers.conf")
+	if !bytes.Contains(nginx, []byte("proxy_ssl_name "+sharedName+";")) {
+		t.Error("nginx asks for another name than", sharedName)
+	}
+	f("nodes/10.0.0.2/operator", operatorsCA, sharedName, server, true)
 	f("nodes/10.0.0.2/partner", operatorsCA, "pay.bank.example", server, true)
 	f("haproxy/pay", operatorsCA, "pay.bank.example", server, true)
 	f("haproxy/check", operatorsCA, "", client, true)

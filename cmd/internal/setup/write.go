@@ -25,6 +25,9 @@ const (
 	accountsFile = "accounts.ndjson"
 )
 
+// sharedName is in every node's certificate, because nginx checks all nodes against one name (deploy/nginx).
+const sharedName = "node.netbank.internal"
+
 // How long certificates are valid. Apple's systems refuse a server's certificate of more than 825 days.
 const (
 	authorityYears   = 10
@@ -125,7 +128,7 @@ func (w *writer) nodes(token, pin []byte) {
 		w.write(in(tokenFile), secret, token)
 		w.write(in(operatorsCA+".pem"), public, w.operators.Cert)
 		w.write(in(partnersCA+".pem"), public, w.partners.Cert)
-		w.writePair(in("operator"), w.issue(w.operators, "netbank node", p.names(n.Host)...))
+		w.writePair(in("operator"), w.issue(w.operators, "netbank node", p.names(n.Host, sharedName)...))
 		w.writePair(in("partner"), w.issue(w.operators, "netbank partner API", p.names(n.Host)...))
 		if pin != nil {
 			w.write(in("core.pem"), public, pin)
