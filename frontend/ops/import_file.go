@@ -24,6 +24,7 @@ func customerLayout() *record.Layout {
 			"id": {"id", "customer id", "客户号"}, "username": {"username", "用户名"}, "password": {"password", "密码"},
 			"phone": {"phone", "phone number", "mobile", "手机号", "手机号码"}, "name": {"name", "姓名"}, "reservedMessage": {"reservedMessage", "预留信息"},
 			"accounts.number": {"account", "accounts", "account no", "账号", "卡号"}, "accounts.currency": {"currency", "币种"},
+			"locale": {"locale", "language", "语言"},
 		},
 	})
 }
@@ -56,10 +57,10 @@ func PartnersTemplate() []byte {
 // ReadCustomers reads an operator's file of customers, for the import route. The caller closes the batch.
 func ReadCustomers(r io.Reader, options record.Options) (*record.Batch, error) {
 	var rounding roundingEvidence
-	batch, err := readImport(r, customerLayout(), options, record.Comparison{Holder: "user name or name", Unique: "user name", Identify: func(text []byte, row bool) (record.Identity, error) {
+	batch, err := readImport(r, customerLayout(), options, record.Comparison{Holder: "user name or name", Unique: "user name", Alias: "IBAN", Meaning: "account number", Identify: func(text []byte, row bool) (record.Identity, error) {
 		var in Customer
 		_ = json.Unmarshal(text, &in) // the node names what is wrong
-		identity := record.Identity{ID: in.ID}
+		identity := record.Identity{ID: in.ID, Aliases: numbersByIBAN(in.Accounts)}
 		if username := session.MeantUsername(in.Username); username != "" {
 			identity.Holder, identity.Unique = username+"\n"+norm.NFC.String(in.Name), []string{username}
 		}
@@ -84,6 +85,20 @@ func ReadCustomers(r io.Reader, options record.Options) (*record.Batch, error) {
 		batch.Warnings = append(batch.Warnings, allRounded)
 	}
 	return batch, err
+}
+
+// numbersByIBAN returns what the journal's index of IBANs would hold. One IBAN may stand for another number in each currency.
+func numbersByIBAN(accounts []Account) (numbers map[string]string) {
+	for _, a := range accounts {
+		if a.IBAN == "" || a.normalise() != nil {
+			continue
+		}
+		if numbers == nil {
+			numbers = map[string]string{}
+		}
+		numbers[a.Currency+a.IBAN] = a.Number
+	}
+	return numbers
 }
 
 const allRounded = "every account number has only zeros after its 15th digit, as when a spreadsheet has rounded it; format the column as text, and enter or export the numbers again"

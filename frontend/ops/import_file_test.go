@@ -62,6 +62,9 @@ func TestReadImports_FindWhatTheNodeCannotSee(t *testing.T) {
 	f(ReadCustomers, header+"1,a,5,CNY\n,,6,CNY\n", 1, "line 3: id is missing")
 	f(ReadCustomers, header+"1,a,6222000000000010000,CNY\n", 1, allRounded)
 	f(ReadCustomers, header+"1,a,6222000000000010000,CNY\n2,b,6222000000000020000,CNY\n", 0, allRounded)
+	const iban = "id,username,account,currency,iban\n1,a,4,CNY,\n1,a,5,EUR,DE89370400440532013000\n"
+	f(ReadCustomers, iban+"2,b,6,eur,DE89 3704 0044 0532 0130 00\n", 0, "line 2: the IBAN is also on line 4, with another account number")
+	f(ReadCustomers, iban+"2,b,5,EUR,DE89370400440532013000\n3,c,6,USD,DE89370400440532013000\n", 3, "")
 	f(ReadPartners, fmt.Sprintf("id,name,fingerprint\n1,a,%s\n2,b,%sAB\n", strings.Repeat("ab", 32), strings.Repeat("AB:", 31)), 0, "line 2: the fingerprint is also on line 3")
 	if lines, _ := uploadOf(ReadPartners, "id,name,Debit Max,currency\n1,a,1000,CNY\n1,a,\"20,5\",HKD\n"); !strings.Contains(lines, `[{"currency":"CNY","amount":"1000"},{"currency":"HKD","amount":"20.5"}]`) {
 		t.Error(lines)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"io"
+	"maps"
 	"slices"
 	"strconv"
 )
@@ -15,14 +16,16 @@ type Identity struct {
 	ID     uint64   // 0: not known, so the record is compared with none
 	Holder string   // who has the ID. Whole records with one ID must agree in it
 	Unique []string // values that only one ID may have, such as the user name
+	// Aliases are names, such as IBANs, that several IDs may have if they agree in what each stands for.
+	Aliases map[string]string
 }
 
 // Comparison says how the records of a file are compared.
 type Comparison struct {
 	// Identify returns a record's identity. It is told whether that is one row of a table, which an error rejects.
 	Identify func(record []byte, row bool) (Identity, error)
-	// Holder and Unique name those fields of Identity in messages.
-	Holder, Unique string
+	// Holder and Unique name those fields of Identity in messages; Alias and Meaning the keys and values of its Aliases.
+	Holder, Unique, Alias, Meaning string
 }
 
 // Batch is a whole file of records, ready to be imported: rows with the same id are joined, and records that contradict
@@ -35,6 +38,7 @@ type Batch struct {
 	layout  *Layout
 	spool   *spool
 	dropped []bool // by entry: it is rejected, or is now part of another
+	aliases int    // of all entries
 	buffer  []byte
 }
 
@@ -110,7 +114,7 @@ func (b *Batch) join(record, row *entry, c Comparison) {
 		b.reject(record, fmt.Errorf("id %d has too many rows, up to %v; check the column id", row.ID, row.Place))
 	default:
 		record.json = joined
-		if record.Holder != row.Holder || !slices.Equal(record.Unique, row.Unique) {
+		if record.Holder != row.Holder || !slices.Equal(record.Unique, row.Unique) || !maps.Equal(record.Aliases, row.Aliases) {
 			record.Identity, _ = c.Identify(joined, false)
 		}
 	}
@@ -124,7 +128,7 @@ func conflict(what string, other Place, differs string) error {
 func (b *Batch) compare(c Comparison, rows bool) error {
 	id := func(e *entry) string { return strconv.FormatUint(e.ID, 10) }
 	ids := func(e *entry) []string { return []string{id(e)} }
-	index := make([]indexed, 0, len(b.dropped))
+	index := make([]indexed, 0, max(len(b.dropped), b.aliases))
 	repeated := Faults{Keep: 1}
 	err := b.groups(index, ids, func(id string, group entries) error {
 		if rows {
@@ -142,8 +146,15 @@ func (b *Batch) compare(c Comparison, rows bool) error {
 	if b.Warnings = append(b.Warnings, repeated.Texts()...); repeated.Count > 1 {
 		b.Warnings = append(b.Warnings, fmt.Sprintf("%d ids in all are repeated; the last record of each counts", repeated.Count))
 	}
-	return b.groups(index, func(e *entry) []string { return e.Unique }, func(_ string, group entries) error {
+	err = b.groups(index, func(e *entry) []string { return e.Unique }, func(_ string, group entries) error {
 		_, _, _, err := b.rejectUnlessSame(group, id, "the "+c.Unique, "id")
+		return err
+	})
+	if err != nil || b.aliases == 0 {
+		return err
+	}
+	return b.groups(index, func(e *entry) []string { return slices.Collect(maps.Keys(e.Aliases)) }, func(alias string, group entries) error {
+		_, _, _, err := b.rejectUnlessSame(group, func(e *entry) string { return e.Aliases[alias] }, "the "+c.Alias, c.Meaning)
 		return err
 	})
 }

@@ -81,6 +81,10 @@ func TestJSONIsReadInEveryArrangement(t *testing.T) {
 	f("// exported\n[\n"+a+",\n\n"+b+"\n]\n", "line 3 {id:1", "line 5 {id:2")
 	f("{\n  \"id\": 1,\n  \"user\": \"a\"\n}\n{\n  \"id\": 2\n}", "line 1 {id:1,user:a}", "line 5 {id:2")
 	f("{\"customers\": [\n"+a+"\n]}", "line 2 {id:1")
+	f(`{"code":0,"msg":"a \"[","data":{"total":1,"list":[`+"\n"+a+`],"page":1},"ok":true}`, "line 2 {id:1")
+	f(`{"data":[`+a+`],"more":[`+b+`]}`, "line 1: something else follows")
+	f(`{"code":x,"data":[`+a+`]}`, "line 1: what precedes the records is not JSON")
+	f(`[["id","user"],[1,"a"]]`, "line 1, record 1 [id,user]", "line 1, record 2 [1,a]")
 	f(a+"\n"+strings.Repeat("x", 2*RowBytesMax)+"\n"+b, "line 1 {id:1", "line 3 {id:2", "line 2: the line is longer")
 	f("[\n"+a+",\n"+b[:9], "line 3: the file ends in the middle")
 	f("[\n"+a+"\n", "line 3: the file ends in the middle")
@@ -207,4 +211,36 @@ func FuzzBatch(f *testing.F) {
 	f.Add("{\"data\":[\n{\"id\":1,\"user\":\"a\"},{\"id\":1}]}")
 	f.Add("# remark\n{\n\"id\":1}{}")
 	f.Fuzz(func(t *testing.T, text string) { batchOf(strings.NewReader(text), Options{}) })
+}
+
+func TestRowsThatAreNoRecordsAreToldFromRecords(t *testing.T) {
+	f := func(text string, want ...string) { t.Helper(); expectLines(t, text, Options{}, want...) }
+	for _, footer := range []string{"合计,1", "Grand Total,1", "总计：1户", "共 1 条记录", "(1 row)", "1 rows selected.", "制表人：张三,复核：李四", "--,----"} {
+		f("id,user\n1,a\n"+footer+"\n", "line 2 {id:1")
+	}
+	f("user,id\nTotal,1\nTotal SA,x\n", "line 2 {id:1,user:Total}", "line 3: id is not a whole number")
+	f("id,user,note\n1,a,x\nid,note,user\n2,y,b\n", "line 2 {id:1,user:a,note:x}", "line 4 {id:2,user:b,note:y}")
+	f("id,user,备注\nID,User,Note\n1,a,x\n", "line 3 {id:1,user:a,note:x}")
+	f("id,user,note\nID,User,备注\n1,a,x\n", "line 3 {id:1,user:a,note:x}")
+	f("5\" disk\nid,user,\"note\n(any text)\",active\n1,a,x,1\n", "line 4 {id:1,user:a,note:x,active:true}")
+}
+
+func TestStandInsAreNotTakenForValues(t *testing.T) {
+	expectLines(t, "id,user,password,note\n1,a,\\N,NULL\n2,b,********,\n3,c,,Null\n", Options{},
+		"line 2 {id:1,user:a}", "line 4 {id:3,user:c,note:Null}", "line 3: password is masked", `\N is read as an empty cell`, "NULL is read as an empty cell")
+}
+
+func TestAmountsInAnotherUnitAreRefused(t *testing.T) {
+	for header, refused := range map[string]bool{
+		"金额（分）": true, "金额(单位：万元)": true, "金额 [in cents]": true, "单位：分,,\n金额": true,
+		"金额（元）": false, "单位：分行\n金额": false, "金额;手续费(分)": false,
+	} {
+		table, err := OpenTable(strings.NewReader(header+"\n1\n"), Column{"金额"})
+		if err == nil {
+			table.Close()
+		}
+		if (err != nil) != refused || refused && !strings.Contains(err.Error(), "another unit") {
+			t.Errorf("%q: %v", header, err)
+		}
+	}
 }

@@ -29,11 +29,17 @@ func (t *Table) findDelimiter() error {
 	above, offset := 0, 0
 	for line := range bytes.Lines(head) {
 		for _, delimiter := range candidates {
-			cells, _ := rowsOf(bytes.NewReader(line), delimiter, true).Read()
+			text := line
+			if bytes.Count(line, []byte(`"`))%2 == 1 { // a name may be wrapped in its cell
+				text = head[offset:]
+			}
+			rows := rowsOf(bytes.NewReader(text), delimiter, true)
+			cells, _ := rows.Read()
 			found, err := t.tryHeader(cells, above+1)
 			if found {
+				text = text[:rows.InputOffset()]
 				// Unless the header has it too, a space after the delimiter may be part of a password.
-				return t.readDelimited(delimiter, !t.exact || bytes.Contains(line, []byte(string(delimiter)+" ")), above+1, offset+len(line))
+				return t.readDelimited(delimiter, !t.exact || bytes.Contains(line, []byte(string(delimiter)+" ")), above+max(1, bytes.Count(text, []byte("\n"))), offset+len(text))
 			}
 			if err != nil {
 				return err

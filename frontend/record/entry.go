@@ -24,13 +24,18 @@ func (b *Batch) add(e *entry) error {
 	bad := uint64(0)
 	if e.bad {
 		b.drop(e)
-		bad, e.json, e.Unique = 1, nil, nil
+		bad, e.json, e.Unique, e.Aliases = 1, nil, nil, nil
+	}
+	b.aliases += len(e.Aliases)
+	texts := append([]string{e.Holder}, e.Unique...)
+	for alias, meaning := range e.Aliases {
+		texts = append(texts, alias, meaning)
 	}
 	out := append(b.buffer[:0], 0, 0, 0, 0)
-	for _, n := range []uint64{uint64(e.number), uint64(e.Line), uint64(e.Item), e.ID, bad, uint64(len(e.Unique))} {
+	for _, n := range []uint64{uint64(e.number), uint64(e.Line), uint64(e.Item), e.ID, bad, uint64(len(e.Unique)), uint64(len(e.Aliases))} {
 		out = binary.AppendUvarint(out, n)
 	}
-	for _, text := range append([]string{e.Holder}, e.Unique...) {
+	for _, text := range texts {
 		out = append(binary.AppendUvarint(out, uint64(len(text))), text...)
 	}
 	b.buffer = append(out, e.json...)
@@ -62,9 +67,17 @@ func readEntry(from io.Reader) (*entry, int64, error) {
 	}
 	e := &entry{number: int(number()), Place: Place{int(number()), int(number())}, Identity: Identity{ID: number()}, bad: number() == 1}
 	e.Unique = make([]string, number())
+	aliases := number()
 	e.Holder = text()
 	for i := range e.Unique {
 		e.Unique[i] = text()
+	}
+	if aliases > 0 {
+		e.Aliases = make(map[string]string, aliases)
+	}
+	for range aliases {
+		alias := text()
+		e.Aliases[alias] = text()
 	}
 	e.json = rest
 	return e, int64(len(length) + size), nil

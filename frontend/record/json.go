@@ -10,8 +10,9 @@ import (
 )
 
 var (
-	// arrayStart matches an array of objects, which may be the only member of an object.
-	arrayStart = regexp.MustCompile(`^\s*(\{\s*"(?i:customers|partners|outages|data|items|records|rows)"\s*:\s*)?\[\s*[{\]]`)
+	// arrayStart matches an array of objects, which may be wrapped in objects whose other members are plain values, such as a count.
+	arrayStart = regexp.MustCompile(`^\s*((?:\{\s*(?:"[^"]*"\s*:\s*(?:"(?:[^"\\]|\\.)*"|[-+.\w]+)\s*,\s*)*` +
+		`"(?i:customers|partners|outages|data|items|records|rows|list|results?)"\s*:\s*)*)\[\s*[{\[\]]`)
 	// objectLine matches a line that begins an object, also below a line that is not JSON.
 	objectLine = regexp.MustCompile(`(?m)\A\s*\{|^\{ *"`)
 	// comment matches a remark or a code fence, and comments all those at the beginning of a text.
@@ -68,8 +69,8 @@ func (f *file) objects() func() (Record, error) {
 type values struct {
 	decoder *json.Decoder
 	source  *bounded
-	opening int // tokens before the first element
-	closing int // and after the last
+	opening bool // the array has not begun yet
+	closing int  // brackets that are open around the elements
 
 	uncounted bytes.Buffer // what the decoder has read beyond offset
 	offset    int64
@@ -84,11 +85,7 @@ func newValues(f *file) *values {
 	v := &values{line: 1 + bytes.Count(above, []byte("\n"))}
 	v.source = &bounded{from: io.TeeReader(text, &v.uncounted)}
 	v.decoder = json.NewDecoder(v.source)
-	if start := arrayStart.FindSubmatch(f.head[len(above):]); start != nil {
-		if v.opening, v.closing = 1, 1; start[1] != nil {
-			v.opening, v.closing = 3, 2
-		}
-	}
+	v.opening = arrayStart.Match(f.head[len(above):])
 	return v
 }
 
@@ -102,9 +99,15 @@ func (v *values) lineAt(offset int64) int {
 
 func (v *values) next() (r Record, err error) {
 	v.source.left = RowBytesMax
-	for ; v.opening > 0; v.opening-- {
+	for v.opening {
 		v.previous = v.lineAt(v.decoder.InputOffset())
-		_, _ = v.decoder.Token() // arrayStart has seen them
+		token, err := v.decoder.Token()
+		if err != nil {
+			return r, lineErrorf(v.previous, "what precedes the records is not JSON (%w); keep only their array in the file", err)
+		}
+		if bracket, ok := token.(json.Delim); ok {
+			v.opening, v.closing = bracket != '[', v.closing+1
+		}
 	}
 	more := v.decoder.More()
 	r.Line = v.lineAt(v.decoder.InputOffset())
@@ -132,13 +135,15 @@ func (v *values) next() (r Record, err error) {
 
 var errCutOff = errors.New("the file ends in the middle of its JSON; export or copy it again")
 
-// end returns io.EOF if only the closing brackets follow.
+// end returns io.EOF if only plain values and the closing brackets follow.
 func (v *values) end(line int) error {
-	for ; v.closing > 0; v.closing-- {
+	for v.closing > 0 {
 		if token, err := v.decoder.Token(); err == io.EOF {
 			return &LineError{Place{Line: line}, errCutOff}
-		} else if _, bracket := token.(json.Delim); !bracket {
+		} else if err != nil || token == json.Delim('[') || token == json.Delim('{') {
 			break
+		} else if _, bracket := token.(json.Delim); bracket {
+			v.closing--
 		}
 	}
 	rest, err := io.ReadAll(io.MultiReader(v.decoder.Buffered(), v.source))

@@ -149,6 +149,8 @@ func (f *field) value(cell string, kind cellKind) ([]byte, error) {
 		return nil, fmt.Errorf("is %.12s: a spreadsheet has failed to calculate or show it; enter the value itself", text)
 	case len(text) > 1 && strings.Trim(text, "? ") == "", strings.Contains(text, "\ufffd"):
 		return nil, errors.New("has lost its characters in an encoding that lacks them; export the file again, in UTF-8")
+	case f.secret && strings.Trim(text, "*•●") == "":
+		return nil, errors.New("is masked; export the value itself")
 	case f.secret && (text != cell || text[0] == '\''):
 		return nil, errors.New(`has a space at one end, or begins with an apostrophe; remove it, or write ="…" if it belongs to the value`)
 	case !f.secret && marked.MatchString(text):

@@ -26,6 +26,8 @@ func Read(line []byte, into any) error {
 	if err := d.Decode(into); errors.As(err, &mistyped) && mistyped.Field != "" {
 		kind, _, _ := strings.Cut(mistyped.Value, " ")
 		return fmt.Errorf("not the expected JSON object: %s cannot be this %s; write %s", mistyped.Field, kind, spelling(mistyped.Type))
+	} else if mistyped != nil {
+		return fmt.Errorf("not the expected JSON object, but a JSON %s; write each record in braces, with the names of its fields", mistyped.Value)
 	} else if err != nil {
 		return fmt.Errorf("not the expected JSON object: %w", err)
 	}

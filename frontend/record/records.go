@@ -31,7 +31,6 @@ type Records struct {
 	layout  *Layout
 	options Options
 	next    func() (Record, error)
-	unknown []bool // by column of the file: nothing has been said yet about its not being a field
 	numbers []bool // by field: it has been said that it has number cells
 }
 
@@ -90,6 +89,10 @@ func (r *Records) nextRow() (Record, error) {
 		if i >= 0 && i < len(row.kinds) {
 			kind = row.kinds[i]
 		}
+		if cell := trimmed(row.cell(i)); cell == "NULL" || cell == `\N` {
+			r.table.warn(`%s is read as an empty cell, as databases mean it; write ="%[1]s" for that text`, cell)
+			continue
+		}
 		value, err := f.value(row.cell(i), kind)
 		if err != nil {
 			out.Err = cmp.Or(out.Err, fmt.Errorf("%s %w", f.Column[0], err))
@@ -122,15 +125,15 @@ func (r *Records) nextRow() (Record, error) {
 // checkUnknown looks for values in columns that are no field.
 func (r *Records) checkUnknown(row *row) error {
 	t := &r.table
-	for i := len(r.unknown); i < len(row.cells); i++ {
-		r.unknown = append(r.unknown, !slices.Contains(t.at, i))
+	for i := len(t.unknown); i < len(row.cells); i++ {
+		t.unknown = append(t.unknown, !slices.Contains(t.at, i))
 	}
 	for i, cell := range row.cells {
 		name := ""
 		if i < len(t.header) {
 			name = t.header[i]
 		}
-		if !r.unknown[i] || trimmed(cell) == "" || cell == name { // the last is the middle of a delimiter such as |@|
+		if !t.unknown[i] || trimmed(cell) == "" || cell == name { // the last is the middle of a delimiter such as |@|
 			continue
 		}
 		what, doubt := fmt.Sprintf("the column %.40q", trimmed(name)), r.layout.resembling(name)
@@ -145,7 +148,7 @@ func (r *Records) checkUnknown(row *row) error {
 		if doubt != "" && !r.options.IgnoreUnknown {
 			return lineErrorf(row.line, "%s %s; %w", what, doubt, ErrUnknownColumn)
 		}
-		r.unknown[i] = false
+		t.unknown[i] = false
 		t.warn("%s is left out, because it is none of %s", what, strings.Join(r.layout.usual, ", "))
 	}
 	return nil

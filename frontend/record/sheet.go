@@ -41,7 +41,11 @@ func (t *Table) findSheet(name string) error {
 		case err != nil:
 			return fmt.Errorf("sheet %s: %w", quoted, err)
 		case ok:
-			t.rows = rows.next
+			merges, err := w.merges(s.path, rows.line)
+			if err != nil {
+				return err
+			}
+			t.rows = unmerged(rows.next, merges)
 			found, chosen = append(found, quoted), *t
 		case !empty:
 			others = append(others, quoted)
@@ -130,10 +134,15 @@ func (s *sheet) next() (r row, err error) {
 		case column > sheetColumns || column <= len(r.cells):
 			return r, damaged(fmt.Errorf("the cells of row %d are out of order", r.line))
 		case text != "":
-			gap := column - 1 - len(r.cells)
-			r.cells, r.kinds = append(append(r.cells, make([]string, gap)...), text), append(append(r.kinds, make([]cellKind, gap)...), kind)
+			r.set(column-1, text, kind)
 		}
 	}
+}
+
+func (r *row) set(i int, text string, kind cellKind) {
+	gap := max(i+1-len(r.cells), 0)
+	r.cells, r.kinds = append(r.cells, make([]string, gap)...), append(r.kinds, make([]cellKind, gap)...)
+	r.cells[i], r.kinds[i] = text, kind
 }
 
 // columnOf returns the column of a reference such as AB12, from 1; or 0 if there is none.
@@ -152,7 +161,8 @@ func (s *sheet) cell(start xml.StartElement) (string, cellKind, error) {
 		return "", textCell, err
 	case value == "" && len(formula) > 1 && formula[0] == '"' && strings.IndexByte(formula[1:], '"') == len(formula)-2:
 		return "=" + formula, textCell, nil
-	case value == "" && formula != "" && kind != "str": // written by a program that does not calculate
+	case value == "" && formula != "" && kind != "str", value == "0" && formula != "" && s.uncalculated:
+		// Written by a program that does not calculate. XlsxWriter stores 0 for any result.
 		return "#VALUE!", textCell, nil
 	case value == "":
 		return "", textCell, nil

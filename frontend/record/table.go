@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"golang.org/x/text/width"
 )
@@ -39,6 +41,9 @@ type Table struct {
 	noHeader error    // about the line that came closest to a header
 	fewest   int      // columns that it lacks
 	warnings []string
+
+	headerLine int    // of the first header
+	unknown    []bool // by column of the file: nothing has been said yet about its not being a field
 
 	cells []string
 	line  int
@@ -152,14 +157,24 @@ func (t *Table) rowOf(object Record) row {
 	return r
 }
 
+// otherUnit matches a remark by which amounts are not in the major unit of their currency.
+var otherUnit = regexp.MustCompile(`(?i)([(\[]|(单位|units?):) *(人民币|in )?(分|[千万亿]元|fen|cents?|minor( units?)?|thousands|'?000s?) *([)\]]|$)`)
+
 // tryHeader makes a line the header if it names all required columns.
 func (t *Table) tryHeader(cells []string, line int) (bool, error) {
 	at, missing, twice := t.locate(cells)
+	for i, cell := range cells {
+		// A title speaks of amounts, which records seldom have. A cell with a delimiter may be a header that is split wrongly.
+		applies := len(missing) == 0 && slices.Contains(at, i) || len(missing) > 0 && !t.exact && !strings.ContainsAny(cell, delimiters)
+		if applies && otherUnit.MatchString(clean(cell)) {
+			return false, lineErrorf(line, "%.40q names another unit than the currency's own; export amounts such as 12.34 for CNY 12.34", trimmed(cell))
+		}
+	}
 	switch {
 	case len(missing) == 0 && twice != "":
 		return false, lineErrorf(line, "two columns are called %.40q; rename or delete the one that is not meant", twice)
 	case len(missing) == 0:
-		t.header, t.at = cells, at
+		t.header, t.at, t.headerLine = cells, at, line
 	case len(cells) > 0 && len(missing) < t.fewest:
 		t.fewest, t.noHeader = len(missing), lineErrorf(line, "no column is called %s; %s", strings.Join(missing, " or "), t.remedy())
 	}
@@ -254,19 +269,41 @@ func (t *Table) nextRow() (row, error) {
 // Line returns the line on which the last row begins.
 func (t *Table) Line() int { return t.line }
 
-// isData reports whether a row is neither blank, nor the header (which joined files repeat), nor a total.
+// footer matches the first cell of a row that sums up, signs or underlines a table.
+var footer = regexp.MustCompile(`(?i)^((sub|grand )?totals?\W*(\d.*)?$|sum$|[合总小] *计|总(笔数|金额)|共计? *\d|制表|\(?\d+ (rows?|records?)\b|[-=+]{2,}$)`)
+
+// isData reports whether a row is neither blank, nor a header (which joined files repeat), nor a total.
 func (t *Table) isData(r *row) bool {
-	if i := t.at[0]; len(r.cells) == len(t.header) && strings.HasSuffix(r.cells[i], t.header[i]) && t.cells[0] == clean(t.header[i]) {
-		return false
-	}
-	if !slices.Contains(t.cells, "") {
+	key := t.cells[0]
+	switch {
+	case t.exact && digits(key): // a customer may be called Sum, and have an id further right
 		return true
+	case len(key) >= 12 && key[0] < utf8.RuneSelf && strings.ContainsAny(key, "0123456789") && !strings.Contains(key, " "): // a reference
+		return true
+	case t.file.form != jsonLines && t.file.form != jsonValues && t.followHeader(r.cells):
+		return false
 	}
 	for _, cell := range r.cells {
 		if cell = clean(cell); cell != "" {
-			// A customer may be called Sum, and have an id further right.
-			return t.exact && digits(t.cells[0]) || !slices.Contains([]string{"total", "totals", "subtotal", "grandtotal", "sum", "合计", "总计", "小计"}, simplified(cell))
+			return !footer.MatchString(cell) || t.required == 1 && key != "" // a plan may be called total
 		}
 	}
 	return false
+}
+
+// followHeader reports whether a row is another header: that of a joined file, which may order its columns differently, or
+// a translation of the first. The rows below are read by it, unless it says nothing new.
+func (t *Table) followHeader(cells []string) bool {
+	at, missing, twice := t.locate(cells)
+	if len(missing) > 0 || twice != "" {
+		return false
+	}
+	for c, i := range at {
+		translated := i < 0 && t.line == t.headerLine+1
+		if i != t.at[c] && !translated {
+			t.header, t.at, t.unknown = slices.Clone(cells), at, nil
+			break
+		}
+	}
+	return true
 }

@@ -31,6 +31,8 @@ type workbook struct {
 	formats []numberFormat // by style
 	texts   []byte         // the shared texts, without pointers
 	ends    []uint32       // of each in texts
+
+	uncalculated bool // its writer has left the formulas to the spreadsheet
 }
 
 type sheetName struct {
@@ -70,6 +72,9 @@ func openWorkbook(content *io.SectionReader) (*workbook, error) {
 	}
 	var book struct {
 		Sheets []sheetName `xml:"sheets>sheet"`
+		Calc   struct {
+			OnLoad string `xml:"fullCalcOnLoad,attr"`
+		} `xml:"calcPr"`
 	}
 	var links struct {
 		All []struct {
@@ -81,6 +86,7 @@ func openWorkbook(content *io.SectionReader) (*workbook, error) {
 	if err := errors.Join(w.decode("xl/workbook.xml", &book), w.decode("xl/_rels/workbook.xml.rels", &links)); err != nil {
 		return nil, err
 	}
+	w.uncalculated, _ = strconv.ParseBool(book.Calc.OnLoad)
 	paths := map[string]string{} // of worksheets by ID, and of other parts by type
 	for _, link := range links.All {
 		key := path.Base(link.Type)

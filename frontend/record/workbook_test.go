@@ -116,6 +116,28 @@ func TestADamagedOrHugeSheetIsRefused(t *testing.T) {
 
 func FuzzSheet(f *testing.F) {
 	f.Add(inlineSheet)
+	f.Add(inlineSheet + `<mergeCell ref="B2:C9"/>`)
 	f.Add(`<row r="7"><c r="XFD7" t="s" s="1"><f>"1"</f><v>0</v></c></row>`)
 	f.Fuzz(func(t *testing.T, sheet string) { batchOf(strings.NewReader(zipped(sheet, 0)), Options{}) })
+}
+
+func TestAMergedCellCountsInEachOfItsRows(t *testing.T) {
+	book := saved(t, func(book *excelize.File) {
+		for _, ref := range [][2]string{{"B1", "E1"}, {"B2", "B3"}, {"B4", "B6"}, {"C4", "C5"}, {"E4", "E7"}} {
+			_ = book.MergeCell("Sheet1", ref[0], ref[1])
+		}
+	}, []any{"List"}, []any{"id", "user", "account", "note"}, nil, []any{1, "a", "5", "x"}, []any{nil, nil, "6"}, nil, []any{2, "b"}, []any{3, "c"})
+	expectLines(t, book, Options{}, "line 4 {id:1,user:a,note:x,accounts:[{number:5},{number:6}]}", "line 7 {id:2,user:b,note:x}", "line 8 {id:3,user:c}")
+}
+
+func TestAFormulaThatNobodyHasCalculatedIsNotZero(t *testing.T) {
+	f := func(onLoad bool, want string) {
+		t.Helper()
+		expectLines(t, saved(t, func(book *excelize.File) {
+			_ = book.SetCalcProps(&excelize.CalcPropsOptions{FullCalcOnLoad: &onLoad})
+			_ = book.SetCellFormula("Sheet1", "D2", "Z9")
+		}, []any{"id", "user", "active"}, []any{1, "a", 0}), Options{}, want)
+	}
+	f(false, "line 2 {id:1,user:a,active:false}")
+	f(true, "line 2: active is #VALUE!")
 }
