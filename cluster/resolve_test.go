@@ -614,6 +614,7 @@ func TestResolver_UnansweredInquiriesDoNotDelayOtherPayments(t *testing.T) {
 		r.inDoubt(100)
 		x := r.orphan()
 		r.boot()
-		r.within(silenceDefault+time.Second, x, journal.StateSettled)
+		// One scan each finds it, marks it as in doubt and asks. Waiting for the others would take the core limit.
+		r.within(silenceDefault+resolveMargin+3*resolveScan+firstSeatFor, x, journal.StateSettled)
 	})
 }

@@ -105,7 +105,7 @@ func words(command string) (all []string) {
 			quote = 0
 		case quote == 0 && (r == '"' || r == '\''):
 			quote, begun = r, true
-		case quote == 0 && (r == '|' || r == ';' || r == '#' || strings.HasPrefix(rest, "&&") || strings.HasPrefix(rest, "   ")):
+		case quote == 0 && (r == '|' || r == '>' && !begun || r == ';' || r == '#' || strings.HasPrefix(rest, "&&") || strings.HasPrefix(rest, "   ")):
 			if begun {
 				all = append(all, word)
 			}
@@ -128,13 +128,16 @@ func words(command string) (all []string) {
 // Whoever is told to run a command, perhaps because a node has just died, runs it as it is printed.
 func TestEveryCommandThatIsAdvisedIsOne(t *testing.T) {
 	// What a text leaves open is a number wherever it may be one.
-	filled := strings.NewReplacer("%d", "3", "NODE", "3", "%s", "workers")
+	filled := strings.NewReplacer("%d", "3", "NODE", "3", "%s", "workers", "--config /etc/netbank/", "--config ")
 	all := advice(t)
 	t.Chdir(t.TempDir())
-	for _, list := range []string{"partners.ndjson", "customers.ndjson", "pwned-passwords-sha1-ordered-by-hash.txt", "LIST"} {
+	for _, list := range []string{"partners.ndjson", "customers.ndjson", "customers.csv", "customers.xlsx", "pwned-passwords-sha1-ordered-by-hash.txt", "LIST"} {
 		if err := os.WriteFile(list, nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
+	}
+	if err := os.WriteFile("netbank.yaml", []byte("kek-file: k\npartner-cert: c\npartner-key: k\npartner-ca: c\n"), 0o600); err != nil {
+		t.Fatal(err)
 	}
 	known := map[string]bool{}
 	for _, a := range all {

@@ -481,7 +481,7 @@ func (d *Dev) welcome(w io.Writer, people []demo.Identity) {
 
   In the shop, pay by net-banking, or link your account and pay with one click.
   An order's page refunds it; the bank's My mandates revokes the link.
-  Add a passkey on the bank's result page, and the next payment takes one touch.
+  Add a passkey on the bank's result page, and pay the next in one touch.
 
   To make changes in the console, sign in with this link:
 
