@@ -191,7 +191,7 @@ func TestPasskey_OfAnotherOriginUnverifiedUnknownOrUnsignedIsRefused(t *testing.
 		a.Careless = false
 		f(ErrWrong, a, strings.Replace(options, `"bank.example"`, `"other.example"`, 1), same)
 		f(ErrWrong, a, options, func(s string) string { return swapped(s, strings.Index(s, `"signature":"`)+40) })
-		f(ErrMalformed, a, options, func(s string) string { return s + strings.Repeat(" ", AssertionMax) })
+		f(ErrMalformed, a, options, func(s string) string { return s + strings.Repeat(" ", assertionBytesMax) })
 		f(ErrMalformed, a, options, func(s string) string { return s[1:] })
 		stranger := passkeytest.New(site.Origin)
 		if _, err := stranger.Create(site.CreationOptions(session, consent.Challenge(), nil)); err != nil {

@@ -21,10 +21,14 @@ import (
 
 // Bounds for passkeys and for what browsers send about them.
 const (
-	// AssertionMax and AttestationMax bound the JSON in bytes. The bank does not ask for attestations that state the
-	// authenticator's model, but if one is sent, it may contain certificates.
-	AssertionMax   = 6 << 10
-	AttestationMax = 12 << 10
+	// AssertionMax and AttestationMax bound the JSON in bytes, apart from the room for a long id. The bank does not ask for
+	// attestations that state the authenticator's model, but if one is sent, it may contain certificates.
+	AssertionMax   = 4 << 10
+	AttestationMax = 10 << 10
+
+	assertionBytesMax   = AssertionMax + longIDBytes   // a passkey's assertion, as JSON
+	attestationBytesMax = AttestationMax + longIDBytes // a new passkey, as JSON
+	longIDBytes         = 2 << 10                      // what an id of 1,023 bytes adds
 	// PasskeyWait is how long the browser gives the customer to use the authenticator.
 	PasskeyWait = 3 * time.Minute
 	// passkeyDepth bounds the nesting of the JSON.
@@ -183,7 +187,7 @@ func (p *PasskeySite) verify(a *protocol.ParsedCredentialAssertionData, challeng
 // parseAssertion parses what a browser sent. It never panics, whatever an attacker sends as CBOR and JSON: size and
 // nesting are bounded before the library parses them.
 func parseAssertion(text []byte) (*protocol.ParsedCredentialAssertionData, error) {
-	if len(text) == 0 || len(text) > AssertionMax || depth(text) > passkeyDepth {
+	if len(text) == 0 || len(text) > assertionBytesMax || depth(text) > passkeyDepth {
 		return nil, ErrMalformed
 	}
 	return protocol.ParseCredentialRequestResponseBytes(text)
@@ -212,7 +216,7 @@ var ErrPasskeyMade = errors.New("session: no passkey for this page: its key is o
 // for the authenticator's model and would not trust the answer, so the attestation statement is ignored. The result has
 // no name yet.
 func (s *Store) MadePasskey(challenge [sha256.Size]byte, attestation []byte) (journal.Passkey, error) {
-	if !s.site.On() || len(attestation) == 0 || len(attestation) > AttestationMax || depth(attestation) > passkeyDepth {
+	if !s.site.On() || len(attestation) == 0 || len(attestation) > attestationBytesMax || depth(attestation) > passkeyDepth {
 		return journal.Passkey{}, ErrMalformed
 	}
 	made, err := protocol.ParseCredentialCreationResponseBytes(attestation)

@@ -45,7 +45,11 @@ func (b *bench) wholeDay(ctx context.Context) error {
 		took    time.Duration
 		settled int64
 	)
+	profiles := b.ProfileDir
 	for i := range tenths {
+		if b.ProfileDir = profiles; i != 0 && i != tenths-2 {
+			b.ProfileDir = "" // only the two tenths that are compared
+		}
 		r := routes[0]
 		r.phase = fmt.Sprintf("tenth-%d", i+1)
 		result, err := b.debits(ctx, &r, m.ids, load.Run{Measure: load.MeasureMax, Limit: (int64(b.Debits) - settled) / int64(tenths-i)})

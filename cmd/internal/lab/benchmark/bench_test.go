@@ -184,7 +184,7 @@ func TestThroughputExpressMeasuresDebitsBesideAHelloWorld(t *testing.T) {
 }
 
 func TestWholeDayMakesExactlyItsDebitsAndAuditsThem(t *testing.T) {
-	r := measured(t, "whole-day", "--debits", "1003", "--seconds", "0.6", "--customers", "100", "--connections", "6")
+	r := measured(t, "whole-day", "--debits", "1003", "--seconds", "0.5", "--customers", "100", "--connections", "6")
 	if a := r.Audit; a == nil || a.ByMandate != 1003 || a.Debited != 1003 || a.FindingsCount != 0 {
 		t.Errorf("the audit says %+v", a)
 	}
