@@ -20,16 +20,21 @@ func Serve(in io.Reader, out io.Writer) error {
 		// This only makes confirmations slower while many customers sign in, so go on.
 		fmt.Fprintf(os.Stderr, "derive: the hashing process keeps an ordinary priority: %v\n", err)
 	}
-	return answer(in, out)
+	return serve(in, out)
 }
 
 // ServeAtSamePriority is Serve without the change of priority. It is for tests that share a machine.
 func ServeAtSamePriority(in io.Reader, out io.Writer) error {
 	ignoreSignals()
-	return answer(in, out)
+	return serve(in, out)
 }
 
 func ignoreSignals() { signal.Ignore(os.Interrupt, syscall.SIGTERM) }
+
+func serve(in io.Reader, out io.Writer) error {
+	useHugePages()
+	return answer(polled(in), out)
+}
 
 // answer works on at most PendingMax requests at once. The next one stays unread until one is done.
 func answer(in io.Reader, out io.Writer) error {

@@ -1,0 +1,9 @@
+//go:build !linux
+
+package derive
+
+import "io"
+
+func polled(in io.Reader) io.Reader { return in }
+
+func useHugePages() {}
