@@ -23,9 +23,11 @@ const (
 	// memoryHeadroom is how much the limit exceeds live data at least. Two fifths of it are stacks and what Go needs for
 	// itself. With less, the collector runs all the time, and every request has to help it.
 	memoryHeadroom = 160 << 20
-	// memoryLive is the size up to which live data counts as little. A larger heap grows as Go chooses, because
-	// collecting it more often would cost more than it saves.
-	memoryLive   = 224 << 20
+	// memoryLive is the size up to which live data counts as little. A larger heap grows by memoryGrowth.
+	memoryLive = 224 << 20
+	// memoryGrowth is half of Go's default, in percent. Most of a large heap is tables without pointers, which cost the
+	// collector little.
+	memoryGrowth = 50
 	memoryAdjust = 500 * time.Millisecond
 )
 
@@ -35,7 +37,7 @@ func memoryLimit(live uint64) (limit int64, growth int) {
 	if live <= memoryLive {
 		return max(MemoryLimit, int64(live)+memoryHeadroom), -1
 	}
-	return math.MaxInt64, 100
+	return math.MaxInt64, memoryGrowth
 }
 
 // boundMemory updates Go's soft memory limit and how often it collects until ctx is done. It changes nothing if

@@ -19,10 +19,10 @@ func TestEverythingIsBounded_MemoryWhileLittleIsLive(t *testing.T) {
 		}
 	}
 	f(0, MemoryLimit, -1)
-	f(190<<20, 350<<20, -1)            // 15,000 strangers
-	f(memoryLive, 384<<20, -1)         // a limit close to what is live would be as bad as one below it
-	f(4<<30, math.MaxInt64, 100)       // a large journal is not collected without end
-	f(MemoryLimit, math.MaxInt64, 100) // a limit below what is live would do that
+	f(190<<20, 350<<20, -1)           // 15,000 strangers
+	f(memoryLive, 384<<20, -1)        // a limit close to what is live would be as bad as one below it
+	f(4<<30, math.MaxInt64, 50)       // a large journal is not collected without end
+	f(MemoryLimit, math.MaxInt64, 50) // a limit below what is live would do that
 }
 
 func TestEverythingIsBounded_TheLimitIsInForceAndTheEnvironmentIsNotOverruled(t *testing.T) {
