@@ -12,16 +12,17 @@ import (
 
 // Settings for waiting until a process answers.
 const (
-	readyLimit = 60 * time.Second
+	// ReadyLimit is how long one of the lab's programs may take to start.
+	ReadyLimit = 60 * time.Second
 	readyPoll  = 50 * time.Millisecond
 )
 
 // ErrSilent means that an address did not answer in time.
 var ErrSilent = errors.New("no answer")
 
-// Await requests an address until it answers 200, failed returns an error, or a minute has passed (ErrSilent).
-func Await(ctx context.Context, url string, failed func() error) error {
-	return awaitOver(ctx, http.DefaultTransport, url, failed)
+// Await requests an address until it answers 200, failed returns an error, or the limit has passed (ErrSilent).
+func Await(ctx context.Context, url string, limit time.Duration, failed func() error) error {
+	return awaitOver(ctx, http.DefaultTransport, url, limit, failed)
 }
 
 // firstOf returns a function that returns a failure if one has come.
@@ -36,9 +37,9 @@ func firstOf(failures chan error) func() error {
 	}
 }
 
-func awaitOver(ctx context.Context, transport http.RoundTripper, url string, failed func() error) error {
-	limit := time.NewTimer(readyLimit)
-	defer limit.Stop()
+func awaitOver(ctx context.Context, transport http.RoundTripper, url string, limit time.Duration, failed func() error) error {
+	timer := time.NewTimer(limit)
+	defer timer.Stop()
 	client := &http.Client{Transport: transport, Timeout: 2 * time.Second}
 	for {
 		if resp, err := client.Get(url); err == nil {
@@ -53,8 +54,8 @@ func awaitOver(ctx context.Context, transport http.RoundTripper, url string, fai
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-limit.C:
-			return fmt.Errorf("%w: %s within %v", ErrSilent, url, readyLimit)
+		case <-timer.C:
+			return fmt.Errorf("%w: %s within %v", ErrSilent, url, limit)
 		case <-time.After(readyPoll):
 		}
 	}

@@ -295,7 +295,7 @@ func printTail(w io.Writer, paths ...string) {
 
 // waitFor requests an address until it answers 200 or a child has failed.
 func (d *Dev) waitFor(ctx context.Context, failures chan error, url string) error {
-	err := Await(ctx, url, firstOf(failures))
+	err := Await(ctx, url, ReadyLimit, firstOf(failures))
 	if errors.Is(err, ErrSilent) {
 		return fmt.Errorf("%w; see the logs in %s", err, d.DataDir)
 	}

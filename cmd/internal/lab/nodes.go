@@ -151,7 +151,7 @@ func (n *nodes) start(ctx context.Context, failures chan error, run func(*child)
 
 // awaitLeader waits until the balancer knows the leader.
 func (n *nodes) awaitLeader(ctx context.Context, failures chan error) error {
-	limit := time.NewTimer(readyLimit)
+	limit := time.NewTimer(ReadyLimit)
 	defer limit.Stop()
 	for {
 		changed := n.balancer.Changed()

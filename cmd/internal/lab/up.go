@@ -102,7 +102,7 @@ func (u *Up) await(ctx context.Context, bank *setup.Bank, failures chan error) e
 	transport := &http.Transport{TLSClientConfig: config}
 	defer transport.CloseIdleConnections()
 	for _, n := range bank.Nodes {
-		if err := awaitOver(ctx, transport, n.OperatorURL+"/readyz", firstOf(failures)); err != nil {
+		if err := awaitOver(ctx, transport, n.OperatorURL+"/readyz", ReadyLimit, firstOf(failures)); err != nil {
 			return err
 		}
 	}

@@ -30,7 +30,9 @@ const (
 	clusterPoll = 20 * time.Millisecond
 	// clusterWait bounds each action on a node.
 	clusterWait = 60 * time.Second
-	answerMax   = 4 << 20
+	// importEach is how much longer the start may take for each demo customer.
+	importEach = time.Millisecond
+	answerMax  = 4 << 20
 )
 
 // cluster is a demo cluster under load: `netbank-lab dev` with several nodes.
@@ -80,8 +82,9 @@ func (r *rig) raiseCluster(ctx context.Context, d *lab.Dev, coreCapacity int) (s
 	if d.NoLine {
 		args = append(args, "--no-line")
 	}
-	// The shop opens last.
-	if err := r.run(ctx, d.DataDir, "balancer", "http://"+d.ShopAddr+"/", args...); err != nil {
+	// The shop opens last, after the import.
+	limit := lab.ReadyLimit + time.Duration(d.Customers)*importEach
+	if err := r.run(ctx, d.DataDir, "balancer", "http://"+d.ShopAddr+"/", limit, args...); err != nil {
 		return nil, err
 	}
 	file, err := demo.Load(d.DataDir)
@@ -310,7 +313,7 @@ func (r *rig) BareRaft(ctx context.Context, entryBytes, inFlight int, during tim
 	peers, admins := reserved.Addrs[:bareNodes], reserved.Addrs[bareNodes:]
 	for i, addr := range peers {
 		name := fmt.Sprintf("raft-%d", i+1)
-		err := r.run(ctx, r.dir, name, "http://"+admins[i]+"/", "raw-raft", "--dir", filepath.Join(r.dir, name), "--addr", addr, "--peers", strings.Join(peers, ","), "--admin", admins[i])
+		err := r.run(ctx, r.dir, name, "http://"+admins[i]+"/", lab.ReadyLimit, "raw-raft", "--dir", filepath.Join(r.dir, name), "--addr", addr, "--peers", strings.Join(peers, ","), "--admin", admins[i])
 		if err != nil {
 			return 0, err
 		}

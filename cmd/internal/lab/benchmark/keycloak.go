@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"html"
 	"io"
@@ -20,12 +19,12 @@ import (
 
 	"netbank/bench/load"
 	"netbank/bench/scenario"
-	"netbank/cmd/internal/lab"
 	"netbank/session"
 )
 
 const (
-	keycloakStart     = 5 * time.Minute
+	// keycloakWait bounds its start, and each request.
+	keycloakWait      = 5 * time.Minute
 	keycloakAnswerMax = 1 << 20
 	// keycloakReturn is where Keycloak sends people who have signed in. Nobody goes there.
 	keycloakReturn = "https://shop.example/return"
@@ -48,31 +47,25 @@ func (r *rig) RaiseKeycloak(ctx context.Context, users int) (*scenario.SignInPee
 		return nil, err
 	}
 	k := &keycloak{base: "http://" + reserved.Addrs[0], password: rand.Text(), users: users, client: &http.Client{
+		Timeout:       keycloakWait,
 		Transport:     &http.Transport{MaxIdleConnsPerHost: load.ConnectionsMax},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
 	const spi = "--spi-password-hashing--argon2--"
 	cost := session.Standard
 	// Each hash allocates its memory anew, so the default heap of 512 MB would be collected all the time.
-	p, err := launch(r.dir, scenario.Keycloak, "env", "JAVA_OPTS_KC_HEAP=-Xms2g -Xmx2g", "KC_BOOTSTRAP_ADMIN_USERNAME=admin", "KC_BOOTSTRAP_ADMIN_PASSWORD="+k.password,
-		r.peers[scenario.Keycloak], "start", "--db=dev-mem", "--cache=local", "--http-enabled=true", "--http-host=127.0.0.1", fmt.Sprint("--http-port=", reserved.First), "--hostname="+k.base,
-		fmt.Sprint(spi, "memory=", cost.MemoryKiB), fmt.Sprint(spi, "iterations=", cost.Passes), fmt.Sprint(spi, "parallelism=", cost.Lanes))
-	if err != nil {
-		return nil, err
-	}
-	r.processes = append(r.processes, p)
-	starting, cancel := context.WithTimeout(ctx, keycloakStart)
-	defer cancel()
-	for err = lab.ErrSilent; errors.Is(err, lab.ErrSilent); { // Java takes longer than the lab's own programs may
-		err = p.await(starting, k.base+"/realms/master")
-	}
+	err = r.runProgram(ctx, r.dir, scenario.Keycloak, k.base+"/realms/master", keycloakWait, []string{
+		"env", "JAVA_OPTS_KC_HEAP=-Xms2g -Xmx2g", "KC_BOOTSTRAP_ADMIN_USERNAME=admin", "KC_BOOTSTRAP_ADMIN_PASSWORD=" + k.password,
+		r.peers[scenario.Keycloak], "start", "--db=dev-mem", "--cache=local", "--http-enabled=true", "--http-host=127.0.0.1", fmt.Sprint("--http-port=", reserved.First), "--hostname=" + k.base,
+		fmt.Sprint(spi, "memory=", cost.MemoryKiB), fmt.Sprint(spi, "iterations=", cost.Passes), fmt.Sprint(spi, "parallelism=", cost.Lanes),
+	})
 	if err == nil {
-		err = k.admin(starting, http.MethodPost, "", k.realm(), nil)
+		err = k.admin(ctx, http.MethodPost, "", k.realm(), nil)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("benchmark: starting Keycloak: %w", err)
 	}
-	return &scenario.SignInPeer{PID: p.pid(), SignIn: k.signIn, CheckHash: k.checkHash}, nil
+	return &scenario.SignInPeer{PID: r.processes[0].pid(), SignIn: k.signIn, CheckHash: k.checkHash}, nil
 }
 
 // The parts of Keycloak's admin API that are used. Two fields of a credential are JSON in a string.

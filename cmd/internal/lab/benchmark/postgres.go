@@ -35,7 +35,7 @@ func (r *rig) raisePostgres(ctx context.Context, d *lab.Dev, rows int) error {
 		return fmt.Errorf("benchmark: %w", err)
 	}
 	command := slices.Concat(r.coreLauncher, []string{self}, d.CoreArgs())
-	if err := r.runProgram(ctx, d.DataDir, "core", "http://"+d.CoreAdmin+"/status", command); err != nil {
+	if err := r.runProgram(ctx, d.DataDir, "core", "http://"+d.CoreAdmin+"/status", lab.ReadyLimit, command); err != nil {
 		return err
 	}
 	return postgres.AddHistory(ctx, d.PostgresDir(), rows)

@@ -25,16 +25,7 @@ type process struct {
 	err       error // how it ended; read after ended is closed
 }
 
-// start runs this program with other arguments, and writes its output to a log file in dir.
-func start(dir, name string, args ...string) (*process, error) {
-	self, err := os.Executable()
-	if err != nil {
-		return nil, fmt.Errorf("benchmark: %w", err)
-	}
-	return launch(dir, name, self, args...)
-}
-
-// launch does the same for any program.
+// launch runs a program, and writes its output to a log file in dir.
 func launch(dir, name, program string, args ...string) (*process, error) {
 	p := &process{name: name, log: filepath.Join(dir, name+".log"), ended: make(chan struct{})}
 	out, err := os.OpenFile(p.log, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
@@ -74,9 +65,9 @@ func (p *process) alive() error {
 	}
 }
 
-// await requests an address until it answers 200 or the process has ended.
-func (p *process) await(ctx context.Context, url string) error {
-	err := lab.Await(ctx, url, p.alive)
+// await requests an address until it answers 200, the process has ended, or the limit has passed.
+func (p *process) await(ctx context.Context, url string, limit time.Duration) error {
+	err := lab.Await(ctx, url, limit, p.alive)
 	if errors.Is(err, lab.ErrSilent) {
 		return fmt.Errorf("benchmark: %s: %w; its last line: %s", p.name, err, lab.LastLine(p.log))
 	}

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"netbank/bench/demo"
 	"netbank/bench/flow"
@@ -196,24 +197,23 @@ func (r *rig) bank(dir string, b scenario.Bank) (*lab.Dev, error) {
 	return d, nil
 }
 
-// run starts a process and waits until one of its addresses answers.
-func (r *rig) run(ctx context.Context, dir, name, ready string, args ...string) error {
-	p, err := start(dir, name, args...)
+// run starts this program with other arguments, and waits until one of its addresses answers.
+func (r *rig) run(ctx context.Context, dir, name, ready string, limit time.Duration, args ...string) error {
+	self, err := os.Executable()
 	if err != nil {
-		return err
+		return fmt.Errorf("benchmark: %w", err)
 	}
-	r.processes = append(r.processes, p)
-	return p.await(ctx, ready)
+	return r.runProgram(ctx, dir, name, ready, limit, append([]string{self}, args...))
 }
 
 // runProgram is run for any program.
-func (r *rig) runProgram(ctx context.Context, dir, name, ready string, command []string) error {
+func (r *rig) runProgram(ctx context.Context, dir, name, ready string, limit time.Duration, command []string) error {
 	p, err := launch(dir, name, command[0], command[1:]...)
 	if err != nil {
 		return err
 	}
 	r.processes = append(r.processes, p)
-	return p.await(ctx, ready)
+	return p.await(ctx, ready, limit)
 }
 
 // raiseOne starts a bank of one process, and another limiter in front of it if one was given.
@@ -221,12 +221,12 @@ func (r *rig) raiseOne(ctx context.Context, d *lab.Dev, t *scenario.Target, b sc
 	if b.HistoryRows > 0 {
 		err = r.raisePostgres(ctx, d, b.HistoryRows)
 	} else {
-		err = r.run(ctx, d.DataDir, "core", "http://"+d.CoreAdmin+"/status", d.CoreArgs()...)
+		err = r.run(ctx, d.DataDir, "core", "http://"+d.CoreAdmin+"/status", lab.ReadyLimit, d.CoreArgs()...)
 	}
 	if err != nil {
 		return err
 	}
-	if err := r.run(ctx, d.DataDir, "bank", "http://"+d.OperatorAddr+"/readyz", d.BankArgs()...); err != nil {
+	if err := r.run(ctx, d.DataDir, "bank", "http://"+d.OperatorAddr+"/readyz", lab.ReadyLimit, d.BankArgs()...); err != nil {
 		return err
 	}
 	if d.BehindAddr != "" {
@@ -236,7 +236,7 @@ func (r *rig) raiseOne(ctx context.Context, d *lab.Dev, t *scenario.Target, b sc
 				return err
 			}
 		}
-		if err := r.runProgram(ctx, d.DataDir, "front", "http://"+d.CustomerAddr+"/sign-in", front); err != nil {
+		if err := r.runProgram(ctx, d.DataDir, "front", "http://"+d.CustomerAddr+"/sign-in", lab.ReadyLimit, front); err != nil {
 			return err
 		}
 	}
@@ -258,7 +258,7 @@ func (r *rig) raiseHello(ctx context.Context, d *lab.Dev, t *scenario.Target) er
 	}
 	t.Hello, t.HelloTLS = hello.Addrs[0], hello.Addrs[1]
 	cert, key, ca := d.ServerFiles()
-	return r.run(ctx, d.DataDir, "hello", "http://"+t.Hello+"/", "hello", "--addr", t.Hello, "--tls-addr", t.HelloTLS, "--cert", cert, "--key", key, "--ca", ca)
+	return r.run(ctx, d.DataDir, "hello", "http://"+t.Hello+"/", lab.ReadyLimit, "hello", "--addr", t.Hello, "--tls-addr", t.HelloTLS, "--cert", cert, "--key", key, "--ca", ca)
 }
 
 // kinds lists the kinds of processes in a run.
