@@ -1,7 +1,9 @@
 package people
 
 import (
+	"context"
 	"fmt"
+	"time"
 
 	"netbank/bench/audit"
 	"netbank/bench/load"
@@ -39,17 +41,58 @@ func (a *answer) told() (audit.Told, bool) {
 
 // Charge makes debit n under one of the mandates, once, and records the answer for the audit.
 func (m *Maker) Charge(c *load.Client, among []string, n int64, said Words) load.Verdict {
+	v, _ := m.charge(c, among, n, said)
+	return v
+}
+
+// charge also reports whether the outcome is still open.
+func (m *Maker) charge(c *load.Client, among []string, n int64, said Words) (_ load.Verdict, open bool) {
 	c.Scratch = m.Debit(c.Scratch[:0], among, n)
 	r, err := c.Do(c.Scratch)
 	if err != nil {
-		return failed(load.Reason(err))
+		return failed(load.Reason(err)), true
 	}
 	a := answer{status: r.Status}
 	readDebit(r, &a)
 	if t, ok := a.told(); ok {
 		said.Add(c.Index, t)
 	}
-	return a.debited()
+	v := a.debited()
+	return v, v.Outcome == load.Refused || v.Outcome == load.InDoubt
+}
+
+// A platform repeats a debit after chargePause, and sends it chargeTries times at most.
+const (
+	chargePause = time.Second
+	chargeTries = 30
+)
+
+// Repeats counts the requests that were sent again, by the reason. It is safe for concurrent use.
+type Repeats struct{ reasons notes[string] }
+
+// Take returns the counts, and starts again from zero.
+func (r *Repeats) Take() map[string]int {
+	counts := make(map[string]int)
+	for _, reason := range r.reasons.take() {
+		counts[reason]++
+	}
+	return counts
+}
+
+// ChargeUntilFinal is like Charge, but repeats the request with its key while the outcome is open, as a partner must.
+func (m *Maker) ChargeUntilFinal(ctx context.Context, c *load.Client, among []string, n int64, said Words, repeats *Repeats) load.Verdict {
+	for tries := 1; ; tries++ {
+		v, open := m.charge(c, among, n, said)
+		if !open || tries == chargeTries {
+			return v
+		}
+		select {
+		case <-ctx.Done():
+			return v
+		case <-time.After(chargePause):
+			repeats.reasons.add(n, v.Reason)
+		}
+	}
 }
 
 // debit is a customer's click at a platform that has a mandate. A request that is refused or not answered is repeated

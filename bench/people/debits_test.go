@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"slices"
@@ -23,6 +24,12 @@ type debitBank struct {
 	script []string // statuses of debits, or "503", or "" to hang up
 	lock   sync.Mutex
 	seen   map[string][]string // by key: path and body of each request
+}
+
+func (b *debitBank) dial(context.Context) (net.Conn, error) {
+	client, server := net.Pipe()
+	go b.serve(server)
+	return client, nil
 }
 
 func (b *debitBank) serve(c net.Conn) {
@@ -54,11 +61,7 @@ func TestADebitIsRepeatedWithItsKeyAndCountsOnlyIfSettled(t *testing.T) {
 		t.Helper()
 		synctest.Test(t, func(t *testing.T) {
 			b := &debitBank{script: script, seen: make(map[string][]string)}
-			dialer := load.Dialer{Dial: func(context.Context) (net.Conn, error) {
-				client, server := net.Pipe()
-				go b.serve(server)
-				return client, nil
-			}}
+			dialer := load.Dialer{Dial: b.dial}
 			p, err := prepareAt(t.Context(), demoOf(0), &Doors{Customer: dialer, Partner: dialer, PartnerHost: "api.bank.example"}, Job{
 				Name: "debits", Kind: Debit, Seed: 1, Mandates: []string{"a", "b"}, Curve: load.Constant(30), Measure: time.Second, Grace: time.Minute, Connections: 4, Habits: Impatient(),
 			})
@@ -94,4 +97,27 @@ func TestADebitIsRepeatedWithItsKeyAndCountsOnlyIfSettled(t *testing.T) {
 	f(load.Refused, "", "503", "503", "503")
 	f(load.Failed, "RJCT", "RJCT")
 	f(load.InDoubt, "PDNG", "PDNG")
+}
+
+func TestChargeUntilFinal_RepeatsWhileTheOutcomeIsOpenAndCountsWhy(t *testing.T) {
+	f := func(want load.Outcome, repeated map[string]int, script ...string) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			b := &debitBank{script: script, seen: make(map[string][]string)}
+			pool, err := load.NewPool(t.Context(), load.Dialer{Dial: b.dial}, 1)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer pool.Close()
+			var repeats Repeats
+			v := (&Doors{PartnerHost: "api.bank.example"}).Maker(1).ChargeUntilFinal(t.Context(), pool.Clients[0], []string{"a"}, 0, NewWords(1), &repeats)
+			if got := repeats.Take(); v.Outcome != want || !maps.Equal(got, repeated) || len(b.seen) != 1 {
+				t.Errorf("%q: ended as %v after the repeats %v, with %d keys", script, v, got, len(b.seen))
+			}
+		})
+	}
+	f(load.Completed, nil, "ACSC")
+	f(load.Failed, nil, "RJCT")
+	f(load.Completed, map[string]int{"connection ended": 1, "status 503": 2, "not known yet": 1}, "", "503", "PDNG", "503", "ACSC")
+	f(load.Refused, map[string]int{"status 503": chargeTries - 1}, slices.Repeat([]string{"503"}, chargeTries)...)
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // consentsPerSecond estimates how fast mandates are made, for the progress line.
-const consentsPerSecond = 1500
+const consentsPerSecond = 500
 
 // throughputExpress measures debits under mandates.
 func throughputExpress() *Scenario {
@@ -166,7 +166,10 @@ func (b *bench) debits(ctx context.Context, r *route, mandates []string, run loa
 	b.doors.partner.Close() // the run opens it again: the bank does not wait for a first request as long as the hello world runs
 	m, said := bank.Maker(b.Seed), people.NewWords(b.Connections)
 	run.Pool, run.From = b.doors.partner, b.number
-	run.Work = func(c *load.Client, n int64) load.Verdict { return m.Charge(c, mandates, n, said) }
+	var repeats people.Repeats
+	run.Work = func(c *load.Client, n int64) load.Verdict {
+		return m.ChargeUntilFinal(ctx, c, mandates, n, said, &repeats)
+	}
 	result, err := b.beside(ctx, report.Phase{
 		Name: r.phase, What: "debits under mandates, settled by the core, at " + r.where, Server: "bank", TLS: true, Unit: "payments", RequestsEach: 1,
 	}, func(into []byte, n int64) []byte { return m.Debit(into, mandates, n) }, run)
@@ -174,6 +177,10 @@ func (b *bench) debits(ctx context.Context, r *route, mandates []string, run loa
 		return nil, err
 	}
 	b.number, b.told = result.Next, append(b.told, said.All()...)
+	if repeated := repeats.Take(); len(repeated) > 0 {
+		b.Say("  repeated: %v", repeated)
+		b.note("%s: the partner repeated requests with their keys, for these reasons: %v.", r.phase, repeated)
+	}
 	if result.Failed > 0 {
 		b.fail("%s: %d debits failed: %v", r.phase, result.Failed, result.Reasons)
 	}

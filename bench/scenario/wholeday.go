@@ -15,14 +15,14 @@ const (
 	// tenths is the number of phases of whole-day. The ninth begins with ten million payments stored.
 	tenths = 10
 	// debitsPerSecond estimates the rate, for the progress line.
-	debitsPerSecond = 7000
+	debitsPerSecond = 4000
 )
 
 // wholeDay sends all payments of 2010-11-11 as debits under mandates.
 func wholeDay() *Scenario {
 	return &Scenario{
 		Name:     "whole-day",
-		Help:     "all 12.61 million payments of 2010-11-11 as debits on three coordinators, while the store fills; takes about an hour",
+		Help:     "all 12.61 million payments of 2010-11-11 as debits on three coordinators, while the store fills; takes two hours on two processors",
 		Defaults: Options{Nodes: 3, Debits: paymentsOf2010, Seconds: 10, Customers: 1_000_000, Connections: 256, CoreFixed: true},
 		Short:    Options{Debits: 20_000, Seconds: SecondsMin, Customers: 2000},
 		anyNodes: true,
