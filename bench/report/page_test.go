@@ -258,7 +258,7 @@ func TestTheGoodputPlotNamesItsLines(t *testing.T) {
 	}
 }
 
-// The pictures in README.md and docs/performance.md must be what the results next to them give.
+// The pictures in README.md and bench/overload.md must be what the results next to them give.
 func TestPicturesInTheDocumentsMatchTheirResults(t *testing.T) {
 	f := func(name string, pictureOf func(*Result) *picture) {
 		t.Helper()
