@@ -37,7 +37,7 @@ func peersOverload() *Scenario {
 		Help: "ten times the core's peak: netbank's gate beside HAProxy and Envoy, which must be installed",
 		Defaults: Options{
 			Seconds: 45, CoreModel: smallCore, CoreSpeed: .75, CoreSeats: 64, Pace: .1, Multiples: []float64{10}, Arms: []string{report.ArmOn}, Habits: "impatient",
-			Customers: 40_000, Line: true, PeerOptions: PeerOptions{Peers: []string{HAProxy, Envoy}, HistoryRows: 500_000},
+			Customers: 40_000, Line: true, PeerOptions: PeerOptions{Peers: []string{HAProxy, Envoy}, HistoryRows: 1_000_000},
 		},
 		Short: Options{Seconds: 2, Multiples: []float64{3}, Customers: 5000},
 		run:   func(ctx context.Context, b *bench) error { return b.peersOverload(ctx) },

@@ -27,7 +27,7 @@ import (
 type PeerFlags struct {
 	Peers       []string `help:"peers-overload, peers-sign-in: measure only these peers: haproxy, envoy, keycloak; or none. Default: all of the scenario."`
 	Core        string   `help:"peers-overload: the core behind the bank: simulated, or postgres (must be installed)." enum:"simulated,postgres" default:"simulated"`
-	HistoryRows int      `help:"peers-overload: rows that PostgreSQL reads for each debit, which lowers its peak. 0: 500,000."`
+	HistoryRows int      `help:"peers-overload: rows that PostgreSQL reads for each debit, which lowers its peak. 0: a million."`
 	HAProxy     string   `name:"haproxy" help:"peers-overload: the program of HAProxy. Default: haproxy in the PATH." type:"path"`
 	Envoy       string   `help:"peers-overload: the program of Envoy. Default: envoy in the PATH." type:"path"`
 	Keycloak    string   `help:"peers-sign-in: the program of Keycloak. Default: kc.sh in the PATH." type:"path"`
