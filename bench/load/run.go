@@ -115,11 +115,12 @@ func Closed(ctx context.Context, run Run) (*Result, error) {
 		})
 	}
 	wait.Wait()
-	r := t.result(run.Measure)
+	measured := run.Measure
 	if stopped.Load() != 0 {
 		// No work is left, so the measured time ends with the last answer.
-		r.Elapsed = max(0, slices.Max(lasts)-run.WarmUp)
+		measured = max(0, slices.Max(lasts)-run.WarmUp)
 	}
+	r := t.result(measured)
 	r.Next = next.Load()
 	if run.Limit > 0 {
 		r.Next = min(r.Next, run.From+run.Limit)

@@ -237,6 +237,9 @@ func TestClosedKeepsEveryConnectionBusy(t *testing.T) {
 		if limited.Completed != 800 || limited.Next != 900 || limited.Elapsed != time.Second {
 			t.Errorf("%d of 800 in %v, next %d", limited.Completed, limited.Elapsed, limited.Next)
 		}
+		if len(limited.Timeline) != 2 { // the last answers come as the second one begins
+			t.Errorf("the timeline has %d seconds", len(limited.Timeline))
+		}
 	})
 }
 
