@@ -71,8 +71,8 @@ const (
 type Repeats struct{ reasons notes[string] }
 
 // Take returns the counts, and starts again from zero.
-func (r *Repeats) Take() map[string]int {
-	counts := make(map[string]int)
+func (r *Repeats) Take() map[string]int64 {
+	counts := make(map[string]int64)
 	for _, reason := range r.reasons.take() {
 		counts[reason]++
 	}

@@ -100,7 +100,7 @@ func TestADebitIsRepeatedWithItsKeyAndCountsOnlyIfSettled(t *testing.T) {
 }
 
 func TestChargeUntilFinal_RepeatsWhileTheOutcomeIsOpenAndCountsWhy(t *testing.T) {
-	f := func(want load.Outcome, repeated map[string]int, script ...string) {
+	f := func(want load.Outcome, repeated map[string]int64, script ...string) {
 		t.Helper()
 		synctest.Test(t, func(t *testing.T) {
 			b := &debitBank{script: script, seen: make(map[string][]string)}
@@ -118,6 +118,6 @@ func TestChargeUntilFinal_RepeatsWhileTheOutcomeIsOpenAndCountsWhy(t *testing.T)
 	}
 	f(load.Completed, nil, "ACSC")
 	f(load.Failed, nil, "RJCT")
-	f(load.Completed, map[string]int{"connection ended": 1, "status 503": 2, "not known yet": 1}, "", "503", "PDNG", "503", "ACSC")
-	f(load.Refused, map[string]int{"status 503": chargeTries - 1}, slices.Repeat([]string{"503"}, chargeTries)...)
+	f(load.Completed, map[string]int64{"connection ended": 1, "status 503": 2, "not known yet": 1}, "", "503", "PDNG", "503", "ACSC")
+	f(load.Refused, map[string]int64{"status 503": chargeTries - 1}, slices.Repeat([]string{"503"}, chargeTries)...)
 }

@@ -178,8 +178,8 @@ func (b *bench) debits(ctx context.Context, r *route, mandates []string, run loa
 	}
 	b.number, b.told = result.Next, append(b.told, said.All()...)
 	if repeated := repeats.Take(); len(repeated) > 0 {
-		b.Say("  repeated: %v", repeated)
-		b.note("%s: the partner repeated requests with their keys, for these reasons: %v.", r.phase, repeated)
+		b.Say("  repeated: %s", byReason(repeated))
+		b.note("%s: the partner repeated requests with their keys, for these reasons: %s.", r.phase, byReason(repeated))
 	}
 	if result.Failed > 0 {
 		b.fail("%s: %d debits failed: %v", r.phase, result.Failed, result.Reasons)

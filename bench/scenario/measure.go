@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -102,13 +103,22 @@ func (b *bench) take(p report.Phase, r *load.Result, before usage) *report.Phase
 // complaints lists the reasons why requests did not complete.
 func complaints(r *load.Result) string {
 	var s strings.Builder
-	for why, n := range r.Reasons {
-		fmt.Fprintf(&s, "   %d × %s", n, why)
+	if len(r.Reasons) > 0 {
+		s.WriteString("   " + byReason(r.Reasons))
 	}
 	if r.Dropped > 0 {
 		fmt.Fprintf(&s, "   %d dropped", r.Dropped)
 	}
 	return s.String()
+}
+
+// byReason lists counts, in the order of their reasons.
+func byReason(counts map[string]int64) string {
+	var all []string
+	for _, why := range slices.Sorted(maps.Keys(counts)) {
+		all = append(all, fmt.Sprintf("%d × %s", counts[why], why))
+	}
+	return strings.Join(all, ", ")
 }
 
 // usage is what processes have used up to a moment.
