@@ -17,18 +17,18 @@ import (
 	"testing/fstest"
 )
 
-// recordGoAPI writes the release's library packages as a module without comments and function bodies. Unlike export
-// data, source code is small and can be read by every later toolchain.
-func recordGoAPI(t *testing.T, fixtures string) {
+// declarationsOf returns a checkout's library packages as a module without comments and function bodies. Unlike export
+// data, source code is small and can be read by every later toolchain. Internal packages are kept, for aliases lead there.
+func declarationsOf(t *testing.T, checkout string) fstest.MapFS {
 	files := make(fstest.MapFS)
 	for _, name := range []string{"go.mod", "go.sum"} {
-		text, err := os.ReadFile(filepath.Join(*source, name))
+		text, err := os.ReadFile(filepath.Join(checkout, name))
 		check(t, err)
 		files[name] = &fstest.MapFile{Data: text, Mode: 0o644}
 	}
 	names := make(map[string]string)
 	// Dependencies are listed before the packages that import them.
-	list := json.NewDecoder(bytes.NewReader(output(t, *source, "go", "list", "-deps", "-json=ImportPath,Name,Dir,GoFiles", "./...")))
+	list := json.NewDecoder(bytes.NewReader(output(t, checkout, "go", "list", "-deps", "-json=ImportPath,Name,Dir,GoFiles", "./...")))
 	for list.More() {
 		var p struct {
 			ImportPath, Name, Dir string
@@ -45,7 +45,7 @@ func recordGoAPI(t *testing.T, fixtures string) {
 			files[path.Join(dir, fmt.Sprintf("%d.go", i))] = &fstest.MapFile{Data: declarations(t, filepath.Join(p.Dir, name), names), Mode: 0o644}
 		}
 	}
-	writeZip(t, fixtures, "api.zip", files)
+	return files
 }
 
 // declarations returns a Go file with function bodies that only panic, and without the imports that this leaves unused.
