@@ -2,13 +2,16 @@ package compat
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -39,13 +42,14 @@ func TestReleasedDataOpens(t *testing.T) {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
 				// The core never answers, so that no payment is resolved.
-				n := openData(t, unpack(t, fixtures), silentAddr(t))
-				awaitLines(t, readLines(t, fixtures, name+".txt"), func() []string { return n.contents(t) })
+				dir := unpack(t, fixtures)
+				n, extra := openData(t, dir, silentAddr(t)), readIndex(t, dir, name)
+				awaitLines(t, readLines(t, fixtures, name+".txt"), func() []string { return n.contents(t, extra) })
 				n.kill()
 
 				// Customers can sign in only while there is a core.
 				core, _ := startCore(t)
-				openData(t, unpack(t, fixtures), core).checkCredentials(t)
+				openData(t, unpack(t, fixtures), core).checkCredentials(t, extra)
 			})
 		}
 	})
@@ -71,15 +75,17 @@ func restoreBackup(t *testing.T, fixtures string) string {
 	return dir
 }
 
-// checkCredentials signs in, which needs the stored hash and the key-encryption key, and looks for the stored passkey.
-func (n *node) checkCredentials(t *testing.T) {
+// checkCredentials signs in, which needs the stored hash and the key-encryption key, and looks for the stored passkeys.
+func (n *node) checkCredentials(t *testing.T, extra index) {
 	t.Helper()
 	c := n.customer(t, withPasskey)
 	eventually(t, c.SignIn)
 	page, err := c.Open(n.customerURL + "/factors")
 	check(t, err)
-	if !bytes.Contains(page.Body, []byte(passkeyName)) {
-		t.Errorf("%s does not list the passkey %q", page.URL, passkeyName)
+	for _, name := range append(extra.Passkeys, passkeyName) {
+		if !bytes.Contains(page.Body, []byte(name)) {
+			t.Errorf("%s does not list the passkey %q", page.URL, name)
+		}
 	}
 }
 
@@ -96,11 +102,57 @@ func openData(t *testing.T, dir, core string) *node {
 	t.Helper()
 	offset := filepath.Join(t.TempDir(), "offset")
 	check(t, os.WriteFile(offset, []byte(time.Until(openingTime(t, dir)).String()), 0o600))
-	return startNode(t, dir, "--data-dir", filepath.Join(dir, dataDir), "--clock-file", offset, "--core-addr", core, "--core-limit", "1m")
+	return startNode(t, dir, "--data-dir", filepath.Join(dir, dataDir), "--clock-file", offset, "--core-addr", core, "--core-limit", "1m", "--core-refunds")
+}
+
+// index says how to read the records that not every release has. data.zip has one for the directory and one for the backup.
+type index struct {
+	Operator, Partner []string  // paths below /api/v1 and /v1
+	Express           []express // to be repeated
+	Passkeys          []string  // names besides passkeyName
+}
+
+// readIndex returns the index of "directory" or "backup". That of 0.1.0 is empty.
+func readIndex(t *testing.T, dir, name string) (x index) {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(dir, name+".json"))
+	if !errors.Is(err, os.ErrNotExist) {
+		check(t, errors.Join(err, json.Unmarshal(text, &x)))
+	}
+	return x
+}
+
+// express is a request for a debit under a mandate, or for the refund of a payment.
+type express struct {
+	Parent, Key, Amount string
+	Refund              bool
+}
+
+func (x express) send(p *flow.Partner) (flow.Express, error) {
+	if x.Refund {
+		return p.Refund(x.Parent, &flow.Refund{Amount: x.Amount, Currency: "CNY", Remittance: "Return " + x.Key}, x.Key)
+	}
+	return p.Debit(x.Parent, &flow.Debit{EndToEndID: "order-" + x.Key, Amount: x.Amount, Currency: "CNY", Remittance: "Invoice " + x.Key}, x.Key)
+}
+
+// repeats sends the requests again, and returns which payment each key has found. They are sent at once, because a
+// repeat waits for an outcome that is open.
+func (n *node) repeats(t *testing.T, requests []express) []string {
+	t.Helper()
+	partner, lines := n.newPartner(t), make([]string, len(requests))
+	var calls sync.WaitGroup
+	for i, x := range requests {
+		calls.Go(func() {
+			answer, err := x.send(partner)
+			lines[i] = fmt.Sprintf("repeat %s = payment %s, %s, replayed %t, error %v", x.Key, answer.PaymentID, answer.Status.Status, answer.Replayed, err)
+		})
+	}
+	calls.Wait()
+	return lines
 }
 
 // contents returns a line for each stored value that operators and the partner can read.
-func (n *node) contents(t *testing.T) []string {
+func (n *node) contents(t *testing.T, extra index) []string {
 	t.Helper()
 	var lines []string
 	count := 0
@@ -113,7 +165,10 @@ func (n *node) contents(t *testing.T) []string {
 	}
 	lines = append(lines, fmt.Sprintf("payments = %d", count))
 	lines = append(lines, flatten(t, "notification-keys", n.get(t, n.partnerURL+"/v1/notification-keys"))...)
-	paths := []string{"audit", "blocks", "policy"}
+	for _, path := range extra.Partner {
+		lines = append(lines, flatten(t, "partner "+path, n.get(t, n.partnerURL+"/v1/"+path))...)
+	}
+	paths := append([]string{"audit", "blocks", "policy"}, extra.Operator...)
 	for _, name := range usernames {
 		paths = append(paths, "customers/"+name)
 	}
@@ -123,7 +178,7 @@ func (n *node) contents(t *testing.T) []string {
 	for i := range lines {
 		lines[i] = strings.ReplaceAll(lines[i], n.customerURL, "")
 	}
-	return lines
+	return append(lines, n.repeats(t, extra.Express)...)
 }
 
 // flatten returns a line "path = value" for each scalar in a JSON text.
@@ -141,7 +196,10 @@ func flatten(t *testing.T, path string, text json.RawMessage) []string {
 		var items []json.RawMessage
 		check(t, json.Unmarshal(text, &items))
 		for i, item := range items {
-			lines = append(lines, flatten(t, fmt.Sprintf("%s[%d]", path, i), item)...)
+			// A report's causes go by name, so that a new one may come between them.
+			var row struct{ Cause string }
+			_ = json.Unmarshal(item, &row) // not every item is an object
+			lines = append(lines, flatten(t, fmt.Sprintf("%s[%s]", path, cmp.Or(row.Cause, fmt.Sprint(i))), item)...)
 		}
 	default:
 		lines = []string{path + " = " + string(text)}
@@ -169,6 +227,14 @@ func (n *node) addresses() *demo.Demo {
 		Customer: demo.Customer{URL: n.customerURL},
 		Partner:  demo.Partner{URL: n.partnerURL, CA: n.certificate, Cert: n.certificate, Key: n.certificate, RedirectURI: redirectURI},
 	}
+}
+
+func (n *node) newPartner(t *testing.T) *flow.Partner {
+	t.Helper()
+	p, err := flow.NewPartner(n.addresses(), flow.Options{Timeout: waitMax})
+	check(t, err)
+	t.Cleanup(p.Close)
+	return p
 }
 
 func (n *node) customer(t *testing.T, username string) *flow.Customer {

@@ -45,14 +45,14 @@ func metrics(t *testing.T, roles map[string][]*node) []string {
 	return lines
 }
 
-// startRoles starts a single node, and a cluster of three coordinators and a worker.
+// startRoles starts a single node that has been used, and a cluster of three coordinators and a worker.
 func startRoles(t *testing.T) map[string][]*node {
 	t.Helper()
 	dir := t.TempDir()
-	writeCertificate(t, dir)
-	core, _ := startCore(t)
+	fingerprint := writeCertificate(t, dir)
+	core, coreAdmin := startCore(t)
 	start := func(args ...string) *node {
-		return startNode(t, dir, append(args, "--data-dir", filepath.Join(t.TempDir(), "data"), "--core-addr", core)...)
+		return startNode(t, dir, append(args, "--data-dir", filepath.Join(t.TempDir(), "data"), "--core-addr", core, "--core-refunds")...)
 	}
 	roles := make(map[string][]*node)
 	gatewayToken := filepath.Join(dir, "gateway.token")
@@ -66,7 +66,10 @@ func startRoles(t *testing.T) map[string][]*node {
 	for _, n := range append(roles["single"], roles["coordinator"]...) {
 		n.get(t, n.operatorURL+"/readyz")
 	}
-	// The counter of sign-ins appears with the first one.
+	// Many metrics appear with the first event that they count.
+	r := newRecording(t, roles["single"][0], fingerprint, coreAdmin)
+	r.useMandates(r.pay("settles", "settled"))
+	r.planSale("sale", "--for", "1h")
 	if roles["single"][0].customer(t, "nobody").SignIn() == nil {
 		t.Fatal("an unknown customer could sign in")
 	}

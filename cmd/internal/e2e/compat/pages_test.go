@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"html"
 	"net/http"
 	"path/filepath"
 	"regexp"
@@ -33,13 +34,37 @@ func (n *node) pageRoutes(t *testing.T) []string {
 	return lines
 }
 
-func TestCustomerPageRoutesOnlyGrow(t *testing.T) {
+// consolePages returns the paths of the pages to which links lead from the console's first page, and which open.
+// Operators may have bookmarked them. Scripts and style sheets are not pages.
+func (n *node) consolePages(t *testing.T) []string {
+	t.Helper()
+	link := regexp.MustCompile(`<(?:a\s[^>]*href|form\s[^>]*action)="(/[^"#]*)`)
+	var lines []string
+	seen := map[string]bool{"/": true}
+	for queue := []string{"/"}; len(queue) > 0; queue = queue[1:] {
+		status, page, err := n.call(http.MethodGet, n.operatorURL+queue[0], "")
+		check(t, err)
+		if path, _, _ := strings.Cut(queue[0], "?"); status == http.StatusOK {
+			lines = append(lines, "console "+path)
+		}
+		for _, found := range link.FindAllSubmatch(page, -1) {
+			address := html.UnescapeString(string(found[1]))
+			if path, _, _ := strings.Cut(address, "?"); !seen[path] {
+				seen[path], queue = true, append(queue, address)
+			}
+		}
+	}
+	return lines
+}
+
+func TestPageRoutesOnlyGrow(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	writeCertificate(t, dir)
-	n := startNode(t, dir, "--data-dir", filepath.Join(dir, "data"), "--core-addr", silentAddr(t))
-	n.get(t, n.customerURL+"/sign-in")
-	current := n.pageRoutes(t)
+	fingerprint := writeCertificate(t, dir)
+	core, coreAdmin := startCore(t)
+	n := startNode(t, dir, "--data-dir", filepath.Join(dir, "data"), "--core-addr", core)
+	newRecording(t, n, fingerprint, coreAdmin)
+	current := append(n.pageRoutes(t), n.consolePages(t)...)
 	write := func(t *testing.T, fixtures string) { writeLines(t, fixtures, "pages.txt", current) }
 	forEachRelease(t, write, func(t *testing.T, fixtures string) { reportMissing(t, readLines(t, fixtures, "pages.txt"), current) })
 }

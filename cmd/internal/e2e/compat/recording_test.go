@@ -1,0 +1,237 @@
+package compat
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"netbank/bench/flow"
+	"netbank/session/passkeytest"
+)
+
+// recording uses a bank as its partner, customers and operators do, and notes how to read what they have stored.
+type recording struct {
+	*node
+	t         *testing.T
+	coreAdmin string
+	partner   *flow.Partner
+	payer     *flow.Customer // has a passkey, and consents to all mandates
+	orders    int
+	index     index
+}
+
+// newRecording imports the partner, whose certificate has the fingerprint, and the customers.
+func newRecording(t *testing.T, n *node, fingerprint, coreAdmin string) *recording {
+	n.get(t, n.operatorURL+"/readyz")
+	r := &recording{node: n, t: t, coreAdmin: coreAdmin, partner: n.newPartner(t), payer: n.customer(t, withPasskey)}
+	r.seed(fingerprint)
+	check(t, r.payer.SignIn())
+	r.addPasskey(passkeyName)
+	month := time.Now().Format("2006-01")
+	r.index.Operator = []string{"partners", "retention", "plans", "campaigns", "reports/" + month}
+	r.index.Partner = []string{"campaigns", "reports/" + month}
+	return r
+}
+
+func (r *recording) send(method, url, body string) {
+	r.t.Helper()
+	_, err := r.fetch(method, url, body)
+	check(r.t, err)
+}
+
+func (r *recording) core(path, body string) {
+	r.t.Helper()
+	r.send(http.MethodPut, r.coreAdmin+path, body)
+}
+
+func (r *recording) seed(fingerprint string) {
+	r.send(http.MethodPost, r.operatorURL+"/api/v1/partners?reason=first+import", fmt.Sprintf(
+		`{"id": 1, "name": "Example Shop 示例商店", "fingerprints": [%q], "redirectURIs": [%q], "openPaymentsMax": 100, "createsPerSecond": 100, `+
+			`"pollsPerSecond": 1000, "debitMax": [{"currency": "CNY", "amount": "1000.00"}], "debitsPerSecond": 200}`,
+		fingerprint, redirectURI))
+	var accounts, customers strings.Builder
+	for i, name := range usernames {
+		number := fmt.Sprintf("6222%015d", i+1)
+		fmt.Fprintf(&accounts, `{"number": %q, "currency": "CNY", "balanceMinor": 10000000}`+"\n", number)
+		fmt.Fprintf(&customers, `{"id": %d, "username": %q, "password": %q, "totp": %q, "name": "客户 %[1]d", "reservedMessage": "预留信息", "tier": 1, "locale": "en", `+
+			`"accounts": [{"number": %[5]q, "currency": "CNY", "label": "Savings"}]}`+"\n", i+1, name, password, totpSeed, number)
+	}
+	r.send(http.MethodPost, r.coreAdmin+"/accounts", accounts.String())
+	r.send(http.MethodPost, r.operatorURL+"/api/v1/customers?reason=first+import", customers.String())
+}
+
+// open returns a page of the payer's account.
+func (r *recording) open(path string) *flow.Page {
+	page, err := r.payer.Open(r.customerURL + path)
+	check(r.t, err)
+	return page
+}
+
+// submit has the payer fill in and send the page's form whose action begins with the path.
+func (r *recording) submit(page *flow.Page, path string, values map[string]string) *flow.Page {
+	i := slices.IndexFunc(page.Forms, func(f flow.Form) bool { return strings.HasPrefix(f.Action, path) })
+	if i < 0 {
+		r.t.Fatalf("%s has no form for %s:\n%s", page.URL, path, page.Body)
+	}
+	for j, field := range page.Forms[i].Fields {
+		if value, ok := values[field.Name]; ok {
+			page.Forms[i].Fields[j].Value = value
+		}
+	}
+	next, err := r.payer.Submit(page, &page.Forms[i])
+	check(r.t, err)
+	return next
+}
+
+// addPasskey gives the payer a passkey. The first is confirmed with the authenticator app, and later ones with the first.
+func (r *recording) addPasskey(name string) {
+	page, device := r.open("/factors/new"), passkeytest.New(r.customerURL)
+	_, err := page.SignedBy(device.Create)
+	check(r.t, err)
+	page = r.submit(page, "/factors/new", map[string]string{"name": name})
+	if r.payer.Passkey == nil {
+		authenticator, err := flow.NewAuthenticator(totpSeed)
+		check(r.t, err)
+		code, _, _ := authenticator.Next(time.Now())
+		r.submit(page, "/factors/code", map[string]string{"code": code})
+		r.payer.Passkey = device
+		return
+	}
+	form, err := page.SignedBy(r.payer.Passkey.Get)
+	check(r.t, err)
+	_, err = r.payer.Submit(page, form)
+	check(r.t, err)
+	r.index.Passkeys = append(r.index.Passkeys, name)
+}
+
+// lowerDailyLimit sets the payer's own limit. Only raising it needs a second factor.
+func (r *recording) lowerDailyLimit(amount string) {
+	r.submit(r.open("/security"), "/security/limit", map[string]string{"amount": amount})
+}
+
+// create creates a payment whose fields differ from those of all others.
+func (r *recording) create(expiresIn time.Duration) flow.Created {
+	r.orders++
+	created, err := r.partner.Create(&flow.Order{
+		EndToEndID: fmt.Sprintf("order-%d", r.orders), Amount: fmt.Sprintf("%d.%02d", 10*r.orders, r.orders), Currency: "CNY",
+		CreditorAccount: fmt.Sprintf("62284800000000%05d", r.orders), CreditorName: fmt.Sprintf("商店 %d", r.orders),
+		Remittance: fmt.Sprintf("Invoice %d", r.orders), ExpiresAt: time.Now().Add(expiresIn),
+	}, uuid.NewString())
+	check(r.t, err)
+	return created
+}
+
+func (r *recording) cancel() {
+	_, err := r.partner.Cancel(r.create(time.Hour).PaymentID)
+	check(r.t, err)
+}
+
+// pay has a customer confirm a new payment, and waits until it has reached a state.
+func (r *recording) pay(username, state string) (id string) {
+	r.t.Helper()
+	created, c := r.create(time.Hour), r.customer(r.t, username)
+	go func() { _, _ = c.Pay(created.Link, false) }() // it does not return while the core is silent
+	r.await(created.PaymentID, state)
+	return created.PaymentID
+}
+
+func (r *recording) await(id, state string) {
+	r.t.Helper()
+	eventually(r.t, func() error {
+		var payment struct{ PaymentID, State string }
+		for line := range strings.Lines(string(r.get(r.t, r.operatorURL+"/api/v1/payments"))) {
+			if err := json.Unmarshal([]byte(line), &payment); err != nil || payment.PaymentID == id && payment.State == state {
+				return err
+			}
+		}
+		return fmt.Errorf("payment %s is not %s", id, state)
+	})
+}
+
+// useMandates leaves a mandate in force, one that is revoked and one that awaits consent, with settled and rejected
+// debits and refunds. It returns the first mandate and a settled debit.
+func (r *recording) useMandates(paid string) (mandate, debit string) {
+	mandate, revoked := r.link(), r.link()
+	r.createMandate()
+	debit = r.debit(mandate, "100.00", "settled")
+	r.debit(mandate, "999.00", "rejected")
+	r.refund(debit, "60.00", "settled")
+	r.refund(debit, "41.00", "rejected")
+	r.refund(paid, "1.00", "settled")
+	r.debit(revoked, "5.00", "settled")
+	check(r.t, r.payer.Revoke(revoked))
+	return mandate, debit
+}
+
+// createMandate creates a mandate whose terms differ from those of all others.
+func (r *recording) createMandate() flow.Mandate {
+	r.orders++
+	m, err := r.partner.CreateMandate(&flow.Terms{
+		CreditorAccount: fmt.Sprintf("62284800000000%05d", r.orders), CreditorName: fmt.Sprintf("商店 %d", r.orders),
+		ValidTo: time.Now().AddDate(1, 0, r.orders).Format(time.DateOnly), Currency: "CNY", DebitMax: fmt.Sprintf("%d.00", 200+r.orders),
+		Limits: []flow.Limit{{Period: "day", Amount: "500.00"}, {Period: "month", Alignment: "consent", Amount: "3000.00"}},
+	}, uuid.NewString())
+	check(r.t, err)
+	r.index.Operator, r.index.Partner = append(r.index.Operator, "mandates/"+m.MandateID), append(r.index.Partner, "mandates/"+m.MandateID)
+	return m
+}
+
+// link returns a new mandate that is in force.
+func (r *recording) link() string {
+	m := r.createMandate()
+	if told, err := r.payer.Consent(m.Link); err != nil || told != flow.ToldSettled {
+		r.t.Fatalf("the consent ended with %q at %s: %v", told, r.payer.Last, err)
+	}
+	return m.MandateID
+}
+
+func (r *recording) debit(mandate, amount, state string) (id string) {
+	r.t.Helper()
+	return r.request(express{Parent: mandate, Amount: amount}, state)
+}
+
+func (r *recording) refund(payment, amount, state string) (id string) {
+	r.t.Helper()
+	return r.request(express{Parent: payment, Amount: amount, Refund: true}, state)
+}
+
+// request sends a debit or refund with a new key, and waits until it has reached a state.
+func (r *recording) request(x express, state string) (id string) {
+	r.t.Helper()
+	r.orders++
+	x.Key = fmt.Sprintf("key-%d", r.orders)
+	eventually(r.t, func() error {
+		answer, err := x.send(r.partner)
+		id = answer.PaymentID
+		return err
+	})
+	r.await(id, state)
+	r.index.Express = append(r.index.Express, x)
+	return id
+}
+
+// planSale stores a plan and activates it with the flags, and announces two campaigns, of which it cancels one.
+func (r *recording) planSale(name string, activation ...string) {
+	r.send(http.MethodPost, r.operatorURL+"/api/v1/plans", fmt.Sprintf(
+		`{"plan": {"name": %q, "description": "大促", "weights": {"1": %d}, "redirectShare": 0.4}, "reason": "agreed"}`, name, len(name)))
+	check(r.t, r.operate(append([]string{"plan", "activate", name, "--reason", "a sale", "--yes"}, activation...)...))
+	check(r.t, r.operate("policy", "set", "--core-capacity", fmt.Sprint(1000+r.orders), "--reason", "load test", "--yes"))
+	announce := func() string {
+		r.orders++
+		start := time.Now().AddDate(0, 0, r.orders).Truncate(time.Hour)
+		c, err := r.partner.Announce(&flow.Notice{
+			Name: fmt.Sprintf("双11 %d", r.orders), Start: start, End: start.Add(2 * time.Hour), MandateShare: 1,
+			Expected: []flow.Step{{TPS: 2000}, {From: start.Add(time.Hour), TPS: r.orders}},
+		}, uuid.NewString())
+		check(r.t, err)
+		return c.CampaignID
+	}
+	announce()
+	check(r.t, r.partner.CancelCampaign(announce()))
+}
