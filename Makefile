@@ -102,7 +102,7 @@ pure:
 bin/netbank-%: cmd/internal/e2e/compat/testdata/%/source.tar.gz
 	GO=$(GO) .ci/build-release $* $@
 
-system: go-version build bin/netbank-0.1.0 ## test the real programs, with browsers and crashes
+system: go-version build bin/netbank-0.1.0 bin/netbank-0.2.0 ## test the real programs, with browsers and crashes
 	$(GO) build -o bin/ ./cmd/internal/e2e/testhost
 	NETBANK_PROGRAMS=$(CURDIR)/bin $(GOTEST) -p 3 -count=1 -skip '$(STRICT)' $(SYSTEM)
 	NETBANK_PROGRAMS=$(CURDIR)/bin $(GOTEST) -p 2 -count=1 -parallel 1 -run '$(STRICT)' $(SYSTEM)

@@ -1,6 +1,7 @@
 package system
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -10,7 +11,9 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"netbank/bench/flow"
 	"netbank/bench/ports"
@@ -18,17 +21,23 @@ import (
 	"netbank/frontend/ops"
 )
 
-// upgrade is a cluster of the product itself, whose nodes run either version 0.1.0 or the present one.
+// withoutMandates is the release that knows neither mandates nor refunds.
+const withoutMandates = "0.1.0"
+
+// upgrade is a cluster of the product itself, whose nodes run either a release or the present version.
 type upgrade struct {
 	*trio
-	old      string // the program
+	release  string
+	old      string // the release's program
 	partners string // the demo's partners with their largest debits, which 0.1.0 does not know
 }
 
-// newUpgrade starts three coordinators and a worker of version 0.1.0.
-func newUpgrade(t *testing.T, old string) (*upgrade, flow.Inbox) {
+// newUpgrade makes the test parallel, and starts three coordinators and a worker of a release.
+func newUpgrade(t *testing.T, release string) (*upgrade, flow.Inbox) {
 	t.Helper()
-	u := &upgrade{trio: prepareTrio(t, 400), old: old}
+	old := programs.Released(t, release) // first, because compiling would starve the nodes of parallel tests
+	t.Parallel()
+	u := &upgrade{trio: prepareTrio(t, 400), release: release, old: old}
 	u.dev.PasswordHash = "standard" // the product takes no other
 	inbox := u.openGateway()
 	u.startCore()
@@ -38,7 +47,9 @@ func newUpgrade(t *testing.T, old string) (*upgrade, flow.Inbox) {
 	}
 	u.awaitReady(u.nodes...)
 	u.bank = u.leader().process
-	u.seedWithoutDebits()
+	if release == withoutMandates {
+		u.seedWithoutDebits()
+	}
 	u.use()
 	worker := u.add("worker", append(addr[12:15:15], ""), "--role=worker", "--join-token-file", u.invite("worker", ops.RoleWorker, 1))
 	u.run(old, worker)
@@ -55,7 +66,7 @@ func (u *upgrade) run(program string, n *coordinator) {
 		at := slices.Index(args, labOnly)
 		args = slices.Delete(args, at, at+2)
 	}
-	if program == u.old {
+	if program == u.old && u.release == withoutMandates {
 		args = slices.DeleteFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "--core-refunds") })
 	}
 	n.process = start(u.t, program, u.log(n.name), args...)
@@ -128,13 +139,110 @@ func (u *upgrade) handOver(to *coordinator) {
 	u.look()
 }
 
+// roles returns the leader, the other coordinators and the worker.
+func (u *upgrade) roles() (leader *coordinator, followers []*coordinator, worker *coordinator) {
+	leader = u.leader()
+	return leader, slices.DeleteFunc(slices.Clone(u.nodes[:3]), func(n *coordinator) bool { return n == leader }), u.nodes[3]
+}
+
+// keepDebiting debits one minor unit after another under a mandate, and repeats each request until its outcome is final.
+// The function that it returns waits for the last outcome, and returns how many debits were settled.
+func (u *upgrade) keepDebiting(mandate string) (stop func() int64) {
+	ctx, cancel := context.WithCancel(u.t.Context())
+	var settled int64
+	var debits sync.WaitGroup
+	debits.Go(func() {
+		for n := 0; ctx.Err() == nil; n++ {
+			var a flow.Express
+			for limit := time.Now().Add(upWait); !a.Final(); time.Sleep(pollPause) {
+				var err error
+				if a, err = u.request(u.partner, transfer{parent: mandate, key: fmt.Sprint("load-", n), minor: 1}); time.Now().After(limit) {
+					u.t.Errorf("debit %d has no outcome within %v: %+v (%v)", n, upWait, a, err)
+					return
+				}
+			}
+			if a.Status.Status == "ACSC" {
+				settled++
+			}
+		}
+	})
+	stop = func() int64 {
+		cancel()
+		debits.Wait()
+		return settled
+	}
+	u.t.Cleanup(func() { stop() })
+	return stop
+}
+
+func TestUpgrade_MandatesWorkAtEveryStep(t *testing.T) {
+	u, inbox := newUpgrade(t, "0.2.0")
+	first, others, worker := u.roles()
+	mandate, payer := u.link("mandate", inbox)
+	awaiting, err := u.partner.CreateMandate(usualTerms(), "awaiting")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var earlier transfer // the debit of the step before
+	var earlierID string
+	steps := 0
+	// Old and new nodes find that debit by its key. Then it is refunded in part, and a new one is made.
+	works := func() {
+		t.Helper()
+		if steps++; steps > 1 {
+			for _, n := range u.nodes {
+				p, again := u.partnerAt(n), flow.Express{}
+				u.await("a repeat at "+n.name, func() bool { again, _ = u.request(p, earlier); return again.Final() }, n.process)
+				if again.PaymentID != earlierID || again.Status.Status != "ACSC" || !again.Replayed {
+					t.Fatalf("step %d: %s answers the repeat of debit %s with %+v", steps, n.name, earlierID, again)
+				}
+			}
+			u.mustEnd(transfer{parent: earlierID, key: "refund", minor: 40, refund: true}, "")
+		}
+		earlier = transfer{parent: mandate, key: fmt.Sprint("step-", steps), minor: 100}
+		earlierID = u.mustEnd(earlier, "").PaymentID
+		for u.outcome(earlier).PaymentID != earlierID { // mustEnd has ordered it again, with a longer key
+			earlier.key += "."
+		}
+	}
+	upgrades := func(n *coordinator) {
+		t.Helper()
+		u.restart(programs.Bank, n)
+		u.awaitReady(u.nodes...)
+		works()
+	}
+	works()
+	stop := u.keepDebiting(mandate)
+
+	upgrades(others[0])   // it follows an old leader
+	u.handOver(others[0]) // it leads old coordinators and an old worker
+	works()
+	upgrades(worker)
+	upgrades(others[1])
+	u.handOver(first) // an old leader leads new nodes, and is then upgraded as the leader
+	works()
+	upgrades(first)
+	u.awaitUpgrade(u.leader, ops.Upgrade{})
+	if stop() == 0 {
+		t.Error("no debit in the background was settled")
+	}
+
+	u.partner.Close() // connections to the nodes' earlier lives
+	u.site.Close()
+	if told, err := payer.Consent(awaiting.Link); err != nil || told != flow.ToldSettled {
+		t.Fatalf("the consent to a mandate from before the upgrade ended with %q at %s: %v", told, payer.Last, err)
+	}
+	u.mustEnd(transfer{parent: awaiting.MandateID, key: "first", minor: 100}, "")
+	u.paysFor(1, flow.ToldSettled)
+	u.bank = u.leader().process
+	if report := u.audit(); report.Refunds != steps-1 {
+		t.Errorf("%d refunds are settled, want %d", report.Refunds, steps-1)
+	}
+}
+
 func TestUpgrade_MandatesBeginWhenTheLastNodeIsNew(t *testing.T) {
-	old := programs.Released(t, "0.1.0")
-	t.Parallel()
-	u, inbox := newUpgrade(t, old)
-	first := u.leader()
-	others := slices.DeleteFunc(slices.Clone(u.nodes[:3]), func(n *coordinator) bool { return n == first })
-	worker := u.nodes[3]
+	u, inbox := newUpgrade(t, withoutMandates)
+	first, others, worker := u.roles()
 	number := func(nodes ...*coordinator) (all []uint32) {
 		for _, n := range nodes {
 			all = append(all, u.number(n))
@@ -189,7 +297,7 @@ func TestUpgrade_MandatesBeginWhenTheLastNodeIsNew(t *testing.T) {
 	u.ends("ACSC", refundOf(u.partner, paid.PaymentID, "12.34", "refund"))
 
 	refused := ops.Upgrade{Refused: number(worker)}
-	u.restart(old, worker)
+	u.restart(u.old, worker)
 	u.awaitUpgrade(u.leader, refused)
 	u.operates(0, []string{"status"}, fmt.Sprint("their version does not know mandates: node ", refused.Refused[0]))
 	u.operates(0, []string{"cluster", "status"}, "is a worker that is refused")
