@@ -24,7 +24,7 @@ import (
 	"time"
 )
 
-var update = flag.Bool("update", false, "write docs/reference/limits.md anew")
+var update = flag.Bool("update", false, "write docs/reference/limits.md anew, and shorten "+oldLongLines)
 
 // bound is a row of docs/reference/limits.md.
 type bound struct{ name, value, meaning string }
