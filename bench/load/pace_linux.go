@@ -10,7 +10,13 @@ import (
 
 // newPace returns a pace that waits by nanosleep on a thread of its own. While a process is idle, the runtime's timers
 // are accurate only to a millisecond, which is more than many of the measured latencies.
-func newPace() pace { return nanosleep{} }
+func newPace() pace {
+	// A clock without a monotonic reading, as that of testing/synctest, is not the kernel's: nanosleep would not advance it.
+	if now := time.Now(); now == now.Round(0) {
+		return timers{}
+	}
+	return nanosleep{}
+}
 
 type nanosleep struct{}
 
