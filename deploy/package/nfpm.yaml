@@ -3,7 +3,7 @@ name: netbank
 version: ${VERSION}
 arch: ${ARCH}
 section: net
-maintainer: The netbank authors
+maintainer: ${MAINTAINER}
 license: Apache-2.0
 description: |-
   net-banking front end for payments at shops

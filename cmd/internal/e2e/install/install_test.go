@@ -83,8 +83,11 @@ func TestFromThePackages(t *testing.T) {
 	need(t, "make", "dpkg-deb")
 	s := newShell(t)
 	s.copyTree()
+	s.expect([]string{"if make -C source dist MAINTAINER=Bank; then exit 1; fi"}, "maintainer is 'Bank'; set MAINTAINER='Name <address>'")
+	s.expect([]string{"make -C source dist MAINTAINER='The Bank <it@bank.example>' ARCHS=" + runtime.GOARCH, "dpkg-deb -f source/dist/*.deb"},
+		"Maintainer: The Bank <it@bank.example>")
 	s.expect([]string{
-		"make -C source dist ARCHS=" + runtime.GOARCH, "mv source/dist .", "rm -rf source", "(cd dist && sha256sum -c SHA256SUMS)",
+		"mv source/dist .", "rm -rf source", "(cd dist && sha256sum -c SHA256SUMS)",
 		"dpkg-deb -x dist/*.deb deb", "dpkg-deb -f dist/*.deb", "grep ExecStart= deb/usr/lib/systemd/system/netbank-coordinator.service",
 		"mkdir archive", "tar -xf dist/*.tar.gz --strip-components=1 -C archive", "diff -r archive/bin deb/usr/bin", "archive/bin/netbank --version",
 	}, ".deb: OK", ".tar.gz: OK", "Version: "+version(t), "Architecture: "+runtime.GOARCH, "ExecStart=/usr/bin/netbank serve", "netbank "+version(t)+", ")
