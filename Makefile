@@ -32,7 +32,8 @@ RACE = -race -tags pebblegozstd
 quick test unit race histories pure system check format lint chaos: export GOFLAGS := $(filter-out -trimpath -gcflags=all=-dwarf=false,$(shell $(GO) env GOFLAGS 2>/dev/null)) -trimpath -gcflags=all=-dwarf=false
 
 .DEFAULT_GOAL := help
-.PHONY: help build install dist run rush quick test test-long unit race histories pure system needs check format lint screenshots console-picture generate limits fuzz bench bench-compare chaos chaos-bugs peers clean go-version
+.PHONY: help build install dist run rush quick test test-long unit race histories pure system needs
+.PHONY: check format lint screenshots console-picture generate limits vuln fuzz bench bench-compare chaos chaos-bugs peers clean go-version
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -50,7 +51,7 @@ install: build ## install both programs, with units and completions: PREFIX=/usr
 	deploy/package/install bin '$(PREFIX)' '$(DESTDIR)'
 
 ARCHS ?= amd64 arm64
-dist: go-version ## write archives, .deb packages and checksums to dist/: ARCHS="amd64 arm64"
+dist: go-version ## write archives, .deb packages and checksums to dist/: ARCHS="amd64 arm64" MAINTAINER="Name <address>"
 	GO=$(GO) deploy/package/dist $(ARCHS)
 
 run: build ## run a whole bank on this machine, with a shop to try it; as a cluster with NODES=3 WORKERS=2; on PostgreSQL with CORE=postgres
@@ -122,6 +123,10 @@ generate: ## regenerate the Go code of the pages and of the protocol buffers; ne
 
 limits: ## regenerate docs/reference/limits.md
 	$(GO) test ./cmd/internal/e2e/repository -run Limits -update
+
+VULNFLAGS ?=
+vuln: go-version ## look for known vulnerabilities in the code that netbank calls; needs the network
+	$(GO) tool -modfile=.ci/vuln.mod govulncheck $(VULNFLAGS) ./...
 
 FUZZTIME ?= 30s
 fuzz: go-version ## run every fuzz target for FUZZTIME (30s)
