@@ -136,8 +136,10 @@ func TestNothingAcknowledgedIsLost_NodeThatLostItsDirectoryDoesNotVote(t *testin
 		}
 		c.open(2)
 		c.heal()
-		asked := c.nodes[3].log
-		c.await("node 3 has asked for node 2's vote", func() bool { return contains(asked, "another data directory") })
+		c.await("node 3 has asked for node 2's vote", c.nodes[3].wire.otherDisk.Load)
+		if !contains(c.nodes[2].log, "another data directory") {
+			t.Errorf("%v: node 2 does not log why it refuses", beginning)
+		}
 		if _, leading := c.nodes[3].Leadership(); leading {
 			t.Errorf("%v: node 3 leads", beginning)
 		}

@@ -35,6 +35,8 @@ type wire struct {
 	// slow receives the messages that are not heartbeats. nil means that heartbeats wait behind the others.
 	slow chan raft.RPC
 	beat func(raft.RPC)
+	// otherDisk is set when a vote is refused because the voter's directory was replaced. The log may leave that warning out.
+	otherDisk atomic.Bool
 }
 
 // SetHeartbeatHandler implements raft.Transport.
@@ -74,6 +76,14 @@ func (w *wire) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *
 	err := w.InmemTransport.AppendEntries(id, target, args, resp)
 	if hold := w.answers.Load(); hold != nil && err == nil {
 		(*hold)(id)
+	}
+	return err
+}
+
+func (w *wire) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+	err := w.InmemTransport.RequestPreVote(id, target, args, resp)
+	if errors.Is(err, ErrOtherDisk) {
+		w.otherDisk.Store(true)
 	}
 	return err
 }
