@@ -2,7 +2,6 @@ package compat
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 	"go/ast"
 	"go/format"
@@ -28,18 +27,11 @@ func declarationsOf(t *testing.T, checkout string) fstest.MapFS {
 	}
 	names := make(map[string]string)
 	// Dependencies are listed before the packages that import them.
-	list := json.NewDecoder(bytes.NewReader(output(t, checkout, "go", "list", "-deps", "-json=ImportPath,Name,Dir,GoFiles", "./...")))
-	for list.More() {
-		var p struct {
-			ImportPath, Name, Dir string
-			GoFiles               []string
-		}
-		check(t, list.Decode(&p))
-		names[p.ImportPath] = p.Name
-		dir, ours := strings.CutPrefix(p.ImportPath, "netbank/")
-		if !ours || p.Name == "main" || strings.HasPrefix(dir, "cmd/internal/") {
+	for _, p := range goList(t, checkout, "-deps", "./...") {
+		if names[p.ImportPath] = p.Name; !p.library() {
 			continue
 		}
+		dir := strings.TrimPrefix(p.ImportPath, modulePrefix)
 		for i, name := range p.GoFiles {
 			// Numbered, because a name such as x_linux.go would be left out on other systems.
 			files[path.Join(dir, fmt.Sprintf("%d.go", i))] = &fstest.MapFile{Data: declarations(t, filepath.Join(p.Dir, name), names), Mode: 0o644}

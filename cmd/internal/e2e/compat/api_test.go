@@ -1,50 +1,13 @@
 package compat
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
-	"go/importer"
-	"go/token"
-	"go/types"
-	"io"
 	"os"
 	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
 )
-
-const modulePrefix = "netbank/"
-
-// goAPI has the declarations of each package that other modules can import, by a path such as ./cluster/journal.
-type goAPI map[string]*types.Scope
-
-// loadAPI compiles the module in a directory.
-func loadAPI(t *testing.T, dir string) goAPI {
-	t.Helper()
-	var public []string
-	for path := range strings.FieldsSeq(string(output(t, dir, "go", "list", "-f", `{{if and .GoFiles (ne .Name "main")}}{{.ImportPath}}{{end}}`, "./..."))) {
-		if !strings.Contains(path+"/", "/internal/") {
-			public = append(public, path)
-		}
-	}
-	exportData := make(map[string]string)
-	list := json.NewDecoder(bytes.NewReader(output(t, dir, "go", append([]string{"list", "-export", "-json=ImportPath,Export"}, public...)...)))
-	for list.More() {
-		var p struct{ ImportPath, Export string }
-		check(t, list.Decode(&p))
-		exportData[p.ImportPath] = p.Export
-	}
-	packages := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) { return os.Open(exportData[path]) })
-	api := make(goAPI)
-	for _, path := range public {
-		p, err := packages.Import(path)
-		check(t, err)
-		api["./"+strings.TrimPrefix(path, modulePrefix)] = p.Scope()
-	}
-	return api
-}
 
 func TestGoAPIOnlyGrows(t *testing.T) {
 	t.Parallel()
