@@ -74,7 +74,7 @@ func (c *Pages) signOut(q *request) {
 	c.redirectToStep(q, "signed-out", why)
 }
 
-func (c *Pages) signedOut(q *request) {
+func (c *Pages) showSignedOut(q *request) {
 	c.locate(q, q.id())
 	t := messagePage{tone: "good", page: "signed-out"}
 	switch why := string(q.QueryArgs().Peek("why")); why {

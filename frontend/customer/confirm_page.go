@@ -44,7 +44,7 @@ func (q *request) accountOf(number, currency string) string {
 }
 
 func (c *Pages) confirm(q *request) {
-	if !c.due(q) || !c.admitted(q) || !c.findTerms(q) || !c.roomForMandate(q) {
+	if !c.requireDueStep(q) || !c.requireAdmission(q) || !c.findTerms(q) || !c.checkMandateLimit(q) {
 		return
 	}
 	accounts := q.payable(q.session.Profile)
@@ -55,7 +55,7 @@ func (c *Pages) confirm(q *request) {
 		return
 	}
 	// After an error, a later step tells.
-	if have, _ := c.Sessions.Factors(q.session); !c.withinDailyLimit(q, have.DailyLimits) {
+	if have, _ := c.Sessions.Factors(q.session); !c.checkDailyLimit(q, have.DailyLimits) {
 		return
 	}
 	view := web.Confirm{
@@ -76,7 +76,7 @@ func (c *Pages) confirm(q *request) {
 		view.Note = c.text(q, text)
 		if refused != "" {
 			c.refused.AddPart(q.RequestCtx, refused)
-			c.refusedThere(q, &view.Frame, "confirm", text, refused)
+			c.noteRefusal(q, &view.Frame, "confirm", text, refused)
 		}
 	}
 	c.render(q, fasthttp.StatusOK, &view)
@@ -110,7 +110,7 @@ func (c *Pages) balances(accounts []journal.Account, shown []web.Account) (all b
 }
 
 func (c *Pages) chooseAccount(q *request) {
-	if !c.checked(q) || !c.admitted(q) || !c.findTerms(q) { // the form can be sent without opening its page
+	if !c.requireValidForm(q) || !c.requireAdmission(q) || !c.findTerms(q) { // the form can be sent without opening its page
 		return
 	}
 	given := string(q.PostArgs().Peek("account"))
@@ -129,7 +129,7 @@ func (c *Pages) seal(q *request, account *journal.Account) {
 	consent := q.consentFrom(account)
 	token, err := c.Sessions.SealConsent(q.session, consent)
 	if err != nil {
-		c.notSealed(q, err)
+		c.answerNotSealed(q, err)
 		return
 	}
 	c.redirect(q, q.at(&challenge{consent: &consent, token: token}, "code", byDefault, ""))
@@ -147,8 +147,8 @@ func (q *request) consentFrom(account *journal.Account) session.Consent {
 	return consent
 }
 
-// notSealed answers a request whose consent could not be sealed.
-func (c *Pages) notSealed(q *request, err error) {
+// answerNotSealed answers a request whose consent could not be sealed.
+func (c *Pages) answerNotSealed(q *request, err error) {
 	c.Logger.Error("customer: a consent cannot be sealed", "payment", q.payment.ID.String(), "reference", edge.Reference(q.RequestCtx), "error", err)
 	c.refuse(q, noLeader(), "")
 }

@@ -14,8 +14,8 @@ import (
 	"netbank/session"
 )
 
-// consented opens the sealed consent in the address. If it is not valid, it leads back to the confirm page.
-func (c *Pages) consented(q *request) (a challenge, ok bool) {
+// requireConsent opens the sealed consent in the address. If it is not valid, it leads back to the confirm page.
+func (c *Pages) requireConsent(q *request) (a challenge, ok bool) {
 	if !c.findTerms(q) {
 		return challenge{}, false
 	}
@@ -29,20 +29,20 @@ func (c *Pages) consented(q *request) (a challenge, ok bool) {
 }
 
 func (c *Pages) code(q *request) {
-	if !c.due(q) {
+	if !c.requireDueStep(q) {
 		return
 	}
-	if a, ok := c.consented(q); ok {
+	if a, ok := c.requireConsent(q); ok {
 		c.showChallenge(q, &a)
 	}
 }
 
 // message sends a code that is valid only for what the customer has seen.
 func (c *Pages) message(q *request) {
-	if !c.checked(q) {
+	if !c.requireValidForm(q) {
 		return
 	}
-	if a, ok := c.consented(q); ok {
+	if a, ok := c.requireConsent(q); ok {
 		c.sendCode(q, &a)
 	}
 }
@@ -53,10 +53,10 @@ func (c *Pages) pay(q *request) {
 		c.payInOneTouch(q)
 		return
 	}
-	if !c.checked(q) {
+	if !c.requireValidForm(q) {
 		return
 	}
-	a, ok := c.consented(q)
+	a, ok := c.requireConsent(q)
 	if !ok {
 		return
 	}
@@ -75,7 +75,7 @@ func (c *Pages) pay(q *request) {
 	started := time.Now()
 	proof, err := c.verifyFactor(q, &a, started.Add(SubmitBudget))
 	if err != nil {
-		c.factorRefused(q, &a, err)
+		c.answerFactorRefused(q, &a, err)
 		return
 	}
 	c.authorise(q, &a, &proof, started)
@@ -99,7 +99,7 @@ func (c *Pages) authorise(q *request, a *challenge, proof *journal.Proof, starte
 		if !errors.Is(err, cluster.ErrUnknown) {
 			c.Logger.Error("customer: a confirmation ended in an unknown way", "payment", q.payment.ID.String(), "reference", edge.Reference(q.RequestCtx), "error", err)
 		}
-		c.outcomeUnknown(q)
+		c.redirectOutcomeUnknown(q)
 	case err != nil:
 		c.refundAttempt(q, proof.Factor)
 		c.refuse(q, refusalOf(err), a.token)
@@ -110,7 +110,7 @@ func (c *Pages) authorise(q *request, a *challenge, proof *journal.Proof, starte
 		if confirmed.Verdict == journal.Done && proof.Factor == command.Factor_FACTOR_PASSKEY {
 			c.rememberPasskey(q, proof.Credential, consent.DebtorAccount)
 		}
-		c.confirmed(q, a, proof.Factor, &confirmed)
+		c.answerConfirmation(q, a, proof.Factor, &confirmed)
 	}
 }
 
@@ -161,9 +161,9 @@ func (c *Pages) refundAttempt(q *request, factor command.Factor) {
 	}
 }
 
-// factorRefused answers a second factor that was not accepted. The other half of a double click may have used it at
+// answerFactorRefused answers a second factor that was not accepted. The other half of a double click may have used it at
 // another node. Then only the outcome counts, and this node learns it by catching up with the leader.
-func (c *Pages) factorRefused(q *request, a *challenge, err error) {
+func (c *Pages) answerFactorRefused(q *request, a *challenge, err error) {
 	heard := errors.Is(err, session.ErrMalformed) || c.Bank.CatchUp(cluster.CatchUpMax)
 	if p, ok, err := c.Bank.Payment(q.payment.ID); ok && p.State != journal.StateReceived {
 		q.update(p, ok, err)
@@ -173,7 +173,7 @@ func (c *Pages) factorRefused(q *request, a *challenge, err error) {
 	var locked *session.LockedError
 	switch {
 	case errors.As(err, &locked):
-		c.lockedUntil(q, "code", locked.Until)
+		c.redirectLocked(q, "code", locked.Until)
 	case errors.Is(err, session.ErrReplaced), errors.Is(err, session.ErrEnded):
 		c.redirectToStep(q, "", "session")
 	case errors.Is(err, session.ErrUnavailable):
@@ -192,7 +192,7 @@ func (c *Pages) factorRefused(q *request, a *challenge, err error) {
 	}
 }
 
-func (c *Pages) confirmed(q *request, a *challenge, factor command.Factor, confirmed *cluster.Confirmed) {
+func (c *Pages) answerConfirmation(q *request, a *challenge, factor command.Factor, confirmed *cluster.Confirmed) {
 	q.update(confirmed.Payment, confirmed.Payment.State != journal.StateNone, nil)
 	switch confirmed.Verdict {
 	case journal.Done:
@@ -206,9 +206,9 @@ func (c *Pages) confirmed(q *request, a *challenge, factor command.Factor, confi
 		c.refundAttempt(q, factor)
 		c.redirectToStep(q, "confirm", "consent-old")
 	case journal.FactorUsed:
-		c.factorRefused(q, a, session.ErrUsed)
+		c.answerFactorRefused(q, a, session.ErrUsed)
 	case journal.FactorRefused:
-		c.factorRefused(q, a, session.ErrPasskey)
+		c.answerFactorRefused(q, a, session.ErrPasskey)
 	case journal.TooMany: // other payments were confirmed since the page was shown; it now offers what is left
 		c.refundAttempt(q, factor)
 		c.redirect(q, q.at(a, "code", byDefault, "totp-max"))
@@ -217,7 +217,7 @@ func (c *Pages) confirmed(q *request, a *challenge, factor command.Factor, confi
 		c.redirect(q, q.at(a, "code", a.method, "over-limit"))
 	case journal.Locked:
 		until := confirmed.Access.Lanes[journal.LaneOneTimeCode].LastAttempt + journal.LockFor
-		c.factorRefused(q, a, &session.LockedError{Until: until.Time()})
+		c.answerFactorRefused(q, a, &session.LockedError{Until: until.Time()})
 	case journal.StaleTerm:
 		c.refundAttempt(q, factor)
 		c.refuse(q, noLeader(), a.token)
@@ -239,8 +239,8 @@ func (c *Pages) remember(q *request, s *session.Session) {
 	}
 }
 
-// outcomeUnknown leads to the result page if it is not known whether a confirmation was recorded. The address contains the
+// redirectOutcomeUnknown leads to the result page if it is not known whether a confirmation was recorded. The address contains the
 // time, so that the page knows how long to wait.
-func (c *Pages) outcomeUnknown(q *request) {
+func (c *Pages) redirectOutcomeUnknown(q *request) {
 	c.redirect(q, q.step("result")+"&sent="+strconv.FormatInt(int64(c.Bank.Now()), 10))
 }

@@ -107,7 +107,7 @@ func (c *Pages) addLimits(q *request, view *web.Security) {
 
 // changeLimit sets or lowers a limit at once. To raise or remove it, it leads to the page that asks for a second factor.
 func (c *Pages) changeLimit(q *request) {
-	if !c.signedIn(q) || !c.checkCSRF(q) {
+	if !c.requireSession(q) || !c.checkCSRF(q) {
 		return
 	}
 	have, _ := c.Sessions.Factors(q.session) // after an error, the accounts' currencies remain
@@ -135,9 +135,9 @@ func (c *Pages) changeLimit(q *request) {
 	}
 }
 
-// withinDailyLimit tells a customer early that a payment is above what is left of the customer's own limit. Only the
+// checkDailyLimit tells a customer early that a payment is above what is left of the customer's own limit. Only the
 // journal enforces the limit. If it returns false, it has answered the request.
-func (c *Pages) withinDailyLimit(q *request, limits []journal.DailyLimit) bool {
+func (c *Pages) checkDailyLimit(q *request, limits []journal.DailyLimit) bool {
 	limit := limitIn(limits, q.payment.Amount.Currency)
 	if limit == nil || q.linking() || q.payment.Amount.Minor <= limit.Left(c.Bank.Now()) {
 		return true

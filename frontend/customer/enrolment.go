@@ -23,7 +23,7 @@ import (
 
 // factors shows the customer's second factors and what can be done with them.
 func (c *Pages) factors(q *request) {
-	if !c.signedIn(q) {
+	if !c.requireSession(q) {
 		return
 	}
 	have, err := c.Sessions.Factors(q.session)
@@ -84,7 +84,7 @@ func keyValue(id []byte) string {
 
 // removePasskey leads to the page that asks for a second factor, after which the passkey is removed.
 func (c *Pages) removePasskey(q *request) {
-	if !c.signedIn(q) || !c.checkCSRF(q) {
+	if !c.requireSession(q) || !c.checkCSRF(q) {
 		return
 	}
 	have, err := c.Sessions.Factors(q.session)
@@ -106,7 +106,7 @@ func (c *Pages) removePasskey(q *request) {
 func (c *Pages) begin(q *request, change session.Change) {
 	token, err := c.Sessions.SealChange(q.session, change)
 	if err != nil {
-		c.changeUnavailable(q, &change)
+		c.redirectChangeUnavailable(q, &change)
 		return
 	}
 	a := challenge{change: &change, token: token}
@@ -115,7 +115,7 @@ func (c *Pages) begin(q *request, change session.Change) {
 
 // newPasskey shows the page on which the browser makes a passkey.
 func (c *Pages) newPasskey(q *request) {
-	if !c.signedIn(q) {
+	if !c.requireSession(q) {
 		return
 	}
 	have, err := c.Sessions.Factors(q.session)
@@ -147,9 +147,9 @@ func (c *Pages) newPasskey(q *request) {
 	c.render(q, fasthttp.StatusOK, &view)
 }
 
-// madePasskey accepts the passkey that the browser has made. It can be used only after another factor has confirmed it.
-func (c *Pages) madePasskey(q *request) {
-	if !c.signedIn(q) || !c.checkCSRF(q) {
+// acceptPasskey accepts the passkey that the browser has made. It can be used only after another factor has confirmed it.
+func (c *Pages) acceptPasskey(q *request) {
+	if !c.requireSession(q) || !c.checkCSRF(q) {
 		return
 	}
 	asked, err := c.Sessions.OpenChange(q.session, q.QueryArgs().Peek("c"))
@@ -186,11 +186,11 @@ func home(change *session.Change) string {
 	return "/factors"
 }
 
-// changeUnavailable leads back to that page, which says that nothing can be changed at the moment.
-func (c *Pages) changeUnavailable(q *request, change *session.Change) {
+// redirectChangeUnavailable leads back to that page, which says that nothing can be changed at the moment.
+func (c *Pages) redirectChangeUnavailable(q *request, change *session.Change) {
 	switch change.Kind {
 	case session.PutPassword:
-		c.passwordBusy(q, noLeader().Reason.String())
+		c.answerPasswordBusy(q, noLeader().Reason.String())
 	case session.PutDailyLimit:
 		c.redirect(q, limitPage("limit-later", change.Limit.Currency))
 	default:
@@ -198,11 +198,11 @@ func (c *Pages) changeUnavailable(q *request, change *session.Change) {
 	}
 }
 
-// changed opens the sealed change in the address. If it is not valid, it leads back to the list of factors. A new
+// requireChange opens the sealed change in the address. If it is not valid, it leads back to the list of factors. A new
 // password begins a new session, so the second half of a double click comes with a change that is no longer valid, but
 // was made.
-func (c *Pages) changed(q *request) (challenge, bool) {
-	if !c.signedIn(q) {
+func (c *Pages) requireChange(q *request) (challenge, bool) {
+	if !c.requireSession(q) {
 		return challenge{}, false
 	}
 	token := q.QueryArgs().Peek("c")
@@ -219,20 +219,20 @@ func (c *Pages) changed(q *request) (challenge, bool) {
 }
 
 func (c *Pages) changeCode(q *request) {
-	if a, ok := c.changed(q); ok {
+	if a, ok := c.requireChange(q); ok {
 		c.showChallenge(q, &a)
 	}
 }
 
 func (c *Pages) changeMessage(q *request) {
-	if a, ok := c.changed(q); ok && c.checkCSRF(q) {
+	if a, ok := c.requireChange(q); ok && c.checkCSRF(q) {
 		c.sendCode(q, &a)
 	}
 }
 
 // applyChange checks the second factor and makes the change.
 func (c *Pages) applyChange(q *request) {
-	a, ok := c.changed(q)
+	a, ok := c.requireChange(q)
 	if !ok || !c.checkCSRF(q) {
 		return
 	}
@@ -256,7 +256,7 @@ func (c *Pages) applyChange(q *request) {
 	case isSpent(err) && c.isMade(q, a.change): // by the other half of a double click
 		c.redirect(q, listOf(a.change))
 	case errors.As(err, &locked):
-		c.lockedUntil(q, "code", locked.Until)
+		c.redirectLocked(q, "code", locked.Until)
 	case errors.Is(err, session.ErrKnown):
 		c.redirect(q, "/factors?why=passkey-known")
 	case errors.Is(err, session.ErrFull):
@@ -266,7 +266,7 @@ func (c *Pages) applyChange(q *request) {
 	case errors.Is(err, session.ErrGone):
 		c.redirect(q, "/factors?why=passkey-none")
 	case errors.Is(err, session.ErrCredential), why == "":
-		c.factorsUnknown(q, &a, err)
+		c.answerFactorsUnknown(q, &a, err)
 	default:
 		c.redirect(q, q.at(&a, "code", a.method, why))
 	}

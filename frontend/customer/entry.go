@@ -22,7 +22,7 @@ const typingTime = 10 * time.Second
 // entry handles the partner's link. It leads to the step that is due, or shows the sign-in page or, on a
 // device that a passkey has made known, the payment itself.
 func (c *Pages) entry(q *request) {
-	if !c.find(q) || !c.open(q) {
+	if !c.find(q) || !c.requireOpenPayment(q) {
 		return
 	}
 	s, err := c.openSession(q)
@@ -38,10 +38,10 @@ func (c *Pages) entry(q *request) {
 	why := string(q.QueryArgs().Peek("why"))
 	c.rememberWay(q)
 	own := c.passkeyDevice(q, s)
-	if c.redirectBlocked(q, err) || own == nil && s == nil && c.offeredPasskeyOnly(q) {
+	if c.redirectBlocked(q, err) || own == nil && s == nil && c.offerPasskeyOnly(q) {
 		return
 	}
-	if q.byPasskey = own != nil && !q.prefersPassword(); !c.admitted(q) {
+	if q.byPasskey = own != nil && !q.prefersPassword(); !c.requireAdmission(q) {
 		return
 	}
 	oneTouch := q.byPasskey && !q.linking() && len(q.payable(&own.Profile)) > 0
@@ -71,7 +71,7 @@ func (c *Pages) entry(q *request) {
 		view.Alert = c.text(q, "alert-"+reason)
 		c.noteShown(q, &view.Frame, trace{text: "alert-" + reason, code: reason})
 	}
-	c.refusedHere(q, &view.Frame, "sign-in")
+	c.noteLastRefusal(q, &view.Frame, "sign-in")
 	c.render(q, fasthttp.StatusOK, &view)
 }
 
@@ -92,8 +92,8 @@ func lostSession(err error) string {
 	return ""
 }
 
-// open reports whether the payment can still be confirmed. If not, it leads to the result, or says why.
-func (c *Pages) open(q *request) bool {
+// requireOpenPayment reports whether the payment can still be confirmed. If not, it leads to the result, or says why.
+func (c *Pages) requireOpenPayment(q *request) bool {
 	if q.payment.State == journal.StateReceived && c.Bank.Now() >= q.payment.Expires {
 		// An expired payment is shown as expired only once the journal says so. The leader gets a moment to commit
 		// that.
@@ -111,11 +111,11 @@ func (c *Pages) open(q *request) bool {
 		c.showMessage(q, fasthttp.StatusForbidden, messagePage{tone: "bad", page: "merchant-out", order: true, still: true})
 		return false
 	}
-	return !c.refusedForMaintenance(q)
+	return !c.refuseDuringMaintenance(q)
 }
 
 func (c *Pages) signIn(q *request) {
-	if c.find(q) && c.open(q) && (c.signsInEarly(q) || c.admitted(q)) {
+	if c.find(q) && c.requireOpenPayment(q) && (c.signsInEarly(q) || c.requireAdmission(q)) {
 		c.checkIfOpen(q, "confirm")
 	}
 }
@@ -159,7 +159,7 @@ func (c *Pages) check(q *request, next string) {
 	case err == nil:
 		c.beginSession(q, &signed, q.step(next))
 	case errors.As(err, &locked):
-		c.lockedUntil(q, "sign-in", locked.Until)
+		c.redirectLocked(q, "sign-in", locked.Until)
 	case errors.Is(err, session.ErrBlocked):
 		edge.SetOutcome(q.RequestCtx, edge.Rejected)
 		c.redirectToStep(q, "blocked", "")
@@ -191,13 +191,13 @@ func (c *Pages) check(q *request, next string) {
 	}
 }
 
-// due reports whether the present step is due. If the payment has moved on or nobody is signed in, it leads elsewhere.
-func (c *Pages) due(q *request) bool {
-	return c.find(q) && c.open(q) && c.signedIn(q)
+// requireDueStep reports whether the present step is due. If the payment has moved on or nobody is signed in, it leads elsewhere.
+func (c *Pages) requireDueStep(q *request) bool {
+	return c.find(q) && c.requireOpenPayment(q) && c.requireSession(q)
 }
 
-// checked is like due, for forms: it also checks the form's CSRF token.
-func (c *Pages) checked(q *request) bool { return c.due(q) && c.checkCSRF(q) }
+// requireValidForm is like requireDueStep, for forms: it also checks the form's CSRF token.
+func (c *Pages) requireValidForm(q *request) bool { return c.requireDueStep(q) && c.checkCSRF(q) }
 
 // checkCSRF reports whether a form belongs to this session. If not, it answers with a page that says so.
 func (c *Pages) checkCSRF(q *request) bool {

@@ -46,7 +46,7 @@ func verdictOf(p *journal.Payment) verdict {
 // works when the core is down. A customer who does not know whether a payment was charged can then look here, instead
 // of calling or paying again.
 func (c *Pages) payments(q *request) {
-	if !c.signedIn(q) {
+	if !c.requireSession(q) {
 		return
 	}
 	var before journal.PaymentID
@@ -97,7 +97,7 @@ func (c *Pages) payments(q *request) {
 
 // payment shows one payment, in the same words as its result page.
 func (c *Pages) payment(q *request) {
-	if !c.signedIn(q) {
+	if !c.requireSession(q) {
 		return
 	}
 	given, _ := q.UserValue("payment").(string)

@@ -6,8 +6,8 @@ import (
 	"netbank/cluster/journal"
 )
 
-// refusedForMaintenance refuses a request during a planned outage, before the customer waits or types anything.
-func (c *Pages) refusedForMaintenance(q *request) bool {
+// refuseDuringMaintenance refuses a request during a planned outage, before the customer waits or types anything.
+func (c *Pages) refuseDuringMaintenance(q *request) bool {
 	back := c.backAt()
 	if back == 0 {
 		return false

@@ -36,9 +36,9 @@ func (c *Pages) offset() journal.UTCOffset {
 	return journal.OffsetOf(c.Bank.TimeOf(c.Bank.Now()).In(c.Location))
 }
 
-// roomForMandate tells a customer who cannot have another mandate so, before a code is spent on it. If it returns false,
+// checkMandateLimit tells a customer who cannot have another mandate so, before a code is spent on it. If it returns false,
 // it has answered the request.
-func (c *Pages) roomForMandate(q *request) bool {
+func (c *Pages) checkMandateLimit(q *request) bool {
 	if !q.linking() {
 		return true
 	}
@@ -58,7 +58,7 @@ func (c *Pages) consentToMandate(q *request, a *challenge) {
 	deadline := time.Now().Add(ConfirmBudget)
 	proof, err := c.verifyFactor(q, a, time.Now().Add(SubmitBudget))
 	if err != nil {
-		c.factorRefused(q, a, err)
+		c.answerFactorRefused(q, a, err)
 		return
 	}
 	result, err := c.Bank.Submit(&journal.Command{Body: &command.Command_ConsentMandate{ConsentMandate: &command.ConsentMandate{
@@ -71,7 +71,7 @@ func (c *Pages) consentToMandate(q *request, a *challenge) {
 		if !errors.Is(err, cluster.ErrUnknown) {
 			c.Logger.Error("customer: a consent ended in an unknown way", "mandate", q.payment.ID.String(), "reference", edge.Reference(q.RequestCtx), "error", err)
 		}
-		c.outcomeUnknown(q)
+		c.redirectOutcomeUnknown(q)
 	case err != nil:
 		c.refundAttempt(q, proof.Factor)
 		c.refuse(q, refusalOf(err), a.token)
@@ -79,7 +79,7 @@ func (c *Pages) consentToMandate(q *request, a *challenge) {
 		c.refundAttempt(q, proof.Factor)
 		c.redirectToStep(q, "confirm", "")
 	default:
-		c.confirmed(q, a, proof.Factor, &cluster.Confirmed{Verdict: result.Verdict, Payment: result.Payment, Access: result.Access})
+		c.answerConfirmation(q, a, proof.Factor, &cluster.Confirmed{Verdict: result.Verdict, Payment: result.Payment, Access: result.Access})
 	}
 }
 

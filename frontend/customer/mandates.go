@@ -52,7 +52,7 @@ func (c *Pages) toRevoke(q *request) *web.Link {
 
 // mandates lists what merchants may debit without asking, newest first.
 func (c *Pages) mandates(q *request) {
-	if !c.signedIn(q) {
+	if !c.requireSession(q) {
 		return
 	}
 	var all []journal.Mandate
@@ -139,28 +139,28 @@ func (c *Pages) standing(q *request, m *journal.Mandate, now journal.Millis) []w
 	return rows
 }
 
-// mandateID returns the id in the path. If it returns false, it has answered the request.
-func (c *Pages) mandateID(q *request) (journal.MandateID, bool) {
+// requireMandateID returns the id in the path. If it returns false, it has answered the request.
+func (c *Pages) requireMandateID(q *request) (journal.MandateID, bool) {
 	given, _ := q.UserValue("mandate").(string)
 	id, err := journal.ParsePaymentID(given)
 	if err != nil || c.mandateBank == nil {
-		c.noSuchMandate(q)
+		c.showNoSuchMandate(q)
 		return id, false
 	}
 	return id, true
 }
 
-func (c *Pages) noSuchMandate(q *request) {
+func (c *Pages) showNoSuchMandate(q *request) {
 	c.showMessage(q, fasthttp.StatusNotFound, messagePage{tone: "bad", page: "mandate-not-yours", primary: c.toMandates(q)})
 }
 
 // mandate shows one mandate, and offers to revoke it. That it was revoked is read from the journal, never from the
 // address, so it is said only after the commit.
 func (c *Pages) mandate(q *request) {
-	if !c.signedIn(q) {
+	if !c.requireSession(q) {
 		return
 	}
-	id, ok := c.mandateID(q)
+	id, ok := c.requireMandateID(q)
 	if !ok {
 		return
 	}
@@ -170,7 +170,7 @@ func (c *Pages) mandate(q *request) {
 		c.showUnavailable(q, "mandates-unseen", mandatePath(id))
 		return
 	case !ok || !q.owns(&m):
-		c.noSuchMandate(q)
+		c.showNoSuchMandate(q)
 		return
 	}
 	q.mandate = &m
@@ -195,10 +195,10 @@ func (c *Pages) mandate(q *request) {
 
 // revoke ends a mandate. It only takes a right away, so it needs no second factor, and it does not ask the gate.
 func (c *Pages) revoke(q *request) {
-	if !c.signedIn(q) || !c.checkCSRF(q) {
+	if !c.requireSession(q) || !c.checkCSRF(q) {
 		return
 	}
-	id, ok := c.mandateID(q)
+	id, ok := c.requireMandateID(q)
 	if !ok {
 		return
 	}

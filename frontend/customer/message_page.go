@@ -192,7 +192,7 @@ func closed(reason string) bool {
 	return false
 }
 
-func (c *Pages) busy(q *request) {
+func (c *Pages) showBusy(q *request) {
 	if !c.find(q) {
 		return
 	}
@@ -253,8 +253,8 @@ func (c *Pages) tryIn(q *request, seconds int) string {
 // lockFor is journal.LockFor as a duration.
 const lockFor = time.Duration(journal.LockFor) * time.Millisecond
 
-// lockedUntil answers an attempt at a factor that is locked: "sign-in", "code" or "password".
-func (c *Pages) lockedUntil(q *request, what string, until time.Time) {
+// redirectLocked answers an attempt at a factor that is locked: "sign-in", "code" or "password".
+func (c *Pages) redirectLocked(q *request, what string, until time.Time) {
 	edge.SetOutcome(q.RequestCtx, edge.Rejected)
 	c.redirect(q, q.lockedAt(what, until))
 }
@@ -264,7 +264,7 @@ func (q *request) lockedAt(what string, until time.Time) string {
 	return with(with(q.step("locked"), "what", what), "until", strconv.FormatInt(until.Unix(), 10))
 }
 
-func (c *Pages) locked(q *request) {
+func (c *Pages) showLocked(q *request) {
 	if q.id() != "" && !c.find(q) {
 		return
 	}
@@ -314,9 +314,9 @@ func (c *Pages) redirectBlocked(q *request, ended error) bool {
 	return true
 }
 
-// blocked says that the online access is blocked. The page is the same for everybody. Only those are led here who had a session,
+// showBlocked says that the online access is blocked. The page is the same for everybody. Only those are led here who had a session,
 // or who have just entered the right password.
-func (c *Pages) blocked(q *request) {
+func (c *Pages) showBlocked(q *request) {
 	if q.id() != "" && !c.find(q) {
 		return
 	}

@@ -26,7 +26,7 @@ func (c *Pages) showOneTouch(q *request, own *session.PasskeyDevice) {
 	}
 	prompt, err := c.Sessions.PromptPayment(own, q.consentFrom(&accounts[chosen]))
 	if err != nil {
-		c.notSealed(q, err)
+		c.answerNotSealed(q, err)
 		return
 	}
 	view := web.OneTouch{
@@ -64,7 +64,7 @@ func (c *Pages) showOneTouch(q *request, own *session.PasskeyDevice) {
 // payment is confirmed. That commit uses the assertion up, whatever the gate says, and tells all nodes that a confirmation
 // may wait here (RefusedMeansNotCharged). The form needs no CSRF token: the signature covers the page's origin and challenge.
 func (c *Pages) payInOneTouch(q *request) {
-	if q.byPasskey = true; !c.find(q) || !c.open(q) || !c.admitted(q) {
+	if q.byPasskey = true; !c.find(q) || !c.requireOpenPayment(q) || !c.requireAdmission(q) {
 		return
 	}
 	id, started := q.payment.ID, time.Now()
@@ -77,17 +77,17 @@ func (c *Pages) payInOneTouch(q *request) {
 			return
 		}
 	}
-	a, ok := c.assertion(q, id)
+	a, ok := c.verifyAssertion(q, id)
 	if !ok {
 		return
 	}
 	signed, err := c.Sessions.SignInByPasskey(&a, q.Request.Header.Cookie(c.deviceCookie), started.Add(SignInBudget))
 	switch {
 	case second && errors.Is(err, session.ErrChallenge):
-		c.outcomeUnknown(q)
+		c.redirectOutcomeUnknown(q)
 		return
 	case err != nil:
-		c.passkeyRefused(q, err)
+		c.answerPasskeyRefused(q, err)
 		return
 	}
 	q.session = signed.Session
@@ -98,7 +98,7 @@ func (c *Pages) payInOneTouch(q *request) {
 	token, err := c.Sessions.SealConsent(q.session, consent)
 	if err != nil {
 		c.refundAttempt(q, a.Proof.Factor)
-		c.notSealed(q, err)
+		c.answerNotSealed(q, err)
 		return
 	}
 	c.authorise(q, &challenge{consent: &consent, token: token, method: byPasskey}, &a.Proof, started)
@@ -120,7 +120,7 @@ const (
 
 // addPasskey follows that offer. The passkey is enrolled as any other, and those pages keep the way back to the merchant.
 func (c *Pages) addPasskey(q *request) {
-	if !c.find(q) || !c.signedIn(q) {
+	if !c.find(q) || !c.requireSession(q) {
 		return
 	}
 	c.setCookieFor(q.RequestCtx, enrolmentPath, paidCookie, q.payment.ID.String(), session.AbsoluteLimit)

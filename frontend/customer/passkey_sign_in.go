@@ -133,9 +133,9 @@ func (c *Pages) earlyOffer(q *request) *web.Offer {
 	return &web.Offer{Text: c.text(q, "line-passkey"), Link: web.Link{Href: with(q.step(""), "way", wayPasskey), Text: c.text(q, "passkey-sign-in")}}
 }
 
-// offeredPasskeyOnly shows a sign-in page without the form for a password to somebody who has followed earlyOffer, and reports
+// offerPasskeyOnly shows a sign-in page without the form for a password to somebody who has followed earlyOffer, and reports
 // whether it has. Anybody can ask for it, so it gives no pass and counts no visit. A place in the line is kept.
-func (c *Pages) offeredPasskeyOnly(q *request) bool {
+func (c *Pages) offerPasskeyOnly(q *request) bool {
 	if q.way() != wayPasskey || !c.passkeysGoEarly() {
 		return false
 	}
@@ -159,13 +159,13 @@ func (c *Pages) signsInEarly(q *request) bool {
 // signInByPasskey checks an assertion that only signs in. It leads to the step next or, for a payment, to its entry, which
 // now knows the device.
 func (c *Pages) signInByPasskey(q *request, next string) {
-	a, ok := c.assertion(q, journal.PaymentID{})
+	a, ok := c.verifyAssertion(q, journal.PaymentID{})
 	if !ok {
 		return
 	}
 	signed, err := c.Sessions.SignInByPasskey(&a, q.Request.Header.Cookie(c.deviceCookie), time.Now().Add(SignInBudget))
 	if err != nil {
-		c.passkeyRefused(q, err)
+		c.answerPasskeyRefused(q, err)
 		return
 	}
 	q.session = signed.Session
@@ -177,28 +177,28 @@ func (c *Pages) signInByPasskey(q *request, next string) {
 	c.beginSession(q, &signed, address)
 }
 
-// assertion verifies the form's assertion, which must be about this payment, or about none if that is zero. If it returns false,
+// verifyAssertion verifies the form's assertion, which must be about this payment, or about none if that is zero. If it returns false,
 // it has answered the request.
-func (c *Pages) assertion(q *request, about journal.PaymentID) (session.Assertion, bool) {
+func (c *Pages) verifyAssertion(q *request, about journal.PaymentID) (session.Assertion, bool) {
 	form := q.PostArgs()
 	a, err := c.Sessions.CheckAssertion(form.Peek("challenge"), form.Peek("credential"), string(form.Peek("username")))
 	if err == nil && a.Consent.Payment != about {
 		err = session.ErrChallenge
 	}
 	if err != nil {
-		c.passkeyRefused(q, err)
+		c.answerPasskeyRefused(q, err)
 		return a, false
 	}
 	// No hash slows down a customer who signs in again and again, and each time costs a commit.
 	if wait := c.customers.Take(binary.BigEndian.AppendUint64(nil, uint64(a.Customer))); wait > 0 {
-		c.rateLimited(q, wait, q.step(""))
+		c.answerRateLimited(q, wait, q.step(""))
 		return a, false
 	}
 	return a, true
 }
 
-// passkeyRefused answers a passkey that has not signed in.
-func (c *Pages) passkeyRefused(q *request, err error) {
+// answerPasskeyRefused answers a passkey that has not signed in.
+func (c *Pages) answerPasskeyRefused(q *request, err error) {
 	again, why := q.step(""), "passkey-refused"
 	if q.way() == wayPasskey {
 		again = with(again, "way", wayPasskey)
@@ -209,7 +209,7 @@ func (c *Pages) passkeyRefused(q *request, err error) {
 	var locked *session.LockedError
 	switch {
 	case errors.As(err, &locked):
-		c.lockedUntil(q, "code", locked.Until)
+		c.redirectLocked(q, "code", locked.Until)
 		return
 	case errors.Is(err, session.ErrBlocked):
 		edge.SetOutcome(q.RequestCtx, edge.Rejected)

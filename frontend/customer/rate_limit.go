@@ -44,8 +44,8 @@ func (c *Pages) initRateLimits() {
 	c.codes = edge.NewRates(time.Duration(journal.CodeFor)*time.Millisecond, 1, RatesMax)
 }
 
-// rateLimited answers a request that comes too soon. Nothing was looked up, and nothing was done.
-func (c *Pages) rateLimited(q *request, wait time.Duration, again string) {
+// answerRateLimited answers a request that comes too soon. Nothing was looked up, and nothing was done.
+func (c *Pages) answerRateLimited(q *request, wait time.Duration, again string) {
 	c.countRefusal(q, CodeRate)
 	after := seconds(wait)
 	q.Response.Header.Set("Retry-After", strconv.Itoa(after))

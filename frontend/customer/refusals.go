@@ -47,9 +47,9 @@ func (c *Pages) countRefusal(q *request, code string) {
 	}
 }
 
-// refusedHere shows on a page with a password field why the last try was refused, if it was. The code appears next to
+// noteLastRefusal shows on a page with a password field why the last try was refused, if it was. The code appears next to
 // the reference, so that the bank's support can find it.
-func (c *Pages) refusedHere(q *request, f *web.Frame, page string) {
+func (c *Pages) noteLastRefusal(q *request, f *web.Frame, page string) {
 	code, alert := "", ""
 	switch why := string(q.QueryArgs().Peek("why")); why {
 	case "address":
@@ -62,12 +62,12 @@ func (c *Pages) refusedHere(q *request, f *web.Frame, page string) {
 	if code == "" {
 		return
 	}
-	c.refusedThere(q, f, page, "alert-"+alert, code)
+	c.noteRefusal(q, f, page, "alert-"+alert, code)
 }
 
-// refusedThere shows on a page the code of something that was refused, and remembers it for questions about the
+// noteRefusal shows on a page the code of something that was refused, and remembers it for questions about the
 // reference.
-func (c *Pages) refusedThere(q *request, f *web.Frame, page, text, code string) {
+func (c *Pages) noteRefusal(q *request, f *web.Frame, page, text, code string) {
 	c.noteShown(q, f, trace{page: page, text: text, code: code, refusal: true})
 }
 

@@ -139,7 +139,7 @@ func (c *Pages) find(q *request) bool {
 		return true
 	}
 	if q.rateLimitWait > 0 {
-		c.rateLimited(q, q.rateLimitWait, c.sameLink(q, q.id()))
+		c.answerRateLimited(q, q.rateLimitWait, c.sameLink(q, q.id()))
 		return false
 	}
 	if q.lookupFailed {
@@ -159,8 +159,8 @@ func (c *Pages) openSession(q *request) (*session.Session, error) {
 	return c.Sessions.Open(cookie)
 }
 
-// signedIn opens the session. If there is none, it leads to the sign-in page, which says why.
-func (c *Pages) signedIn(q *request) bool {
+// requireSession opens the session. If there is none, it leads to the sign-in page, which says why.
+func (c *Pages) requireSession(q *request) bool {
 	cookie := q.Request.Header.Cookie(c.sessionCookie)
 	s, err := c.Sessions.Open(cookie)
 	switch {
@@ -180,7 +180,7 @@ func (c *Pages) signedIn(q *request) bool {
 		return false
 	}
 	if wait := c.customers.Take(binary.BigEndian.AppendUint64(nil, uint64(s.Customer))); wait > 0 {
-		c.rateLimited(q, wait, q.here())
+		c.answerRateLimited(q, wait, q.here())
 		return false
 	}
 	q.session, q.ends = s, s.LastSeen.Add(session.IdleLimit)

@@ -143,7 +143,7 @@ var factorAlerts = []string{
 func (c *Pages) showChallenge(q *request, a *challenge) {
 	if until := q.session.LockedUntil; !until.IsZero() {
 		if a.consent != nil && c.paying.any(q.payment.ID) { // the last attempt may be the right one, and be paying now
-			c.outcomeUnknown(q)
+			c.redirectOutcomeUnknown(q)
 			return
 		}
 		c.redirect(q, q.lockedAt("code", until))
@@ -151,10 +151,10 @@ func (c *Pages) showChallenge(q *request, a *challenge) {
 	}
 	have, err := c.Sessions.Factors(q.session)
 	if err != nil {
-		c.factorsUnknown(q, a, err)
+		c.answerFactorsUnknown(q, a, err)
 		return
 	}
-	if a.consent != nil && !c.withinDailyLimit(q, have.DailyLimits) {
+	if a.consent != nil && !c.checkDailyLimit(q, have.DailyLimits) {
 		return
 	}
 	challenge := a.bytes() // of what is sealed, and will be confirmed
@@ -173,7 +173,7 @@ func (c *Pages) showChallenge(q *request, a *challenge) {
 		w = ways[0]
 	}
 	if w == byDefault {
-		c.noMethod(q, a, &have)
+		c.showNoMethod(q, a, &have)
 		return
 	}
 	csrf := q.csrf()
@@ -265,8 +265,8 @@ func changeArgs(change *session.Change) []string {
 	return []string{"Name", change.Passkey.Name}
 }
 
-// noMethod tells a customer who has no sufficient factor what to do.
-func (c *Pages) noMethod(q *request, a *challenge, have *session.Factors) {
+// showNoMethod tells a customer who has no sufficient factor what to do.
+func (c *Pages) showNoMethod(q *request, a *challenge, have *session.Factors) {
 	t := messagePage{tone: "bad", page: "no-way", text: "no-way-none", order: true, cancel: true, still: true}
 	if a.consent == nil {
 		t.primary = c.backLink(q, a)
@@ -388,10 +388,10 @@ func (c *Pages) sendCode(q *request, a *challenge) {
 		c.redirect(q, q.at(a, "code", byDefault, "way"))
 		return
 	case errors.As(err, &locked):
-		c.lockedUntil(q, "code", locked.Until)
+		c.redirectLocked(q, "code", locked.Until)
 		return
 	default:
-		c.factorsUnknown(q, a, err)
+		c.answerFactorsUnknown(q, a, err)
 		return
 	}
 	text := c.messageText(q, a, code.Digits())
@@ -402,7 +402,7 @@ func (c *Pages) sendCode(q *request, a *challenge) {
 		a.token, err = c.Sessions.SealChange(q.session, *a.change)
 	}
 	if err != nil {
-		c.factorsUnknown(q, a, err)
+		c.answerFactorsUnknown(q, a, err)
 		return
 	}
 	id := messageID(code.Number)
@@ -451,8 +451,8 @@ func (c *Pages) messageText(q *request, a *challenge, code string) string {
 	return c.composeMessage(q, key, append(changeArgs(a.change), "Code", code)...)
 }
 
-// factorsUnknown answers a request whose factors could not be looked up or recorded.
-func (c *Pages) factorsUnknown(q *request, a *challenge, err error) {
+// answerFactorsUnknown answers a request whose factors could not be looked up or recorded.
+func (c *Pages) answerFactorsUnknown(q *request, a *challenge, err error) {
 	switch {
 	case errors.Is(err, session.ErrReplaced), errors.Is(err, session.ErrEnded):
 		c.redirectToStep(q, "", "session")
@@ -464,5 +464,5 @@ func (c *Pages) factorsUnknown(q *request, a *challenge, err error) {
 		c.refuse(q, noLeader(), a.token)
 		return
 	}
-	c.changeUnavailable(q, a.change)
+	c.redirectChangeUnavailable(q, a.change)
 }

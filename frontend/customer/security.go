@@ -23,7 +23,7 @@ const (
 
 // security shows the page where customers change how they sign in, and their daily limits.
 func (c *Pages) security(q *request) {
-	if !c.signedIn(q) {
+	if !c.requireSession(q) {
 		return
 	}
 	view := web.Security{
@@ -40,7 +40,7 @@ func (c *Pages) security(q *request) {
 		}
 	}
 	c.addLimits(q, &view)
-	c.refusedHere(q, &view.Frame, "security")
+	c.noteLastRefusal(q, &view.Frame, "security")
 	c.render(q, fasthttp.StatusOK, &view)
 }
 
@@ -48,7 +48,7 @@ func (c *Pages) security(q *request) {
 // using a screen that was left. Then it asks for the customer's best second factor, so that somebody who knows the
 // password cannot lock the customer out by changing it.
 func (c *Pages) changePassword(q *request) {
-	if !c.signedIn(q) || !c.checkCSRF(q) {
+	if !c.requireSession(q) || !c.checkCSRF(q) {
 		return
 	}
 	field := func(name string) string { return string(q.PostArgs().Peek(name)) } // not trimmed: package session decides what passwords may be
@@ -57,18 +57,18 @@ func (c *Pages) changePassword(q *request) {
 		return
 	}
 	if refusal, refused := c.Bank.Refused(gate.SignIn); refused {
-		c.passwordBusy(q, refusal.Reason.String())
+		c.answerPasswordBusy(q, refusal.Reason.String())
 		return
 	}
 	change, err := c.Sessions.PreparePassword(q.session, field("present"), field("chosen"), time.Now().Add(SignInBudget))
 	if err != nil {
-		c.passwordUnchanged(q, err)
+		c.answerPasswordUnchanged(q, err)
 		return
 	}
 	have, err := c.Sessions.Factors(q.session)
 	switch {
 	case err != nil:
-		c.passwordUnchanged(q, err)
+		c.answerPasswordUnchanged(q, err)
 	case have.TOTP || have.Phone != "" || len(have.Passkeys) > 0:
 		c.begin(q, change)
 	default: // without a second factor the customer cannot pay either, and there is nothing to ask for
@@ -84,7 +84,7 @@ func (c *Pages) applyPasswordChange(q *request, a *challenge, proof *journal.Pro
 		c.redirect(q, q.at(a, "code", a.method, refusedWhy(a.method, err)))
 		return
 	case err != nil:
-		c.passwordUnchanged(q, err)
+		c.answerPasswordUnchanged(q, err)
 		return
 	}
 	c.Logger.Info("customer: a password was changed", "customer", q.session.Customer, "reference", edge.Reference(q.RequestCtx))
@@ -96,20 +96,20 @@ func (c *Pages) applyPasswordChange(q *request, a *challenge, proof *journal.Pro
 	c.redirect(q, passwordChanged)
 }
 
-// passwordBusy says that a password was not checked, and why, as a code.
-func (c *Pages) passwordBusy(q *request, code string) {
+// answerPasswordBusy says that a password was not checked, and why, as a code.
+func (c *Pages) answerPasswordBusy(q *request, code string) {
 	c.countRefusal(q, code)
 	c.redirect(q, "/security?why=password-busy&reason="+code)
 }
 
-// passwordUnchanged says why a password was not changed, or that it is not known whether it was.
-func (c *Pages) passwordUnchanged(q *request, err error) {
+// answerPasswordUnchanged says why a password was not changed, or that it is not known whether it was.
+func (c *Pages) answerPasswordUnchanged(q *request, err error) {
 	var locked *session.LockedError
 	var unfit *session.UnfitError
 	why := "unknown"
 	switch {
 	case errors.As(err, &locked):
-		c.lockedUntil(q, "password", locked.Until)
+		c.redirectLocked(q, "password", locked.Until)
 		return
 	case errors.Is(err, session.ErrReplaced), errors.Is(err, session.ErrEnded):
 		c.redirectToStep(q, "", "session")
@@ -117,12 +117,12 @@ func (c *Pages) passwordUnchanged(q *request, err error) {
 	case errors.As(err, &unfit):
 		why = string(unfit.Why)
 	case errors.Is(err, session.ErrBusy):
-		c.passwordBusy(q, CodeBusy)
+		c.answerPasswordBusy(q, CodeBusy)
 		return
 	case errors.Is(err, session.ErrWrong):
 		why = "wrong"
 	case cluster.NothingDone(err):
-		c.passwordBusy(q, refusalOf(err).Reason.String())
+		c.answerPasswordBusy(q, refusalOf(err).Reason.String())
 		return
 	}
 	if why == "unknown" || errors.Is(err, session.ErrCredential) {

@@ -17,14 +17,14 @@ import (
 // not renew the session. Otherwise two open pages would keep each other's session alive.
 const untouched = "idle"
 
-// ending returns what a page says about the end of its session. It also makes the page reload after that end, so that
+// watchSession returns what a page says about the end of its session. It also makes the page reload after that end, so that
 // the reserved message and the accounts do not stay on a screen that was left. page is the page's address. It returns
 // nil on pages that do not watch the session.
 //
 // WCAG 2.2, 2.2.1 asks for a warning at least 20 seconds before the end and a simple way to extend the session, ten
 // times. Here the warning comes EndingNotice before the end, and the session can be extended until it is 30 minutes
 // old. That limit serves security.
-func (c *Pages) ending(q *request, page string) *web.Ending {
+func (c *Pages) watchSession(q *request, page string) *web.Ending {
 	if q.ends.IsZero() {
 		return nil
 	}
@@ -48,10 +48,10 @@ func (c *Pages) ending(q *request, page string) *web.Ending {
 // minutes returns a duration in minutes, rounded up and at least 1.
 func minutes(d time.Duration) string { return strconv.Itoa(max(int(math.Ceil(d.Minutes())), 1)) }
 
-// inForce shows the session in force. There is only one, because a new sign-in replaces the session before it.
-func (c *Pages) inForce(q *request) {
+// showSession shows the session in force. There is only one, because a new sign-in replaces the session before it.
+func (c *Pages) showSession(q *request) {
 	c.locate(q, q.id())
-	if !c.signedIn(q) {
+	if !c.requireSession(q) {
 		return
 	}
 	s := q.session
@@ -87,7 +87,7 @@ func (c *Pages) signInPage(q *request) {
 		c.redirect(q, "/payments")
 		return
 	}
-	if c.redirectBlocked(q, err) || !q.forMandates() && (c.offeredPasskeyOnly(q) || !c.admitted(q)) {
+	if c.redirectBlocked(q, err) || !q.forMandates() && (c.offerPasskeyOnly(q) || !c.requireAdmission(q)) {
 		return
 	}
 	view := c.signInView(q, c.passkeyDevice(q, nil))
@@ -101,7 +101,7 @@ func (c *Pages) signInPage(q *request) {
 		}
 		view.Alert = c.text(q, "alert-"+reason)
 	}
-	c.refusedHere(q, &view.Frame, "enter")
+	c.noteLastRefusal(q, &view.Frame, "enter")
 	c.render(q, fasthttp.StatusOK, &view)
 }
 
@@ -109,7 +109,7 @@ func (c *Pages) signInPage(q *request) {
 func (c *Pages) signInWithoutPayment(q *request) {
 	if q.forMandates() {
 		c.signInToRevoke(q)
-	} else if c.signsInEarly(q) || c.admitted(q) {
+	} else if c.signsInEarly(q) || c.requireAdmission(q) {
 		c.checkIfOpen(q, "payments")
 	}
 }

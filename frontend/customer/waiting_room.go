@@ -39,9 +39,9 @@ const (
 	SignInNeeds = time.Minute
 )
 
-// admitted reports whether a visit may go on. If not, it has led to the line. While the line is open, the customer is
+// requireAdmission reports whether a visit may go on. If not, it has led to the line. While the line is open, the customer is
 // let in with the first page and can sign in later even if the line has closed in the meantime.
-func (c *Pages) admitted(q *request) bool {
+func (c *Pages) requireAdmission(q *request) bool {
 	if !c.Line {
 		return true
 	}
@@ -168,7 +168,7 @@ func (c *Pages) renewPass(q *request) {
 // admitOrQueue lets a visit in if its turn has come, and leads all others to the line.
 func (c *Pages) admitOrQueue(q *request, ticket session.Pass, has bool) bool {
 	q.polls = true // whoever cannot be told a place now is led to the line as soon as that is possible
-	called, ok := c.place(q, &ticket, has)
+	called, ok := c.findOrTakePlace(q, &ticket, has)
 	if !ok {
 		return false
 	}
@@ -208,9 +208,9 @@ func (c *Pages) takeTurn(q *request) bool {
 // straight back to a node that does not know it yet.
 func (c *Pages) redirectToWaitingRoom(q *request) { c.redirect(q, with(q.step("wait"), "soon", "1")) }
 
-// place looks up the request's place in the line, and takes one if it has none. Without a payment, the place is a
+// findOrTakePlace looks up the request's place in the line, and takes one if it has none. Without a payment, the place is a
 // ticket. If ok is false, the request has been answered.
-func (c *Pages) place(q *request, ticket *session.Pass, has bool) (called, ok bool) {
+func (c *Pages) findOrTakePlace(q *request, ticket *session.Pass, has bool) (called, ok bool) {
 	now := c.Bank.Now().Time()
 	if !has {
 		*ticket = session.Pass{Payment: q.payment.ID, Since: now}

@@ -30,7 +30,7 @@ func (c *Pages) waitingRoom(q *request) {
 			c.redirectToStep(q, "result", "")
 			return
 		}
-		if !q.wantsJSON() && c.refusedForMaintenance(q) { // the place is kept
+		if !q.wantsJSON() && c.refuseDuringMaintenance(q) { // the place is kept
 			return
 		}
 	}
@@ -39,12 +39,12 @@ func (c *Pages) waitingRoom(q *request) {
 	if !c.Line || !c.Bank.Line().Closed || has && ticket.In || q.byPasskey {
 		// The customer is let in here, because the next request may reach a node that does not know yet that the line
 		// is open.
-		if q.wantsJSON() || c.admitted(q) {
+		if q.wantsJSON() || c.requireAdmission(q) {
 			c.redirectToTurn(q)
 		}
 		return
 	}
-	called, ok := c.place(q, &ticket, has)
+	called, ok := c.findOrTakePlace(q, &ticket, has)
 	switch {
 	case !ok:
 		if q.wantsJSON() { // an API client can do little with the page to which this would lead
