@@ -59,9 +59,9 @@ func (r *testCluster) stands(closed bool) {
 }
 
 // somewhere returns a random living node.
-func (r *testCluster) somewhere(dice *rand.Rand) *Node {
+func (r *testCluster) somewhere(rng *rand.Rand) *Node {
 	for {
-		if i := dice.IntN(len(r.nodes)); !r.dead[i].Load() {
+		if i := rng.IntN(len(r.nodes)); !r.dead[i].Load() {
 			return r.nodes[i]
 		}
 	}
@@ -106,7 +106,7 @@ func TestLine_WritesNothingToTheJournalWhileNobodyWaits(t *testing.T) {
 // faster than they can be served.
 func TestFairLine_SurvivesLostLeadersAndWorkers(t *testing.T) {
 	withLine(t, func(t *testing.T, r *testCluster) {
-		dice := rand.New(rand.NewPCG(1, 2))
+		rng := rand.New(rand.NewPCG(1, 2))
 		r.flows(10)
 		time.Sleep(2 * time.Second)
 		r.stands(true)
@@ -115,7 +115,7 @@ func TestFairLine_SurvivesLostLeadersAndWorkers(t *testing.T) {
 		places := map[journal.PaymentID]journal.Millis{}
 		for range people {
 			x := r.order()
-			n := r.somewhere(dice)
+			n := r.somewhere(rng)
 			arrives(t, n, x.Payment)
 			p, ok, err := n.Place(x.Payment, true)
 			if !ok || err != nil {
@@ -149,7 +149,7 @@ func TestFairLine_SurvivesLostLeadersAndWorkers(t *testing.T) {
 				}
 				highest[i] = max(highest[i], w)
 			}
-			waiting = r.takeTurns(dice, waiting, places)
+			waiting = r.takeTurns(rng, waiting, places)
 		}
 		if len(waiting) > 0 {
 			t.Fatalf("%d of %d customers were never let in", len(waiting), people)
@@ -193,7 +193,7 @@ func TestFairLine_AVisitorSeesTheSamePlaceEverywhere(t *testing.T) {
 func TestLine_LeaderLearnsWhatShareOfCalledCustomersCome(t *testing.T) {
 	t.Parallel()
 	withLine(t, func(t *testing.T, r *testCluster) {
-		dice := rand.New(rand.NewPCG(3, 4))
+		rng := rand.New(rand.NewPCG(3, 4))
 		r.flows(10)
 		time.Sleep(2 * time.Second)
 		r.stands(true)
@@ -203,19 +203,19 @@ func TestLine_LeaderLearnsWhatShareOfCalledCustomersCome(t *testing.T) {
 			places := map[journal.PaymentID]journal.Millis{}
 			for range people {
 				x := r.order()
-				arrives(t, r.somewhere(dice), x.Payment)
+				arrives(t, r.somewhere(rng), x.Payment)
 				p, ok := r.anyPlace(x.Payment)
-				r.somewhere(dice).Looked(x.Payment, p.At, time.Minute)
-				if ok && dice.Float64() < comes {
+				r.somewhere(rng).Looked(x.Payment, p.At, time.Minute)
+				if ok && rng.Float64() < comes {
 					waiting, places[x.Payment] = append(waiting, x.Payment), p.At
 				}
 			}
 			for end := time.Now().Add(time.Duration(people) * time.Second / 10); len(waiting) > 0 && time.Now().Before(end); {
 				time.Sleep(200 * time.Millisecond)
-				waiting = r.takeTurns(dice, waiting, places)
+				waiting = r.takeTurns(rng, waiting, places)
 				for id := range places { // customers who took their turns seconds ago open the page again
 					if p, ok := r.anyPlace(id); ok && p.Entered > 0 && r.nodes[0].clock.now()-p.Entered > 4000 {
-						if _, err := r.somewhere(dice).Submit(admission(id), time.Now().Add(5*time.Second)); err != nil {
+						if _, err := r.somewhere(rng).Submit(admission(id), time.Now().Add(5*time.Second)); err != nil {
 							t.Fatal(err)
 						}
 					}
@@ -236,7 +236,7 @@ func TestLine_LeaderLearnsWhatShareOfCalledCustomersCome(t *testing.T) {
 func TestLine_DoesNotWaitForThoseWhoHaveLeft(t *testing.T) {
 	t.Parallel()
 	withLine(t, func(t *testing.T, r *testCluster) {
-		dice := rand.New(rand.NewPCG(5, 6))
+		rng := rand.New(rand.NewPCG(5, 6))
 		r.flows(10)
 		time.Sleep(2 * time.Second)
 		r.stands(true)
@@ -244,7 +244,7 @@ func TestLine_DoesNotWaitForThoseWhoHaveLeft(t *testing.T) {
 		var waiting []journal.PaymentID
 		places := map[journal.PaymentID]journal.Millis{}
 		for i := range people {
-			x, n := r.order(), r.somewhere(dice)
+			x, n := r.order(), r.somewhere(rng)
 			arrives(t, n, x.Payment)
 			p, ok := r.anyPlace(x.Payment)
 			if !ok {
@@ -257,10 +257,10 @@ func TestLine_DoesNotWaitForThoseWhoHaveLeft(t *testing.T) {
 		began := time.Now()
 		for len(waiting) > 0 && time.Since(began) < time.Minute {
 			for _, id := range waiting {
-				r.somewhere(dice).Looked(id, places[id], time.Second)
+				r.somewhere(rng).Looked(id, places[id], time.Second)
 			}
 			time.Sleep(500 * time.Millisecond)
-			waiting = r.takeTurns(dice, waiting, places)
+			waiting = r.takeTurns(rng, waiting, places)
 		}
 		// Ten a second can be served, so all 400 would take 40 seconds; learning from those who do not come, 12.
 		if took := time.Since(began); len(waiting) > 0 || took > 8*time.Second {
@@ -466,10 +466,10 @@ func TestLine_PlacesFromATimeWithoutALineAreNotCalled(t *testing.T) {
 }
 
 // takeTurns lets every customer who is not in yet ask once, at any node.
-func (r *testCluster) takeTurns(dice *rand.Rand, waiting []journal.PaymentID, places map[journal.PaymentID]journal.Millis) (left []journal.PaymentID) {
+func (r *testCluster) takeTurns(rng *rand.Rand, waiting []journal.PaymentID, places map[journal.PaymentID]journal.Millis) (left []journal.PaymentID) {
 	r.t.Helper()
 	for _, id := range waiting {
-		n := r.somewhere(dice)
+		n := r.somewhere(rng)
 		p, ok, err := n.Place(id, false)
 		if err != nil || !ok {
 			left = append(left, id) // the node is behind, or can ask no other node

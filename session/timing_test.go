@@ -96,10 +96,10 @@ func TestSignInTakesAsLongForAnUnknownNameAsForACustomer(t *testing.T) {
 
 // The statistic must detect a difference of a twentieth of the time, and must not report one if there is none.
 func TestEqualityTestSeesADifference(t *testing.T) {
-	dice := rand.New(rand.NewPCG(1, 2))
+	rng := rand.New(rand.NewPCG(1, 2))
 	draw := func(n int, more float64) (all []time.Duration) {
 		for range n {
-			all = append(all, time.Duration((100+10*dice.ExpFloat64()+more)*float64(time.Microsecond)))
+			all = append(all, time.Duration((100+10*rng.ExpFloat64()+more)*float64(time.Microsecond)))
 		}
 		return all
 	}

@@ -41,7 +41,7 @@ type Site struct {
 func NewSite(d *demo.Demo, o Options) (*Site, error) {
 	base, err := url.Parse(d.Customer.URL)
 	if err != nil || base.Scheme != "http" && base.Scheme != "https" || base.Host == "" {
-		return nil, fmt.Errorf("flow: the customer door %q is not http://host:port or https://host:port", d.Customer.URL)
+		return nil, fmt.Errorf("flow: the customer URL %q is not http://host:port or https://host:port", d.Customer.URL)
 	}
 	if o.Timeout == 0 {
 		o.Timeout = TimeoutDefault

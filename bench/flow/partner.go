@@ -77,7 +77,7 @@ type Partner struct {
 func NewPartner(d *demo.Demo, o Options) (*Partner, error) {
 	base, err := url.Parse(d.Partner.URL)
 	if err != nil || base.Scheme != "https" || base.Host == "" {
-		return nil, fmt.Errorf("flow: the partner door %q is not https://host:port", d.Partner.URL)
+		return nil, fmt.Errorf("flow: the partner URL %q is not https://host:port", d.Partner.URL)
 	}
 	authority, err := os.ReadFile(d.Path(d.Partner.CA))
 	if err != nil {

@@ -46,17 +46,17 @@ func (s *Scenario) arrivals(seed uint64) ([streams][]time.Duration, error) {
 	return all, nil
 }
 
-// dice draws random numbers that depend only on the seed, the customer and the draw, whatever else happens in the run.
-type dice struct{ seed, n uint64 }
+// keyedRand draws random numbers that depend only on the seed, the customer and the draw, whatever else happens in the run.
+type keyedRand struct{ seed, n uint64 }
 
-// Uint64 makes dice a rand.Source.
-func (d *dice) Uint64() uint64 {
-	d.n++
-	return load.Mix(d.seed, d.n)
+// Uint64 makes keyedRand a rand.Source.
+func (r *keyedRand) Uint64() uint64 {
+	r.n++
+	return load.Mix(r.seed, r.n)
 }
 
-func (d *dice) roll(seed, customer, draw uint64) {
-	d.seed, d.n = load.Mix(load.Mix(seed, customer), draw), 0
+func (r *keyedRand) reseed(seed, customer, draw uint64) {
+	r.seed, r.n = load.Mix(load.Mix(seed, customer), draw), 0
 }
 
-func (d *dice) uniform() float64 { return float64(d.Uint64()>>11) / (1 << 53) }
+func (r *keyedRand) uniform() float64 { return float64(r.Uint64()>>11) / (1 << 53) }

@@ -16,7 +16,7 @@ const (
 	lineWithin   = 500 * time.Millisecond // extra time that a confirmation may wait if there is a line
 	lineNotices  = 3 * time.Second        // the longest time until a called customer notices it
 	lineCounts   = time.Second            // between two counts of those who are still there
-	lineDoor     = time.Second            // between two tries of a called customer who cannot come in yet
+	lineRetry    = time.Second            // between two tries of a called customer who cannot come in yet
 )
 
 // line is the waiting line of a run. It uses the real gate.Room. The queue that the journal would keep is a slice.
@@ -94,9 +94,9 @@ func (r *run) waits(slot int32) bool {
 	}
 	w := waiter{slot: slot, came: r.now}
 	if stays := r.s.Habits.Queues; stays > 0 {
-		r.dice.roll(r.seed, r.customers[slot].id, 1<<19)
-		w.leaves = r.now + load.Lognormal(&r.dice, stays, 1)
-		w.missed = w.leaves + time.Duration(r.dice.uniform()*float64(lineNotices))
+		r.rng.reseed(r.seed, r.customers[slot].id, 1<<19)
+		w.leaves = r.now + load.Lognormal(&r.rng, stays, 1)
+		w.missed = w.leaves + time.Duration(r.rng.uniform()*float64(lineNotices))
 	}
 	l.waiting = append(l.waiting, w)
 	l.untold++
@@ -155,9 +155,9 @@ func (r *run) move() {
 			continue
 		}
 		r.shown(w)
-		r.dice.roll(r.seed, r.customers[w.slot].id, 1<<18)
+		r.rng.reseed(r.seed, r.customers[w.slot].id, 1<<18)
 		r.customers[w.slot].came = r.now
-		r.events.add(r.now+time.Duration(r.dice.uniform()*float64(lineNotices)), comesIn, w.slot, 0)
+		r.events.add(r.now+time.Duration(r.rng.uniform()*float64(lineNotices)), comesIn, w.slot, 0)
 	}
 	if l.next > len(l.waiting)/2 {
 		l.waiting = append(l.waiting[:0], l.waiting[l.next:]...)
@@ -206,8 +206,8 @@ func (r *run) knocks(slot int32) {
 		room.Knocked(r.now - c.came)
 	}
 	if !room.Lets(r.now - c.came) {
-		r.dice.roll(r.seed, c.id, 1<<62|uint64(r.now))
-		r.events.add(r.now+time.Duration((0.85+0.3*r.dice.uniform())*float64(lineDoor)), comesIn, slot, 0)
+		r.rng.reseed(r.seed, c.id, 1<<62|uint64(r.now))
+		r.events.add(r.now+time.Duration((0.85+0.3*r.rng.uniform())*float64(lineRetry)), comesIn, slot, 0)
 		return
 	}
 	room.Came()

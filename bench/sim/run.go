@@ -83,7 +83,7 @@ type run struct {
 	station *congestion.Station
 	now     time.Duration
 	events  events
-	dice    dice
+	rng     keyedRand
 
 	arrivals  [streams][]time.Duration
 	arrived   [streams]int
@@ -442,13 +442,13 @@ func (r *run) enter(i int32, ticket gate.Ticket) {
 		return
 	}
 	c.state, c.entered = inside, r.now
-	r.dice.roll(r.seed^0xde3a4d, uint64(c.ticket), 0)
+	r.rng.reseed(r.seed^0xde3a4d, uint64(c.ticket), 0)
 	if c.customer != none {
 		who := &r.customers[c.customer]
 		r.retrying(who, false)
-		r.dice.roll(r.seed, who.id, uint64(c.op)<<8|uint64(who.tries))
+		r.rng.reseed(r.seed, who.id, uint64(c.op)<<8|uint64(who.tries))
 	}
-	c.demand = load.Lognormal(&r.dice, time.Duration(r.s.demand(c.op)*float64(time.Second)), r.s.Variation)
+	c.demand = load.Lognormal(&r.rng, time.Duration(r.s.demand(c.op)*float64(time.Second)), r.s.Variation)
 	r.station.Arrive(r.now, c.demand)
 	r.jobs = append(r.jobs, i)
 	r.result.started += c.demand
@@ -503,18 +503,18 @@ func (r *run) serve(slot int32, inTime bool) {
 func (r *run) proceed(slot int32, inTime bool) {
 	c := &r.customers[slot]
 	c.calling, c.tries, c.late = none, 0, c.late || !inTime
-	r.dice.roll(r.seed, c.id, 1<<16|uint64(c.op))
+	r.rng.reseed(r.seed, c.id, 1<<16|uint64(c.op))
 	switch {
 	case c.op == SignIn:
 		c.op, c.signed = View, true
 		r.result.Signed++
 		r.events.add(r.now+looksAfter, nextStep, slot, 0)
 		return
-	case c.op == View && r.dice.uniform() < goesOn:
+	case c.op == View && r.rng.uniform() < goesOn:
 		c.op = Confirm
 		at := r.now
 		for range r.s.Pages {
-			at += load.Lognormal(&r.dice, r.s.Think/time.Duration(r.s.Pages), 1)
+			at += load.Lognormal(&r.rng, r.s.Think/time.Duration(r.s.Pages), 1)
 		}
 		r.events.add(at, nextStep, slot, 0)
 		return
@@ -564,8 +564,8 @@ func (r *run) refused(e event) {
 		r.leave(slot, Refused)
 		return
 	}
-	r.dice.roll(r.seed, c.id, 1<<17|uint64(c.op)<<8|uint64(c.tries))
-	r.events.add(r.now+time.Duration(float64(wait)*(1+0.25*r.dice.uniform())), again, slot, 0)
+	r.rng.reseed(r.seed, c.id, 1<<17|uint64(c.op)<<8|uint64(c.tries))
+	r.events.add(r.now+time.Duration(float64(wait)*(1+0.25*r.rng.uniform())), again, slot, 0)
 }
 
 // loses handles the end of a customer's patience with a call.

@@ -148,16 +148,16 @@ func TestLost_ShowsWhenValueIsLost(t *testing.T) {
 // TestBest_IsTheBestOfTheNextBins compares the sliding maxima with directly computed ones, with and without blur.
 func TestBest_IsTheBestOfTheNextBins(t *testing.T) {
 	for seed := range uint64(200) {
-		dice := rand.New(rand.NewPCG(seed, 7))
-		of := make([]float64, 1+dice.IntN(40))
+		rng := rand.New(rand.NewPCG(seed, 7))
+		of := make([]float64, 1+rng.IntN(40))
 		for i := range of {
-			of[i] = dice.NormFloat64()
-			if dice.IntN(5) == 0 {
+			of[i] = rng.NormFloat64()
+			if rng.IntN(5) == 0 {
 				of[i] = math.Inf(-1)
 			}
 		}
 		m := &market{bins: len(of), scratch: [3][]float64{2: make([]float64, len(of))}}
-		got, window := make([]float64, len(of)), dice.IntN(50)
+		got, window := make([]float64, len(of)), rng.IntN(50)
 		for _, blur := range []float64{0, 0.3} {
 			m.best(of, got, window, blur)
 			for b := range of {

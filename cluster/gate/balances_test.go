@@ -17,7 +17,7 @@ func TestBalanceInquiriesDoNotDelayPayments(t *testing.T) {
 	}
 	var (
 		g       = New(Config{Limit: 10, Ceiling: 10})
-		dice    = rand.New(rand.NewPCG(1, 2))
+		rng     = rand.New(rand.NewPCG(1, 2))
 		offered = map[Ticket]Class{}
 		inside  []call
 		now     Time
@@ -34,7 +34,7 @@ func TestBalanceInquiriesDoNotDelayPayments(t *testing.T) {
 		}
 	}
 	come := func(perSecond float64, o Offer) {
-		if dice.Float64() < perSecond/1000 {
+		if rng.Float64() < perSecond/1000 {
 			o.Ticket = Ticket(len(offered) + 1)
 			offered[o.Ticket] = o.Class
 			take(g.Offer(now, o, nil))

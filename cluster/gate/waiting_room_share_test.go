@@ -13,7 +13,7 @@ import (
 type twoChannels struct {
 	gate     *Gate
 	room     *Room
-	dice     *rand.Rand
+	rng      *rand.Rand
 	now      Time
 	agenda   map[Time][]func()
 	calls    map[Ticket]Offer
@@ -28,7 +28,7 @@ const channelsCapacity = 400.0
 
 func newTwoChannels(share float64) *twoChannels {
 	c := &twoChannels{
-		gate: New(Config{Limit: 20}), room: NewRoom(FlowCost{Confirm: 1}), dice: rand.New(rand.NewPCG(1, 2)),
+		gate: New(Config{Limit: 20}), room: NewRoom(FlowCost{Confirm: 1}), rng: rand.New(rand.NewPCG(1, 2)),
 		agenda: map[Time][]func(){}, calls: map[Ticket]Offer{},
 	}
 	c.room.SetRedirectShare(share)
@@ -37,7 +37,7 @@ func newTwoChannels(share float64) *twoChannels {
 
 // after calls f between least and most milliseconds from now.
 func (c *twoChannels) after(least, most int, f func(took time.Duration)) {
-	took := time.Duration(least+c.dice.IntN(most-least+1)) * time.Millisecond
+	took := time.Duration(least+c.rng.IntN(most-least+1)) * time.Millisecond
 	c.agenda[c.now+took] = append(c.agenda[c.now+took], func() { f(took) })
 }
 
@@ -55,7 +55,7 @@ func (c *twoChannels) follow(out []Decision) {
 		switch {
 		case d.Action == Refuse:
 			c.refused[class]++
-		case class == Express && c.dice.Float64() < c.rejected:
+		case class == Express && c.rng.Float64() < c.rejected:
 			c.after(1, 1, func(time.Duration) { c.follow(c.gate.Answer(c.now, d.Ticket, 0, false, nil)) })
 		default:
 			c.after(25, 75, func(took time.Duration) {
@@ -67,7 +67,7 @@ func (c *twoChannels) follow(out []Decision) {
 }
 
 func (c *twoChannels) think() {
-	if c.dice.Float64() < 0.9 {
+	if c.rng.Float64() < 0.9 {
 		c.after(1000, 5000, func(took time.Duration) {
 			c.room.Confirmed(took)
 			c.offer(Offer{Class: Confirm, Budget: 2500 * time.Millisecond, LetIn: true})
@@ -77,7 +77,7 @@ func (c *twoChannels) think() {
 
 // arrivals draws how many of a load, as a multiple of the capacity, come in one millisecond.
 func (c *twoChannels) arrivals(load float64) int {
-	return int(load*channelsCapacity/1000 + c.dice.Float64())
+	return int(load*channelsCapacity/1000 + c.rng.Float64())
 }
 
 // run offers both loads for a while, and returns the parts of the capacity that each channel got.

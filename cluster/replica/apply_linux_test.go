@@ -78,7 +78,7 @@ func (j *storedJournal) debits() {
 	var grants, outcomes [benchAtOnce]*command.Command
 	j.now += 4 // 16,000 a second
 	for i := range grants {
-		mandate := journal.PaymentID(paymentID(1 + j.dice.Uint64N(benchCustomers)))
+		mandate := journal.PaymentID(paymentID(1 + j.rng.Uint64N(benchCustomers)))
 		id := journal.NewExpressID(j.now, 1, mandate, j.random())
 		grants[i] = j.command(&command.Command{Body: &command.Command_Express{Express: &command.Express{
 			PaymentId: id[:], Node: 1, Incarnation: 1, Partner: 1, Parent: mandate[:], AmountMinor: 100, Currency: "CNY",
@@ -96,7 +96,7 @@ func (j *storedJournal) redirects() {
 	j.now += 4
 	for i := range creates {
 		creates[i] = j.command(create(0))
-		c, who := creates[i].GetCreatePayment(), 1+j.dice.Uint64N(benchCustomers)
+		c, who := creates[i].GetCreatePayment(), 1+j.rng.Uint64N(benchCustomers)
 		c.PaymentId, c.IdempotencyKey, c.RequestHash, c.ExpiresMs = j.random(), j.random(), j.random(), int64(j.now)+60_000
 		binary.BigEndian.PutUint64(c.PaymentId, uint64(j.now)<<16|0x7000)
 		c.PaymentId[8] = 0x80
@@ -126,7 +126,7 @@ func (j *storedJournal) command(c *command.Command) *command.Command {
 }
 
 func (j *storedJournal) random() []byte {
-	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(make([]byte, 0, 16), j.dice.Uint64()), j.dice.Uint64())
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(make([]byte, 0, 16), j.rng.Uint64()), j.rng.Uint64())
 }
 
 func processorTime(b *testing.B) time.Duration {
@@ -142,7 +142,7 @@ type storedJournal struct {
 	b        *testing.B
 	store    *store
 	machine  *journal.Machine
-	dice     *rand.Rand
+	rng      *rand.Rand
 	now      journal.Millis
 	commands uint64
 	results  []journal.Result
@@ -155,7 +155,7 @@ func newStoredJournal(b *testing.B) *storedJournal {
 		b.Fatal(err)
 	}
 	b.Cleanup(func() { s.close() })
-	j := &storedJournal{b: b, store: s, machine: journal.New(s, journal.DefaultLimits()), dice: rand.New(rand.NewPCG(1, 2)), now: epoch}
+	j := &storedJournal{b: b, store: s, machine: journal.New(s, journal.DefaultLimits()), rng: rand.New(rand.NewPCG(1, 2)), now: epoch}
 	j.consent(benchCustomers)
 	return j
 }

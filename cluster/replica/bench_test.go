@@ -144,12 +144,12 @@ func BenchmarkStoreGet(b *testing.B) {
 	}
 	defer s.close()
 	const stored, asked = 200_000, 10_000
-	dice := rand.New(rand.NewPCG(1, 2))
+	rng := rand.New(rand.NewPCG(1, 2))
 	draw := func() []byte {
 		key := make([]byte, 17)
 		key[0] = 'i'
 		for i := range key[1:] {
-			key[1+i] = byte(dice.Uint32())
+			key[1+i] = byte(rng.Uint32())
 		}
 		return key
 	}

@@ -28,8 +28,8 @@ func TestAtMostOneDebit_TheFilterKnowsEveryKeyThroughRebuildsAndRestarts(t *test
 				t.Fatal(err)
 			}
 			defer func() { s.close() }()
-			dice := rand.New(rand.NewPCG(1, 2))
-			draw := func() []byte { return binary.BigEndian.AppendUint64([]byte{"ik"[dice.IntN(2)]}, dice.Uint64()) }
+			rng := rand.New(rand.NewPCG(1, 2))
+			draw := func() []byte { return binary.BigEndian.AppendUint64([]byte{"ik"[rng.IntN(2)]}, rng.Uint64()) }
 			var stored [][]byte
 			add := func() {
 				s.begin()
@@ -85,12 +85,12 @@ func TestAtMostOneDebit_TheFilterKnowsEveryKeyThroughRebuildsAndRestarts(t *test
 
 func TestFilter_WhenFullPassesFewNewKeys(t *testing.T) {
 	f := bloomFilter{blocks: make([]filterBlock, filterKeysMin/filterKeysABlock), room: filterKeysMin}
-	dice, passed := rand.New(rand.NewPCG(1, 2)), 0
+	rng, passed := rand.New(rand.NewPCG(1, 2)), 0
 	for f.room > 0 {
-		f.add(dice.Uint64())
+		f.add(rng.Uint64())
 	}
 	for range 100_000 {
-		if f.mayHave(dice.Uint64()) {
+		if f.mayHave(rng.Uint64()) {
 			passed++
 		}
 	}

@@ -105,8 +105,8 @@ func TestReadsWithinAnEntrySeeItsWrites(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	dice, want := rand.New(rand.NewPCG(1, 2)), make(map[string]string)
-	draw := func() string { return fmt.Sprintf("%c%02d", "ckp"[dice.IntN(3)], dice.IntN(20)) }
+	rng, want := rand.New(rand.NewPCG(1, 2)), make(map[string]string)
+	draw := func() string { return fmt.Sprintf("%c%02d", "ckp"[rng.IntN(3)], rng.IntN(20)) }
 	var get func(key string, nested bool)
 	get = func(key string, nested bool) {
 		var got string
@@ -122,10 +122,10 @@ func TestReadsWithinAnEntrySeeItsWrites(t *testing.T) {
 	}
 	for entry := range 300 {
 		s.begin()
-		for n := range dice.IntN(60) {
+		for n := range rng.IntN(60) {
 			key, other := draw(), draw()
 			from, to := min(key, other), max(key, other)+"."
-			switch op := dice.IntN(40); {
+			switch op := rng.IntN(40); {
 			case op < 15:
 				want[key] = fmt.Sprint(entry, n)
 				must(s.Set([]byte(key), []byte(want[key])))

@@ -27,7 +27,7 @@ type moody struct {
 	said map[uint32]string // the core's decision for each debit, which never changes
 }
 
-func (c *moody) dice(n int) int {
+func (c *moody) intN(n int) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.rnd.IntN(n)
@@ -37,8 +37,8 @@ func (c *moody) dice(n int) int {
 func (c *moody) run(p *peer) {
 	defer p.nc.Close()
 	for {
-		if c.dice(40) == 0 {
-			time.Sleep(time.Duration(c.dice(3000)) * time.Millisecond) // reads nothing for a while
+		if c.intN(40) == 0 {
+			time.Sleep(time.Duration(c.intN(3000)) * time.Millisecond) // reads nothing for a while
 		}
 		b, err := iso8583.ReadFrame(p.r, nil)
 		if err != nil {
@@ -53,7 +53,7 @@ func (c *moody) run(p *peer) {
 		if m.MTI() == iso8583.DebitRequest {
 			code = c.book(&m)
 		}
-		switch c.dice(60) {
+		switch c.intN(60) {
 		case 0: // cut the connection
 			return
 		case 1: // send garbage
@@ -61,14 +61,14 @@ func (c *moody) run(p *peer) {
 			return
 		case 2: // send half an answer
 			b := answerTo(c.t, &m, code, nil)
-			p.nc.Write(b[:1+c.dice(len(b)-1)])
+			p.nc.Write(b[:1+c.intN(len(b)-1)])
 			return
 		case 3, 4: // send no answer
 			continue
 		}
-		pause, times := time.Duration(c.dice(20))*time.Millisecond, 1+c.dice(10)/9
-		if c.dice(10) == 0 {
-			pause = time.Duration(c.dice(4000)) * time.Millisecond
+		pause, times := time.Duration(c.intN(20))*time.Millisecond, 1+c.intN(10)/9
+		if c.intN(10) == 0 {
+			pause = time.Duration(c.intN(4000)) * time.Millisecond
 		}
 		go func() {
 			time.Sleep(pause)
@@ -103,7 +103,7 @@ func moodyRun(t *testing.T, seed uint64) {
 	core := &moody{t: t, rnd: rand.New(rand.NewPCG(seed, 1)), seen: make(map[uint32]int), said: make(map[uint32]string)}
 	s := newScripted(t)
 	l := s.open(func(c *Config) {
-		c.Conns, c.InFlightMax, c.WaitersMax = 1+core.dice(3), 1+core.dice(6), 1+core.dice(20)
+		c.Conns, c.InFlightMax, c.WaitersMax = 1+core.intN(3), 1+core.intN(6), 1+core.intN(20)
 		c.Logger = nil
 	})
 	stop := make(chan struct{})

@@ -34,7 +34,7 @@ type Server struct {
 	running  runningDebits
 	requests sync.Pool // of *request
 
-	dice struct {
+	rng struct {
 		sync.Mutex
 		random  *rand.Rand
 		demands *congestion.Demands
@@ -89,13 +89,13 @@ func (s *Server) SetModel(m Model) error {
 	if err := m.Validate(); err != nil {
 		return err
 	}
-	s.dice.Lock()
-	defer s.dice.Unlock()
+	s.rng.Lock()
+	defer s.rng.Unlock()
 	if err := s.driver.SetModel(m.Model); err != nil {
 		return err
 	}
-	s.dice.random = rand.New(rand.NewPCG(m.Seed, 0x64696365))
-	s.dice.demands = congestion.NewDemands(m.CV, m.Seed)
+	s.rng.random = rand.New(rand.NewPCG(m.Seed, 0x64696365))
+	s.rng.demands = congestion.NewDemands(m.CV, m.Seed)
 	next := *s.settings.Load()
 	next.model = m
 	s.settings.Store(&next)
@@ -110,8 +110,8 @@ func (s *Server) SetFaults(f Faults) error {
 	if err := f.Validate(); err != nil {
 		return err
 	}
-	s.dice.Lock()
-	defer s.dice.Unlock()
+	s.rng.Lock()
+	defer s.rng.Unlock()
 	before := s.settings.Load()
 	next := *before
 	next.faults, next.decline = f, ledger.Code{}
@@ -142,9 +142,9 @@ func (s *Server) chance(p float64) bool {
 	if p <= 0 {
 		return false
 	}
-	s.dice.Lock()
-	defer s.dice.Unlock()
-	return s.dice.random.Float64() < p
+	s.rng.Lock()
+	defer s.rng.Unlock()
+	return s.rng.random.Float64() < p
 }
 
 // draw returns the work of one request.
@@ -152,9 +152,9 @@ func (s *Server) draw(mean time.Duration) time.Duration {
 	if s.settings.Load().model.Kind == congestion.Fixed {
 		return 0 // the model ignores it
 	}
-	s.dice.Lock()
-	defer s.dice.Unlock()
-	return s.dice.demands.Draw(mean)
+	s.rng.Lock()
+	defer s.rng.Unlock()
+	return s.rng.demands.Draw(mean)
 }
 
 // Serve accepts connections until Close, and then returns ErrServerClosed. It closes the listener.

@@ -77,7 +77,7 @@ func (a *multiNode) everywhere(times int, do func(node *fixture, n int)) {
 	all.Wait()
 }
 
-func TestAttacker_GuessingPasswordsAtManyDoorsAtOnceGetsNothing(t *testing.T) {
+func TestAttacker_GuessingPasswordsAtManyNodesAtOnceGetsNothing(t *testing.T) {
 	a := newMultiNode(t)
 	_, link := a.pay()
 	owner := a.browser()
@@ -109,7 +109,7 @@ func TestAttacker_GuessingPasswordsAtManyDoorsAtOnceGetsNothing(t *testing.T) {
 	a.paid("guessing passwords", 2)
 }
 
-func TestAttacker_GuessingCodesAtManyDoorsAtOnceGetsNothing(t *testing.T) {
+func TestAttacker_GuessingCodesAtManyNodesAtOnceGetsNothing(t *testing.T) {
 	a := newMultiNode(t)
 	id, link := a.pay()
 	thief := a.browser() // the thief knows the password
@@ -134,7 +134,7 @@ func TestAttacker_GuessingCodesAtManyDoorsAtOnceGetsNothing(t *testing.T) {
 	a.paid("guessing codes", 0)
 }
 
-func TestAttacker_ReplayingACookieAfterSignOutGetsNothingAtAnyDoor(t *testing.T) {
+func TestAttacker_ReplayingACookieAfterSignOutGetsNothingAtAnyNode(t *testing.T) {
 	a := newMultiNode(t)
 	id, link := a.pay()
 	owner := a.browser()

@@ -155,7 +155,7 @@ func TestRefusedMeansNotCharged_EveryRefusalHasItsReasonComesBeforeTheCoreAndLea
 		h.bank.refusals[gate.Confirm] = refusal // refused before an attempt is counted
 		check(v.follow(v.submit(code, "code", "code", h.code(0))))
 		if a, _, _ := h.bank.Access(anna); a.Lanes[journal.LaneOneTimeCode].Failures != 0 {
-			t.Fatal("an attempt was counted for a confirmation that was refused at the door")
+			t.Fatal("an attempt was counted for a confirmation that was refused by load shedding")
 		}
 		h.bank.refusals = [gate.Classes]cluster.Refusal{}
 		h.bank.answers = func(cluster.Confirmation) (cluster.Confirmed, error, bool) {

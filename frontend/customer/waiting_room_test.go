@@ -543,9 +543,9 @@ func TestLine_NodesThatDisagreeSendNobodyInCircles(t *testing.T) {
 	_, link := h.pay()
 	toLine := v.get(link)
 	h.close(false) // the next node has heard that the line is open
-	toDoor := v.get(toLine.location)
+	toEntry := v.get(toLine.location)
 	h.close(true) // and the one after it has not
-	v.get(toDoor.location).want(t, 200, h.says("sign-in-title"))
+	v.get(toEntry.location).want(t, 200, h.says("sign-in-title"))
 
 	v = h.browser()
 	_, link = h.pay()

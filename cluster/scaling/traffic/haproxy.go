@@ -74,19 +74,19 @@ func (h *HAProxy) Steer(ctx context.Context, routes []scaling.Route) error {
 		return fmt.Errorf("%w: %d workers; there may be %d", ErrHAProxy, len(routes), RoutesMax)
 	}
 	var errs []error
-	for _, door := range []struct {
+	for _, listener := range []struct {
 		backend string
 		addr    func(*scaling.Route) string
 	}{
 		{h.Customers, func(r *scaling.Route) string { return r.Customer }},
 		{h.Partners, func(r *scaling.Route) string { return r.Partner }},
 	} {
-		if door.backend == "" {
+		if listener.backend == "" {
 			continue
 		}
 		// An invalid worker must not keep the others out.
-		wanted, err := wantedOf(routes, door.addr)
-		errs = append(errs, err, h.steer(ctx, door.backend, wanted))
+		wanted, err := wantedOf(routes, listener.addr)
+		errs = append(errs, err, h.steer(ctx, listener.backend, wanted))
 	}
 	// If the API cannot be reached, both backends say the same.
 	errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil })
@@ -101,11 +101,11 @@ type wanted struct {
 }
 
 // wantedOf parses the workers' addresses. They become parts of commands, so only an IP address with a port is accepted.
-func wantedOf(routes []scaling.Route, door func(*scaling.Route) string) (all []wanted, err error) {
+func wantedOf(routes []scaling.Route, addrOf func(*scaling.Route) string) (all []wanted, err error) {
 	var errs []error
 	for i := range routes {
 		r := &routes[i]
-		text := door(r)
+		text := addrOf(r)
 		if text == "" {
 			continue // the worker has no such listener
 		}
@@ -126,7 +126,7 @@ func wantedOf(routes []scaling.Route, door func(*scaling.Route) string) (all []w
 func addrPort(text string) (netip.AddrPort, error) {
 	a, err := netip.ParseAddrPort(text)
 	if err != nil || a.Port() == 0 || a.Addr().IsUnspecified() || a.Addr().Zone() != "" {
-		return netip.AddrPort{}, fmt.Errorf("its door is at %.100q; a balancer needs an IP address and a port, such as 10.0.0.7:8080", text)
+		return netip.AddrPort{}, fmt.Errorf("its listener is at %.100q; a balancer needs an IP address and a port, such as 10.0.0.7:8080", text)
 	}
 	return netip.AddrPortFrom(a.Addr().Unmap(), a.Port()), nil
 }

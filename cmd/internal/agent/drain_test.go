@@ -9,7 +9,7 @@ import (
 	"netbank/frontend/edge"
 )
 
-// fakeListener is a door that is only drained.
+// fakeListener is a listener that is only drained.
 type fakeListener struct {
 	edge.Door
 	draining bool
@@ -47,7 +47,7 @@ func TestWhoIsLeftIsKnownOnceBalancersHaveNoticed(t *testing.T) {
 	})
 }
 
-// An order that was taken up before the doors are open holds for them; one that is taken back does not open the doors
+// An order that was taken up before the listeners are open holds for them; one that is taken back does not open the listeners
 // of a node that is being stopped.
 func TestANodeLeavesWhenItIsDrainedOrStopped(t *testing.T) {
 	v := drainState{node: 3}
@@ -59,7 +59,7 @@ func TestANodeLeavesWhenItIsDrainedOrStopped(t *testing.T) {
 			t.Errorf("%v, want %q", err, words)
 		}
 		if d.draining != draining {
-			t.Errorf("the door drains: %v, want %v", d.draining, draining)
+			t.Errorf("the listener drains: %v, want %v", d.draining, draining)
 		}
 	}
 	f(false, "")

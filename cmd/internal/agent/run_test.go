@@ -300,7 +300,7 @@ func metricNames(t *testing.T) (all []string) {
 	return all
 }
 
-// All metrics of a running bank, as a scraper sees them, after each door was used.
+// All metrics of a running bank, as a scraper sees them, after each listener was used.
 func TestMetricsAreWellFormedBoundedAndDocumented(t *testing.T) {
 	r := start(t, nil)
 	get(t, "http://"+r.config.CustomerAddr+"/")
@@ -403,7 +403,7 @@ func TestReadyAndDiscoveryAnswerOnceTheBankIsOpen(t *testing.T) {
 		t.Errorf("the operator's page answered %d:\n%s", code, page)
 	}
 	if code, page := get(t, "http://"+r.config.CustomerAddr+"/"); code != http.StatusOK || !strings.Contains(page, "Test bank") {
-		t.Errorf("the customer's door answered %d:\n%s", code, page)
+		t.Errorf("the customer listener answered %d:\n%s", code, page)
 	}
 }
 

@@ -105,7 +105,7 @@ func minutesOf(day int) (m [journal.Conditions]uint64) {
 }
 
 func hourOf(partner journal.PartnerID, day, hour int) (b journal.ByChannel) {
-	dice := rand.New(rand.NewPCG(uint64(partner), uint64(day*24+hour)))
+	rng := rand.New(rand.NewPCG(uint64(partner), uint64(day*24+hour)))
 	volume := [...]float64{900, 120, 7}[partner-1] * [...]float64{6, 3, 1, 1, 1, 1, 2, 4, 7, 10, 13, 13, 12, 12, 12, 12, 11, 10, 11, 14, 17, 18, 15, 10}[hour]
 	var rush, outage float64
 	switch {
@@ -118,7 +118,7 @@ func hourOf(partner journal.PartnerID, day, hour int) (b journal.ByChannel) {
 	}
 	for kind, share := range [...]float64{0.7, 0.28, 0.02} {
 		t := &b[kind]
-		some := func(part float64) uint64 { return uint64(volume * share * part * (0.8 + 0.4*dice.Float64())) }
+		some := func(part float64) uint64 { return uint64(volume * share * part * (0.8 + 0.4*rng.Float64())) }
 		t.Ended[journal.CauseSettled], t.Ended[journal.CauseDeclined] = some(0.9-0.6*outage), some(0.02)
 		t.Ended[journal.CauseCoreUnavailable], t.Ended[journal.CauseReversed] = some(0.001+0.5*outage), some(0.0004+0.02*outage)
 		t.Ended[journal.CauseOverLimit] = some(0.006)
