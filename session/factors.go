@@ -294,7 +294,7 @@ func (s *Store) attempt(session *Session, subject journal.Subject, factor comman
 // Errors: ErrUsed and ErrPasskey (of the proof), ErrKnown, ErrFull, ErrLast, ErrGone, ErrEnded, ErrUnavailable.
 func (s *Store) Enact(session *Session, c *Change, proof journal.Proof, deadline time.Time) error {
 	subject := c.Subject()
-	p := commandOf(&proof)
+	p := proof.Command()
 	cmd := &journal.Command{Id: commandID()}
 	switch c.Kind {
 	case AddPasskey:
@@ -342,10 +342,6 @@ func (s *Store) Enact(session *Session, c *Change, proof journal.Proof, deadline
 		return ErrEnded
 	}
 	return fmt.Errorf("%w: change of factors: %s", ErrUnavailable, result.Verdict)
-}
-
-func commandOf(p *journal.Proof) *command.Proof {
-	return &command.Proof{Factor: p.Factor, Step: p.Step, Credential: p.Credential, SignCount: p.SignCount, SentTo: p.SentTo}
 }
 
 // Reasons why factors were not changed or a code was not sent.

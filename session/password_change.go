@@ -189,7 +189,7 @@ func (s *Store) applyPassword(session *Session, c *Change, proof *journal.Proof,
 		KnownDevice: session.KnownDevice, Subject: subject[:],
 	}
 	if proof != nil {
-		body.Proof = commandOf(proof)
+		body.Proof = proof.Command()
 	}
 	result, err := s.submit(&journal.Command{Id: commandID(), Body: &command.Command_ReplacePassword{ReplacePassword: body}}, deadline)
 	if err != nil {

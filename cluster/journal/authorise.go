@@ -70,9 +70,9 @@ func (m *Machine) inForce(slot uint32, epoch uint64, expiresMs int64) bool {
 // consents reports whether the customer agreed to exactly this payment, and may debit the account (BoundConsent).
 func (m *Machine) consents(c *command.Authorise) bool {
 	f := &m.found
-	account, name := consentTexts(f.text)
+	texts := splitTexts(f.text)
 	if c.AmountMinor != f.rec.minor || c.Currency != string(f.rec.currency[:]) ||
-		c.CreditorAccount != string(account) || c.CreditorName != string(name) {
+		c.CreditorAccount != string(texts[textCreditorAccount]) || c.CreditorName != string(texts[textCreditorName]) {
 		return false
 	}
 	if asked := f.rec.debtor.chars[:f.rec.debtor.length]; len(asked) > 0 && string(asked) != c.DebtorAccount {

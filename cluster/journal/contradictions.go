@@ -99,7 +99,7 @@ func writeClosed(w *snapshotWriter, all []Contradiction) {
 // readClosed reads an entry of the list that is at the position next or later, and moves next behind it.
 func (t *tables) readClosed(p *parser, next *int) bool {
 	i, at := int(p.atMost(math.MaxInt32)), p.millis()
-	reason, operator := string(p.text(snapshotRecord)), string(p.text(snapshotRecord))
+	reason, operator := p.string(), p.string()
 	if at <= 0 || i < *next || i >= len(t.contradictions) {
 		return false
 	}

@@ -50,6 +50,11 @@ type factors struct {
 	challengesFrom Millis // no challenge that was made earlier signs in; see signInByPasskey
 }
 
+// Command encodes the proof for a command.
+func (p *Proof) Command() *command.Proof {
+	return &command.Proof{Factor: p.Factor, Step: p.Step, Credential: p.Credential, SignCount: p.SignCount, SentTo: p.SentTo}
+}
+
 // proofOf decodes the proof that a command carries.
 func proofOf(p *command.Proof) Proof {
 	return Proof{p.GetFactor(), p.GetStep(), p.GetCredential(), p.GetSignCount(), p.GetSentTo()}

@@ -119,7 +119,7 @@ func (t *tables) readNode(p *parser) bool {
 	copy(n.Token[:], p.bytes(len(n.Token)))
 	n.Role, n.ID = Role(p.byte()), NodeID(p.atMost(math.MaxUint32))
 	n.Joined, n.Removed = p.millis(), p.millis()
-	n.Address = string(p.text(snapshotRecord))
+	n.Address = p.string()
 	m := t.members
 	last := len(m.Nodes)
 	if m.Version == 0 || n.ID == 0 || n.ID >= m.NextNode || n.Role != RoleCoordinator && n.Role != RoleWorker ||
@@ -132,7 +132,7 @@ func (t *tables) readNode(p *parser) bool {
 
 func (t *tables) readDraining(p *parser) bool {
 	id := NodeID(p.atMost(math.MaxUint32))
-	since, reason := p.millis(), string(p.text(snapshotRecord))
+	since, reason := p.millis(), p.string()
 	n := t.members.Node(id)
 	if n == nil || n.Draining > 0 || since <= 0 {
 		return false

@@ -154,7 +154,7 @@ func (t *tables) readPolicy(p *parser) bool {
 	for left := p.atMost(WeightsMax); left > 0 && !p.bad; left-- {
 		n.Weights = append(n.Weights, Weight{PartnerID(p.atMost(math.MaxUint32)), uint32(p.atMost(WeightMax))})
 	}
-	n.Reason, n.Operator = string(p.text(snapshotRecord)), string(p.text(snapshotRecord))
+	n.Reason, n.Operator = p.string(), p.string()
 	once := t.policy.Version == 0 && n.Version > 0
 	t.policy = n
 	return once && sum <= SharesMax && n.inOrder()

@@ -174,14 +174,6 @@ func (r *paymentRecord) payment(text []byte) Payment {
 	return p
 }
 
-// consentTexts returns the creditor's account and name without copying them.
-func consentTexts(text []byte) (account, name []byte) {
-	n, size := binary.Uvarint(text)
-	account, text = text[size:size+int(n)], text[size+int(n):]
-	n, size = binary.Uvarint(text)
-	return account, text[size : size+int(n)]
-}
-
 // The format is the first byte of every stored payment. A new layout gets a new number, and the old ones stay readable.
 const (
 	recordFormat      = 1
@@ -354,3 +346,6 @@ func (p *parser) bytes(n int) []byte {
 
 // text reads a text of at most limit bytes.
 func (p *parser) text(limit int) []byte { return p.bytes(int(p.atMost(uint64(limit)))) }
+
+// string reads a text of a snapshot's record.
+func (p *parser) string() string { return string(p.text(snapshotRecord)) }

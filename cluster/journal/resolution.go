@@ -136,7 +136,7 @@ func (t *tables) readProposal(p *parser) bool {
 	var read Proposal
 	copy(read.Payment[:], p.bytes(len(read.Payment)))
 	read.Paid, read.Expires = p.atMost(1) == 1, p.millis()
-	read.Reason, read.Operator = string(p.text(snapshotRecord)), string(p.text(snapshotRecord))
+	read.Reason, read.Operator = p.string(), p.string()
 	t.proposals = append(t.proposals, read)
 	return t.newest != 0
 }

@@ -203,8 +203,6 @@ func (p *parser) activation() (a Activation) {
 	return a
 }
 
-func (p *parser) string() string { return string(p.text(snapshotRecord)) }
-
 // readSchedule reads a record of one of the kinds that Schedule.write writes.
 func (t *tables) readSchedule(kind byte, p *parser) bool {
 	s := t.schedule

@@ -269,7 +269,7 @@ func (t *tables) readPartner(p *parser) bool {
 	record.WebhooksDisabled = flags&partnerDisabled != 0
 	outbox := p.atMost(math.MaxInt64)
 	fingerprints, redirects, notifications := p.atMost(snapshotRecord), p.atMost(snapshotRecord), p.atMost(snapshotRecord)
-	record.Name = string(p.text(snapshotRecord))
+	record.Name = p.string()
 	for ; fingerprints > 0 && !p.bad; fingerprints-- {
 		if b := p.bytes(32); len(b) == 32 {
 			if _, taken := t.fingerprints[[32]byte(b)]; taken {
@@ -279,13 +279,13 @@ func (t *tables) readPartner(p *parser) bool {
 		}
 	}
 	for ; redirects > 0 && !p.bad; redirects-- {
-		record.RedirectURIs = append(record.RedirectURIs, string(p.text(snapshotRecord)))
+		record.RedirectURIs = append(record.RedirectURIs, p.string())
 	}
 	for ; notifications > 0 && !p.bad; notifications-- {
-		record.NotificationURIs = append(record.NotificationURIs, string(p.text(snapshotRecord)))
+		record.NotificationURIs = append(record.NotificationURIs, p.string())
 	}
 	if flags&partnerHasSecret != 0 {
-		record.WebhookSecretSealed = []byte(string(p.text(snapshotRecord)))
+		record.WebhookSecretSealed = []byte(p.string())
 		p.bad = p.bad || len(record.WebhookSecretSealed) == 0
 	}
 	if len(p.rest) > 0 {

@@ -54,7 +54,7 @@ func (t *tables) readTargets(p *parser) bool {
 func readTarget(p *parser, w *Wish) {
 	w.Number, w.Value = p.uint(), uint32(p.atMost(math.MaxUint32))
 	w.Until, w.At = p.millis(), p.millis()
-	w.Reason, w.Operator, w.Approver = string(p.text(snapshotRecord)), string(p.text(snapshotRecord)), string(p.text(snapshotRecord))
+	w.Reason, w.Operator, w.Approver = p.string(), p.string(), p.string()
 }
 
 func (t *tables) readAuditEvent(p *parser) bool {
@@ -63,7 +63,7 @@ func (t *tables) readAuditEvent(p *parser) bool {
 	a.Node, a.From, a.To = NodeID(p.atMost(math.MaxUint32)), uint32(p.atMost(math.MaxUint32)), uint32(p.atMost(math.MaxUint32))
 	a.Until = p.millis()
 	for _, text := range [...]*string{&a.Verb, &a.Operator, &a.Approver, &a.Reason, &a.Detail} {
-		*text = string(p.text(snapshotRecord))
+		*text = p.string()
 	}
 	if n := len(t.auditLog); a.Number == 0 || n > 0 && t.auditLog[n-1].Number+1 != a.Number {
 		return false

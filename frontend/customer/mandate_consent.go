@@ -64,7 +64,7 @@ func (c *Pages) consentToMandate(q *request, a *challenge) {
 	result, err := c.Bank.Submit(&journal.Command{Body: &command.Command_ConsentMandate{ConsentMandate: &command.ConsentMandate{
 		MandateId: a.consent.Payment[:], TermsHash: a.consent.Terms[:], DebtorAccount: a.consent.DebtorAccount, UtcOffsetS: int32(c.offset()),
 		Customer: uint64(q.session.Customer), SessionEpoch: uint64(q.session.Epoch), SessionExpiresMs: int64(q.session.Expires()),
-		Proof: &command.Proof{Factor: proof.Factor, Step: proof.Step, Credential: proof.Credential, SignCount: proof.SignCount, SentTo: proof.SentTo},
+		Proof: proof.Command(),
 	}}}, deadline)
 	switch {
 	case err != nil && !cluster.NothingDone(err):
