@@ -45,9 +45,7 @@ func (r *remoteReader) campaigns(q journal.CampaignQuery) (all []journal.Campaig
 		return nil, ErrNoCampaigns
 	}
 	for after := []byte(nil); ; after = all[len(all)-1].ID[:] {
-		t, err := r.request(&wire.Ask{What: wire.What_WHAT_CAMPAIGNS, Campaigns: &wire.Campaigns{
-			Partner: uint32(q.Partner), Id: q.ID[:], FromMs: int64(q.From), ToMs: int64(q.To), After: after,
-		}})
+		t, err := r.request(&wire.Ask{What: wire.What_WHAT_CAMPAIGNS, Campaigns: encodeCampaignQuery(q, after)})
 		if err != nil {
 			return nil, err
 		}
@@ -67,11 +65,19 @@ func (r *remoteReader) campaigns(q journal.CampaignQuery) (all []journal.Campaig
 	}
 }
 
+func encodeCampaignQuery(q journal.CampaignQuery, after []byte) *wire.Campaigns {
+	return &wire.Campaigns{Partner: uint32(q.Partner), Id: q.ID[:], FromMs: int64(q.From), ToMs: int64(q.To), After: after}
+}
+
+func decodeCampaignQuery(w *wire.Campaigns) journal.CampaignQuery {
+	q := journal.CampaignQuery{Partner: journal.PartnerID(w.GetPartner()), From: journal.Millis(w.GetFromMs()), To: journal.Millis(w.GetToMs())}
+	copy(q.ID[:], w.GetId())
+	return q
+}
+
 // campaigns answers a worker's Campaigns.
 func (r *readSession) campaigns(ask *wire.Campaigns) (encoded [][]byte, possible bool) {
-	q := journal.CampaignQuery{Partner: journal.PartnerID(ask.GetPartner()), From: journal.Millis(ask.GetFromMs()), To: journal.Millis(ask.GetToMs())}
-	copy(q.ID[:], ask.GetId())
-	all, err := r.n.reader.campaigns(q)
+	all, err := r.n.reader.campaigns(decodeCampaignQuery(ask))
 	all = slices.DeleteFunc(all, func(c journal.Campaign) bool { return bytes.Compare(c.ID[:], ask.GetAfter()) <= 0 })
 	for i := range all[:min(len(all), campaignsInReply)] {
 		encoded = append(encoded, all[i].Encode())

@@ -72,6 +72,12 @@ func encodeTouch(m *journal.Machine, t journal.Touch) *wire.Touch {
 	return w
 }
 
+func decodeTouch(w *wire.Touch) journal.Touch {
+	t := journal.Touch{Part: journal.Part(w.GetPart()), Customer: journal.CustomerID(w.GetCustomer())}
+	copy(t.Payment[:], w.GetPayment())
+	return t
+}
+
 // pushState says whether the touches that a worker has received are recent enough for it to use its cache.
 type pushState struct {
 	trustedUntil atomic.Int64  // by this node's monotonic clock
@@ -110,8 +116,7 @@ func (r *remoteReader) handleTouched(w *wire.Touched) error {
 		c.revisions.voidAll()
 	}
 	for _, t := range w.Touches {
-		part := journal.Touch{Part: journal.Part(t.GetPart()), Customer: journal.CustomerID(t.GetCustomer())}
-		copy(part.Payment[:], t.GetPayment())
+		part := decodeTouch(t)
 		if !c.revisions.void(part) || part.Part != journal.PartAccess {
 			continue
 		}

@@ -17,7 +17,7 @@ func PutCustomer(c *journal.Customer) *wire.Customer {
 		OldHash:           c.OldHash, RehashedFrom: c.RehashedFrom,
 	}
 	for i, a := range c.Accounts {
-		w.Accounts[i] = &wire.Account{Number: a.Number, Currency: a.Currency, Label: a.Label}
+		w.Accounts[i] = &wire.Account{Number: a.Number, Currency: a.Currency, Label: a.Label, Iban: a.IBAN}
 	}
 	for i := range c.Passkeys {
 		k := &c.Passkeys[i]
@@ -45,7 +45,7 @@ func TakeCustomer(w *wire.Customer) (c journal.Customer) {
 		OldHash:         w.OldHash, RehashedFrom: w.RehashedFrom,
 	}
 	for _, a := range w.Accounts {
-		c.Accounts = append(c.Accounts, journal.Account{Number: a.GetNumber(), Currency: a.GetCurrency(), Label: a.GetLabel()})
+		c.Accounts = append(c.Accounts, journal.Account{Number: a.GetNumber(), Currency: a.GetCurrency(), Label: a.GetLabel(), IBAN: a.GetIban()})
 	}
 	for _, k := range w.Passkeys {
 		c.Passkeys = append(c.Passkeys, journal.Passkey{

@@ -181,29 +181,62 @@ func FuzzFrame(f *testing.F) {
 	})
 }
 
-func TestPaymentAndAccess_SurviveEncoding(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		p := rapid.Custom(func(t *rapid.T) journal.Payment {
-			var p journal.Payment
-			fill(t, reflect.ValueOf(&p).Elem())
-			p.State = journal.State(rapid.IntRange(1, int(journal.StateReversing)).Draw(t, "state"))
-			p.Kind %= journal.KindMandate + 1
-			return p
-		}).Draw(t, "payment")
-		raw, err := PutPayment(&p).MarshalVT()
-		var w wire.Payment
-		if err != nil || w.UnmarshalVT(raw) != nil {
+// roundTrip fills every field of a record, lets restrict narrow the values to those that may be sent, and expects the same record
+// after encoding and decoding.
+func roundTrip[R any, W proto.Message](t *testing.T, put func(*R) W, take func(W) (R, error), restrict func(*R)) {
+	t.Run(reflect.TypeFor[R]().Name(), rapid.MakeCheck(func(t *rapid.T) {
+		var want R
+		fill(t, reflect.ValueOf(&want).Elem())
+		if restrict != nil {
+			restrict(&want)
+		}
+		sent := put(&want)
+		raw, err := proto.Marshal(sent)
+		received := sent.ProtoReflect().New().Interface().(W)
+		if err = errors.Join(err, proto.Unmarshal(raw, received)); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := TakePayment(&w); err != nil || got != p {
-			t.Fatalf("got %+v, want %+v: %v", got, p, err)
+		if got, err := take(received); err != nil || !reflect.DeepEqual(got, want) {
+			t.Fatalf("got %+v, want %+v: %v", got, want, err)
 		}
-		var a journal.Access
-		fill(t, reflect.ValueOf(&a).Elem())
-		if got, err := TakeAccess(PutAccess(&a)); err != nil || got != a {
-			t.Fatalf("got %+v, want %+v: %v", got, a, err)
+	}))
+}
+
+// infallible gives a decoder that cannot fail the signature of the others.
+func infallible[W, R any](take func(W) R) func(W) (R, error) {
+	return func(w W) (R, error) { return take(w), nil }
+}
+
+// The records that package cluster encodes itself have a test of the same name there.
+func TestEveryRecordSurvivesEncoding(t *testing.T) {
+	roundTrip(t, PutPayment, TakePayment, func(p *journal.Payment) {
+		p.State, p.Kind = 1+p.State%journal.StateReversing, p.Kind%(journal.KindMandate+1)
+	})
+	roundTrip(t, PutMandate, TakeMandate, func(m *journal.Mandate) { m.Status = 1 + m.Status%journal.MandateExpired })
+	roundTrip(t, PutPartner, TakePartner, func(p *journal.Partner) {
+		p.WebhookSecretSealed = nil // only workers are sent partners, and they sign no webhooks
+	})
+	roundTrip(t, PutAccess, TakeAccess, nil)
+	roundTrip(t, PutCustomer, infallible(TakeCustomer), nil)
+	roundTrip(t, PutKey, infallible(TakeKey), nil)
+	roundTrip(t, func(b *journal.Block) *wire.Block { return PutBlock(*b) }, infallible(TakeBlock), nil)
+}
+
+func TestIdentityAndWelcome_SurviveTheHandshake(t *testing.T) {
+	rapid.Check(t, func(r *rapid.T) {
+		var who Identity
+		var want Welcomed
+		fill(r, reflect.ValueOf(&who).Elem())
+		fill(r, reflect.ValueOf(&want).Elem())
+		who.Node, who.Incarnation, want.Term = 2, max(who.Incarnation, 1), max(want.Term, 1)
+		_, got, err := shake(t, who.Cluster, who, func(l *Link) { l.Welcome(want) }) // it compares the identity
+		if err != nil || !reflect.DeepEqual(got, want) {
+			r.Fatalf("got %+v, want %+v: %v", got, want, err)
 		}
 	})
+}
+
+func TestTakePayment_RefusesAShortIDAndAcceptsNoPayment(t *testing.T) {
 	if _, err := TakePayment(&wire.Payment{Id: []byte{1}, State: 1}); err == nil || !strings.Contains(err.Error(), "1 bytes") {
 		t.Errorf("got %v", err)
 	}
@@ -220,6 +253,10 @@ func fill(t *rapid.T, v reflect.Value) {
 		for i := range v.NumField() {
 			fill(t, v.Field(i))
 		}
+	case reflect.Slice:
+		n := rapid.IntRange(1, 3).Draw(t, "length") // never empty, because the encoding does not tell empty from nil
+		v.Set(reflect.MakeSlice(v.Type(), n, n))
+		fallthrough
 	case reflect.Array:
 		for i := range v.Len() {
 			fill(t, v.Index(i))
@@ -228,6 +265,8 @@ func fill(t *rapid.T, v reflect.Value) {
 		v.SetString(rapid.StringMatching(`[a-zA-Z0-9中]{0,12}`).Draw(t, "text"))
 	case reflect.Bool:
 		v.SetBool(rapid.Bool().Draw(t, "bool"))
+	case reflect.Int32:
+		v.SetInt(int64(rapid.Int32().Draw(t, "int32")))
 	case reflect.Int64:
 		v.SetInt(rapid.Int64().Draw(t, "int"))
 	case reflect.Uint8:

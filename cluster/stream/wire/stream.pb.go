@@ -1400,7 +1400,7 @@ func (x *Answered) GetNotSent() bool {
 	return false
 }
 
-// Levels tells a node what it can refuse at its own door. There is one word for each class, in the gate's order: the
+// Levels tells a node what it can refuse without asking. There is one word for each class, in the gate's order: the
 // milliseconds after which to try again, times 256, plus the gate's reason.
 type Levels struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4275,6 +4275,7 @@ type Account struct {
 	Number        string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"`
 	Currency      string                 `protobuf:"bytes,2,opt,name=currency,proto3" json:"currency,omitempty"`
 	Label         string                 `protobuf:"bytes,3,opt,name=label,proto3" json:"label,omitempty"`
+	Iban          string                 `protobuf:"bytes,4,opt,name=iban,proto3" json:"iban,omitempty"` // nodes up to 0.2.0 neither send nor read it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4326,6 +4327,13 @@ func (x *Account) GetCurrency() string {
 func (x *Account) GetLabel() string {
 	if x != nil {
 		return x.Label
+	}
+	return ""
+}
+
+func (x *Account) GetIban() string {
+	if x != nil {
+		return x.Iban
 	}
 	return ""
 }
@@ -4712,11 +4720,12 @@ const file_stream_proto_rawDesc = "" +
 	"sign_count\x18\x03 \x01(\rR\tsignCount\x12\x12\n" +
 	"\x04name\x18\x04 \x01(\tR\x04name\x12\x19\n" +
 	"\badded_ms\x18\x05 \x01(\x03R\aaddedMs\x12\x17\n" +
-	"\aused_ms\x18\x06 \x01(\x03R\x06usedMs\"S\n" +
+	"\aused_ms\x18\x06 \x01(\x03R\x06usedMs\"g\n" +
 	"\aAccount\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x1a\n" +
 	"\bcurrency\x18\x02 \x01(\tR\bcurrency\x12\x14\n" +
-	"\x05label\x18\x03 \x01(\tR\x05label*C\n" +
+	"\x05label\x18\x03 \x01(\tR\x05label\x12\x12\n" +
+	"\x04iban\x18\x04 \x01(\tR\x04iban*C\n" +
 	"\x04Role\x12\x14\n" +
 	"\x10ROLE_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10ROLE_COORDINATOR\x10\x01\x12\x0f\n" +

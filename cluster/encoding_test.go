@@ -1,0 +1,56 @@
+package cluster
+
+import (
+	"math"
+	"reflect"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"netbank/cluster/gate"
+	"netbank/cluster/journal"
+)
+
+// roundTrip draws every field of a record by reflection, so that it detects a field that is added but not encoded. send may first
+// narrow the values to those that can occur.
+func roundTrip[R comparable](t *testing.T, send func(*rapid.T, *R) R) {
+	t.Run(reflect.TypeFor[R]().Name(), rapid.MakeCheck(func(t *rapid.T) {
+		want := rapid.Make[R]().Draw(t, "record")
+		if got := send(t, &want); got != want {
+			t.Fatalf("got %+v, want %+v", got, want)
+		}
+	}))
+}
+
+// The records that package stream encodes have a test of the same name there.
+func TestEveryRecordSurvivesEncoding(t *testing.T) {
+	roundTrip(t, func(_ *rapid.T, q *journal.CampaignQuery) journal.CampaignQuery {
+		return decodeCampaignQuery(encodeCampaignQuery(*q, nil))
+	})
+	roundTrip(t, func(_ *rapid.T, touch *journal.Touch) journal.Touch {
+		touch.Part = journal.PartReceived // the only part with a payment
+		return decodeTouch(encodeTouch(nil, *touch))
+	})
+	roundTrip(t, func(_ *rapid.T, p *journal.Place) journal.Place {
+		p.Ahead &= math.MaxInt32
+		return decodePlace(encodePlace(p))
+	})
+	roundTrip(t, func(t *rapid.T, l *Line) Line {
+		l.Watermark, l.Waiting = l.Watermark&math.MaxInt64, l.Waiting&math.MaxInt32
+		rate, wait := rapid.Float64Range(0, signInsMax), rapid.Int64Range(0, gate.WaitKnownMax.Milliseconds())
+		l.Pace.PerSecond, l.Pace.Then = rate.Draw(t, "now"), rate.Draw(t, "then")
+		l.Pace.SlowFor = time.Duration(wait.Draw(t, "slow")) * time.Millisecond
+		var last gate.Turn
+		for i := range l.Pace.Turns { // in ascending order
+			turn := &l.Pace.Turns[i]
+			turn.Ahead, turn.After = last.Ahead+1+turn.Ahead&math.MaxUint16, last.After+time.Duration(wait.Draw(t, "after"))*time.Millisecond
+			last = *turn
+		}
+		got, err := decodeLine(encodeLine(l))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return got
+	})
+}
