@@ -295,9 +295,6 @@ func (c *Customer) Pay(link string, twice bool) (Told, error) {
 			if signIns++; signIns > 2 {
 				return ToldRefused, refusedSignIn(page)
 			}
-			if page.why() == "sign-in-busy" {
-				c.site.wait(busyPause)
-			}
 			page, err = c.signIn(page, f)
 		} else if f := page.Asks("one-time-code"); f != nil {
 			if codes++; codes > codesMax {
@@ -371,7 +368,11 @@ func refusedSignIn(p *Page) error {
 	return ErrSignIn
 }
 
+// signIn sends the password, after a pause if the bank was too busy for the last try.
 func (c *Customer) signIn(page *Page, f *Form) (*Page, error) {
+	if page.why() == "sign-in-busy" {
+		c.site.wait(busyPause)
+	}
 	if name := f.field("username"); name != nil {
 		name.Value = c.who.Username
 	}

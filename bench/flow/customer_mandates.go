@@ -46,9 +46,6 @@ func (c *Customer) Consent(link string) (Told, error) {
 			if signIns++; signIns > 2 {
 				return ToldRefused, refusedSignIn(page)
 			}
-			if page.why() == "sign-in-busy" {
-				c.site.wait(busyPause)
-			}
 			page, err = c.signIn(page, f)
 		} else if f := page.Offers(); f != nil {
 			f.choose()
