@@ -10,7 +10,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -289,9 +288,5 @@ func (e *notLeaderError) retryCommand(args []string) string {
 // onLoopback reports whether an operator port can be reached only from its own machine.
 func onLoopback(operator string) bool {
 	u, err := url.Parse(operator)
-	if err != nil {
-		return false
-	}
-	ip := net.ParseIP(u.Hostname())
-	return u.Hostname() == "localhost" || ip != nil && ip.IsLoopback()
+	return err == nil && agent.OnLoopback(u.Hostname())
 }

@@ -236,15 +236,8 @@ func (a *Agent) watchCertificates() error {
 
 // reloadFilesLoop reloads the files until ctx is done.
 func (a *Agent) reloadFilesLoop(ctx context.Context) {
-	ticker := time.NewTicker(FilesReadEvery)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-			a.reloadFiles()
-		}
+	for range ticks(ctx, FilesReadEvery) {
+		a.reloadFiles()
 	}
 }
 

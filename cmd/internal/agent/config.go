@@ -229,7 +229,7 @@ func (c *Config) checkCustomerURL() error {
 	if err != nil {
 		return flagError("--customer-url", err)
 	}
-	if u.Scheme == "http" && !onLoopback(u.Hostname()) {
+	if u.Scheme == "http" && !OnLoopback(u.Hostname()) {
 		return usage("--customer-url is %s: http is allowed only on loopback, because cookies would be sent unencrypted; terminate TLS in front of netbank and give the https address", c.CustomerURL)
 	}
 	_, err = c.passkeySite()
@@ -269,7 +269,7 @@ func (c *Config) checkOperator() error {
 	switch {
 	case given != 0 && given != 3:
 		return usage("--operator-cert, --operator-key and --operator-ca must be given together; give all three, or none for plain HTTP on loopback")
-	case given == 0 && !onLoopback(host):
+	case given == 0 && !OnLoopback(host):
 		return usage("--operator-addr is %s: without --operator-cert the operator port uses plain HTTP and must be on loopback; give --operator-cert, --operator-key and --operator-ca, or use 127.0.0.1:9090 and an SSH tunnel", c.OperatorAddr)
 	case given == 0 && c.OperatorTokenFile == "":
 		return usage("--operator-token-file is missing; name a file, and netbank creates a token in it (or use client certificates: --operator-cert)")
@@ -277,10 +277,8 @@ func (c *Config) checkOperator() error {
 	return nil
 }
 
-func onLoopback(host string) bool {
-	ip := net.ParseIP(host)
-	return host == "localhost" || ip != nil && ip.IsLoopback()
-}
+// OnLoopback reports whether only this machine can reach a host. Names other than localhost are not looked up.
+func OnLoopback(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
 
 // tokenBytes is the number of random bytes in a token.
 const tokenBytes = 32

@@ -125,10 +125,8 @@ func (v *drainState) connectionsText() string {
 // watchDrain follows the operators' orders until ctx is done. While the node is drained and leads, it tries to
 // transfer the leadership to a coordinator that is not drained.
 func (a *Agent) watchDrain(ctx context.Context) {
-	ticker := time.NewTicker(DrainPollEvery)
-	defer ticker.Stop()
 	var steppedDown time.Time
-	for {
+	for range nowAndTicks(ctx, DrainPollEvery) {
 		since, reason := a.node.Draining()
 		if a.drainState.order(since, reason) {
 			a.logger.Info("an operator has drained or undrained this node", "drained", since > 0, "reason", reason)
@@ -137,11 +135,6 @@ func (a *Agent) watchDrain(ctx context.Context) {
 			if a.member.StepDown() {
 				steppedDown = time.Now()
 			}
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
 		}
 	}
 }

@@ -63,16 +63,9 @@ func (a *Agent) watchProcessors(ctx context.Context, d *listeners) {
 
 // onChange calls changed at once, and whenever share says something else than before, until ctx is done.
 func onChange(ctx context.Context, share func() string, changed func()) {
-	ticker := time.NewTicker(processorsPollEvery)
-	defer ticker.Stop()
 	last := share()
 	changed()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
+	for range ticks(ctx, processorsPollEvery) {
 		if now := share(); now != last {
 			last = now
 			changed()

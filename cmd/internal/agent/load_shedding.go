@@ -55,17 +55,10 @@ func (a *Agent) runLoadShedding(ctx context.Context) {
 	if a.hashing == nil || a.config.Lab.AllowCheapHash {
 		return // it is not known how long sign-ins wait for a processor, or they need next to none
 	}
-	ticker := time.NewTicker(edge.ShedEvery)
-	defer ticker.Stop()
 	own, _ := ownCPUTime()
 	pid := a.hashing.PID()
 	signIns := schedStatOf(pid)
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
+	for range ticks(ctx, edge.ShedEvery) {
 		lastOwn, last, lastPID := own, signIns, pid
 		own, _ = ownCPUTime()
 		pid = a.hashing.PID()

@@ -47,19 +47,12 @@ func boundMemory(ctx context.Context) {
 		return
 	}
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-	ticker := time.NewTicker(memoryAdjust)
-	defer ticker.Stop()
-	for {
+	for range nowAndTicks(ctx, memoryAdjust) {
 		metrics.Read(live)
 		limit, growth := memoryLimit(live[0].Value.Uint64())
 		debug.SetMemoryLimit(limit)
 		if os.Getenv("GOGC") == "" {
 			debug.SetGCPercent(growth)
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
 		}
 	}
 }

@@ -12,11 +12,9 @@ const PressureEvery = time.Second
 
 // measurePressure keeps this node's measurement of how busy it is up to date, until ctx is done.
 func (a *Agent) measurePressure(ctx context.Context, d *listeners) {
-	ticker := time.NewTicker(PressureEvery)
-	defer ticker.Stop()
 	var meter expansion.Meter
 	group, began := ownCgroup(), time.Now()
-	for {
+	for range nowAndTicks(ctx, PressureEvery) {
 		pool := a.sessions.Pool()
 		r := expansion.Reading{
 			At: time.Since(began), Hashing: pool.Worked, Workers: pool.Workers, Wait: pool.Wait,
@@ -25,11 +23,6 @@ func (a *Agent) measurePressure(ctx context.Context, d *listeners) {
 		processor(&r, group)
 		pressure := meter.Read(r)
 		a.pressure.Store(&pressure)
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
 	}
 }
 

@@ -40,16 +40,9 @@ const (
 
 // rekey carries out the replacement of the key-encryption key until ctx is done.
 func (a *Agent) rekey(ctx context.Context) {
-	ticker := time.NewTicker(RekeyEvery)
-	defer ticker.Stop()
 	clean, last := 0, ""
 	file := reloader{reload: func() error { return a.key.Reload(a.config.KEKFile) }}
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
+	for range ticks(ctx, RekeyEvery) {
 		file.poll(a.logger)
 		a.followKeyEncryptionKey()
 		ids := a.key.IDs()

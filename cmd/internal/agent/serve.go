@@ -147,14 +147,7 @@ func (a *Agent) watchOperator(ctx context.Context, listenersClosed func()) error
 
 // rotateKeys commits a new session root key when one is due, and applies committed keys.
 func (a *Agent) rotateKeys(ctx context.Context) {
-	ticker := time.NewTicker(rotateEvery)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
+	for range ticks(ctx, rotateEvery) {
 		if !a.node.Leading() {
 			// Another node commits the key.
 		} else if err := ensureKey(a.node, a.key); err != nil {

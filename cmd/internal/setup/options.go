@@ -16,6 +16,7 @@ import (
 	"unicode/utf8"
 
 	"netbank/cluster/peer"
+	"netbank/cmd/internal/agent"
 )
 
 // Options describe a new bank. The struct tags define the flags.
@@ -62,10 +63,6 @@ func parseHost(flag, text string) (string, error) {
 	return host, nil
 }
 
-func onLoopback(host string) bool {
-	return host == "localhost" || net.ParseIP(host).IsLoopback()
-}
-
 // numeric avoids the name localhost, which programs resolve to different addresses.
 func numeric(host string) string {
 	if host == "localhost" {
@@ -91,7 +88,7 @@ func (o *Options) hosts() ([]string, error) {
 		if hosts[i], err = parseHost("--hosts", o.Hosts[i%len(o.Hosts)]); err != nil {
 			return nil, err
 		}
-		if onLoopback(hosts[i]) != onLoopback(hosts[0]) {
+		if agent.OnLoopback(hosts[i]) != agent.OnLoopback(hosts[0]) {
 			return nil, fmt.Errorf("--hosts has %s and %s, but other machines cannot reach a loopback address; give every machine's own address", hosts[0], hosts[i])
 		}
 	}
@@ -107,7 +104,7 @@ func (o *Options) balancers(local bool) (all []string, err error) {
 			return nil, err
 		case net.ParseIP(numeric(host)) == nil:
 			return nil, fmt.Errorf("--balancer has the name %s; give its IP address, because nodes recognise a balancer by that. A name for customers belongs into --customer-url", host)
-		case onLoopback(host) != local:
+		case agent.OnLoopback(host) != local:
 			return nil, fmt.Errorf("--balancer has %s; it must be a loopback address if those in --hosts are, and only then", host)
 		}
 		all = append(all, host)
@@ -131,7 +128,7 @@ func (o *Options) customerURL(local bool) (*url.URL, error) {
 	if port, err := strconv.ParseUint(u.Port(), 10, 16); u.Port() != "" && (err != nil || port == 0) {
 		return nil, fmt.Errorf("--customer-url has the port %.20s; it must be 1 to 65535", u.Port())
 	}
-	if u.Scheme == "http" && !(local && onLoopback(host)) {
+	if u.Scheme == "http" && !(local && agent.OnLoopback(host)) {
 		return nil, fmt.Errorf("--customer-url is %s: http is allowed only on loopback, because passwords would be sent unencrypted; write https", u)
 	}
 	u.Host = strings.ToLower(u.Host)
@@ -148,7 +145,7 @@ func (o *Options) corePin() ([]byte, error) {
 		return nil, nil
 	case peer.CheckAddr(o.CoreAddr) != nil:
 		return nil, fmt.Errorf("--core-addr is %.80q; write host:port, such as core.bank.example:8583", o.CoreAddr)
-	case o.CorePin == "" && !onLoopback(host):
+	case o.CorePin == "" && !agent.OnLoopback(host):
 		return nil, fmt.Errorf("--core-addr is %s, which is reached only with TLS; give the core's certificate with --core-pin", o.CoreAddr)
 	case o.CorePin == "":
 		return nil, nil

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"netbank/cmd/internal/agent"
 )
 
 // The usual ports. Further nodes on the same machine get the next higher ones.
@@ -79,7 +81,7 @@ func newPlan(o *Options) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &plan{Options: o, Local: onLoopback(hosts[0])}
+	p := &plan{Options: o, Local: agent.OnLoopback(hosts[0])}
 	if most := 65536 - 4*len(hosts) - 3; o.FirstPort != 0 && (o.FirstPort < 1024 || o.FirstPort > most) {
 		return nil, fmt.Errorf("--first-port is %d; it must be 1024 to %d", o.FirstPort, most)
 	}
