@@ -2,14 +2,12 @@ package customer
 
 import (
 	"netbank/cluster"
-	"netbank/cluster/gate"
 	"netbank/cluster/journal"
+	"netbank/frontend/internal/refusals"
 )
 
 // RefusalCounter is a Bank that keeps statistics of refusals.
-type RefusalCounter interface {
-	CountRefusal(partner journal.PartnerID, kind journal.Kind, refusal journal.Refusal, payment journal.PaymentID)
-}
+type RefusalCounter = refusals.Counter
 
 var _ RefusalCounter = (*cluster.Node)(nil)
 
@@ -20,18 +18,14 @@ func (c *Pages) SignInsRefused() uint64 { return c.signInsRefused.Load() }
 // countInStatistics counts a refusal in the bank's statistics, if it has kept a customer from paying. code is one of
 // RefusalCodes.
 func (c *Pages) countInStatistics(q *request, code string) {
-	refusal := journal.RefusedBusy
+	refusal := refusals.OfGate(code)
 	switch code {
 	case CodeRate: // the client's own haste
 		return
 	case CodeBusy, CodeAddress:
 		c.signInsRefused.Add(1)
 		refusal = journal.RefusedSignIn
-	case gate.Quota.String():
-		refusal = journal.RefusedQuota
-	case gate.Plan.String():
-		refusal = journal.RefusedClosed
-	case CodeUnseen, gate.Stalled.String(), gate.Breaker.String(), gate.NoLeader.String():
+	case CodeUnseen:
 		refusal = journal.RefusedUnavailable
 	}
 	counter, ok := c.Bank.(RefusalCounter)

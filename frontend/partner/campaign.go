@@ -2,7 +2,6 @@ package partner
 
 import (
 	"cmp"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"slices"
@@ -115,9 +114,7 @@ func (a *API) noticeCampaign(ctx *fasthttp.RequestCtx, p *partner) {
 
 // submitCampaign commits a command about a campaign. If the caller cannot go on, it answers the request and reports false.
 func (a *API) submitCampaign(ctx *fasthttp.RequestCtx, cmd *journal.Command) (journal.Verdict, bool) {
-	cmd.Id = make([]byte, 16)
-	rand.Read(cmd.Id)
-	res, err := a.submit(a.uncertain, cmd, time.Now().Add(a.limits.SubmitTimeout), false)
+	res, err := a.submitNew(cmd)
 	switch {
 	case errors.Is(err, cluster.ErrUnknown):
 		a.refuseWith(ctx, campaignUncertain)

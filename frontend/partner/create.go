@@ -190,6 +190,13 @@ func (a *API) answerOf(id journal.PaymentID, o *order, res journal.Result, err e
 	return answer{problem: problemInternal}
 }
 
+// submitNew gives a command an id, and submits it within the usual time.
+func (a *API) submitNew(cmd *journal.Command) (journal.Result, error) {
+	cmd.Id = make([]byte, 16)
+	rand.Read(cmd.Id)
+	return a.submit(a.uncertain, cmd, time.Now().Add(a.limits.SubmitTimeout), false)
+}
+
 // submit writes a command to the journal by the deadline. If the outcome of an attempt is not known, it submits the
 // same command again, which is safe because a command id takes effect only once. From then on, only a verdict is
 // certain: if a later attempt is refused, the first may still have succeeded. So submit then returns ErrUnknown instead

@@ -1,11 +1,9 @@
 package partner
 
 import (
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"strconv"
-	"time"
 
 	"github.com/valyala/fasthttp"
 
@@ -113,10 +111,8 @@ func (a *API) revoke(ctx *fasthttp.RequestCtx, p *partner) {
 		a.writeRevoked(ctx, &m)
 		return
 	}
-	id := make([]byte, 16)
-	rand.Read(id)
-	cmd := &journal.Command{Id: id, Body: &command.Command_RevokeMandate{RevokeMandate: &command.RevokeMandate{MandateId: m.ID[:], Partner: uint32(p.id)}}}
-	res, err := a.submit(a.uncertain, cmd, time.Now().Add(a.limits.SubmitTimeout), false)
+	cmd := &journal.Command{Body: &command.Command_RevokeMandate{RevokeMandate: &command.RevokeMandate{MandateId: m.ID[:], Partner: uint32(p.id)}}}
+	res, err := a.submitNew(cmd)
 	switch {
 	case errors.Is(err, cluster.ErrUnknown):
 		// The mandate may or may not be revoked, so neither 204 nor 503 would be true.

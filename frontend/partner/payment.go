@@ -1,7 +1,6 @@
 package partner
 
 import (
-	"crypto/rand"
 	"errors"
 	"strconv"
 	"time"
@@ -229,10 +228,8 @@ func (a *API) cancel(ctx *fasthttp.RequestCtx, p *partner) {
 		a.writeCancelled(ctx, payment)
 		return
 	}
-	id := make([]byte, 16)
-	rand.Read(id)
-	cmd := &journal.Command{Id: id, Body: &command.Command_CancelPayment{CancelPayment: &command.CancelPayment{PaymentId: payment.ID[:], Partner: uint32(p.id)}}}
-	res, err := a.submit(a.uncertain, cmd, time.Now().Add(a.limits.SubmitTimeout), false)
+	cmd := &journal.Command{Body: &command.Command_CancelPayment{CancelPayment: &command.CancelPayment{PaymentId: payment.ID[:], Partner: uint32(p.id)}}}
+	res, err := a.submitNew(cmd)
 	switch {
 	case errors.Is(err, cluster.ErrUnknown):
 		// The payment may or may not be cancelled, so neither 204 nor 503 would be true. The status will tell.

@@ -5,14 +5,12 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"netbank/cluster/gate"
 	"netbank/cluster/journal"
+	"netbank/frontend/internal/refusals"
 )
 
 // RefusalCounter is a Bank that keeps statistics of refusals. *cluster.Node implements it, and describes the method.
-type RefusalCounter interface {
-	CountRefusal(partner journal.PartnerID, kind journal.Kind, refusal journal.Refusal, payment journal.PaymentID)
-}
+type RefusalCounter = refusals.Counter
 
 // countRefusal counts a refused request in the bank's statistics, if it asked for a payment, a debit or a refund.
 func (a *API) countRefusal(ctx *fasthttp.RequestCtx, code string) {
@@ -37,12 +35,10 @@ func (a *API) countRefusal(ctx *fasthttp.RequestCtx, code string) {
 // refusalOf returns under what one of RefusalCodes is counted.
 func refusalOf(code string) journal.Refusal {
 	switch code {
-	case gate.Quota.String(), CodeOpenPayments:
+	case CodeOpenPayments:
 		return journal.RefusedQuota
-	case gate.Plan.String():
-		return journal.RefusedClosed
-	case gate.Stalled.String(), gate.Breaker.String(), gate.NoLeader.String(), CodeBankFull, CodeUpgrading, CodeHeld:
+	case CodeBankFull, CodeUpgrading, CodeHeld:
 		return journal.RefusedUnavailable
 	}
-	return journal.RefusedBusy
+	return refusals.OfGate(code)
 }
