@@ -29,7 +29,7 @@ func TestEveryRecordSurvivesEncoding(t *testing.T) {
 		return decodeCampaignQuery(encodeCampaignQuery(*q, nil))
 	})
 	roundTrip(t, func(_ *rapid.T, touch *journal.Touch) journal.Touch {
-		touch.Part = journal.PartReceived // the only part with a payment
+		touch.Part = journal.PartReceived // the other part with a payment, PartFinished, is never sent: workers do not cache it
 		return decodeTouch(encodeTouch(nil, *touch))
 	})
 	roundTrip(t, func(_ *rapid.T, p *journal.Place) journal.Place {
