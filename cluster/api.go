@@ -4,38 +4,40 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
+	"netbank/cluster/phrase"
 )
 
 // Errors of a node. Each says precisely what is certain, because money depends on it.
 var (
 	// ErrNoLeader means that the command was never proposed to the journal, or that a leader refused it in its own
 	// term. Nothing was done, and nothing will be.
-	ErrNoLeader = errors.New("cluster: no leader can take the command; nothing was done")
+	ErrNoLeader = fmt.Errorf("cluster: %w", phrase.Error("node.no-leader"))
 	// ErrUnknown means that the command was proposed, but its result is not known in time. Repeat it with the same id,
 	// or look up the payment.
-	ErrUnknown = errors.New("cluster: the command's outcome is not known yet")
+	ErrUnknown = fmt.Errorf("cluster: %w", phrase.Error("node.outcome-unknown"))
 	// ErrTooLarge means that the command does not fit into an entry of 64 KiB.
 	ErrTooLarge = errors.New("cluster: the command is larger than an entry of the journal (64 KiB)")
 	// ErrOverloaded means that the node's bounded queue of commands is full. Nothing was proposed.
-	ErrOverloaded = errors.New("cluster: too many commands are waiting; nothing was done")
+	ErrOverloaded = fmt.Errorf("cluster: %w", phrase.Error("node.overloaded"))
 	// ErrUnavailable means that this node does not know the answer and can reach no node that does. It does not mean
 	// "not found".
-	ErrUnavailable = errors.New("cluster: this node does not know the answer and can reach no node that does; try again")
+	ErrUnavailable = fmt.Errorf("cluster: %w", phrase.Error("node.unavailable"))
 	// ErrStale accompanies an answer: it is the last state that this node saw, and no leader can confirm that it is
 	// current, or this node is more than CatchUpMax behind the leader.
-	ErrStale = errors.New("cluster: this is the state as last seen; no leader can confirm it at the moment")
+	ErrStale = fmt.Errorf("cluster: %w", phrase.Error("node.stale"))
 	// ErrNoBalance means that the core was asked for a balance and has answered, but without one.
 	ErrNoBalance = errors.New("cluster: the core has answered, but without a balance")
 	// ErrWorker means that this node keeps no journal, which the call needs.
-	ErrWorker = errors.New("cluster: this node is a worker, which keeps no journal; ask a coordinator")
+	ErrWorker = fmt.Errorf("cluster: %w", phrase.Error("node.worker"))
 	// ErrNoRefunds means that the core's connector sends no refunds. Nothing was done.
 	ErrNoRefunds = errors.New("cluster: the connection to the core is not set up for refunds; nothing was done")
 	// ErrClosed means that the node is shutting down. Nothing was proposed.
-	ErrClosed = errors.New("cluster: the node is shutting down")
+	ErrClosed = fmt.Errorf("cluster: %w", phrase.Error("node.closed"))
 )
 
 // NothingDone reports whether an error of Submit, Confirm or Express means that nothing was done, and nothing will be. Any

@@ -1,11 +1,11 @@
 package cluster
 
 import (
-	"fmt"
 	"sync/atomic"
 	"time"
 
 	"netbank/cluster/journal"
+	"netbank/cluster/phrase"
 )
 
 // clock makes the journal's stamps. The first stamp is the journal's last one or the wall clock, whichever is later.
@@ -113,15 +113,15 @@ func (c *clock) status() ClockStatus {
 	if !s.Stopped && (!c.known.Load() || c.off().Abs() <= ClockYieldAt) {
 		return s
 	}
-	where := "ahead of"
+	by := s.Deviation.Abs().Round(100 * time.Millisecond)
+	off := phrase.New("clock.ahead", "duration", by)
 	if s.Deviation < 0 {
-		where = "behind"
+		off = phrase.New("clock.behind", "duration", by)
 	}
-	s.Remedy = fmt.Sprintf("this machine's clock is %v %s the journal's time", s.Deviation.Abs().Round(100*time.Millisecond), where)
+	s.Phrase = phrase.New("clock.off", "off", off, "limit", ClockDeviationMax)
 	if s.Stopped {
-		s.Remedy += fmt.Sprintf(" (limit %v), so no payment is granted: set the clock right; if it is right, start each coordinator once with --accept-clock", ClockDeviationMax)
-	} else {
-		s.Remedy += fmt.Sprintf("; set it right, because payments stop when the clocks of all coordinators are more than %v off; if all clocks are right, start each coordinator once with --accept-clock", ClockDeviationMax)
+		s.Phrase = phrase.New("clock.stopped", "off", off, "limit", ClockDeviationMax)
 	}
+	s.Remedy = s.Phrase.Text
 	return s
 }

@@ -3,9 +3,11 @@ package cluster
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"slices"
 
 	"netbank/cluster/journal"
+	"netbank/cluster/phrase"
 	"netbank/cluster/stream/wire"
 )
 
@@ -13,7 +15,7 @@ import (
 const campaignsInReply = 128
 
 // ErrNoCampaigns means that the cluster takes no campaigns yet.
-var ErrNoCampaigns = errors.New("cluster: there are no campaigns until all nodes have been upgraded")
+var ErrNoCampaigns = fmt.Errorf("cluster: %w", phrase.Error("node.no-campaigns"))
 
 // Campaigns returns the campaigns that a query selects, by ID, with everything that was committed before the call. It works
 // on every node. If no leader confirms them, ErrStale accompanies them as last seen. The other errors are ErrNoCampaigns and

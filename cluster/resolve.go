@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"netbank/cluster/journal"
+	"netbank/cluster/phrase"
 )
 
 // The resolver's pace.
@@ -46,7 +47,7 @@ type resolver struct {
 	newest          bool // the last first step was that of the newest payment
 	pending         map[journal.PaymentID]*retryState
 	incarnations    map[journal.NodeID]uint64 // present incarnations of the nodes that follow this leader
-	why             string                    // the core's newest answer that left a payment in doubt; see obstacle
+	why             *phrase.Phrase            // the core's newest answer that left a payment in doubt; see obstacle
 }
 
 // retryState is the resolver's schedule for one payment.
@@ -143,7 +144,7 @@ func (r *resolver) due() (tasks []task) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(open) == 0 {
-		r.why = ""
+		r.why = nil
 	}
 	for _, d := range r.pending {
 		d.found = false
@@ -237,25 +238,25 @@ func (r *resolver) resolve(t task) {
 
 // noteObstacle remembers an answer that leaves a payment in doubt. If the core gives no other, its operators must know
 // which.
-func (r *resolver) noteObstacle(a *Answer, to string) {
-	var why string
+func (r *resolver) noteObstacle(a *Answer, to *phrase.Phrase) {
+	var why *phrase.Phrase
 	switch {
 	case a.Word == InDoubt && a.Err != nil:
-		why = a.Err.Error()
+		why = phrase.Quote(a.Err)
 	case a.Word == Running:
-		why = "the core answered with response code " + a.code() + ": it is still working on the debit"
+		why = phrase.New("obstacle.running", "code", a.code())
 	default:
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.why = "to " + to + ": " + why
+	r.why = phrase.Join("join.causes", to, why)
 }
 
-// obstacle returns why payments remain in doubt, as far as the core has said; empty if it has not, or if there are none.
-func (r *resolver) obstacle() string {
+// obstacle returns why payments remain in doubt, as far as the core has said; nil if it has not, or if there are none.
+func (r *resolver) obstacle() *phrase.Phrase {
 	if payments, _ := r.backlog(); payments == 0 {
-		return ""
+		return nil
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -8,6 +8,7 @@ import (
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
+	"netbank/cluster/phrase"
 )
 
 // step takes one step for one payment, and reports whether the payment has moved on.
@@ -116,7 +117,7 @@ func (r *resolver) record(p *journal.Payment, source command.Source, a *Answer, 
 func (r *resolver) inquire(t task, p *journal.Payment) bool {
 	a := r.sendInquiry(p, t.first)
 	r.noteAsked(t, &a)
-	r.noteObstacle(&a, "an inquiry")
+	r.noteObstacle(&a, phrase.New("obstacle.inquiry"))
 	differs := p.Reason == journal.ReasonCoreDiffers
 	switch {
 	case a.Word == Approved:
@@ -192,7 +193,7 @@ func (r *resolver) beginReversal(t task) bool {
 	return true
 }
 
-var errDebitDenied = errors.New("the core answered that it has no such debit, although it has approved it before")
+var errDebitDenied = phrase.Error("obstacle.denied")
 
 func (r *resolver) reverse(t task, p *journal.Payment) bool {
 	r.mu.Lock()
@@ -207,7 +208,7 @@ func (r *resolver) reverse(t task, p *journal.Payment) bool {
 	if a.Word == Approved && a.ResponseCode == codeNotFound && slices.Contains([]string{"00", "08", "11", "16", codePartial}, p.ResponseCode) {
 		a.Word, a.Err = InDoubt, errDebitDenied
 	}
-	r.noteObstacle(&a, "a reversal")
+	r.noteObstacle(&a, phrase.New("obstacle.reversal"))
 	code := a.code()
 	if a.Word != Approved {
 		if a.ResponseCode == "" {

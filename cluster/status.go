@@ -6,6 +6,7 @@ import (
 
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
+	"netbank/cluster/phrase"
 	"netbank/cluster/replica"
 )
 
@@ -29,8 +30,9 @@ type Status struct {
 	CutOff []journal.NodeID
 	// Obstacle is the last error of the resolver. It says why payments remain in doubt: the core's last answer that
 	// ended none, such as "to an inquiry: …". Empty if there is none, or if this node does not lead.
-	Obstacle string
-	Reads    ReadsStatus // of a worker; otherwise zero
+	Obstacle       string
+	ObstaclePhrase *phrase.Phrase // the same for translation
+	Reads          ReadsStatus    // of a worker; otherwise zero
 	// Waiting is the number of callers that wait for the leader.
 	Waiting int
 	Line    LineStatus
@@ -46,9 +48,10 @@ type LineStatus struct {
 
 // ClockStatus compares the wall clock with the journal's time.
 type ClockStatus struct {
-	Deviation time.Duration // wall clock minus journal time; positive if the wall clock is ahead
-	Stopped   bool          // no seats are granted because of the deviation
-	Remedy    string        // what the operator can do; empty if nothing is wrong
+	Deviation time.Duration  // wall clock minus journal time; positive if the wall clock is ahead
+	Stopped   bool           // no seats are granted because of the deviation
+	Remedy    string         // what the operator can do; empty if nothing is wrong
+	Phrase    *phrase.Phrase // Remedy for translation
 }
 
 // CoreStatus shows whether this node can reach the core.
@@ -74,7 +77,8 @@ func (n *Node) Status() Status {
 		s.Role, s.Reads = "worker", n.reader.status()
 	case n.Leading():
 		s.Role, s.Gate, s.CoreShut = "leader", *n.gateSnapshot.Load(), n.allCutOff.Load()
-		s.Obstacle = n.resolver.obstacle()
+		s.ObstaclePhrase = n.resolver.obstacle()
+		s.Obstacle = s.ObstaclePhrase.String()
 		if s.Line.On {
 			s.Line.Room = *n.roomSnapshot.Load()
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"netbank/cluster"
+	"netbank/cluster/phrase"
 	"netbank/cluster/replica"
 )
 
@@ -21,7 +22,7 @@ var (
 	// ErrListen means that Config.PeerAddr cannot be listened on.
 	ErrListen = errors.New("membership: the address cannot be listened on")
 	// ErrNotLeader means that only the leader can make the change. Nothing was changed.
-	ErrNotLeader = errors.New("membership: this node is not the leader")
+	ErrNotLeader = fmt.Errorf("membership: %w", phrase.Error("node.not-leader"))
 	// ErrUnknownNode means that the cluster has no member with that number. Nothing was changed.
 	ErrUnknownNode = errors.New("membership: the cluster has no such node")
 	// ErrNotAllowed means that the change was refused, for example because the quorum would be lost.
@@ -31,13 +32,14 @@ var (
 )
 
 // ErrRemoved means that the other nodes refuse this one.
-var ErrRemoved = errors.New("this node is no longer a member of the cluster, because it was removed, or because it is a worker that was stopped for too long; let it join again, with a join token and an empty data directory")
+var ErrRemoved = phrase.Error("node.removed")
 
 // classifiedError has the text of its cause, and matches both the cause and its class.
 type classifiedError struct{ class, cause error }
 
-func (e *classifiedError) Error() string   { return e.cause.Error() }
-func (e *classifiedError) Unwrap() []error { return []error{e.class, e.cause} }
+func (e *classifiedError) Error() string           { return e.cause.Error() }
+func (e *classifiedError) Unwrap() []error         { return []error{e.class, e.cause} }
+func (e *classifiedError) Explain() *phrase.Phrase { return phrase.Of(e.cause) }
 
 func classify(class, cause error) error { return &classifiedError{class, cause} }
 

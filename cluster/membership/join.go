@@ -10,6 +10,7 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 	"netbank/cluster/peer"
+	"netbank/cluster/phrase"
 )
 
 // Bounds of the lookup of a join token that this coordinator does not know.
@@ -81,7 +82,7 @@ func (mb *Member) NewToken(role peer.Role, uses int, lifetime time.Duration) (st
 		return "", mb.requireLeader()
 	}
 	if mb.node.Load().Membership().Issuer == 0 {
-		return "", fmt.Errorf("%w: the cluster is still being created", cluster.ErrNoLeader)
+		return "", fmt.Errorf("%w: %w", cluster.ErrNoLeader, phrase.Error("node.creating"))
 	}
 	var addrs []string
 	for _, m := range mb.members.Load().coordinators(mb.Leader()) {
@@ -102,7 +103,7 @@ func (mb *Member) NewToken(role peer.Role, uses int, lifetime time.Duration) (st
 	case err != nil:
 		return "", err
 	case verdict == journal.TooMany:
-		return "", errorf(ErrNotAllowed, "there are too many valid join tokens; wait until one has expired")
+		return "", classify(ErrNotAllowed, phrase.Error("node.too-many-tokens"))
 	case verdict != journal.Done:
 		return "", fmt.Errorf("bank: the journal refused the token: %s; check the clocks of the coordinators", verdict)
 	}

@@ -3,7 +3,6 @@ package membership
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net"
 	"sync"
@@ -16,6 +15,7 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/kek"
 	"netbank/cluster/peer"
+	"netbank/cluster/phrase"
 	"netbank/cluster/replica"
 )
 
@@ -224,7 +224,7 @@ func (mb *Member) commit(c *journal.Command) (journal.Verdict, error) {
 func (mb *Member) mustCommit(c *journal.Command) error {
 	verdict, err := mb.commit(c)
 	if err == nil && verdict != journal.Done {
-		err = fmt.Errorf("the journal refused it: %s", verdict)
+		err = phrase.Error("node.journal-refused", "verdict", verdict)
 	}
 	return err
 }
@@ -233,14 +233,14 @@ func (mb *Member) mustCommit(c *journal.Command) error {
 func (mb *Member) CheckJoined() error {
 	n := mb.node.Load()
 	if n == nil {
-		return errors.New("the journal is being opened")
+		return phrase.Error("node.opening")
 	}
 	if mb.removed.Load() && !n.Led() {
 		return ErrRemoved
 	}
 	if mb.Worker() {
 		if !n.Joined() {
-			return errors.New("this worker has not received the bank's keys and partners yet; check that the coordinators run and that this node can reach them")
+			return phrase.Error("node.not-joined")
 		}
 		return nil
 	}
@@ -248,7 +248,7 @@ func (mb *Member) CheckJoined() error {
 		return err
 	}
 	if n.Led() && n.Membership().Issuer == 0 {
-		return errors.New("the cluster is still being created")
+		return phrase.Error("node.creating")
 	}
 	return nil
 }

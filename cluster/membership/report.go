@@ -3,17 +3,21 @@ package membership
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 	"unicode"
 	"unicode/utf8"
 
+	"netbank/cluster"
 	"netbank/cluster/capacity"
 	"netbank/cluster/peer"
+	"netbank/cluster/phrase"
 	"netbank/cluster/scaling/expansion"
 	"netbank/cluster/verdict"
 )
@@ -26,6 +30,8 @@ const (
 	reportTextRunesMax = 300
 	// reportReasonsMax is the most reasons that a node gives for not being ready.
 	reportReasonsMax = 16
+	// phraseBytesMax and phraseDepthMax bound each phrase of a report. One that exceeds them is ignored, and its text is shown.
+	phraseBytesMax, phraseDepthMax = 8 << 10, 8
 )
 
 // report is the status report of a node, sent over its connections to the leader or to its followers. Unknown fields are
@@ -38,6 +44,10 @@ type report struct {
 	Core           coreStatus `json:"core"` // its own connection
 	CertificateEnd time.Time  `json:"certificateEnd"`
 	Warnings       []string   `json:"warnings,omitempty"` // what needs an operator's attention
+	// NotReadyPhrases and WarningPhrases have a phrase.Phrase for each text of NotReady and Warnings, or none. Only
+	// decodePhrases reads them, so that a bad one does not spoil the report.
+	NotReadyPhrases []json.RawMessage `json:"notReadyPhrases,omitempty"`
+	WarningPhrases  []json.RawMessage `json:"warningPhrases,omitempty"`
 	// Authority is the fingerprint of the authority that signed the certificate that the node would use after a
 	// restart. Trusts are the fingerprints of the authorities that it would then trust.
 	Authority string   `json:"authority,omitempty"`
@@ -88,6 +98,46 @@ type leaderState struct {
 	Checksums map[string]uint32 `json:"alike,omitempty"`
 	// Operators says that it takes forwarded requests of operators.
 	Operators bool `json:"operators,omitempty"`
+}
+
+// encode leaves the phrases out if they make the report too large to be sent.
+func (a report) encode() ([]byte, error) {
+	if text, err := json.Marshal(a); len(text) <= cluster.AboutBytesMax {
+		return text, err
+	}
+	a.NotReadyPhrases, a.WarningPhrases = nil, nil
+	return json.Marshal(a)
+}
+
+func encodePhrases(phrases []*phrase.Phrase) (all []json.RawMessage) {
+	for _, p := range phrases {
+		text, _ := json.Marshal(p) // it consists of strings
+		all = append(all, text)
+	}
+	return all
+}
+
+// decodePhrases returns a phrase for each text of a decoded report. Without a usable one, the text stays untranslated.
+func decodePhrases(encoded []json.RawMessage, texts []string) (all []*phrase.Phrase) {
+	for i, text := range texts {
+		var p *phrase.Phrase
+		if i >= len(encoded) || len(encoded[i]) > phraseBytesMax || json.Unmarshal(encoded[i], &p) != nil || !sanitizePhrase(p, phraseDepthMax) {
+			p = &phrase.Phrase{Key: phrase.KeyUntranslated}
+		}
+		p.Text = text
+		all = append(all, p)
+	}
+	return all
+}
+
+// sanitizePhrase sanitizes all texts of a phrase, and reports whether it is complete and has at most so many levels.
+func sanitizePhrase(p *phrase.Phrase, levels int) bool {
+	if p == nil || levels == 0 {
+		return false
+	}
+	p.Key, p.Text = sanitize(p.Key), sanitize(p.Text)
+	inner := slices.Concat(p.Parts, slices.Collect(maps.Values(p.Args)))
+	return !slices.ContainsFunc(inner, func(q *phrase.Phrase) bool { return !sanitizePhrase(q, levels-1) })
 }
 
 // decodeReport decodes and checks another node's report.

@@ -1,13 +1,13 @@
 package membership
 
 import (
-	"encoding/json"
 	"slices"
 
 	"netbank/cluster"
 	"netbank/cluster/capacity"
 	"netbank/cluster/journal"
 	"netbank/cluster/peer"
+	"netbank/cluster/phrase"
 	"netbank/cluster/scaling/expansion"
 	"netbank/cluster/verdict"
 )
@@ -22,6 +22,8 @@ type LocalStatus struct {
 	Warnings            []string // what needs an operator's attention
 	Serving             bool     // it has answered a customer's request
 	Left                *int64   // connections and payments that a drained node still has; nil: not drained, or not known
+
+	NotReadyPhrases, WarningPhrases []*phrase.Phrase // one for each text of NotReady and Warnings, or none
 
 	Pressure *expansion.Pressure // its load; nil: not known yet
 	Activity *verdict.NodeReport // what has come to its listeners
@@ -62,6 +64,7 @@ func (mb *Member) updateReport(localStatus func(*cluster.Status) LocalStatus) {
 		Authority: stored.Authority().String(), Keys: mb.key.IDs(), Memory: mb.config.DataDir == "", Stopping: mb.stopping.Load(),
 		Pressure: local.Pressure, Serving: local.Serving, Customers: reachableAddr(local.Customers), Partners: reachableAddr(local.Partners),
 		Ready: len(local.NotReady) == 0, Left: local.Left, Warnings: local.Warnings, Activity: local.Activity,
+		NotReadyPhrases: encodePhrases(local.NotReadyPhrases), WarningPhrases: encodePhrases(local.WarningPhrases),
 	}
 	for _, f := range stored.Fingerprints() {
 		a.Trusts = append(a.Trusts, f.String())
@@ -73,7 +76,7 @@ func (mb *Member) updateReport(localStatus func(*cluster.Status) LocalStatus) {
 	if n.Leading() {
 		a.Led = mb.leaderState(n.Membership(), &status, &local)
 	}
-	text, err := json.Marshal(a)
+	text, err := a.encode()
 	if err != nil {
 		mb.logger.Error("this node's status report cannot be encoded", "error", err)
 		return

@@ -2,12 +2,16 @@ package membership
 
 import (
 	"encoding/json"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 	"unicode/utf8"
 
+	"netbank/cluster"
 	"netbank/cluster/peer"
+	"netbank/cluster/phrase"
 	"netbank/cluster/scaling/expansion"
 )
 
@@ -89,4 +93,51 @@ func TestReportKeepsItsWireFormat(t *testing.T) {
 	if got, err := json.Marshal(a); err != nil || string(got) != wire {
 		t.Errorf("%v\n got %s\nwant %s", err, got, wire)
 	}
+}
+
+// passOn sends a report with these warnings and phrases, and returns the phrases that the other node gets.
+func passOn(t *testing.T, texts []string, phrases []json.RawMessage) []*phrase.Phrase {
+	t.Helper()
+	text, err := report{Warnings: texts, WarningPhrases: phrases}.encode()
+	if err != nil || len(text) > cluster.AboutBytesMax {
+		t.Fatalf("%d bytes, %v", len(text), err)
+	}
+	a, err := decodeReport(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return decodePhrases(a.WarningPhrases, a.Warnings)
+}
+
+func TestPhrasesSurviveTheReport(t *testing.T) {
+	two := phrase.New("node", "n", 2)
+	sent := []*phrase.Phrase{phrase.Sentence(phrase.Join("join.items", two, phrase.Time(time.Unix(1e9, 0), time.DateOnly))), two}
+	if got := passOn(t, phrase.Texts(sent), encodePhrases(sent)); !reflect.DeepEqual(got, sent) {
+		t.Errorf("got %#v", got)
+	}
+	long := []*phrase.Phrase{phrase.New("node", "n", "\x1b"+strings.Repeat("长", 400))}
+	got := passOn(t, phrase.Texts(long), encodePhrases(long))[0]
+	if !got.Is("node") || got.Text != sanitize(long[0].Text) || got.Args["n"].Text != sanitize(long[0].Args["n"].Text) {
+		t.Errorf("not sanitized: %#v", got)
+	}
+}
+
+func TestTextsStandInForPhrasesThatAreMissingOrExceedTheBounds(t *testing.T) {
+	f := func(what string, n int, phrases ...json.RawMessage) {
+		t.Helper()
+		got := passOn(t, slices.Repeat([]string{"text"}, n), slices.Repeat(phrases, n))
+		if want := slices.Repeat([]*phrase.Phrase{phrase.Untranslated("text")}, n); !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: got %#v", what, got)
+		}
+	}
+	sized := func(bytes int) json.RawMessage {
+		return encodePhrases([]*phrase.Phrase{phrase.New("node", "n", strings.Repeat("x", bytes/2))})[0]
+	}
+	f("an older node", 2)
+	f("null", 1, json.RawMessage(`null`))
+	f("another form", 1, json.RawMessage(`{"key":7}`))
+	f("an empty argument", 1, json.RawMessage(`{"key":"node","args":{"n":null}}`))
+	f("too deep", 1, json.RawMessage(strings.Repeat(`{"parts":[`, phraseDepthMax)+`"x"`+strings.Repeat(`]}`, phraseDepthMax)))
+	f("too large", 1, sized(phraseBytesMax))
+	f("too large together", reportReasonsMax, sized(cluster.AboutBytesMax/reportReasonsMax))
 }

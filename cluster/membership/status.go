@@ -7,6 +7,7 @@ import (
 	"netbank/cluster"
 	"netbank/cluster/journal"
 	"netbank/cluster/peer"
+	"netbank/cluster/phrase"
 	"netbank/cluster/replica"
 	"netbank/cluster/verdict"
 )
@@ -36,6 +37,8 @@ type NodeStatus struct {
 	Left               *int64
 	Activity           *verdict.NodeReport
 	Stopping           bool // it is being stopped in order, or has been
+
+	NotReadyPhrases, WarningPhrases []*phrase.Phrase // one for each text of NotReady and Warnings
 }
 
 // Nodes lists the members, including this node. The list is valid with an error too, which says what this coordinator
@@ -99,9 +102,10 @@ func (mb *Member) addReports(all []NodeStatus) {
 		}
 		core := cluster.CoreStatus{Reachable: a.Core.Reachable, Since: a.Core.Since, LastError: a.Core.LastError}
 		n.Version, n.Operator, n.CertificateEnd, n.Warnings, n.Core = a.Version, a.Operator, a.CertificateEnd, a.Warnings, &core
-		n.Activity, n.Stopping = a.Activity, a.Stopping
+		n.Activity, n.Stopping, n.WarningPhrases = a.Activity, a.Stopping, decodePhrases(a.WarningPhrases, a.Warnings)
 		if n.Up || n.Since.IsZero() { // the last report of a node that is down is out of date
 			n.Ready, n.NotReady, n.Serving, n.Left = a.Ready, a.NotReady, a.Serving, a.Left
+			n.NotReadyPhrases = decodePhrases(a.NotReadyPhrases, a.NotReady)
 		}
 	}
 }

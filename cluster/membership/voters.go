@@ -9,6 +9,7 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 	"netbank/cluster/peer"
+	"netbank/cluster/phrase"
 	"netbank/cluster/replica"
 )
 
@@ -80,7 +81,7 @@ func (mb *Member) RemoveNode(ctx context.Context, node journal.NodeID, force boo
 	votes := slices.ContainsFunc(r.Members(), func(m replica.Member) bool { return m.Node == node })
 	switch {
 	case n == nil && !votes:
-		return errorf(ErrUnknownNode, "node %d", node)
+		return classify(ErrUnknownNode, phrase.Error("node", "n", node))
 	case node == mb.ID():
 		return errorf(ErrNotAllowed, "node %d is the leader and cannot remove itself; make another node the leader first, and ask that one", node)
 	}
@@ -108,7 +109,7 @@ func (mb *Member) PromoteNode(ctx context.Context, node journal.NodeID) error {
 	}
 	n := mb.node.Load().Membership().Node(node)
 	if n == nil || !n.Member() {
-		return errorf(ErrUnknownNode, "node %d", node)
+		return classify(ErrUnknownNode, phrase.Error("node", "n", node))
 	}
 	if n.Role != journal.RoleCoordinator {
 		return errorf(ErrNotAllowed, "node %d is a %s, and only coordinators vote", node, n.Role)
@@ -130,9 +131,9 @@ func (mb *Member) DrainNode(node journal.NodeID, on bool, operator, reason strin
 	case err != nil:
 		return err
 	case verdict == journal.NotFound:
-		return errorf(ErrUnknownNode, "node %d", node)
+		return classify(ErrUnknownNode, phrase.Error("node", "n", node))
 	case verdict != journal.Done:
-		return fmt.Errorf("bank: the journal refused it: %s", verdict)
+		return fmt.Errorf("bank: %w", phrase.Error("node.journal-refused", "verdict", verdict))
 	}
 	return nil
 }

@@ -75,8 +75,8 @@ func Untranslated(text string) *Phrase {
 	return &Phrase{Key: KeyUntranslated, Text: text}
 }
 
-// Join lists the parts that are not nil, with the separator that a key names: "join.items", "join.clauses" or
-// "join.sentences".
+// Join lists the parts that are not nil, with the separator that a key names: "join.items", "join.causes",
+// "join.clauses" or "join.sentences".
 func Join(key string, parts ...*Phrase) *Phrase {
 	p := &Phrase{Key: key}
 	for _, part := range parts {
@@ -143,10 +143,23 @@ func Texts(phrases []*Phrase) (texts []string) {
 type Explainer interface{ Explain() *Phrase }
 
 // Of returns the phrase of an error, or else its text; nil for nil. The phrase of a wrapped error is not taken if the
-// wrapping has added more than the name of a package.
+// wrapping has added more than the name of a package. Errors that are joined by errors.Join or by "%w: %w" keep theirs.
 func Of(err error) *Phrase {
 	if err == nil {
 		return nil
+	}
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		var texts []string
+		var parts []*Phrase
+		for _, part := range joined.Unwrap() {
+			texts, parts = append(texts, part.Error()), append(parts, Of(part))
+		}
+		switch err.Error() {
+		case strings.Join(texts, ": "):
+			return Join("join.causes", parts...)
+		case strings.Join(texts, "\n"):
+			return Join("join.clauses", parts...)
+		}
 	}
 	var e Explainer
 	if errors.As(err, &e) {
@@ -158,13 +171,32 @@ func Of(err error) *Phrase {
 	return Untranslated(err.Error())
 }
 
-// Error returns an error whose text is that of a new phrase.
-func Error(key string, args ...any) error { return &explained{New(key, args...)} }
+// Quote is Of for an error that is not nil, but the English text is all of the error's, with the names of packages.
+func Quote(err error) *Phrase {
+	p := *Of(err)
+	p.Text = err.Error()
+	return &p
+}
 
-type explained struct{ phrase *Phrase }
+// Error returns an error whose text is that of a new phrase. It wraps the arguments that are errors.
+func Error(key string, args ...any) error {
+	e := &explained{phrase: New(key, args...)}
+	for _, arg := range args {
+		if cause, ok := arg.(error); ok {
+			e.causes = append(e.causes, cause)
+		}
+	}
+	return e
+}
+
+type explained struct {
+	phrase *Phrase
+	causes []error
+}
 
 func (e *explained) Error() string    { return e.phrase.Text }
 func (e *explained) Explain() *Phrase { return e.phrase }
+func (e *explained) Unwrap() []error  { return e.causes }
 
 type fields Phrase // without methods
 

@@ -51,6 +51,15 @@ func TestAnErrorKeepsItsKeyUnlessItsWrappingSaysMore(t *testing.T) {
 	f(fmt.Errorf("cannot reach: %w", own), KeyUntranslated, "cannot reach: node 2")
 	f(fmt.Errorf("%w is down", own), KeyUntranslated, "node 2 is down")
 	f(errors.New("refused"), KeyUntranslated, "refused")
+	f(fmt.Errorf("%w: %w", fmt.Errorf("ops: %w", own), fmt.Errorf("bank: %w", own)), "join.causes", "node 2: node 2")
+	f(errors.Join(own, nil, errors.New("refused")), "join.clauses", "node 2; refused")
+	f(errors.Join(nil, own), "node", "node 2")
+	if got := Quote(fmt.Errorf("ops: %w", own)); !got.Is("node") || got.Text != "ops: node 2" || own.Error() != "node 2" {
+		t.Errorf("quoted as %#v", got)
+	}
+	if !errors.Is(Error("sentence", "text", own), own) {
+		t.Error("an argument is not wrapped")
+	}
 }
 
 func TestTextsOfAnOlderNodeStandInForPhrases(t *testing.T) {

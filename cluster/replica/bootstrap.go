@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"strconv"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"netbank/cluster/journal"
+	"netbank/cluster/phrase"
 )
 
 // keyCurrentTerm is the key of Raft's term in the stable store.
@@ -156,11 +158,11 @@ func (r *Replica) tryBootstrap() error {
 		})
 	}
 	if !r.isFirstFounder() {
-		return fmt.Errorf("%w: it waits for node %d, which founds the cluster", ErrWaiting, first(r.cfg.Founders).Node)
+		return fmt.Errorf("%w: %w", ErrWaiting, phrase.Error("node.waits-for-founder", "n", first(r.cfg.Founders).Node))
 	}
 	r.fenced.journal.Store(true)
 	if err := r.await(r.raft.BootstrapCluster(configuration)); err != nil {
-		return fmt.Errorf("%w: the first configuration could not be written: %w", ErrWaiting, err)
+		return fmt.Errorf("%w: %w", ErrWaiting, phrase.Error("node.first-configuration", "error", err))
 	}
 	r.cfg.Logger.Info("the cluster was founded", "cluster", r.fenced.cluster, "founders", len(configuration.Servers))
 	return nil
@@ -173,12 +175,11 @@ func (r *Replica) fits(f Founder, answer hello) error {
 	case answer.state == stateMember && answer.known && !r.isFirstFounder():
 		return nil // entries will arrive soon
 	case answer.state == stateMember:
-		return fmt.Errorf("%w: node %d at %s has a journal, and this node, %d, has none; if its data directory was lost, remove it from the cluster and let it join with a new number; if this is to be a new cluster, give it an id of its own and empty directories",
-			ErrFounded, f.Node, f.Address, r.cfg.Node)
+		return fmt.Errorf("%w: %w", ErrFounded, phrase.Error("node.founder-has-journal", "n", f.Node, "address", f.Address, "self", r.cfg.Node))
 	case answer.state == stateJoining:
-		return fmt.Errorf("%w: node %d at %s waits to be added to a cluster instead of founding one; start it with the same founders", ErrWaiting, f.Node, f.Address)
+		return fmt.Errorf("%w: %w", ErrWaiting, phrase.Error("node.founder-joins", "n", f.Node, "address", f.Address))
 	case answer.founders != r.fenced.founders:
-		return fmt.Errorf("%w: node %d at %s was given other founders than this node; give the same numbers and addresses to all of them", ErrWaiting, f.Node, f.Address)
+		return fmt.Errorf("%w: %w", ErrWaiting, phrase.Error("node.other-founders", "n", f.Node, "address", f.Address))
 	}
 	return nil
 }
@@ -221,13 +222,14 @@ func (r *Replica) Waiting() error {
 		return nil
 	}
 	if len(servers) > 0 {
-		return fmt.Errorf("%w: node %d is not among its %d members; it was removed, or its data directory was replaced by an empty one; let it join again with an empty directory and a new number", ErrNotMember, r.cfg.Node, len(servers))
+		return fmt.Errorf("%w: %w", ErrNotMember, phrase.Error("node.not-among-members", "n", r.cfg.Node, "members", len(servers)))
 	}
 	if reason := r.waits.Load(); reason != nil && *reason != nil {
 		return *reason
 	}
 	if r.cfg.Beginning == Founding {
-		return fmt.Errorf("%w: it is looking for the other founders", ErrWaiting)
+		return fmt.Errorf("%w: %w", ErrWaiting, phrase.Error("node.looks-for-founders"))
 	}
-	return fmt.Errorf("%w: node %d waits at %s until the leader of cluster %q adds it", ErrWaiting, r.cfg.Node, r.fenced.inner.LocalAddr(), r.fenced.cluster)
+	return fmt.Errorf("%w: %w", ErrWaiting,
+		phrase.Error("node.waits-to-be-added", "n", r.cfg.Node, "address", r.fenced.inner.LocalAddr(), "cluster", strconv.Quote(r.fenced.cluster)))
 }

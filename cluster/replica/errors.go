@@ -1,6 +1,11 @@
 package replica
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+
+	"netbank/cluster/phrase"
+)
 
 // Errors of Open. Each is one line with its remedy. The command line tool maps them to exit codes.
 var (
@@ -14,7 +19,7 @@ var (
 	// snapshot with wrong checksums may have been set aside.
 	ErrDamaged = errors.New("replica: the data directory is damaged")
 	// ErrOtherNode means that the data directory belongs to another node of the cluster.
-	ErrOtherNode = errors.New("replica: the data directory belongs to another node")
+	ErrOtherNode = fmt.Errorf("replica: %w", phrase.Error("node.other-directory"))
 )
 
 // remedy says what to do about a damaged directory. Copying another directory is no remedy: see doc.go.
@@ -40,20 +45,20 @@ var (
 // Errors of membership. They are returned by Open, Waiting and the methods that change the members.
 var (
 	// ErrOtherCluster means that the data directory, or the node at an address, belongs to another cluster.
-	ErrOtherCluster = errors.New("replica: another cluster")
+	ErrOtherCluster = fmt.Errorf("replica: %w", phrase.Error("node.other-cluster"))
 	// ErrOtherDisk means that a node's data directory was recreated under the same number. The node no longer knows
 	// what it acknowledged and how it voted, so it must not continue as the same member.
 	ErrOtherDisk = errors.New("replica: the node has another data directory than before")
 	// ErrFounded means that a founder with an empty directory has found an existing cluster.
-	ErrFounded = errors.New("replica: the cluster already exists")
+	ErrFounded = fmt.Errorf("replica: %w", phrase.Error("node.founded"))
 	// ErrWaiting means that the node has no journal yet, and waits for the other founders or to be added.
-	ErrWaiting = errors.New("replica: this node is in no cluster yet")
+	ErrWaiting = fmt.Errorf("replica: %w", phrase.Error("node.waiting"))
 	// ErrNotMember means that a node is not a member of the cluster.
-	ErrNotMember = errors.New("replica: the node is not a member of the cluster")
+	ErrNotMember = fmt.Errorf("replica: %w", phrase.Error("node.not-member"))
 	// ErrMember means that a node is a member already, but not in the way that was requested.
 	ErrMember = errors.New("replica: the node is already a member of the cluster")
 	// ErrUnreachable means that a node did not answer.
-	ErrUnreachable = errors.New("replica: the node does not answer")
+	ErrUnreachable = fmt.Errorf("replica: %w", phrase.Error("node.unreachable"))
 	// ErrBehind means that a node's log has not caught up with the leader's.
 	ErrBehind = errors.New("replica: the node has not caught up")
 	// ErrMajority means that after the change, too few of the remaining voters would answer for a quorum. Nothing was

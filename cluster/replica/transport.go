@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"netbank/cluster/journal"
+	"netbank/cluster/phrase"
 )
 
 // refusalEvery is the shortest time between two log lines about refused messages.
@@ -207,16 +208,17 @@ func (l *fencedTransport) ask(node journal.NodeID, address string) (hello, error
 	}}
 	var answer raft.RequestPreVoteResponse
 	if err := l.inner.RequestPreVote(serverID(node), raft.ServerAddress(address), question, &answer); err != nil {
-		return hello{}, fmt.Errorf("%w: node %d at %s: %w", ErrUnreachable, node, address, err)
+		return hello{}, fmt.Errorf("%w: %w", ErrUnreachable, phrase.Error("node.at", "n", node, "address", address, "error", err))
 	}
 	h, err := parseHello(answer.Addr)
 	switch {
 	case err != nil:
-		return hello{}, fmt.Errorf("%w: node %d at %s answers, but %w; give it a cluster id", ErrUnreachable, node, address, err)
+		return hello{}, fmt.Errorf("%w: %w", ErrUnreachable, phrase.Error("node.no-cluster-id", "n", node, "address", address, "error", err))
 	case h.cluster != l.cluster:
-		return hello{}, fmt.Errorf("%w: %s is node %d of cluster %q, this is cluster %q; name the addresses of one cluster only", ErrOtherCluster, address, h.node, h.cluster, l.cluster)
+		return hello{}, fmt.Errorf("%w: %w", ErrOtherCluster,
+			phrase.Error("node.in-other-cluster", "address", address, "n", h.node, "other", strconv.Quote(h.cluster), "cluster", strconv.Quote(l.cluster)))
 	case h.node != node:
-		return hello{}, fmt.Errorf("%w: %s is node %d, not node %d; correct the address or the number", ErrOtherNode, address, h.node, node)
+		return hello{}, fmt.Errorf("%w: %w", ErrOtherNode, phrase.Error("node.other-number", "address", address, "other", h.node, "n", node))
 	}
 	return h, nil
 }

@@ -2,7 +2,6 @@ package scaling
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
+	"netbank/cluster/phrase"
 	"netbank/cluster/scaling/expansion"
 )
 
@@ -124,7 +124,7 @@ func (as *Autoscaler) Run(ctx context.Context) {
 		f := e.Look(&s)
 		if m := f.Move; m != nil {
 			if err := as.setTarget(ctx, m); err != nil {
-				e.Refused(err.Error())
+				e.Failed(err)
 				as.config.Logger.Warn("automatic expansion could not change the number of workers; trying again", "workers", m.To, "were", m.From, "error", err)
 			}
 		}
@@ -225,9 +225,9 @@ func (as *Autoscaler) setTarget(ctx context.Context, m *expansion.Move) error {
 	case err != nil:
 		return err
 	case verdict == journal.NotAllowed:
-		return errors.New("somebody else changed the target at the same moment")
+		return phrase.Error("auto.overtaken")
 	case verdict != journal.Done:
-		return errors.New("the journal refused the request: " + verdict.String())
+		return phrase.Error("auto.refused", "verdict", verdict)
 	}
 	direction := "kept"
 	if m.To > m.From {

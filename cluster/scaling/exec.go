@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"time"
 	"unicode"
+
+	"netbank/cluster/phrase"
 )
 
 // Bounds of the exec provider.
@@ -85,21 +87,21 @@ func parseStatus(out []byte) (Standing, error) {
 	}
 	d := json.NewDecoder(bytes.NewReader(out))
 	d.DisallowUnknownFields()
-	const remedy = `the command must print {"wanted": 5, "running": 4} and nothing else on standard output`
+	remedy := phrase.New("scaling.do.print-status", "example", `{"wanted": 5, "running": 4}`)
 	if err := d.Decode(&said); err != nil {
-		return Standing{}, fault(err, remedy, "the output of the command's status cannot be read: %v", err)
+		return Standing{}, fault(err, phrase.New("scaling.exec.unreadable", "error", err), remedy)
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return Standing{}, fault(nil, remedy, "the command's status prints more than one object")
+		return Standing{}, fault(nil, phrase.New("scaling.exec.objects"), remedy)
 	}
 	s := Standing{Running: -1}
 	if said.Wanted == nil || *said.Wanted < 0 || *said.Wanted > WorkersMax {
-		return Standing{}, fault(nil, remedy, "the command's status has no valid \"wanted\", 0 to %d", WorkersMax)
+		return Standing{}, fault(nil, phrase.New("scaling.exec.wanted", "max", WorkersMax), remedy)
 	}
 	s.Wanted = *said.Wanted
 	if said.Running != nil {
 		if s.Running = *said.Running; s.Running < 0 || s.Running > WorkersMax {
-			return Standing{}, fault(nil, remedy, "the command's status says that %d workers run; it must be 0 to %d", s.Running, WorkersMax)
+			return Standing{}, fault(nil, phrase.New("scaling.exec.running", "n", s.Running, "max", WorkersMax), remedy)
 		}
 	}
 	return s, nil
@@ -111,11 +113,11 @@ func (e *Exec) run(ctx context.Context, verb string, o Order) ([]byte, error) {
 	for i, w := range e.Words {
 		words[i] = replaced.Replace(w)
 	}
-	return execute(ctx, "the command's "+verb, words, nil)
+	return execute(ctx, phrase.New("scaling.exec.command", "verb", verb), words, nil)
 }
 
 // execute runs a program without a shell, and returns its output.
-func execute(ctx context.Context, what string, words []string, in io.Reader) ([]byte, error) {
+func execute(ctx context.Context, what *phrase.Phrase, words []string, in io.Reader) ([]byte, error) {
 	cmd := exec.CommandContext(ctx, words[0], words[1:]...)
 	cmd.Stdin = in
 	out, said := &bounded{room: ExecOutputMax}, &bounded{room: ExecOutputMax}
@@ -128,17 +130,18 @@ func execute(ctx context.Context, what string, words []string, in io.Reader) ([]
 	var exit *exec.ExitError
 	switch {
 	case ctx.Err() != nil:
-		return nil, fault(ctx.Err(), "the command must return as soon as it has started its work", "%s did not end in time", what)
+		return nil, fault(ctx.Err(), phrase.New("scaling.exec.timeout", "what", what), phrase.New("scaling.do.return-early"))
 	case errors.As(err, &exit):
 		why := err.Error()
 		if last := lastLine(said.text); last != "" {
 			why += ": " + last
 		}
-		return nil, fault(err, "run it by hand: "+strings.Join(words, " "), "%s failed: %s", what, why)
+		return nil, fault(err, phrase.New("scaling.exec.failed", "what", what, "error", why),
+			phrase.New("scaling.do.run-by-hand", "command", strings.Join(words, " ")))
 	case err != nil:
-		return nil, fault(err, "check that the program exists and that netbank may run it", "%s cannot be run: %v", what, err)
+		return nil, fault(err, phrase.New("scaling.exec.cannot-run", "what", what, "error", err), phrase.New("scaling.do.check-program"))
 	case out.more:
-		return nil, fault(nil, "make the command print less", "%s prints more than %d bytes", what, ExecOutputMax)
+		return nil, fault(nil, phrase.New("scaling.exec.too-long", "what", what, "max", ExecOutputMax), phrase.New("scaling.do.print-less"))
 	}
 	return out.text, nil
 }

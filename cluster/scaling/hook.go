@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"netbank/cluster/phrase"
 )
 
 // Hook passes the list of workers to an operator's program, for balancers that this package does not support.
@@ -42,6 +44,6 @@ func (h *Hook) Steer(ctx context.Context, routes []Route) error {
 	if err != nil {
 		return fmt.Errorf("scaling: %w", err)
 	}
-	_, err = execute(ctx, "the hook", h.Words, bytes.NewReader(append(text, '\n')))
+	_, err = execute(ctx, phrase.New("scaling.exec.hook"), h.Words, bytes.NewReader(append(text, '\n')))
 	return err
 }

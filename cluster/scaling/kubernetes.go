@@ -17,6 +17,8 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"netbank/cluster/phrase"
 )
 
 // Bounds of the Kubernetes provider.
@@ -201,8 +203,9 @@ func (k *Kubernetes) unowned(ctx context.Context) error {
 	}
 	for _, a := range all.Items {
 		if a.Spec.Target.Kind == k.target.kind() && a.Spec.Target.Name == k.target.Name {
-			return fault(nil, fmt.Sprintf("raise its minReplicas, or delete it: kubectl -n %s patch hpa %s --type merge -p '{\"spec\":{\"minReplicas\":N}}'", k.namespace, a.Metadata.Name),
-				"%s is controlled by the autoscaler %.100s, which would undo the change", k.target, a.Metadata.Name)
+			patch := fmt.Sprintf(`kubectl -n %s patch hpa %s --type merge -p '{"spec":{"minReplicas":N}}'`, k.namespace, a.Metadata.Name)
+			return fault(nil, phrase.New("scaling.kubernetes.owned", "target", k.target, "name", fmt.Sprintf("%.100s", a.Metadata.Name)),
+				phrase.New("scaling.do.raise-minimum", "command", patch))
 		}
 	}
 	return nil
@@ -230,7 +233,8 @@ func (k *Kubernetes) patch(ctx context.Context, next *scale) error {
 		return err
 	}
 	if done.Spec.Replicas != next.Spec.Replicas {
-		return fault(nil, "look for an admission webhook that changes it", "the API server has set %d replicas instead of %d", done.Spec.Replicas, next.Spec.Replicas)
+		return fault(nil, phrase.New("scaling.kubernetes.other-replicas", "n", done.Spec.Replicas, "wanted", next.Spec.Replicas),
+			phrase.New("scaling.do.find-webhook"))
 	}
 	return nil
 }
@@ -247,7 +251,7 @@ func (e *statusError) Error() string { return fmt.Sprintf("%d: %s", e.code, e.sa
 func (k *Kubernetes) call(ctx context.Context, method, path, kind string, body []byte, into any) error {
 	token, err := os.ReadFile(filepath.Join(k.dir, accountToken))
 	if err != nil {
-		return fault(err, "mount the service account's token", "the service account's token cannot be read: %v", err)
+		return fault(err, phrase.New("scaling.kubernetes.token", "error", err), phrase.New("scaling.do.mount-token"))
 	}
 	req, err := http.NewRequestWithContext(ctx, method, k.server.String()+path, bytes.NewReader(body))
 	if err != nil {
@@ -262,22 +266,22 @@ func (k *Kubernetes) call(ctx context.Context, method, path, kind string, body [
 	var untrusted *tls.CertificateVerificationError
 	switch {
 	case errors.As(err, &untrusted):
-		return fault(err, "check --scale-server, and which authority signed the API server's certificate", "the API server's certificate is not accepted: %v", untrusted)
+		return fault(err, phrase.New("scaling.kubernetes.certificate", "error", untrusted), phrase.New("scaling.do.check-authority"))
 	case err != nil:
-		return passing(err, "the API server does not answer: %v", err)
+		return passing(err, phrase.New("scaling.kubernetes.silent", "error", err))
 	}
 	defer resp.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(resp.Body, KubernetesAnswerMax+1))
 	switch {
 	case err != nil:
-		return passing(err, "the API server stopped in the middle of its answer: %v", err)
+		return passing(err, phrase.New("scaling.kubernetes.broke-off", "error", err))
 	case len(text) > KubernetesAnswerMax:
-		return fault(nil, "run netbank in a namespace of its own", "the API server answers with more than %d bytes", KubernetesAnswerMax)
+		return fault(nil, phrase.New("scaling.kubernetes.too-long", "max", KubernetesAnswerMax), phrase.New("scaling.do.own-namespace"))
 	case resp.StatusCode != http.StatusOK:
 		return k.refusal(method, path, &statusError{resp.StatusCode, messageOf(text)})
 	}
 	if err := json.Unmarshal(text, into); err != nil {
-		return fault(err, "check that the address belongs to an API server", "the API server's answer cannot be read: %v", err)
+		return fault(err, phrase.New("scaling.kubernetes.unreadable", "error", err), phrase.New("scaling.do.check-address"))
 	}
 	return nil
 }
@@ -304,17 +308,19 @@ func (k *Kubernetes) refusal(method, path string, e *statusError) error {
 	}
 	switch e.code {
 	case http.StatusUnauthorized:
-		return fault(e, "check that the token is mounted and not an old copy", "the API server does not know the service account (%s)", e.said)
+		return fault(e, phrase.New("scaling.kubernetes.unauthorized", "said", e.said), phrase.New("scaling.do.check-token"))
 	case http.StatusForbidden:
-		return fault(e, fmt.Sprintf("grant it, in namespace %s: a Role with verb %s on %s, bound to the account of the coordinators' pods", k.namespace, verb, resource),
-			"the service account may not %s %s (%s)", verb, resource, e.said)
+		return fault(e, phrase.New("scaling.kubernetes.forbidden", "verb", verb, "resource", resource, "said", e.said),
+			phrase.New("scaling.do.grant", "namespace", k.namespace, "verb", verb, "resource", resource))
 	case http.StatusNotFound:
-		return fault(e, "check --scale-kubernetes and --scale-namespace", "there is no %s in namespace %s (%s)", k.target, k.namespace, e.said)
+		return fault(e, phrase.New("scaling.kubernetes.not-found", "target", k.target, "namespace", k.namespace, "said", e.said),
+			phrase.New("scaling.do.check-flags"))
 	case http.StatusConflict:
-		return fault(e, "netbank tries again; find out what else changes it", "somebody else changes %s at the same time (%s)", k.target, e.said)
+		return fault(e, phrase.New("scaling.kubernetes.conflict", "target", k.target, "said", e.said), phrase.New("scaling.do.find-other"))
 	}
+	what := phrase.New("scaling.kubernetes.answered", "code", e.code, "said", e.said)
 	if e.code == http.StatusTooManyRequests || e.code >= http.StatusInternalServerError {
-		return passing(e, "the API server answered %d (%s)", e.code, e.said)
+		return passing(e, what)
 	}
-	return fault(e, "check the API server", "the API server answered %d (%s)", e.code, e.said)
+	return fault(e, what, phrase.New("scaling.do.check-server"))
 }

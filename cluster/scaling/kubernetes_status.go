@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+
+	"netbank/cluster/phrase"
 )
 
 // workload is the part of a Deployment or StatefulSet that says how far its pods are.
@@ -45,20 +47,21 @@ func (k *Kubernetes) Status(ctx context.Context) (Standing, error) {
 	if s.Running == s.Wanted {
 		return s, nil
 	}
-	s.Condition = fmt.Sprintf("%d of %d pods of %s are ready", s.Running, s.Wanted, k.target)
+	ready := phrase.New("scaling.kubernetes.pods", "n", s.Running, "wanted", s.Wanted, "target", k.target)
 	for _, bad := range badConditions {
 		for _, c := range w.Status.Conditions {
 			if c.Type != bad.kind || c.Status != bad.status {
 				continue
 			}
-			s.Condition += fmt.Sprintf(": %s=%s, %s (%s)", c.Type, c.Status, lastLine([]byte(c.Reason)), lastLine([]byte(c.Message)))
+			said := fmt.Sprintf("%s=%s, %s (%s)", c.Type, c.Status, lastLine([]byte(c.Reason)), lastLine([]byte(c.Message)))
+			why := phrase.Join("join.causes", ready, phrase.Untranslated(said))
 			if bad.stuck {
-				s.Stuck = fault(nil, fmt.Sprintf("correct that, or lower the target: kubectl -n %s describe %s", k.namespace, k.target), "%s", s.Condition)
+				s.Stuck = fault(nil, why, phrase.New("scaling.do.describe", "command", fmt.Sprintf("kubectl -n %s describe %s", k.namespace, k.target)))
 			}
-			return s, nil
+			return s.with(why), nil
 		}
 	}
-	return s, nil
+	return s.with(ready), nil
 }
 
 // scaleStatus is Status for an account that may read only the scale, which counts pods whether they are ready or not.
@@ -68,8 +71,12 @@ func (k *Kubernetes) scaleStatus(ctx context.Context) (Standing, error) {
 		return Standing{}, err
 	}
 	s := standingOf(now.Spec.Replicas, now.Status.Replicas, now.Status.Replicas)
-	s.Condition = fmt.Sprintf("pods that are not ready count as running, because the service account may not get %s; grant that in namespace %s", k.target, k.namespace)
-	return s, nil
+	return s.with(phrase.New("scaling.kubernetes.scale-only", "target", k.target, "namespace", k.namespace)), nil
+}
+
+func (s Standing) with(condition *phrase.Phrase) Standing {
+	s.Condition, s.ConditionPhrase = condition.Text, condition
+	return s
 }
 
 func standingOf(wanted, pods, ready int) Standing {

@@ -17,6 +17,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"netbank/cluster/phrase"
 )
 
 // Bounds of the local provider.
@@ -121,7 +123,7 @@ func (l *Local) Scale(ctx context.Context, o Order) error {
 		return err
 	}
 	if o.Workers > SlotsMax {
-		return fault(nil, "choose fewer, or use another provider: --scale exec or kubernetes", "the target is %d workers, but this machine runs at most %d", o.Workers, SlotsMax)
+		return fault(nil, phrase.New("scaling.local.too-many", "n", o.Workers, "max", SlotsMax), phrase.New("scaling.do.other-provider"))
 	}
 	release, err := l.turn(ctx)
 	if err != nil {
@@ -156,7 +158,7 @@ func (l *Local) Scale(ctx context.Context, o Order) error {
 		return nil
 	}
 	if missing > len(free) {
-		return fault(nil, "wait until the workers that are stopping have stopped", "%d more workers are needed, but only %d can be started now", missing, len(free))
+		return fault(nil, phrase.New("scaling.local.no-slot", "n", missing, "free", len(free)), phrase.New("scaling.do.wait-for-workers"))
 	}
 	token, err := l.invite(ctx, missing)
 	if err != nil {
@@ -172,20 +174,20 @@ func (l *Local) Scale(ctx context.Context, o Order) error {
 
 // turn waits until no other process is changing anything here, and locks the directory.
 func (l *Local) turn(ctx context.Context) (release func(), err error) {
-	const remedy = "check that the directory exists and belongs to netbank's user"
+	remedy := phrase.New("scaling.do.check-directory")
 	if err := os.MkdirAll(l.Dir, 0o700); err != nil {
-		return nil, fault(err, remedy, "the workers' directory cannot be created: %v", err)
+		return nil, fault(err, phrase.New("scaling.local.cannot-create", "error", err), remedy)
 	}
 	f, err := os.OpenFile(filepath.Join(l.Dir, turnFile), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
-		return nil, fault(err, remedy, "the workers' directory cannot be used: %v", err)
+		return nil, fault(err, phrase.New("scaling.local.cannot-use", "error", err), remedy)
 	}
 	for {
 		if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err == nil {
 			return func() { f.Close() }, nil
 		} else if !errors.Is(err, syscall.EWOULDBLOCK) {
 			f.Close()
-			return nil, fault(err, remedy, "the workers' directory cannot be locked: %v", err)
+			return nil, fault(err, phrase.New("scaling.local.cannot-lock", "error", err), remedy)
 		}
 		select {
 		case <-ctx.Done():
@@ -205,7 +207,7 @@ func (l *Local) accept(fence uint64) error {
 		}
 	}
 	if err := replace(path, strconv.FormatUint(fence, 10)+"\n"); err != nil {
-		return fault(err, "check that there is space on the disk", "the target cannot be saved: %v", err)
+		return fault(err, phrase.New("scaling.local.cannot-save", "error", err), phrase.New("scaling.do.check-space"))
 	}
 	return nil
 }
@@ -230,7 +232,7 @@ func (l *Local) slots() ([]slot, error) {
 			continue
 		}
 		if err != nil {
-			return nil, fault(err, "check that the directory belongs to netbank's user", "the state of worker %d cannot be read: %v", one.number, err)
+			return nil, fault(err, phrase.New("scaling.local.state", "n", one.number, "error", err), phrase.New("scaling.do.check-owner"))
 		}
 		err = syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 		f.Close()
@@ -247,11 +249,11 @@ func (l *Local) slots() ([]slot, error) {
 func (l *Local) invite(ctx context.Context, uses int) (string, error) {
 	token, err := l.Invite(ctx, uses)
 	if err != nil {
-		return "", fault(err, "netbank tries again; `netbank cluster status` shows what is wrong", "the join token for workers cannot be created: %v", err)
+		return "", fault(err, phrase.New("scaling.local.token", "error", phrase.Quote(err)), phrase.New("scaling.do.see-cluster"))
 	}
 	path := filepath.Join(l.Dir, "token")
 	if err := replace(path, token+"\n"); err != nil {
-		return "", fault(err, "check that there is space on the disk", "the workers' token cannot be written: %v", err)
+		return "", fault(err, phrase.New("scaling.local.token-file", "error", err), phrase.New("scaling.do.check-space"))
 	}
 	return path, nil
 }
@@ -259,32 +261,32 @@ func (l *Local) invite(ctx context.Context, uses int) (string, error) {
 // start starts the worker of a slot.
 func (l *Local) start(n int, token string) error {
 	dir := l.slotDir(n)
-	const remedy = "check that there is space on the disk and that the directory belongs to netbank's user"
+	remedy := phrase.New("scaling.do.check-space-and-owner")
 	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o700)); err != nil {
-		return fault(err, remedy, "the directory of worker %d cannot be created: %v", n, err)
+		return fault(err, phrase.New("scaling.local.directory", "n", n, "error", err), remedy)
 	}
 	alive, err := os.OpenFile(filepath.Join(dir, slotLock), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
-		return fault(err, remedy, "worker %d cannot be started: %v", n, err)
+		return fault(err, phrase.New("scaling.local.cannot-start", "n", n, "error", err), remedy)
 	}
 	defer alive.Close() // the worker inherits the file, and with it the lock
 	if err := syscall.Flock(int(alive.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		return fault(err, remedy, "worker %d cannot be started: %v", n, err)
+		return fault(err, phrase.New("scaling.local.cannot-start", "n", n, "error", err), remedy)
 	}
 	log, err := os.OpenFile(dir+".log", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
-		return fault(err, remedy, "the log of worker %d cannot be created: %v", n, err)
+		return fault(err, phrase.New("scaling.local.log", "n", n, "error", err), remedy)
 	}
 	defer log.Close()
 	cmd, err := l.Command(n, dir, token)
 	if err != nil {
-		return fault(err, "check that the netbank program is still where it was started from", "worker %d cannot be started: %v", n, err)
+		return fault(err, phrase.New("scaling.local.cannot-start", "n", n, "error", err), phrase.New("scaling.do.check-netbank"))
 	}
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.ExtraFiles = append(cmd.ExtraFiles, alive)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // a session of its own, so that it outlives this node
 	if err := cmd.Start(); err != nil {
-		return fault(err, "check that the netbank program is still where it was started from", "worker %d cannot be started: %v", n, err)
+		return fault(err, phrase.New("scaling.local.cannot-start", "n", n, "error", err), phrase.New("scaling.do.check-netbank"))
 	}
 	l.own.Store(cmd.Process.Pid, true)
 	if err := replace(filepath.Join(dir, slotProcess), strconv.Itoa(cmd.Process.Pid)+"\n"); err != nil {
@@ -295,17 +297,18 @@ func (l *Local) start(n int, token string) error {
 		l.own.Delete(cmd.Process.Pid)
 		l.note("a worker has ended", "worker", n, "process", cmd.Process.Pid, "how", how)
 		if _, err := os.Stat(filepath.Join(dir, slotLeaving)); how != nil && err != nil {
-			l.ended.Store(fault(how, "netbank starts another one; the worker's log is "+log.Name(), "worker-%d has ended by itself (%v): %s", n, how, lastLineOf(log.Name())))
+			what := phrase.New("scaling.local.ended", "n", n, "error", how, "line", lastLineOf(log.Name()))
+			l.ended.Store(fault(how, what, phrase.New("scaling.do.read-log", "file", log.Name())))
 		}
 	}()
 	return nil
 }
 
 // lastLineOf returns the last line of a log file, for a message.
-func lastLineOf(path string) string {
+func lastLineOf(path string) *phrase.Phrase {
 	f, err := os.Open(path)
 	if err != nil {
-		return "its log cannot be read"
+		return phrase.New("scaling.local.log-unreadable")
 	}
 	defer f.Close()
 	end := make([]byte, logEnd)
@@ -313,7 +316,7 @@ func lastLineOf(path string) string {
 		_, _ = f.Seek(0, io.SeekStart)
 	}
 	n, _ := io.ReadFull(f, end)
-	return cmp.Or(lastLine(end[:n]), "its log is empty")
+	return cmp.Or(phrase.Untranslated(lastLine(end[:n])), phrase.New("scaling.local.log-empty"))
 }
 
 func (l *Local) note(text string, attributes ...any) {
@@ -325,7 +328,7 @@ func (l *Local) note(text string, attributes ...any) {
 // end tells the worker of a slot to end gracefully.
 func (l *Local) end(n int) error {
 	if err := replace(filepath.Join(l.slotDir(n), slotLeaving), ""); err != nil {
-		return fault(err, "check that there is space on the disk", "worker %d cannot be told to stop: %v", n, err)
+		return fault(err, phrase.New("scaling.local.cannot-stop", "n", n, "error", err), phrase.New("scaling.do.check-space"))
 	}
 	l.signal(n, syscall.SIGTERM)
 	return nil

@@ -3,8 +3,8 @@ package scaling
 import (
 	"context"
 	"errors"
-	"fmt"
 
+	"netbank/cluster/phrase"
 	"netbank/cluster/scaling/expansion"
 )
 
@@ -29,6 +29,8 @@ type Standing struct {
 	Instances []Instance
 	// Condition is what the provider says about workers that do not run yet; it may be empty.
 	Condition string
+	// ConditionPhrase is the same for translation; it may be nil.
+	ConditionPhrase *phrase.Phrase
 	// Stuck is why they will not run until somebody acts; nil if nothing says so.
 	Stuck *Fault
 }
@@ -99,9 +101,16 @@ type Fault struct {
 	Err    error // the cause; may be nil
 	// Passing means that the next attempt may succeed although nobody has done anything.
 	Passing bool
+	// WhatPhrase and RemedyPhrase are What and Remedy for translation; they may be nil.
+	WhatPhrase, RemedyPhrase *phrase.Phrase
 }
 
 func (f *Fault) Error() string { return "scaling: " + f.What + "; " + f.Remedy }
+
+// Explain implements phrase.Explainer.
+func (f *Fault) Explain() *phrase.Phrase {
+	return phrase.Join("join.clauses", f.WhatPhrase, f.RemedyPhrase)
+}
 
 // Unwrap returns the cause.
 func (f *Fault) Unwrap() error { return f.Err }
@@ -115,13 +124,13 @@ func Passes(err error) bool {
 // ErrOvertaken means that the provider has received an order with a higher fence. Nothing was done.
 var ErrOvertaken = errors.New("scaling: a later order has already been carried out; nothing was done")
 
-func fault(err error, remedy, format string, args ...any) *Fault {
-	return &Fault{What: fmt.Sprintf(format, args...), Remedy: remedy, Err: err}
+func fault(err error, what, remedy *phrase.Phrase) *Fault {
+	return &Fault{What: what.Text, Remedy: remedy.Text, WhatPhrase: what, RemedyPhrase: remedy, Err: err}
 }
 
 // passing is a fault that may end by itself.
-func passing(err error, format string, args ...any) *Fault {
-	f := fault(err, "netbank tries again; if this lasts, check the network and the API server", format, args...)
+func passing(err error, what *phrase.Phrase) *Fault {
+	f := fault(err, what, phrase.New("scaling.do.check-network"))
 	f.Passing = true
 	return f
 }
@@ -130,7 +139,7 @@ func (o Order) holds() bool { return o.Holds == nil || o.Holds() }
 
 func (o Order) check() error {
 	if o.Workers < 0 || o.Workers > WorkersMax {
-		return fault(nil, "choose fewer", "the target is %d workers; it must be 0 to %d", o.Workers, WorkersMax)
+		return fault(nil, phrase.New("scaling.out-of-range", "n", o.Workers, "max", WorkersMax), phrase.New("scaling.do.fewer"))
 	}
 	return nil
 }

@@ -3,7 +3,6 @@ package scaling
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
 	"math/rand/v2"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"netbank/cluster/journal"
+	"netbank/cluster/phrase"
 )
 
 // Limits for a provider.
@@ -55,6 +55,8 @@ type State struct {
 	Remedy   string
 	Failures int       // see Seen.Failures
 	Again    time.Time // time of the next attempt, if the provider has failed
+
+	ProblemPhrase, RemedyPhrase *phrase.Phrase // Problem and Remedy for translation
 }
 
 // NewReconciler creates a Reconciler, which does nothing until Run is called. A nil logger logs nothing.
@@ -139,7 +141,8 @@ func (r *Reconciler) step(ctx context.Context, s *Seen) bool {
 	defer cancel()
 	since := time.Now()
 	slow := time.AfterFunc(CallPatience, func() {
-		r.recordProblem("the provider was asked at "+since.UTC().Format("15:04:05 UTC")+" and has not answered yet", "netbank waits up to "+CallTimeout.String()+", and then asks again")
+		r.recordProblem(phrase.New("scaling.slow", "time", phrase.Time(since, "15:04:05 UTC")),
+			phrase.New("scaling.do.wait-for-provider", "timeout", CallTimeout))
 	})
 	defer slow.Stop()
 	var err error
@@ -175,18 +178,17 @@ func (r *Reconciler) trackFailures(s *Seen, step Step, err error) {
 	if err == nil {
 		switch {
 		case s.Alone:
-			r.recordProblem("no other node takes the customers of the last workers, so they stay", "start or undrain another node; then they are removed")
+			r.recordProblem(phrase.New("scaling.last-workers"), phrase.New("scaling.do.start-another"))
 		case s.fulfilled() && s.Standing.Stuck != nil:
 			s.Orders = 0
 			r.recordProblem(describeError(s.Standing.Stuck))
 		case s.fulfilled():
 			s.Orders = 0
-			r.report("", "")
+			r.report(nil, nil)
 		case s.Orders >= OrdersPatience:
-			r.recordProblem(fmt.Sprintf("the provider was told to run %d workers, but reports a target of %d", s.Wish.Now.Value, s.Standing.Wanted),
-				"netbank tells it again; check that it reports the number that it was last told, not the number that runs")
+			r.recordProblem(phrase.New("scaling.other-target", "n", s.Wish.Now.Value, "reported", s.Standing.Wanted), phrase.New("scaling.do.check-target"))
 		case step == Scale:
-			r.report("", "")
+			r.report(nil, nil)
 		}
 		if step == Look && s.Failures > 0 && s.fulfilled() && time.Since(s.Told) >= SettledAfter {
 			r.logger.Info("the provider of workers works again", "provider", r.provider.Name())
@@ -199,30 +201,31 @@ func (r *Reconciler) trackFailures(s *Seen, step Step, err error) {
 }
 
 // recordProblem reports a problem, and logs it if it is new.
-func (r *Reconciler) recordProblem(problem, remedy string) {
-	if r.State().Problem != problem {
-		r.logger.Warn("the number of workers cannot be changed; trying again", "provider", r.provider.Name(), "problem", problem, "remedy", remedy)
+func (r *Reconciler) recordProblem(problem, remedy *phrase.Phrase) {
+	if r.State().Problem != problem.String() {
+		r.logger.Warn("the number of workers cannot be changed; trying again", "provider", r.provider.Name(),
+			"problem", problem.String(), "remedy", remedy.String())
 	}
 	r.report(problem, remedy)
 }
 
-func (r *Reconciler) report(problem, remedy string) {
+func (r *Reconciler) report(problem, remedy *phrase.Phrase) {
 	r.lock.Lock()
 	defer r.lock.Unlock()
-	r.state.Problem, r.state.Remedy = problem, remedy
+	r.state.Problem, r.state.Remedy, r.state.ProblemPhrase, r.state.RemedyPhrase = problem.String(), remedy.String(), problem, remedy
 }
 
-func describeError(err error) (problem, remedy string) {
+func describeError(err error) (problem, remedy *phrase.Phrase) {
 	var f *Fault
 	switch {
 	case errors.As(err, &f):
-		return f.What, f.Remedy
+		return f.WhatPhrase.Or(f.What), f.RemedyPhrase.Or(f.Remedy)
 	case errors.Is(err, ErrOvertaken):
-		return "the provider has already received a later change", "nothing to do if another leader made that change; if another bank has used the same --scale-dir, name a directory of its own; otherwise repeat the command"
+		return phrase.New("scaling.overtaken"), phrase.New("scaling.do.overtaken")
 	case errors.Is(err, context.DeadlineExceeded):
-		return "the provider does not answer within " + CallTimeout.String(), "check the provider; netbank tries again"
+		return phrase.New("scaling.timeout", "timeout", CallTimeout), phrase.New("scaling.do.check-provider")
 	}
-	return err.Error(), "check the provider; netbank tries again"
+	return phrase.Quote(err), phrase.New("scaling.do.check-provider")
 }
 
 // publish updates the state. A nil s means that this node does not lead.
@@ -235,6 +238,7 @@ func (r *Reconciler) publish(s *Seen) {
 	}
 	next := State{
 		Known: !s.At.IsZero() || r.state.Known, Standing: s.Standing, At: s.At, Problem: r.state.Problem, Remedy: r.state.Remedy, Failures: s.Failures,
+		ProblemPhrase: r.state.ProblemPhrase, RemedyPhrase: r.state.RemedyPhrase,
 	}
 	if s.At.IsZero() {
 		next.At = r.state.At

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"netbank/cluster/journal"
+	"netbank/cluster/phrase"
 )
 
 // Operator is the operator's name for automatic targets in the journal and the audit. No person can have this name:
@@ -121,6 +121,8 @@ type Finding struct {
 	Doing  string     // what automatic expansion does, or why it does nothing
 	Move   *Move      // nil if no change is needed
 	Moving bool       // workers that were requested do not serve yet
+
+	Phrase, DoingPhrase *phrase.Phrase // Text and Doing for translation
 }
 
 // since records since when a condition has held.
@@ -150,14 +152,17 @@ type Expansion struct {
 	core    bool    // the core is the bottleneck
 	short   since   // a part of the front end is the bottleneck
 	idle    since   // every part is idle
-	refused string
+	refused *phrase.Phrase
 }
 
 // New returns an Expansion for a new leadership.
 func New(c Config) *Expansion { return &Expansion{c: c} }
 
 // Refused reports that a Move could not be made, and why. It is tried again after a pause.
-func (e *Expansion) Refused(why string) { e.refused, e.changed = why, e.last }
+func (e *Expansion) Refused(why string) { e.refused, e.changed = phrase.Untranslated(why), e.last }
+
+// Failed is Refused for an error, whose phrase it keeps.
+func (e *Expansion) Failed(err error) { e.refused, e.changed = phrase.Quote(err), e.last }
 
 // Look processes a sample. It returns the bottleneck, and the change that should be made.
 func (e *Expansion) Look(s *Sample) Finding {
@@ -165,9 +170,10 @@ func (e *Expansion) Look(s *Sample) Finding {
 	f := e.find(s)
 	e.short.see(f.Limit.Helps(), s.At)
 	e.idle.see(e.isIdle(&f), s.At)
-	if f.Doing = "off"; e.c.On() {
-		f.Doing = e.decide(s, &f)
+	if f.DoingPhrase = phrase.New("auto.off"); e.c.On() {
+		f.DoingPhrase = e.decide(s, &f)
 	}
+	f.Text, f.Doing = f.Phrase.Text, f.DoingPhrase.Text
 	return f
 }
 
@@ -180,7 +186,7 @@ func (e *Expansion) pass(s *Sample) {
 	}
 	moved := e.fence != s.Wish.Fence
 	if !e.begun || moved {
-		e.changed, e.refused = s.At, ""
+		e.changed, e.refused = s.At, nil
 	}
 	now := 0.0
 	if s.Core != CoreFree || s.Line == LineForCore {
@@ -232,7 +238,7 @@ func (e *Expansion) find(s *Sample) Finding {
 			f.Limit = LimitSignIn // the line admits slightly fewer customers than the pools can check
 		}
 	}
-	f.Text = e.text(s, &f)
+	f.Phrase = e.text(s, &f)
 	return f
 }
 
@@ -252,7 +258,7 @@ func (e *Expansion) isIdle(f *Finding) bool {
 }
 
 // decide determines the change to make, if any, and describes what automatic expansion does.
-func (e *Expansion) decide(s *Sample, f *Finding) string {
+func (e *Expansion) decide(s *Sample, f *Finding) *phrase.Phrase {
 	r, now := &s.Runner, &s.Wish.Now
 	value, base := int(now.Value), int(s.Wish.Base)
 	if now.Number == 0 {
@@ -269,19 +275,19 @@ func (e *Expansion) decide(s *Sample, f *Finding) string {
 	f.Moving = r.Wanted != value || r.Running >= 0 && r.Running != r.Wanted || r.Leaving > 0 || r.Running > r.Serving
 	switch {
 	case !r.Known:
-		return "waits until the provider says how many workers run"
+		return phrase.New("auto.waits-for-provider")
 	case s.Wish.Pending.Number > 0 && (s.Approval || !takeOver && !f.Limit.Helps()): // any change drops the request
-		return "waits: a request waits for the approval of a second operator"
+		return phrase.New("auto.waits-for-approval")
 	case now.Until > 0 && !own && !takeOver:
-		return "paused until the end of an operator's temporary change, at " + clock(now.Until)
+		return phrase.New("auto.paused-until", "time", now.Until.Time())
 	case r.Problem != "":
-		return "waits: the provider has a problem"
-	case e.refused != "" && s.At-e.changed < e.c.OutPause:
-		return "paused: " + e.refused
+		return phrase.New("auto.provider-problem")
+	case e.refused != nil && s.At-e.changed < e.c.OutPause:
+		return phrase.New("auto.paused", "error", e.refused)
 	}
-	move := func(to int, until journal.Millis, reason string) string {
+	move := func(to int, until journal.Millis, reason string) *phrase.Phrase {
 		f.Move = &Move{From: value, To: to, Until: until, Fence: s.Wish.Fence, Reason: reason, Approval: s.Approval && to > value}
-		return "moves"
+		return phrase.New("auto.moves")
 	}
 	lease := s.Now + journal.Millis(Lease.Milliseconds())
 	paused := s.At-e.changed < e.c.OutPause
@@ -289,32 +295,32 @@ func (e *Expansion) decide(s *Sample, f *Finding) string {
 		return move(min(value+e.c.Step, e.c.Min), 0, fmt.Sprintf("the minimum is %d workers", e.c.Min))
 	}
 	if takeOver || own && needed && ends(Lease/2) {
-		return move(kept, lease, "kept: "+strings.TrimPrefix(f.Text, "nothing: "))
+		return move(kept, lease, "kept: "+f.reason())
 	}
 	switch {
 	case f.Limit.Helps():
 		switch {
 		case value >= e.c.Max:
-			return "has reached the maximum number of workers"
+			return phrase.New("auto.maximum")
 		case f.Moving:
-			return "waits until the new workers serve customers"
+			return phrase.New("auto.waits-for-workers")
 		case paused:
-			return "waits: the last change or change of leader was less than " + e.c.OutPause.String() + " ago"
+			return phrase.New("auto.waits-after-change", "duration", e.c.OutPause)
 		case !e.short.lasts(s.At, e.c.OutAfter):
-			return "watches: adds workers if this lasts for " + e.c.OutAfter.String()
+			return phrase.New("auto.watches-limit", "duration", e.c.OutAfter)
 		}
-		return move(min(value+e.c.Step, e.c.Max), lease, lasting(f.Text, s.At-e.short.at))
+		return move(min(value+e.c.Step, e.c.Max), lease, lasting(f.reason(), s.At-e.short.at))
 	case value <= floor:
-		return "watches"
+		return phrase.New("auto.watches")
 	case !e.idle.is:
-		return "keeps its workers"
+		return phrase.New("auto.keeps")
 	case len(s.Nodes) < 2:
-		return "keeps the last node that serves customers"
+		return phrase.New("auto.keeps-last")
 	case f.Moving || s.At-e.changed < e.c.InPause || !e.idle.lasts(s.At, e.c.InAfter):
-		return "will remove workers one by one"
+		return phrase.New("auto.will-remove")
 	}
 	if value-1 == base {
 		lease = 0 // it equals the operators' target
 	}
-	return move(value-1, lease, lasting(strings.TrimPrefix(f.Text, "nothing: "), s.At-e.idle.at))
+	return move(value-1, lease, lasting(f.reason(), s.At-e.idle.at))
 }

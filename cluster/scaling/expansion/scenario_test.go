@@ -122,7 +122,7 @@ func (w *world) run(lasts time.Duration) {
 		case m != nil && m.Approval:
 			w.events = append(w.events, fmt.Sprintf("%v: proposes %d instead of %d: %s", w.s.At, m.To, m.From, m.Reason))
 		case m != nil && m.Until > 0:
-			w.events = append(w.events, fmt.Sprintf("%v: %d → %d until %s: %s", w.s.At, m.From, m.To, clock(m.Until)[11:19], m.Reason))
+			w.events = append(w.events, fmt.Sprintf("%v: %d → %d until %s: %s", w.s.At, m.From, m.To, m.Until.Time().UTC().Format(time.TimeOnly), m.Reason))
 		case m != nil:
 			w.events = append(w.events, fmt.Sprintf("%v: %d → %d: %s", w.s.At, m.From, m.To, m.Reason))
 		case after.Fence != before.Fence && after.Now != before.Now:

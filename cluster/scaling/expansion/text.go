@@ -4,43 +4,52 @@ import (
 	"fmt"
 	"time"
 
-	"netbank/cluster/journal"
+	"netbank/cluster/phrase"
 )
 
-func clock(at journal.Millis) string {
-	return at.Time().UTC().Format("2006-01-02 15:04:05 UTC")
-}
-
 // text describes the bottleneck in a few words.
-func (e *Expansion) text(s *Sample, f *Finding) string {
+func (e *Expansion) text(s *Sample, f *Finding) *phrase.Phrase {
 	switch f.Limit {
 	case LimitUnknown:
-		return "not known yet: no node that serves customers has reported how busy it is"
+		return phrase.New("limit.unknown")
 	case LimitCore:
 		return e.ofCore(s)
 	case LimitNone:
-		return fmt.Sprintf("nothing: sign-in pools %d %% busy, processors %d %% busy, connections %d %% used", f.Busy[SignIn], f.Busy[Processor], f.Busy[Connections])
+		return phrase.New("limit.none", "use", f.use())
 	}
 	if s.Line == LineForSignIns && f.Limit == LimitSignIn {
-		return fmt.Sprintf("sign-in pools: %d %% busy on %d nodes, and customers wait in line for them", f.Busy[SignIn], f.Nodes)
+		return phrase.New("limit.sign-in-line", "percent", f.Busy[SignIn], "n", f.Nodes)
 	}
 	return e.ofPart(s, f, Part(f.Limit-LimitSignIn))
 }
 
-func (e *Expansion) ofCore(s *Sample) string {
+// use says how busy all parts are.
+func (f *Finding) use() *phrase.Phrase {
+	return phrase.New("limit.use", "signIn", f.Busy[SignIn], "processors", f.Busy[Processor], "connections", f.Busy[Connections])
+}
+
+// reason is Text as a reason for a Move, which need not say that there is no bottleneck.
+func (f *Finding) reason() string {
+	if f.Limit == LimitNone {
+		return f.use().Text
+	}
+	return f.Phrase.Text
+}
+
+func (e *Expansion) ofCore(s *Sample) *phrase.Phrase {
 	switch {
 	case s.Core == CoreStalled:
-		return "the core: it has stopped answering"
+		return phrase.New("limit.core-silent")
 	case s.Core == CoreUnreachable:
-		return "the core: no node can reach it"
+		return phrase.New("limit.core-unreachable")
 	case s.Line == LineForCore:
-		return "the core: customers wait in line for it"
+		return phrase.New("limit.core-line")
 	}
-	return "the core: calls wait for it or are refused"
+	return phrase.New("limit.core")
 }
 
 // ofPart says how busy a part of the front end is, and on how many of the nodes.
-func (e *Expansion) ofPart(s *Sample, f *Finding, part Part) string {
+func (e *Expansion) ofPart(s *Sample, f *Finding, part Part) *phrase.Phrase {
 	short, wait := 0, 0
 	for _, n := range inUse(s.Nodes) {
 		if n.Of(part) >= e.c.Out {
@@ -48,16 +57,15 @@ func (e *Expansion) ofPart(s *Sample, f *Finding, part Part) string {
 		}
 		wait = max(wait, n.WaitMillis)
 	}
-	name := [Parts]string{"sign-in pool", "processors", "connections"}[part]
-	verb := "busy"
-	if part == Connections {
-		verb = "used"
+	switch {
+	case part == Processor:
+		return phrase.New("limit.processors", "percent", f.Busy[part], "n", short, "all", f.Nodes)
+	case part == Connections:
+		return phrase.New("limit.connections", "percent", f.Busy[part], "n", short, "all", f.Nodes)
+	case wait >= 100:
+		return phrase.New("limit.sign-in-wait", "percent", f.Busy[part], "n", short, "all", f.Nodes, "seconds", fmt.Sprintf("%.1f", float64(wait)/1000))
 	}
-	text := fmt.Sprintf("%s: %d %% %s on %d of %d nodes", name, f.Busy[part], verb, short, f.Nodes)
-	if part == SignIn && wait >= 100 {
-		text += fmt.Sprintf(", waiting time up to %.1f s", float64(wait)/1000)
-	}
-	return text
+	return phrase.New("limit.sign-in", "percent", f.Busy[part], "n", short, "all", f.Nodes)
 }
 
 // lasting adds to a text how long the condition has lasted. The result must be valid as a reason in the journal: the

@@ -8,9 +8,11 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
+	"netbank/cluster/phrase"
 	"netbank/cluster/scaling"
 )
 
@@ -47,6 +49,11 @@ var _ scaling.Traffic = (*HAProxy)(nil)
 // ErrHAProxy means that HAProxy did not do what it was told.
 var ErrHAProxy = errors.New("traffic: HAProxy")
 
+// fault returns an ErrHAProxy with a phrase. The phrase names HAProxy, so %.0w wraps the class without printing it.
+func fault(key string, args ...any) error {
+	return fmt.Errorf("traffic: %w%.0w", phrase.Error(key, args...), ErrHAProxy)
+}
+
 // ParseHAProxy parses unix:/run/haproxy/admin.sock or tcp:127.0.0.1:9999. The runtime API has no password, so only unix
 // sockets and loopback addresses are allowed.
 func ParseHAProxy(text string) (*HAProxy, error) {
@@ -71,7 +78,7 @@ func ParseHAProxy(text string) (*HAProxy, error) {
 // Steer implements scaling.Traffic.
 func (h *HAProxy) Steer(ctx context.Context, routes []scaling.Route) error {
 	if len(routes) > RoutesMax {
-		return fmt.Errorf("%w: %d workers; there may be %d", ErrHAProxy, len(routes), RoutesMax)
+		return fault("scaling.haproxy.too-many", "n", len(routes), "max", RoutesMax)
 	}
 	var errs []error
 	for _, listener := range []struct {
@@ -115,7 +122,7 @@ func wantedOf(routes []scaling.Route, addrOf func(*scaling.Route) string) (all [
 			w.check, err = addrPort(r.Operator)
 		}
 		if err != nil {
-			errs = append(errs, fmt.Errorf("%w: node %d: %w", ErrHAProxy, r.Node, err))
+			errs = append(errs, fault("scaling.haproxy.node", "n", r.Node, "error", err))
 			continue
 		}
 		all = append(all, w)
@@ -126,7 +133,7 @@ func wantedOf(routes []scaling.Route, addrOf func(*scaling.Route) string) (all [
 func addrPort(text string) (netip.AddrPort, error) {
 	a, err := netip.ParseAddrPort(text)
 	if err != nil || a.Port() == 0 || a.Addr().IsUnspecified() || a.Addr().Zone() != "" {
-		return netip.AddrPort{}, fmt.Errorf("its listener is at %.100q; a balancer needs an IP address and a port, such as 10.0.0.7:8080", text)
+		return netip.AddrPort{}, phrase.Error("scaling.haproxy.address", "address", fmt.Sprintf("%.100q", text))
 	}
 	return netip.AddrPortFrom(a.Addr().Unmap(), a.Port()), nil
 }
@@ -156,11 +163,12 @@ func (h *HAProxy) steer(ctx context.Context, backend string, want []wanted) erro
 		return err
 	}
 	if left, err := plan(backend, have, want); err != nil || len(left) > 0 {
-		remedy := "Is the socket's level admin?"
+		remedy := phrase.New("scaling.do.check-level")
 		if slices.ContainsFunc(said, func(answer string) bool { return strings.HasPrefix(answer, "invalid addr") }) {
-			remedy = "HAProxy 3.4 can check a worker only at the IP address at which it serves; give its --operator-addr that address"
+			remedy = phrase.New("scaling.do.same-address")
 		}
-		return errors.Join(err, fmt.Errorf("%w at %s has not done what it was told: %d commands for backend %s are left, the first of them %q; it said %.300q. %s", ErrHAProxy, h.Address, len(left), backend, first(left), strings.Join(said, "; "), remedy))
+		return errors.Join(err, fault("scaling.haproxy.not-done", "address", h.Address, "n", len(left), "backend", backend,
+			"first", strconv.Quote(first(left)), "said", fmt.Sprintf("%.300q", strings.Join(said, "; ")), "remedy", remedy))
 	}
 	return nil
 }
@@ -180,7 +188,7 @@ func (h *HAProxy) servers(ctx context.Context, backend string) ([]server, error)
 	}
 	all, err := parseServers(text, backend)
 	if err != nil {
-		return nil, fmt.Errorf("%w at %s, asked for the servers of backend %s: %w", ErrHAProxy, h.Address, backend, err)
+		return nil, fault("scaling.haproxy.servers", "address", h.Address, "backend", backend, "error", err)
 	}
 	return all, nil
 }
@@ -192,20 +200,20 @@ func (h *HAProxy) command(ctx context.Context, line string) (string, error) {
 	var d net.Dialer
 	c, err := d.DialContext(ctx, h.Network, h.Address)
 	if err != nil {
-		return "", fmt.Errorf("%w's runtime API cannot be reached: %w; is it running, has it `stats socket %s level admin`, and may this user write to it?", ErrHAProxy, err, h.Address)
+		return "", fault("scaling.haproxy.unreachable", "address", h.Address, "error", err)
 	}
 	defer c.Close()
 	deadline, _ := ctx.Deadline()
 	_ = c.SetDeadline(deadline)
 	if _, err := io.WriteString(c, line+"\n"); err != nil {
-		return "", fmt.Errorf("%w at %s: %w", ErrHAProxy, h.Address, err)
+		return "", fault("scaling.haproxy.failed", "address", h.Address, "error", err)
 	}
 	text, err := io.ReadAll(io.LimitReader(c, AnswerBytesMax+1))
 	switch {
 	case err != nil:
-		return "", fmt.Errorf("%w at %s: %w", ErrHAProxy, h.Address, err)
+		return "", fault("scaling.haproxy.failed", "address", h.Address, "error", err)
 	case len(text) > AnswerBytesMax:
-		return "", fmt.Errorf("%w at %s answers with more than %d bytes", ErrHAProxy, h.Address, AnswerBytesMax)
+		return "", fault("scaling.haproxy.too-long", "address", h.Address, "max", AnswerBytesMax)
 	}
 	return string(text), nil
 }

@@ -1,11 +1,12 @@
 package traffic
 
 import (
-	"errors"
 	"fmt"
 	"net/netip"
 	"strconv"
 	"strings"
+
+	"netbank/cluster/phrase"
 )
 
 // server is one line of `show servers state`.
@@ -27,14 +28,14 @@ const (
 // columns are the names of the columns that are used.
 var columns = [...]string{"be_name", "srv_name", "srv_addr", "srv_admin_state", "srv_port", "srv_check_port", "srv_check_addr"}
 
-var errServers = errors.New("its answer is no list of servers, as version 1 of the format has it")
+var errServers = phrase.Error("scaling.haproxy.no-list")
 
 // parseServers parses the answer to `show servers state BACKEND`. It finds the columns by their names, and ignores
 // unknown ones.
 func parseServers(text, backend string) ([]server, error) {
 	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
 	if len(lines) < 2 || lines[0] != "1" || !strings.HasPrefix(lines[1], "# ") {
-		return nil, fmt.Errorf("%w: %.100q", errServers, strings.TrimSpace(text))
+		return nil, fmt.Errorf("%w: %w", errServers, fmt.Errorf("%.100q", strings.TrimSpace(text)))
 	}
 	var at [len(columns)]int
 	header := strings.Fields(lines[1])[1:]
@@ -46,7 +47,7 @@ func parseServers(text, backend string) ([]server, error) {
 			}
 		}
 		if at[i] < 0 {
-			return nil, fmt.Errorf("%w: it has no column %s", errServers, name)
+			return nil, fmt.Errorf("%w: %w", errServers, phrase.Error("scaling.haproxy.no-column", "name", name))
 		}
 	}
 	var all []server
@@ -56,7 +57,7 @@ func parseServers(text, backend string) ([]server, error) {
 			continue
 		}
 		if len(fields) < len(header) {
-			return nil, fmt.Errorf("%w: a line has %d fields, of %d", errServers, len(fields), len(header))
+			return nil, fmt.Errorf("%w: %w", errServers, phrase.Error("scaling.haproxy.fields", "n", len(fields), "all", len(header)))
 		}
 		column := func(i int) string { return fields[at[i]] }
 		if column(0) != backend {
@@ -64,7 +65,7 @@ func parseServers(text, backend string) ([]server, error) {
 		}
 		admin, err := strconv.ParseUint(column(3), 10, 32)
 		if err != nil {
-			return nil, fmt.Errorf("%w: srv_admin_state is %.20q", errServers, column(3))
+			return nil, fmt.Errorf("%w: %w", errServers, phrase.Error("scaling.haproxy.state", "value", fmt.Sprintf("%.20q", column(3))))
 		}
 		s := server{name: column(1), addr: joined(column(2), column(4)), check: joined(column(6), column(5)), admin: admin}
 		s.checkApart = s.check.IsValid()
@@ -153,7 +154,7 @@ func plan(backend string, have []server, want []wanted) ([]string, error) {
 	}
 	for i, w := range come {
 		if i == len(free) {
-			return orders, fmt.Errorf("%w: backend %s has %d slots, all of them taken, and %d workers have come for whom there is none; raise the number of its server-template", ErrHAProxy, backend, slots, len(come)-i)
+			return orders, fault("scaling.haproxy.no-slot", "backend", backend, "slots", slots, "n", len(come)-i)
 		}
 		s := free[i]
 		order(s, "addr %s port %d", w.addr.Addr(), w.addr.Port())
