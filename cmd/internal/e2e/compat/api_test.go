@@ -99,8 +99,9 @@ func Read(Level) (s api.Status) { return }
 		return writeModule(t, map[string]string{"ops": aliases, "ops/internal/api": "package api" + api, "user": user})
 	}
 	recorded := func(dir string) goAPI { return loadAPI(t, writeFiles(t, declarationsOf(t, dir))) }
+	unmoved := "package ops" + declared + "func Read(Level) (s Status) { return }"
 	releases := map[string]goAPI{
-		"before the move": recorded(writeModule(t, map[string]string{"ops": "package ops" + declared + "func Read(Level) (s Status) { return }", "user": user})),
+		"before the move": recorded(writeModule(t, map[string]string{"ops": unmoved, "user": user})),
 		"after the move":  recorded(withAliases(moved)),
 	}
 	f := func(from, to string, want ...string) {
