@@ -263,7 +263,7 @@ func (l *Local) start(n int, token string) error {
 	dir := l.slotDir(n)
 	remedy := phrase.New("scaling.do.check-space-and-owner")
 	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o700)); err != nil {
-		return fault(err, phrase.New("scaling.local.directory", "n", n, "error", err), remedy)
+		return fault(err, phrase.New("scaling.local.directory", "n", n, "error", phrase.Quote(err)), remedy)
 	}
 	alive, err := os.OpenFile(filepath.Join(dir, slotLock), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"testing"
 
+	"netbank/cluster/phrase"
 	"netbank/frontend/ops"
 )
 
@@ -28,6 +29,7 @@ var (
 	onItsOwn    = regexp.MustCompile(`(?m)^ *(netbank [a-z].*)$`)
 	inBin       = regexp.MustCompile(`(?m)^ *bin/(netbank [a-z].*)$`)
 	lineGoesOn  = regexp.MustCompile(`\\\n *`)
+	argument    = regexp.MustCompile(`\{\w+\}`)
 	substituted = regexp.MustCompile(`\$\([^)]*\)`)
 )
 
@@ -91,6 +93,10 @@ func advice(t *testing.T) (all []advised) {
 	})
 	if err != nil {
 		t.Fatal(err)
+	}
+	asVerbs := strings.NewReplacer("{n}", "%d", "{now}", "%d", "{max}", "%d", "{number}", "%d")
+	for key, entry := range phrase.Catalog() {
+		collect("the phrase "+key, argument.ReplaceAllString(asVerbs.Replace(entry.English+"\n"+entry.Chinese), "%s"), inBackticks)
 	}
 	return all
 }
@@ -194,7 +200,9 @@ func TestHandbookQuotesWhatProgramsAndPagesSay(t *testing.T) {
 	}
 	var said strings.Builder
 	for _, pattern := range []string{
-		"*.go", "../internal/agent/*.go", "../../frontend/ops/*.go", "../../frontend/ops/console/messages/*.json", "../../cluster/verdict/*.go", "../../frontend/web/locales/en.json", "../../cluster/scaling/expansion/*.go",
+		"*.go", "../internal/agent/*.go", "../../frontend/ops/*.go", "../../frontend/ops/internal/*/*.go",
+		"../../frontend/ops/internal/console/messages/*.json", "../../cluster/phrase/catalog/*.json",
+		"../../cluster/verdict/*.go", "../../frontend/web/locales/en.json", "../../cluster/scaling/expansion/*.go",
 	} {
 		files, err := filepath.Glob(pattern)
 		if err != nil || len(files) == 0 {

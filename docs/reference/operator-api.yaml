@@ -7,7 +7,8 @@ info:
     Every node has an operator port. On loopback it uses plain HTTP, and requests to /api need a token. On any other address it uses TLS 1.3
     and accepts only clients with a certificate. It answers without a leader. Every change is logged with operator, reason and outcome.
     Any node takes every call, and forwards it to the leader with the caller's identity, except status, cluster, series, support, and backup at
-    a coordinator. The header Netbank-Answered-By has the node that answered. If that is not the leader, the header Netbank-Stale says why.
+    a coordinator. The header Netbank-Answered-By has the node that answered. If that is not the leader, the header Netbank-Stale says why,
+    and Netbank-Stale-Phrase has the same as the JSON of a Phrase.
     docs/runbook.md is the guide, and the `netbank` command is the client.
   license:
     name: Apache-2.0
@@ -562,6 +563,7 @@ paths:
                   leading: {type: boolean, description: "The leader has answered. Otherwise the list may be out of date."}
                   approval: {type: boolean, description: "Every decision needs a second operator."}
                   obstacle: {type: string, description: "The core's last answer that left a payment in doubt."}
+                  obstaclePhrase: {$ref: "#/components/schemas/Phrase"}
         '400': {$ref: '#/components/responses/Invalid'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}
@@ -871,6 +873,7 @@ components:
         reference: {type: string}
         code: {type: string, description: "The reason, in one word, as in metrics, logs and pages."}
         meaning: {type: string, description: "What the code means, for the bank's staff. The sentences for the customer are below."}
+        meaningPhrase: {$ref: "#/components/schemas/Phrase"}
         shown: {type: string, format: date-time, description: "When the page or the answer with this reference was last sent. Only the node that sent it knows."}
         told: &words {type: object, description: "By language: the sentences of the page.", additionalProperties: {type: array, items: {type: string}}}
         paymentId: {type: string, format: uuid}
@@ -1009,6 +1012,26 @@ components:
         endToEndIdentification: {type: string}
         rrn: {type: string}
         created: {type: string, format: date-time}
+    Phrase:
+      type: object
+      description: >-
+        The text of the field beside it as a key with arguments. Programs branch on the key, never on the text. A node of version
+        0.2.0 or earlier sends none. The key "warning" marks an effect that an operator must not miss, "time" a moment, whose
+        argument "at" is as in RFC 3339, and "untranslated" what has only a text.
+      additionalProperties: false
+      required: [key, text]
+      properties:
+        key: {type: string}
+        args: {type: object, additionalProperties: {$ref: "#/components/schemas/PhraseArgument"}}
+        parts: {type: array, items: {$ref: "#/components/schemas/PhraseArgument"}, description: "Of a list, whose key names the separator."}
+        text: {type: string, description: "In English."}
+    PhraseArgument:
+      nullable: true
+      oneOf: [{type: string}, {$ref: "#/components/schemas/Phrase"}]
+    Phrases:
+      type: array
+      description: One phrase for each text of the list beside it, in the same order.
+      items: {$ref: "#/components/schemas/Phrase"}
     Problem:
       type: object
       description: RFC 9457, with a remedy.
@@ -1019,6 +1042,8 @@ components:
         code: {type: string, enum: [invalid, unauthorized, forbidden, not-found, unknown-node, not-leader, not-allowed, alone, no-journal, backup-runs, no-room, backup, failed, starting, silent, unavailable, unknown]}
         missing: {$ref: '#/components/schemas/Missing'}
         detail: {type: string, description: "What is wrong."}
+        detailPhrase: {$ref: "#/components/schemas/Phrase"}
+        remedyPhrase: {$ref: "#/components/schemas/Phrase"}
         remedy: {type: string, description: "What to do."}
         leader: {type: integer, description: "The node that can do it."}
         operator: {type: string, description: "URL of that node's operator port."}
@@ -1066,6 +1091,7 @@ components:
         verb: {type: string, enum: [token, remove, promote, drain, undrain, lead, rotate-authority, scale-workers, scale-level, scale-approve, policy, reset-factors, close-disagreement, block, unblock, resolve, resolve-approve, revoke-mandate, retention, plan-put, plan-delete, plan-activate, plan-approve, plan-deactivate, campaign-grant, campaign-cancel, resend-webhook, resume-webhooks]}
         dryRun: {type: boolean}
         effect: {type: array, items: {type: string}, description: "What happens, in sentences."}
+        effectPhrases: {$ref: "#/components/schemas/Phrases"}
         token: {type: string, description: "The join token, a secret; one line."}
         expires: {type: string, format: date-time}
     TargetRequest:
@@ -1229,6 +1255,7 @@ components:
               shipped: {type: boolean, description: "It comes with netbank."}
               after: {$ref: '#/components/schemas/Settings'}
               effect: {type: array, items: {type: string}, description: "What it would change, in sentences."}
+              effectPhrases: {$ref: "#/components/schemas/Phrases"}
         active: {$ref: '#/components/schemas/Activation'}
         scheduled: {type: array, items: {$ref: '#/components/schemas/Activation'}}
         pending: {$ref: '#/components/schemas/Activation', description: "Waits for a second operator."}
@@ -1261,6 +1288,7 @@ components:
         approval: {type: boolean, description: "Every request needs a second operator."}
         provider: {$ref: '#/components/schemas/Provider'}
         balancers: {type: string, description: "Why a balancer does not have the list of workers. Missing: nothing is known to be wrong."}
+        balancersPhrase: {$ref: "#/components/schemas/Phrase"}
         nodes: {type: array, items: {$ref: '#/components/schemas/Node'}, description: "The workers in the cluster."}
         limit: {$ref: '#/components/schemas/Limit'}
         health: {$ref: '#/components/schemas/Health'}
@@ -1274,6 +1302,7 @@ components:
             min: {type: integer, description: "The fewest workers."}
             max: {type: integer, description: "The most workers."}
             doing: {type: string, description: "What it does, or why it does nothing; only if the leader can be asked."}
+            doingPhrase: {$ref: "#/components/schemas/Phrase"}
     Limit:
       type: object
       description: The present bottleneck, and how busy the front end is in percent, as the mean of the nodes that serve customers. Only if the leader can be asked.
@@ -1282,6 +1311,7 @@ components:
       properties:
         what: {type: string, enum: [unknown, none, core, sign-in, processor, connections]}
         text: {type: string, description: "In a few words."}
+        phrase: {$ref: "#/components/schemas/Phrase"}
         workersHelp: {type: boolean, description: "More workers would help; they never help a slow core."}
         nodes: {type: integer, description: "Nodes that serve customers."}
         signIn: {type: integer, minimum: 0, maximum: 100, description: "How busy the pools that check passwords are."}
@@ -1322,6 +1352,9 @@ components:
         running: {type: integer, description: "Workers that run; -1: not known."}
         leaving: {type: integer, description: "Workers that are stopping."}
         condition: {type: string, description: "What the provider says about workers that do not run yet, such as the condition of a Deployment."}
+        conditionPhrase: {$ref: "#/components/schemas/Phrase"}
+        problemPhrase: {$ref: "#/components/schemas/Phrase"}
+        remedyPhrase: {$ref: "#/components/schemas/Phrase"}
         problem: {type: string}
         remedy: {type: string}
         failures: {type: integer, description: "In a row."}
@@ -1760,6 +1793,7 @@ components:
         name: {type: string}
         ok: {type: boolean}
         what: {type: string, description: "What is wrong."}
+        phrase: {$ref: "#/components/schemas/Phrase"}
         remedy: {type: string, description: "What to do."}
     Missing:
       type: array
@@ -1782,6 +1816,7 @@ components:
         leader: {type: integer, description: "0: there is none."}
         well: {type: boolean}
         verdict: {type: string}
+        verdictPhrase: {$ref: "#/components/schemas/Phrase"}
         voters: {type: integer}
         majority: {type: integer}
         votersUp: {type: integer, description: "-1 if the leader cannot be asked."}
@@ -1802,7 +1837,7 @@ components:
             type: object
             additionalProperties: false
             required: [text]
-            properties: {text: {type: string}, command: {type: string}}
+            properties: {text: {type: string}, phrase: {$ref: "#/components/schemas/Phrase"}, command: {type: string}}
         nodes: {type: array, items: {$ref: '#/components/schemas/Node'}}
     Node:
       type: object
@@ -1925,6 +1960,9 @@ components:
       properties:
         ready: {type: boolean}
         verdict: {type: string, description: "Are payments getting through? Or does only this node get no customers? Programs should read health."}
+        verdictLevel: {type: string, enum: [good, degraded, failing, unknown], description: "The level of verdict, which is about this node too."}
+        verdictPhrase: {$ref: "#/components/schemas/Phrase"}
+        advicePhrases: {$ref: "#/components/schemas/Phrases"}
         advice: {type: array, items: {type: string}}
         health: {$ref: '#/components/schemas/Health'}
         checks: {type: array, items: {$ref: '#/components/schemas/Checked'}}
@@ -1971,6 +2009,8 @@ components:
         bottleneck: {$ref: '#/components/schemas/Limit'}
         figuresFrom: {type: integer, description: "The leader, if another node was asked and has got the leader's figures from it."}
         leaderAdvice: {type: array, items: {type: string}, description: "The part of advice that the leader gives for the whole cluster."}
+        leaderAdvicePhrases: {$ref: "#/components/schemas/Phrases"}
+        obstaclePhrase: {$ref: "#/components/schemas/Phrase"}
         cutOff: {type: array, items: {type: integer}, description: "Other nodes that cannot reach the core; only if the leader can be asked."}
         reads:
           type: object

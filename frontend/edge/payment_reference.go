@@ -9,6 +9,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"netbank/cluster/journal"
+	"netbank/cluster/phrase"
 )
 
 // The lengths of references, in characters without hyphens.
@@ -71,10 +72,13 @@ type Quoted struct {
 type MistypedError struct {
 	// Close says that it looks like a reference with a slip in it, and not like something else.
 	Close bool
-	why   string
+	why   *phrase.Phrase
 }
 
-func (e *MistypedError) Error() string { return e.why }
+func (e *MistypedError) Error() string { return e.why.String() }
+
+// Explain implements phrase.Explainer.
+func (e *MistypedError) Explain() *phrase.Phrase { return e.why }
 
 // ParseReference reads a reference of either kind, however it was taken down on the telephone: with or without hyphens and
 // spaces, in small or full-width letters, with O for 0 and I or L for 1, and with the code that pages show after it. The
@@ -94,7 +98,7 @@ func ParseReference(text string) (Quoted, error) {
 		return Quoted{Text: spell(digits)}, nil
 	}
 	if checkDigit(digits[:len(digits)-1]) != digits[len(digits)-1] {
-		return Quoted{}, &MistypedError{true, fmt.Sprintf("the reference %s is mistyped: its last character does not fit the others", spell(digits))}
+		return Quoted{}, &MistypedError{true, phrase.New("error.check-digit", "reference", spell(digits))}
 	}
 	var high, low uint64
 	for _, d := range digits[:len(digits)-1] {
@@ -123,9 +127,9 @@ func digitsOf(words []string) (digits []byte, _ error) {
 	near := n >= paymentReferenceChars-1 && n <= paymentReferenceChars+1
 	switch {
 	case n != requestReferenceChars && n != paymentReferenceChars:
-		return nil, &MistypedError{near, fmt.Sprintf("the reference has %d characters; it must have %d, or %d on a page without a payment", n, paymentReferenceChars, requestReferenceChars)}
+		return nil, &MistypedError{near, phrase.New("error.reference-length", "n", n, "long", paymentReferenceChars, "short", requestReferenceChars)}
 	case slices.Max(digits) >= 32:
-		return nil, &MistypedError{near, fmt.Sprintf("the reference is mistyped: none contains %q", foreign)}
+		return nil, &MistypedError{near, phrase.New("error.reference-character", "value", fmt.Sprintf("%q", foreign))}
 	}
 	return digits, nil
 }

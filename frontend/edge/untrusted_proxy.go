@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"netbank/cluster/phrase"
 	"netbank/cluster/seldom"
 )
 
@@ -75,17 +76,19 @@ func (l *Listener) observePeer(peer netip.Addr, forwarded bool) {
 }
 
 // ProxyAdvice returns what operators must do if all clients seem to come through a proxy that is not trusted, and otherwise "".
-func (l *Listener) ProxyAdvice() string {
+func (l *Listener) ProxyAdvice() string { return l.ProxyPhrase().String() }
+
+// ProxyPhrase is ProxyAdvice for translation, or nil.
+func (l *Listener) ProxyPhrase() *phrase.Phrase {
 	u := &l.untrusted
 	u.lock.Lock()
 	defer u.lock.Unlock()
 	if !u.suspected() {
-		return ""
+		return nil
 	}
-	proxy := "a proxy"
+	proxy := phrase.New("node.proxy")
 	if private(u.from) { // operators must not be advised to trust a stranger
-		proxy += " at " + u.from.String()
+		proxy = phrase.New("node.proxy-at", "address", u.from)
 	}
-	return "All customers seem to come through " + proxy + " that is not in --proxy-from, so they count as one address, and one client's wrong passwords can keep the others out. " +
-		"If it is your balancer, let it send X-Forwarded-For or the PROXY protocol, and add its addresses to --proxy-from."
+	return phrase.New("node.untrusted-proxy", "proxy", proxy)
 }

@@ -9,24 +9,16 @@ import (
 	"time"
 
 	"netbank/cluster/journal"
+	"netbank/cluster/phrase"
+	"netbank/frontend/ops/internal/api"
 )
-
-// Change is the answer of a request that changes the cluster.
-type Change struct {
-	Verb   string   `json:"verb"`
-	DryRun bool     `json:"dryRun"` // nothing was changed
-	Effect []string `json:"effect"` // what it does, in sentences, as foreseen by the node that was asked
-	// Token is the join token: one line, a secret. Expires is when it becomes invalid.
-	Token   string     `json:"token,omitempty"`
-	Expires *time.Time `json:"expires,omitempty"`
-}
 
 // action is a change that an operator asks for. A handler reads its request, describes the change as an action and calls
 // perform. For a change that is one journal command, these fields are enough:
 //
 //	p.perform(w, r, action{
 //		name: "block", reason: in.Reason, attributes: []any{"customer", id},
-//		preview:  says("The customer is signed out at once."),
+//		preview:  says(phrase.New("effect.block", "customer", id)),
 //		command:  &journal.Command{Body: …},
 //		refusals: refusals{journal.NotFound: errNoCustomer},
 //	})
@@ -36,7 +28,7 @@ type action struct {
 	attributes []any // key-value pairs for the audit log; no secrets
 
 	// preview describes the effect, or returns why the action is refused. It changes nothing.
-	preview func(m *Members) ([]string, error)
+	preview func(m *Members) (sentences, error)
 
 	// command is the change. It implies standalone.
 	command  *journal.Command
@@ -56,9 +48,12 @@ type action struct {
 	response func(dry bool) any // the JSON answer after success; nil: a Change
 }
 
+// sentences are the lines of an effect, or of advice.
+type sentences = []*phrase.Phrase
+
 // says returns the preview of an action that is never refused beforehand.
-func says(effect ...string) func(*Members) ([]string, error) {
-	return func(*Members) ([]string, error) { return effect, nil }
+func says(effect ...*phrase.Phrase) func(*Members) (sentences, error) {
+	return func(*Members) (sentences, error) { return effect, nil }
 }
 
 // perform is the one path of operators' actions. It checks the reason, previews the action, carries it out unless ?dryRun
@@ -75,7 +70,8 @@ func (p *port) perform(w http.ResponseWriter, r *http.Request, a action) {
 		err = p.execute(r, &a, done, attributes)
 	}
 	if err != nil {
-		p.audit(r, a.name, problemOf(err).outcome, append(attributes, "error", err)...)
+		_, outcome := problemOf(err)
+		p.audit(r, a.name, outcome, append(attributes, "error", err)...)
 		failWith(w, err)
 		return
 	}
@@ -106,20 +102,20 @@ func (p *port) plan(a *action, dry bool) (*Change, error) {
 		}
 		now, ok := p.membersNow(Readiness{})
 		if !ok {
-			return nil, fmt.Errorf("the node did not answer within %v; nothing was changed", GlanceTimeout)
+			return nil, errSilent
 		}
 		members = &now
 	}
 	effect, err := a.preview(members)
 	// Only the leader can be sure that a change is harmful; the members known to other nodes may be out of date.
-	if err != nil && (dry || a.concurrent || members.leading() || members.Alone) {
+	if err != nil && (dry || a.concurrent || leading(members) || members.Alone) {
 		return nil, err
 	}
-	return &Change{Verb: a.name, DryRun: dry, Effect: append([]string{}, effect...)}, nil
+	return &Change{Verb: a.name, DryRun: dry, Effect: append([]string{}, phrase.Texts(effect)...), EffectPhrases: effect}, nil
 }
 
 // errBusy refuses a change while another one is under way.
-var errBusy = errors.New("ops: another change of the cluster is under way; nothing was changed")
+var errBusy = fmt.Errorf("ops: %w", phrase.Error("error.busy"))
 
 func (p *port) execute(r *http.Request, a *action, done *Change, attributes []any) error {
 	if !a.concurrent {
@@ -133,9 +129,9 @@ func (p *port) execute(r *http.Request, a *action, done *Change, attributes []an
 	p.audit(r, a.name, "begun", attributes...)
 	switch {
 	case a.command != nil:
-		result, err := p.submit(a.command, a.refusals)
-		if err != nil && a.idempotent && a.refusals[result.Verdict] == nil && !errors.Is(err, ErrNotAllowed) {
-			return unavailable(err, remedyRepeat)
+		_, err := p.submit(a.command, a.refusals)
+		if err != nil && a.idempotent && !errors.As(err, new(*problem)) {
+			return unavailable(err, phrase.New("remedy.repeat"))
 		}
 		return err
 	case a.do != nil:
@@ -147,25 +143,25 @@ func (p *port) execute(r *http.Request, a *action, done *Change, attributes []an
 	return nil
 }
 
-const remedyRepeat = "repeat the command; repeating it does no harm"
-
 // submitTimeout bounds the time to commit one command.
 const submitTimeout = 5 * time.Second
 
-// refusals holds the error for each verdict that a command is expected to fail with: a *refusal or a *problem.
+// refusals holds the error for each verdict that a command is expected to fail with: a *problem.
 type refusals map[journal.Verdict]error
 
 // errUpgrade refuses a command of a newer version than some coordinator runs.
-var errUpgrade = &refusal{ErrNotAllowed, "not all coordinators know this command yet; nothing was changed", "upgrade netbank on all coordinators, and remove those that are lost"}
+var errUpgrade = api.Refuse("problem.upgrade")
 
 // errUpgradeAll is errUpgrade for a command that also waits for the workers.
-var errUpgradeAll = &refusal{ErrNotAllowed, "not all nodes know this command yet; nothing was changed", "upgrade netbank on all nodes; `netbank status` names those that are missing"}
+var errUpgradeAll = api.Refuse("problem.upgrade-all")
 
 // unexpectedVerdict is a verdict for which an action has no refusal.
 type unexpectedVerdict journal.Verdict
 
-func (v unexpectedVerdict) Error() string {
-	return "the journal refused the change: " + journal.Verdict(v).String()
+func (v unexpectedVerdict) Error() string { return v.Explain().String() }
+
+func (v unexpectedVerdict) Explain() *phrase.Phrase {
+	return phrase.New("error.verdict", "verdict", journal.Verdict(v))
 }
 
 // submit commits a command, and returns an error unless it has taken effect. Handlers validate their input, so BadCommand

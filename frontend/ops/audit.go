@@ -4,50 +4,35 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"time"
 
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
+	"netbank/frontend/ops/internal/api"
 )
-
-// Act is an audit event.
-type Act struct {
-	Number   uint64     `json:"number"`
-	At       time.Time  `json:"at"`
-	Verb     string     `json:"verb"`
-	Operator string     `json:"operator,omitempty"`
-	Approver string     `json:"approver,omitempty"`
-	Reason   string     `json:"reason,omitempty"`
-	Detail   string     `json:"detail,omitempty"`
-	Node     uint32     `json:"node,omitempty"`
-	From     uint32     `json:"from"`
-	To       uint32     `json:"to"`
-	Until    *time.Time `json:"until,omitempty"`
-}
 
 func (p *port) auditEvents(w http.ResponseWriter, _ *http.Request) {
 	if !p.requireSettings(w) {
 		return
 	}
-	acts, err := p.Levers.Acts(ActsMax)
+	acts, err := p.acts()
 	if err != nil {
 		failWith(w, err)
 		return
 	}
-	out := struct {
-		Acts []Act `json:"acts"`
-	}{make([]Act, 0, len(acts))}
-	for i := range acts {
-		out.Acts = append(out.Acts, actOf(&acts[i]))
-	}
-	answer(w, http.StatusOK, out)
+	answer(w, http.StatusOK, api.Audit{Acts: acts})
 }
 
-func actOf(a *journal.Act) Act {
-	return Act{
-		Number: a.Number, At: timeOf(a.At), Verb: a.Verb, Operator: a.Operator, Approver: a.Approver, Reason: a.Reason, Detail: a.Detail,
-		Node: uint32(a.Node), From: a.From, To: a.To, Until: timeOrNil(a.Until),
+// acts returns the newest audit events in this node's journal.
+func (p *port) acts() ([]Act, error) {
+	stored, err := p.Levers.Acts(ActsMax)
+	all := make([]Act, len(stored))
+	for i, a := range stored {
+		all[i] = Act{
+			Number: a.Number, At: timeOf(a.At), Verb: a.Verb, Operator: a.Operator, Approver: a.Approver, Reason: a.Reason, Detail: a.Detail,
+			Node: uint32(a.Node), From: a.From, To: a.To, Until: timeOrNil(a.Until),
+		}
 	}
+	return all, err
 }
 
 // audit logs the beginning or the end of a command. No attribute may be a secret.

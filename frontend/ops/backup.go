@@ -12,6 +12,8 @@ import (
 	"netbank/cluster"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
+	"netbank/cluster/phrase"
+	"netbank/frontend/ops/internal/api"
 )
 
 // Backup is a backup that is being sent.
@@ -33,7 +35,7 @@ func (p *port) backup(w http.ResponseWriter, r *http.Request) {
 // connection, so that the receiver notices missing bytes.
 func (p *port) sendBackup(w http.ResponseWriter, r *http.Request) bool {
 	if p.Backup == nil {
-		fail(w, p.noJournal("a backup"))
+		fail(w, p.noJournal("subject.backup"))
 		return false
 	}
 	began := time.Now()
@@ -42,7 +44,7 @@ func (p *port) sendBackup(w http.ResponseWriter, r *http.Request) bool {
 	if err != nil {
 		p.audit(r, "backup", "failed", "error", err)
 		if errors.Is(err, cluster.ErrWorker) {
-			fail(w, p.noJournal("a backup"))
+			fail(w, p.noJournal("subject.backup"))
 			return false
 		}
 		fail(w, backupProblem(err))
@@ -74,15 +76,15 @@ func (p *port) noteBackup() {
 }
 
 // backupProblem says why a backup could not begin. Details of the disk error are only in the log.
-func backupProblem(err error) problem {
+func backupProblem(err error) *problem {
 	switch {
 	case errors.Is(err, cluster.ErrBackupRuns):
-		return problem{Status: http.StatusConflict, Code: "backup-runs", Detail: "another backup of this node is already running", Remedy: "wait until it is finished, then try again"}
+		return api.NewProblem(http.StatusConflict, "backup-runs", "problem.backup-runs")
 	case errors.Is(err, cluster.ErrBackupRoom):
-		detail, remedy, _ := strings.Cut(plain(err), "; ")
-		return problem{Status: http.StatusInsufficientStorage, Code: "no-room", Detail: detail, Remedy: remedy}
+		detail, remedy, _ := strings.Cut(explainError(err).Text, "; ")
+		return api.ProblemOf(http.StatusInsufficientStorage, "no-room", phrase.Untranslated(detail), phrase.Untranslated(remedy))
 	case errors.Is(err, cluster.ErrNoJournal):
-		return problem{Status: http.StatusNotFound, Code: "no-journal", Detail: "the journal of this node is empty", Remedy: "there is nothing to back up yet"}
+		return api.NewProblem(http.StatusNotFound, "no-journal", "problem.journal-empty")
 	}
-	return problem{Status: http.StatusInternalServerError, Code: "backup", Detail: "the backup failed", Remedy: "read the node's log, and check its disk for errors and free space"}
+	return api.NewProblem(http.StatusInternalServerError, "backup", "problem.backup-failed")
 }

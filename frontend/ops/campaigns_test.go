@@ -13,6 +13,7 @@ import (
 	"netbank/cluster"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
+	"netbank/cluster/phrase"
 )
 
 const (
@@ -32,7 +33,8 @@ func (j *journalBank) CampaignDecided(id journal.CampaignID, grants []uint32) (j
 }
 
 func (j *journalBank) CampaignRoom(id journal.CampaignID) []uint32 { return j.m.Room(id) }
-func (j *journalBank) CoreCapacity() uint32                        { return j.m.CoreCapacity() }
+
+func (j *journalBank) CoreCapacity() uint32 { return j.m.CoreCapacity() }
 
 // announce gives partner 1's notice of a sale with steps of ten minutes.
 func (j *journalBank) announce(text string, in time.Duration, tps ...uint32) {
@@ -144,10 +146,8 @@ func TestCampaign_TheAdviceIsTranslated(t *testing.T) {
 		j.announce(fmt.Sprint(i)+saleID[1:], time.Hour, 1)
 	}
 	all := (&port{Config: Config{Plans: fakePlanner{bank: j}, Campaigns: j}}).campaignAdvice()
-	for _, advice := range all {
-		if text := (locale{chinese, time.UTC}).sentence(advice); strings.Count(string(text), `lang="en"`) > strings.Count(string(text), "<code>") || strings.HasPrefix(string(text), "<span") || len(all) != campaignsAdvised+2 {
-			t.Errorf("one of %d: %s", len(all), text)
-		}
+	if len(all) != campaignsAdvised+2 || slices.ContainsFunc(all, func(p *phrase.Phrase) bool { return phrase.Catalog()[p.Key].Chinese == "" }) {
+		t.Errorf("%q", all)
 	}
 }
 
@@ -180,21 +180,4 @@ func TestCalendar_DrawsSumsAndOffersActions(t *testing.T) {
 	}
 	a.ann.preview("cancel-campaign?campaign="+otherID).shows(409, "has ended")
 	a.ann.open("/calendar?campaign=7").shows(400, "36 characters")
-}
-
-func TestCalendar_SumsOnlyWhatOverlapsInTime(t *testing.T) {
-	start := time.Date(2026, 11, 11, 0, 0, 0, 0, time.UTC)
-	minute := func(n int) Campaign {
-		from := start.Add(time.Duration(n) * time.Minute)
-		return Campaign{End: from.Add(time.Minute), Steps: []CampaignStep{{From: from, To: from.Add(time.Minute), Granted: 100}}}
-	}
-	month := span{start, start.AddDate(0, 1, 0)}
-	if peaks := month.peaks([]Campaign{minute(0), minute(1), minute(1), minute(2)}, func(s *CampaignStep) uint32 { return s.Granted }); peaks[0] != 200 || slices.Max(peaks[1:]) != 0 {
-		t.Errorf("%v", peaks)
-	}
-	for _, length := range []time.Duration{3 * time.Minute, time.Hour, 26 * time.Hour, 170 * 24 * time.Hour} {
-		if ticks := (span{start, start.Add(length)}).ticks(time.FixedZone("", 8*3600)); len(ticks) < 2 || len(ticks) > calendarTicks {
-			t.Errorf("%v has %v", length, ticks)
-		}
-	}
 }

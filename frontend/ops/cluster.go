@@ -2,11 +2,11 @@ package ops
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
 	"netbank/cluster/journal"
+	"netbank/cluster/phrase"
 )
 
 // Roles of a node.
@@ -23,8 +23,6 @@ const (
 	TokenLifetimeDefault = time.Hour
 	// TokenLifetimeMax is the longest that a join token can be valid.
 	TokenLifetimeMax = 7 * 24 * time.Hour
-	// ReasonRunesMax is the most characters that the reason for a change may have.
-	ReasonRunesMax = 200
 	// ChangeTimeout bounds a change of the cluster. A promotion waits for the node to catch up, which may take longer.
 	// The call then answers that the outcome is unknown, and can be repeated.
 	ChangeTimeout = 30 * time.Second
@@ -100,6 +98,8 @@ type ClusterNode struct {
 	NotReady []string
 	// Serving says that the node has answered a customer's request; false: it has not, or that is not known.
 	Serving bool
+	// These are parallel to NotReady and Warnings; nil: those are shown untranslated.
+	NotReadyPhrases, WarningPhrases []*phrase.Phrase
 }
 
 // Steps of a rotation of the certificate authority, as in ClusterAuthority.Rotation.
@@ -131,15 +131,15 @@ type TokenTerms struct {
 // is reported as a failure of this node.
 var (
 	// ErrUnknownNode means that the cluster has no member with that number. Nothing was changed.
-	ErrUnknownNode = errors.New("ops: the cluster has no such node")
+	ErrUnknownNode = fmt.Errorf("ops: %w", phrase.Error("error.unknown-node"))
 	// ErrNotAllowed means that the change was refused, for example because the majority would be lost. Nothing was
 	// changed.
-	ErrNotAllowed = errors.New("ops: refused; nothing was changed")
+	ErrNotAllowed = fmt.Errorf("ops: %w", phrase.Error("error.not-allowed"))
 	// ErrOutcomeUnknown means that the change may have been made or may still be made. The caller can look, or repeat
 	// it.
-	ErrOutcomeUnknown = errors.New("ops: it is not known yet whether the change was made")
+	ErrOutcomeUnknown = fmt.Errorf("ops: %w", phrase.Error("error.outcome-unknown"))
 	// ErrAlone is the answer of a node that does not belong to a cluster.
-	ErrAlone = errors.New("ops: this node runs alone")
+	ErrAlone = fmt.Errorf("ops: %w", phrase.Error("error.alone"))
 )
 
 // NotLeader is the error of a change that only the leader can make. Nothing was changed.
@@ -148,12 +148,25 @@ type NotLeader struct {
 	Operator string         // the leader's operator's port; empty: not known
 }
 
-func (e *NotLeader) Error() string {
+func (e *NotLeader) Error() string { return "ops: " + e.Explain().String() }
+
+// Explain implements phrase.Explainer.
+func (e *NotLeader) Explain() *phrase.Phrase {
 	switch {
 	case e.Leader == 0:
-		return "ops: only the leader can do this, and there is no leader at the moment; nothing was changed"
+		return phrase.New("error.no-leader-now")
 	case e.Operator == "":
-		return fmt.Sprintf("ops: only the leader can do this: node %d; nothing was changed", e.Leader)
+		return phrase.New("error.not-leader", "node", phrase.New("node", "n", e.Leader))
 	}
-	return fmt.Sprintf("ops: only the leader can do this: node %d at %s; nothing was changed", e.Leader, e.Operator)
+	return phrase.New("error.not-leader", "node", phrase.New("node-at", "n", e.Leader, "address", e.Operator))
+}
+
+func (e *NotLeader) remedy() *phrase.Phrase {
+	switch {
+	case e.Operator != "":
+		return phrase.New("remedy.ask-at", "address", e.Operator)
+	case e.Leader != 0:
+		return phrase.New("remedy.ask-node", "n", e.Leader)
+	}
+	return phrase.New("remedy.leaderless")
 }

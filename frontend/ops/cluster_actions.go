@@ -2,47 +2,36 @@ package ops
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"strconv"
 	"time"
 
 	"netbank/cluster/journal"
+	"netbank/cluster/phrase"
+	"netbank/frontend/ops/internal/api"
 )
 
-// TokenRequest is the body of POST /api/v1/cluster/tokens.
-type TokenRequest struct {
-	Role            string `json:"role"`            // worker or coordinator
-	Uses            int    `json:"uses"`            // missing: 1
-	LifetimeSeconds int64  `json:"lifetimeSeconds"` // missing: an hour
-	Reason          string `json:"reason"`
-}
-
-// NodeRequest is the body of the actions on a node.
-type NodeRequest struct {
-	Force  bool   `json:"force,omitempty"` // of remove and drain: even if payments stop
-	Reason string `json:"reason"`
-}
-
-// LeadRequest is the body of POST /api/v1/cluster/lead.
-type LeadRequest struct {
-	Node   uint32 `json:"node,omitempty"` // 0: the best
-	Reason string `json:"reason"`
-}
-
-// RotateRequest is the body of POST /api/v1/cluster/authority/rotate.
-type RotateRequest struct {
-	Reason string `json:"reason"`
+func (p *port) clusterRoutes() []route {
+	return []route{
+		{pattern: "GET /api/v1/cluster", handle: p.cluster, token: true, local: true},
+		{pattern: "POST /api/v1/cluster/tokens", handle: p.newToken, token: true},
+		{pattern: "POST /api/v1/cluster/nodes/{node}/remove", handle: p.removeNode, token: true},
+		{pattern: "POST /api/v1/cluster/nodes/{node}/promote", handle: p.promoteNode, token: true},
+		{pattern: "POST /api/v1/cluster/nodes/{node}/drain", handle: p.drainNode, token: true},
+		{pattern: "POST /api/v1/cluster/nodes/{node}/undrain", handle: p.undrainNode, token: true},
+		{pattern: "POST /api/v1/cluster/lead", handle: p.lead, token: true},
+		{pattern: "POST /api/v1/cluster/authority/rotate", handle: p.rotateAuthority, token: true},
+	}
 }
 
 func (p *port) cluster(w http.ResponseWriter, r *http.Request) {
 	leader := askLeader[Members](p, r)
 	m, ok := p.membersNow(p.readiness())
 	if !ok {
-		fail(w, unresponsive("ask another node, and check this one's disk and log"))
+		fail(w, unresponsive(phrase.New("remedy.other-node")))
 		return
 	}
-	m.adopt(leader)
+	adoptMembers(&m, leader)
 	answer(w, http.StatusOK, m)
 }
 
@@ -52,14 +41,14 @@ func (p *port) newToken(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	terms := TokenTerms{Role: in.Role, Uses: in.Uses, Reason: in.Reason}
-	if err := in.check(&terms); err != nil {
+	if err := checkTokenRequest(&in, &terms); err != nil {
 		failWith(w, err)
 		return
 	}
 	var end time.Time
 	p.perform(w, r, action{
 		name: "token", reason: in.Reason, attributes: []any{"role", terms.Role, "uses", terms.Uses, "lifetime", terms.Lifetime.String()},
-		preview: func(m *Members) ([]string, error) { return m.previewToken(terms, time.Now()), nil },
+		preview: func(m *Members) (sentences, error) { return previewToken(m, terms, time.Now()), nil },
 		do: func(ctx context.Context, done *Change) (err error) {
 			end = time.Now().Add(terms.Lifetime).UTC().Truncate(time.Second)
 			done.Token, err = p.Cluster.NewToken(ctx, terms)
@@ -69,14 +58,14 @@ func (p *port) newToken(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-func (in *TokenRequest) check(terms *TokenTerms) error {
+func checkTokenRequest(in *TokenRequest, terms *TokenTerms) error {
 	switch {
 	case in.Role != RoleWorker && in.Role != RoleCoordinator:
-		return &invalidRequest{fmt.Sprintf("role is %.40q", in.Role), "choose worker or coordinator"}
+		return api.Invalid("problem.role", "value", api.Quote(in.Role))
 	case in.Uses < 1 || in.Uses > TokenUsesMax:
-		return &invalidRequest{fmt.Sprintf("uses is %d", in.Uses), fmt.Sprintf("choose 1 to %d", TokenUsesMax)}
+		return api.Invalid("problem.uses", "n", in.Uses, "max", TokenUsesMax)
 	case in.LifetimeSeconds < 1 || in.LifetimeSeconds > int64(TokenLifetimeMax/time.Second):
-		return &invalidRequest{fmt.Sprintf("lifetimeSeconds is %d", in.LifetimeSeconds), fmt.Sprintf("choose 1 to %d (a week)", int64(TokenLifetimeMax/time.Second))}
+		return api.Invalid("problem.lifetime", "n", in.LifetimeSeconds, "max", int64(TokenLifetimeMax/time.Second))
 	}
 	terms.Lifetime = time.Duration(in.LifetimeSeconds) * time.Second
 	return nil
@@ -89,7 +78,7 @@ func (p *port) removeNode(w http.ResponseWriter, r *http.Request) {
 	}
 	p.perform(w, r, action{
 		name: "remove", reason: in.Reason, attributes: []any{"node", node, "force", in.Force},
-		preview: func(m *Members) ([]string, error) { return m.previewRemove(node, in.Force) },
+		preview: func(m *Members) (sentences, error) { return previewRemove(m, node, in.Force) },
 		do: func(ctx context.Context, _ *Change) error {
 			return p.Cluster.RemoveNode(ctx, journal.NodeID(node), in.Force, in.Reason)
 		},
@@ -102,23 +91,24 @@ func (p *port) promoteNode(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if in.Force {
-		failWith(w, &invalidRequest{"force is set, but a promotion cannot be forced", "leave force out"})
+		failWith(w, api.Invalid("problem.force-promotion"))
 		return
 	}
 	p.perform(w, r, action{
 		name: "promote", reason: in.Reason, attributes: []any{"node", node},
-		preview: func(m *Members) ([]string, error) { return m.previewPromote(node) },
+		preview: func(m *Members) (sentences, error) { return previewPromote(m, node) },
 		do: func(ctx context.Context, _ *Change) error {
 			return p.Cluster.PromoteNode(ctx, journal.NodeID(node), in.Reason)
 		},
 	})
 }
 
-func (p *port) drainNode(w http.ResponseWriter, r *http.Request)   { p.drain(w, r, true) }
+func (p *port) drainNode(w http.ResponseWriter, r *http.Request) { p.drain(w, r, true) }
+
 func (p *port) undrainNode(w http.ResponseWriter, r *http.Request) { p.drain(w, r, false) }
 
 // errDrainAlone refuses to drain or undrain a node that runs alone.
-var errDrainAlone = &refusal{ErrNotAllowed, "this node runs alone, so its customers cannot be sent to another one", "to take it out of service, just stop it: it first answers the requests that it has"}
+var errDrainAlone = api.Refuse("problem.drain-alone")
 
 func (p *port) drain(w http.ResponseWriter, r *http.Request, on bool) {
 	node, in, ok := nodeRequest(w, r)
@@ -131,14 +121,14 @@ func (p *port) drain(w http.ResponseWriter, r *http.Request, on bool) {
 	}
 	p.perform(w, r, action{
 		name: name, reason: in.Reason, standalone: true, selfAudited: true, attributes: []any{"node", node, "force", in.Force},
-		preview: func(m *Members) ([]string, error) {
+		preview: func(m *Members) (sentences, error) {
 			switch {
 			case m.Alone:
 				return nil, errDrainAlone
 			case on:
-				return m.previewDrain(node, in.Force)
+				return previewDrain(m, node, in.Force)
 			}
-			return m.previewUndrain(node)
+			return previewUndrain(m, node)
 		},
 		do: func(ctx context.Context, _ *Change) error {
 			return p.Cluster.DrainNode(ctx, journal.NodeID(node), on, caller(r), in.Reason)
@@ -157,7 +147,7 @@ func (p *port) lead(w http.ResponseWriter, r *http.Request) {
 	}
 	p.perform(w, r, action{
 		name: "lead", reason: in.Reason, attributes: []any{"node", heir},
-		preview: func(m *Members) ([]string, error) { return m.previewLead(in.Node) },
+		preview: func(m *Members) (sentences, error) { return previewLead(m, in.Node) },
 		do: func(ctx context.Context, _ *Change) error {
 			return p.Cluster.TransferLeadership(ctx, journal.NodeID(in.Node), in.Reason)
 		},
@@ -171,7 +161,7 @@ func (p *port) rotateAuthority(w http.ResponseWriter, r *http.Request) {
 	}
 	p.perform(w, r, action{
 		name: "rotate-authority", reason: in.Reason,
-		preview: func(m *Members) ([]string, error) { return m.previewRotate(), nil },
+		preview: func(m *Members) (sentences, error) { return previewRotate(m), nil },
 		do:      func(ctx context.Context, _ *Change) error { return p.Cluster.RotateAuthority(ctx, in.Reason) },
 	})
 }
@@ -179,7 +169,7 @@ func (p *port) rotateAuthority(w http.ResponseWriter, r *http.Request) {
 func nodeRequest(w http.ResponseWriter, r *http.Request) (node uint32, in NodeRequest, ok bool) {
 	n, err := strconv.ParseUint(r.PathValue("node"), 10, 32)
 	if err != nil || n == 0 {
-		failWith(w, &invalidRequest{fmt.Sprintf("the node number is %.40q", r.PathValue("node")), "choose a number from 1; `netbank cluster status` lists the nodes"})
+		failWith(w, api.Invalid("problem.node-number", "value", api.Quote(r.PathValue("node"))))
 		return 0, in, false
 	}
 	return uint32(n), in, body(w, r, &in)

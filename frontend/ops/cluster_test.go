@@ -466,7 +466,7 @@ func TestARotationOfTheAuthoritySaysHowFarItIs(t *testing.T) {
 	f := func(a ClusterAuthority, words ...string) {
 		t.Helper()
 		m := assess(three().nodes, since)
-		m.addAuthority(a, since)
+		addAuthority(&m, a, since)
 		var said strings.Builder
 		for _, advice := range m.Advice {
 			fmt.Fprintln(&said, advice.Text, advice.Command)
@@ -487,11 +487,12 @@ func TestARotationOfTheAuthoritySaysHowFarItIs(t *testing.T) {
 	f(ClusterAuthority{Fingerprint: "ab", End: end, Rotation: RotationRenew, Known: true}, "step 2 of 2", "all nodes have done so")
 	f(ClusterAuthority{Fingerprint: "ab", End: end, Rotation: RotationRenew}, "Ask the leader")
 	m := assess(three().down(3).nodes, since)
-	if effect := strings.Join(m.previewRotate(), " "); !strings.Contains(effect, "Node 3 does not answer. The rotation waits for it") || !strings.Contains(effect, "customers notice nothing") {
+	if effect := fmt.Sprint(previewRotate(&m)); !strings.Contains(effect, "Node 3 does not answer. The rotation waits for it") ||
+		!strings.Contains(effect, "customers notice nothing") {
 		t.Errorf("%s", effect)
 	}
 	m.Authority = &Authority{Rotation: RotationTrust}
-	if effect := strings.Join(m.previewRotate(), " "); !strings.Contains(effect, "Nothing changes") {
+	if effect := fmt.Sprint(previewRotate(&m)); !strings.Contains(effect, "Nothing changes") {
 		t.Errorf("%s", effect)
 	}
 }
@@ -521,7 +522,7 @@ func TestANodeThatCannotReachTheCoreIsNamed(t *testing.T) {
 	if got := assess(m.nodes, since); len(got.Advice) != 1 || !strings.HasPrefix(got.Advice[0].Text, "No node reaches the core") {
 		t.Errorf("no node reaches the core, and the advice is %+v", got.Advice)
 	}
-	s := Status{Ready: true, CutOff: []uint32{2, 4}, Reads: &ReadsStatus{Since: since}, Core: CoreStatus{Reachable: true}}
+	s := nodeStatus{Status: Status{Ready: true, CutOff: []uint32{2, 4}, Reads: &ReadsStatus{Since: since}, Core: CoreStatus{Reachable: true}}}
 	s.judge()
 	if text := strings.Join(s.Advice, " "); !strings.Contains(text, "cannot reach the core: node 2, node 4") || !strings.Contains(text, "has not reached any coordinator since") {
 		t.Errorf("%s", text)
@@ -530,7 +531,7 @@ func TestANodeThatCannotReachTheCoreIsNamed(t *testing.T) {
 
 // Only the core's operators can end a payment about which the core never gives a useful answer.
 func TestStatusSaysWhyPaymentsRemainInDoubt(t *testing.T) {
-	s := Status{Ready: true, InDoubt: 1, Obstacle: "to a reversal: response code 12"}
+	s := nodeStatus{Status: Status{Ready: true, InDoubt: 1, Obstacle: "to a reversal: response code 12"}}
 	s.judge()
 	if text := strings.Join(s.Advice, " "); !strings.Contains(text, "ask the core's operators") || !strings.Contains(text, "to a reversal: response code 12") {
 		t.Errorf("%s", text)
@@ -562,14 +563,6 @@ func TestPageOfAWorkerShowsNoGateAndNoJournal(t *testing.T) {
 
 // A page shows a command as one, and not between backticks as a terminal does.
 func TestCommandsInSentencesAreMarkedOnPages(t *testing.T) {
-	f := func(text, want string) {
-		t.Helper()
-		if got := string(sentenceHTML(text)); got != want {
-			t.Errorf("%q became %q, want %q", text, got, want)
-		}
-	}
-	f("List them with `netbank disagreements`, now.", "List them with <code>netbank disagreements</code>, now.")
-	f("<b> `<i>", "&lt;b&gt; <code>&lt;i&gt;</code>")
 	b := &fakeBank{}
 	b.status.Counts.Contradictions = 1
 	for _, path := range []string{"/", "/cluster"} {

@@ -88,6 +88,9 @@ func TestActions_EachShowsBeforeAndAfterInBothLanguagesAndItsCommand(t *testing.
 			b.header.Set("Accept-Language", language)
 			form := b.open("/actions/" + action).shows(200).text()
 			b.preview(action).shows(200, map[string]string{"en": english, "zh-CN": chinese}[language])
+			if english := englishOn(b.page); language == "zh-CN" && english != "" {
+				t.Errorf("%s in Chinese shows: %s", action, english)
+			}
 			if found := key.FindString(form + b.text()); found != "" {
 				t.Errorf("%s shows the key of a message: %s", action, found)
 			}
@@ -121,9 +124,20 @@ func TestActions_EachShowsBeforeAndAfterInBothLanguagesAndItsCommand(t *testing.
 	doubt = partner.cancelled.String()
 	f(newTab(t, h, "ann"), "resume-webhooks?partner=1", "repaired", "Webhooks switched off switched on", "已关闭 已开启")
 	f(newTab(t, h, "ann"), "resend-webhook?partner=1&id="+doubt, "lost", "one more, about "+doubt, "增加一条")
-	for _, action := range consoleActions {
-		if !tried[action.name] {
-			t.Errorf("the action %s is not tried here", action.name)
+	customers := newTab(t, changedPort(t, io.Discard, &fakeBank{verdict: journal.Done}, nil, func(*Config) {}), "").signIn(token)
+	if !customers.open("/support").hasLink("/actions/block") || customers.open("/scale").hasLink("/actions/block") {
+		t.Error("the button of a form is not on its page alone")
+	}
+	f(customers, "block?username=wang", "stolen", "Customer 7 is signed out at once", "客户 7 将立即退出登录")
+	f(customers, "unblock?username=wang", "it is over", "Customer 7 is not blocked", "客户 7 未被冻结")
+	table, err := os.ReadFile("internal/console/action_table.go")
+	names := regexp.MustCompile(`\{name: "([\w-]+)", page:`).FindAllStringSubmatch(string(table), -1)
+	if len(names) == 0 {
+		t.Fatalf("no action is found (%v)", err)
+	}
+	for _, name := range names {
+		if !tried[name[1]] {
+			t.Errorf("the action %s is not tried here", name[1])
 		}
 	}
 
@@ -153,6 +167,9 @@ drain 2 false certificate "ann" kernel` {
 	checkCommands(t, strings.Join(commands, "\n")+"\n")
 }
 
+// englishOn returns the first text of a page that could not be translated.
+func englishOn(page string) string { return regexp.MustCompile(`<span lang="en">.*`).FindString(page) }
+
 func checkCommands(t *testing.T, got string) {
 	if *updateCommands {
 		if err := os.WriteFile(commandsFile, []byte(got), 0o644); err != nil {
@@ -172,7 +189,7 @@ func TestActions_DryRunsAreInChineseToo(t *testing.T) {
 		"scale-out?more=1", "scale-in?fewer=1&approval=yes", "level?level=reserve", "close-class?class=confirm", "close-class?class=sign-in", "drain?node=1",
 		"resolve?outcome=paid&approval=yes&payment=" + doubt, "resolve?outcome=paid&payment=" + reversing, "resolve?outcome=not-charged&payment=" + reversing,
 	} {
-		if english := regexp.MustCompile(`<span lang="en">[^<].*`).FindString(a.ann.preview(action).shows(200).page); english != "" {
+		if english := englishOn(a.ann.preview(action).shows(200).page); english != "" {
 			t.Errorf("%s: %s", action, english)
 		}
 	}
@@ -221,20 +238,6 @@ func TestActions_APreviewThatIsSentManyTimesIsDoneOnce(t *testing.T) {
 	a.ann.post(address, fields).shows(409, "something has changed since the preview", "Workers 3 4")
 	if n := len(a.levers.moved); n != 1 {
 		t.Errorf("%d changes", n)
-	}
-}
-
-func TestActions_OnlyTheNewestResultsAreKept(t *testing.T) {
-	var s submissions
-	var ids []string
-	for range ActionResultsMax + 1 {
-		id := rand.Text()
-		s.claim(id)
-		s.finish(id, &actionResult{})
-		ids = append(ids, id)
-	}
-	if s.result(ids[0]) != nil || s.result(ids[1]) == nil || len(s.results) != ActionResultsMax || len(s.running) > 0 {
-		t.Errorf("%d results are kept, and %d claims", len(s.results), len(s.running))
 	}
 }
 
@@ -342,6 +345,7 @@ func TestScalePage_IsGreenOnlyWithoutABottleneckOrAClosedClass(t *testing.T) {
 
 func TestDoubtsPage_ListsDisagreementsByPagesAndSaysWhatItDoesNotKnow(t *testing.T) {
 	a := newActionBank(t)
+	const disagreementsPerPage = 100
 	var strays []Difference
 	for n := range disagreementsPerPage + 1 {
 		strays = append(strays, stray(n))

@@ -69,8 +69,10 @@ func TestNowAnswersWithinASecondWhileTheNodeHangs(t *testing.T) {
 // frozenLeader is the peers of a worker whose leader accepts connections and answers nothing.
 type frozenLeader struct{}
 
-func (frozenLeader) ID() journal.NodeID                            { return 4 }
-func (frozenLeader) Worker() bool                                  { return true }
+func (frozenLeader) ID() journal.NodeID { return 4 }
+
+func (frozenLeader) Worker() bool { return true }
+
 func (frozenLeader) ServeOperators(func(journal.NodeID, net.Conn)) {}
 
 func (frozenLeader) DialOperator(context.Context, journal.NodeID) (net.Conn, error) {
@@ -90,37 +92,6 @@ func TestNowHardlyWaitsForAFrozenLeader(t *testing.T) {
 		}
 		time.Sleep(ForwardedReadTimeout) // until the calls have given up
 	})
-}
-
-func TestSuccessFallsWithRefusalsButNotWithDeclines(t *testing.T) {
-	f := func(flow *verdict.Flow, want string) {
-		t.Helper()
-		if got := (&nowView{Banner: &banner{Figures: flow}}).Figures()[0].Value; got != want {
-			t.Errorf("%+v: %s, want %s", flow, got, want)
-		}
-	}
-	f(nil, noValue)
-	f(&verdict.Flow{Declined: 5}, noValue)
-	f(&verdict.Flow{Settled: 50, Refused: 70, Declined: 5}, "41.6%")
-	f(&verdict.Flow{Settled: 99_999, Failed: 1}, "99.9%")
-}
-
-func TestTablesJoinSamples(t *testing.T) {
-	at := time.Date(2026, 11, 10, 16, 0, 58, 0, time.UTC)
-	views := chartsOf(locale{english, time.FixedZone("", 8*3600)}, periods[0], []verdict.Sample{
-		{At: at, Flow: verdict.Flow{Offered: 1000, Settled: 3, LatencyMillis: 100}, Line: 7},
-		{At: at.Add(time.Second), Flow: verdict.Flow{Offered: 500, Failed: 1, LatencyMillis: 500}, Line: 2},
-		{At: at.Add(2 * time.Second), Flow: verdict.Flow{Refused: 9}},
-	})
-	for i, want := range map[int]string{0: "00:01 0 0 9 0;00:00 1,500 3 0 1;", 1: "00:01 –;00:00 200;", 3: "00:01 0;00:00 7;"} {
-		got := ""
-		for _, row := range views[i].Rows {
-			got += row.From + " " + strings.Join(row.Values, " ") + ";"
-		}
-		if got != want {
-			t.Errorf("%s: %s, want %s", views[i].Name, got, want)
-		}
-	}
 }
 
 // loggedSettings has an audit log.
@@ -146,6 +117,7 @@ func TestNowMarksActionsWithoutWhatOperatorsTyped(t *testing.T) {
 }
 
 func TestEventsAreShownInPages(t *testing.T) {
+	const eventsPerPage = 100
 	log := loggedSettings{Levers: newFakeSettings()}
 	for i := range uint64(eventsPerPage + 1) {
 		log.acts = append(log.acts, journal.Act{Number: i + 1, Verb: "workers" + journal.VerbLapsed, From: 5, To: 2})
@@ -163,6 +135,11 @@ func TestEventsAreShownInPages(t *testing.T) {
 	if page := send(h, "GET", "/events", "", "").Body.String(); strings.Contains(page, "event-") {
 		t.Errorf("without a token:\n%s", page)
 	}
+}
+
+type update struct {
+	Last   bool
+	Charts *struct{ Samples []verdict.Sample }
 }
 
 func updatesIn(t *testing.T, stream string) (all []update) {

@@ -12,7 +12,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 )
 
 // tab is a browser without scripts. It keeps its cookies and follows redirects.
@@ -135,14 +134,6 @@ func TestSignIn_LeadsToThePageThatWasAskedForAndOpensNoCallOfTheAPI(t *testing.T
 	b.post("/api/v1/scale/level", url.Values{}).shows(401)
 }
 
-func TestSignIn_LeadsToNoOtherSite(t *testing.T) {
-	for _, address := range []string{"", "https://other.example/", "//other.example", "///other.example", `/\other.example`, "/%2fother.example", "/\t/other.example", "javascript:x", "/api/v1/backup", "/sign-in"} {
-		if got := localAddress(address); got != "/" {
-			t.Errorf("%q leads to %q", address, got)
-		}
-	}
-}
-
 func TestSession_CountsAtEveryNodeUntilItsTokenIsReplaced(t *testing.T) {
 	tokens := &Tokens{token, supportToken}
 	b := newTab(t, tokenPort(t, io.Discard, tokens), "").signIn(token)
@@ -178,51 +169,6 @@ func TestSignOut_NeedsItsCSRFTokenAndAlsoEndsACopyOfTheCookie(t *testing.T) {
 	}
 	b.cookies[copied.Name] = copied
 	b.open("/events").shows(401)
-}
-
-func TestSession_ExpiresAndStaysEndedWhenItsSignOutIsForgotten(t *testing.T) {
-	now := time.Now()
-	s := newSessions(func() Tokens { return Tokens{token, supportToken} })
-	s.now = func() time.Time { return now }
-	start := func(as permission) *http.Request {
-		now = now.Add(time.Second)
-		w, r := httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil)
-		s.start(w, r, as, s.token(as))
-		r.AddCookie(w.Result().Cookies()[0])
-		return r
-	}
-	valid := func(r *http.Request) bool { _, ok := s.of(r); return ok }
-	operator, expires := start(permissionOperator), now.Add(SessionLifetime)
-	var ended []*http.Request
-	for range SignOutsMax + 2 {
-		r := start(permissionSupport)
-		in, _ := s.of(r)
-		s.end(in)
-		ended = append(ended, r)
-	}
-	if n := len(s.ended[permissionSupport].expiries); n != SignOutsMax || valid(ended[0]) || valid(ended[2]) || !valid(start(permissionSupport)) {
-		t.Errorf("%d sign-outs are kept; the first is valid: %v", n, valid(ended[0]))
-	}
-	if now = expires.Add(-time.Second); !valid(operator) {
-		t.Error("the operator's session has ended early")
-	}
-	if now = expires; valid(operator) {
-		t.Error("the operator's session has not expired")
-	}
-}
-
-func FuzzSessionCookie(f *testing.F) {
-	for _, seed := range []string{"", "...", "operator.99999999999.A.B", "support.-1..", ".1.2.3.4"} {
-		f.Add(seed)
-	}
-	s := newSessions(only(token))
-	f.Fuzz(func(t *testing.T, value string) {
-		r := httptest.NewRequest("GET", "/", nil)
-		r.Header.Set("Cookie", "netbank-console="+value)
-		if _, ok := s.of(r); ok {
-			t.Errorf("%q is a session", value)
-		}
-	})
 }
 
 func TestSupportToken_SeesOnlySupportAndNoButton(t *testing.T) {

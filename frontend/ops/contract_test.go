@@ -38,10 +38,15 @@ func document(t *testing.T) *openapi3.T {
 
 func TestRoutesAreThoseOfTheDocument(t *testing.T) {
 	var served, documented []string
-	for _, r := range (&port{Config: Config{Gatherer: prometheus.NewRegistry()}}).routes() {
-		served = append(served, strings.TrimSuffix(r.pattern, "{$}"))
+	p, spec := &port{Config: Config{Gatherer: prometheus.NewRegistry()}}, document(t)
+	for _, r := range p.routes() {
+		served = append(served, r.pattern)
 	}
-	spec := document(t)
+	for _, r := range p.consoleRoutes(nil) { // only some pages are a contract with programs
+		if call := strings.TrimSuffix(r.pattern, "{$}"); spec.Paths.Value(strings.TrimPrefix(call, "GET ")) != nil {
+			served = append(served, call)
+		}
+	}
 	for path, item := range spec.Paths.Map() {
 		for method, operation := range item.Operations() {
 			call := method + " " + path

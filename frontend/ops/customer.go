@@ -1,55 +1,12 @@
 package ops
 
 import (
-	"fmt"
 	"net/http"
 	"strconv"
-	"time"
 
 	"netbank/cluster/journal"
+	"netbank/frontend/ops/internal/api"
 )
-
-// Blocks is the answer of GET /api/v1/blocks.
-type Blocks struct {
-	All    int     `json:"all"`            // how many customers are blocked
-	Blocks []Block `json:"blocks"`         // in the order of the customers' numbers
-	Next   uint64  `json:"next,omitempty"` // the rest begins after this customer; missing: there is none
-}
-
-// Block says who has blocked a customer's online access, when and why.
-type Block struct {
-	Customer uint64    `json:"customer"`
-	Username string    `json:"username"`
-	Since    time.Time `json:"since"`
-	Operator string    `json:"operator"`
-	Reason   string    `json:"reason"`
-}
-
-// CustomerState is the answer of GET /api/v1/customers/{name}: whether the customer can sign in and confirm payments.
-type CustomerState struct {
-	Customer    uint64       `json:"customer"`
-	Username    string       `json:"username"`
-	Block       *Block       `json:"block,omitempty"`    // missing: not blocked
-	Locks       []Lock       `json:"locks"`              // after wrong attempts
-	SignedIn    time.Time    `json:"signedIn,omitzero"`  // when the newest session began
-	Session     bool         `json:"session,omitempty"`  // it has not been ended
-	Mandates    []Mandate    `json:"mandates,omitempty"` // those in force
-	DailyLimits []DailyLimit `json:"dailyLimits,omitempty"`
-	OldHash     bool         `json:"oldHash,omitempty"` // the password still has the hash of another system
-}
-
-// DailyLimit is a customer's own limit on the payments and debits of one day.
-type DailyLimit struct {
-	Currency  string `json:"currency"`
-	Minor     int64  `json:"minor"`
-	LeftMinor int64  `json:"leftMinor"` // today
-}
-
-// Lock is what is refused for a while after too many wrong attempts.
-type Lock struct {
-	What  string    `json:"what"` // one of Lockable
-	Until time.Time `json:"until"`
-}
 
 // Lockable names what can be locked, by the journal's lanes.
 var Lockable = [...]string{
@@ -57,7 +14,7 @@ var Lockable = [...]string{
 }
 
 func blockOf(id journal.CustomerID, username string, b *journal.Block) Block {
-	return Block{uint64(id), username, timeOf(b.At), b.Operator, b.Reason}
+	return Block{Customer: uint64(id), Username: username, Since: timeOf(b.At), Operator: b.Operator, Reason: b.Reason}
 }
 
 // blocks lists the blocked customers, a page at a time.
@@ -66,13 +23,13 @@ func (p *port) blocks(w http.ResponseWriter, r *http.Request) {
 	if text := r.URL.Query().Get("after"); text != "" {
 		var err error
 		if after, err = strconv.ParseUint(text, 10, 64); err != nil {
-			failWith(w, &invalidRequest{fmt.Sprintf("after is %.40q", text), "give the number of a customer, as `next` of the previous answer does"})
+			failWith(w, api.Invalid("problem.after", "value", api.Quote(text)))
 			return
 		}
 	}
 	page, more, all, err := p.Bank.Blocked(journal.CustomerID(after))
 	if err != nil {
-		fail(w, p.noJournal("the blocked customers"))
+		fail(w, p.noJournal("subject.blocks"))
 		return
 	}
 	out := Blocks{All: all, Blocks: make([]Block, 0, len(page))}
@@ -101,14 +58,14 @@ func (p *port) customer(w http.ResponseWriter, r *http.Request) {
 		mandates, err = p.mandatesOf(customer.ID)
 	}
 	if err != nil {
-		fail(w, *readFailed(err))
+		fail(w, readFailed(err))
 		return
 	}
 	now := p.Bank.Now()
 	out := CustomerState{Customer: uint64(customer.ID), Username: customer.Username, Locks: []Lock{}, Session: access.InForce(access.Epoch, now), Mandates: mandates.Mandates}
 	out.OldHash = customer.OldHash
 	for _, limit := range customer.DailyLimits {
-		out.DailyLimits = append(out.DailyLimits, DailyLimit{limit.Currency, limit.Minor, limit.Left(now)})
+		out.DailyLimits = append(out.DailyLimits, DailyLimit{Currency: limit.Currency, Minor: limit.Minor, LeftMinor: limit.Left(now)})
 	}
 	if block.At != 0 {
 		b := blockOf(customer.ID, customer.Username, &block)
@@ -119,7 +76,7 @@ func (p *port) customer(w http.ResponseWriter, r *http.Request) {
 	}
 	for lane, name := range Lockable {
 		if until := access.Lanes[lane].LockedUntil(now); until != 0 {
-			out.Locks = append(out.Locks, Lock{name, timeOf(until)})
+			out.Locks = append(out.Locks, Lock{What: name, Until: timeOf(until)})
 		}
 	}
 	p.audit(r, "customer", "done", "customer", customer.ID)

@@ -1,31 +1,41 @@
 package ops
 
 import (
-	"fmt"
 	"net/http"
 
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
+	"netbank/cluster/phrase"
+	"netbank/frontend/ops/internal/api"
+	"netbank/frontend/ops/internal/console"
 )
 
-// CustomerRequest is the body of POST /api/v1/customers/{name}/reset-factors, /block and /unblock.
-type CustomerRequest struct {
-	Reason string `json:"reason"`
+func (p *port) customerRoutes() []route {
+	return []route{
+		{pattern: "POST /api/v1/customers", handle: p.importCustomers, token: true, long: true},
+		{pattern: "GET /api/v1/blocks", handle: p.blocks, token: true},
+		{pattern: "GET /api/v1/customers/{name}", handle: p.customer, token: true},
+		{pattern: "GET /api/v1/customers/{name}/mandates", handle: p.customerMandates, token: true},
+		{pattern: "POST /api/v1/customers/{name}/unlock", handle: p.unlock, token: true},
+		{pattern: "POST /api/v1/customers/{name}/reset-factors", handle: p.resetFactors, token: true},
+		{
+			pattern: "POST /api/v1/customers/{name}/block", handle: p.block, token: true,
+			form: &console.Form{Name: "block", Page: "/support", Fields: []string{"username"}, Command: "customers block", Danger: true},
+		},
+		{
+			pattern: "POST /api/v1/customers/{name}/unblock", handle: p.unblock, token: true,
+			form: &console.Form{Name: "unblock", Page: "/support", Fields: []string{"username"}, Command: "customers unblock"},
+		},
+	}
 }
 
-// Unlocked is the answer of POST /api/v1/customers/{name}/unlock.
-type Unlocked struct {
-	Result  string `json:"result"`
-	Blocked bool   `json:"blocked,omitempty"` // operators have blocked the customer, who still cannot sign in
-}
-
-var errNoCustomer = &problem{Status: http.StatusNotFound, Code: "not-found", Detail: "there is no customer with that user name", Remedy: "check the spelling; upper and lower case matter"}
+var errNoCustomer = api.NotFound("problem.no-customer")
 
 // customerRefusals are those of unlock and reset-factors. The API has no 409 for these routes, so a command that
 // coordinators do not know is answered with 503.
 var customerRefusals = refusals{
 	journal.NotFound:   errNoCustomer,
-	journal.BadCommand: unavailable(unexpectedVerdict(journal.BadCommand), remedyRepeat),
+	journal.BadCommand: unavailable(unexpectedVerdict(journal.BadCommand), phrase.New("remedy.repeat")),
 }
 
 // customerOf looks up the customer in the path, or answers that there is none.
@@ -33,10 +43,10 @@ func (p *port) customerOf(w http.ResponseWriter, r *http.Request) (journal.Custo
 	customer, ok, err := p.Bank.Customer(r.PathValue("name"))
 	switch {
 	case err != nil:
-		fail(w, *readFailed(err))
+		fail(w, readFailed(err))
 		return customer, false
 	case !ok:
-		fail(w, *errNoCustomer)
+		fail(w, errNoCustomer)
 	}
 	return customer, ok
 }
@@ -71,8 +81,8 @@ func (p *port) resetFactors(w http.ResponseWriter, r *http.Request) {
 	p.perform(w, r, action{
 		name: journal.VerbReset, reason: reason, attributes: []any{"customer", customer.ID}, selfAudited: true, concurrent: true, idempotent: true,
 		preview: says(
-			fmt.Sprintf("Customer %d has %d passkeys; all are removed. Codes sent by message become invalid, the session ends, and the customer is unlocked.", customer.ID, len(customer.Passkeys)),
-			"The password, authenticator and phone number do not change; import the customer again to change them.",
+			phrase.New("effect.reset-factors", "customer", customer.ID, "n", len(customer.Passkeys)),
+			phrase.New("effect.factors-stay"),
 		),
 		command:  &journal.Command{Body: &command.Command_ResetFactors{ResetFactors: reset}},
 		refusals: customerRefusals,
@@ -99,4 +109,61 @@ func (p *port) unlock(w http.ResponseWriter, r *http.Request) {
 			return Unlocked{Result: "unlocked", Blocked: err == nil && block.At != 0}
 		},
 	})
+}
+
+func (p *port) block(w http.ResponseWriter, r *http.Request) { p.setBlock(w, r, true) }
+
+func (p *port) unblock(w http.ResponseWriter, r *http.Request) { p.setBlock(w, r, false) }
+
+var errUpgradeToBlock = api.Refuse("problem.upgrade-to-block")
+
+// setBlock blocks a customer's online access, or ends the block. Unlike changes of the cluster, it never waits for
+// another one, and any node can be asked: money may be leaving the account.
+func (p *port) setBlock(w http.ResponseWriter, r *http.Request, on bool) {
+	customer, reason, ok := p.customerRequest(w, r)
+	if !ok {
+		return
+	}
+	name, preview := journal.VerbUnblock, previewUnblock
+	if on {
+		name, preview = journal.VerbBlock, previewBlock
+	}
+	block := &command.BlockCustomer{Customer: uint64(customer.ID), On: on, Reason: reason, Operator: caller(r)}
+	p.perform(w, r, action{
+		name: name, reason: reason, attributes: []any{"customer", customer.ID}, selfAudited: true, concurrent: true, idempotent: true,
+		preview: func(*Members) (sentences, error) {
+			before, err := p.Bank.Block(customer.ID)
+			if err != nil {
+				return nil, readFailed(err)
+			}
+			return preview(customer.ID, &before), nil
+		},
+		command:  &journal.Command{Body: &command.Command_BlockCustomer{BlockCustomer: block}},
+		refusals: refusals{journal.NotFound: errNoCustomer, journal.BadCommand: errUpgradeToBlock},
+	})
+}
+
+func previewBlock(id journal.CustomerID, before *journal.Block) sentences {
+	effect := sentences{
+		phrase.New("effect.block", "customer", id),
+		phrase.New("effect.block-debits"),
+	}
+	if before.At != 0 {
+		effect = sentences{blocked(id, before), phrase.New("effect.block-again")}
+	}
+	return effect
+}
+
+func previewUnblock(id journal.CustomerID, before *journal.Block) sentences {
+	if before.At == 0 {
+		return sentences{phrase.New("effect.not-blocked", "customer", id)}
+	}
+	return sentences{
+		blocked(id, before),
+		phrase.New("effect.unblock"),
+	}
+}
+
+func blocked(id journal.CustomerID, b *journal.Block) *phrase.Phrase {
+	return phrase.New("effect.blocked", "customer", id, "time", timeOf(b.At), "operator", b.Operator, "reason", b.Reason)
 }

@@ -2,49 +2,15 @@ package ops
 
 import (
 	"errors"
-	"fmt"
 	"net/http"
 	"strings"
-	"time"
 
 	"netbank/cluster"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
+	"netbank/cluster/phrase"
+	"netbank/frontend/ops/internal/api"
 )
-
-// Disagreements is the answer of GET /api/v1/disagreements.
-type Disagreements struct {
-	Disagreements []Disagreement `json:"disagreements"` // oldest first
-	Unlisted      uint64         `json:"unlisted"`      // further ones, for which the list had no room
-}
-
-// Disagreement is a payment whose final state the core has contradicted. A person must compare it with the core's
-// records.
-type Disagreement struct {
-	Payment      string     `json:"payment"` // its ID; the reference if no payment has it
-	State        string     `json:"state"`   // when the core first said it; none if there is no such payment
-	Said         string     `json:"said"`    // by the core: approved, declined, in-doubt, reversed, other-debit, debited, debited-twice or missing
-	ResponseCode string     `json:"responseCode,omitempty"`
-	First        time.Time  `json:"first"`
-	Last         time.Time  `json:"last"`
-	Times        uint32     `json:"times"`
-	Closed       *time.Time `json:"closed,omitempty"` // missing: it is open
-	Operator     string     `json:"operator,omitempty"`
-	Reason       string     `json:"reason,omitempty"` // why it was closed
-	// FromFile says that `netbank reconcile` found it. Only then are the fields below set.
-	FromFile     bool   `json:"fromFile,omitempty"`
-	Reference    string `json:"reference,omitempty"`
-	DebitedMinor int64  `json:"debitedMinor,omitzero"` // what the core has taken
-	Currency     string `json:"currency,omitempty"`
-}
-
-// CloseRequest is the body of POST /api/v1/disagreements/{payment}/close.
-type CloseRequest struct {
-	Reason string `json:"reason"`
-}
-
-// Unlisted stands in the place of a payment for the disagreements for which the list had no room.
-const Unlisted = "unlisted"
 
 // disagreements lists the open ones, or with ?all also those that were closed.
 func (p *port) disagreements(w http.ResponseWriter, r *http.Request) {
@@ -55,10 +21,10 @@ func (p *port) disagreements(w http.ResponseWriter, r *http.Request) {
 	}
 	all, unlisted, err := p.Bank.Contradictions()
 	if err != nil {
-		fail(w, p.noJournal("the disagreements"))
+		fail(w, p.noJournal("subject.disagreements"))
 		return
 	}
-	out := Disagreements{make([]Disagreement, 0, len(all)), unlisted}
+	out := Disagreements{Disagreements: make([]Disagreement, 0, len(all)), Unlisted: unlisted}
 	for _, c := range all {
 		if c.Closed == 0 || closed {
 			name := c.Payment.String()
@@ -66,8 +32,9 @@ func (p *port) disagreements(w http.ResponseWriter, r *http.Request) {
 				name = c.Reference
 			}
 			out.Disagreements = append(out.Disagreements, Disagreement{
-				name, c.State.String(), c.Said, c.ResponseCode, timeOf(c.First), timeOf(c.Last), c.Times, timeOrNil(c.Closed), c.Operator, c.Reason,
-				c.FromFile, c.Reference, c.Debited.Minor, c.Debited.Currency,
+				Payment: name, State: c.State.String(), Said: c.Said, ResponseCode: c.ResponseCode, First: timeOf(c.First), Last: timeOf(c.Last),
+				Times: c.Times, Closed: timeOrNil(c.Closed), Operator: c.Operator, Reason: c.Reason,
+				FromFile: c.FromFile, Reference: c.Reference, DebitedMinor: c.Debited.Minor, Currency: c.Debited.Currency,
 			})
 		}
 	}
@@ -88,7 +55,7 @@ func (p *port) closeDisagreement(w http.ResponseWriter, r *http.Request) {
 	} else if name != Unlisted {
 		id, err := journal.ParsePaymentID(name)
 		if err != nil {
-			failWith(w, &invalidRequest{fmt.Sprintf("the payment is %.40q", name), "give its number or its reference, as `netbank disagreements` shows it"})
+			failWith(w, api.Invalid("problem.disagreement-id", "value", api.Quote(name)))
 			return
 		}
 		closing.PaymentId, name = id[:], id.String()
@@ -96,16 +63,16 @@ func (p *port) closeDisagreement(w http.ResponseWriter, r *http.Request) {
 	open, effect, err := p.previewClose(closing)
 	switch {
 	case errors.Is(err, cluster.ErrWorker):
-		fail(w, p.noJournal("this"))
+		fail(w, p.noJournal("subject.this"))
 		return
 	case err != nil:
-		fail(w, problem{Status: http.StatusNotFound, Code: "not-found", Detail: err.Error(), Remedy: "`netbank disagreements --all` lists all disagreements"})
+		fail(w, api.NotFound("problem.no-disagreement", "error", err))
 		return
 	}
 	a := action{
 		name: journal.VerbClose, reason: in.Reason, attributes: []any{"payment", name}, standalone: true, selfAudited: true,
 		preview:  says(effect...),
-		refusals: refusals{journal.NotFound: &refusal{ErrNotAllowed, "somebody else has closed it in the meantime", "`netbank disagreements --all` shows who and why"}},
+		refusals: refusals{journal.NotFound: api.Refuse("problem.closed-meanwhile")},
 	}
 	if open {
 		a.command = &journal.Command{Body: &command.Command_CloseContradictions{CloseContradictions: closing}}
@@ -126,7 +93,7 @@ func (p *port) listedAs(reference string) (payment []byte, unknown string) {
 
 // previewClose describes what closing the disagreements about a payment or a reference does, and whether any is open. With
 // neither it is about those for which the list had no room. An error other than ErrWorker means that there are none.
-func (p *port) previewClose(closing *command.CloseContradictions) (open bool, effect []string, err error) {
+func (p *port) previewClose(closing *command.CloseContradictions) (open bool, effect sentences, err error) {
 	var payment journal.PaymentID
 	named := copy(payment[:], closing.PaymentId) > 0 || closing.Reference != ""
 	all, unlisted, err := p.Bank.Contradictions()
@@ -134,32 +101,37 @@ func (p *port) previewClose(closing *command.CloseContradictions) (open bool, ef
 	case err != nil:
 		return false, nil, err
 	case !named && unlisted == 0:
-		return false, nil, errors.New("the list has had room for all disagreements")
+		return false, nil, phrase.Error("error.all-listed")
 	case !named:
-		return true, []string{fmt.Sprintf("%d answers of the core, which are not on the list, no longer count as open. Compare all payments of that time with the core's records before.", unlisted)}, nil
+		return true, sentences{phrase.New("effect.close-unlisted", "n", unlisted)}, nil
 	}
 	for _, c := range all {
 		switch {
 		case !c.About(payment, closing.Reference):
 		case c.Closed != 0:
-			effect = append(effect, fmt.Sprintf("Closed already, at %s by %s: %s", stamp(timeOf(c.Closed)), c.Operator, c.Reason))
+			effect = append(effect, phrase.New("effect.closed-already", "time", timeOf(c.Closed), "operator", c.Operator, "reason", c.Reason))
 		case c.FromFile:
 			open = true
-			state := "The payment was " + c.State.String()
+			state := phrase.New("effect.payment-was", "state", phrase.Word("word.state", c.State.String()))
 			if c.State == journal.StateNone {
-				state = "The journal had no such payment"
+				state = phrase.New("effect.no-such-payment")
 			}
-			effect = append(effect, fmt.Sprintf("%s, and the reconciliation at %s found it %s at the core. This no longer counts as open.", state, stamp(timeOf(c.First)), c.Said))
+			effect = append(effect, phrase.New("effect.reconciled", "state", state, "time", timeOf(c.First), "said", phrase.Word("word.said", c.Said)))
 		default:
 			open = true
-			effect = append(effect, fmt.Sprintf("The payment was %s, and the core said %s, last at %s. This no longer counts as open.", c.State, strings.TrimSpace(c.Said+" "+c.ResponseCode), stamp(timeOf(c.Last))))
+			said := phrase.Word("word.said", c.Said)
+			if c.ResponseCode != "" {
+				said = phrase.New("effect.said-code", "said", said, "code", c.ResponseCode)
+			}
+			effect = append(effect,
+				phrase.New("effect.contradicted", "state", phrase.Word("word.state", c.State.String()), "said", said, "time", timeOf(c.Last)))
 		}
 	}
 	switch {
 	case len(effect) == 0:
-		return false, nil, errors.New("the core has not contradicted this payment, or this was closed so long ago that it has been deleted")
+		return false, nil, phrase.Error("error.not-contradicted")
 	case open:
-		effect = append(effect, "The payment itself does not change, and no money is moved.")
+		effect = append(effect, phrase.New("effect.payment-stays"))
 	}
 	return open, effect, nil
 }

@@ -14,4 +14,7 @@
 // A change is an action, and perform (action.go) carries out all of them; only imports, which are streams with an outcome
 // for each line, have a path of their own. The method routes lists all calls, and
 // docs/reference/operator-api.yaml describes them.
+//
+// The JSON types are in internal/api, the pages in internal/console, and the records of imports in internal/imports. What
+// operators read is made by package phrase, so that the console can translate it.
 package ops

@@ -10,7 +10,7 @@ func TestSupportLearnsWhyTheCoreDeclined(t *testing.T) {
 	f := func(code, response, want string) {
 		t.Helper()
 		e := Explained{Code: code, State: "rejected", ResponseCode: response}
-		if got := e.explanation(&englishGlossary); !strings.Contains(got, want) || !strings.Contains(got, "Nothing was charged.") {
+		if got := meaningOf(&Case{Explained: e}).String(); !strings.Contains(got, want) || !strings.Contains(got, "Nothing was charged.") {
 			t.Errorf("%s with response code %q: %s", code, response, got)
 		}
 	}

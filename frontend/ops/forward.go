@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"netbank/cluster/journal"
+	"netbank/cluster/phrase"
+	"netbank/frontend/ops/internal/api"
 )
 
 // Bounds of forwarding.
@@ -37,8 +39,6 @@ const (
 const (
 	// HeaderAnsweredBy has the number of the node that has answered a call which is meant for the leader.
 	HeaderAnsweredBy = "Netbank-Answered-By"
-	// HeaderStale says in a sentence why that node is not the leader. The answer may then be out of date or incomplete.
-	HeaderStale = "Netbank-Stale"
 	// headerForwarded has a forwardedBy. It counts only on connections from other nodes.
 	headerForwarded = "Netbank-Forwarded"
 )
@@ -57,8 +57,8 @@ type Peers interface {
 
 // forwardedBy is what a node tells the leader about the client of a request.
 type forwardedBy struct {
-	Identity identity `json:"identity"`
-	Addr     string   `json:"addr"`
+	Identity api.Identity `json:"identity"`
+	Addr     string       `json:"addr"`
 }
 
 // Why a request is not forwarded.
@@ -87,7 +87,7 @@ func (p *port) forwarding(asked route, local http.HandlerFunc) http.HandlerFunc 
 			}
 			if !isRead(r) {
 				p.Logger.Warn("ops: the leader has not answered a forwarded change", "call", r.Pattern, "who", caller(r), "leader", leader, "error", err)
-				failWith(w, fmt.Errorf("%w: the leader, node %d, has not answered", ErrOutcomeUnknown, leader))
+				fail(w, api.ProblemOf(http.StatusGatewayTimeout, "unknown", phrase.New("error.leader-silent", "n", leader), phrase.New("remedy.check-audit")))
 				return
 			}
 		}
@@ -173,7 +173,7 @@ func address(out, in *http.Request) {
 	for _, name := range []string{"Authorization", "Cookie", "Expect"} {
 		out.Header.Del(name)
 	}
-	who, _ := identityIn(in.Context())
+	who, _ := api.IdentityIn(in.Context())
 	text, _ := json.Marshal(forwardedBy{who, in.RemoteAddr}) // strings only
 	out.Header.Set(headerForwarded, string(text))
 }
@@ -231,7 +231,7 @@ func (u *untilEOF) Read(b []byte) (int, error) {
 type forwardedKey struct{}
 
 // serveForwarded answers the request that another node sends on conn. That node has authenticated the client.
-func (p *port) serveForwarded(api http.Handler, from journal.NodeID, conn net.Conn) {
+func (p *port) serveForwarded(mux http.Handler, from journal.NodeID, conn net.Conn) {
 	l := &oneConn{conn: conn, addr: conn.LocalAddr(), closed: make(chan struct{})}
 	server := http.Server{
 		MaxHeaderBytes: 2 * HeaderBytesMax, ReadHeaderTimeout: HeaderTimeout, ReadTimeout: ReadTimeout,
@@ -244,12 +244,12 @@ func (p *port) serveForwarded(api http.Handler, from journal.NodeID, conn net.Co
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			var by forwardedBy
 			if err := json.Unmarshal([]byte(r.Header.Get(headerForwarded)), &by); err != nil || !strings.HasPrefix(r.URL.Path, "/api/") {
-				failWith(w, &invalidRequest{"this is not a forwarded call of the operator API", "check that both nodes run versions that may be mixed"})
+				failWith(w, api.Invalid("problem.not-forwarded"))
 				return
 			}
-			r = r.WithContext(context.WithValue(withIdentity(r.Context(), by.Identity), forwardedKey{}, from))
+			r = r.WithContext(context.WithValue(api.WithIdentity(r.Context(), by.Identity), forwardedKey{}, from))
 			r.TLS, r.RemoteAddr = nil, fmt.Sprintf("%s through node %d", by.Addr, from)
-			api.ServeHTTP(w, r)
+			mux.ServeHTTP(w, r)
 		}),
 	}
 	server.SetKeepAlivesEnabled(false)

@@ -7,6 +7,9 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"netbank/cluster/phrase"
+	"netbank/frontend/ops/internal/api"
 )
 
 // Check is one line of /readyz. Ask returns nil, a *Fault, or an error that says what is wrong and what to do. If Ask
@@ -22,36 +25,19 @@ type Fault struct {
 	Remedy string // what the operator can do
 	Here   bool   // only this node is affected, and others serve its customers
 	Serves bool   // the node stays ready: its pages tell customers more than a balancer would
+
+	Phrase *phrase.Phrase // of What and Remedy together; nil: the console shows them untranslated
 }
+
+// NewFault returns a fault that the console can translate.
+func NewFault(what, remedy *phrase.Phrase) *Fault {
+	return &Fault{What: what.String(), Remedy: remedy.String(), Phrase: phrase.Join("join.clauses", what, remedy)}
+}
+
+// Explain implements phrase.Explainer.
+func (f *Fault) Explain() *phrase.Phrase { return f.Phrase }
 
 func (f *Fault) Error() string { return f.What + "; " + f.Remedy }
-
-// Checked is the result of one check.
-type Checked struct {
-	Name   string `json:"name"`
-	OK     bool   `json:"ok"`
-	What   string `json:"what,omitempty"`   // what is wrong
-	Remedy string `json:"remedy,omitempty"` // what to do; empty when What says it
-	here   bool   // Fault.Here
-	serves bool   // Fault.Serves
-}
-
-// Readiness is the answer of /readyz as JSON.
-type Readiness struct {
-	Ready  bool      `json:"ready"`
-	Checks []Checked `json:"checks"`
-}
-
-// Problem returns what is wrong and what to do in one line; empty: nothing is wrong.
-func (c Checked) Problem() string {
-	switch {
-	case c.OK:
-		return ""
-	case c.Remedy == "":
-		return c.What
-	}
-	return c.What + "; " + c.Remedy
-}
 
 // checker runs one check, which may hang.
 type checker struct {
@@ -59,25 +45,23 @@ type checker struct {
 	probe probe[error]
 }
 
-func (c *checker) run() Checked {
+// run returns the fault that the check finds; nil: none.
+func (c *checker) run() *Fault {
 	err, since, ok := c.probe.call(c.Ask)
 	var fault *Fault
 	switch {
 	case !ok:
-		return Checked{
-			Name: c.Name, What: fmt.Sprintf("this check has not answered since %s", since.UTC().Format(time.RFC3339)),
-			Remedy: "check the node's disk and log; a node whose disk hangs stops by itself within 15 s",
-		}
-	case err == nil:
-		return Checked{Name: c.Name, OK: true}
-	case errors.As(err, &fault):
-		return Checked{Name: c.Name, What: fault.What, Remedy: fault.Remedy, here: fault.Here, serves: fault.Serves}
+		return NewFault(phrase.New("error.check-hangs", "time", phrase.Time(since, time.RFC3339)), phrase.New("remedy.disk-hangs"))
+	case err == nil, errors.As(err, &fault):
+		return fault
 	}
-	return Checked{Name: c.Name, What: err.Error()}
+	return &Fault{What: err.Error(), Phrase: phrase.Of(err)}
 }
 
-// readiness runs all checks concurrently.
-func (p *port) readiness() Readiness { return runChecks(p.checkers) }
+func (p *port) readiness() Readiness {
+	now, _ := runChecks(p.checkers)
+	return now
+}
 
 func newCheckers(checks []Check) (all []*checker) {
 	for _, check := range checks {
@@ -86,22 +70,26 @@ func newCheckers(checks []Check) (all []*checker) {
 	return all
 }
 
-func runChecks(checkers []*checker) Readiness {
-	out := Readiness{Ready: true, Checks: make([]Checked, len(checkers))}
-	done := make(chan struct{}, len(checkers))
+// runChecks runs all checks concurrently. onlyHere names those whose Fault is Here.
+func runChecks(checkers []*checker) (out Readiness, onlyHere []string) {
+	faults := make([]*Fault, len(checkers))
+	var running sync.WaitGroup
 	for i, c := range checkers {
-		go func() {
-			out.Checks[i] = c.run()
-			done <- struct{}{}
-		}()
+		running.Go(func() { faults[i] = c.run() })
 	}
-	for range checkers {
-		<-done
+	running.Wait()
+	out = Readiness{Ready: true, Checks: make([]Checked, len(checkers))}
+	for i, fault := range faults {
+		name := checkers[i].Name
+		if out.Checks[i] = (Checked{Name: name, OK: true}); fault == nil {
+			continue
+		}
+		out.Checks[i] = Checked{Name: name, What: fault.What, Remedy: fault.Remedy, Phrase: fault.Phrase}
+		if out.Ready = out.Ready && fault.Serves; fault.Here {
+			onlyHere = append(onlyHere, name)
+		}
 	}
-	for _, c := range out.Checks {
-		out.Ready = out.Ready && (c.OK || c.serves)
-	}
-	return out
+	return out, onlyHere
 }
 
 // readyFresh is how long the result of the checks answers balancers on the public ports.
@@ -120,8 +108,8 @@ func Ready(checks []Check) func() bool {
 		lock.Lock()
 		defer lock.Unlock()
 		if time.Since(at) >= readyFresh {
-			ready = runChecks(checkers).Ready
-			at = time.Now()
+			now, _ := runChecks(checkers)
+			ready, at = now.Ready, time.Now()
 		}
 		return ready
 	}
@@ -173,13 +161,13 @@ func writeReadiness(w http.ResponseWriter, r *http.Request, now Readiness) {
 func Starting() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /livez", live)
-	starting := Fault{What: "the node is starting and reads its journal", Remedy: "wait; send no customers here yet"}
+	what, remedy := phrase.New("error.starting"), phrase.New("remedy.starting")
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
-		writeReadiness(w, r, Readiness{Checks: []Checked{{Name: "started", What: starting.What, Remedy: starting.Remedy}}})
+		writeReadiness(w, r, Readiness{Checks: []Checked{{Name: "started", What: what.Text, Remedy: remedy.Text}}})
 	})
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Retry-After", "1")
-		fail(w, problem{Status: http.StatusServiceUnavailable, Code: "starting", Detail: starting.What, Remedy: starting.Remedy})
+		fail(w, api.ProblemOf(http.StatusServiceUnavailable, "starting", what, remedy))
 	})
 	return harden(mux)
 }

@@ -1,69 +1,97 @@
 package ops
 
 import (
-	"context"
+	"crypto/sha256"
+	"crypto/subtle"
 	"fmt"
 	"net/http"
+	"strings"
+	"time"
+
+	"netbank/frontend/ops/internal/api"
 )
 
-// permission is what an identity may do. The values are sent between nodes.
-type permission string
-
-const (
-	permissionSupport  permission = "support"  // the routes that the support token opens
-	permissionOperator permission = "operator" // all routes
-)
-
-// identity is who makes a request. Handlers know it only from the request's context, which no client can write to.
-type identity struct {
-	Name       string     `json:"name"` // in the audit log; two-person approval compares it
-	Permission permission `json:"permission"`
-}
-
-// opens reports whether the identity may use a route that needs a token.
-func (who identity) opens(asked route) bool {
-	return who.Permission == permissionOperator || asked.support && who.Permission == permissionSupport
-}
-
-type identityKey struct{}
-
-// withIdentity returns a context whose requests are made by who, whatever credentials they carry. It is for calls within
-// the process, and for requests that another node has authenticated.
-func withIdentity(ctx context.Context, who identity) context.Context {
-	return context.WithValue(ctx, identityKey{}, who)
-}
-
-// identityIn returns the identity of an authenticated request.
-func identityIn(ctx context.Context) (who identity, ok bool) {
-	who, ok = ctx.Value(identityKey{}).(identity)
-	return who, ok
-}
-
-// identify derives an identity from a request. Pages also know sessions: see visitor.
-func (p *port) identify(r *http.Request) identity {
-	if who, ok := identityIn(r.Context()); ok {
+// identify derives an identity from a request. Only the console also knows sessions.
+func (p *port) identify(r *http.Request) api.Identity {
+	if who, ok := api.IdentityIn(r.Context()); ok {
 		return who
 	}
 	return p.authenticate(r)
 }
 
 // authenticate checks a request's certificate and bearer token.
-func (p *port) authenticate(r *http.Request) identity {
-	who := identity{Name: "token"}
+func (p *port) authenticate(r *http.Request) api.Identity {
+	who := api.Identity{Name: "token"}
 	if r.TLS != nil && len(r.TLS.PeerCertificates) > 0 {
 		who.Name = fmt.Sprintf("certificate %.64q", r.TLS.PeerCertificates[0].Subject.CommonName)
 	}
 	switch {
 	case p.isOperator(r):
-		who.Permission = permissionOperator
+		who.Permission = api.PermissionOperator
 	case p.isSupport(r):
-		who.Permission = permissionSupport
+		who.Permission = api.PermissionSupport
 	}
 	return who
 }
 
 // caller names the operator of an authenticated request for the audit log: the certificate's common name, or "token".
 func caller(r *http.Request) string {
-	who, _ := identityIn(r.Context())
+	who, _ := api.IdentityIn(r.Context())
 	return who.Name
+}
+
+// authenticated requires the token of a route. If the port has no token, the verified client certificate of the
+// connection is enough.
+func (p *port) authenticated(asked route, next http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		who := p.identify(r)
+		if !who.Opens(asked.support) {
+			p.refused(r)
+			w.Header().Set("WWW-Authenticate", `Bearer realm="netbank operator"`)
+			t := api.NewProblem(http.StatusUnauthorized, "unauthorized", "problem.no-token")
+			if r.Header.Get("Authorization") != "" {
+				t = api.NewProblem(t.Status, t.Code, "problem.wrong-token")
+			}
+			fail(w, t)
+			return
+		}
+		next(w, r.WithContext(api.WithIdentity(r.Context(), who)))
+	}
+}
+
+// refusalLogEvery is the shortest time between two log lines about requests without a valid token.
+const refusalLogEvery = time.Second
+
+// refused counts and logs a request without a valid token.
+func (p *port) refused(r *http.Request) {
+	p.metrics.unauthenticated.Inc()
+	p.refusing.Lock()
+	defer p.refusing.Unlock()
+	p.refusalsUnlogged++
+	if time.Since(p.refusalLogged) < refusalLogEvery {
+		return
+	}
+	p.Logger.Warn("ops: refused, without a valid token", "call", r.Pattern, "from", r.RemoteAddr, "requests", p.refusalsUnlogged)
+	p.refusalLogged, p.refusalsUnlogged = time.Now(), 0
+}
+
+func (p *port) isOperator(r *http.Request) bool {
+	token := p.Tokens().Operator
+	if token == "" {
+		return r.TLS != nil && len(r.TLS.VerifiedChains) > 0
+	}
+	return hasBearer(r, token)
+}
+
+// isSupport tells whether a call has the support token.
+func (p *port) isSupport(r *http.Request) bool {
+	token := p.Tokens().Support
+	return token != "" && hasBearer(r, token)
+}
+
+// hasBearer compares hashes, so that it takes the same time whatever a caller sends.
+func hasBearer(r *http.Request, token string) bool {
+	given, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
+	sum, want := sha256.Sum256([]byte(given)), sha256.Sum256([]byte(token))
+	return subtle.ConstantTimeCompare(sum[:], want[:]) == 1 && ok
 }

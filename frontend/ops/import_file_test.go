@@ -60,8 +60,8 @@ func TestReadImports_FindWhatTheNodeCannotSee(t *testing.T) {
 	f(ReadCustomers, customerLine+"\n"+strings.Replace(customerLine, "王小雨", "李", 1), 0, "line 1: id 7 is also on line 2")
 	f(ReadCustomers, header+"1,a,5,CNY\n1,a,6,RMB\n", 0, "line 3: customer 1: ")
 	f(ReadCustomers, header+"1,a,5,CNY\n,,6,CNY\n", 1, "line 3: id is missing")
-	f(ReadCustomers, header+"1,a,6222000000000010000,CNY\n", 1, allRounded)
-	f(ReadCustomers, header+"1,a,6222000000000010000,CNY\n2,b,6222000000000020000,CNY\n", 0, allRounded)
+	f(ReadCustomers, header+"1,a,6222000000000010000,CNY\n", 1, "only zeros after its 15th digit")
+	f(ReadCustomers, header+"1,a,6222000000000010000,CNY\n2,b,6222000000000020000,CNY\n", 0, "only zeros after its 15th digit")
 	const iban = "id,username,account,currency,iban\n1,a,4,CNY,\n1,a,5,EUR,DE89370400440532013000\n"
 	f(ReadCustomers, iban+"2,b,6,eur,DE89 3704 0044 0532 0130 00\n", 0, "line 2: the IBAN is also on line 4, with another account number")
 	f(ReadCustomers, iban+"2,b,5,EUR,DE89370400440532013000\n3,c,6,USD,DE89370400440532013000\n", 3, "")

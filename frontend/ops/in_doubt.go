@@ -2,27 +2,16 @@ package ops
 
 import (
 	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 
 	"netbank/cluster"
 	"netbank/cluster/journal"
+	"netbank/frontend/ops/internal/api"
 )
 
 // InDoubtListedMax is how many of the oldest payments in doubt are listed.
 const InDoubtListedMax = 200
-
-// InDoubt is the answer of GET /api/v1/in-doubt.
-type InDoubt struct {
-	// Payments are in doubt or being reversed: first those that have a proposal, then the oldest.
-	Payments  []Payment  `json:"payments"`
-	All       uint64     `json:"all"` // including those that are not listed
-	Proposals []Proposal `json:"proposals"`
-	Leading   bool       `json:"leading"`            // false: another node has answered, so this may be out of date
-	Approval  bool       `json:"approval"`           // every decision needs a second operator
-	Obstacle  string     `json:"obstacle,omitempty"` // the core's last answer that left a payment in doubt
-}
 
 // inDoubt does not wait for a leader: the list matters most when something has failed.
 func (p *port) inDoubt(w http.ResponseWriter, r *http.Request) {
@@ -32,13 +21,13 @@ func (p *port) inDoubt(w http.ResponseWriter, r *http.Request) {
 		oldest, err = p.InDoubt(InDoubtListedMax)
 	}
 	if err != nil {
-		fail(w, p.noJournal("the payments"))
+		fail(w, p.noJournal("subject.payments"))
 		return
 	}
 	status, proposals := p.Bank.Status(), p.Records.Proposals()
 	out := InDoubt{
 		Payments: []Payment{}, Proposals: []Proposal{}, Approval: p.Levers != nil && p.Levers.Approval(), Obstacle: status.Obstacle, Leading: status.Role == "leader",
-		All: status.Counts.ByState[journal.StateInDoubt] + status.Counts.ByState[journal.StateReversing],
+		ObstaclePhrase: status.ObstaclePhrase, All: status.Counts.ByState[journal.StateInDoubt] + status.Counts.ByState[journal.StateReversing],
 	}
 	listed, err := p.listInDoubt(r.URL.Query().Get("payment"), proposals, oldest)
 	if err != nil {
@@ -60,7 +49,7 @@ func (p *port) listInDoubt(asked string, proposals []journal.Proposal, oldest []
 	if asked != "" {
 		id, err := journal.ParsePaymentID(asked)
 		if err != nil {
-			return nil, &invalidRequest{fmt.Sprintf("the payment is %.40q", asked), "give its ID of 36 characters, as `netbank payments` shows it"}
+			return nil, api.Invalid("problem.payment-id", "value", api.Quote(asked))
 		}
 		named, oldest = append(named, id), nil
 	} else {

@@ -92,7 +92,7 @@ func TestSupport_TellsKindsApart(t *testing.T) {
 
 func TestSupport_ExplainsEveryReason(t *testing.T) {
 	for reason := journal.ReasonDeclined; !strings.HasPrefix(reason.String(), "reason("); reason++ {
-		if explanations[reason.String()] == "" {
+		if explain("meaning", reason.String()) == nil {
 			t.Errorf("%v has no explanation", reason)
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"slices"
-	"strings"
 )
 
 // leaderViewBytesMax bounds the leader's status or list of members, which has up to about a thousand nodes.
@@ -42,9 +41,9 @@ func askLeader[T Status | Members](p *port, r *http.Request) *T {
 	return view
 }
 
-// adopt replaces what this node knows of the members with what the leader knows. Self stays the node that was asked.
-func (m *Members) adopt(theirs *Members) {
-	if theirs == nil || !theirs.leading() || !m.Well { // trouble that only this node knows of must not be hidden
+// adoptMembers replaces what this node knows of the members with what the leader knows. Self stays the node that was asked.
+func adoptMembers(m, theirs *Members) {
+	if theirs == nil || !leading(theirs) || !m.Well { // trouble that only this node knows of must not be hidden
 		return
 	}
 	own := *m
@@ -55,20 +54,21 @@ func (m *Members) adopt(theirs *Members) {
 	}
 	// The leader leaves its own warnings out of the list.
 	for _, a := range own.Advice {
-		about := fmt.Sprintf("Node %d", m.Leader)
-		if (strings.HasPrefix(a.Text, about+":") || strings.HasPrefix(a.Text, about+" gets")) && !slices.Contains(m.Advice, a) {
+		warns := a.Phrase.Is("advice.node-warns") || a.Phrase.Is("advice.node-not-ready")
+		if warns && a.Phrase.Args["n"].Text == fmt.Sprint(m.Leader) && !slices.ContainsFunc(m.Advice, func(b Advice) bool { return b.Text == a.Text }) {
 			m.Advice = append(m.Advice, a)
 		}
 	}
 }
 
 // adopt adds the figures that only the leader has.
-func (s *Status) adopt(theirs *Status) {
+func (s *nodeStatus) adopt(theirs *Status) {
 	if theirs == nil || theirs.Role != "leader" {
 		return
 	}
 	s.FiguresFrom, s.LeaderAdvice = theirs.Node, theirs.LeaderAdvice
 	s.Seats, s.Limit, s.Stalled, s.Obstacle, s.Bottleneck = theirs.Seats, theirs.Limit, theirs.Stalled, theirs.Obstacle, theirs.Bottleneck
+	s.LeaderAdvicePhrases, s.ObstaclePhrase = theirs.LeaderAdvicePhrases, theirs.ObstaclePhrase
 	s.CutOff = slices.DeleteFunc(theirs.CutOff, func(node uint32) bool { return node == s.Node })
 	if theirs.Upgrade != nil {
 		s.Upgrade = theirs.Upgrade
@@ -82,6 +82,6 @@ func (s *Status) adopt(theirs *Status) {
 		s.Line.There, s.Line.Carried, s.Line.NoShows = theirs.Line.There, theirs.Line.Carried, theirs.Line.NoShows
 	}
 	if s.Cluster != nil {
-		s.Cluster.adopt(theirs.Cluster)
+		adoptMembers(s.Cluster, theirs.Cluster)
 	}
 }

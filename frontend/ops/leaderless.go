@@ -4,14 +4,14 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"netbank/cluster/journal"
+	"netbank/cluster/phrase"
+	"netbank/frontend/ops/internal/api"
 )
 
 // Bounds of the search for missing coordinators, which a node makes while it knows no leader.
@@ -26,25 +26,19 @@ const (
 // the next leader.
 const LeaderlessReadTimeout = 950 * time.Millisecond
 
-// Missing is a coordinator with a vote that does not answer while there is no leader.
-type Missing struct {
-	Node    uint32 `json:"node"`
-	Address string `json:"address"` // of its port for other nodes
-}
-
-// rollCall is the result of a search for missing coordinators.
-type rollCall struct {
+// quorumCheck is the result of a search for missing coordinators.
+type quorumCheck struct {
 	voters  int
 	missing []Missing
 	at      time.Time
 }
 
-// callRoll connects to all other voters, because without a leader no node knows which of them run.
-func (p *port) callRoll() rollCall {
-	if last := p.lastRoll.Load(); last != nil && time.Since(last.at) < missingKeptFor {
+// checkQuorum connects to all other voters, because without a leader no node knows which of them run.
+func (p *port) checkQuorum() quorumCheck {
+	if last := p.lastQuorum.Load(); last != nil && time.Since(last.at) < missingKeptFor {
 		return *last
 	}
-	roll, _, _ := p.rollCalls.call(func() (roll rollCall) {
+	quorum, _, _ := p.quorumProbe.call(func() (quorum quorumCheck) {
 		nodes, _ := p.Cluster.Nodes() // the list is valid with an error too
 		ctx, cancel := context.WithTimeout(context.Background(), MissingAfter)
 		defer cancel()
@@ -54,7 +48,7 @@ func (p *port) callRoll() rollCall {
 			if !nodes[i].Voter {
 				continue
 			}
-			if roll.voters++; nodes[i].Self {
+			if quorum.voters++; nodes[i].Self {
 				continue
 			}
 			dials.Go(func() {
@@ -68,43 +62,42 @@ func (p *port) callRoll() rollCall {
 		dials.Wait()
 		for i := range nodes {
 			if silent[i] {
-				roll.missing = append(roll.missing, Missing{uint32(nodes[i].Node), nodes[i].Address})
+				quorum.missing = append(quorum.missing, Missing{Node: uint32(nodes[i].Node), Address: nodes[i].Address})
 			}
 		}
-		slices.SortFunc(roll.missing, func(a, b Missing) int { return int(a.Node) - int(b.Node) })
-		roll.at = time.Now()
-		p.lastRoll.Store(&roll)
-		return roll
+		slices.SortFunc(quorum.missing, func(a, b Missing) int { return int(a.Node) - int(b.Node) })
+		quorum.at = time.Now()
+		p.lastQuorum.Store(&quorum)
+		return quorum
 	})
-	return roll
+	return quorum
 }
 
 // needed returns how many of the missing coordinators must come back for a quorum.
-func (c rollCall) needed() int { return c.voters/2 + 1 - (c.voters - len(c.missing)) }
+func (c quorumCheck) needed() int { return c.voters/2 + 1 - (c.voters - len(c.missing)) }
 
 // finding says why there is no leader.
-func (c rollCall) finding() string {
-	names := make([]string, len(c.missing))
-	for i, m := range c.missing {
-		names[i] = fmt.Sprintf("node %d at %s", m.Node, m.Address)
+func (c quorumCheck) finding() *phrase.Phrase {
+	text := phrase.New("quorum.reached", "up", c.voters-len(c.missing), "voters", c.voters, "majority", c.voters/2+1)
+	var names []*phrase.Phrase
+	for _, m := range c.missing {
+		names = append(names, phrase.New("node-at", "n", m.Node, "address", m.Address))
 	}
-	text := fmt.Sprintf("this node reaches %d of %d coordinators, and %d are needed", c.voters-len(c.missing), c.voters, c.voters/2+1)
-	if len(names) > 0 {
-		text += "; missing: " + strings.Join(names, ", ")
+	if names != nil {
+		text = phrase.New("quorum.missing", "reached", text, "nodes", phrase.Join("join.items", names...))
 	}
 	if c.needed() > 0 {
-		return "there is no quorum: " + text
+		return phrase.New("quorum.lost", "text", text)
 	}
-	return "there is no leader yet: " + text
+	return phrase.New("quorum.electing", "text", text)
 }
 
 // remedy says what to do first.
-func (c rollCall) remedy() string {
+func (c quorumCheck) remedy() *phrase.Phrase {
 	if c.needed() <= 0 {
-		return "try again in a few seconds, when a leader has been elected; if none is, check the disk, clock and log of each coordinator, and the network between them"
+		return phrase.New("remedy.election")
 	}
-	return fmt.Sprintf("first start %d of the missing coordinators with their data directories, or repair the network to them; "+
-		"do not remove nodes or empty a data directory; if their disks are lost for good, follow docs/backup.md", c.needed())
+	return phrase.New("remedy.start-missing", "n", c.needed())
 }
 
 // addMissing tells which coordinators are missing, if there is no leader.
@@ -112,25 +105,24 @@ func (p *port) addMissing(m *Members) {
 	if p.Peers == nil || m.Leader != 0 || m.Voters == 0 {
 		return
 	}
-	roll := p.callRoll()
-	if roll.voters == 0 {
+	quorum := p.checkQuorum()
+	if quorum.voters == 0 {
 		return
 	}
-	m.Missing = roll.missing
+	m.Missing = quorum.missing
 	for i := range m.Nodes {
 		switch n := &m.Nodes[i]; {
-		case slices.ContainsFunc(roll.missing, func(gone Missing) bool { return gone.Node == n.Node }):
+		case slices.ContainsFunc(quorum.missing, func(gone Missing) bool { return gone.Node == n.Node }):
 			n.State, n.Ready = NodeDown, false
 		case n.Voter:
 			n.State = NodeUp
 		}
 	}
-	if len(m.Advice) > 0 { // the first is that of judge
-		m.Advice[0].Text = sentence(roll.finding()) + " " + sentence(roll.remedy())
+	if len(m.Advice) > 0 { // the first is that of judgeQuorum
+		advice := phrase.Join("join.sentences", phrase.Sentence(quorum.finding()), phrase.Sentence(quorum.remedy()))
+		m.Advice[0].Text, m.Advice[0].Phrase = advice.Text, advice
 	}
 }
-
-func sentence(text string) string { return strings.ToUpper(text[:1]) + text[1:] + "." }
 
 // explainingNoLeader is for a route that this node always answers itself, but that may need the leader to do so.
 func (p *port) explainingNoLeader(asked route, local http.HandlerFunc) http.HandlerFunc {
@@ -156,26 +148,26 @@ func (p *port) answerWithoutLeader(w http.ResponseWriter, r *http.Request, asked
 	out := &leaderlessWriter{ResponseWriter: w}
 	switch {
 	case errors.Is(err, errors.ErrUnsupported):
-		w.Header().Set(HeaderStale, fmt.Sprintf("the leader, node %d, runs an older version, which takes no forwarded requests", leader))
+		api.MarkStale(w.Header(), phrase.New("quorum.leader-old", "n", leader))
 		local(w, r)
 		return
 	case errors.Is(err, errSecondHop):
-		w.Header().Set(HeaderStale, fmt.Sprintf("node %d has just become the leader", leader))
+		api.MarkStale(w.Header(), phrase.New("quorum.leader-new", "n", leader))
 		local(w, r)
 		return
 	case leader != 0:
-		out.finding = fmt.Sprintf("the leader, node %d, does not answer this node", leader)
-		out.remedy = "try again in a few seconds; if that does not help, check the network between the two nodes, or ask another node"
+		out.finding = phrase.New("quorum.leader-silent", "n", leader)
+		out.remedy = phrase.New("remedy.leader-silent")
 	default:
-		roll := p.callRoll()
-		out.finding, out.remedy, out.missing = roll.finding(), roll.remedy(), roll.missing
+		quorum := p.checkQuorum()
+		out.finding, out.remedy, out.missing = quorum.finding(), quorum.remedy(), quorum.missing
 	}
-	w.Header().Set(HeaderStale, out.finding)
+	api.MarkStale(w.Header(), out.finding)
 	switch dry, _ := dryRun(r); {
 	case !asked.long && isRead(r):
 		out.serveWithin(max(LeaderlessReadTimeout-time.Since(tried.began), LeaderlessReadTimeout-ReadDialTimeout), local, r)
 	case asked.long && !isRead(r) && !dry && leader == 0: // each line of an import would fail by itself
-		failWith(out, unavailable(errors.New("nothing was imported"), ""))
+		failWith(out, unavailable(phrase.Error("error.not-imported"), nil))
 	default:
 		local(out, r)
 	}
@@ -184,7 +176,7 @@ func (p *port) answerWithoutLeader(w http.ResponseWriter, r *http.Request, asked
 // leaderlessWriter is the ResponseWriter of a call that could not reach the leader. fail lets it explain that.
 type leaderlessWriter struct {
 	http.ResponseWriter
-	finding, remedy string
+	finding, remedy *phrase.Phrase
 	missing         []Missing
 }
 
@@ -193,9 +185,7 @@ func (w *leaderlessWriter) Unwrap() http.ResponseWriter { return w.ResponseWrite
 
 // serveWithin answers with a problem if local takes too long.
 func (w *leaderlessWriter) serveWithin(limit time.Duration, local http.HandlerFunc, r *http.Request) {
-	late := unavailable(errors.New("this node cannot answer by itself"), "")
-	w.explain(late)
-	text, _ := json.Marshal(late)
+	text, _ := json.Marshal(w.explain(unavailable(phrase.Error("error.needs-leader"), nil)))
 	w.Header().Set("Content-Type", "application/problem+json") // an answer in time replaces it
 	http.TimeoutHandler(http.HandlerFunc(func(buffer http.ResponseWriter, r *http.Request) {
 		buffered := *w
@@ -205,16 +195,18 @@ func (w *leaderlessWriter) serveWithin(limit time.Duration, local http.HandlerFu
 }
 
 // explain adds the cause and the first remedy to the problems that the lack of a leader causes.
-func (w *leaderlessWriter) explain(p *problem) {
+func (w *leaderlessWriter) explain(p *problem) *problem {
+	remedy := w.remedy
 	switch p.Code {
 	case "no-journal":
-		*p = problem{Status: http.StatusServiceUnavailable, Code: "unavailable", Detail: p.Detail, Remedy: w.remedy}
+		p = &problem{Status: http.StatusServiceUnavailable, Code: "unavailable", DetailPhrase: p.DetailPhrase}
 	case "unknown":
-		p.Remedy = w.remedy + "; then " + p.Remedy
+		remedy = phrase.New("remedy.then", "first", remedy, "second", p.RemedyPhrase)
 	case "unavailable", "not-leader":
-		p.Remedy = w.remedy
 	default:
-		return
+		return p
 	}
-	p.Detail, p.Missing = p.Detail+"; "+w.finding, w.missing
+	out := api.ProblemOf(p.Status, p.Code, phrase.Join("join.clauses", p.DetailPhrase, w.finding), remedy)
+	out.Leader, out.Operator, out.Missing = p.Leader, p.Operator, w.missing
+	return out
 }

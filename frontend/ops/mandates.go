@@ -2,14 +2,14 @@ package ops
 
 import (
 	"errors"
-	"fmt"
 	"net/http"
 	"time"
 
 	"netbank/cluster"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
-	"netbank/frontend/money"
+	"netbank/cluster/phrase"
+	"netbank/frontend/ops/internal/api"
 )
 
 // MandateReader is what the routes for mandates need of a node. Both methods may return what the node saw last, with
@@ -17,64 +17,6 @@ import (
 type MandateReader interface {
 	CurrentMandate(id journal.MandateID) (journal.Mandate, bool, error)
 	MandatesOf(customer journal.CustomerID) ([]journal.Mandate, error)
-}
-
-// Mandate is the answer of GET /api/v1/mandates/{mandate}. It contains no account number.
-type Mandate struct {
-	ID       string `json:"mandateId"`
-	Partner  uint32 `json:"partner"`
-	Customer uint64 `json:"customer,omitempty"` // missing: nobody has consented
-	State    string `json:"state"`
-	Status   string `json:"status"` // as partners see it
-	Version  uint32 `json:"version"`
-	EndedBy  string `json:"endedBy,omitempty"` // customer, partner or bank
-	Payee    string `json:"payee"`
-
-	Currency      string          `json:"currency"`
-	DebitMaxMinor int64           `json:"debitMaxMinor"`
-	Limits        []PeriodicLimit `json:"limits"`
-	// Dates are written as YYYY-MM-DD, at the UTC offset.
-	ValidFrom        string `json:"validFrom,omitempty"`
-	FirstDay         string `json:"firstDay,omitempty"` // missing: nobody has consented
-	ValidTo          string `json:"validTo"`
-	UTCOffsetSeconds int32  `json:"utcOffsetSeconds"`
-
-	// Times are the journal's, in milliseconds since 1970, like those of a Payment.
-	Created   int64 `json:"createdMs"`
-	Consented int64 `json:"consentedMs,omitempty"`
-	LastUsed  int64 `json:"lastUsedMs,omitempty"`
-	Ended     int64 `json:"endedMs,omitempty"`
-
-	AccountRemoved bool `json:"accountRemoved,omitempty"` // the customer does not have the account at present
-	Stale          bool `json:"stale,omitempty"`          // as last seen: no leader confirms it
-}
-
-// PeriodicLimit is a mandate's limit for a day, a week or a month.
-type PeriodicLimit struct {
-	Period    string `json:"period"`
-	Alignment string `json:"alignment"` // calendar or consent
-	Minor     int64  `json:"minor"`
-	// Of the present period; only while the mandate is in force.
-	LeftMinor *int64 `json:"leftMinor,omitempty"`
-	LastDay   string `json:"lastDay,omitempty"`
-}
-
-// Mandates is the answer of GET /api/v1/customers/{name}/mandates.
-type Mandates struct {
-	Mandates []Mandate `json:"mandates"` // those in force, oldest first
-	Stale    bool      `json:"stale,omitempty"`
-}
-
-// RevokeRequest is the body of POST /api/v1/mandates/{mandate}/revoke.
-type RevokeRequest struct {
-	Reason string `json:"reason"`
-}
-
-// Amount formats an amount in the mandate's currency.
-func (m *Mandate) Amount(minor int64) string { return amountText(minor, m.Currency) }
-
-func amountText(minor int64, currency string) string {
-	return currency + " " + money.Format(minor, currency)
 }
 
 func mandateOf(m *journal.Mandate, now journal.Millis) Mandate {
@@ -115,16 +57,13 @@ func dayText(d journal.Day) string {
 	return d.String()
 }
 
-var errNoMandate = &problem{
-	Status: http.StatusNotFound, Code: "not-found", Detail: "there is no mandate with that ID",
-	Remedy: "check the ID; `netbank mandates list USER` lists a customer's mandates, and `netbank retention show` says how long ended ones are kept",
-}
+var errNoMandate = api.NotFound("problem.no-mandate")
 
 // lookUpMandate returns the mandate in the path.
 func (p *port) lookUpMandate(r *http.Request) (Mandate, error) {
 	id, err := journal.ParsePaymentID(r.PathValue("mandate"))
 	if err != nil {
-		return Mandate{}, &invalidRequest{fmt.Sprintf("the mandate is %.40q", r.PathValue("mandate")), "give its ID of 36 characters, as `netbank mandates list USER` shows it"}
+		return Mandate{}, api.Invalid("problem.mandate-id", "value", api.Quote(r.PathValue("mandate")))
 	}
 	switch m, err := p.findMandate(id); {
 	case err != nil:
@@ -188,14 +127,14 @@ func (p *port) customerMandates(w http.ResponseWriter, r *http.Request) {
 	}
 	out, err := p.mandatesOf(customer.ID)
 	if err != nil {
-		fail(w, *readFailed(err))
+		fail(w, readFailed(err))
 		return
 	}
 	p.audit(r, "mandates", "done", "customer", customer.ID)
 	answer(w, http.StatusOK, out)
 }
 
-var errMandateEnded = &refusal{ErrNotAllowed, "the mandate has expired or was declined; nothing was changed", "nothing is needed: it allows no debit"}
+var errMandateEnded = api.Refuse("problem.mandate-ended")
 
 // revokeMandate ends a mandate. Like a block, it never waits for another change, and any node can be asked.
 func (p *port) revokeMandate(w http.ResponseWriter, r *http.Request) {
@@ -215,23 +154,23 @@ func (p *port) revokeMandate(w http.ResponseWriter, r *http.Request) {
 	id, _ := journal.ParsePaymentID(m.ID)
 	p.perform(w, r, action{
 		name: journal.VerbRevoke, reason: in.Reason, attributes: []any{"mandate", m.ID}, selfAudited: true, concurrent: true, idempotent: true,
-		preview:  func(*Members) ([]string, error) { return previewRevocation(&m) },
+		preview:  func(*Members) (sentences, error) { return previewRevocation(&m) },
 		command:  &journal.Command{Body: &command.Command_RevokeMandate{RevokeMandate: &command.RevokeMandate{MandateId: id[:], Operator: caller(r), Reason: in.Reason}}},
 		refusals: refusals{journal.NotFound: errNoMandate, journal.NotAllowed: errMandateEnded},
 	})
 }
 
-func previewRevocation(m *Mandate) ([]string, error) {
+func previewRevocation(m *Mandate) (sentences, error) {
 	switch m.State {
 	case journal.MandateAwaiting.String():
-		return []string{fmt.Sprintf("Partner %d's request for a mandate to pay %s is cancelled. Nobody can consent to it any more.", m.Partner, m.Payee)}, nil
+		return sentences{phrase.New("effect.cancel-consent", "partner", m.Partner, "payee", m.Payee)}, nil
 	case journal.MandateInForce.String():
-		return []string{
-			fmt.Sprintf("Customer %d's mandate to pay %s through partner %d ends at once, for good. Only the customer can give a new one.", m.Customer, m.Payee, m.Partner),
-			"Debits that are already with the core go on, and earlier debits can still be refunded.",
+		return sentences{
+			phrase.New("effect.revoke", "customer", m.Customer, "payee", m.Payee, "partner", m.Partner),
+			phrase.New("effect.revoke-debits"),
 		}, nil
 	case journal.MandateRevoked.String():
-		return []string{fmt.Sprintf("The %s revoked this mandate at %s. Nothing changes.", m.EndedBy, stamp(time.UnixMilli(m.Ended)))}, nil
+		return sentences{phrase.New("effect.revoked-already", "party", phrase.Word("word.party", m.EndedBy), "time", time.UnixMilli(m.Ended))}, nil
 	}
 	return nil, errMandateEnded
 }

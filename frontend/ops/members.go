@@ -3,19 +3,18 @@ package ops
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"netbank/cluster/journal"
+	"netbank/cluster/phrase"
 	"netbank/frontend/money"
+	"netbank/frontend/ops/internal/api"
 )
 
 // Thresholds for warnings on the cluster page.
 const (
-	// LagWarnEntries is how many journal entries a node may be behind before there is a warning.
-	LagWarnEntries = 10_000
 	// CertificateWarnFor is how long before the end of a node's certificate there is a warning. Nodes renew their
 	// certificates when a third of the 30 days is left.
 	CertificateWarnFor = 5 * 24 * time.Hour
@@ -23,72 +22,6 @@ const (
 	// certificates expire with it.
 	AuthorityWarnFor = 90 * 24 * time.Hour
 )
-
-// States of a node, as Node.State.
-const (
-	NodeUp      = "up"
-	NodeDown    = "down"
-	NodeUnknown = "unknown" // only the leader hears from all
-)
-
-// Members is the answer of GET /api/v1/cluster: the cluster as known to the node that is asked.
-type Members struct {
-	Cluster  string `json:"cluster,omitempty"` // its id
-	Alone    bool   `json:"alone"`             // this node runs without others
-	Self     uint32 `json:"self"`              // the node that is asked
-	Leader   uint32 `json:"leader"`            // 0: no leader is known
-	Well     bool   `json:"well"`
-	Verdict  string `json:"verdict"` // in one sentence
-	Voters   int    `json:"voters"`
-	Majority int    `json:"majority"` // voters that must answer
-	// VotersUp counts the voters that answer. Only the leader knows it; -1 elsewhere.
-	VotersUp int `json:"votersUp"`
-	// Authority is missing on a node that does not know it.
-	Authority *Authority `json:"authority,omitempty"`
-	Advice    []Advice   `json:"advice"`
-	Nodes     []Node     `json:"nodes"`
-	Missing   []Missing  `json:"missing,omitempty"` // only while there is no leader
-}
-
-// Authority is the certificate authority of the nodes.
-type Authority struct {
-	Fingerprint string     `json:"fingerprint"` // SHA-256 of its certificate
-	End         *time.Time `json:"end,omitempty"`
-	Rotation    string     `json:"rotation,omitempty"` // trust or renew, while another one takes its place
-	Waiting     []uint32   `json:"waiting,omitempty"`  // nodes that have not done that; the leader alone knows
-}
-
-// Advice is something that needs attention.
-type Advice struct {
-	Text    string `json:"text"`
-	Command string `json:"command,omitempty"` // what may help, as it can be run where the environment says how to reach the port
-}
-
-// Node is one member.
-type Node struct {
-	Node           uint32      `json:"node"`
-	Role           string      `json:"role"` // coordinator or worker
-	Address        string      `json:"address,omitempty"`
-	Operator       string      `json:"operator,omitempty"`
-	Voter          bool        `json:"voter"`
-	Leader         bool        `json:"leader"`
-	Self           bool        `json:"self"`
-	State          string      `json:"state"` // up, down or unknown
-	Since          *time.Time  `json:"since,omitempty"`
-	Applied        *uint64     `json:"applied,omitempty"`
-	Lag            *uint64     `json:"lag,omitempty"`
-	Version        string      `json:"version,omitempty"`
-	Old            bool        `json:"old,omitempty"`     // mandates wait for its upgrade
-	Refused        bool        `json:"refused,omitempty"` // a worker that is too old for this cluster
-	CertificateEnd *time.Time  `json:"certificateEnd,omitempty"`
-	Core           *CoreStatus `json:"core,omitempty"`     // its own connection to the core
-	Draining       *time.Time  `json:"draining,omitempty"` // since when no customers are to be sent there
-	DrainReason    string      `json:"drainReason,omitempty"`
-	Left           *int64      `json:"left,omitempty"` // of a drained node: connections and payments; missing: not known, or balancers may not have noticed yet
-	Ready          bool        `json:"ready"`          // false with an empty notReady: not known
-	NotReady       []string    `json:"notReady"`       // why customers should not be sent there
-	Serving        bool        `json:"serving"`        // it has answered a request; false: it has not, or that is not known
-}
 
 type nodesAnswer struct {
 	nodes []ClusterNode
@@ -111,49 +44,56 @@ func (p *port) membersNow(now Readiness) (m Members, ok bool) {
 	nodes := slices.Clone(answer.nodes)
 	for i := range nodes {
 		if nodes[i].Self {
-			nodes[i].Ready, nodes[i].NotReady = now.Ready, now.problems()
+			setReadiness(&nodes[i], now)
 		}
 	}
 	m = assess(nodes, time.Now())
 	if answer.err != nil { // the advice is for members; the error says what to do
-		m.Well, m.Verdict, m.Advice = false, "This node cannot list the members of the cluster: "+plain(answer.err), []Advice{}
+		setVerdict(&m, false, phrase.New("quorum.no-members", "error", explainError(answer.err)))
+		m.Advice = []Advice{}
 	}
 	p.addMissing(&m)
 	m.Cluster = p.Cluster.Name()
-	m.addAuthority(p.Cluster.Authority(), time.Now())
+	addAuthority(&m, p.Cluster.Authority(), time.Now())
 	return m, true
 }
 
-// problems lists the problems found by failed checks.
-func (r Readiness) problems() (all []string) {
+// setReadiness fills in what this node's own checks have found.
+func setReadiness(self *ClusterNode, r Readiness) {
+	self.Ready, self.NotReady = r.Ready, nil
 	for _, c := range r.Checks {
 		if !c.OK {
-			all = append(all, c.Problem())
+			self.NotReady = append(self.NotReady, c.Problem())
 		}
 	}
-	return all
 }
 
-// packages are the names of packages in an error's text. After another word, "cluster: " is part of a sentence.
-var packages = regexp.MustCompile(`(^|[:;\n(] ?)((ops|bank|replica|cluster|peer|traffic|scaling): )+`)
+func setVerdict(m *Members, well bool, verdict *phrase.Phrase) {
+	m.Well, m.VerdictPhrase, m.Verdict = well, verdict, verdict.Text
+}
 
-// plain returns an error's text without package names.
-func plain(err error) string {
-	return strings.ReplaceAll(packages.ReplaceAllString(err.Error(), "$1"), "\n", "; ")
+// addAdvice adds advice, with a command that may help.
+func addAdvice(m *Members, advice *phrase.Phrase, command string) {
+	m.Advice = append(m.Advice, Advice{Text: advice.Text, Command: command, Phrase: advice})
 }
 
 func (p *port) alone(now Readiness) (Members, bool) {
-	s, _, ok := p.statuses.call(func() Status { return p.statusOf(p.Bank.Status()) })
+	s, _, ok := p.statuses.call(func() nodeStatus { return p.statusOf(p.Bank.Status()) })
 	if !ok {
 		return Members{}, false
 	}
-	n := ClusterNode{Node: journal.NodeID(s.Node), Role: RoleCoordinator, Voter: true, Leader: s.Role == "leader", Self: true, Up: true, Since: p.opened, Applied: s.Applied, Known: true, Version: p.Version, Ready: now.Ready, NotReady: now.problems()}
+	n := ClusterNode{
+		Node: journal.NodeID(s.Node), Role: RoleCoordinator, Voter: true, Leader: s.Role == "leader", Self: true, Up: true, Since: p.opened,
+		Applied: s.Applied, Known: true, Version: p.Version,
+	}
+	setReadiness(&n, now)
 	m := assess([]ClusterNode{n}, time.Now())
 	m.Alone = true
 	if m.Well {
-		m.Verdict = "This node runs alone: when it stops, payments stop"
+		setVerdict(&m, true, phrase.New("quorum.alone"))
 	}
-	m.Advice = append(m.Advice, Advice{Text: "With three coordinators, payments go on when any one of them fails. Restart this node with --peer-addr, then let two more join.", Command: `netbank cluster token --role coordinator --uses 2 --out coordinators.token --reason "to survive the loss of a node"`})
+	addAdvice(&m, phrase.New("advice.alone"),
+		`netbank cluster token --role coordinator --uses 2 --out coordinators.token --reason "to survive the loss of a node"`)
 	return m, true
 }
 
@@ -183,12 +123,12 @@ func assess(nodes []ClusterNode, now time.Time) Members {
 	if leading {
 		m.VotersUp = up
 	}
-	m.judge()
-	m.adviseCore()
+	judgeQuorum(&m)
+	adviseCore(&m)
 	for i, n := range m.Nodes {
-		m.advise(n, nodes[i], now)
+		advise(&m, n, nodes[i], now)
 	}
-	m.adviseVersions()
+	adviseVersions(&m)
 	return m
 }
 
@@ -216,49 +156,48 @@ func nodeOf(n ClusterNode) Node {
 	return line
 }
 
-// judge sets the verdict on the journal, in one sentence.
-func (m *Members) judge() {
+// judgeQuorum sets the verdict on the journal, in one sentence.
+func judgeQuorum(m *Members) {
 	switch {
 	case m.Leader == 0:
-		m.Verdict = fmt.Sprintf("This node knows no leader, so it refuses payments. %d of %d coordinators with a vote must run and reach each other", m.Majority, m.Voters)
-		m.Advice = append(m.Advice, Advice{Text: "Start the coordinators that have stopped, and check the disk, clock and log of each. Once a majority runs, a leader is elected within about a second. If another coordinator has a leader already, check the network between it and this node."})
+		setVerdict(m, false, phrase.New("quorum.no-leader", "majority", m.Majority, "voters", m.Voters))
+		addAdvice(m, phrase.New("advice.start-coordinators"), "")
 		return
 	case m.VotersUp < 0:
-		m.Well, m.Verdict = true, fmt.Sprintf("Node %d leads; ask it for the state of all nodes", m.Leader)
+		ask := phrase.New("quorum.ask-leader", "n", m.Leader)
 		self := slices.IndexFunc(m.Nodes, func(n Node) bool { return n.Self })
 		for _, n := range m.Nodes {
 			switch {
 			case !n.Leader || n.Operator == "":
 			case self >= 0 && n.Operator == m.Nodes[self].Operator: // a loopback address, which leads to this node from here
-				m.Verdict += ", on its machine"
+				ask = phrase.New("quorum.ask-leader-there", "n", m.Leader)
 			default:
-				m.Verdict += ", with --operator " + n.Operator
+				ask = phrase.New("quorum.ask-leader-at", "n", m.Leader, "address", n.Operator)
 			}
 		}
+		setVerdict(m, true, ask)
 		return
 	}
 	spare := m.VotersUp - m.Majority
 	switch {
 	case spare < 0:
-		m.Verdict = fmt.Sprintf("Only %d of %d coordinators with a vote answer; %d are needed", m.VotersUp, m.Voters, m.Majority)
+		setVerdict(m, false, phrase.New("quorum.too-few", "up", m.VotersUp, "voters", m.Voters, "majority", m.Majority))
 	case spare == 0 && m.Voters > 1:
-		m.Verdict = fmt.Sprintf("%d of %d coordinators answer; if one more fails, payments stop", m.VotersUp, m.Voters)
+		setVerdict(m, false, phrase.New("quorum.no-spare", "up", m.VotersUp, "voters", m.Voters))
 	case m.Voters == 1:
-		m.Well, m.Verdict = true, "There is only one coordinator: when it stops, payments stop"
+		setVerdict(m, true, phrase.New("quorum.one"))
 	default:
-		m.Well, m.Verdict = true, fmt.Sprintf("%d of %d coordinators answer; payments survive the loss of %d more", m.VotersUp, m.Voters, spare)
+		setVerdict(m, true, phrase.New("quorum.spare", "up", m.VotersUp, "voters", m.Voters, "spare", spare))
 	}
 	if m.Voters%2 == 0 {
-		m.Advice = append(m.Advice, Advice{
-			Text:    fmt.Sprintf("%d coordinators survive no more failures than %d do. Add another coordinator, or remove one.", m.Voters, m.Voters-1),
-			Command: `netbank cluster token --role coordinator --out coordinator.token --reason "an odd number of votes"`,
-		})
+		addAdvice(m, phrase.New("advice.even", "voters", m.Voters, "fewer", m.Voters-1),
+			`netbank cluster token --role coordinator --out coordinator.token --reason "an odd number of votes"`)
 	}
 }
 
 // adviseCore says which nodes cannot reach the core. If none can, the core is to blame and not their networks.
-func (m *Members) adviseCore() {
-	var cut []Advice
+func adviseCore(m *Members) {
+	var cut sentences
 	others := false // that can reach it, or may be able to
 	for _, n := range m.Nodes {
 		switch {
@@ -266,55 +205,55 @@ func (m *Members) adviseCore() {
 		case n.Core == nil || n.Core.Reachable:
 			others = true
 		default:
-			cut = append(cut, Advice{Text: fmt.Sprintf("Node %d has not reached the core since %s: %s. Payments at this node are refused or wait. Check its network.", n.Node, stamp(n.Core.Since), n.Core.LastError)})
+			cut = append(cut, phrase.New("advice.node-cut-off", "n", n.Node, "time", n.Core.Since, "error", phrase.Untranslated(n.Core.LastError)))
 		}
 	}
 	if len(cut) > 1 && !others {
-		cut = []Advice{{Text: "No node reaches the core, so payments are refused. Ask the core's operators, and check the network. The nodes keep trying."}}
+		cut = sentences{phrase.New("advice.all-cut-off")}
 	}
-	m.Advice = append(m.Advice, cut...)
+	for _, advice := range cut {
+		addAdvice(m, advice, "")
+	}
 }
 
 // advise adds advice about one node.
-func (m *Members) advise(line Node, n ClusterNode, now time.Time) {
-	who := fmt.Sprintf("Node %d", line.Node)
-	add := func(command, format string, args ...any) {
-		m.Advice = append(m.Advice, Advice{Text: who + " " + fmt.Sprintf(format, args...), Command: command})
-	}
+func advise(m *Members, line Node, n ClusterNode, now time.Time) {
 	switch {
 	case n.Refused:
-		add("", "is a worker that is refused, because its version does not know mandates. Upgrade netbank there, and restart it.")
+		addAdvice(m, phrase.New("advice.worker-old", "n", n.Node), "")
 	case line.State == NodeDown && n.Role == RoleCoordinator:
-		add(fmt.Sprintf(`netbank cluster remove %d --reason "disk failed"`, line.Node), "has not answered since %s. Start it again, or check its network. If its disk is lost, remove it and let a new node join.", stamp(n.Since))
+		addAdvice(m, phrase.New("advice.coordinator-down", "n", n.Node, "time", n.Since),
+			fmt.Sprintf(`netbank cluster remove %d --reason "disk failed"`, line.Node))
 	case line.State == NodeDown:
-		add("", "is a worker and has not answered since %s. If it was stopped on purpose, for example by 'netbank scale in', all is well; otherwise check its machine.", stamp(n.Since))
+		addAdvice(m, phrase.New("advice.worker-down", "n", n.Node, "time", n.Since), "")
 	case line.State == NodeUp && n.Role == RoleCoordinator && !n.Voter:
-		add(fmt.Sprintf(`netbank cluster promote %d --reason "it has caught up"`, line.Node), "is a coordinator without a vote. It gets its vote automatically once its journal has caught up.")
+		addAdvice(m, phrase.New("advice.no-vote", "n", n.Node), fmt.Sprintf(`netbank cluster promote %d --reason "it has caught up"`, line.Node))
 	}
 	if n.Known && n.Lag > LagWarnEntries && line.State == NodeUp {
-		add("", "is %s journal entries behind the leader. Check its disk and its network. Payments do not wait for it while a majority keeps up.", money.Grouped(int64(n.Lag)))
+		addAdvice(m, phrase.New("advice.lag", "n", n.Node, "entries", money.Grouped(int64(n.Lag))), "")
 	}
 	if end := n.CertificateEnd; !end.IsZero() && end.Sub(now) < CertificateWarnFor {
-		verb := "expires"
+		key := "advice.certificate-expires"
 		if end.Before(now) {
-			verb = "expired"
+			key = "advice.certificate-expired"
 		}
-		add("", "has a certificate that %s on %s and was not renewed automatically. Read its log, and restart it.", verb, stamp(end))
+		addAdvice(m, phrase.New(key, "n", n.Node, "time", end), "")
 	}
 	if !n.Self { // its own status says it already
-		for _, text := range n.Warnings {
-			m.Advice = append(m.Advice, Advice{Text: who + ": " + text})
+		for _, text := range phrase.Or(n.WarningPhrases, n.Warnings) {
+			addAdvice(m, phrase.New("advice.node-warns", "n", n.Node, "text", text), "")
 		}
 	}
 	if !n.Draining.IsZero() {
-		add(fmt.Sprintf(`netbank node undrain %d --reason "maintenance done"`, line.Node), "has been drained since %s: %s. It gets no customers until it is undrained.", stamp(n.Draining), strings.TrimSuffix(n.DrainReason, "."))
+		addAdvice(m, phrase.New("advice.node-drained", "n", n.Node, "time", n.Draining, "reason", strings.TrimSuffix(n.DrainReason, ".")),
+			fmt.Sprintf(`netbank node undrain %d --reason "maintenance done"`, line.Node))
 	} else if len(n.NotReady) > 0 && !n.Self {
-		add("", "gets no customers: %s", strings.Join(n.NotReady, "; "))
+		addAdvice(m, phrase.New("advice.node-not-ready", "n", n.Node, "text", phrase.Join("join.clauses", phrase.Or(n.NotReadyPhrases, n.NotReady)...)), "")
 	}
 }
 
 // addAuthority adds the certificate authority, and the progress of its rotation.
-func (m *Members) addAuthority(a ClusterAuthority, now time.Time) {
+func addAuthority(m *Members, a ClusterAuthority, now time.Time) {
 	if a.Fingerprint == "" {
 		return
 	}
@@ -322,42 +261,31 @@ func (m *Members) addAuthority(a ClusterAuthority, now time.Time) {
 	for _, n := range a.Waiting {
 		m.Authority.Waiting = append(m.Authority.Waiting, uint32(n))
 	}
-	step := ""
+	var step *phrase.Phrase
 	switch a.Rotation {
 	case RotationTrust:
-		step = "step 1 of 2: every node learns to trust the new one"
+		step = phrase.New("advice.rotation-trust")
 	case RotationRenew:
-		step = "step 2 of 2: every node gets a certificate from the new one"
+		step = phrase.New("advice.rotation-renew")
 	default:
 		if !a.End.IsZero() && a.End.Sub(now) < AuthorityWarnFor {
-			m.Advice = append(m.Advice, Advice{Text: fmt.Sprintf("The certificate authority of the nodes expires on %s, and all node certificates with it. Rotate it before then.", stamp(a.End)), Command: `netbank cluster rotate-authority --reason "the old one expires"`})
+			addAdvice(m, phrase.New("advice.authority-expires", "time", a.End), `netbank cluster rotate-authority --reason "the old one expires"`)
 		}
 		return
 	}
-	text := "The certificate authority of the nodes is being rotated, " + step
 	switch {
 	case len(a.Waiting) > 0:
-		text += fmt.Sprintf(". Still missing: %s. If one of them is down, start it or remove it; the rotation waits for it.", nodesOf(a.Waiting))
+		addAdvice(m, phrase.New("advice.rotation-waits", "step", step, "nodes", api.NodesOf(m.Authority.Waiting)), "")
 	case a.Known:
-		text += "; all nodes have done so."
+		addAdvice(m, phrase.New("advice.rotation-done", "step", step), "")
 	default:
-		text += ". Ask the leader which nodes are missing."
+		addAdvice(m, phrase.New("advice.rotation", "step", step), "")
 	}
-	m.Advice = append(m.Advice, Advice{Text: text})
-}
-
-// nodesOf lists nodes for use in a sentence.
-func nodesOf(all []journal.NodeID) string {
-	names := make([]string, len(all))
-	for i, n := range all {
-		names[i] = fmt.Sprintf("node %d", n)
-	}
-	return strings.Join(names, ", ")
 }
 
 func stamp(at time.Time) string { return at.UTC().Format("2006-01-02 15:04:05") + " UTC" }
 
-func (m *Members) adviseVersions() {
+func adviseVersions(m *Members) {
 	var (
 		versions []string
 		old      []uint32
@@ -371,9 +299,9 @@ func (m *Members) adviseVersions() {
 		}
 	}
 	if len(old) > 0 {
-		m.Advice = append(m.Advice, Advice{Text: fmt.Sprintf("Mandates wait for the upgrade of %s.", nodesOf(numbers(old)))})
+		addAdvice(m, phrase.New("advice.mandates-wait", "nodes", api.NodesOf(old)), "")
 	}
 	if len(versions) > 1 {
-		m.Advice = append(m.Advice, Advice{Text: fmt.Sprintf("The nodes run %d different versions (%s). That is normal during an upgrade; finish the upgrade.", len(versions), strings.Join(versions, "; "))})
+		addAdvice(m, phrase.New("advice.versions", "n", len(versions), "versions", strings.Join(versions, "; ")), "")
 	}
 }

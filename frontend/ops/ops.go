@@ -1,14 +1,13 @@
 package ops
 
 import (
-	"crypto/sha256"
-	"crypto/subtle"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -20,6 +19,10 @@ import (
 	"netbank/cluster"
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
+	"netbank/cluster/phrase"
+	"netbank/frontend/ops/internal/api"
+	"netbank/frontend/ops/internal/console"
+	"netbank/frontend/ops/internal/imports"
 	"netbank/frontend/partner/webhook"
 	"netbank/frontend/report"
 )
@@ -28,12 +31,6 @@ import (
 const (
 	// HeaderBytesMax bounds a request's header.
 	HeaderBytesMax = 16 << 10
-	// LineBytesMax bounds one line of an import.
-	LineBytesMax = 16 << 10
-	// ImportLinesMax bounds the lines of one import: as many as there can be customers (journal.Limits.Customers).
-	ImportLinesMax = 1 << 25
-	// ImportParallel is how many lines of an import are submitted to the journal at once.
-	ImportParallel = 64
 	// ConnectionsMax bounds the connections of the port.
 	ConnectionsMax = 256
 	// ReadTimeout bounds the time to receive a request. An import may take longer, but must not pause for longer.
@@ -58,17 +55,6 @@ type Bank interface {
 	Now() journal.Millis
 	Status() cluster.Status
 	Refused(class gate.Class) (cluster.Refusal, bool)
-}
-
-// Credentials seals customers' secrets before they are written to the journal.
-type Credentials interface {
-	// Password hashes and seals a password.
-	Password(id journal.CustomerID, plain string) ([]byte, error)
-	// PasswordHash seals a PHC string, or refuses it as too weak.
-	PasswordHash(id journal.CustomerID, phc string) ([]byte, error)
-	// TOTP seals a raw seed.
-	TOTP(id journal.CustomerID, seed []byte) []byte
-	Phone(id journal.CustomerID, number string) []byte
 }
 
 // Config of the port.
@@ -116,6 +102,8 @@ type Config struct {
 	Advice func() []string
 	// LeaderAdvice is like Advice, for what the leader knows about the whole cluster. The status of every node repeats it.
 	LeaderAdvice func() []string
+	// AdvicePhrases and LeaderAdvicePhrases are the same for advice that the console can translate.
+	AdvicePhrases, LeaderAdvicePhrases func() []*phrase.Phrase
 	// Extra has further handlers by pattern, such as the demo phone of netbank-lab. The status page links to each.
 	Extra map[string]http.Handler
 }
@@ -144,23 +132,17 @@ func (t Tokens) Check() error {
 type port struct {
 	Config
 	checkers []*checker
-	statuses probe[Status]
+	statuses probe[nodeStatus]
 	nodes    probe[nodesAnswer]
 	opened   time.Time
 	changing chan struct{} // capacity 1: changes of the cluster are made one at a time
 	metrics  *metrics
 	searches atomic.Int32 // that are running
+	importer imports.Importer
 
-	mux         *http.ServeMux // all routes, for the calls that pages make
-	templates   templateCache
-	sessions    *sessions
-	submissions submissions
-	sources     sources
-	streams     atomic.Int32 // of live updates
-
-	silence   atomic.Pointer[silence]
-	rollCalls probe[rollCall]
-	lastRoll  atomic.Pointer[rollCall]
+	silence     atomic.Pointer[silence]
+	quorumProbe probe[quorumCheck]
+	lastQuorum  atomic.Pointer[quorumCheck]
 
 	refusing         sync.Mutex // guards the fields below
 	refusalLogged    time.Time  // when a refused request was last logged
@@ -173,80 +155,39 @@ type route struct {
 	handle  http.HandlerFunc
 	token   bool // needs the operator token
 	support bool // the support token is enough
-	page    bool // for browsers: also takes a session or a password, and shows the sign-in form
 	long    bool // may take long to receive, and to answer as long as the client reads
 	local   bool // is about the node that is asked; all other routes under /api/ that need a token are forwarded to the leader
+
+	form *console.Form // offers the call in the console; nil: it is not offered, or the console has a plan for it
 }
 
-// routes lists all calls of the port except Config.Extra. A test compares the list with docs/reference/operator-api.yaml.
+// routes lists all calls of the port except the console and Config.Extra.
+// A test compares the list with docs/reference/operator-api.yaml.
 func (p *port) routes() []route {
-	return []route{
-		{pattern: "GET /livez", handle: live},
-		{pattern: "GET /readyz", handle: p.ready},
-		{pattern: "GET /metrics", handle: scrape(p.Gatherer)},
-		{pattern: "GET /{$}", handle: p.nowPage},
-		{pattern: "GET /cluster", handle: p.clusterPage},
-		{pattern: "GET /scale", handle: p.scalePage},
-		{pattern: "GET /support", handle: p.supportPage, token: true, support: true, page: true},
-		{pattern: "GET /style.css", handle: styleSheet},
-		{pattern: "GET /api/v1/status", handle: p.status, token: true, local: true},
-		{pattern: "GET /api/v1/series", handle: p.series, token: true, local: true},
-		{pattern: "GET /api/v1/cluster", handle: p.cluster, token: true, local: true},
-		{pattern: "POST /api/v1/cluster/tokens", handle: p.newToken, token: true},
-		{pattern: "POST /api/v1/cluster/nodes/{node}/remove", handle: p.removeNode, token: true},
-		{pattern: "POST /api/v1/cluster/nodes/{node}/promote", handle: p.promoteNode, token: true},
-		{pattern: "POST /api/v1/cluster/nodes/{node}/drain", handle: p.drainNode, token: true},
-		{pattern: "POST /api/v1/cluster/nodes/{node}/undrain", handle: p.undrainNode, token: true},
-		{pattern: "POST /api/v1/cluster/lead", handle: p.lead, token: true},
-		{pattern: "POST /api/v1/cluster/authority/rotate", handle: p.rotateAuthority, token: true},
-		{pattern: "GET /api/v1/support", handle: p.search, token: true, support: true},
-		{pattern: "GET /api/v1/support/{reference}", handle: p.support, token: true, local: true, support: true},
-		{pattern: "GET /api/v1/scale", handle: p.scale, token: true},
-		{pattern: "POST /api/v1/scale/{lever}", handle: p.setTarget, token: true},
-		{pattern: "POST /api/v1/scale/{lever}/approve", handle: p.approveTarget, token: true},
-		{pattern: "GET /api/v1/policy", handle: p.policy, token: true},
-		{pattern: "POST /api/v1/policy", handle: p.setPolicy, token: true},
-		{pattern: "GET /api/v1/plans", handle: p.plans, token: true},
-		{pattern: "POST /api/v1/plans", handle: p.putPlan, token: true},
-		{pattern: "POST /api/v1/plans/{plan}/delete", handle: p.deletePlan, token: true},
-		{pattern: "POST /api/v1/plans/{plan}/activate", handle: p.activatePlan, token: true},
-		{pattern: "POST /api/v1/activations/{activation}/approve", handle: p.approvePlan, token: true},
-		{pattern: "POST /api/v1/activations/{activation}/deactivate", handle: p.deactivatePlan, token: true},
-		{pattern: "GET /api/v1/campaigns", handle: p.campaigns, token: true},
-		{pattern: "GET /api/v1/campaigns/{campaign}", handle: p.campaign, token: true},
-		{pattern: "POST /api/v1/campaigns/{campaign}/grant", handle: p.grantCampaign, token: true},
-		{pattern: "POST /api/v1/campaigns/{campaign}/cancel", handle: p.cancelCampaign, token: true},
-		{pattern: "GET /api/v1/retention", handle: p.retention, token: true},
-		{pattern: "POST /api/v1/retention", handle: p.setRetention, token: true},
-		{pattern: "GET /api/v1/audit", handle: p.auditEvents, token: true},
-		{pattern: "GET /api/v1/reports", handle: p.reportIndex, token: true},
-		{pattern: "GET /api/v1/reports/{month}", handle: p.report, token: true},
-		{pattern: "GET /api/v1/payments", handle: p.payments, token: true, long: true},
-		{pattern: "GET /api/v1/in-doubt", handle: p.inDoubt, token: true},
-		{pattern: "POST /api/v1/payments/{payment}/resolve", handle: p.resolve, token: true},
-		{pattern: "POST /api/v1/payments/{payment}/approve", handle: p.approveResolution, token: true},
-		{pattern: "GET /api/v1/mandates/{mandate}", handle: p.mandate, token: true},
-		{pattern: "POST /api/v1/mandates/{mandate}/revoke", handle: p.revokeMandate, token: true},
-		{pattern: "GET /api/v1/reconciliation", handle: p.reconciliationBasis, token: true},
-		{pattern: "POST /api/v1/reconciliation", handle: p.reconcile, token: true},
-		{pattern: "GET /api/v1/disagreements", handle: p.disagreements, token: true},
-		{pattern: "POST /api/v1/disagreements/{payment}/close", handle: p.closeDisagreement, token: true},
-		{pattern: "GET /api/v1/backup", handle: p.backup, token: true, local: !p.worker(), long: true},
-		{pattern: "POST /api/v1/partners", handle: p.importPartners, token: true, long: true},
-		{pattern: "GET /api/v1/partners", handle: p.listPartners, token: true},
-		{pattern: "GET /api/v1/partners/{partner}", handle: p.showPartner, token: true},
-		{pattern: "GET /api/v1/partners/{partner}/webhooks", handle: p.webhookLog, token: true},
-		{pattern: "POST /api/v1/partners/{partner}/webhooks/resend", handle: p.resendWebhook, token: true},
-		{pattern: "POST /api/v1/partners/{partner}/webhooks/resume", handle: p.resumeWebhooks, token: true},
-		{pattern: "POST /api/v1/customers", handle: p.importCustomers, token: true, long: true},
-		{pattern: "GET /api/v1/blocks", handle: p.blocks, token: true},
-		{pattern: "GET /api/v1/customers/{name}", handle: p.customer, token: true},
-		{pattern: "GET /api/v1/customers/{name}/mandates", handle: p.customerMandates, token: true},
-		{pattern: "POST /api/v1/customers/{name}/unlock", handle: p.unlock, token: true},
-		{pattern: "POST /api/v1/customers/{name}/reset-factors", handle: p.resetFactors, token: true},
-		{pattern: "POST /api/v1/customers/{name}/block", handle: p.block, token: true},
-		{pattern: "POST /api/v1/customers/{name}/unblock", handle: p.unblock, token: true},
-	}
+	return slices.Concat(p.clusterRoutes(), p.scaleRoutes(), p.planRoutes(), p.campaignRoutes(),
+		p.paymentRoutes(), p.partnerRoutes(), p.customerRoutes(), []route{
+			{pattern: "GET /livez", handle: live},
+			{pattern: "GET /readyz", handle: p.ready},
+			{pattern: "GET /metrics", handle: scrape(p.Gatherer)},
+			{pattern: "GET /api/v1/status", handle: p.status, token: true, local: true},
+			{pattern: "GET /api/v1/series", handle: p.series, token: true, local: true},
+			{pattern: "GET /api/v1/support", handle: p.search, token: true, support: true},
+			{pattern: "GET /api/v1/support/{reference}", handle: p.support, token: true, local: true, support: true},
+			{pattern: "GET /api/v1/policy", handle: p.policy, token: true},
+			{pattern: "POST /api/v1/policy", handle: p.setPolicy, token: true},
+			{pattern: "GET /api/v1/retention", handle: p.retention, token: true},
+			{pattern: "POST /api/v1/retention", handle: p.setRetention, token: true},
+			{pattern: "GET /api/v1/audit", handle: p.auditEvents, token: true},
+			{pattern: "GET /api/v1/reports", handle: p.reportIndex, token: true},
+			{pattern: "GET /api/v1/reports/{month}", handle: p.report, token: true},
+			{pattern: "GET /api/v1/mandates/{mandate}", handle: p.mandate, token: true},
+			{pattern: "POST /api/v1/mandates/{mandate}/revoke", handle: p.revokeMandate, token: true},
+			{pattern: "GET /api/v1/reconciliation", handle: p.reconciliationBasis, token: true},
+			{pattern: "POST /api/v1/reconciliation", handle: p.reconcile, token: true},
+			{pattern: "GET /api/v1/disagreements", handle: p.disagreements, token: true},
+			{pattern: "POST /api/v1/disagreements/{payment}/close", handle: p.closeDisagreement, token: true},
+			{pattern: "GET /api/v1/backup", handle: p.backup, token: true, local: !p.worker(), long: true},
+		})
 }
 
 // New makes the handler of the port.
@@ -264,14 +205,14 @@ func New(c Config) (http.Handler, error) {
 	if err := tokens.Check(); err != nil {
 		return nil, err
 	}
-	p := &port{Config: c, opened: time.Now(), changing: make(chan struct{}, 1), sessions: newSessions(c.Tokens), checkers: newCheckers(c.Checks)}
+	p := &port{Config: c, opened: time.Now(), changing: make(chan struct{}, 1), checkers: newCheckers(c.Checks)}
+	p.importer = imports.Importer{Bank: c.Bank, Credentials: c.Credentials, Partners: c.Partners}
 	var err error
 	if p.metrics, err = newMetrics(c.Registerer); err != nil {
 		return nil, err
 	}
 	mux := http.NewServeMux()
-	p.mux = mux
-	for _, r := range append(p.routes(), p.consoleRoutes()...) {
+	for _, r := range append(p.routes(), p.consoleRoutes(mux)...) {
 		handle := r.handle
 		if p.forwards(r) {
 			handle = p.forwarding(r, handle)
@@ -292,7 +233,7 @@ func New(c Config) (http.Handler, error) {
 	for pattern, handler := range c.Extra {
 		mux.Handle(pattern, handler)
 	}
-	return harden(withStaleMark(mux)), nil
+	return harden(mux), nil
 }
 
 // tokenMin is how many characters a token must have.
@@ -356,10 +297,7 @@ func harden(next http.Handler) http.Handler {
 			h.Set("Strict-Transport-Security", "max-age=31536000")
 		}
 		if r.TLS == nil && !loopback(r.Host) {
-			fail(w, problem{
-				Status: http.StatusForbidden, Code: "forbidden", Detail: "this port can be reached only as localhost or by a loopback address",
-				Remedy: "use http://127.0.0.1:PORT, through an SSH tunnel from another machine",
-			})
+			fail(w, api.NewProblem(http.StatusForbidden, "forbidden", "problem.not-loopback"))
 			return
 		}
 		// Without this check a browser would present the operator's certificate on behalf of any page. Other pages may lead to
@@ -369,7 +307,7 @@ func harden(next http.Handler) http.Handler {
 			asked.Method = http.MethodPost
 		}
 		if err := own.Check(&asked); err != nil {
-			fail(w, problem{Status: http.StatusForbidden, Code: "forbidden", Detail: "this request comes from a page of another website", Remedy: "use the netbank command"})
+			fail(w, api.NewProblem(http.StatusForbidden, "forbidden", "problem.other-site"))
 			return
 		}
 		next.ServeHTTP(w, r)
@@ -385,73 +323,6 @@ func loopback(hostPort string) bool {
 	return host == "localhost" || ip != nil && ip.IsLoopback()
 }
 
-// authenticated requires the token of a route. If the port has no token, the verified client certificate of the
-// connection is enough.
-func (p *port) authenticated(asked route, next http.HandlerFunc) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		who := p.identify(r)
-		if asked.page && who.Permission == "" {
-			who = p.visitor(r).identity
-		}
-		if !who.opens(asked) {
-			p.refused(r)
-			if asked.page {
-				p.askToSignIn(w, r)
-				return
-			}
-			w.Header().Set("WWW-Authenticate", `Bearer realm="netbank operator"`)
-			t := problem{
-				Status: http.StatusUnauthorized, Code: "unauthorized", Detail: "this request needs the operator token",
-				Remedy: `send it as "Authorization: Bearer …"; it is in the node's --operator-token-file`,
-			}
-			if r.Header.Get("Authorization") != "" {
-				t.Detail = "the token is not the operator token of this node"
-				t.Remedy = "use the --operator-token-file of this node; if the file was replaced just now, the node reads it within seconds"
-			}
-			fail(w, t)
-			return
-		}
-		next(w, r.WithContext(withIdentity(r.Context(), who)))
-	}
-}
-
-// refusalLogEvery is the shortest time between two log lines about requests without a valid token.
-const refusalLogEvery = time.Second
-
-// refused counts and logs a request without a valid token.
-func (p *port) refused(r *http.Request) {
-	p.metrics.unauthenticated.Inc()
-	p.refusing.Lock()
-	defer p.refusing.Unlock()
-	p.refusalsUnlogged++
-	if time.Since(p.refusalLogged) < refusalLogEvery {
-		return
-	}
-	p.Logger.Warn("ops: refused, without a valid token", "call", r.Pattern, "from", r.RemoteAddr, "requests", p.refusalsUnlogged)
-	p.refusalLogged, p.refusalsUnlogged = time.Now(), 0
-}
-
-func (p *port) isOperator(r *http.Request) bool {
-	token := p.Tokens().Operator
-	if token == "" {
-		return r.TLS != nil && len(r.TLS.VerifiedChains) > 0
-	}
-	return hasBearer(r, token)
-}
-
-// isSupport tells whether a call has the support token.
-func (p *port) isSupport(r *http.Request) bool {
-	token := p.Tokens().Support
-	return token != "" && hasBearer(r, token)
-}
-
-// hasBearer compares hashes, so that it takes the same time whatever a caller sends.
-func hasBearer(r *http.Request, token string) bool {
-	given, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
-	sum, want := sha256.Sum256([]byte(given)), sha256.Sum256([]byte(token))
-	return subtle.ConstantTimeCompare(sum[:], want[:]) == 1 && ok
-}
-
 func answer(w http.ResponseWriter, status int, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
@@ -461,10 +332,8 @@ func answer(w http.ResponseWriter, status int, v any) {
 func (p *port) status(w http.ResponseWriter, r *http.Request) {
 	now, ok := p.statusWith(askLeader[Status](p, r))
 	if !ok {
-		fail(w, unresponsive("check the node's disk and log; a node whose disk hangs stops by itself within 15 s"))
+		fail(w, unresponsive(phrase.New("remedy.disk-hangs")))
 		return
 	}
 	answer(w, http.StatusOK, now)
 }
-
-var errTooManyLines = errors.New("ops: the file has more lines than one import may have")

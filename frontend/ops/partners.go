@@ -3,7 +3,6 @@ package ops
 import (
 	"cmp"
 	"encoding/hex"
-	"fmt"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -12,6 +11,7 @@ import (
 	"netbank/cluster"
 	"netbank/cluster/journal"
 	"netbank/frontend/money"
+	"netbank/frontend/ops/internal/api"
 )
 
 // PartnerReader is what the routes for partners need of a node. The errors are cluster.ErrWorker.
@@ -20,53 +20,6 @@ type PartnerReader interface {
 	PartnerLoad(id journal.PartnerID) (journal.PartnerLoad, error)
 	PresentNotice(partner journal.PartnerID, id journal.PaymentID) (journal.Notice, journal.Verdict, error)
 	Statistics(f func(journal.Statistics)) error
-}
-
-// PartnerList is the answer of GET /api/v1/partners.
-type PartnerList struct {
-	Partners []PartnerState `json:"partners"` // by id
-}
-
-// PartnerState is a partner's settings and how it is doing: the answer of GET /api/v1/partners/{partner}.
-type PartnerState struct {
-	ID           uint32   `json:"id"`
-	Name         string   `json:"name"`
-	Fingerprints []string `json:"fingerprints"` // none: the partner is locked out
-	// The addresses lack their queries, which may be secret.
-	RedirectURIs     []string `json:"redirectURIs"`
-	NotificationURIs []string `json:"notificationURIs"`
-	OpenPaymentsMax  uint32   `json:"openPaymentsMax"`  // the default, if none is set
-	CreatesPerSecond uint32   `json:"createsPerSecond"` // 0: the node's default
-	PollsPerSecond   uint32   `json:"pollsPerSecond"`   // 0: the node's default
-	DebitsPerSecond  uint32   `json:"debitsPerSecond"`  // the default, if none is set
-	DebitMax         []Amount `json:"debitMax,omitempty"`
-
-	OpenPayments int          `json:"openPayments"`
-	Webhooks     WebhookState `json:"webhooks"`
-	LastDay      Outcomes     `json:"lastDay"`
-}
-
-// WebhookState says whether a partner's webhooks get through.
-type WebhookState struct {
-	Waiting    int       `json:"waiting"`
-	Oldest     time.Time `json:"oldest,omitzero"`      // since when one waits
-	Disabled   bool      `json:"disabled,omitempty"`   // none is sent until an operator resumes them
-	Suppressed int       `json:"suppressed,omitempty"` // addresses that get none for an hour, after a 410
-	HasSecret  bool      `json:"hasSecret,omitempty"`  // they also have the signature v1
-}
-
-// Outcomes counts a partner's payments, debits and refunds since a moment.
-type Outcomes struct {
-	Since     time.Time `json:"since,omitzero"` // missing: nothing is counted yet
-	Created   uint64    `json:"created"`
-	Settled   uint64    `json:"settled"`
-	Technical uint64    `json:"technical"`
-	HeldUp    uint64    `json:"heldUp"`
-	Business  uint64    `json:"business"`
-	Abandoned uint64    `json:"abandoned"`
-	Refusals  uint64    `json:"refusals"`
-	// BankSuccess is the share of the settled among settled, technical and held up; missing: there are none.
-	BankSuccess *float64 `json:"bankSuccess,omitempty"`
 }
 
 // lastDayOf adds up the hours that began within the last 24.
@@ -105,7 +58,7 @@ func withoutSecrets(uris []string) []string {
 func (p *port) partnerState(in *journal.Partner) (PartnerState, error) {
 	load, err := p.Partners.PartnerLoad(in.ID)
 	if err != nil {
-		return PartnerState{}, new(p.noJournal("the partners"))
+		return PartnerState{}, p.noJournal("subject.partners")
 	}
 	out := PartnerState{
 		ID: uint32(in.ID), Name: in.Name, Fingerprints: []string{}, RedirectURIs: withoutSecrets(in.RedirectURIs), NotificationURIs: withoutSecrets(in.NotificationURIs),
@@ -128,7 +81,7 @@ func (p *port) partnerState(in *journal.Partner) (PartnerState, error) {
 
 func (p *port) listPartners(w http.ResponseWriter, _ *http.Request) {
 	if p.Partners == nil {
-		fail(w, p.noJournal("the partners"))
+		fail(w, p.noJournal("subject.partners"))
 		return
 	}
 	all, out := p.Partners.Partners(), PartnerList{Partners: []PartnerState{}}
@@ -143,16 +96,16 @@ func (p *port) listPartners(w http.ResponseWriter, _ *http.Request) {
 	answer(w, http.StatusOK, out)
 }
 
-var errNoPartner = &problem{Status: http.StatusNotFound, Code: "not-found", Detail: "there is no partner with that number", Remedy: "`netbank partners list` shows the numbers"}
+var errNoPartner = api.NotFound("problem.no-partner")
 
 // partnerIn returns the partner in the path.
 func (p *port) partnerIn(r *http.Request) (journal.Partner, error) {
 	id, err := strconv.ParseUint(r.PathValue("partner"), 10, 32)
 	if err != nil {
-		return journal.Partner{}, &invalidRequest{fmt.Sprintf("the partner is %.40q", r.PathValue("partner")), "give its number, as `netbank partners list` shows it"}
+		return journal.Partner{}, api.Invalid("problem.partner-number", "value", api.Quote(r.PathValue("partner")))
 	}
 	if p.Partners == nil {
-		return journal.Partner{}, new(p.noJournal("the partners"))
+		return journal.Partner{}, p.noJournal("subject.partners")
 	}
 	partner, ok := p.Bank.Partner(journal.PartnerID(id))
 	if !ok {

@@ -4,37 +4,13 @@ import (
 	"bufio"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 
 	"netbank/cluster"
 	"netbank/cluster/journal"
+	"netbank/frontend/ops/internal/api"
 )
-
-// Payment is one line of GET /api/v1/payments, for comparison with the core's ledger. It contains no account number.
-type Payment struct {
-	ID           string `json:"paymentId"`
-	Partner      uint32 `json:"partner"`
-	State        string `json:"state"`
-	Status       string `json:"transactionStatus"`
-	Reason       string `json:"reason,omitempty"`
-	Version      uint32 `json:"version"`
-	Minor        int64  `json:"minor"`
-	Currency     string `json:"currency"`
-	Created      int64  `json:"createdMs"`
-	Granted      int64  `json:"grantedMs,omitempty"`
-	Changed      int64  `json:"changedMs"`
-	RRN          string `json:"rrn,omitempty"`
-	STAN         uint32 `json:"stan,omitempty"`
-	ResponseCode string `json:"responseCode,omitempty"`
-	Kind         string `json:"kind"`                 // redirect, debit or refund
-	Mandate      string `json:"mandateId,omitempty"`  // of a debit
-	Original     string `json:"originalId,omitempty"` // of a refund
-	// RefundedMinor is the sum of its refunds that are settled or may still be.
-	RefundedMinor int64 `json:"refundedMinor,omitempty"`
-	Receipt       bool  `json:"receipt,omitempty"` // only the receipt is left
-}
 
 // Archive is what the port needs of a node for stored payments, beyond Bank.
 type Archive interface {
@@ -81,12 +57,12 @@ func paymentFilterOf(r *http.Request) (f paymentFilter, err error) {
 		return f, err
 	}
 	if f.To != 0 && f.To <= f.From {
-		return f, &invalidRequest{fmt.Sprintf("until is %s, which is not after since, %s", stamp(timeOf(f.To)), stamp(timeOf(f.From))), "give the earlier time as since"}
+		return f, api.Invalid("problem.until", "until", timeOf(f.To), "since", timeOf(f.From))
 	}
 	for _, name := range r.URL.Query()["kind"] {
 		i := slices.IndexFunc(paymentKinds, func(k journal.Kind) bool { return k.String() == name })
 		if i < 0 {
-			return f, &invalidRequest{fmt.Sprintf("kind is %.40q", name), "choose redirect, debit or refund"}
+			return f, api.Invalid("problem.kind", "value", api.Quote(name))
 		}
 		f.kinds = append(f.kinds, paymentKinds[i])
 	}
@@ -119,21 +95,8 @@ func (p *port) payments(w http.ResponseWriter, r *http.Request) {
 		return r.Context().Err() == nil && (!slices.Contains(filter.kinds, q.Kind) || lines.Encode(new(paymentOf(&q))) == nil)
 	})
 	if errors.Is(err, cluster.ErrWorker) {
-		fail(w, p.noJournal("the payments"))
+		fail(w, p.noJournal("subject.payments"))
 		return
 	}
 	_ = out.Flush()
-}
-
-// noJournal is the answer of a worker to a request that needs a journal. It names a coordinator to ask.
-func (p *port) noJournal(what string) problem {
-	t := problem{Status: http.StatusNotFound, Code: "no-journal", Detail: "this node is a worker and has no journal", Remedy: fmt.Sprintf("ask a coordinator for %s; `netbank cluster status` lists them", what)}
-	if p.Cluster == nil {
-		return t
-	}
-	leader, operator := p.Cluster.Leader()
-	if t.Leader, t.Operator = uint32(leader), operator; operator != "" {
-		t.Remedy = fmt.Sprintf("ask a coordinator for %s, such as node %d: --operator %s", what, leader, operator)
-	}
-	return t
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"embed"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -18,24 +17,12 @@ import (
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
+	"netbank/frontend/ops/internal/api"
 	"netbank/frontend/record"
 )
 
 // PlanBytesMax bounds the file of a contingency plan.
 const PlanBytesMax = 12 << 10
-
-// Plan is a contingency plan, as its file and the API have it. What it leaves out is inherited.
-type Plan struct {
-	Name          string             `json:"name"`
-	Description   string             `json:"description,omitempty"`
-	Shares        map[string]float64 `json:"shares,omitempty"`
-	RedirectShare *float64           `json:"redirectShare,omitempty"`
-	Weights       map[string]float64 `json:"weights,omitempty"`
-	Closed        []string           `json:"closed,omitempty"`
-	Level         string             `json:"level,omitempty"`   // the least
-	Workers       uint32             `json:"workers,omitempty"` // the least
-	Advice        string             `json:"advice,omitempty"`  // for the capacity feed
-}
 
 const planKeys = "name, description, shares, redirectShare, weights, closed, level, workers and advice"
 
@@ -119,13 +106,6 @@ func readWorkers(into *uint32, text []byte) error {
 	return nil
 }
 
-// YAML returns the plan as a file that ReadPlan reads.
-func (p *Plan) YAML() []byte {
-	text, _ := json.Marshal(p) // it has no field that can fail
-	text, _ = yaml.JSONToYAML(text)
-	return text
-}
-
 //go:embed plans
 var shippedPlanFiles embed.FS
 
@@ -135,7 +115,7 @@ var shippedPlans = sync.OnceValue(func() (all []journal.Plan) {
 	for _, file := range files {
 		text, _ := shippedPlanFiles.ReadFile("plans/" + file.Name())
 		read, err := ReadPlan(text)
-		plan, invalid := read.stored(func(uint32) bool { return false })
+		plan, invalid := storedPlan(&read, func(uint32) bool { return false })
 		if err := errors.Join(err, invalid); err != nil {
 			panic(err) // a test reads them
 		}
@@ -144,11 +124,11 @@ var shippedPlans = sync.OnceValue(func() (all []journal.Plan) {
 	return all
 })
 
-// stored checks a plan and converts it for the journal. known reports whether a partner exists.
-func (p *Plan) stored(known func(partner uint32) bool) (journal.Plan, error) {
+// storedPlan checks a plan and converts it for the journal. known reports whether a partner exists.
+func storedPlan(p *Plan, known func(partner uint32) bool) (journal.Plan, error) {
 	// A plan's shares, weights and classes follow the rules of a policy.
 	asPolicy := PolicyRequest{Shares: p.Shares, Weights: p.Weights, Closed: p.Closed, RedirectShare: p.RedirectShare, Seats: 1}
-	put, err := asPolicy.command(1, known)
+	put, err := policyCommand(&asPolicy, 1, known)
 	if err != nil {
 		return journal.Plan{}, err
 	}
@@ -169,16 +149,16 @@ func (p *Plan) stored(known func(partner uint32) bool) (journal.Plan, error) {
 	if level := slices.Index(Levels[:], p.Level); level >= 0 {
 		out.Level = uint32(level)
 	} else if p.Level != "" {
-		return out, &invalidRequest{fmt.Sprintf("level is %.40q", p.Level), "choose normal, reserve or emergency"}
+		return out, api.Invalid("problem.plan-level", "value", api.Quote(p.Level))
 	}
 	for out.Advice.String() != p.Advice {
 		if out.Advice++; out.Advice > journal.AdviceFull {
-			return out, &invalidRequest{fmt.Sprintf("advice is %.40q", p.Advice), "choose open, busy, prefer-mandate or full"}
+			return out, api.Invalid("problem.plan-advice", "value", api.Quote(p.Advice))
 		}
 	}
 	limits := journal.DefaultLimits()
 	if err := out.Check(&limits); err != nil {
-		return out, &invalidRequest{err.Error(), "nothing was changed"}
+		return out, api.Invalid("problem.plan", "error", err)
 	}
 	return out, nil
 }

@@ -1,14 +1,13 @@
 package ops
 
 import (
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"netbank/cluster"
 	"netbank/cluster/journal"
+	"netbank/cluster/phrase"
 )
 
 // Planner is what contingency plans need of a coordinator, besides Levers.
@@ -16,47 +15,6 @@ type Planner interface {
 	Schedule() *journal.Schedule
 	// PolicyUnder returns the policy under an activation, or under none if it is nil.
 	PolicyUnder(*journal.Activation) cluster.Policy
-}
-
-// Plans is the answer of GET /api/v1/plans.
-type Plans struct {
-	Fence     uint64       `json:"fence"` // must be sent with an activation
-	Plans     []ListedPlan `json:"plans"`
-	Active    *Activation  `json:"active,omitempty"`
-	Scheduled []Activation `json:"scheduled"`
-	Pending   *Activation  `json:"pending,omitempty"` // waits for a second operator
-	Approval  bool         `json:"approval"`          // every activation needs one
-	Base      Settings     `json:"base"`              // what is in force without a plan
-}
-
-// ListedPlan is a plan that can be activated.
-type ListedPlan struct {
-	Plan    Plan     `json:"plan"`
-	Shipped bool     `json:"shipped"` // it comes with netbank; storing one under its name replaces it
-	After   Settings `json:"after"`   // what would be in force under it
-	Effect  []string `json:"effect"`  // the differences from Plans.Base, and their consequences, in sentences
-}
-
-// Activation is a plan in force for a time.
-type Activation struct {
-	Number   uint64    `json:"number"`
-	Plan     Plan      `json:"plan"`
-	Start    time.Time `json:"start"`
-	End      time.Time `json:"end"`
-	Outage   bool      `json:"outage"` // it stops payments in both channels
-	Reason   string    `json:"reason"`
-	Operator string    `json:"operator"`
-	Approver string    `json:"approver,omitempty"`
-	After    Settings  `json:"after"` // what is in force under it
-}
-
-// Settings are all that a plan can change.
-type Settings struct {
-	Policy  Policy `json:"policy"`
-	Level   string `json:"level"`
-	Seats   int    `json:"seats"` // the most calls inside the core at that level
-	Workers uint32 `json:"workers"`
-	Advice  string `json:"advice,omitempty"` // missing: it follows from the load
 }
 
 // settingsUnder returns what is in force under an activation, or under none if it is nil.
@@ -79,35 +37,37 @@ func (p *port) settingsUnder(a *journal.Activation) Settings {
 }
 
 // differences lists the changes from one set of settings to another, in sentences.
-func (before *Settings) differences(after *Settings) (all []string) {
+func differences(before *Settings, after *Settings) (all sentences) {
 	is := &after.Policy
-	for _, change := range before.Policy.differences(&PolicyRequest{Shares: is.Shares, Weights: is.Weights, Seats: is.Seats, Closed: is.Closed, RedirectShare: &is.RedirectShare}) {
-		all = append(all, strings.ToUpper(change[:1])+change[1:]+".")
+	for _, change := range policyDifferences(&before.Policy,
+		&PolicyRequest{Shares: is.Shares, Weights: is.Weights, Seats: is.Seats, Closed: is.Closed, RedirectShare: &is.RedirectShare}) {
+		all = append(all, phrase.Sentence(change))
 	}
 	if after.Level != before.Level {
-		all = append(all, fmt.Sprintf("At most %d calls (%s) may be inside the core at once, instead of %d (%s).", after.Seats, after.Level, before.Seats, before.Level))
+		all = append(all, phrase.New("effect.level", "n", after.Seats, "level", phrase.Word("word.level", after.Level),
+			"before", before.Seats, "old", phrase.Word("word.level", before.Level)))
 	}
 	if after.Workers != before.Workers {
-		all = append(all, fmt.Sprintf("%s will run instead of %d.", workersText(after.Workers), before.Workers))
+		all = append(all, phrase.New("effect.plan-workers", "workers", workersText(after.Workers), "before", before.Workers))
 	}
 	switch {
 	case after.Advice == before.Advice:
 	case after.Advice == "":
-		all = append(all, "The capacity feed advises by the load again.")
+		all = append(all, phrase.New("effect.advice-by-load"))
 	default:
-		all = append(all, fmt.Sprintf("The capacity feed advises partners: %s.", after.Advice))
+		all = append(all, phrase.New("effect.advice", "advice", phrase.Word("word.advice", after.Advice)))
 	}
 	return all
 }
 
 // planEffect describes what a plan does, and what of it this bank cannot carry out.
-func (p *port) planEffect(plan *journal.Plan, base, after *Settings) []string {
-	effect := base.differences(after)
+func (p *port) planEffect(plan *journal.Plan, base, after *Settings) sentences {
+	effect := differences(base, after)
 	if len(effect) == 0 {
-		effect = append(effect, "Nothing changes: everything is already as the plan says.")
+		effect = append(effect, phrase.New("effect.plan-same"))
 	}
 	if plan.Outage() {
-		effect = append(effect, "Warning: nobody can pay. Customers and partners are told when the bank is back, and the report counts a planned outage.")
+		effect = append(effect, phrase.Warning(phrase.New("effect.outage")))
 	} else {
 		for class, closed := range plan.Closed {
 			if closed {
@@ -116,12 +76,13 @@ func (p *port) planEffect(plan *journal.Plan, base, after *Settings) []string {
 		}
 	}
 	if provider, _ := p.Levers.Workers(); provider == "" && plan.Workers > 0 {
-		effect = append(effect, fmt.Sprintf("Warning: the plan asks for %s, but none can be started, because the coordinators were started without --scale.", workersText(plan.Workers)))
+		effect = append(effect, phrase.Warning(phrase.New("effect.plan-no-provider", "workers", workersText(plan.Workers))))
 	} else if plan.Workers > after.Workers {
-		effect = append(effect, fmt.Sprintf("Warning: the plan asks for %s, but %s runs at most %d.", workersText(plan.Workers), provider, after.Workers))
+		effect = append(effect,
+			phrase.Warning(phrase.New("effect.plan-too-many", "workers", workersText(plan.Workers), "provider", provider, "max", after.Workers)))
 	}
 	if ceilings := p.Levers.Ceilings(); plan.Level > 0 && ceilings[plan.Level] == ceilings[0] {
-		effect = append(effect, "Warning: "+noReserve)
+		effect = append(effect, phrase.Warning(phrase.New("effect.no-reserve")))
 	}
 	return effect
 }
@@ -149,7 +110,7 @@ func knownPlans(s *journal.Schedule) []journal.Plan {
 
 func (p *port) requirePlans(w http.ResponseWriter) bool {
 	if p.Plans == nil || p.Levers == nil {
-		fail(w, p.noJournal("the contingency plans"))
+		fail(w, p.noJournal("subject.plans"))
 		return false
 	}
 	return true
@@ -166,8 +127,9 @@ func (p *port) plans(w http.ResponseWriter, _ *http.Request) {
 	}
 	for _, plan := range knownPlans(s) {
 		after := p.settingsUnder(&journal.Activation{Plan: plan})
+		effect := p.planEffect(&plan, &out.Base, &after)
 		out.Plans = append(out.Plans, ListedPlan{
-			Plan: planOf(&plan), Shipped: !slices.ContainsFunc(s.Plans, isNamed(plan.Name)), After: after, Effect: p.planEffect(&plan, &out.Base, &after),
+			Plan: planOf(&plan), Shipped: !slices.ContainsFunc(s.Plans, isNamed(plan.Name)), After: after, Effect: phrase.Texts(effect), EffectPhrases: effect,
 		})
 	}
 	for i := range s.Activations {
@@ -176,36 +138,6 @@ func (p *port) plans(w http.ResponseWriter, _ *http.Request) {
 		}
 	}
 	answer(w, http.StatusOK, out)
-}
-
-// Named returns the plan with a name, or nil.
-func (all *Plans) Named(name string) *ListedPlan {
-	if i := slices.IndexFunc(all.Plans, func(p ListedPlan) bool { return p.Plan.Name == name }); i >= 0 {
-		return &all.Plans[i]
-	}
-	return nil
-}
-
-// Activations returns the active, the scheduled and the proposed activations, in this order.
-func (all *Plans) Activations() (list []Activation) {
-	if all.Active != nil {
-		list = append(list, *all.Active)
-	}
-	if list = append(list, all.Scheduled...); all.Pending != nil {
-		list = append(list, *all.Pending)
-	}
-	return list
-}
-
-// StateOf says whether an activation is active, scheduled or proposed.
-func (all *Plans) StateOf(a *Activation) string {
-	switch {
-	case all.Active != nil && all.Active.Number == a.Number:
-		return "active"
-	case all.Pending != nil && all.Pending.Number == a.Number:
-		return "proposed"
-	}
-	return "scheduled"
 }
 
 func (p *port) closedByPlan() []string {
@@ -218,16 +150,16 @@ func (p *port) closedByPlan() []string {
 }
 
 // planAdvice reminds operators of the plan in force and of one that waits for them.
-func (p *port) planAdvice() (all []string) {
+func (p *port) planAdvice() (all sentences) {
 	if p.Plans == nil {
 		return nil
 	}
 	s := p.Plans.Schedule()
 	if a := s.Active(); a != nil {
-		all = append(all, fmt.Sprintf("The plan %s is active until %s. `netbank plan deactivate --reason \"it is over\"` ends it sooner.", a.Plan.Name, stamp(timeOf(a.End))))
+		all = append(all, phrase.New("advice.plan-active", "plan", a.Plan.Name, "time", timeOf(a.End)))
 	}
 	if a := &s.Pending; a.Number > 0 {
-		all = append(all, fmt.Sprintf("The plan %s waits for a second operator: `netbank plan approve --reason \"it is needed\"`.", a.Plan.Name))
+		all = append(all, phrase.New("advice.plan-waits", "plan", a.Plan.Name))
 	}
 	return all
 }

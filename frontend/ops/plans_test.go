@@ -3,6 +3,7 @@ package ops
 import (
 	"encoding/json"
 	"fmt"
+	"html"
 	"io"
 	"net/http"
 	"reflect"
@@ -91,8 +92,8 @@ func TestPlans_TheThreeShippedOnesSayWhatTheyChange(t *testing.T) {
 		if got := strings.Join(plan.Effect, " "); !plan.Shipped || !strings.Contains(got, want) {
 			t.Errorf("%s: %s", name, got)
 		}
-		if said := (locale{language: english}).word("plans.shipped", name); said != plan.Plan.Description+"." {
-			t.Errorf("the console describes %s as %q", name, said)
+		if said := html.UnescapeString(send(h, "GET", "/plans", token, "").Body.String()); !strings.Contains(said, ">"+plan.Plan.Description+".<") {
+			t.Errorf("the console describes %s otherwise: %s", name, said)
 		}
 	}
 	f("spare-core", "Inquiry is closed. The capacity feed advises partners: busy. Pages show no balances.")
@@ -186,13 +187,13 @@ func FuzzReadPlan(f *testing.F) {
 			return
 		}
 		known := func(uint32) bool { return true }
-		stored, err := read.stored(known)
+		stored, err := storedPlan(&read, known)
 		if err != nil {
 			return
 		}
 		shown := planOf(&stored)
 		read, err = ReadPlan(shown.YAML())
-		if again, invalid := read.stored(known); err != nil || invalid != nil || !reflect.DeepEqual(again, stored) {
+		if again, invalid := storedPlan(&read, known); err != nil || invalid != nil || !reflect.DeepEqual(again, stored) {
 			t.Errorf("%q comes back as %+v: %v, %v", shown.YAML(), again, err, invalid)
 		}
 	})

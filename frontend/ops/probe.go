@@ -5,10 +5,6 @@ import (
 	"time"
 )
 
-// GlanceTimeout is the timeout of a probe: how long the port waits for a part of the node to report its state. A node
-// whose disk hangs may never do so.
-const GlanceTimeout = 2 * time.Second
-
 // probe calls a function that may hang. Concurrent callers share one call, so that at most one goroutine hangs.
 type probe[T any] struct {
 	lock    sync.Mutex

@@ -10,11 +10,12 @@ import (
 	"io"
 	"net/http"
 	"slices"
-	"time"
 
 	"netbank/cluster"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
+	"netbank/cluster/phrase"
+	"netbank/frontend/ops/internal/api"
 	"netbank/frontend/record"
 )
 
@@ -38,47 +39,6 @@ type Records interface {
 	Proposals() []journal.Proposal
 }
 
-// ReconciliationBasis is the answer of GET /api/v1/reconciliation: what a comparison needs besides the payments.
-type ReconciliationBasis struct {
-	Now time.Time `json:"now"` // the journal's time
-	// ClockAheadMs is added to a time of the journal to get the time of day.
-	ClockAheadMs int64 `json:"clockAheadMs"`
-	// PrunedReference is the highest reference of a payment that the journal has dropped; missing: it has dropped none.
-	PrunedReference string `json:"prunedReference,omitempty"`
-	// ReceiptsKeptMs is how long a granted payment is kept after its end; missing: cluster.PaymentsKept.
-	ReceiptsKeptMs int64 `json:"receiptsKeptMs,omitempty"`
-}
-
-// Difference is what the core's file says about a payment, or about a reference that no payment has.
-type Difference struct {
-	Payment      string `json:"payment,omitempty"`
-	Reference    string `json:"reference,omitempty"`
-	Said         string `json:"said"`                  // journal.SaidDebited, or another word that a file can say
-	DebitedMinor int64  `json:"debitedMinor,omitzero"` // or refunded, if Said says so
-	Currency     string `json:"currency,omitempty"`    // of DebitedMinor
-}
-
-// ReconciliationRequest is the body of POST /api/v1/reconciliation.
-type ReconciliationRequest struct {
-	File        string       `json:"file"` // its name, for the audit
-	Lines       uint32       `json:"lines"`
-	Until       time.Time    `json:"until"` // when the file ends
-	Differences []Difference `json:"differences"`
-	Further     uint32       `json:"further,omitzero"` // differences beyond DifferencesMax
-	Reason      string       `json:"reason,omitempty"`
-}
-
-// Reconciled is the answer of POST /api/v1/reconciliation. It says where the differences are on the list of disagreements.
-type Reconciled struct {
-	DryRun   bool `json:"dryRun"`
-	New      int  `json:"new"`
-	Open     int  `json:"open"`     // listed before
-	Closed   int  `json:"closed"`   // listed before, and closed by an operator
-	Unlisted int  `json:"unlisted"` // the list has no room
-	// Restored is the time of the backup, if the bank still counts as restored and not reconciled.
-	Restored *time.Time `json:"restored,omitempty"`
-}
-
 // catchUp waits until the node's journal has everything that was committed before the call.
 func (p *port) catchUp() error {
 	err := cluster.ErrWorker
@@ -86,7 +46,7 @@ func (p *port) catchUp() error {
 		err = p.Records.Current()
 	}
 	if errors.Is(err, cluster.ErrWorker) {
-		return new(p.noJournal("this"))
+		return p.noJournal("subject.this")
 	}
 	return err
 }
@@ -106,7 +66,7 @@ func (p *port) reconciliationBasis(w http.ResponseWriter, _ *http.Request) {
 // reconcile lists the differences that a comparison has found. Repeating it, also after a failure, lists nothing twice.
 func (p *port) reconcile(w http.ResponseWriter, r *http.Request) {
 	var in ReconciliationRequest
-	differences, err := in.read(http.MaxBytesReader(w, r.Body, ReconciliationBytesMax))
+	differences, err := readReconciliation(&in, http.MaxBytesReader(w, r.Body, ReconciliationBytesMax))
 	if err != nil {
 		failWith(w, err)
 		return
@@ -118,7 +78,7 @@ func (p *port) reconcile(w http.ResponseWriter, r *http.Request) {
 	p.perform(w, r, action{
 		name: journal.VerbReconcile, reason: in.Reason, selfAudited: true, concurrent: true,
 		attributes: []any{"lines", in.Lines, "differences", len(differences) + int(in.Further)},
-		preview: func(*Members) (_ []string, err error) {
+		preview: func(*Members) (_ sentences, err error) {
 			if err = p.catchUp(); err == nil {
 				out, fresh, err = p.previewReconciliation(differences)
 				out.Unlisted += int(in.Further)
@@ -134,19 +94,18 @@ func (p *port) reconcile(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-func (in *ReconciliationRequest) read(body io.Reader) (differences []*command.Difference, err error) {
-	remedy := fmt.Sprintf("send one JSON object of at most %d bytes, as described in docs/reference/operator-api.yaml", ReconciliationBytesMax)
+func readReconciliation(in *ReconciliationRequest, body io.Reader) (differences []*command.Difference, err error) {
 	text, err := io.ReadAll(body)
 	if err == nil {
 		err = record.Read(text, in)
 	}
 	switch {
 	case err != nil:
-		return nil, &invalidRequest{err.Error(), remedy}
+		return nil, badBody(phrase.Of(err), ReconciliationBytesMax)
 	case in.Until.IsZero():
-		return nil, &invalidRequest{"until is missing", remedy}
+		return nil, badBody(phrase.New("error.no-until"), ReconciliationBytesMax)
 	case len(in.Differences) > DifferencesMax:
-		return nil, &invalidRequest{fmt.Sprintf("there are %d differences", len(in.Differences)), fmt.Sprintf("send the first %d, and the number of the others as further", DifferencesMax)}
+		return nil, api.Invalid("problem.differences", "n", len(in.Differences), "max", DifferencesMax)
 	}
 	for i, d := range in.Differences {
 		c := &command.Difference{Reference: d.Reference, Said: d.Said, DebitedMinor: d.DebitedMinor, Currency: d.Currency}
@@ -155,11 +114,11 @@ func (in *ReconciliationRequest) read(body io.Reader) (differences []*command.Di
 			c.PaymentId = id[:]
 		}
 		if _, ok := journal.DifferenceOf(c); !ok {
-			return nil, &invalidRequest{fmt.Sprintf("difference %d has a field that is missing or out of range", i+1), remedy}
+			return nil, badBody(phrase.New("error.bad-difference", "number", i+1), ReconciliationBytesMax)
 		}
 		differences = append(differences, c)
 	}
-	in.Reason = cmp.Or(in.Reason, noReason)
+	in.Reason = cmp.Or(in.Reason, api.NoReason)
 	return differences, nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"netbank/cluster"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
+	"netbank/frontend/ops/internal/api"
 )
 
 const reconciliationPath = "/api/v1/reconciliation"
@@ -72,7 +73,8 @@ func TestReconcile_ListsEachDifferenceOnceAndReopensNone(t *testing.T) {
 	sendAs(t, h, "ann", "POST", "/api/v1/disagreements/"+p.Wire.RRN+"/close", `{"reason":"booked"}`, 200, "The payment was settled")
 	sendAs(t, h, "ann", "POST", "/api/v1/disagreements/ZZ0000000003/close", `{"reason":"x"}`, 404)
 	sendAs(t, h, "ann", "POST", reconciliationPath, body, 200, `"new":0,"open":1,"closed":2`)
-	if a := j.m.Acts(1)[0]; j.m.Counts().Contradictions != 1 || a.Verb != "reconcile" || a.Reason != noReason || !strings.HasSuffix(a.Detail, "lines 7, differences 3, new 0") {
+	if a := j.m.Acts(1)[0]; j.m.Counts().Contradictions != 1 || a.Verb != "reconcile" ||
+		a.Reason != api.NoReason || !strings.HasSuffix(a.Detail, "lines 7, differences 3, new 0") {
 		t.Errorf("%d are open; the audit has %+v", j.m.Counts().Contradictions, a)
 	}
 }

@@ -3,14 +3,14 @@ package ops
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"net/http"
 	"net/url"
 	"strconv"
-	"strings"
 
 	"netbank/cluster"
 	"netbank/cluster/journal"
+	"netbank/cluster/phrase"
+	"netbank/frontend/ops/internal/api"
 	"netbank/frontend/report"
 )
 
@@ -49,9 +49,9 @@ func reportForm(query url.Values) (report.Format, report.Language, error) {
 	language, known := report.LanguageFor(cmp.Or(query.Get("lang"), string(report.English)))
 	switch {
 	case format.MediaType() == "":
-		return "", "", &invalidRequest{fmt.Sprintf("the format is %.40q", format), "use json, csv, html or text"}
+		return "", "", api.Invalid("problem.report-format", "value", api.Quote(string(format)))
 	case !known:
-		return "", "", &invalidRequest{fmt.Sprintf("the language is %.40q", query.Get("lang")), "use en or zh"}
+		return "", "", api.Invalid("problem.report-language", "value", api.Quote(query.Get("lang")))
 	}
 	return format, language, nil
 }
@@ -68,25 +68,23 @@ func (p *port) findReport(monthText, partnerText string) (*report.Report, error)
 	}
 	partner, err := strconv.ParseUint(partnerText, 10, 32)
 	if err != nil {
-		return nil, &invalidRequest{fmt.Sprintf("the partner is %.40q", partnerText), "give its number, or leave it out for the whole bank"}
+		return nil, api.Invalid("problem.report-partner", "value", api.Quote(partnerText))
 	}
 	return p.Reports.OfPartner(month, journal.PartnerID(partner))
 }
 
 func (p *port) reportProblem(err error) error {
-	detail, remedy, _ := strings.Cut(err.Error(), "; ")
-	switch {
+	switch said := phrase.Of(err).Args; {
 	case errors.Is(err, report.ErrMonth):
-		at := strings.LastIndex(err.Error(), "; ") // the text that it quotes may have a semicolon, too
-		return &invalidRequest{err.Error()[:at], err.Error()[at+2:]}
+		return api.ProblemOf(http.StatusBadRequest, "invalid", said["error"], said["remedy"])
 	case errors.Is(err, report.ErrPeriod):
-		return &problem{Status: http.StatusNotFound, Code: "not-found", Detail: detail, Remedy: remedy}
+		return api.ProblemOf(http.StatusNotFound, "not-found", said["error"], said["remedy"])
 	case errors.Is(err, report.ErrPartner):
-		return &problem{Status: http.StatusNotFound, Code: "not-found", Detail: detail, Remedy: "`netbank partners list` shows their numbers"}
+		return api.NotFound("problem.no-report-partner", "error", err)
 	case errors.Is(err, report.ErrNotCounting):
-		return unavailable(err, "finish the upgrade; `netbank cluster status` shows each node's version")
+		return unavailable(err, phrase.New("remedy.finish-upgrade"))
 	case errors.Is(err, cluster.ErrWorker):
-		return new(p.noJournal("the whole bank's report"))
+		return p.noJournal("subject.report")
 	case errors.Is(err, cluster.ErrUnavailable):
 		return readFailed(err)
 	}

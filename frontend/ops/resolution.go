@@ -6,40 +6,24 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"time"
 
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
+	"netbank/cluster/phrase"
+	"netbank/frontend/ops/internal/api"
 )
 
-// The outcomes that an operator can give a payment.
-const (
-	OutcomePaid       = "paid"
-	OutcomeNotCharged = "not-charged"
-)
-
-// Warning begins the sentences of a Change's effect that an operator must not miss.
-const Warning = "Warning: "
-
-// ResolveRequest is the body of POST /api/v1/payments/{payment}/resolve and /approve.
-type ResolveRequest struct {
-	Outcome string `json:"outcome"` // OutcomePaid or OutcomeNotCharged
-	Reason  string `json:"reason"`
-	// Approval makes a decision wait for a second operator even if that is not required.
-	Approval bool `json:"approval,omitempty"`
-}
-
-// Proposal is a decision about a payment that waits for a second operator.
-type Proposal struct {
-	Payment  string    `json:"payment"`
-	Outcome  string    `json:"outcome"`
-	Expires  time.Time `json:"expires"`
-	Operator string    `json:"operator"`
-	Reason   string    `json:"reason"`
+func (p *port) paymentRoutes() []route {
+	return []route{
+		{pattern: "GET /api/v1/payments", handle: p.payments, token: true, long: true},
+		{pattern: "GET /api/v1/in-doubt", handle: p.inDoubt, token: true},
+		{pattern: "POST /api/v1/payments/{payment}/resolve", handle: p.resolve, token: true},
+		{pattern: "POST /api/v1/payments/{payment}/approve", handle: p.approveResolution, token: true},
+	}
 }
 
 func proposalOf(p *journal.Proposal) Proposal {
-	out := Proposal{p.Payment.String(), OutcomeNotCharged, timeOf(p.Expires), p.Operator, p.Reason}
+	out := Proposal{Payment: p.Payment.String(), Outcome: OutcomeNotCharged, Expires: timeOf(p.Expires), Operator: p.Operator, Reason: p.Reason}
 	if p.Paid {
 		out.Outcome = OutcomePaid
 	}
@@ -48,9 +32,9 @@ func proposalOf(p *journal.Proposal) Proposal {
 
 func approveCommand(payment, outcome string) string {
 	if outcome == OutcomePaid {
-		return fmt.Sprintf("`netbank payments approve %s --paid --reason \"checked with the core\"`", payment)
+		return fmt.Sprintf(`netbank payments approve %s --paid --reason "checked with the core"`, payment)
 	}
-	return fmt.Sprintf("`netbank payments approve %s --not-charged --reason \"checked with the core\"`", payment)
+	return fmt.Sprintf(`netbank payments approve %s --not-charged --reason "checked with the core"`, payment)
 }
 
 // decision is a request to end a payment, with the payment as it stands.
@@ -69,10 +53,10 @@ func (p *port) decisionOf(w http.ResponseWriter, r *http.Request) (d decision, o
 	id, err := journal.ParsePaymentID(r.PathValue("payment"))
 	switch {
 	case err != nil:
-		failWith(w, &invalidRequest{fmt.Sprintf("the payment is %.40q", r.PathValue("payment")), "give its ID of 36 characters, as `netbank payments` shows it"})
+		failWith(w, api.Invalid("problem.payment-id", "value", api.Quote(r.PathValue("payment"))))
 		return d, false
 	case d.Outcome != OutcomePaid && d.Outcome != OutcomeNotCharged:
-		failWith(w, &invalidRequest{fmt.Sprintf("outcome is %.40q", d.Outcome), "choose paid or not-charged"})
+		failWith(w, api.Invalid("problem.outcome", "value", api.Quote(d.Outcome)))
 		return d, false
 	}
 	if err := p.catchUp(); err != nil {
@@ -81,10 +65,10 @@ func (p *port) decisionOf(w http.ResponseWriter, r *http.Request) (d decision, o
 	}
 	switch d.payment, ok, err = p.Records.Payment(id); {
 	case err != nil:
-		fail(w, *readFailed(err))
+		fail(w, readFailed(err))
 	case !ok || d.payment.Kind == journal.KindMandate:
 		ok = false
-		fail(w, problem{Status: http.StatusNotFound, Code: "not-found", Detail: "there is no payment " + id.String(), Remedy: "check the ID; `netbank payments` lists all payments"})
+		fail(w, api.NotFound("problem.no-payment", "id", id.String()))
 	}
 	return d, ok && err == nil
 }
@@ -99,13 +83,14 @@ func (p *port) resolve(w http.ResponseWriter, r *http.Request) {
 	d.Approval = d.Approval || p.Levers != nil && p.Levers.Approval()
 	p.perform(w, r, action{
 		name: journal.VerbResolve, reason: d.Reason, standalone: true, selfAudited: true, attributes: []any{"payment", id.String(), "decision", d.Outcome, "approval", d.Approval},
-		preview: func(*Members) ([]string, error) {
+		preview: func(*Members) (sentences, error) {
 			effect, err := d.preview()
 			if earlier := p.proposal(id); earlier != nil {
-				effect = append(effect, fmt.Sprintf("The request of %s to call it %s, which waits for approval, is dropped (%s).", earlier.Operator, earlier.Outcome(), earlier.Reason))
+				effect = append(effect, phrase.New("effect.resolve-drops", "operator", earlier.Operator,
+					"outcome", phrase.Word("word.outcome", earlier.Outcome()), "reason", earlier.Reason))
 			}
 			if d.Approval {
-				effect = append(effect, "This happens only if a second operator approves within an hour: "+approveCommand(id.String(), d.Outcome)+".")
+				effect = append(effect, phrase.New("effect.if-approved", "command", approveCommand(id.String(), d.Outcome)))
 			}
 			return effect, err
 		},
@@ -127,7 +112,7 @@ func (p *port) approveResolution(w http.ResponseWriter, r *http.Request) {
 	id := d.payment.ID
 	p.perform(w, r, action{
 		name: "resolve-approve", reason: d.Reason, standalone: true, selfAudited: true, attributes: []any{"payment", id.String(), "decision", d.Outcome},
-		preview: func(*Members) ([]string, error) {
+		preview: func(*Members) (sentences, error) {
 			effect, err := d.preview()
 			switch waiting := p.proposal(id); {
 			case err != nil:
@@ -137,9 +122,10 @@ func (p *port) approveResolution(w http.ResponseWriter, r *http.Request) {
 			case waiting.Operator == caller(r):
 				return nil, errOwnRequest
 			case waiting.Paid != d.paid():
-				return nil, &refusal{ErrNotAllowed, fmt.Sprintf("%s wants to call it %s (%s)", waiting.Operator, waiting.Outcome(), waiting.Reason), "agree on the outcome first; resolving the payment again replaces the request"}
+				return nil, api.Refuse("problem.other-outcome", "operator", waiting.Operator,
+					"outcome", phrase.Word("word.outcome", waiting.Outcome()), "reason", waiting.Reason)
 			default:
-				return append([]string{fmt.Sprintf("The request of %s takes effect (%s).", waiting.Operator, waiting.Reason)}, effect...), nil
+				return append(sentences{phrase.New("effect.approved", "operator", waiting.Operator, "reason", waiting.Reason)}, effect...), nil
 			}
 		},
 		do: func(context.Context, *Change) error {
@@ -150,7 +136,7 @@ func (p *port) approveResolution(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-var errNoProposal = &refusal{ErrNotAllowed, "no request for this outcome of the payment waits for approval", "`netbank status` shows the requests that wait; one that is older than an hour must be made again"}
+var errNoProposal = api.Refuse("problem.no-proposal")
 
 func (p *port) proposal(id journal.PaymentID) *journal.Proposal {
 	all := p.Records.Proposals()
@@ -164,7 +150,7 @@ func (p *port) proposal(id journal.PaymentID) *journal.Proposal {
 func (p *port) decide(d *decision, cmd *journal.Command) error {
 	result, err := p.submit(cmd, refusals{
 		journal.NotFound: errNoProposal,
-		journal.TooMany:  &refusal{ErrNotAllowed, fmt.Sprintf("%d requests wait for approval already", journal.DefaultLimits().Proposals), "have a second operator approve some of them first"},
+		journal.TooMany:  api.Refuse("problem.proposals-full", "max", journal.DefaultLimits().Proposals),
 	})
 	switch now := &result.Payment; {
 	case !errors.Is(err, unexpectedVerdict(result.Verdict)):
@@ -172,70 +158,42 @@ func (p *port) decide(d *decision, cmd *journal.Command) error {
 	case !now.State.Resolvable():
 		return notResolvable(now)
 	case now.Version != d.payment.Version:
-		return &refusal{ErrNotAllowed, fmt.Sprintf("the payment has changed just now, and is %v; nothing was changed", now.State), "look at it again with --dry-run"}
+		return api.Refuse("problem.payment-changed", "state", phrase.Word("word.state", now.State.String()))
 	}
 	return errOwnRequest
 }
 
 func notResolvable(p *journal.Payment) error {
-	remedy := "its outcome stands; if the core's records differ, settle that with the core's operators"
+	remedy := phrase.New("remedy.outcome-stands")
 	switch p.State {
 	case journal.StateReceived:
-		remedy = "nothing was sent to the core, and it expires by itself unless the customer confirms it"
+		remedy = phrase.New("remedy.not-confirmed")
 	case journal.StateAuthorised:
-		remedy = "its debit may be on its way to the core: wait a few seconds until it has ended or is in doubt"
+		remedy = phrase.New("remedy.under-way")
 	}
-	return &refusal{ErrNotAllowed, fmt.Sprintf("the payment is %v, and only one that is in doubt or being reversed can be resolved", p.State), remedy}
+	return api.Refuse("problem.not-resolvable", "state", phrase.Word("word.state", p.State.String()), "advice", remedy)
 }
 
-// decisionWords describe the effects of a decision, for one direction of the money.
-type decisionWords struct{ noun, settled, rejected, reversalQueued, reversalDropped string }
-
-var (
-	debitWords = decisionWords{
-		noun:            "Payment",
-		settled:         "It becomes settled, for good. The partner is told ACSC and will deliver; the customer sees that it is paid. No money is moved.",
-		rejected:        "It becomes rejected, for good. The partner is told RJCT; the customer sees that nothing was charged, and may pay again. No money is moved.",
-		reversalQueued:  "a reversal of this payment may already have been sent, and the core may still carry it out. Then the customer gets both the order and the money. Have the core's operators confirm that the debit stands and that no reversal is queued.",
-		reversalDropped: "the core has not acknowledged the reversal, and netbank stops sending it. If the debit stands, the core's operators must refund it.",
-	}
-	refundWords = decisionWords{
-		noun:            "Refund",
-		settled:         "It becomes settled, for good. The partner is told ACSC; the customer sees that the money was returned. No money is moved.",
-		rejected:        "It becomes rejected, for good. The partner is told RJCT, and may refund the amount again. No money is moved.",
-		reversalQueued:  "a reversal of this refund may already have been sent, and the core may still carry it out. Then the customer does not get the money. Have the core's operators confirm that the credit stands and that no reversal is queued.",
-		reversalDropped: "the core has not acknowledged the reversal, and netbank stops sending it. If the credit stands, the core's operators must take it back.",
-	}
-)
-
 // preview describes the effect of the decision, or returns why it is refused.
-func (d *decision) preview() ([]string, error) {
+func (d *decision) preview() (sentences, error) {
 	p := &d.payment
 	if !p.State.Resolvable() {
 		return nil, notResolvable(p)
 	}
-	words := &debitWords
+	decided := "payment." + d.Outcome
 	if p.Kind == journal.KindRefund {
-		words = &refundWords
+		decided = "refund." + d.Outcome
 	}
-	granted := "confirmed"
-	if p.Kind.Express() {
-		granted = "granted"
+	effect := sentences{
+		phrase.New("decision-about."+p.Kind.String(), "payment", p.ID, "amount", api.AmountText(p.Amount.Minor, p.Amount.Currency),
+			"reference", p.Wire.RRN, "time", timeOf(p.Granted), "state", phrase.Word("word.state", p.State.String())),
+		phrase.Word("decision", decided),
 	}
-	effect := []string{fmt.Sprintf("%s %v of %s, reference %s, was %s at %s and is %v.", words.noun, p.ID, amountText(p.Amount.Minor, p.Amount.Currency), p.Wire.RRN, granted, stamp(timeOf(p.Granted)), p.State)}
-	if d.paid() {
-		effect = append(effect, words.settled)
-	} else {
-		effect = append(effect, words.rejected)
-	}
-	switch {
-	case p.State == journal.StateReversing && d.paid():
-		effect = append(effect, Warning+words.reversalQueued)
-	case p.State == journal.StateReversing:
-		effect = append(effect, Warning+words.reversalDropped)
+	if p.State == journal.StateReversing {
+		effect = append(effect, phrase.Warning(phrase.Word("decision-reversing", decided)))
 	}
 	if p.Reason == journal.ReasonCoreDiffers {
-		effect = append(effect, Warning+"the core has said that it debited another amount, account or currency. Its operators must have corrected that.")
+		effect = append(effect, phrase.Warning(phrase.New("effect.core-differs")))
 	}
-	return append(effect, "If the core says otherwise later, `netbank disagreements` lists it."), nil
+	return append(effect, phrase.New("effect.core-may-contradict")), nil
 }

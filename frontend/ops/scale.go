@@ -6,23 +6,30 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strings"
 	"time"
 
 	"netbank/cluster"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
+	"netbank/cluster/phrase"
 	"netbank/cluster/scaling"
 	"netbank/cluster/scaling/expansion"
 	"netbank/cluster/verdict"
+	"netbank/frontend/ops/internal/api"
 )
+
+func (p *port) scaleRoutes() []route {
+	return []route{
+		{pattern: "GET /api/v1/scale", handle: p.scale, token: true},
+		{pattern: "POST /api/v1/scale/{lever}", handle: p.setTarget, token: true},
+		{pattern: "POST /api/v1/scale/{lever}/approve", handle: p.approveTarget, token: true},
+	}
+}
 
 // Bounds of operators' requests.
 const (
 	// WishForMax is the longest that a temporary target can last.
 	WishForMax = 31 * 24 * time.Hour
-	// ActsMax is how many of the newest audit events are returned.
-	ActsMax = 1000
 	// LeaveWarnFor is how long before the end of a temporary change there is a warning that workers will be removed.
 	LeaveWarnFor = 30 * time.Minute
 )
@@ -62,118 +69,14 @@ type Levers interface {
 	Move(*journal.Command) (journal.Verdict, error)
 }
 
-// Levels are the names of the levels, by number.
-var Levels = [...]string{"normal", "reserve", "emergency"}
-
-// LevelName returns the name of a level.
-func LevelName(level uint32) string { return Levels[min(level, journal.LevelEmergency)] }
-
-// Scale is the answer of GET /api/v1/scale.
-type Scale struct {
-	Node    uint32 `json:"node"`   // that is asked
-	Leader  uint32 `json:"leader"` // 0: none is known
-	Leading bool   `json:"leading"`
-	Workers Lever  `json:"workers"`
-	Level   Lever  `json:"level"`
-	// Ceilings are the most calls inside the core at the levels normal, reserve and emergency.
-	Ceilings [3]int `json:"ceilings"`
-	Approval bool   `json:"approval"` // every request needs a second operator
-	Provider Runner `json:"provider"`
-	// Balancers says why a balancer does not have the list of workers.
-	Balancers string `json:"balancers,omitempty"`
-	Nodes     []Node `json:"nodes"` // the workers that are members, as the cluster page has them
-	// Limit is the present bottleneck; missing on nodes that do not lead.
-	Limit *Limit `json:"limit,omitempty"`
-	Auto  Auto   `json:"auto"`
-	// Health is the verdict on the whole cluster, whose remedy says whether scaling would help; missing: it is good.
-	Health *Health `json:"health,omitempty"`
-}
-
-// Limit is the present bottleneck, and how busy the front end is in percent, as the mean of the nodes that serve
-// customers.
-type Limit struct {
-	What        string `json:"what"` // unknown, none, core, sign-in, processor or connections
-	Text        string `json:"text"` // in a few words
-	WorkersHelp bool   `json:"workersHelp"`
-	Nodes       int    `json:"nodes"`
-	SignIn      int    `json:"signIn"`
-	Processor   int    `json:"processor"`
-	Connections int    `json:"connections"`
-}
-
-// Auto is automatic expansion.
-type Auto struct {
-	On    bool   `json:"on"`
-	Min   int    `json:"min"`
-	Max   int    `json:"max"`
-	Doing string `json:"doing,omitempty"` // what it does, or why it does nothing; only on the leader
-}
-
 func limitOf(f *expansion.Finding) *Limit {
 	if f == nil {
 		return nil
 	}
 	return &Limit{
-		What: f.Limit.String(), Text: f.Text, WorkersHelp: f.Limit.Helps(), Nodes: f.Nodes,
+		What: f.Limit.String(), Text: f.Text, Phrase: f.Phrase, WorkersHelp: f.Limit.Helps(), Nodes: f.Nodes,
 		SignIn: f.Busy[expansion.SignIn], Processor: f.Busy[expansion.Processor], Connections: f.Busy[expansion.Connections],
 	}
-}
-
-// Advice says whether more workers would help; empty: there is no bottleneck, or it is not known.
-func (l *Limit) Advice() string {
-	switch {
-	case l.WorkersHelp:
-		return "More workers help."
-	case l.What == expansion.LimitCore.String():
-		return "More workers would not help."
-	}
-	return ""
-}
-
-// Lever is the state of one setting.
-type Lever struct {
-	Fence   uint64 `json:"fence"`  // must be sent with a change
-	Wished  bool   `json:"wished"` // an operator has set a target
-	Value   uint32 `json:"value"`  // workers, or the level
-	Base    uint32 `json:"base"`   // value after a temporary change
-	Wish    *Wish  `json:"wish,omitempty"`
-	Pending *Wish  `json:"pending,omitempty"` // waits for approval
-	Floor   uint32 `json:"floor,omitempty"`   // the least value that the active plan and the campaigns need; Value is never below
-}
-
-// Wish is the target that an operator has set for a setting.
-type Wish struct {
-	Number   uint64     `json:"number"`
-	Value    uint32     `json:"value"`
-	At       time.Time  `json:"at"`
-	Until    *time.Time `json:"until,omitempty"`
-	Reason   string     `json:"reason,omitempty"`
-	Operator string     `json:"operator,omitempty"` // empty: a temporary change ended
-	Approver string     `json:"approver,omitempty"`
-}
-
-// Runner is the provider of workers, as the leader sees it.
-type Runner struct {
-	Name     string `json:"name"`  // empty: there is no provider
-	Known    bool   `json:"known"` // it has answered this leader; otherwise the numbers are meaningless
-	Wanted   int    `json:"wanted"`
-	Running  int    `json:"running"` // -1: it does not know
-	Leaving  int    `json:"leaving"`
-	Problem  string `json:"problem,omitempty"`
-	Remedy   string `json:"remedy,omitempty"`
-	Failures int    `json:"failures"`
-	// Condition is what the provider says about workers that do not run yet.
-	Condition string `json:"condition,omitempty"`
-	// Again is the time of the next attempt.
-	Again     *time.Time `json:"again,omitempty"`
-	Instances []Instance `json:"instances"`
-}
-
-// Instance is one worker, as its provider knows it.
-type Instance struct {
-	Name    string `json:"name"`
-	Process int    `json:"process,omitempty"`
-	Leaving bool   `json:"leaving"`
 }
 
 func timeOf(at journal.Millis) time.Time { return at.Time().UTC() }
@@ -211,13 +114,12 @@ func leverOf(w *journal.Wanted) Lever {
 }
 
 // scaleInWarning warns before workers are removed because a temporary change ends: the rush may last longer than it was
-// expected to. Empty: none are removed soon.
-func (l *Lever) scaleInWarning(now func() journal.Millis) string {
+// expected to. nil: none are removed soon.
+func scaleInWarning(l *Lever, now func() journal.Millis) *phrase.Phrase {
 	if l.Wish == nil || l.Wish.Until == nil || l.Value <= max(l.Base, l.Floor) || l.Wish.Operator == expansion.Operator || l.Wish.Until.Sub(timeOf(now())) > LeaveWarnFor {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("At %s, the number of workers goes back from %d to %d, because a temporary change ends. If they are needed for longer: `netbank scale out --to %d --reason \"still busy\" --for 2h`.",
-		stamp(*l.Wish.Until), l.Value, max(l.Base, l.Floor), l.Value)
+	return phrase.New("advice.scale-in", "time", *l.Wish.Until, "now", l.Value, "base", max(l.Base, l.Floor))
 }
 
 // scaleNow returns the state of the settings. ok is false if the node does not answer in time.
@@ -228,7 +130,7 @@ func (p *port) scaleNow() (s Scale, ok bool) {
 	}
 	w := p.Levers.Wishes()
 	s = Scale{
-		Node: members.Self, Leader: members.Leader, Leading: members.leading(), Workers: leverOf(&w.Workers), Level: leverOf(&w.Level),
+		Node: members.Self, Leader: members.Leader, Leading: leading(&members), Workers: leverOf(&w.Workers), Level: leverOf(&w.Level),
 		Ceilings: p.Levers.Ceilings(), Approval: p.Levers.Approval(), Nodes: []Node{}, Provider: Runner{Instances: []Instance{}},
 	}
 	for _, n := range members.Nodes {
@@ -242,15 +144,17 @@ func (p *port) scaleNow() (s Scale, ok bool) {
 	config, found := p.Levers.Watch()
 	s.Limit, s.Auto = limitOf(found), Auto{On: config.On(), Min: config.Min, Max: config.Max}
 	if found != nil {
-		s.Auto.Doing = found.Doing
+		s.Auto.Doing, s.Auto.DoingPhrase = found.Doing, found.DoingPhrase
 	}
 	if err := p.Levers.Balancers(); err != nil {
-		s.Balancers = "the list of workers cannot be sent: " + plain(err)
+		s.BalancersPhrase = phrase.New("error.balancers", "error", explainError(err))
+		s.Balancers = s.BalancersPhrase.Text
 	}
 	name, state := p.Levers.Workers()
 	r := &s.Provider
 	r.Name, r.Known, r.Problem, r.Remedy, r.Failures = name, state.Known, state.Problem, state.Remedy, state.Failures
-	r.Condition = state.Standing.Condition
+	r.Condition, r.ConditionPhrase = state.Standing.Condition, state.Standing.ConditionPhrase
+	r.ProblemPhrase, r.RemedyPhrase = state.ProblemPhrase, state.RemedyPhrase
 	r.Wanted, r.Running, r.Leaving, r.Again = state.Standing.Wanted, state.Standing.Running, state.Standing.Leaving, utcOrNil(state.Again)
 	for _, i := range state.Standing.Instances {
 		r.Instances = append(r.Instances, Instance{Name: i.Name, Process: i.Process, Leaving: i.Leaving})
@@ -263,7 +167,7 @@ func (p *port) scaleNow() (s Scale, ok bool) {
 
 func (p *port) requireSettings(w http.ResponseWriter) bool {
 	if p.Levers == nil {
-		fail(w, p.noJournal("the workers' target"))
+		fail(w, p.noJournal("subject.target"))
 	}
 	return p.Levers != nil
 }
@@ -274,26 +178,10 @@ func (p *port) scale(w http.ResponseWriter, _ *http.Request) {
 	}
 	s, ok := p.scaleNow()
 	if !ok {
-		fail(w, unresponsive("ask another node, and check this one's disk and log"))
+		fail(w, unresponsive(phrase.New("remedy.other-node")))
 		return
 	}
 	answer(w, http.StatusOK, s)
-}
-
-// WishRequest sets a target. It is the body of POST /api/v1/scale/{lever}.
-type WishRequest struct {
-	Fence      uint64 `json:"fence"` // Lever.Fence, as last read
-	Value      uint32 `json:"value"` // workers, or 0 normal, 1 reserve, 2 emergency
-	ForSeconds int64  `json:"forSeconds"`
-	Reason     string `json:"reason"`
-	// Approval makes the request wait for a second operator even if that is not required.
-	Approval bool `json:"approval,omitempty"`
-}
-
-// ApproveRequest is the body of POST /api/v1/scale/{lever}/approve.
-type ApproveRequest struct {
-	Number uint64 `json:"number"` // Wish.Number of the pending request
-	Reason string `json:"reason"`
 }
 
 func settingNamed(r *http.Request) (journal.Lever, error) {
@@ -303,7 +191,7 @@ func settingNamed(r *http.Request) (journal.Lever, error) {
 	case "level":
 		return journal.LeverLevel, nil
 	default:
-		return 0, &invalidRequest{fmt.Sprintf("the lever is %.40q", name), "choose workers or level"}
+		return 0, api.Invalid("problem.lever", "value", api.Quote(name))
 	}
 }
 
@@ -318,24 +206,25 @@ func (p *port) setTarget(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if in.ForSeconds < 0 || in.ForSeconds > int64(WishForMax/time.Second) {
-		failWith(w, &invalidRequest{fmt.Sprintf("forSeconds is %d", in.ForSeconds), fmt.Sprintf("choose 1 to %d (31 days), or 0 for no end", int64(WishForMax/time.Second))})
+		failWith(w, api.Invalid("problem.scale-duration", "n", in.ForSeconds, "max", int64(WishForMax/time.Second)))
 		return
 	}
 	if lever == journal.LeverLevel && in.Value > journal.LevelEmergency {
-		failWith(w, &invalidRequest{fmt.Sprintf("value is %d", in.Value), fmt.Sprintf("choose 0 to %d", journal.LevelEmergency)})
+		failWith(w, api.Invalid("problem.level", "n", in.Value, "max", journal.LevelEmergency))
 		return
 	}
 	// A target that the provider can never reach would stay in force and be waited for.
 	if most := p.Levers.WorkersMax(); lever == journal.LeverWorkers && int64(in.Value) > int64(most) {
 		provider, _ := p.Levers.Workers()
-		failWith(w, &invalidRequest{fmt.Sprintf("the target is %d workers, but %s runs at most %d", in.Value, cmp.Or(provider, "the provider"), most), fmt.Sprintf("choose 0 to %d", most)})
+		failWith(w,
+			api.Invalid("problem.too-many-workers", "n", in.Value, "provider", cmp.Or(phrase.Untranslated(provider), phrase.New("the-provider")), "max", most))
 		return
 	}
 	in.Approval = in.Approval || p.Levers.Approval()
 	p.perform(w, r, action{
 		name: "scale-" + lever.String(), reason: in.Reason, standalone: lever == journal.LeverLevel, selfAudited: true,
 		attributes: []any{"lever", lever.String(), "value", in.Value, "for", (time.Duration(in.ForSeconds) * time.Second).String(), "approval", in.Approval},
-		preview:    func(m *Members) ([]string, error) { return p.previewTarget(r.Context(), m, lever, &in) },
+		preview:    func(m *Members) (sentences, error) { return p.previewTarget(r.Context(), m, lever, &in) },
 		do:         func(context.Context, *Change) error { return p.commitTarget(lever, &in, caller(r)) },
 	})
 }
@@ -344,16 +233,16 @@ func (p *port) setTarget(w http.ResponseWriter, r *http.Request) {
 func (p *port) commitTarget(lever journal.Lever, in *WishRequest, who string) error {
 	s, ok := p.scaleNow()
 	if !ok {
-		return fmt.Errorf("the node did not answer within %v; nothing was changed", GlanceTimeout)
+		return errSilent
 	}
-	if lever == journal.LeverWorkers && !(s.Leading && s.baseKnown()) {
+	if lever == journal.LeverWorkers && !(s.Leading && baseKnown(&s)) {
 		leader, operator := p.Cluster.Leader()
 		if s.Leading {
 			leader, operator = 0, ""
 		}
 		return &NotLeader{Leader: leader, Operator: operator}
 	}
-	if lever == journal.LeverWorkers && s.Workers.has(in) || lever == journal.LeverLevel && s.Level.has(in) {
+	if lever == journal.LeverWorkers && hasTarget(&s.Workers, in) || lever == journal.LeverLevel && hasTarget(&s.Level, in) {
 		return nil
 	}
 	put := &command.PutWish{
@@ -372,21 +261,21 @@ func (p *port) commitTarget(lever journal.Lever, in *WishRequest, who string) er
 	case verdict == journal.NotAllowed:
 		return staleTarget(lever, p.Levers.Wishes().Of(lever))
 	case verdict != journal.Done:
-		return fmt.Errorf("the journal refused the request: %s", verdict)
+		return phrase.Error("error.verdict-request", "verdict", verdict)
 	}
 	return nil
 }
 
 // staleTarget is the error for an operator whose fence is out of date because somebody else has changed the setting.
 func staleTarget(lever journal.Lever, now *journal.Wanted) error {
-	text := "somebody else has changed this in the meantime: it is now " + targetText(lever, now.Now.Value)
+	target := targetText(lever, now.Now.Value)
 	if now.Now.Operator != "" {
-		text += fmt.Sprintf(", by %s, because: %s", now.Now.Operator, now.Now.Reason)
+		target = phrase.New("target.by", "target", target, "operator", now.Now.Operator, "reason", now.Now.Reason)
 	}
-	return &refusal{ErrNotAllowed, text, "look with `netbank scale status`, and repeat the command if it is still needed"}
+	return api.Refuse("problem.target-changed", "target", target)
 }
 
-var errOwnRequest = &refusal{ErrNotAllowed, "you cannot approve your own request", "ask another operator, who has a certificate of their own"}
+var errOwnRequest = api.Refuse("problem.own-request")
 
 func (p *port) approveTarget(w http.ResponseWriter, r *http.Request) {
 	lever, err := settingNamed(r)
@@ -400,19 +289,20 @@ func (p *port) approveTarget(w http.ResponseWriter, r *http.Request) {
 	}
 	p.perform(w, r, action{
 		name: "scale-approve", reason: in.Reason, standalone: lever == journal.LeverLevel, selfAudited: true, attributes: []any{"lever", lever.String(), "number", in.Number},
-		preview: func(m *Members) ([]string, error) {
+		preview: func(m *Members) (sentences, error) {
 			pending := &p.Levers.Wishes().Of(lever).Pending
 			if pending.Number == 0 || pending.Number != in.Number {
-				return nil, &refusal{ErrNotAllowed, fmt.Sprintf("no request %d waits for approval", in.Number), "`netbank scale status` shows the requests that wait"}
+				return nil, api.Refuse("problem.no-request", "number", in.Number)
 			}
 			if pending.Operator == caller(r) {
 				return nil, errOwnRequest
 			}
-			until := "until somebody changes it"
+			until := phrase.New("target.for-good")
 			if pending.Until > 0 {
-				until = "until " + stamp(timeOf(pending.Until))
+				until = phrase.New("target.until", "time", timeOf(pending.Until))
 			}
-			return append(m.elsewhere(), fmt.Sprintf("The request of %s takes effect: %s, %s (%s).", pending.Operator, targetText(lever, pending.Value), until, pending.Reason)), nil
+			return append(elsewhere(m), phrase.New("effect.target-approved", "operator", pending.Operator,
+				"target", targetText(lever, pending.Value), "until", until, "reason", pending.Reason)), nil
 		},
 		do: func(context.Context, *Change) error {
 			verdict, err := p.Levers.Move(&journal.Command{Body: &command.Command_ApproveWish{ApproveWish: &command.ApproveWish{Lever: command.Lever(lever), Number: in.Number, Operator: caller(r)}}})
@@ -420,11 +310,11 @@ func (p *port) approveTarget(w http.ResponseWriter, r *http.Request) {
 			case err != nil:
 				return err
 			case verdict == journal.NotFound:
-				return &refusal{ErrNotAllowed, "the request no longer waits for approval", "`netbank scale status` shows the requests that wait"}
+				return api.Refuse("problem.request-gone")
 			case verdict == journal.NotAllowed:
 				return errOwnRequest
 			case verdict != journal.Done:
-				return fmt.Errorf("the journal refused the approval: %s", verdict)
+				return phrase.Error("error.verdict-approval", "verdict", verdict)
 			}
 			return nil
 		},
@@ -432,27 +322,27 @@ func (p *port) approveTarget(w http.ResponseWriter, r *http.Request) {
 }
 
 // previewTarget describes the effect of a target, or returns why it is refused.
-func (p *port) previewTarget(ctx context.Context, m *Members, lever journal.Lever, in *WishRequest) ([]string, error) {
+func (p *port) previewTarget(ctx context.Context, m *Members, lever journal.Lever, in *WishRequest) (sentences, error) {
 	s, ok := p.scaleNow()
 	if !ok {
-		return nil, fmt.Errorf("the node did not answer within %v", GlanceTimeout)
+		return nil, phrase.Error("error.silent", "timeout", GlanceTimeout)
 	}
-	now, preview := &s.Workers, s.previewWorkers
+	now, preview := &s.Workers, previewWorkers
 	if lever == journal.LeverLevel {
-		now, preview = &s.Level, s.previewLevel
+		now, preview = &s.Level, previewLevel
 	}
 	if in.Fence != now.Fence {
 		return nil, staleTarget(lever, p.Levers.Wishes().Of(lever))
 	}
-	if now.has(in) {
-		return append(m.elsewhere(), fmt.Sprintf("Nothing changes: the target is already %s.", targetText(lever, in.Value))), nil
+	if hasTarget(now, in) {
+		return append(elsewhere(m), phrase.New("effect.target-same", "target", targetText(lever, in.Value))), nil
 	}
-	effect, err := preview(max(in.Value, now.Floor))
+	effect, err := preview(&s, max(in.Value, now.Floor))
 	if in.Value < now.Floor {
-		effect = append(effect, fmt.Sprintf("A plan or a campaign needs %s. The target of %s applies when that is over.", targetText(lever, now.Floor), targetText(lever, in.Value)))
+		effect = append(effect, phrase.New("effect.target-floor", "floor", targetText(lever, now.Floor), "target", targetText(lever, in.Value)))
 	}
 	if err == nil {
-		err = now.checkDuration(lever, timeOf(p.Bank.Now()+journal.Millis(in.ForSeconds*1000)), in)
+		err = checkDuration(now, lever, timeOf(p.Bank.Now()+journal.Millis(in.ForSeconds*1000)), in)
 	}
 	if err != nil {
 		return nil, err
@@ -461,40 +351,40 @@ func (p *port) previewTarget(ctx context.Context, m *Members, lever journal.Leve
 		err := p.Levers.Owned(ctx)
 		var f *scaling.Fault
 		if errors.As(err, &f) && !f.Passing { // otherwise the operator would wait for workers that never come
-			return nil, &refusal{ErrNotAllowed, f.What, f.Remedy}
+			return nil, api.ProblemOf(http.StatusConflict, "not-allowed", f.WhatPhrase.Or(f.What), f.RemedyPhrase.Or(f.Remedy))
 		}
 		if err != nil {
-			effect = append(effect, fmt.Sprintf("The provider cannot do this at the moment: %s.", plain(err)))
+			effect = append(effect, phrase.New("effect.provider-cannot", "error", explainError(err)))
 		}
 	}
 	if lever == journal.LeverWorkers && s.Leading && in.Value == 0 && p.Levers.Needed() {
-		return nil, &refusal{ErrNotAllowed, "no other node can take the customers of these workers: payments would stop", "first start or undrain another node"}
+		return nil, api.Refuse("problem.last-workers")
 	}
-	effect = append(m.elsewhere(), effect...)
+	effect = append(elsewhere(m), effect...)
 	if w := now.Pending; w != nil {
-		effect = append(effect, fmt.Sprintf("The request of %s for %s, which waits for approval, is dropped (%s).", w.Operator, targetText(lever, w.Value), w.Reason))
+		effect = append(effect, phrase.New("effect.target-drops", "operator", w.Operator, "target", targetText(lever, w.Value), "reason", w.Reason))
 	}
 	if in.ForSeconds > 0 {
 		end := time.Now().Add(time.Duration(in.ForSeconds) * time.Second)
-		back := fmt.Sprint(now.Base)
+		back := &phrase.Phrase{Text: fmt.Sprint(now.Base)}
 		if lever == journal.LeverLevel {
-			back = LevelName(now.Base)
+			back = phrase.Word("word.level", LevelName(now.Base))
 		}
-		effect = append(effect, fmt.Sprintf("It goes back to %s automatically at %s.", back, stamp(end)))
+		effect = append(effect, phrase.New("effect.goes-back", "value", back, "time", end))
 		if auto, _ := p.Levers.Watch(); auto.On() && lever == journal.LeverWorkers && !in.Approval {
-			effect = append(effect, "Automatic expansion then keeps the workers that are still needed.")
+			effect = append(effect, phrase.New("effect.auto-keeps"))
 		}
 	} else {
-		effect = append(effect, "It stays until somebody changes it.")
+		effect = append(effect, phrase.New("effect.target-stays"))
 	}
 	if in.Approval {
-		effect = append(effect, fmt.Sprintf("A second operator must approve it within an hour, or nothing happens: `netbank scale approve %s --reason \"it is needed\"`.", lever))
+		effect = append(effect, phrase.New("effect.target-needs-approval", "setting", lever))
 	}
 	return effect, nil
 }
 
-// has reports whether operators have already set this target.
-func (l *Lever) has(in *WishRequest) bool {
+// hasTarget reports whether operators have already set this target.
+func hasTarget(l *Lever, in *WishRequest) bool {
 	w := l.Wish
 	return w != nil && w.Until == nil && w.Operator != expansion.Operator && l.Pending == nil && l.Fence == in.Fence && w.Value == in.Value && in.ForSeconds == 0
 }
@@ -502,62 +392,55 @@ func (l *Lever) has(in *WishRequest) bool {
 // checkDuration refuses a temporary change that ends before the one in force. The journal keeps only one, and a setting whose
 // temporary change has ended goes back to its base. So a short rehearsal would end a whole sale's expansion. Automatic
 // expansion makes its changes again when it is its turn.
-func (l *Lever) checkDuration(lever journal.Lever, end time.Time, in *WishRequest) error {
+func checkDuration(l *Lever, lever journal.Lever, end time.Time, in *WishRequest) error {
 	if in.ForSeconds == 0 || l.Wish == nil || l.Wish.Until == nil || !end.Before(*l.Wish.Until) || l.Wish.Operator == expansion.Operator {
 		return nil
 	}
-	return &refusal{
-		ErrNotAllowed, fmt.Sprintf("%s wants %s until %s (%s). This change would end before that, and then go back to %s", l.Wish.Operator, targetText(lever, l.Value), stamp(*l.Wish.Until), l.Wish.Reason, targetText(lever, l.Base)),
-		"choose a --for that lasts until then, or leave --for out",
-	}
+	return api.Refuse("problem.ends-earlier", "operator", l.Wish.Operator, "target", targetText(lever, l.Value),
+		"time", *l.Wish.Until, "reason", l.Wish.Reason, "base", targetText(lever, l.Base))
 }
 
 // baseKnown reports whether it is known to which number of workers a temporary change goes back. The first one goes back to
 // the number that runs, which only the provider can tell the leader. Later, the journal has it, and nobody has to wait for a
 // provider that is slow to answer a new leader.
-func (s *Scale) baseKnown() bool { return s.Workers.Wished || s.Provider.Known }
+func baseKnown(s *Scale) bool { return s.Workers.Wished || s.Provider.Known }
 
-func (s *Scale) previewWorkers(n uint32) ([]string, error) {
+func previewWorkers(s *Scale, n uint32) (sentences, error) {
 	switch {
 	case s.Provider.Name == "":
-		return nil, &refusal{ErrNotAllowed, "workers cannot be started from here, because the coordinators were started without --scale", "restart the coordinators with --scale local, exec or kubernetes; or start workers by hand, with a token from `netbank cluster token --role worker --out worker.token --reason \"by hand\"`"}
-	case s.Leading && !s.baseKnown() && s.Provider.Problem == "":
-		return nil, &refusal{ErrNotAllowed, "the provider has not yet said how many workers run", "try again in a moment"}
-	case s.Leading && !s.baseKnown():
-		return nil, &refusal{ErrNotAllowed, "the provider does not say how many workers run: " + s.Provider.Problem, s.Provider.Remedy}
+		return nil, api.Refuse("problem.no-provider")
+	case s.Leading && !baseKnown(s) && s.Provider.Problem == "":
+		return nil, api.Refuse("problem.provider-silent")
+	case s.Leading && !baseKnown(s):
+		return nil, api.Refuse("problem.provider-fails", "problem", s.Provider.ProblemPhrase.Or(s.Provider.Problem),
+			"remedy", s.Provider.RemedyPhrase.Or(s.Provider.Remedy))
 	}
-	effect := []string{fmt.Sprintf("%s will run instead of %d (provider: %s).", workersText(n), s.Workers.Value, s.Provider.Name)}
+	effect := sentences{phrase.New("effect.workers", "workers", workersText(n), "before", s.Workers.Value, "provider", s.Provider.Name)}
 	if n < s.Workers.Value {
-		effect = append(effect, "Workers that stop finish the requests that they have; no request fails.")
+		effect = append(effect, phrase.New("effect.workers-finish"))
 	}
 	return effect, nil
 }
 
-const noReserve = "this is no more than at level normal, because the coordinators were started without --core-seats-reserve or --core-seats-emergency."
-
-func (s *Scale) previewLevel(level uint32) ([]string, error) {
+func previewLevel(s *Scale, level uint32) (sentences, error) {
 	now := s.Level.Value
-	effect := []string{fmt.Sprintf("At most %d calls (%s) may be inside the core at once, instead of %d (%s).", s.Ceilings[level], LevelName(level), s.Ceilings[now], LevelName(now))}
+	effect := sentences{phrase.New("effect.level", "n", s.Ceilings[level], "level", phrase.Word("word.level", LevelName(level)),
+		"before", s.Ceilings[now], "old", phrase.Word("word.level", LevelName(now)))}
 	if level > 0 && s.Ceilings[level] == s.Ceilings[0] {
-		effect = append(effect, strings.ToUpper(noReserve[:1])+noReserve[1:])
+		effect = append(effect, phrase.New("capital", "text", phrase.New("effect.no-reserve")))
 	}
 	if s.Ceilings[level] > s.Ceilings[now] {
-		effect = append(effect, "If the core is slow already, more calls make it slower. Check that first.")
+		effect = append(effect, phrase.New("effect.level-slower"))
 	}
 	return effect, nil
 }
 
 // targetText describes a setting's target.
-func targetText(lever journal.Lever, value uint32) string {
+func targetText(lever journal.Lever, value uint32) *phrase.Phrase {
 	if lever == journal.LeverLevel {
-		return "level " + LevelName(value)
+		return phrase.New("target.level", "level", phrase.Word("word.level", LevelName(value)))
 	}
 	return workersText(value)
 }
 
-func workersText(n uint32) string {
-	if n == 1 {
-		return "1 worker"
-	}
-	return fmt.Sprintf("%d workers", n)
-}
+func workersText(n uint32) *phrase.Phrase { return phrase.New("workers", "n", n) }

@@ -1,8 +1,8 @@
 package ops
 
 import (
+	"cmp"
 	"errors"
-	"fmt"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -14,6 +14,8 @@ import (
 
 	"netbank/cluster"
 	"netbank/cluster/journal"
+	"netbank/cluster/phrase"
+	"netbank/frontend/ops/internal/api"
 )
 
 // Bounds of searches.
@@ -31,40 +33,12 @@ type Searcher interface {
 	PaymentsOf(customer journal.CustomerID, before journal.PaymentID) ([]journal.Payment, error)
 }
 
-// Found is the answer of GET /api/v1/support.
-type Found struct {
-	Payments []Match `json:"payments"`       // newest first
-	Day      string  `json:"day,omitempty"`  // the only one that was searched
-	Read     int     `json:"read,omitempty"` // finished payments that were looked at
-	// The search has ended early if these are set. It has looked at what is newer than Reached; Next goes on from there.
-	Reached time.Time `json:"reached,omitzero"`
-	Next    string    `json:"next,omitempty"`
-	Stale   bool      `json:"stale,omitempty"` // as last seen: no leader confirms it
-}
-
-// Match is a payment that a search has found. It contains no account number.
-type Match struct {
-	ID      string    `json:"paymentId"`
-	Kind    string    `json:"kind"`
-	Partner uint32    `json:"partner"`
-	Payee   string    `json:"payee"`
-	Amount  string    `json:"amount"` // with its currency
-	State   string    `json:"state"`
-	Status  string    `json:"transactionStatus"`
-	Order   string    `json:"endToEndIdentification,omitempty"`
-	RRN     string    `json:"rrn,omitempty"`
-	Created time.Time `json:"created"`
-}
-
 func matchOf(q *journal.Payment) Match {
 	return Match{
-		ID: q.ID.String(), Kind: q.Kind.String(), Partner: uint32(q.Partner), Payee: q.CreditorName, Amount: amountText(q.Amount.Minor, q.Amount.Currency),
+		ID: q.ID.String(), Kind: q.Kind.String(), Partner: uint32(q.Partner), Payee: q.CreditorName, Amount: api.AmountText(q.Amount.Minor, q.Amount.Currency),
 		State: q.State.String(), Status: q.State.Code(), Order: q.EndToEndID, RRN: q.Wire.RRN, Created: timeOf(q.Created),
 	}
 }
-
-// searchKeys are the parameters of which a search has one.
-var searchKeys = []string{"order", "rrn", "customer"}
 
 // searchRequest is the query of GET /api/v1/support.
 type searchRequest struct {
@@ -75,19 +49,19 @@ type searchRequest struct {
 
 func searchRequestOf(query url.Values, zone *time.Location) (s searchRequest, _ error) {
 	given := 0
-	for _, key := range searchKeys {
+	for _, key := range api.SearchKeys {
 		if value := strings.TrimSpace(query.Get(key)); value != "" {
 			s.key, s.value = key, value
 			given++
 		}
 	}
 	if given != 1 {
-		return s, &invalidRequest{fmt.Sprintf("the search has %d of order, rrn and customer", given), "give exactly one"}
+		return s, api.Invalid("problem.search-keys", "n", given)
 	}
 	if s.day, s.next = query.Get("day"), query.Get("next"); s.day != "" {
 		day, err := time.ParseInLocation(time.DateOnly, s.day, zone)
 		if err != nil || day.Year() <= 1970 {
-			return s, &invalidRequest{fmt.Sprintf("day is %.40q", s.day), "give a date after 1970, such as 2026-11-11; it counts in the bank's time zone"}
+			return s, api.Invalid("problem.search-day", "value", api.Quote(s.day))
 		}
 		s.within = cluster.PaymentRange{From: journal.MillisOf(day), To: journal.MillisOf(day.AddDate(0, 0, 1))}
 	}
@@ -95,12 +69,12 @@ func searchRequestOf(query url.Values, zone *time.Location) (s searchRequest, _ 
 }
 
 func (s *searchRequest) badNext() error {
-	return &invalidRequest{fmt.Sprintf("next is %.40q", s.next), "give it as the previous answer of the same search has it"}
+	return api.Invalid("problem.search-next", "value", api.Quote(s.next))
 }
 
 // search finds payments by what a shop, the core or a customer knows of them. The log has neither order number nor user name.
 func (p *port) search(w http.ResponseWriter, r *http.Request) {
-	s, err := searchRequestOf(r.URL.Query(), p.locale(r).zone)
+	s, err := searchRequestOf(r.URL.Query(), cmp.Or(p.Location, time.UTC))
 	found := Found{Payments: []Match{}, Day: s.day}
 	attributes := []any{"by", s.key}
 	switch {
@@ -116,7 +90,7 @@ func (p *port) search(w http.ResponseWriter, r *http.Request) {
 	}
 	switch found.Stale = errors.Is(err, cluster.ErrStale); {
 	case errors.Is(err, cluster.ErrWorker):
-		fail(w, p.noJournal("the payments"))
+		fail(w, p.noJournal("subject.payments"))
 	case errors.Is(err, cluster.ErrUnavailable):
 		failWith(w, readFailed(err))
 	case err != nil && !found.Stale:
@@ -131,12 +105,12 @@ func (s *searchRequest) query() (journal.Query, error) {
 	if s.key == "rrn" {
 		q, err := journal.ByRRN(strings.Join(strings.Fields(width.Fold.String(s.value)), ""))
 		if err != nil {
-			return q, &invalidRequest{fmt.Sprintf("rrn is %.40q", s.value), "give the 12 digits and letters of field 37, such as 000000004F2K"}
+			return q, api.Invalid("problem.search-rrn", "value", api.Quote(s.value))
 		}
 		return q, nil
 	}
 	if n, most := utf8.RuneCountInString(s.value), journal.DefaultLimits().EndToEndRunes; n > most {
-		return journal.Query{}, &invalidRequest{fmt.Sprintf("the order number has %d characters; none has more than %d", n, most), "give the endToEndIdentification that the partner has sent"}
+		return journal.Query{}, api.Invalid("problem.search-order", "n", n, "max", most)
 	}
 	return journal.ByOrder(s.value), nil
 }
@@ -155,7 +129,7 @@ func (p *port) searchJournal(s *searchRequest, found *Found) error {
 	}
 	defer p.searches.Add(-1)
 	if p.searches.Add(1) > SearchesMax {
-		return unavailable(fmt.Errorf("%d other searches are running", SearchesMax), "try again in a moment")
+		return unavailable(phrase.Error("error.searches", "n", SearchesMax), phrase.New("remedy.in-a-moment"))
 	}
 	result, err := p.Search.Search(q, s.within)
 	for i := range result.Payments {

@@ -60,11 +60,8 @@ func (c *contract) series(b *fakeBank) {
 func TestNoHeadlineSaysThatAllIsWellWhileTheCoreIsSlow(t *testing.T) {
 	const want = "Payments are not getting through: the core is slow"
 	health := healthOf(monitorOf(verdict.Finding{Level: verdict.Failing, Cause: verdict.CoreSlow}).now)
-	status := Status{Ready: true, Health: health}
+	status := nodeStatus{Status: Status{Ready: true, Health: health}}
 	if status.judge(); status.Verdict != want || status.Well() || !status.Ready {
 		t.Errorf("%+v", status)
-	}
-	if key, tone := (&Scale{Leading: true, Limit: &Limit{What: "none"}, Health: health}).headline(&Policy{}); tone == "good" {
-		t.Errorf("the scale page says %q", key)
 	}
 }

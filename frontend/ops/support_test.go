@@ -2,10 +2,8 @@ package ops
 
 import (
 	"log/slog"
-	"maps"
 	"net/http"
 	"net/http/httptest"
-	"slices"
 	"strings"
 	"testing"
 
@@ -66,19 +64,10 @@ func TestSupportPageAsksABrowserForTheTokenAndSaysWhatToTell(t *testing.T) {
 	}
 }
 
-func TestEveryMeaningIsInChineseToo(t *testing.T) {
-	en, zh := &englishGlossary, &chineseGlossary
-	for _, pair := range [][2]map[string]string{{en.codes, zh.codes}, {en.debits, zh.debits}, {en.refunds, zh.refunds}, {en.declines, zh.declines}} {
-		if a, b := slices.Sorted(maps.Keys(pair[0])), slices.Sorted(maps.Keys(pair[1])); !slices.Equal(a, b) {
-			t.Errorf("in English\n%v\nin Chinese\n%v", a, b)
-		}
-	}
-}
-
 func TestEveryCodeHasAMeaningForWhoWorksAtTheBank(t *testing.T) {
 	f := func(code string) {
 		t.Helper()
-		if code != "" && explanations[code] == "" {
+		if code != "" && explain("meaning", code) == nil {
 			t.Errorf("nobody is told what %q means", code)
 		}
 	}
@@ -93,26 +82,5 @@ func TestEveryCodeHasAMeaningForWhoWorksAtTheBank(t *testing.T) {
 	}
 	for s := journal.StateNone; s <= journal.StateReversing; s++ {
 		f(s.String())
-	}
-}
-
-// Invariant UnknownIsNotFailed, for those who support customers.
-func TestUnknownIsNotFailed_SupportIsToldThatItIsNotKnown(t *testing.T) {
-	f := func(state journal.State, want string) {
-		t.Helper()
-		if got := (&Explained{State: state.String()}).charged(); got != want {
-			t.Errorf("%s is told as %q, want %q", state, got, want)
-		}
-	}
-	f(journal.StateReceived, "not charged")
-	f(journal.StateAuthorised, "not yet known")
-	f(journal.StateInDoubt, "not yet known")
-	f(journal.StateReversing, "not yet known")
-	f(journal.StateSettled, "charged once")
-	f(journal.StateRejected, "not charged")
-	f(journal.StateExpired, "not charged")
-	f(journal.StateCancelled, "not charged")
-	if got := (&Explained{State: journal.StateCancelled.String(), Uncertain: true}).charged(); got != "not yet known" {
-		t.Errorf("a payment that was cancelled in a restore is told as %q", got)
 	}
 }

@@ -1,19 +1,19 @@
 package report
 
 import (
-	"errors"
 	"fmt"
 	"time"
 
 	"netbank/cluster/journal"
+	"netbank/cluster/phrase"
 )
 
 // The reasons why there is no report. Errors that wrap them name the month and the remedy.
 var (
-	ErrMonth       = errors.New("not a month")
-	ErrPeriod      = errors.New("no report for this month")
-	ErrPartner     = errors.New("no such partner")
-	ErrNotCounting = errors.New("payments are not counted yet: counting begins when all nodes are upgraded")
+	ErrMonth       = phrase.Error("error.report-month")
+	ErrPeriod      = phrase.Error("error.report-period")
+	ErrPartner     = phrase.Error("error.report-partner")
+	ErrNotCounting = phrase.Error("error.report-not-counting")
 )
 
 // Month is a month of the bank's calendar. It is held as its first day.
@@ -25,7 +25,7 @@ const monthLayout = "2006-01"
 func ParseMonth(text string) (Month, error) {
 	t, err := time.Parse(monthLayout, text)
 	if err != nil || t.Year() < 1970 {
-		return 0, fmt.Errorf("%w: %.40q; write it like 2026-11", ErrMonth, text)
+		return 0, withRemedy("problem.month", "error", ErrMonth, "value", fmt.Sprintf("%.40q", text))
 	}
 	return MonthOf(t), nil
 }
@@ -74,4 +74,9 @@ func zoneOf(x *journal.Extract, own *time.Location) *time.Location {
 func firstMonth(x *journal.Extract, zone *time.Location) Month {
 	deleted := MonthOf((x.At - journal.DaysKept).Time().UTC().AddDate(0, 0, -1))
 	return max(MonthOf(x.Since.Time().In(zone)), deleted.Next())
+}
+
+// withRemedy returns an error with the phrases KEY and KEY.remedy as its arguments "error" and "remedy".
+func withRemedy(key string, args ...any) error {
+	return phrase.Error("with-remedy", "error", phrase.Error(key, args...), "remedy", phrase.New(key+".remedy", args...))
 }

@@ -1,12 +1,12 @@
 package report
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"netbank/cluster/journal"
+	"netbank/cluster/phrase"
 )
 
 // Statistics is the part of the cluster that reports use. *cluster.Node implements it, and describes the methods.
@@ -69,7 +69,7 @@ func (s *Source) months(x *journal.Extract) (first, last Month, err error) {
 func (s *Source) OfPartner(m Month, id journal.PartnerID) (*Report, error) {
 	p, ok := s.Statistics.Partner(id)
 	if !ok || id == journal.WholeBank {
-		return nil, fmt.Errorf("%w: %d", ErrPartner, id)
+		return nil, phrase.Error("problem.report-partner-unknown", "error", ErrPartner, "n", id)
 	}
 	x, err := s.Statistics.PartnerExtract(id, journal.Day(m), journal.Day(m.Next()))
 	if err != nil {
@@ -104,9 +104,9 @@ func (s *Source) report(m Month, partner journal.PartnerID, x *journal.Extract) 
 	case err != nil:
 		return nil, err
 	case m > last:
-		return nil, fmt.Errorf("%w: %v has not begun; ask for %v or earlier", ErrPeriod, m, last)
+		return nil, withRemedy("problem.month-ahead", "error", ErrPeriod, "month", m, "last", last)
 	case m < first:
-		return nil, fmt.Errorf("%w: %v was not counted, or is no longer kept; ask for %v or later", ErrPeriod, m, first)
+		return nil, withRemedy("problem.month-gone", "error", ErrPeriod, "month", m, "first", first)
 	}
 	r := build(m, x, zoneOf(x, s.Location))
 	campaigns, err := s.campaigns(r, partner, x.At)

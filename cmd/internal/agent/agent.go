@@ -21,6 +21,7 @@ import (
 	"netbank/cluster/kek"
 	"netbank/cluster/membership"
 	"netbank/cluster/monitor"
+	"netbank/cluster/phrase"
 	"netbank/cluster/replica"
 	"netbank/cluster/scaling/expansion"
 	coreadapter "netbank/core-adapter"
@@ -80,8 +81,8 @@ type Agent struct {
 	pages           atomic.Pointer[customer.Pages]
 	pressure        atomic.Pointer[expansion.Pressure] // how busy this node is; nil: not known yet
 	shedder         edge.Shedder
-	rekeying        atomic.Pointer[string] // what operators are told while the key-encryption key is replaced; nil: it is not
-	open            atomic.Bool            // the listeners for customers and partners are open
+	rekeying        atomic.Pointer[phrase.Phrase] // what operators are told while the key-encryption key is replaced; nil: it is not
+	open            atomic.Bool                   // the listeners for customers and partners are open
 
 	customerLimits, partnerLimits edge.Limits
 	filesNote                     string

@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"netbank/cluster"
+	"netbank/cluster/phrase"
 	"netbank/frontend/ops"
 	"netbank/frontend/partner"
 )
@@ -74,12 +75,12 @@ func loadFiles[T any](a *Agent, r *reloadable[T], read func() (*T, error)) error
 type certificate struct {
 	name string // of its flags: --NAME-cert
 	file string
-	loss string // what happens when it has expired
+	loss *phrase.Phrase // what happens when it has expired
 	now  func() *x509.Certificate
 	last *x509.Certificate
 }
 
-func (a *Agent) trackCertificate(name, file, loss string, now func() *x509.Certificate) {
+func (a *Agent) trackCertificate(name, file string, loss *phrase.Phrase, now func() *x509.Certificate) {
 	a.certificates = append(a.certificates, &certificate{name, file, loss, now, now()})
 }
 
@@ -100,18 +101,18 @@ func (a *Agent) readFiles() error {
 	leaf := func(r *reloadable[tls.Config]) func() *x509.Certificate {
 		return func() *x509.Certificate { return r.Load().Certificates[0].Leaf }
 	}
-	a.trackCertificate("partner", c.PartnerCert, "partners cannot connect", leaf(&a.partnerTLS))
+	a.trackCertificate("partner", c.PartnerCert, phrase.New("node.certificate.partner"), leaf(&a.partnerTLS))
 	if c.CustomerCert != "" {
 		if err := loadFiles(a, &a.customerTLS, c.customerTLS); err != nil {
 			return err
 		}
-		a.trackCertificate("customer", c.CustomerCert, "balancers and customers cannot reach the customer pages", leaf(&a.customerTLS))
+		a.trackCertificate("customer", c.CustomerCert, phrase.New("node.certificate.customer"), leaf(&a.customerTLS))
 	}
 	if c.OperatorCert != "" {
 		if err := loadFiles(a, &a.operatorTLS, c.operatorTLS); err != nil {
 			return err
 		}
-		a.trackCertificate("operator", c.OperatorCert, "balancers take this node to be down, and operators cannot reach it", leaf(&a.operatorTLS))
+		a.trackCertificate("operator", c.OperatorCert, phrase.New("node.certificate.operator"), leaf(&a.operatorTLS))
 	}
 	if !c.secured() {
 		return nil
@@ -120,7 +121,7 @@ func (a *Agent) readFiles() error {
 		return err
 	}
 	if c.CoreCert != "" {
-		a.trackCertificate("core", c.CoreCert, "the core refuses the connections of this node", func() *x509.Certificate { return a.core.Load().Certificate.Leaf })
+		a.trackCertificate("core", c.CoreCert, phrase.New("node.certificate.core"), func() *x509.Certificate { return a.core.Load().Certificate.Leaf })
 	}
 	return nil
 }
@@ -229,7 +230,7 @@ func (a *Agent) watchCertificates() error {
 		}
 	}
 	for _, text := range a.certificateAdvice() {
-		a.logger.Warn("bank: " + text)
+		a.logger.Warn("bank: " + text.Text)
 	}
 	return nil
 }
@@ -254,30 +255,26 @@ func (a *Agent) reloadFiles() {
 }
 
 // warnings lists what needs an operator's attention at this node, for the list of nodes at the leader.
-func (a *Agent) warnings(s *cluster.Status) []string {
-	all := slices.Concat(a.coreAdvice(), a.gatewayAdvice(), a.certificateAdvice(), ops.DiskStatusOf(&s.Replica).Advice())
+func (a *Agent) warnings(s *cluster.Status) []*phrase.Phrase {
+	all := slices.Concat(a.coreAdvice(), a.gatewayAdvice(), a.certificateAdvice(), ops.DiskStatusOf(&s.Replica).Phrases())
 	if s.Role == "leader" { // so that every node shows it, also an old one
-		all = append(all, ops.UpgradeOf(s.Upgrade).Advice()...)
+		all = append(all, ops.UpgradeOf(s.Upgrade).Phrases()...)
 	}
 	if s.Clock.Remedy != "" && !s.Clock.Stopped { // or it is among the reasons why the node is not ready
-		all = append(all, s.Clock.Remedy)
+		all = append(all, s.Clock.Phrase.Or(s.Clock.Remedy))
 	}
 	return all
 }
 
 // certificateAdvice says which certificates must be replaced soon, and what happens otherwise.
-func (a *Agent) certificateAdvice() (all []string) {
+func (a *Agent) certificateAdvice() (all []*phrase.Phrase) {
 	for _, c := range a.certificates {
 		end := c.now().NotAfter
-		if time.Until(end) >= CertificateWarnFor {
-			continue
+		if left := time.Until(end); left <= 0 {
+			all = append(all, phrase.New("node.certificate.expired", "name", c.name, "file", c.file, "day", day(end), "loss", c.loss))
+		} else if left < CertificateWarnFor {
+			all = append(all, phrase.New("node.certificate.expires", "name", c.name, "file", c.file, "day", day(end), "loss", c.loss))
 		}
-		expires, then := "expires", "After that"
-		if !time.Now().Before(end) {
-			expires, then = "expired", "Since then"
-		}
-		all = append(all, fmt.Sprintf("The certificate of --%s-cert, %s, %s on %s. %s, %s. Replace the file and its key; the node reads them within seconds.",
-			c.name, c.file, expires, day(end), then, c.loss))
 	}
 	return all
 }

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"netbank/cluster"
+	"netbank/cluster/phrase"
 	"netbank/cluster/replica"
 	"netbank/frontend/ops"
 )
@@ -111,7 +112,8 @@ func TestTheTokenIsTheOneThatIsInTheFile(t *testing.T) {
 
 func TestTheLeaderIsToldOfANodesDiskAndClock(t *testing.T) {
 	s := cluster.Status{Replica: replica.Stats{DiskFree: 1 << 20, DiskLow: 1 << 30}, Clock: cluster.ClockStatus{Remedy: "set the clock right"}}
-	if all := strings.Join(new(Agent).warnings(&s), "\n"); !strings.Contains(all, "nearly full: 1 MB are free") || !strings.Contains(all, "set the clock right") {
+	all := strings.Join(phrase.Texts(new(Agent).warnings(&s)), "\n")
+	if !strings.Contains(all, "nearly full: 1 MB are free") || !strings.Contains(all, "set the clock right") {
 		t.Errorf("the leader is told %q", all)
 	}
 }
@@ -120,8 +122,9 @@ func TestOperatorsAreToldOfCertificatesThatExpireAndHaveExpired(t *testing.T) {
 	f := func(left time.Duration, want ...string) {
 		t.Helper()
 		a := new(Agent)
-		a.trackCertificate("operator", "operator.pem", "balancers take this node to be down", func() *x509.Certificate { return &x509.Certificate{NotAfter: time.Now().Add(left)} })
-		all := strings.Join(a.certificateAdvice(), "\n")
+		a.trackCertificate("operator", "operator.pem", phrase.New("node.certificate.operator"),
+			func() *x509.Certificate { return &x509.Certificate{NotAfter: time.Now().Add(left)} })
+		all := strings.Join(phrase.Texts(a.certificateAdvice()), "\n")
 		for _, part := range want {
 			if !strings.Contains(all, part) {
 				t.Errorf("%q is missing in %q", part, all)

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"netbank/cluster/phrase"
 )
 
 // coreTimeoutKey is the key of --core-timeout in the checksums. It is the flag's alias, which every version sends.
@@ -33,7 +35,7 @@ func (c *Config) settingChecksums() map[string]uint32 {
 
 // configDrift says which of its settings a node must have in common with the leader and has not. During an upgrade, one of them
 // may have flags that the other does not know.
-func configDrift(own, leaders map[string]uint32) []string {
+func configDrift(own, leaders map[string]uint32) []*phrase.Phrase {
 	var flags []string
 	for flag, sum := range own {
 		if other, ok := leaders[flag]; ok && other != sum {
@@ -47,5 +49,5 @@ func configDrift(own, leaders map[string]uint32) []string {
 		return nil
 	}
 	slices.Sort(flags)
-	return []string{fmt.Sprintf("It was started with another %s than the leader, so customers are treated differently there. Give all nodes the same, and restart those that had another.", strings.Join(flags, ", "))}
+	return []*phrase.Phrase{phrase.New("node.config-drift", "flags", strings.Join(flags, ", "))}
 }

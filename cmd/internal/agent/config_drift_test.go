@@ -3,12 +3,14 @@ package agent
 import (
 	"strings"
 	"testing"
+
+	"netbank/cluster/phrase"
 )
 
 func TestOnlyWhatBothNodesKnowIsCompared(t *testing.T) {
 	f := func(want string, own, leaders map[string]uint32) {
 		t.Helper()
-		if got := strings.Join(configDrift(own, leaders), "\n"); !strings.HasPrefix(got, want) || want == "" && got != "" {
+		if got := strings.Join(phrase.Texts(configDrift(own, leaders)), "\n"); !strings.HasPrefix(got, want) || want == "" && got != "" {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"netbank/cluster"
 	"netbank/cluster/journal"
+	"netbank/cluster/phrase"
 	coreadapter "netbank/core-adapter"
 	"netbank/core-adapter/corelink"
 )
@@ -95,19 +96,16 @@ func (c core) Balance(ctx context.Context, account, currency string) (journal.Mo
 	return journal.Money{Minor: minor, Currency: currency}, err
 }
 
-const unreadableRemedy = "run `netbank core check`, and describe the core's answers in a file for --core-dialect; netbank sends one debit on trial from time to time"
-
 // coreAdvice tells operators what the guard has found out about the core.
-func (a *Agent) coreAdvice() (all []string) {
+func (a *Agent) coreAdvice() (all []*phrase.Phrase) {
 	if a.link == nil {
 		return nil
 	}
 	if cause := a.link.Unreadable(); cause != nil && !a.link.Suspended() { // otherwise a check says it
-		all = append(all, fmt.Sprintf("The core's last answers to debits could not be read (%v). The next debit is a trial. If it fails again, %s.", cause, unreadableRemedy))
+		all = append(all, phrase.New("node.core-unreadable", "error", cause, "remedy", phrase.New("check.do.dialect")))
 	}
 	if why := a.link.Distrust(); why != "" {
-		all = append(all, "The core's inquiries prove nothing: "+why+". No payment is ended by them; payments in doubt are reversed instead. "+
-			"Run `netbank core check`. If the core has no inquiries, write \"recovery: reverse\" in a file for --core-dialect.")
+		all = append(all, phrase.New("node.core-distrusted", "error", phrase.Untranslated(why)))
 	}
 	return all
 }

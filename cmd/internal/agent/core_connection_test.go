@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/alecthomas/kong"
+
+	"netbank/cluster/phrase"
 )
 
 func TestCoreLimitIsAnAliasOfCoreTimeout(t *testing.T) {
@@ -19,7 +21,7 @@ func TestCoreLimitIsAnAliasOfCoreTimeout(t *testing.T) {
 
 // Version 0.1.0 sends its checksum under the name --core-limit.
 func TestCoreTimeoutIsComparedWithAnOlderLeader(t *testing.T) {
-	got := configDrift(new(Config).settingChecksums(), map[string]uint32{"--core-limit": 1})
+	got := phrase.Texts(configDrift(new(Config).settingChecksums(), map[string]uint32{"--core-limit": 1}))
 	if len(got) != 1 || !strings.Contains(got[0], "another --core-timeout than the leader") {
 		t.Errorf("%q", got)
 	}

@@ -2,13 +2,12 @@ package agent
 
 import (
 	"context"
-	"fmt"
 	"sync"
 	"time"
 
 	"netbank/cluster/journal"
+	"netbank/cluster/phrase"
 	"netbank/frontend/edge"
-	"netbank/frontend/ops"
 )
 
 // Intervals with which a node follows orders to drain it.
@@ -94,32 +93,23 @@ func (v *drainState) check(notice time.Duration) error {
 	defer v.lock.Unlock()
 	switch {
 	case v.stopped:
-		return &ops.Fault{
-			What: "the node is stopping" + v.connectionsText(), Remedy: "start it again when it is needed", Here: true,
-		}
+		return onlyHere(phrase.New("check.stopping", "left", v.connectionsText()), phrase.New("check.do.start"))
 	case v.since > 0:
 		left := v.connectionsText()
 		if v.left() == 0 && time.Since(v.applied) < notice {
-			left = ", balancers may still send connections"
+			left = phrase.New("check.balancers-may-send")
 		}
-		return &ops.Fault{
-			What:   fmt.Sprintf("the node has been drained since %s (%s)%s", v.since.Time().UTC().Format(time.RFC3339), v.reason, left),
-			Remedy: fmt.Sprintf("after the maintenance, run `netbank node undrain %d --reason \"maintenance done\"`", v.node),
-			Here:   true,
-		}
+		what := phrase.New("check.drained", "time", phrase.Time(v.since.Time(), time.RFC3339), "reason", v.reason, "left", left)
+		return onlyHere(what, phrase.New("check.do.undrain", "n", v.node))
 	}
 	return nil
 }
 
-func (v *drainState) connectionsText() string {
-	switch n := v.left(); n {
-	case 0:
-		return ", no connections are left"
-	case 1:
-		return ", one connection is left"
-	default:
-		return fmt.Sprintf(", %d connections are left", n)
+func (v *drainState) connectionsText() *phrase.Phrase {
+	if n := v.left(); n != 0 {
+		return phrase.New("check.connections", "n", n)
 	}
+	return phrase.New("check.no-connections")
 }
 
 // watchDrain follows the operators' orders until ctx is done. While the node is drained and leads, it tries to

@@ -6,6 +6,7 @@ import (
 	"net"
 	"syscall"
 
+	"netbank/cluster/phrase"
 	"netbank/frontend/customer"
 	"netbank/frontend/edge"
 	"netbank/frontend/ops"
@@ -79,9 +80,9 @@ func (a *Agent) serveMetrics() (stop func(), err error) {
 }
 
 // proxyAdvice says that customers seem to come through a proxy that is not trusted, if they do.
-func (a *Agent) proxyAdvice() (advice []string) {
+func (a *Agent) proxyAdvice() (advice []*phrase.Phrase) {
 	for _, l := range a.arrivals.listeners {
-		if text := l.ProxyAdvice(); text != "" {
+		if text := l.ProxyPhrase(); text != nil {
 			advice = append(advice, text)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"netbank/cluster/phrase"
 	"netbank/frontend/edge"
 	"netbank/session/derive"
 )
@@ -27,9 +28,9 @@ func (a *Agent) watchShedding() error {
 }
 
 // sheddingAdvice says that new payments are refused, if they are.
-func (a *Agent) sheddingAdvice() []string {
+func (a *Agent) sheddingAdvice() []*phrase.Phrase {
 	if part := a.shedder.Part(); part > 0 {
-		return []string{fmt.Sprintf("This node refuses %.0f %% of new payments: so many newcomers come that its processors are needed for customers who are already there. Add workers (netbank scale out).", 100*part)}
+		return []*phrase.Phrase{phrase.New("node.shedding", "percent", fmt.Sprintf("%.0f", 100*part))}
 	}
 	return nil
 }
@@ -43,9 +44,9 @@ func (a *Agent) contention() derive.Contention {
 }
 
 // contentionAdvice says that other programs take this node's processors, if they do.
-func (a *Agent) contentionAdvice() []string {
+func (a *Agent) contentionAdvice() []*phrase.Phrase {
 	if a.contention().Lasting {
-		return []string{"Other programs keep this machine's processors busy, so fewer customers can sign in here. Stop them, or start them with `chrt --idle 0`."}
+		return []*phrase.Phrase{phrase.New("node.contention")}
 	}
 	return nil
 }

@@ -35,7 +35,7 @@ func TestOperatorIsToldWhenNewPaymentsAreRefused(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 	a.shedder.Observe(edge.Used{Own: edge.ShedEvery, Waits: edge.ShedEvery})
-	if got := a.sheddingAdvice(); len(got) != 1 || !strings.Contains(got[0], "refuses 50 % of new payments") {
+	if got := a.sheddingAdvice(); len(got) != 1 || !strings.Contains(got[0].Text, "refuses 50 % of new payments") {
 		t.Errorf("%q", got)
 	}
 }

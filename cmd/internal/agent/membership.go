@@ -10,6 +10,7 @@ import (
 
 	"netbank/cluster"
 	"netbank/cluster/membership"
+	"netbank/cluster/phrase"
 	"netbank/frontend/ops"
 )
 
@@ -64,18 +65,19 @@ func (a *Agent) localStatus(s *cluster.Status) membership.LocalStatus {
 	c := &a.config
 	local := membership.LocalStatus{
 		Version: c.Version, Operator: c.operatorURL(), Customers: c.CustomerAddr, Partners: c.PartnerAddr,
-		Warnings: a.warnings(s), Serving: a.activity.served.Load(), Left: a.left(), Pressure: a.pressure.Load(),
+		WarningPhrases: a.warnings(s), Serving: a.activity.served.Load(), Left: a.left(), Pressure: a.pressure.Load(),
 		CoreSilent: silent(s), Checksums: c.settingChecksums(), Activity: a.ownActivity(), Verdict: a.monitor.Report(), Capacity: a.capacity.Report(),
 	}
 	for _, check := range a.checks() {
 		var fault *ops.Fault
 		if err := check.Ask(); err != nil && !(errors.As(err, &fault) && fault.Serves) { // as in /readyz
-			local.NotReady = append(local.NotReady, err.Error())
+			local.NotReadyPhrases = append(local.NotReadyPhrases, phrase.Quote(err))
 		}
 	}
 	if !a.node.Leading() {
-		local.Warnings = append(local.Warnings, configDrift(local.Checksums, a.member.LeaderReport().Checksums)...)
+		local.WarningPhrases = append(local.WarningPhrases, configDrift(local.Checksums, a.member.LeaderReport().Checksums)...)
 	}
+	local.NotReady, local.Warnings = phrase.Texts(local.NotReadyPhrases), phrase.Texts(local.WarningPhrases)
 	return local
 }
 

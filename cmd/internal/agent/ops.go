@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"netbank/cluster"
+	"netbank/cluster/phrase"
 	"netbank/frontend/edge"
 	"netbank/frontend/ops"
 	"netbank/frontend/report"
@@ -45,7 +46,7 @@ func (a *Agent) openOperator(ctx context.Context) error {
 		Why: a.why, Waits: a.waits, Location: time.Local, InDoubt: a.node.InDoubt,
 		Tokens: func() ops.Tokens { return *a.tokens.Load() }, ClientCertificates: c.OperatorCert != "", Checks: a.checks(), Version: c.Version, BankName: c.BankName, ChineseBankName: c.BankNameZH, Logger: a.logger,
 		Search: a.node, Partners: a.node, Webhooks: &a.hookHistory,
-		Extra: c.Lab.Operator, Backup: a.backup, LeaderAdvice: a.rekeyAdvice, Advice: func() []string {
+		Extra: c.Lab.Operator, Backup: a.backup, LeaderAdvicePhrases: a.rekeyAdvice, AdvicePhrases: func() []*phrase.Phrase {
 			return slices.Concat(a.coreAdvice(), a.gatewayAdvice(), a.certificateAdvice(), a.joinTokenAdvice(), a.sheddingAdvice(), a.contentionAdvice(), a.proxyAdvice())
 		},
 	})

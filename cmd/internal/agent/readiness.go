@@ -1,12 +1,10 @@
 package agent
 
 import (
-	"errors"
-	"fmt"
 	"time"
 
 	"netbank/cluster"
-	"netbank/cluster/peer"
+	"netbank/cluster/phrase"
 	"netbank/frontend/ops"
 )
 
@@ -18,7 +16,7 @@ func (a *Agent) checks() []ops.Check {
 				return err
 			}
 			if !a.open.Load() {
-				return &ops.Fault{What: "the ports for customers and partners are not open yet", Remedy: "wait; they open once the cluster has a leader"}
+				return ops.NewFault(phrase.New("check.ports-closed"), phrase.New("check.do.wait"))
 			}
 			return nil
 		}},
@@ -27,31 +25,10 @@ func (a *Agent) checks() []ops.Check {
 			// would have no node left.
 			return a.checkLeader()
 		}},
-		{Name: "core", Ask: func() error {
-			s := a.node.Status()
-			if a.link.Suspended() {
-				elsewhere := a.coreElsewhere(&s)
-				return &ops.Fault{
-					What:   fmt.Sprintf("the answers of the core at %s cannot be read, so no debit is sent: %v", a.config.CoreAddress(), a.link.Unreadable()),
-					Remedy: unreadableRemedy, Here: elsewhere, Serves: !elsewhere,
-				}
-			}
-			if s.Core.Reachable && a.coreSilent(&s) {
-				return &ops.Fault{What: "the core has stopped answering, so payments are refused or in doubt", Remedy: "ask the core's operators; netbank tries a few calls until it answers again", Serves: true}
-			}
-			if s.Core.Reachable {
-				return nil
-			}
-			elsewhere := a.coreElsewhere(&s)
-			return &ops.Fault{
-				What:   fmt.Sprintf("the core at %s has not been reachable since %s: %s", a.config.CoreAddress(), s.Core.Since.UTC().Format(time.RFC3339), s.Core.LastError),
-				Remedy: "ask the core's operators, and check the network; netbank keeps trying",
-				Here:   elsewhere, Serves: !elsewhere,
-			}
-		}},
+		{Name: "core", Ask: a.checkCore},
 		{Name: "clock", Ask: func() error {
 			if s := a.node.Status(); s.Clock.Stopped {
-				return errors.New(s.Clock.Remedy)
+				return phrase.Error("check.clock", "text", s.Clock.Phrase)
 			}
 			return nil
 		}},
@@ -60,6 +37,35 @@ func (a *Agent) checks() []ops.Check {
 		checks = append(checks, ops.Check{Name: "member", Ask: a.member.CheckJoined})
 	}
 	return checks
+}
+
+// checkCore returns why this node cannot send debits to the core; nil: it can.
+func (a *Agent) checkCore() error {
+	var f *ops.Fault
+	s, address := a.node.Status(), a.config.CoreAddress()
+	switch {
+	case a.link.Suspended():
+		f = ops.NewFault(phrase.New("check.core-unreadable", "address", address, "error", a.link.Unreadable()), phrase.New("check.do.dialect"))
+	case !s.Core.Reachable:
+		since, why := phrase.Time(s.Core.Since, time.RFC3339), phrase.Untranslated(s.Core.LastError)
+		f = ops.NewFault(phrase.New("check.core-unreachable", "address", address, "time", since, "error", why), phrase.New("check.do.core-network"))
+	case a.coreSilent(&s):
+		f = ops.NewFault(phrase.New("check.core-silent"), phrase.New("check.do.core-operators"))
+		f.Serves = true
+		return f
+	default:
+		return nil
+	}
+	f.Here = a.coreElsewhere(&s)
+	f.Serves = !f.Here
+	return f
+}
+
+// onlyHere returns a fault that affects only this node.
+func onlyHere(what, remedy *phrase.Phrase) error {
+	f := ops.NewFault(what, remedy)
+	f.Here = true
+	return f
 }
 
 // answerReadiness lets balancers check the ports to which they send customers and partners.
@@ -83,7 +89,7 @@ func (a *Agent) left() *int64 {
 	return &n
 }
 
-var errLeaderless = &ops.Fault{What: "this node knows no leader, so it refuses payments", Remedy: "check its disk, clock, log and network, and that a majority of the coordinators run"}
+var errLeaderless = ops.NewFault(phrase.New("check.leaderless"), phrase.New("check.do.majority"))
 
 // checkLeader returns why this node follows no leader; nil: it does, or may in a moment.
 func (a *Agent) checkLeader() error {
@@ -97,7 +103,7 @@ func (a *Agent) checkLeader() error {
 	if leader == 0 {
 		return errLeaderless
 	}
-	return &ops.Fault{What: fmt.Sprintf("%s leads, but this node is not connected to it", peer.Name(leader)), Remedy: "if this lasts, check the network between them", Here: true}
+	return onlyHere(phrase.New("check.not-connected", "n", uint32(leader)), phrase.New("check.do.network"))
 }
 
 // silentAfter is how long the core must have answered nothing before operators are told. The gate acts much earlier, and a

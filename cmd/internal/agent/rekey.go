@@ -15,6 +15,7 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 	"netbank/cluster/peer"
+	"netbank/cluster/phrase"
 	"netbank/frontend/partner/webhook"
 	"netbank/session"
 )
@@ -56,15 +57,15 @@ func (a *Agent) rekey(ctx context.Context) {
 		advice, complete, err := a.rekeyOnce(ctx, last)
 		switch {
 		case err != nil:
-			clean, advice = 0, fmt.Sprintf("The key-encryption key is being replaced, but the last attempt has failed: %v. It is repeated.", err)
+			clean, advice = 0, phrase.New("node.rekey.failed", "error", phrase.Quote(err))
 		case !complete:
 			clean = 0
 		default:
 			if clean++; clean < passesClean {
-				advice = "The secrets are being checked once more."
+				advice = phrase.New("node.rekey.checking")
 			}
 		}
-		a.rekeying.Store(&advice)
+		a.rekeying.Store(advice)
 	}
 }
 
@@ -83,18 +84,18 @@ func (a *Agent) followKeyEncryptionKey() {
 }
 
 // rekeyAdvice says how far the replacement of the key-encryption key is.
-func (a *Agent) rekeyAdvice() []string {
+func (a *Agent) rekeyAdvice() []*phrase.Phrase {
 	if advice := a.rekeying.Load(); advice != nil {
-		return []string{*advice}
+		return []*phrase.Phrase{advice}
 	}
 	return nil
 }
 
 // rekeyOnce takes the next step. It returns what to tell operators, and whether the old key is not needed any more.
-func (a *Agent) rekeyOnce(ctx context.Context, newest string) (advice string, complete bool, err error) {
+func (a *Agent) rekeyOnce(ctx context.Context, newest string) (advice *phrase.Phrase, complete bool, err error) {
 	if a.member != nil {
 		if late := a.member.MissingKey(newest); len(late) > 0 {
-			return fmt.Sprintf("The new key-encryption key %s is not in use yet, because it is missing at %s. Copy the file of --kek-file to every node.", newest, strings.Join(nodeNames(late), ", ")), false, nil
+			return phrase.New("node.rekey.missing", "key", newest, "nodes", strings.Join(nodeNames(late), ", ")), false, nil
 		}
 	}
 	keys := a.node.Keys()
@@ -103,16 +104,16 @@ func (a *Agent) rekeyOnce(ctx context.Context, newest string) (advice string, co
 		err = putRootKey(a.node, a.key.SealNewest)
 	}
 	if err != nil {
-		return "", false, err
+		return nil, false, err
 	}
 	if old != nil || a.member != nil && len(a.member.NotSealingWith(newest)) > 0 {
-		return fmt.Sprintf("The nodes begin to use the new key-encryption key %s.", newest), false, nil
+		return phrase.New("node.rekey.beginning", "key", newest), false, nil
 	}
 	n, err := a.resealAll(ctx)
 	if err != nil || n > 0 {
-		return fmt.Sprintf("The secrets are being sealed under the new key-encryption key %s; %d were in the last ten seconds or more.", newest, n), false, err
+		return phrase.New("node.rekey.sealing", "key", newest, "n", n), false, err
 	}
-	return fmt.Sprintf("All secrets are sealed under the new key-encryption key %s. Make a backup, and then remove all other lines from the file of --kek-file on every node. Keep them with the older backups.", newest), true, nil
+	return phrase.New("node.rekey.done", "key", newest), true, nil
 }
 
 // resealAll goes over all secrets, and returns how many were not sealed under the newest key. Without an error, it has seen

@@ -15,6 +15,7 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 	"netbank/cluster/kek"
+	"netbank/cluster/phrase"
 	"netbank/cluster/replica"
 	"netbank/frontend/partner/webhook"
 	"netbank/session"
@@ -64,7 +65,8 @@ func TestTheKeyEncryptionKeyIsReplacedWhileTheBankIsOpen(t *testing.T) {
 	next, err := kek.Add(path)
 	must(err)
 	must(key.Reload(path))
-	said, whole := "", false
+	var said *phrase.Phrase
+	whole := false
 	for steps := 0; !whole; steps++ {
 		if steps == 10 {
 			t.Fatalf("after ten steps it says: %s", said)
@@ -73,7 +75,7 @@ func TestTheKeyEncryptionKeyIsReplacedWhileTheBankIsOpen(t *testing.T) {
 		must(err)
 		a.followKeyEncryptionKey()
 	}
-	if !strings.Contains(said, next) || key.Seals() != next {
+	if !strings.Contains(said.Text, next) || key.Seals() != next {
 		t.Errorf("%s seals, and operators read: %s", key.Seals(), said)
 	}
 	ended, end := context.WithCancel(t.Context())

@@ -17,6 +17,7 @@ import (
 
 	"netbank/cluster/journal"
 	"netbank/cluster/peer"
+	"netbank/cluster/phrase"
 	"netbank/cluster/scaling"
 	"netbank/frontend/ops"
 )
@@ -85,19 +86,18 @@ func (a *Agent) localWorkers() *scaling.Local {
 }
 
 // joinTokenAdvice warns that new pods could not join. Otherwise nobody would notice before the day on which they are needed.
-func (a *Agent) joinTokenAdvice() []string {
+func (a *Agent) joinTokenAdvice() []*phrase.Phrase {
 	if a.member == nil || a.node.Worker() {
 		return nil
 	}
 	return a.config.joinTokenAdvice(a.node.Membership(), a.node.Now())
 }
 
-func (s *Scaling) joinTokenAdvice(m *journal.Membership, now journal.Millis) []string {
+func (s *Scaling) joinTokenAdvice(m *journal.Membership, now journal.Millis) []*phrase.Phrase {
 	if s.Scale != scaleKubernetes || hasWorkerToken(m, now+journal.Millis(WorkerTokenWarnFor/time.Millisecond)) {
 		return nil
 	}
-	return []string{"No join token for workers is valid for another day. Without one, new pods of workers cannot join. Create one with " +
-		"`netbank cluster token --role worker --uses 100 --for 168h --out - --reason \"scale-out\"`, and replace the workers' secret as docs/reference/kubernetes.md says."}
+	return []*phrase.Phrase{phrase.New("node.join-token")}
 }
 
 // hasWorkerToken reports whether a worker could join at that time.

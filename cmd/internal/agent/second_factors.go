@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"netbank/cluster/phrase"
 	"netbank/cluster/replica"
 	"netbank/frontend/customer"
 	"netbank/frontend/message"
@@ -107,9 +108,9 @@ func (a *Agent) notify(entry replica.Applied) {
 }
 
 // gatewayAdvice says that customers get no codes by message.
-func (a *Agent) gatewayAdvice() []string {
+func (a *Agent) gatewayAdvice() []*phrase.Phrase {
 	if g := a.gateway.Load(); g == nil || !g.Failing() {
 		return nil
 	}
-	return []string{"The message gateway has not accepted the last messages, so customers get no codes by message. Check the gateway; the log says what is wrong. This is shown until it accepts a message."}
+	return []*phrase.Phrase{phrase.New("node.gateway")}
 }

@@ -130,7 +130,10 @@ func boundsOf(t *testing.T, p listed, exports map[string]string) []bound {
 	}
 	rows := make(map[string]bound)
 	comments := fieldComments(files)
-	for _, f := range files {
+	for i, f := range files {
+		if p.GoFiles[i] == "aliases.go" { // its bounds are listed where they are defined
+			continue
+		}
 		ast.Inspect(f, func(n ast.Node) bool {
 			switch n := n.(type) {
 			case *ast.GenDecl:

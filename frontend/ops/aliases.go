@@ -1,0 +1,162 @@
+package ops
+
+import (
+	"netbank/frontend/ops/internal/api"
+	"netbank/frontend/ops/internal/console"
+	"netbank/frontend/ops/internal/imports"
+)
+
+// The JSON types of the API, which package api describes.
+type (
+	Account               = api.Account
+	Act                   = api.Act
+	ActivateRequest       = api.ActivateRequest
+	Activation            = api.Activation
+	Advice                = api.Advice
+	Amount                = api.Amount
+	ApproveRequest        = api.ApproveRequest
+	Authority             = api.Authority
+	Auto                  = api.Auto
+	Block                 = api.Block
+	Blocks                = api.Blocks
+	Campaign              = api.Campaign
+	CampaignStep          = api.CampaignStep
+	Campaigns             = api.Campaigns
+	Case                  = api.Case
+	Change                = api.Change
+	Checked               = api.Checked
+	ClassStatus           = api.ClassStatus
+	ClockStatus           = api.ClockStatus
+	CloseRequest          = api.CloseRequest
+	CoreStatus            = api.CoreStatus
+	Customer              = api.Customer
+	CustomerRequest       = api.CustomerRequest
+	CustomerState         = api.CustomerState
+	DailyLimit            = api.DailyLimit
+	Difference            = api.Difference
+	Disagreement          = api.Disagreement
+	Disagreements         = api.Disagreements
+	DiskStatus            = api.DiskStatus
+	Explained             = api.Explained
+	Fact                  = api.Fact
+	Found                 = api.Found
+	GrantRequest          = api.GrantRequest
+	Health                = api.Health
+	Imported              = api.Imported
+	InDoubt               = api.InDoubt
+	Instance              = api.Instance
+	LeadRequest           = api.LeadRequest
+	Lever                 = api.Lever
+	Limit                 = api.Limit
+	LineStatus            = api.LineStatus
+	ListedPlan            = api.ListedPlan
+	Lock                  = api.Lock
+	Mandate               = api.Mandate
+	Mandates              = api.Mandates
+	Match                 = api.Match
+	Members               = api.Members
+	Missing               = api.Missing
+	Monitor               = api.Monitor
+	Node                  = api.Node
+	NodeRequest           = api.NodeRequest
+	Outcomes              = api.Outcomes
+	Partner               = api.Partner
+	PartnerList           = api.PartnerList
+	PartnerState          = api.PartnerState
+	Payment               = api.Payment
+	PeriodicLimit         = api.PeriodicLimit
+	Plan                  = api.Plan
+	PlanRequest           = api.PlanRequest
+	Plans                 = api.Plans
+	Policy                = api.Policy
+	PolicyRequest         = api.PolicyRequest
+	Proposal              = api.Proposal
+	Readiness             = api.Readiness
+	ReadsStatus           = api.ReadsStatus
+	ReasonRequest         = api.ReasonRequest
+	Reconciled            = api.Reconciled
+	ReconciliationBasis   = api.ReconciliationBasis
+	ReconciliationRequest = api.ReconciliationRequest
+	ResendRequest         = api.ResendRequest
+	ResolveRequest        = api.ResolveRequest
+	ResumeRequest         = api.ResumeRequest
+	Retention             = api.Retention
+	RetentionRequest      = api.RetentionRequest
+	RevokeRequest         = api.RevokeRequest
+	RotateRequest         = api.RotateRequest
+	Runner                = api.Runner
+	Scale                 = api.Scale
+	Series                = api.Series
+	Settings              = api.Settings
+	Status                = api.Status
+	Storage               = api.Storage
+	TokenRequest          = api.TokenRequest
+	Unlocked              = api.Unlocked
+	Upgrade               = api.Upgrade
+	Waits                 = api.Waits
+	WebhookAttempt        = api.WebhookAttempt
+	WebhookLog            = api.WebhookLog
+	WebhookState          = api.WebhookState
+	Wish                  = api.Wish
+	WishRequest           = api.WishRequest
+
+	problem = api.Problem
+)
+
+// What an import needs of a node, as package imports describes it.
+type (
+	Credentials      = imports.Credentials
+	CustomerFinder   = imports.CustomerFinder
+	OldHashDetector  = imports.OldHashDetector
+	PasswordResealer = imports.PasswordResealer
+	WebhookSealer    = imports.WebhookSealer
+)
+
+// Values in the JSON of the API.
+const (
+	HeaderStale       = api.HeaderStale
+	NodeDown          = api.NodeDown
+	NodeUnknown       = api.NodeUnknown
+	NodeUp            = api.NodeUp
+	OutcomeNotCharged = api.OutcomeNotCharged
+	OutcomePaid       = api.OutcomePaid
+	PhaseAhead        = api.PhaseAhead
+	PhaseEnded        = api.PhaseEnded
+	PhaseRunning      = api.PhaseRunning
+	Unlisted          = api.Unlisted
+	Warning           = api.Warning
+)
+
+// Bounds of the API, of imports and of the console. docs/reference/limits.md describes them.
+const (
+	ActsMax             = api.ActsMax
+	GlanceTimeout       = api.GlanceTimeout
+	LagWarnEntries      = api.LagWarnEntries
+	LineBytesMax        = api.LineBytesMax
+	ReasonRunesMax      = api.ReasonRunesMax
+	StoredWarnPercent   = api.StoredWarnPercent
+	ImportErrorRunesMax = imports.ErrorRunesMax
+	ImportErrorsMax     = imports.ErrorsMax
+	ImportLinesMax      = imports.LinesMax
+	ImportParallel      = imports.Parallel
+	ImportWarningsMax   = imports.WarningsMax
+	ActionResultsMax    = console.ActionResultsMax
+	ConsoleLeaderWait   = console.LeaderWait
+	ConsoleNodeWait     = console.NodeWait
+	FormBytesMax        = console.FormBytesMax
+	PollEvery           = console.PollEvery
+	SessionLifetime     = console.SessionLifetime
+	SignOutsMax         = console.SignOutsMax
+	StreamsMax          = console.StreamsMax
+	UpdateEvery         = console.UpdateEvery
+	UpdateTimeout       = console.UpdateTimeout
+)
+
+// Levels are the names of the levels, by number.
+var Levels = api.Levels
+
+// LevelName returns the name of a level.
+func LevelName(level uint32) string { return api.LevelName(level) }
+
+// LocalTime formats milliseconds since 1970 in this machine's time zone, for people.
+func LocalTime(ms int64) string { return api.LocalTime(ms) }

@@ -1,0 +1,40 @@
+package console
+
+import (
+	"regexp"
+	"strings"
+
+	"netbank/frontend/ops/internal/api"
+)
+
+// Form makes an action of a route that needs only the wildcards of its path and a reason. The action's preview is the
+// route's dry run, and its button is on Page.
+type Form struct {
+	Name    string   // as in the phrases action.NAME and action.NAME.lead
+	Page    string   // the path of a section
+	Fields  []string // one for each wildcard, in their order; the label is the phrase field.FIELD
+	Command string   // the arguments of netbank that come before the fields
+	Danger  bool     // it cannot be undone, or refuses customers
+}
+
+// Offer adds the form of a route with the method POST. It must not be called once pages are served.
+func (p *Console) Offer(pattern string, f *Form) {
+	a := action{name: f.Name, page: f.Page, danger: f.Danger, button: true}
+	for _, name := range f.Fields {
+		a.fields = append(a.fields, field{name: name, kind: fieldText})
+	}
+	a.plan = func(in *actionInput) (*actionPlan, *api.Problem) {
+		var values []string
+		path := wildcard.ReplaceAllStringFunc(strings.TrimPrefix(pattern, "POST "), func(string) string {
+			values = append(values, in.Get(f.Fields[len(values)]))
+			return segment(values[len(values)-1])
+		})
+		return &actionPlan{
+			path: path, command: append(strings.Fields(f.Command), values...), subject: verbatim(strings.Join(values, " ")),
+			body: func(reason string) any { return api.ReasonRequest{Reason: reason} },
+		}, nil
+	}
+	p.actions = append(p.actions, a)
+}
+
+var wildcard = regexp.MustCompile(`\{\w+\}`)

@@ -1,0 +1,116 @@
+package console
+
+import (
+	"net/http"
+	"sync"
+	"time"
+
+	"netbank/cluster/verdict"
+	"netbank/frontend/money"
+	"netbank/frontend/ops/internal/api"
+)
+
+type nowView struct {
+	ownStatus
+	Banner *banner
+	Period period
+	Ranges []link
+	Charts []chartView
+	Marks  []mark // oldest first
+	Extra  []string
+
+	samples []verdict.Sample
+	end     time.Time // of the charts
+}
+
+func (p *Console) nowView(r *http.Request, patient bool) *nowView {
+	l := p.locale(r)
+	v := &nowView{Period: periodOf(r), Extra: p.Extra, end: time.Now()}
+	var acts []api.Act
+	var reads sync.WaitGroup // side by side, so that their waits do not add up
+	reads.Go(func() { acts = p.recentActs() })
+	reads.Go(func() { v.samples = p.samplesOf(v.Period) })
+	v.ownStatus = p.status(patient)
+	reads.Wait()
+	start := v.end.Add(-v.Period.length)
+	v.samples = samplesFrom(v.samples, start)
+	v.Banner, v.Charts, v.Marks = p.bannerOf(l, &v.ownStatus), chartsOf(l, v.Period, v.samples), marksOf(l, acts, start)
+	page := *r.URL
+	page.Path = "/"
+	for _, other := range periods {
+		v.Ranges = append(v.Ranges, link{Href: withParameter(&page, "range", other.Name), Text: l.word("now.range", other.Name), Current: other == v.Period})
+	}
+	return v
+}
+
+func (p *Console) samplesOf(shown period) []verdict.Sample {
+	switch {
+	case p.Monitor == nil:
+		return nil
+	case shown.step == time.Second:
+		return p.Monitor.Seconds(time.Time{})
+	}
+	return p.recentMinutes()
+}
+
+func (p *Console) nowPage(w http.ResponseWriter, r *http.Request) {
+	p.render(w, r, http.StatusOK, "now", p.nowView(r, false))
+}
+
+// nowUpdates sends all samples first, and then those from the last one on, which may have been incomplete.
+func (p *Console) nowUpdates(w http.ResponseWriter, r *http.Request) {
+	var last time.Time
+	sent := 0
+	p.stream(w, r, "now", func() (any, update) {
+		v := p.nowView(r, true)
+		samples := samplesFrom(v.samples, last)
+		if len(v.samples)-len(samples) > sent { // older ones have arrived late
+			samples = v.samples
+		}
+		if sent = len(v.samples); sent > 0 {
+			last = v.samples[sent-1].At
+		}
+		_, offset := v.end.In(p.locale(r).zone).Zone()
+		return v, update{Title: v.Banner.Title, Charts: &chartUpdate{
+			Samples: samples, Marks: v.Marks, End: v.end, Seconds: v.Period.length.Seconds(), Step: v.Period.step.Seconds(), Offset: offset,
+		}}
+	})
+}
+
+// Answered reports whether the node has told its state.
+func (v *nowView) Answered() bool { return v.answered }
+
+// Leading reports whether the status has the figures that only the leader knows.
+func (v *nowView) Leading() bool { return v.Role == "leader" || v.FiguresFrom != 0 }
+
+// figure is one of the last minute's numbers.
+type figure struct{ Key, Value, Tone string }
+
+// Figures returns the last minute's numbers. Without current ones their values are dashes, never zeros.
+func (v *nowView) Figures() []figure {
+	f := v.Banner.Figures
+	all := []figure{{Key: "success"}, {Key: "offered"}, {Key: "settled"}, {Key: "refused"}, {Key: "failed"}, {Key: "declined"}, {Key: "latency"}}
+	for i := range all {
+		all[i].Value = noValue
+	}
+	if f == nil {
+		return all
+	}
+	for i, n := range []int{f.Offered, f.Settled, f.Refused, f.Failed, f.Declined} {
+		all[i+1].Value = money.Grouped(int64(n))
+	}
+	// Refusals count, or a bank that turns most customers away would show 100%.
+	if decided := f.Settled + f.Failed + f.Refused; decided > 0 {
+		all[0].Value = percentText(float64(f.Settled) / float64(decided))
+	}
+	if f.Refused > 0 {
+		all[3].Tone = "warn"
+	}
+	if f.Failed > 0 {
+		all[4].Tone = "bad"
+	}
+	if f.Ended() > 0 {
+		all[6].Value = verdict.Latency(f.LatencyMillis)
+	}
+	return all
+}

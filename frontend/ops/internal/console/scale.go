@@ -1,0 +1,100 @@
+package console
+
+import (
+	"html/template"
+	"net/http"
+	"slices"
+
+	"netbank/cluster/scaling/expansion"
+	"netbank/cluster/verdict"
+	"netbank/frontend/ops/internal/api"
+)
+
+type scaleView struct {
+	Problem *api.Problem
+	MayAct  bool
+	SignIn  string          // the address of the form; empty: it is not offered
+	Verdict string          // its headline; empty: payments are getting through
+	Advice  []template.HTML // its cause and remedy
+
+	Scale          *api.Scale // nil: not known
+	Headline, Tone string     // the end of a message's key, and a class
+	Workers, Level settingView
+	Fewer          uint32 // workers to remove, to begin with: those of a temporary change
+	Classes        []classView
+}
+
+type settingView struct {
+	Name, Value, Lasting string
+	Wish, Pending        *api.Wish
+	Asked                string // the value that waits for approval
+	MayApprove           bool
+}
+
+type classView struct {
+	Name   string
+	Share  float64
+	Closed bool
+}
+
+// scalePage shows the bottleneck, and what operators can change about it. It names no customer, and needs no token.
+func (p *Console) scalePage(w http.ResponseWriter, r *http.Request) {
+	who, l := p.accountOf(r), p.locale(r)
+	v := scaleView{MayAct: who.MayAct, SignIn: who.SignIn}
+	var (
+		s      api.Scale
+		policy api.Policy
+	)
+	if v.Problem = p.getAsConsole("/api/v1/scale", &s); v.Problem == nil {
+		v.Problem = p.getAsConsole("/api/v1/policy", &policy)
+	}
+	if v.Problem == nil {
+		v.Scale, v.Workers, v.Level = &s, settingOf(&s, "workers").view(l, who.visitor), settingOf(&s, "level").view(l, who.visitor)
+		v.Headline, v.Tone = scaleHeadline(&s, &policy)
+		if h := s.Health; h != nil {
+			said := h.Verdict.Text(verdict.Language(l.language))
+			v.Verdict, v.Advice = said.Headline, []template.HTML{sentenceHTML(said.Cause), sentenceHTML(said.Remedy), sentenceHTML(said.NoHelp)}
+		}
+		v.Fewer = max(s.Workers.Value-min(s.Workers.Base, s.Workers.Value), 1)
+		for _, class := range closableClasses {
+			v.Classes = append(v.Classes, classView{class, policy.Shares[class], slices.Contains(policy.Closed, class)})
+		}
+	}
+	p.render(w, r, http.StatusOK, "scale", &v)
+}
+
+func (s setting) view(l locale, who visitor) settingView {
+	v := settingView{Name: s.name, Value: s.value(s.lever.Value)(l), Lasting: s.lasting(s.lever.Wish)(l), Wish: s.lever.Wish, Pending: s.lever.Pending}
+	if v.Pending != nil {
+		v.Asked, v.MayApprove = s.value(v.Pending.Value)(l), who.MayAct && v.Pending.Operator != who.Name
+	}
+	return v
+}
+
+// scaleHeadline chooses what matters most.
+func scaleHeadline(s *api.Scale, policy *api.Policy) (key, tone string) {
+	r, limit := &s.Provider, s.Limit
+	switch {
+	case !s.Leading:
+		return "stale", "warn"
+	case r.Problem != "":
+		return "provider", "bad"
+	case s.Balancers != "":
+		return "balancers", "bad"
+	case limit != nil && limit.What == expansion.LimitCore.String():
+		return "core", "warn"
+	case r.Known && s.Workers.Wished && (r.Wanted != int(s.Workers.Value) || r.Running >= 0 && r.Running != r.Wanted || r.Leaving > 0):
+		return "changing", ""
+	case limit != nil && limit.WorkersHelp:
+		return "front", "warn"
+	case len(policy.Closed) > 0:
+		return "closed", "warn"
+	case s.Level.Value > 0:
+		return "level", ""
+	case limit == nil || limit.What == expansion.LimitUnknown.String():
+		return "unknown", ""
+	case s.Health != nil:
+		return "reached", ""
+	}
+	return "reached", "good"
+}

@@ -1,0 +1,56 @@
+package imports
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+
+	"netbank/cluster/journal"
+	"netbank/cluster/journal/command"
+)
+
+// warningsOf returns what may keep a record from working, though an operator may mean it.
+func (p *Importer) warningsOf(cmd *journal.Command) (all []error) {
+	warn := func(when bool, format string, args ...any) {
+		if when {
+			all = append(all, fmt.Errorf(format, args...))
+		}
+	}
+	if c := cmd.GetPutCustomer(); c != nil {
+		warn(len(c.Accounts) == 0, "customer %d has no account, and cannot pay", c.Id)
+		warn(c.Locale != "" && c.Locale != localeEnglish && c.Locale != localeChinese,
+			"customer %d: locale %.20q is neither %s nor %s, so messages are in the language of the pages", c.Id, c.Locale, localeEnglish, localeChinese)
+		return all
+	}
+	put := cmd.GetPutPartner()
+	old, _ := p.Bank.Partner(journal.PartnerID(put.Id))
+	warn(len(put.Fingerprints) == 0, "partner %d has no fingerprints, so it is locked out of the partner API", put.Id)
+	warn(len(put.Fingerprints) > 0 && len(old.Fingerprints) > 0 && !sharesFingerprint(&old, put),
+		"partner %d keeps none of its fingerprints, so it is locked out until it uses a new certificate", put.Id)
+	warn(len(put.RedirectUris) == 0, "partner %d has no redirectURIs, so it cannot send customers to the bank", put.Id)
+	return all
+}
+
+func sharesFingerprint(partner *journal.Partner, put *command.PutPartner) bool {
+	return slices.ContainsFunc(put.Fingerprints, func(f []byte) bool { return slices.Contains(partner.Fingerprints, [sha256.Size]byte(f)) })
+}
+
+// checkUnique tells in a dry run what the journal would: that another record has the user name or a fingerprint.
+func (p *Importer) checkUnique(cmd *journal.Command) error {
+	if put := cmd.GetPutPartner(); put != nil && p.Partners != nil {
+		for _, other := range p.Partners.Partners() {
+			if other.ID != journal.PartnerID(put.Id) && sharesFingerprint(&other, put) {
+				return fmt.Errorf("partner %d: partner %d has this fingerprint; first import that one without it", put.Id, other.ID)
+			}
+		}
+	}
+	if _, finds := p.Bank.(CustomerFinder); finds && cmd.GetPutCustomer() != nil {
+		put := cmd.GetPutCustomer()
+		other, ok, err := p.Bank.Customer(put.Username)
+		if ok && other.ID != journal.CustomerID(put.Id) {
+			return fmt.Errorf("customer %d: customer %d has this user name; choose another, or first import that customer with a new one", put.Id, other.ID)
+		}
+		return err
+	}
+	return nil
+}

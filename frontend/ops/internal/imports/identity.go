@@ -1,0 +1,77 @@
+package imports
+
+import (
+	"fmt"
+
+	"netbank/cluster"
+	"netbank/cluster/journal"
+	"netbank/cluster/journal/command"
+	"netbank/frontend/ops/internal/api"
+)
+
+// CustomerFinder is a Bank that finds customers by their ids. Without it, only the journal notices another person under
+// an id, and a dry run does not.
+type CustomerFinder interface {
+	CustomerByID(id journal.CustomerID) (journal.Customer, bool, error)
+}
+
+var _ CustomerFinder = (*cluster.Node)(nil)
+
+// PasswordResealer is implemented by Credentials that return the stored password if the imported one is the same.
+type PasswordResealer interface {
+	// ResealPassword returns other sealed bytes for the same password.
+	ResealPassword(id journal.CustomerID, sealed []byte) ([]byte, error)
+}
+
+// OldHashDetector is implemented by Credentials that accept the password hashes of other systems.
+type OldHashDetector interface {
+	// IsOldHash reports whether a sealed hash is one that the customer's next sign-in replaces.
+	IsOldHash(id journal.CustomerID, sealed []byte) bool
+}
+
+// markOldHash lets the journal count the hashes that are still to be replaced.
+func (p *Importer) markOldHash(put *command.PutCustomer) {
+	detector, ok := p.Credentials.(OldHashDetector)
+	put.OldHash = ok && detector.IsOldHash(journal.CustomerID(put.Id), put.PasswordSealed)
+}
+
+func personOf(c *api.Customer) command.Person {
+	switch {
+	case c.SamePerson == nil:
+		return command.Person_PERSON_UNSTATED
+	case *c.SamePerson:
+		return command.Person_PERSON_SAME
+	}
+	return command.Person_PERSON_OTHER
+}
+
+// checkPerson refuses a line that may be about another person and does not say so. The journal does the same, but not in a
+// dry run, and not while a coordinator is still to be upgraded.
+//
+// Known devices are bound to the sealed password. So checkPerson seals another person's anew: banks may give the same
+// first password to everybody.
+func (p *Importer) checkPerson(put *command.PutCustomer, dry bool) error {
+	finder, ok := p.Bank.(CustomerFinder)
+	if !ok {
+		return nil
+	}
+	id := journal.CustomerID(put.Id)
+	old, known, err := finder.CustomerByID(id)
+	if err == nil && known {
+		if old.NeedsPerson(put) {
+			return personNeeded(put.Id)
+		}
+		if resealer, ok := p.Credentials.(PasswordResealer); ok && !dry && old.ReplacedBy(put) {
+			put.PasswordSealed, err = resealer.ResealPassword(id, put.PasswordSealed)
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("customer %d: %w", id, err)
+	}
+	return nil
+}
+
+func personNeeded(id uint64) error {
+	return fmt.Errorf(`customer %d: the line changes the user name and keeps none of the accounts, so it may be about another person; `+
+		`correct the id, or add "samePerson":true, or "samePerson":false to give the id to another person, who inherits no passkey, password or payment`, id)
+}
