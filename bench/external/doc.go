@@ -4,7 +4,7 @@
 //
 //	demo.sh ── reads ──> demo.json of the bank's data directory
 //	   ├── targets.sh, payments.sh      creates, each with a key of its own
-//	   ├── wrk.sh + wrk.lua             closed loop, customer door (wrk2: by intended start)
+//	   ├── wrk.sh + wrk.lua             closed loop, customer port (wrk2: by intended start)
 //	   ├── vegeta-{page,status,create}.sh
 //	   ├── k6.sh + k6-{page,flow}.js + k6-bank.js
 //	   ├── own.sh                       this project's own generator on the same pages

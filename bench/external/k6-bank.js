@@ -7,13 +7,13 @@ const dir = __ENV.DATA_DIR;
 const file = (path) => (path.startsWith('/') ? path : `${dir}/${path}`);
 
 // Shared, because every virtual user runs this file. With many customers, a copy for each user would need too much memory.
-const doors = new SharedArray('doors', () => {
+const partners = new SharedArray('partners', () => {
   const { version, partner } = JSON.parse(open(`${dir}/demo.json`));
   if (version !== 1) throw new Error(`demo.json has version ${version}, this script reads 1`);
   return [partner];
 });
 export const customers = new SharedArray('customers', () => JSON.parse(open(`${dir}/demo.json`)).customers);
-export const partner = doors[0];
+export const partner = partners[0];
 export const tlsAuth = [{ cert: open(file(partner.cert)), key: open(file(partner.key)) }];
 
 function uuid() {

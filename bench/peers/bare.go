@@ -25,8 +25,8 @@ func (s seats) release(t gate.Ticket, late bool) {
 	delete(s, t)
 }
 
-// door asks a limiter once per call, and refuses the call if the limiter does.
-type door struct {
+// direct asks a limiter once per call, and refuses the call if the limiter does.
+type direct struct {
 	clock   clock
 	limiter limiter
 	seats   seats
@@ -34,16 +34,16 @@ type door struct {
 	end     func()
 }
 
-func bare(l limiter) *door { return &door{limiter: l, seats: make(seats)} }
+func bare(l limiter) *direct { return &direct{limiter: l, seats: make(seats)} }
 
-func (d *door) pass(now gate.Time) {
+func (d *direct) pass(now gate.Time) {
 	d.clock.at(now)
 	if d.before != nil {
 		d.before(now)
 	}
 }
 
-func (d *door) Offer(now gate.Time, o gate.Offer, out []gate.Decision) []gate.Decision {
+func (d *direct) Offer(now gate.Time, o gate.Offer, out []gate.Decision) []gate.Decision {
 	d.pass(now)
 	release, ok := d.limiter.acquire()
 	if !ok {
@@ -53,16 +53,18 @@ func (d *door) Offer(now gate.Time, o gate.Offer, out []gate.Decision) []gate.De
 	return append(out, gate.Decision{Ticket: o.Ticket, Action: gate.Start})
 }
 
-func (d *door) Withdraw(_ gate.Time, _ gate.Ticket, out []gate.Decision) []gate.Decision { return out }
+func (d *direct) Withdraw(_ gate.Time, _ gate.Ticket, out []gate.Decision) []gate.Decision {
+	return out
+}
 
-func (d *door) Answer(now gate.Time, t gate.Ticket, _ time.Duration, late bool, out []gate.Decision) []gate.Decision {
+func (d *direct) Answer(now gate.Time, t gate.Ticket, _ time.Duration, late bool, out []gate.Decision) []gate.Decision {
 	d.pass(now)
 	d.seats.release(t, late)
 	return out
 }
 
 // Occupy asks for a seat for a call that is already in the core. The call stays there even if the limiter refuses.
-func (d *door) Occupy(now gate.Time, t gate.Ticket, _ gate.Class, _ float64, _ gate.Time) bool {
+func (d *direct) Occupy(now gate.Time, t gate.Ticket, _ gate.Class, _ float64, _ gate.Time) bool {
 	d.pass(now)
 	release, ok := d.limiter.acquire()
 	if ok {
@@ -71,15 +73,15 @@ func (d *door) Occupy(now gate.Time, t gate.Ticket, _ gate.Class, _ float64, _ g
 	return ok
 }
 
-func (d *door) Tick(_ gate.Time, out []gate.Decision) []gate.Decision { return out }
+func (d *direct) Tick(_ gate.Time, out []gate.Decision) []gate.Decision { return out }
 
-func (d *door) Next(gate.Time) (gate.Time, bool) { return 0, false }
+func (d *direct) Next(gate.Time) (gate.Time, bool) { return 0, false }
 
-func (d *door) Snapshot() gate.Snapshot {
+func (d *direct) Snapshot() gate.Snapshot {
 	return gate.Snapshot{Limit: math.MaxInt32, Ceiling: math.MaxInt32, Taken: len(d.seats)}
 }
 
-func (d *door) close() {
+func (d *direct) close() {
 	if d.end != nil {
 		d.end()
 	}

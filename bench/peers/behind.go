@@ -10,12 +10,12 @@ import (
 // and its limit then becomes the gate's.
 type lent struct {
 	*gate.Gate
-	door *door
-	last int
+	direct *direct
+	last   int
 }
 
-func behind(d *door) *lent {
-	l := &lent{door: d, last: seatsOf(d.limiter)}
+func behind(d *direct) *lent {
+	l := &lent{direct: d, last: seatsOf(d.limiter)}
 	l.Gate = gate.New(gate.Config{Limit: l.last})
 	return l
 }
@@ -30,11 +30,11 @@ func (l *lent) follow(now gate.Time, from int, out []gate.Decision) []gate.Decis
 			if out[from].Action != gate.Start {
 				continue
 			}
-			if release, ok := l.door.limiter.acquire(); ok {
-				l.door.seats[out[from].Ticket] = release
+			if release, ok := l.direct.limiter.acquire(); ok {
+				l.direct.seats[out[from].Ticket] = release
 			}
 		}
-		limit := seatsOf(l.door.limiter)
+		limit := seatsOf(l.direct.limiter)
 		if limit == l.last {
 			return out
 		}
@@ -44,33 +44,33 @@ func (l *lent) follow(now gate.Time, from int, out []gate.Decision) []gate.Decis
 }
 
 func (l *lent) Offer(now gate.Time, o gate.Offer, out []gate.Decision) []gate.Decision {
-	l.door.pass(now)
+	l.direct.pass(now)
 	from := len(out)
 	return l.follow(now, from, l.Gate.Offer(now, o, out))
 }
 
 func (l *lent) Withdraw(now gate.Time, t gate.Ticket, out []gate.Decision) []gate.Decision {
-	l.door.pass(now)
+	l.direct.pass(now)
 	from := len(out)
 	return l.follow(now, from, l.Gate.Withdraw(now, t, out))
 }
 
 func (l *lent) Answer(now gate.Time, t gate.Ticket, elapsed time.Duration, late bool, out []gate.Decision) []gate.Decision {
-	l.door.pass(now)
-	l.door.seats.release(t, late)
+	l.direct.pass(now)
+	l.direct.seats.release(t, late)
 	from := len(out)
 	return l.follow(now, from, l.Gate.Answer(now, t, elapsed, late, out))
 }
 
 func (l *lent) Tick(now gate.Time, out []gate.Decision) []gate.Decision {
-	l.door.pass(now)
+	l.direct.pass(now)
 	from := len(out)
 	return l.follow(now, from, l.Gate.Tick(now, out))
 }
 
 func (l *lent) Occupy(now gate.Time, t gate.Ticket, class gate.Class, weight float64, granted gate.Time) bool {
-	l.door.Occupy(now, t, class, weight, granted)
+	l.direct.Occupy(now, t, class, weight, granted)
 	return l.Gate.Occupy(now, t, class, weight, granted)
 }
 
-func (l *lent) close() { l.door.close() }
+func (l *lent) close() { l.direct.close() }

@@ -69,7 +69,7 @@ func (l *live) limiter() (limiter, error) {
 			return nil, err
 		}
 	}
-	return chosen.begin().(*door).limiter, nil
+	return chosen.begin().(*direct).limiter, nil
 }
 
 // Run forwards requests until the process is asked to end.

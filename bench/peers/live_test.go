@@ -65,14 +65,14 @@ type proxied struct {
 }
 
 func newProxied(t *testing.T, of limiter, bank fasthttp.RequestHandler) *proxied {
-	door := fasthttputil.NewInmemoryListener()
+	listener := fasthttputil.NewInmemoryListener()
 	l := &live{Limit: limitCore, Late: 2 * time.Second, Bank: "bank.example:80"}
 	p := &proxied{t: t, front: fasthttputil.NewInmemoryListener()}
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 2)
-	go func() { ended <- serve(ctx, door, bank) }()
+	go func() { ended <- serve(ctx, listener, bank) }()
 	go func() {
-		ended <- serve(ctx, p.front, l.before(&fasthttp.HostClient{Addr: l.Bank, Dial: func(string) (net.Conn, error) { return door.Dial() }}, of))
+		ended <- serve(ctx, p.front, l.before(&fasthttp.HostClient{Addr: l.Bank, Dial: func(string) (net.Conn, error) { return listener.Dial() }}, of))
 	}()
 	t.Cleanup(func() {
 		cancel()

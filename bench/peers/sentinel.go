@@ -78,7 +78,7 @@ func (s *sentinel) limit() int {
 	return int(node.GetMaxAvg(base.MetricEventComplete)*node.MinRT()/1000) + 1
 }
 
-func sentinelDoor(rules []*system.Rule) *door {
+func sentinelDirect(rules []*system.Rule) *direct {
 	s := newSentinel(rules...)
 	d := bare(s)
 	d.before = s.at
@@ -101,10 +101,10 @@ func sentinelPeers() []peer {
 		return &system.Rule{MetricType: kind, TriggerCount: trigger, Strategy: strategy}
 	}
 	add := func(text string, rules ...*system.Rule) {
-		bareOnes.add(text, func() admission { return sentinelDoor(rules) })
+		bareOnes.add(text, func() admission { return sentinelDirect(rules) })
 	}
 	add("BBR, load above its trigger", of(system.Load, 0))
-	behinds.add("BBR, load above its trigger", func() admission { return behind(sentinelDoor([]*system.Rule{of(system.Load, 0)})) })
+	behinds.add("BBR, load above its trigger", func() admission { return behind(sentinelDirect([]*system.Rule{of(system.Load, 0)})) })
 	for _, n := range []float64{8, 16, 32, 48, 64, 96, 128, 256} {
 		add(fmt.Sprintf("at most %v inside", n), of(system.Concurrency, n))
 	}

@@ -75,7 +75,7 @@ func newBank(t *testing.T) *bank {
 	}
 }
 
-func (b *bank) doors() *Doors {
+func (b *bank) addresses() *Doors {
 	dialer := load.Dialer{Dial: func(context.Context) (net.Conn, error) {
 		client, server := net.Pipe()
 		b.serving.Go(func() { b.serve(server) })

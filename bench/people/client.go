@@ -1,7 +1,7 @@
 package people
 
 import (
-	"fmt"
+	"context"
 	"strconv"
 	"time"
 
@@ -70,35 +70,54 @@ func (c *client) create(n int64, s step) (Order, load.Verdict) {
 			into.code, into.number, _ = standing(r.Body)
 		}
 	}
-	lost := false // the last try had no answer
-	for tries := 1; ; tries++ {
-		var v load.Verdict
-		a, err := c.call(lost, build, read)
-		lost = err != nil
+	a, v := c.repeat(s, build, read, func(a answer) (v load.Verdict, open bool) {
 		switch {
-		case err != nil:
-			v = c.unanswered(c.v, err)
-		case a.status == 429 || a.status == 503:
-			v = load.Verdict{Outcome: load.Refused, Reason: fmt.Sprint("status ", a.status)}
 		case a.status == 409: // an earlier try is still being processed
 			v = load.Verdict{Outcome: load.InDoubt, Reason: "status 409"}
 		case a.status != 201:
-			v = failed(fmt.Sprint("status ", a.status))
+			v = unexpected(a.status)
 		case a.code == "PDNG":
 			v = load.Verdict{Outcome: load.InDoubt, Reason: "a create in doubt"}
 		case !a.ok:
 			v = failed("a create without id or link")
 		}
+		return v, v.Outcome == load.Refused || v.Outcome == load.InDoubt
+	})
+	if v.Outcome != load.Completed {
+		return Order{}, v
+	}
+	c.words.add(c.v.N, audit.Told{Payment: a.order.ID, Source: audit.ByAPI, Status: a.code, Version: a.number})
+	return a.order, v
+}
+
+// repeat sends a request as often as the habits allow, while there is no answer or judge finds the outcome open.
+func (c *client) repeat(s step, build func([]byte) []byte, read func(*load.Response, *answer), judge func(answer) (load.Verdict, bool)) (answer, load.Verdict) {
+	var a answer
+	var lost error
+	try := func() (v load.Verdict, open bool) {
+		if a, lost = c.call(lost != nil, build, read); lost != nil {
+			v, open = c.unanswered(c.v, lost), true
+		} else {
+			v, open = judge(a)
+		}
 		c.v.Step(c.index[s], v.Outcome)
-		if v.Outcome == load.Completed {
-			c.words.add(c.v.N, audit.Told{Payment: a.order.ID, Source: audit.ByAPI, Status: a.code, Version: a.number})
-			return a.order, v
-		}
-		if v.Outcome == load.Failed && err == nil || tries >= c.job.Habits.tries() || c.v.Context().Err() != nil {
-			return Order{}, v
-		}
-		if !c.backOff(a.wait) {
-			return Order{}, c.v.Ended()
+		return v, open
+	}
+	v, interrupted := retry(c.v.Context(), c.job.Habits.tries(), try, func(load.Verdict) bool { return c.backOff(a.wait) })
+	if interrupted {
+		v = c.v.Ended()
+	}
+	return a, v
+}
+
+// retry calls try while the outcome is open and ctx is active, triesMax times at most. Before each repeat it calls wait,
+// which returns false if it was interrupted.
+func retry(ctx context.Context, triesMax int, try func() (v load.Verdict, open bool), wait func(last load.Verdict) bool) (_ load.Verdict, interrupted bool) {
+	for tries := 1; ; tries++ {
+		if v, open := try(); !open || tries >= triesMax || ctx.Err() != nil {
+			return v, false
+		} else if !wait(v) {
+			return v, true
 		}
 	}
 }
@@ -140,34 +159,18 @@ func (c *client) poll() load.Verdict {
 		}
 	}
 	elsewhere := c.job.Elsewhere != ""
-	for tries := 1; ; tries++ {
-		var v load.Verdict
-		a, err := c.call(tries > 1, build, read)
-		switch {
-		case err != nil:
-			v = c.unanswered(c.v, err)
-		case a.status == 429 || a.status == 503:
-			v = load.Verdict{Outcome: load.Refused, Reason: fmt.Sprint("status ", a.status)}
-		case a.status != 200:
-			v = failed(fmt.Sprint("status ", a.status))
-		case !a.ok && !elsewhere:
+	a, v := c.repeat(toStatus, build, read, func(a answer) (v load.Verdict, open bool) {
+		if a.status != 200 {
+			v = unexpected(a.status)
+		} else if !a.ok && !elsewhere {
 			v = failed("a status without its code")
 		}
-		c.v.Step(c.index[toStatus], v.Outcome)
-		if v.Outcome == load.Completed {
-			if !elsewhere {
-				c.learn(i, before, &a)
-			}
-			return v
-		}
-		if err == nil || tries >= c.job.Habits.tries() || c.v.Context().Err() != nil {
-			return v
-		}
-		c.retries.Add(1)
-		if !c.v.Think(c.job.Habits.RetryAfter) {
-			return c.v.Ended()
-		}
+		return v, false
+	})
+	if v.Outcome == load.Completed && !elsewhere {
+		c.learn(i, before, &a)
 	}
+	return v
 }
 
 // learn records the result of a poll if it is newer than everything known, or older than what was known before the poll

@@ -1,6 +1,7 @@
 package people
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -437,13 +438,7 @@ func (c *customer) judge(p *sheet) *load.Verdict {
 
 // watched reports whether the customer will have left before the page reloads.
 func (c *customer) watched(next time.Duration) bool {
-	watch := c.job.Habits.Watch
-	if watch == 0 {
-		watch = c.job.SLO
-	}
-	if watch == 0 {
-		watch = load.DefaultTimeout
-	}
+	watch := cmp.Or(c.job.Habits.Watch, c.job.SLO, load.DefaultTimeout)
 	return c.v.Now()+next > max(c.sending, 0)+watch
 }
 

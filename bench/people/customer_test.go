@@ -26,7 +26,7 @@ func visits(t *testing.T, b *bank, n int64, j Job) *Outcome {
 		if j.Customers.To == 0 {
 			j.Customers.To = 3
 		}
-		p, err := prepareAt(t.Context(), demoOf(j.Customers.To), b.doors(), j)
+		p, err := prepareAt(t.Context(), demoOf(j.Customers.To), b.addresses(), j)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -503,7 +503,7 @@ func TestVisitsStillRunningAtTheEndAreAbandoned(t *testing.T) {
 			Name: "test", Kind: Flow, AtOnce: 1, Measure: time.Second, Grace: time.Second, Connections: 1, Customers: Range{0, 2},
 			Habits: Habits{Think: Think{Confirm: time.Hour}},
 		}
-		p, err := prepareAt(t.Context(), demoOf(2), b.doors(), j)
+		p, err := prepareAt(t.Context(), demoOf(2), b.addresses(), j)
 		if err != nil {
 			t.Fatal(err)
 		}

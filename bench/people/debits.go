@@ -2,7 +2,6 @@ package people
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"netbank/bench/audit"
@@ -20,10 +19,8 @@ func readDebit(r *load.Response, into *answer) {
 // debited judges the answer to a debit. Only a settled one is completed.
 func (a *answer) debited() load.Verdict {
 	switch {
-	case a.status == 429 || a.status == 503:
-		return load.Verdict{Outcome: load.Refused, Reason: fmt.Sprint("status ", a.status)}
 	case a.status != 201:
-		return failed(fmt.Sprint("status ", a.status))
+		return unexpected(a.status)
 	case !a.ok || a.order.ID == "":
 		return failed("a debit without id or status")
 	case a.code == "ACSC":
@@ -81,39 +78,29 @@ func (r *Repeats) Take() map[string]int64 {
 
 // ChargeUntilFinal is like Charge, but repeats the request with its key while the outcome is open, as a partner must.
 func (m *Maker) ChargeUntilFinal(ctx context.Context, c *load.Client, among []string, n int64, said Words, repeats *Repeats) load.Verdict {
-	for tries := 1; ; tries++ {
-		v, open := m.charge(c, among, n, said)
-		if !open || tries == chargeTries {
-			return v
-		}
+	try := func() (load.Verdict, bool) { return m.charge(c, among, n, said) }
+	v, _ := retry(ctx, chargeTries, try, func(last load.Verdict) bool {
 		select {
 		case <-ctx.Done():
-			return v
+			return false
 		case <-time.After(chargePause):
-			repeats.reasons.add(n, v.Reason)
+			repeats.reasons.add(n, last.Reason)
+			return true
 		}
-	}
+	})
+	return v
 }
 
 // debit is a customer's click at a platform that has a mandate. A request that is refused or not answered is repeated
 // with the same key.
 func (c *client) debit() load.Verdict {
 	build := func(b []byte) []byte { return c.maker.Debit(b, c.job.Mandates, c.v.N) }
-	for tries, lost := 1, false; ; tries++ {
-		a, err := c.call(lost, build, readDebit)
-		v := a.debited()
-		if lost = err != nil; lost {
-			v = c.unanswered(c.v, err)
-		}
-		c.v.Step(c.index[toDebit], v.Outcome)
+	_, v := c.repeat(toDebit, build, readDebit, func(a answer) (load.Verdict, bool) {
 		if t, ok := a.told(); ok {
 			c.words.add(c.v.N, t)
 		}
-		if !lost && v.Outcome != load.Refused || tries >= c.job.Habits.tries() || c.v.Context().Err() != nil {
-			return v
-		}
-		if !c.backOff(a.wait) {
-			return c.v.Ended()
-		}
-	}
+		v := a.debited()
+		return v, v.Outcome == load.Refused
+	})
+	return v
 }

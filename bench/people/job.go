@@ -2,6 +2,7 @@ package people
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -285,14 +286,7 @@ func (j *Job) Check() error {
 }
 
 // Kinds returns the kinds of jobs.
-func Kinds() []string {
-	var all []string
-	for k := range kinds {
-		all = append(all, k)
-	}
-	slices.Sort(all)
-	return all
-}
+func Kinds() []string { return slices.Sorted(maps.Keys(kinds)) }
 
 // steps returns the steps that the job records.
 func (j *Job) steps() []step {

@@ -25,7 +25,7 @@ func together(t *testing.T, b *bank, d *demo.Demo, j Job, of int) *Outcome {
 		wait.Go(func() {
 			mine := j
 			mine.Share, mine.Of = share, of
-			p, err := prepareAt(t.Context(), d, b.doors(), mine)
+			p, err := prepareAt(t.Context(), d, b.addresses(), mine)
 			if err != nil {
 				t.Error(err)
 				return
@@ -149,7 +149,7 @@ func TestRunIsVoidIfFlowsFindNoCustomer(t *testing.T) {
 
 func TestMoreConfirmationsThanCustomersAreRefused(t *testing.T) {
 	j := Job{Name: "c", Kind: Confirm, Curve: load.Constant(1000), Measure: time.Second, Connections: 1, Customers: Range{0, 20}}
-	_, err := prepareAt(t.Context(), demoOf(20), newBank(t).doors(), j)
+	_, err := prepareAt(t.Context(), demoOf(20), newBank(t).addresses(), j)
 	if err == nil || !strings.Contains(err.Error(), "for 20 customers") {
 		t.Error(err)
 	}
@@ -164,7 +164,7 @@ func TestFailedPreparationSaysWhy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b.t = t
 		defer b.serving.Wait()
-		_, err := prepareAt(t.Context(), demoOf(1), b.doors(), j)
+		_, err := prepareAt(t.Context(), demoOf(1), b.addresses(), j)
 		if err == nil || !strings.Contains(err.Error(), "creating payments: only 0 of 2") {
 			t.Error(err)
 		}

@@ -36,11 +36,11 @@ func (m *Maker) Mandate(b []byte, n int64, validTo time.Time, notify string) []b
 
 // Debit makes debit n, of up to CNY 10, under one of the mandates. The mandate and the idempotency key are random.
 func (m *Maker) Debit(b []byte, among []string, n int64) []byte {
-	dice := load.Mix(m.Seed, uint64(n))
+	random := load.Mix(m.Seed, uint64(n))
 	var room [256]byte
-	body := m.appendOrder(room[:0], n, 1+int64(dice>>40%1000))
+	body := m.appendOrder(room[:0], n, 1+int64(random>>40%1000))
 	body = strconv.AppendInt(append(body, `,"remittanceInformationUnstructured":"Order `...), n, 10)
-	b = append(append(b, "POST "+mandates+"/"...), among[dice%uint64(len(among))]...)
+	b = append(append(b, "POST "+mandates+"/"...), among[random%uint64(len(among))]...)
 	b = appendRequestID(m.post(append(b, "/debits"...), n), m.Seed+1, n)
 	return appendBody(b, append(body, `"}`...))
 }
@@ -49,21 +49,21 @@ func (m *Maker) Debit(b []byte, among []string, n int64) []byte {
 // for each over its API, with its address for webhooks. The customer follows the link, signs in, chooses an account, and
 // consents with a code that the bank sends to phones.
 func Consents(ctx context.Context, d *demo.Demo, customers []demo.Identity, phones *Phones, seed uint64) ([]string, error) {
-	doors, err := DoorsOf(d)
+	bank, err := DoorsOf(d)
 	if err != nil {
 		return nil, err
 	}
-	shop, err := load.NewPool(ctx, doors.Partner, min(SignInsAtOnce, len(customers)))
+	shop, err := load.NewPool(ctx, bank.Partner, min(SignInsAtOnce, len(customers)))
 	if err != nil {
 		return nil, err
 	}
 	defer shop.Close()
-	site, err := load.NewPool(ctx, doors.Customer, len(shop.Clients))
+	site, err := load.NewPool(ctx, bank.Customer, len(shop.Clients))
 	if err != nil {
 		return nil, err
 	}
 	defer site.Close()
-	m, validTo := doors.Maker(seed), time.Now().AddDate(1, 0, 0)
+	m, validTo := bank.Maker(seed), time.Now().AddDate(1, 0, 0)
 	ids := make([]string, 0, len(customers))
 	for round := range slices.Chunk(customers, consentsInRound) {
 		orders := make([]Order, len(round))

@@ -21,10 +21,8 @@ func place(c *load.Client, field string) (Order, load.Verdict) {
 	switch {
 	case err != nil:
 		return Order{}, failed(load.Reason(err))
-	case r.Status == 429 || r.Status == 503:
-		return Order{}, load.Verdict{Outcome: load.Refused, Reason: fmt.Sprint("status ", r.Status)}
 	case r.Status != 201:
-		return Order{}, failed(fmt.Sprint("status ", r.Status))
+		return Order{}, unexpected(r.Status)
 	}
 	id, link, ok := linked(r.Body, field)
 	if !ok {
@@ -40,14 +38,21 @@ func (m *Maker) Ask(c *load.Client, id string, n int64) (status string, version 
 	switch {
 	case err != nil:
 		return "", 0, failed(load.Reason(err))
-	case r.Status == 429 || r.Status == 503:
-		return "", 0, load.Verdict{Outcome: load.Refused, Reason: fmt.Sprint("status ", r.Status)}
 	case r.Status != 200:
-		return "", 0, failed(fmt.Sprint("status ", r.Status))
+		return "", 0, unexpected(r.Status)
 	}
 	status, version, ok := standing(r.Body)
 	if !ok {
 		return "", 0, failed("a status without its code")
 	}
 	return status, version, load.Verdict{}
+}
+
+// unexpected judges an answer of the partner API with another status than that of success.
+func unexpected(status int) load.Verdict {
+	v := failed(fmt.Sprint("status ", status))
+	if status == 429 || status == 503 {
+		v.Outcome = load.Refused
+	}
+	return v
 }

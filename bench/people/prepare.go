@@ -1,6 +1,7 @@
 package people
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -69,14 +70,14 @@ type Prepared struct {
 // The run opens its connections when they are first needed, during the warm-up. A bank closes connections on which no
 // request arrives within a few seconds, so if they were opened earlier, requests would fail.
 func Prepare(ctx context.Context, d *demo.Demo, j Job) (*Prepared, error) {
-	doors, err := DoorsOf(d)
+	bank, err := DoorsOf(d)
 	if err != nil {
 		return nil, err
 	}
-	return prepareAt(ctx, d, doors, j)
+	return prepareAt(ctx, d, bank, j)
 }
 
-func prepareAt(ctx context.Context, d *demo.Demo, doors *Doors, j Job) (_ *Prepared, err error) {
+func prepareAt(ctx context.Context, d *demo.Demo, bank *Doors, j Job) (_ *Prepared, err error) {
 	began := time.Now()
 	if err := j.Check(); err != nil {
 		return nil, err
@@ -92,10 +93,10 @@ func prepareAt(ctx context.Context, d *demo.Demo, doors *Doors, j Job) (_ *Prepa
 			return nil, err
 		}
 	}
-	if err := p.open(doors); err != nil {
+	if err := p.open(bank); err != nil {
 		return nil, err
 	}
-	if err := p.prepare(ctx, doors); err != nil {
+	if err := p.prepare(ctx, bank); err != nil {
 		return nil, err
 	}
 	p.took = time.Since(began)
@@ -103,9 +104,9 @@ func prepareAt(ctx context.Context, d *demo.Demo, doors *Doors, j Job) (_ *Prepa
 }
 
 // open creates the connection pools and the Maker.
-func (p *Prepared) open(doors *Doors) (err error) {
+func (p *Prepared) open(bank *Doors) (err error) {
 	j := &p.job
-	p.maker = doors.Maker(j.Seed)
+	p.maker = bank.Maker(j.Seed)
 	p.maker.Notify = j.Notify
 	p.device = p.maker.Cookie + deviceSuffix
 	for i := range p.index {
@@ -115,13 +116,11 @@ func (p *Prepared) open(doors *Doors) (err error) {
 		p.index[s] = i
 	}
 	mine := max(1, j.share(j.Connections))
-	if p.customers, err = load.NewLines(doors.Customer, mine); err != nil {
+	if p.customers, err = load.NewLines(bank.Customer, mine); err != nil {
 		return err
 	}
-	shop := doors.Partner
-	if j.Elsewhere != "" {
-		shop.Addr = j.Elsewhere
-	}
+	shop := bank.Partner
+	shop.Addr = cmp.Or(j.Elsewhere, shop.Addr)
 	if ByCustomers(j.Kind) {
 		mine = max(1, j.share(min(j.Connections, shopConnections)))
 	}
@@ -131,7 +130,7 @@ func (p *Prepared) open(doors *Doors) (err error) {
 
 // prepare does what the job's kind needs. The payments that it creates have numbers before those of the run, except for
 // Confirm, where they are the run's payments.
-func (p *Prepared) prepare(ctx context.Context, doors *Doors) error {
+func (p *Prepared) prepare(ctx context.Context, bank *Doors) error {
 	j := &p.job
 	p.from = j.Number
 	if j.AtOnce == 0 {
@@ -143,17 +142,14 @@ func (p *Prepared) prepare(ctx context.Context, doors *Doors) error {
 	if j.Kind == Flow || j.Kind == Create || j.Kind == Debit {
 		return nil
 	}
-	shop, err := p.pool(ctx, doors.Partner, createsAtOnce)
+	shop, err := p.pool(ctx, bank.Partner, createsAtOnce)
 	if err != nil {
 		return err
 	}
 	defer shop.Close()
 	switch j.Kind {
 	case Status, SignIn, Returning:
-		stock := j.Stock
-		if stock == 0 {
-			stock = StockDefault
-		}
+		stock := cmp.Or(j.Stock, StockDefault)
 		p.from += int64(stock)
 		// Each process creates the whole stock with the same keys and therefore gets the same payments. So the payment
 		// that a request is about does not depend on the number of processes.
@@ -176,15 +172,15 @@ func (p *Prepared) prepare(ctx context.Context, doors *Doors) error {
 	if j.Kind != Confirm && j.Kind != Returning {
 		return nil
 	}
-	door, err := p.pool(ctx, doors.Customer, SignInsAtOnce)
+	site, err := p.pool(ctx, bank.Customer, SignInsAtOnce)
 	if err != nil {
 		return err
 	}
-	defer door.Close()
+	defer site.Close()
 	if j.Kind == Confirm {
-		return p.toCodePage(ctx, door)
+		return p.toCodePage(ctx, site)
 	}
-	return p.signedIn(ctx, door)
+	return p.signedIn(ctx, site)
 }
 
 // turns returns the maximum number of flows that this process will start: those of the schedule, or one per customer.
@@ -247,9 +243,9 @@ func (p *Prepared) creates(ctx context.Context, shop *load.Pool, all int, number
 }
 
 // toCodePage takes each customer to the code page of a separate payment.
-func (p *Prepared) toCodePage(ctx context.Context, door *load.Pool) error {
+func (p *Prepared) toCodePage(ctx context.Context, site *load.Pool) error {
 	p.ready = make([]Checkout, len(p.stock))
-	err := each(ctx, door, len(p.ready), func(c *load.Client, i int) load.Verdict {
+	err := each(ctx, site, len(p.ready), func(c *load.Client, i int) load.Verdict {
 		way := &p.ready[i]
 		*way = Checkout{Order: p.stock[i], Who: p.roster.members[i].Person}
 		w := Browser{p.maker, c}
@@ -271,11 +267,11 @@ func (p *Prepared) toCodePage(ctx context.Context, door *load.Pool) error {
 }
 
 // signedIn signs in the customers that the run will use.
-func (p *Prepared) signedIn(ctx context.Context, door *load.Pool) error {
+func (p *Prepared) signedIn(ctx context.Context, site *load.Pool) error {
 	if turns := p.turns(); turns < len(p.roster.members) {
 		p.roster.members = p.roster.members[:max(1, turns)]
 	}
-	err := each(ctx, door, len(p.roster.members), func(c *load.Client, i int) load.Verdict {
+	err := each(ctx, site, len(p.roster.members), func(c *load.Client, i int) load.Verdict {
 		m := &p.roster.members[i]
 		w := Browser{p.maker, c}
 		action, bad := w.enter(p.stock[p.place(i)%int64(len(p.stock))].Link, &m.cookies.session)

@@ -17,13 +17,7 @@ func NewWords(clients int) Words { return make(Words, clients) }
 func (w Words) Add(client int, t audit.Told) { w[client] = append(w[client], t) }
 
 // All returns what all clients were told.
-func (w Words) All() []audit.Told {
-	var all []audit.Told
-	for _, mine := range w {
-		all = append(all, mine...)
-	}
-	return all
-}
+func (w Words) All() []audit.Told { return slices.Concat(w...) }
 
 // merged combines what two clients were told. For payments that both know, lower versions come first, but each client's
 // own order stays. So if one client saw a version go back, the result shows it too.

@@ -30,13 +30,8 @@ func (b *bench) busyMachine(ctx context.Context) error {
 	b.result.Asked = "Passwords are checked at a low priority, so that confirmations come first. A few more people sign in than the machine can check, first on the " +
 		"idle machine, then beside other programs that want all processors. How many can still sign in?"
 	b.Plan(2*b.measure() + 40*time.Second)
-	b.Do("measuring how many passwords the machine can hash")
-	raw, err := hashRate(ctx)
+	raw, err := b.startWithRealHashes(ctx)
 	if err != nil {
-		return err
-	}
-	b.Do("starting a bank")
-	if err := b.raise(ctx, Bank{PasswordHash: "standard"}); err != nil {
 		return err
 	}
 	defer b.lower()

@@ -1,12 +1,9 @@
 package scenario
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"time"
 )
@@ -20,7 +17,11 @@ type peak struct {
 
 // peak requests the peak from the core's admin port.
 func (t *Target) peak(ctx context.Context) (p peak, err error) {
-	return p, t.admin(ctx, http.MethodGet, "/peak", nil, &p)
+	answer, err := fetch(ctx, http.MethodGet, t.Demo.Core.Admin+"/peak", nil)
+	if err == nil {
+		err = json.Unmarshal(answer, &p)
+	}
+	return p, err
 }
 
 // coreSpeed multiplies the speed of the core's model.
@@ -30,7 +31,9 @@ func (t *Target) coreSpeed(ctx context.Context, speed float64) error {
 
 // coreWeather multiplies the speed of the core's model, and delays its answers.
 func (t *Target) coreWeather(ctx context.Context, speed float64, latency time.Duration) error {
-	return t.admin(ctx, http.MethodPut, "/faults", map[string]float64{"capacity": speed, "extraLatencyMillis": float64(latency) / 1e6}, nil)
+	faults := fmt.Appendf(nil, `{"capacity":%g,"extraLatencyMillis":%g}`, speed, float64(latency)/1e6)
+	_, err := fetch(ctx, http.MethodPut, t.Demo.Core.Admin+"/faults", faults)
+	return err
 }
 
 // coreChange is a change of the core under load.
@@ -70,40 +73,4 @@ func (b *bench) changing(ctx context.Context, all []coreChange) (end func() erro
 		stop()
 		return <-done
 	}
-}
-
-// answerMax limits how much of an answer from the admin port is read.
-const answerMax = 1 << 20
-
-func (t *Target) admin(ctx context.Context, method, path string, body, into any) error {
-	var text []byte
-	if body != nil {
-		var err error
-		if text, err = json.Marshal(body); err != nil {
-			return fmt.Errorf("scenario: %w", err)
-		}
-	}
-	req, err := http.NewRequestWithContext(ctx, method, t.Demo.Core.Admin+path, bytes.NewReader(text))
-	if err != nil {
-		return fmt.Errorf("scenario: %w", err)
-	}
-	if body != nil {
-		req.Header.Set("Content-Type", "application/json")
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return fmt.Errorf("scenario: the core's admin port: %w", err)
-	}
-	defer resp.Body.Close()
-	answer, err := io.ReadAll(io.LimitReader(resp.Body, answerMax))
-	if err != nil {
-		return fmt.Errorf("scenario: the core's admin port: %w", err)
-	}
-	if resp.StatusCode/100 != 2 {
-		return fmt.Errorf("scenario: the core's admin port answered %d to %s %s: %s", resp.StatusCode, method, path, answer)
-	}
-	if into == nil {
-		return nil
-	}
-	return errors.Join(json.Unmarshal(answer, into))
 }

@@ -155,17 +155,17 @@ func (b *bench) debits(ctx context.Context, r *route, mandates []string, run loa
 	if err != nil {
 		return nil, err
 	}
-	b.doors = new(doors)
-	defer b.doors.close()
-	if b.doors.helloTLS, err = load.NewPool(ctx, load.Dialer{Addr: b.target.HelloTLS, TLS: bank.Partner.TLS}, b.Connections); err != nil {
+	b.pools = new(pools)
+	defer b.pools.close()
+	if b.pools.helloTLS, err = load.NewPool(ctx, load.Dialer{Addr: b.target.HelloTLS, TLS: bank.Partner.TLS}, b.Connections); err != nil {
 		return nil, err
 	}
-	if b.doors.partner, err = r.open(ctx, bank.Partner, b.Connections); err != nil {
+	if b.pools.partner, err = r.open(ctx, bank.Partner, b.Connections); err != nil {
 		return nil, err
 	}
-	b.doors.partner.Close() // the run opens it again: the bank does not wait for a first request as long as the hello world runs
+	b.pools.partner.Close() // the run opens it again: the bank does not wait for a first request as long as the hello world runs
 	m, said := bank.Maker(b.Seed), people.NewWords(b.Connections)
-	run.Pool, run.From = b.doors.partner, b.number
+	run.Pool, run.From = b.pools.partner, b.number
 	var repeats people.Repeats
 	run.Work = func(c *load.Client, n int64) load.Verdict {
 		return m.ChargeUntilFinal(ctx, c, mandates, n, said, &repeats)

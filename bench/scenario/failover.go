@@ -41,7 +41,6 @@ func (b *bench) failover(ctx context.Context) error {
 	}
 	defer b.lower()
 	b.Do(fmt.Sprintf("%.0f customers per second, %d kills", b.Rate, b.Kills))
-	down := time.Duration(b.Down * float64(time.Second))
 	random := rand.New(rand.NewPCG(b.Seed, 1))
 	var events []report.Disturbance
 	o, err := b.disturbed(ctx, report.Phase{Name: "failover", What: "whole payments while leaders are killed"}, b.onceMoreAtOnce(), during, func(ctx context.Context) error {
@@ -54,22 +53,10 @@ func (b *bench) failover(ctx context.Context) error {
 				return err
 			}
 			next = next.Add(b.measure())
-			name, err := b.leader(ctx)
+			e, err := b.killLeader(ctx)
 			if err != nil {
 				return err
 			}
-			e := report.Disturbance{What: "kill -9", Node: name, Second: time.Since(b.result.Started).Seconds()}
-			if err := b.target.Cluster.Kill(ctx, name); err != nil {
-				return err
-			}
-			if err := pause(ctx, down); err != nil {
-				return err
-			}
-			again := time.Now()
-			if err := b.target.Cluster.Start(ctx, name); err != nil {
-				return err
-			}
-			e.ReadyMs = float64(time.Since(again)) / 1e6
 			events = append(events, e)
 		}
 		return nil
@@ -95,9 +82,30 @@ func (b *bench) failover(ctx context.Context) error {
 	} {
 		b.headline(h)
 	}
-	b.note("A killed node was started again after %v.", down)
+	b.note("A killed node was started again after %v.", b.downtime())
 	b.leftOut("Machines that fail together with their network. Here, connections to a killed node are reset at once. If the whole machine is gone, the browser waits until its own timeout.")
 	return b.audit(ctx, "")
 }
+
+// killLeader kills the leader, starts it again after the downtime, and waits until it is ready.
+func (b *bench) killLeader(ctx context.Context) (e report.Disturbance, _ error) {
+	name, err := b.leader(ctx)
+	if err != nil {
+		return e, err
+	}
+	e = report.Disturbance{What: "kill -9", Node: name, Second: time.Since(b.result.Started).Seconds()}
+	if err := b.target.Cluster.Kill(ctx, name); err != nil {
+		return e, err
+	}
+	if err := pause(ctx, b.downtime()); err != nil {
+		return e, err
+	}
+	again := time.Now()
+	err = b.target.Cluster.Start(ctx, name)
+	e.ReadyMs = ms(time.Since(again))
+	return e, err
+}
+
+func (b *bench) downtime() time.Duration { return time.Duration(b.Down * float64(time.Second)) }
 
 func ms(d time.Duration) float64 { return float64(d) / 1e6 }

@@ -154,7 +154,7 @@ func (f *flooding) once(ctx context.Context, part string) ([]*load.Result, error
 			many.Elsewhere, what, server = f.target.HelloTLS, "the same requests to a hello world server, from simulated remote machines", "hello"
 		}
 		var err error
-		wait, err = f.fromAfar(ctx, report.Phase{
+		wait, err = f.prepareRemote(ctx, report.Phase{
 			Name: "status-" + part, What: what, Server: server, TLS: true, Unit: "requests", RequestsEach: 1, OfferedPerSecond: floodConfirmations * (flood - 1),
 		}, many)
 		if err != nil {
@@ -176,9 +176,9 @@ func (f *flooding) once(ctx context.Context, part string) ([]*load.Result, error
 	return results, nil
 }
 
-// fromAfar prepares a job for Target.Afar, which starts together with the next load. The returned function waits until
+// prepareRemote prepares a job for Target.Afar, which starts together with the next load. The returned function waits until
 // the job ends, and adds its result as a phase.
-func (b *bench) fromAfar(ctx context.Context, p report.Phase, j people.Job) (wait func() (*load.Result, error), err error) {
+func (b *bench) prepareRemote(ctx context.Context, p report.Phase, j people.Job) (wait func() (*load.Result, error), err error) {
 	j.Name, j.Seed = p.Name, load.Mix(b.Seed, uint64(b.jobs))
 	b.jobs++
 	ctx, cancel := context.WithCancel(ctx)

@@ -108,10 +108,8 @@ func (b *bench) crowd(ctx context.Context, j *people.Job) error {
 	if b.customer+want > all {
 		b.customer = 0
 		b.Do("waiting until customers who have paid can use new codes; to avoid this, use more --customers")
-		select {
-		case <-time.After(codeLife):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := pause(ctx, codeLife); err != nil {
+			return err
 		}
 	}
 	j.Customers = people.Range{From: b.customer, To: b.customer + want}

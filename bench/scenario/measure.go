@@ -29,7 +29,7 @@ type bench struct {
 	target  *Target
 	auditor *audit.Bank
 	jobs    int       // number of jobs so far
-	doors   *doors    // only for scenarios that call beside
+	pools   *pools    // only for scenarios that call beside
 	onStart func()    // called once, when the next load starts
 	loadEnd time.Time // when the last customer of a disturbed load is due
 	swept   float64   // the peak of the PostgreSQL core, in debits per second
@@ -167,9 +167,9 @@ const unsteady = 1.25
 // beside measures a phase between two measurements of the hello world server with the same requests. It profiles the
 // bank during the phase.
 func (b *bench) beside(ctx context.Context, p report.Phase, same request, run load.Run) (*load.Result, error) {
-	pool := b.doors.hello
+	pool := b.pools.hello
 	if p.TLS {
-		pool = b.doors.helloTLS
+		pool = b.pools.helloTLS
 	}
 	eachHello := 0.
 	side := func(when string) (float64, error) {
@@ -237,9 +237,7 @@ func (b *bench) profile(ctx context.Context, phase string, warmUp time.Duration)
 		wait   sync.WaitGroup
 	)
 	wait.Go(func() {
-		select {
-		case <-ctx.Done():
-		case <-time.After(warmUp):
+		if pause(ctx, warmUp) == nil {
 			cpu, cpuErr = b.target.cpu(ctx, b.measure())
 		}
 	})

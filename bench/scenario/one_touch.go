@@ -65,13 +65,13 @@ func (b *bench) oneTouch(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if b.doors, err = b.target.open(ctx, b.Connections); err != nil {
+	if b.pools, err = b.target.open(ctx, b.Connections); err != nil {
 		return err
 	}
-	defer b.doors.close()
+	defer b.pools.close()
 	m, rest := bank.Maker(b.Seed), all[owners:]
 	m.Notify = b.notify()
-	byPassword, err := b.wholePayments(ctx, m, "password", people.FlowSteps, load.Run{Pool: b.doors.customer.First(passwordsAtOnce), Limit: int64(len(rest))},
+	byPassword, err := b.wholePayments(ctx, m, "password", people.FlowSteps, load.Run{Pool: b.pools.customer.First(passwordsAtOnce), Limit: int64(len(rest))},
 		func(w people.Browser, shop *load.Client, n int64, said people.Words, seen func(int)) load.Verdict {
 			return w.Whole(shop, n, rest[n], said, seen)
 		})
@@ -79,7 +79,7 @@ func (b *bench) oneTouch(ctx context.Context) (err error) {
 		return err
 	}
 	turns := make([]int, b.Connections) // a device belongs to one connection, so nobody pays twice at once
-	byPasskey, err := b.wholePayments(ctx, m, "passkey", people.OneTouchSteps, load.Run{Pool: b.doors.customer},
+	byPasskey, err := b.wholePayments(ctx, m, "passkey", people.OneTouchSteps, load.Run{Pool: b.pools.customer},
 		func(w people.Browser, shop *load.Client, n int64, said people.Words, seen func(int)) load.Verdict {
 			i := w.Client.Index
 			turns[i]++
@@ -132,13 +132,13 @@ type wholePayment func(w people.Browser, shop *load.Client, n int64, said people
 // wholePayments measures one way in a closed loop, and returns its payments per second.
 func (b *bench) wholePayments(ctx context.Context, m *people.Maker, way string, names []string, run load.Run, pay wholePayment) (float64, error) {
 	b.Do("payments by " + way)
-	if err := b.doors.partner.Open(ctx); err != nil {
+	if err := b.pools.partner.Open(ctx); err != nil {
 		return 0, err
 	}
 	said, times := people.NewWords(b.Connections), newSteps(names...)
 	run.From, run.WarmUp, run.Measure = b.number, b.warmUp(), b.measure()
 	run.Work = func(c *load.Client, n int64) load.Verdict {
-		return pay(people.Browser{Maker: m, Client: c}, b.doors.partner.Clients[c.Index], n, said, times.from(c.Index))
+		return pay(people.Browser{Maker: m, Client: c}, b.pools.partner.Clients[c.Index], n, said, times.from(c.Index))
 	}
 	r, phase, err := b.profiled(ctx, report.Phase{
 		Name: way, What: "the whole way by " + way + ": created by the shop, opened, paid, result shown", Server: "bank", Unit: "payments", RequestsEach: len(names),

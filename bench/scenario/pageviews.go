@@ -71,7 +71,7 @@ func (b *bench) viewsAtBank(ctx context.Context, arm string, noCache bool) (all 
 	if err := s.open(ctx); err != nil {
 		return nil, err
 	}
-	defer s.doors.close()
+	defer s.pools.close()
 	nodes, err := b.target.Cluster.Nodes(ctx)
 	if err != nil {
 		return nil, err
@@ -98,9 +98,9 @@ func (s *oneNode) viewsAt(ctx context.Context, name string, nodes []demo.Node, a
 		return v, err
 	}
 	defer pool.Close()
-	balanced := s.doors.customer
-	s.doors.customer = pool
-	defer func() { s.doors.customer = balanced }()
+	balanced := s.pools.customer
+	s.pools.customer = pool
+	defer func() { s.pools.customer = balanced }()
 
 	before, err := cacheCountsAt(ctx, at.OperatorURL)
 	if err != nil {
@@ -163,7 +163,8 @@ func (s *oneNode) payOnce(ctx context.Context, customers int) ([]pageOf, error) 
 		return nil, err
 	}
 	results := make([]pageOf, len(visits))
-	r, err := load.Closed(ctx, load.Run{Pool: s.doors.customer, Measure: prepareMax, Limit: int64(len(visits)), Work: func(c *load.Client, n int64) load.Verdict {
+	pool := s.pools.customer
+	r, err := load.Closed(ctx, load.Run{Pool: pool, Measure: prepareMax, Limit: int64(len(visits)), Work: func(c *load.Client, n int64) load.Verdict {
 		b, v := people.Browser{Maker: s.m, Client: c}, &visits[n]
 		if _, bad := b.Open(v.Code, &v.Cookie); bad != nil {
 			return *bad

@@ -202,24 +202,9 @@ func (s *scaling) kill(ctx context.Context, wished int) error {
 			return err
 		}
 	}
-	name, err := s.leader(ctx)
-	if err != nil {
-		return err
-	}
-	e := report.Disturbance{What: "kill -9", Node: name, Second: time.Since(s.result.Started).Seconds()}
-	if err := s.target.Cluster.Kill(ctx, name); err != nil {
-		return err
-	}
-	if err := pause(ctx, time.Duration(s.Down*float64(time.Second))); err != nil {
-		return err
-	}
-	again := time.Now()
-	if err := s.target.Cluster.Start(ctx, name); err != nil {
-		return err
-	}
-	e.ReadyMs = ms(time.Since(again))
+	e, err := s.killLeader(ctx)
 	s.events = append(s.events, e)
-	return nil
+	return err
 }
 
 // watcher observes the progress of new workers.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"time"
 
 	"netbank/bench/audit"
@@ -70,20 +69,17 @@ func single(ctx context.Context, b *bench) error {
 	return (&oneNode{bench: b}).all(ctx)
 }
 
-// open connects to a new bank. The caller must close the doors.
+// open connects to a new bank. The caller must close the pools.
 func (s *oneNode) open(ctx context.Context) (err error) {
 	if s.people, err = people.Of(s.target.Demo); err != nil {
 		return err
 	}
-	if s.doors, err = s.target.open(ctx, s.Connections); err != nil {
+	if s.pools, err = s.target.open(ctx, s.Connections); err != nil {
 		return err
 	}
-	s.m = &people.Maker{
-		// The bank is new, so its idempotency keys are unused. So the same seed can always offer the same requests,
-		// byte for byte.
-		Seed: s.Seed, Run: "b" + strconv.FormatUint(s.Seed, 36) + "-", CustomerHost: s.doors.customerHost,
-		PartnerHost: s.doors.partnerHost, Redirect: s.target.Demo.Partner.RedirectURI, Cookie: s.doors.cookie, Notify: s.notify(),
-	}
+	// The bank is new, so its idempotency keys are unused. So the same seed can always offer the same requests, byte for byte.
+	s.m = s.pools.bank.Maker(s.Seed)
+	s.m.Notify = s.notify()
 	return nil
 }
 
@@ -93,7 +89,7 @@ func (s *oneNode) all(ctx context.Context) error {
 	if err := s.open(ctx); err != nil {
 		return err
 	}
-	defer s.doors.close()
+	defer s.pools.close()
 	for _, part := range []struct {
 		name string
 		do   func(context.Context) error
@@ -145,7 +141,7 @@ func (s *oneNode) creates(ctx context.Context) error {
 	work, take := s.creating(s.Connections)
 	r, err := s.beside(ctx, report.Phase{
 		Name: "create", What: "payments created over the partner API", Server: "bank", TLS: true, Unit: "payments", RequestsEach: 1,
-	}, s.m.Create, load.Run{Pool: s.doors.partner, Work: work, WarmUp: s.warmUp(), Measure: s.measure(), From: s.number})
+	}, s.m.Create, load.Run{Pool: s.pools.partner, Work: work, WarmUp: s.warmUp(), Measure: s.measure(), From: s.number})
 	if err != nil {
 		return err
 	}
@@ -164,7 +160,7 @@ func (s *oneNode) stock(ctx context.Context, want int) error {
 		return nil
 	}
 	work, take := s.creating(s.Connections)
-	r, err := load.Closed(ctx, load.Run{Pool: s.doors.partner, Work: work, Measure: prepareMax, From: s.number, Limit: int64(missing)})
+	r, err := load.Closed(ctx, load.Run{Pool: s.pools.partner, Work: work, Measure: prepareMax, From: s.number, Limit: int64(missing)})
 	if err != nil {
 		return err
 	}
@@ -182,7 +178,8 @@ func (s *oneNode) statuses(ctx context.Context) error {
 	}
 	_, err := s.beside(ctx, report.Phase{
 		Name: "status", What: "status reads over the partner API, of random payments", Server: "bank", TLS: true, Unit: "requests", RequestsEach: 1,
-	}, func(b []byte, n int64) []byte { return s.m.Status(b, pick(n), n) }, load.Run{Pool: s.doors.partner, Work: work, WarmUp: s.warmUp(), Measure: s.measure()})
+	}, func(b []byte, n int64) []byte { return s.m.Status(b, pick(n), n) },
+		load.Run{Pool: s.pools.partner, Work: work, WarmUp: s.warmUp(), Measure: s.measure()})
 	return err
 }
 
@@ -204,7 +201,7 @@ func (s *oneNode) arrivals(ctx context.Context, name string, want int) ([]people
 	work := func(c *load.Client, n int64) load.Verdict {
 		return people.Browser{Maker: s.m, Client: c}.Arrive(&visits[n], steps.from(c.Index))
 	}
-	run := load.Run{Pool: s.doors.customer.First(signInsAtOnce), Work: work, Measure: prepareMax, Limit: int64(want)}
+	run := load.Run{Pool: s.pools.customer.First(signInsAtOnce), Work: work, Measure: prepareMax, Limit: int64(want)}
 	var (
 		r   *load.Result
 		err error
@@ -252,7 +249,7 @@ func (s *oneNode) confirmations(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	rough, err := load.Closed(ctx, load.Run{Pool: s.doors.customer, Work: s.paying(first), Measure: prepareMax, Limit: int64(len(first))})
+	rough, err := load.Closed(ctx, load.Run{Pool: s.pools.customer, Work: s.paying(first), Measure: prepareMax, Limit: int64(len(first))})
 	if err != nil {
 		return err
 	}
@@ -283,7 +280,7 @@ func (s *oneNode) ceiling(ctx context.Context, rough float64) (float64, error) {
 	r, err := s.beside(ctx, report.Phase{
 		Name: "confirm", What: "payments confirmed by customers who are signed in: code sent, debit at the core, redirect to the result", Server: "bank", Unit: "payments", RequestsEach: 1,
 	}, same, load.Run{
-		Pool: s.doors.customer, Work: s.paying(visits), Measure: s.measure(), Limit: int64(len(visits)),
+		Pool: s.pools.customer, Work: s.paying(visits), Measure: s.measure(), Limit: int64(len(visits)),
 		// If there are too few customers, both warm-up and measurement are shorter.
 		WarmUp: min(s.warmUp(), time.Duration(float64(len(visits))/rough/6*float64(time.Second))),
 	})
@@ -318,7 +315,7 @@ func (s *oneNode) steady(ctx context.Context, perSecond float64) error {
 	pay := s.paying(visits)
 	_, _, err = s.run(ctx, report.Phase{
 		Name: "confirm-open", What: "the same, with a Poisson schedule below the highest rate", Server: "bank", Unit: "payments", RequestsEach: 1, OfferedPerSecond: offered,
-	}, load.Run{Pool: s.doors.customer, WarmUp: s.warmUp(), Measure: s.measure(), Work: func(c *load.Client, n int64) load.Verdict {
+	}, load.Run{Pool: s.pools.customer, WarmUp: s.warmUp(), Measure: s.measure(), Work: func(c *load.Client, n int64) load.Verdict {
 		if n >= int64(len(visits)) {
 			return load.Verdict{Outcome: load.Failed, Reason: "no customer was ready"}
 		}
@@ -354,7 +351,7 @@ func (s *oneNode) verify(ctx context.Context, visits []people.Checkout) error {
 		}
 		return v
 	}
-	r, err := load.Closed(ctx, load.Run{Pool: s.doors.partner, Work: work, Measure: prepareMax, Limit: int64(len(led))})
+	r, err := load.Closed(ctx, load.Run{Pool: s.pools.partner, Work: work, Measure: prepareMax, Limit: int64(len(led))})
 	if err != nil {
 		return err
 	}

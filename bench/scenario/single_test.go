@@ -19,7 +19,7 @@ func against(t *testing.T, answer func(r *http.Request, body string) string) *on
 	s := &oneNode{bench: &bench{Progress: silent{}}, m: &people.Maker{Seed: 7, Run: "b1-", CustomerHost: "bank.example:8080", PartnerHost: "api.bank.example:8443", Cookie: "netbank"}}
 	s.target, s.Connections = &Target{}, 4
 	s.result = &report.Result{}
-	s.doors = &doors{customer: pool, partner: pool}
+	s.pools = &pools{customer: pool, partner: pool}
 	return s
 }
 

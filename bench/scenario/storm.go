@@ -47,13 +47,8 @@ func (b *bench) signInStorm(ctx context.Context) error {
 		"sign-ins is the easiest way to overload it. Customers who are signed in confirm payments at a steady rate. For a while, twenty times as many people sign in as " +
 		"passwords can be checked on this machine. What do the customers who confirm notice, and how many of the others can sign in?"
 	b.Plan(3*b.measure() + 60*time.Second)
-	b.Do("measuring how many passwords the machine can hash")
-	raw, err := hashRate(ctx)
+	raw, err := b.startWithRealHashes(ctx)
 	if err != nil {
-		return err
-	}
-	b.Do("starting a bank")
-	if err := b.raise(ctx, Bank{PasswordHash: "standard"}); err != nil {
 		return err
 	}
 	defer b.lower()
@@ -75,6 +70,17 @@ func (b *bench) signInStorm(ctx context.Context) error {
 	})
 	b.note("A password hash is argon2id with %d MiB, %d passes and %d lane, as in the product.", argonKiB>>10, argonPasses, argonLanes)
 	return b.audit(ctx, "")
+}
+
+// startWithRealHashes returns the machine's hashRate, and then starts a bank with the product's password hashes.
+func (b *bench) startWithRealHashes(ctx context.Context) (float64, error) {
+	b.Do("measuring how many passwords the machine can hash")
+	raw, err := hashRate(ctx)
+	if err != nil {
+		return 0, err
+	}
+	b.Do("starting a bank")
+	return raw, b.raise(ctx, Bank{PasswordHash: "standard"})
 }
 
 // confirmAndSignIn measures steady confirmations beside this many sign-ins a second, and returns the rate of those that

@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -33,20 +34,19 @@ type Target struct {
 	Cluster Cluster
 }
 
-// doors are the connections of a run. They stay open until it ends.
-type doors struct {
+// pools are the connections of a run. They stay open until it ends.
+type pools struct {
 	customer, partner, hello, helloTLS *load.Pool
-	customerHost, partnerHost          string
-	cookie                             string
+	bank                               *people.Doors
 }
 
-func (t *Target) open(ctx context.Context, connections int) (*doors, error) {
+func (t *Target) open(ctx context.Context, connections int) (*pools, error) {
 	bank, err := people.DoorsOf(t.Demo)
 	if err != nil {
 		return nil, err
 	}
-	d := &doors{customerHost: bank.CustomerHost, partnerHost: bank.PartnerHost, cookie: people.SessionCookie}
-	for _, door := range []struct {
+	d := &pools{bank: bank}
+	for _, each := range []struct {
 		pool **load.Pool
 		load.Dialer
 	}{
@@ -55,7 +55,7 @@ func (t *Target) open(ctx context.Context, connections int) (*doors, error) {
 		{&d.hello, load.Dialer{Addr: t.Hello}},
 		{&d.helloTLS, load.Dialer{Addr: t.HelloTLS, TLS: bank.Partner.TLS}},
 	} {
-		if *door.pool, err = load.NewPool(ctx, door.Dialer, connections); err != nil {
+		if *each.pool, err = load.NewPool(ctx, each.Dialer, connections); err != nil {
 			d.close()
 			return nil, err
 		}
@@ -63,7 +63,7 @@ func (t *Target) open(ctx context.Context, connections int) (*doors, error) {
 	return d, nil
 }
 
-func (d *doors) close() {
+func (d *pools) close() {
 	for _, p := range []*load.Pool{d.customer, d.partner, d.hello, d.helloTLS} {
 		if p != nil {
 			p.Close()
@@ -71,41 +71,45 @@ func (d *doors) close() {
 	}
 }
 
-// profileMax limits the size of a profile.
-const profileMax = 64 << 20
+// answerMax limits the size of an answer, such as a profile.
+const answerMax = 64 << 20
 
 // cpu fetches a profile of the bank's processor time, starting now. The duration is rounded down to whole seconds.
 func (t *Target) cpu(ctx context.Context, during time.Duration) ([]byte, error) {
-	return t.fetch(ctx, fmt.Sprintf("%s/debug/pprof/profile?seconds=%d", t.Demo.Operator.URL, max(1, int(during.Seconds()))))
+	return fetch(ctx, http.MethodGet, fmt.Sprintf("%s/debug/pprof/profile?seconds=%d", t.Demo.Operator.URL, max(1, int(during.Seconds()))), nil)
 }
 
 // heap fetches a profile of the bank's allocations. The runtime publishes them two collections late
 // (runtime.MemProfile), so it makes two requests.
 func (t *Target) heap(ctx context.Context) (text []byte, err error) {
 	for range 2 {
-		if text, err = t.fetch(ctx, t.Demo.Operator.URL+"/debug/pprof/heap?gc=1"); err != nil {
+		if text, err = fetch(ctx, http.MethodGet, t.Demo.Operator.URL+"/debug/pprof/heap?gc=1", nil); err != nil {
 			return nil, err
 		}
 	}
 	return text, nil
 }
 
-func (t *Target) fetch(ctx context.Context, address string) ([]byte, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
+// fetch makes a request to the bank's operator port or the core's admin port, and returns the answer. body is JSON, or nil.
+func fetch(ctx context.Context, method, url string, body []byte) ([]byte, error) {
+	req, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
 	if err != nil {
 		return nil, fmt.Errorf("scenario: %w", err)
 	}
+	if body != nil {
+		req.Header.Set("Content-Type", "application/json")
+	}
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
-		return nil, fmt.Errorf("scenario: a profile: %w", err)
+		return nil, fmt.Errorf("scenario: %w", err)
 	}
 	defer resp.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(resp.Body, profileMax))
+	answer, err := io.ReadAll(io.LimitReader(resp.Body, answerMax))
 	if err != nil {
-		return nil, fmt.Errorf("scenario: a profile: %w", err)
+		return nil, fmt.Errorf("scenario: %s %s: %w", method, url, err)
 	}
 	if resp.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("scenario: %s answered %d", address, resp.StatusCode)
+		return nil, fmt.Errorf("scenario: %s %s answered %d: %.300s", method, url, resp.StatusCode, answer)
 	}
-	return text, nil
+	return answer, nil
 }

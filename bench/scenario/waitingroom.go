@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"sync"
 	"time"
 
@@ -65,18 +64,16 @@ func (b *bench) waitingRoom(ctx context.Context) error {
 
 // crowdInLine lets a crowd join the line and look at its places.
 func (b *bench) crowdInLine(ctx context.Context) error {
-	doors, err := b.target.open(ctx, b.Connections)
+	conns, err := b.target.open(ctx, b.Connections)
 	if err != nil {
 		return err
 	}
-	defer doors.close()
-	maker := &people.Maker{
-		Seed: b.Seed, Run: "b" + strconv.FormatUint(b.Seed, 36) + "-", CustomerHost: doors.customerHost, PartnerHost: doors.partnerHost, Redirect: b.target.Demo.Partner.RedirectURI, Cookie: doors.cookie,
-		Notify: b.notify(),
-	}
+	defer conns.close()
+	maker := conns.bank.Maker(b.Seed)
+	maker.Notify = b.notify()
 	b.Do(fmt.Sprintf("creating %d payments", b.Waiting))
 	links, said := make([]string, b.Waiting), people.NewWords(b.Connections)
-	r, err := load.Closed(ctx, load.Run{Pool: doors.partner, Measure: roomMax, Limit: int64(b.Waiting), Work: func(c *load.Client, n int64) load.Verdict {
+	r, err := load.Closed(ctx, load.Run{Pool: conns.partner, Measure: roomMax, Limit: int64(b.Waiting), Work: func(c *load.Client, n int64) load.Verdict {
 		o, v := maker.Place(c, n)
 		if links[n] = o.Link; v.Outcome == load.Completed && n%1000 == 0 { // of the others, the audit only sees the journal
 			said.Add(c.Index, audit.Told{Payment: o.ID, Source: audit.ByAPI, Status: "RCVD", Version: 1})
@@ -91,7 +88,7 @@ func (b *bench) crowdInLine(ctx context.Context) error {
 	}
 	b.told = append(b.told, said.All()...)
 	place := people.Browser{Maker: maker}
-	if err := b.closeLine(ctx, doors, place, links); err != nil {
+	if err := b.closeLine(ctx, conns, place, links); err != nil {
 		return err
 	}
 	before, err := b.inUse(ctx)
@@ -106,7 +103,9 @@ func (b *bench) crowdInLine(ctx context.Context) error {
 	}
 	_, _, err = b.run(ctx, report.Phase{
 		Name: "arrive", What: "people join the line, each with a separate payment", Server: "bank", Unit: "people", RequestsEach: 1,
-	}, load.Run{Pool: doors.customer, Measure: roomMax, Limit: int64(b.Waiting), Work: func(c *load.Client, n int64) load.Verdict { return look(c, links[n]) }}, nil)
+	}, load.Run{Pool: conns.customer, Measure: roomMax, Limit: int64(b.Waiting), Work: func(c *load.Client, n int64) load.Verdict {
+		return look(c, links[n])
+	}}, nil)
 	if err != nil {
 		return err
 	}
@@ -117,7 +116,7 @@ func (b *bench) crowdInLine(ctx context.Context) error {
 	b.Do("people look at their places")
 	_, _, err = b.profiled(ctx, report.Phase{
 		Name: "look", What: "requests for random places in the line", Server: "bank", Unit: "looks", RequestsEach: 1,
-	}, load.Run{Pool: doors.customer, WarmUp: b.warmUp(), Measure: b.measure() / 4, Work: func(c *load.Client, n int64) load.Verdict {
+	}, load.Run{Pool: conns.customer, WarmUp: b.warmUp(), Measure: b.measure() / 4, Work: func(c *load.Client, n int64) load.Verdict {
 		return look(c, links[load.Mix(b.Seed, uint64(n))%uint64(len(links))])
 	}})
 	if err != nil {
@@ -149,7 +148,7 @@ func (b *bench) inUse(ctx context.Context) (float64, error) {
 }
 
 // closeLine lets customers start flows until new ones have to wait.
-func (b *bench) closeLine(ctx context.Context, d *doors, at people.Browser, links []string) error {
+func (b *bench) closeLine(ctx context.Context, d *pools, at people.Browser, links []string) error {
 	b.Do("customers come until new ones have to wait")
 	var once sync.Once
 	ctx, closed := context.WithCancel(ctx)

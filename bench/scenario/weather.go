@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -48,6 +49,11 @@ func timeline() []change {
 		{at: 5, what: "five times as many customers come", capacity: 1, until: 5.5},
 		{at: 5.5, what: "the rush ends", capacity: 1, until: 6},
 	}
+}
+
+// judgedChanges returns the changes with an end.
+func judgedChanges() []change {
+	return slices.DeleteFunc(timeline(), func(c change) bool { return c.until == 0 })
 }
 
 const timelineParts = 6
@@ -158,10 +164,7 @@ func meanCapacity() (mean float64) {
 func backAfter(seconds []report.Second, peak float64, part time.Duration) []float64 {
 	var all []float64
 	window := int(backOver / time.Second)
-	for _, c := range timeline() {
-		if c.until == 0 {
-			continue
-		}
+	for _, c := range judgedChanges() {
 		from, until := int(math.Ceil(c.at*part.Seconds()-1e-9)), int(c.until*part.Seconds()+1e-9)
 		back := math.Inf(1)
 		for s := from; s+window <= min(until, len(seconds)); s++ {
@@ -192,11 +195,7 @@ func (b *bench) weatherHeadlines(back map[string][]float64) {
 		whole.Against, whole.Baseline = "without admission control", off.GoodputPercent
 	}
 	b.headline(whole)
-	i := 0
-	for _, c := range timeline() {
-		if c.until == 0 {
-			continue
-		}
+	for i, c := range judgedChanges() {
 		length := (c.until - c.at) * b.measure().Seconds()
 		h := report.Headline{Name: "time to recover: " + c.what, Unit: "s"}
 		var with string
@@ -210,17 +209,13 @@ func (b *bench) weatherHeadlines(back map[string][]float64) {
 		}
 		h.Text += "."
 		b.headline(h)
-		i++
 	}
 }
 
 // backInWords lists the recovery time for each change with an end.
 func backInWords(back []float64) string {
 	var said []string
-	for _, c := range timeline() {
-		if c.until == 0 {
-			continue
-		}
+	for _, c := range judgedChanges() {
 		_, words := backWithin(back[len(said)], 0)
 		said = append(said, fmt.Sprintf("%s: %s", c.what, words))
 	}

@@ -51,14 +51,14 @@ func (s *oneNode) flows(ctx context.Context) error {
 	from := s.number
 	work := func(c *load.Client, n int64) load.Verdict {
 		w := people.Browser{Maker: s.m, Client: c}
-		return w.Whole(s.doors.partner.Clients[c.Index], n, left[n-from], said, times.from(c.Index))
+		return w.Whole(s.pools.partner.Clients[c.Index], n, left[n-from], said, times.from(c.Index))
 	}
-	if err := s.doors.partner.Open(ctx); err != nil {
+	if err := s.pools.partner.Open(ctx); err != nil {
 		return err
 	}
 	r, phase, err := s.profiled(ctx, report.Phase{
 		Name: "flow", What: "the whole way: created by the shop, signed in, confirmed, result shown", Server: "bank", Unit: "flows", RequestsEach: len(people.FlowSteps),
-	}, load.Run{Pool: s.doors.customer.First(signInsAtOnce), Work: work, WarmUp: s.warmUp(), Measure: s.measure(), From: from, Limit: int64(len(left))})
+	}, load.Run{Pool: s.pools.customer.First(signInsAtOnce), Work: work, WarmUp: s.warmUp(), Measure: s.measure(), From: from, Limit: int64(len(left))})
 	if err != nil {
 		return err
 	}

@@ -24,7 +24,7 @@ type Doors struct {
 	Redirect string
 }
 
-// Maker returns a Maker of requests to these doors. The seed determines the idempotency keys.
+// Maker returns a Maker of requests to these addresses. The seed determines the idempotency keys.
 func (d *Doors) Maker(seed uint64) *Maker {
 	return &Maker{
 		Seed: seed, Run: "b" + strconv.FormatUint(seed, 36) + "-", CustomerHost: d.CustomerHost, PartnerHost: d.PartnerHost, Redirect: d.Redirect, Cookie: SessionCookie,
@@ -35,14 +35,14 @@ func (d *Doors) Maker(seed uint64) *Maker {
 func DoorsOf(d *demo.Demo) (*Doors, error) {
 	customer, err := url.Parse(d.Customer.URL)
 	if err != nil {
-		return nil, fmt.Errorf("people: the customer door: %w", err)
+		return nil, fmt.Errorf("people: the customers' URL: %w", err)
 	}
 	partner, err := url.Parse(d.Partner.URL)
 	if err != nil {
-		return nil, fmt.Errorf("people: the partner door: %w", err)
+		return nil, fmt.Errorf("people: the partners' URL: %w", err)
 	}
 	if customer.Scheme != "http" || partner.Scheme != "https" {
-		return nil, fmt.Errorf("people: the doors %s and %s; customers are expected over http and partners over https", customer, partner)
+		return nil, fmt.Errorf("people: the URLs are %s and %s; customers are expected over http and partners over https", customer, partner)
 	}
 	authority, err := os.ReadFile(d.Path(d.Partner.CA))
 	if err != nil {
