@@ -3,7 +3,6 @@
 package main
 
 import (
-	"context"
 	"crypto/tls"
 	"encoding/json"
 	"errors"
@@ -12,13 +11,13 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"os/signal"
 	"syscall"
 
 	"github.com/alecthomas/kong"
 
 	"netbank/cmd/internal/agent"
 	"netbank/cmd/internal/cli"
+	"netbank/cmd/internal/harness"
 	"netbank/cmd/internal/lab"
 	"netbank/cmd/internal/lab/benchmark"
 	"netbank/cmd/internal/lab/chaos"
@@ -128,7 +127,7 @@ func (c *core) Run() error {
 		accounts = file
 	}
 	logger := cli.Logger(c.Verbose)
-	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, cancel := harness.Interruptible()
 	defer cancel()
 	err = simulated.Run(ctx, simulated.Config{
 		Addr: c.Addr, AdminAddr: c.Admin, Dir: c.Dir, Model: model, Sync: !c.NoSync, TLS: secured, Logger: logger, Accounts: accounts,

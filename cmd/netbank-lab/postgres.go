@@ -9,11 +9,11 @@ import (
 	"io"
 	"net"
 	"os"
-	"os/signal"
 	"syscall"
 
 	"netbank/cmd/internal/agent"
 	"netbank/cmd/internal/cli"
+	"netbank/cmd/internal/harness"
 	"netbank/core-adapter/postgres"
 )
 
@@ -30,7 +30,7 @@ type postgresCore struct {
 }
 
 func (c *postgresCore) Run() error {
-	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, cancel := harness.Interruptible()
 	defer cancel()
 	switch err := c.run(ctx); {
 	case errors.Is(err, postgres.ErrConfig), errors.Is(err, postgres.ErrNotInstalled):

@@ -1,14 +1,9 @@
 package lab
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -17,36 +12,33 @@ import (
 
 	"netbank/cmd/internal/agent"
 	"netbank/cmd/internal/cli"
+	"netbank/cmd/internal/harness"
 )
 
-// Settings for supervising child processes.
+// A child that ends restartsMax times within restartWindow is not restarted any more.
 const (
-	restartAfter = 200 * time.Millisecond
-	// A child that ends restartsMax times within restartWindow is not restarted any more.
 	restartsMax   = 20
 	restartWindow = time.Minute
-	stopLimit     = 20 * time.Second
 )
 
-// child is a process of the demo bank. It is restarted when it dies, as a supervisor would do on a real machine.
+// child is a process of the demo bank. Its process ID is in a file next to its log.
 type child struct {
-	name string
-	args []string
-	// program is the program to run, with env as its whole environment; empty: this program, with this process's
-	// environment.
-	program string
-	env     []string
-	dir     string // where its process id is written, as <name>.pid
-	out     io.Writer
-	note    func(format string, args ...any)
+	harness.Service
+	ends []time.Time // the last restartsMax
 
 	// These fields are for nodes of a cluster only. If such a node ends after the cluster has become ready, the others
-	// continue; the node stays down until it is restarted through again, or automatically if kept is set.
-	again   chan struct{}
+	// continue; the node stays down until it is restarted by hand, or automatically if kept is set.
+	changed func() // called when it has been started or has ended
 	kept    bool
 	stands  atomic.Bool
-	process atomic.Int64 // its id; 0: it does not run
-	changed func()       // called when it has been started or has ended
+}
+
+// newChild returns a child whose files are in dir. An empty program is this one.
+func newChild(dir, name, program string, args ...string) *child {
+	c := new(child)
+	c.Command = harness.Command{Program: program, Args: args, Log: filepath.Join(dir, name+".log")}
+	c.Ended, c.Changed = c.ended, c.recordPID
+	return c
 }
 
 // exitConfigured lists exit codes that a restart does not cure: a wrong flag, an address in use, or an unusable
@@ -55,131 +47,45 @@ func exitConfigured(code int) bool {
 	return code == agent.ExitUsage || code == agent.ExitAddress || code == agent.ExitDirectory || code == agent.ExitNewer
 }
 
-// run keeps the child running until ctx is done, then stops it. It returns an error if the child cannot be kept
-// running.
-func (c *child) run(ctx context.Context) error {
-	self, err := os.Executable()
-	if err != nil {
-		return fmt.Errorf("lab: %w", err)
+func (c *child) recordPID(pid int) {
+	file := strings.TrimSuffix(c.Log, ".log") + ".pid"
+	if pid == 0 {
+		os.Remove(file) // it may stay down for long, and its number be given to another
+	} else if err := os.WriteFile(file, []byte(strconv.Itoa(pid)+"\n"), 0o644); err != nil {
+		say("cannot write %s: %v", file, err)
 	}
-	// The kernel sends Pdeathsig when the thread that started the child ends, not the process. So this goroutine keeps
-	// its thread.
-	runtime.LockOSThread()
-	var ended []time.Time
-	for {
-		pid, err := c.once(ctx, self)
-		if ctx.Err() != nil {
-			return nil
-		}
-		if pid == 0 {
-			return err
-		}
-		if down, err := c.staysDown(pid, err); err != nil {
-			return err
-		} else if down {
-			select {
-			case <-ctx.Done():
-				return nil
-			case <-c.again:
-			}
-			continue
-		}
-		now := time.Now()
-		ended = append(ended, now)
-		if len(ended) > restartsMax {
-			ended = ended[1:]
-			if now.Sub(ended[0]) < restartWindow {
-				return fmt.Errorf("lab: %s ended %d times within %v and is not restarted any more; see the end of %s", c.name, restartsMax, restartWindow, c.log())
-			}
-		}
-		c.note("%s ended (%v); restarting it", c.name, ending(err))
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(restartAfter):
-		}
-	}
-}
-
-// once runs the child until it ends or ctx is done. It returns the process ID, 0 if the child could not be started, and
-// how it ended.
-func (c *child) once(ctx context.Context, self string) (pid int, err error) {
-	cmd := exec.Command(self, c.args...)
-	if c.program != "" {
-		cmd = exec.Command(c.program, c.args...)
-		cmd.Env = c.env
-	}
-	cmd.Stdout, cmd.Stderr = c.out, c.out
-	cmd.SysProcAttr = ChildAttributes()
-	if err := cmd.Start(); err != nil {
-		return 0, fmt.Errorf("lab: starting %s: %w", c.name, err)
-	}
-	pidFile := filepath.Join(c.dir, c.name+".pid")
-	if err := os.WriteFile(pidFile, []byte(strconv.Itoa(cmd.Process.Pid)+"\n"), 0o644); err != nil {
-		c.note("cannot write %s: %v", pidFile, err)
-	}
-	c.tell(cmd.Process.Pid)
-	defer c.tell(0)
-	done := make(chan error, 1)
-	go func() { done <- cmd.Wait() }()
-	select {
-	case <-ctx.Done():
-		os.Remove(pidFile)
-		return cmd.Process.Pid, stop(cmd, done)
-	case err = <-done:
-		if c.again != nil {
-			os.Remove(pidFile) // it may stay down for long, and its number be given to another
-		}
-		return cmd.Process.Pid, err
-	}
-}
-
-func (c *child) tell(pid int) {
-	c.process.Store(int64(pid))
 	if c.changed != nil {
 		c.changed()
 	}
 }
 
-func (c *child) log() string { return filepath.Join(c.dir, c.name+".log") }
-
-// staysDown reports whether a child that has ended stays down until it is restarted by hand. An error means that the
-// whole bank cannot continue.
-func (c *child) staysDown(pid int, ended error) (bool, error) {
-	var exit *exec.ExitError
-	configured := errors.As(ended, &exit) && exitConfigured(exit.ExitCode())
-	why := strings.TrimPrefix(strings.TrimPrefix(LastLine(c.log()), "netbank-lab: "), "netbank: ")
-	switch {
+// ended decides whether a child is restarted, or stays down. An error means that the whole bank cannot continue.
+func (c *child) ended(p *harness.Process) error {
+	code, how := p.Wait().ExitCode(), p.Wait().String()
+	if code == 0 {
+		how = "by itself"
+	}
+	why := strings.TrimPrefix(strings.TrimPrefix(harness.LastLine(c.Log), "netbank-lab: "), "netbank: ")
+	switch configured := exitConfigured(code); {
 	case c.stands.Load() && (configured || !c.kept):
-		c.note("%s (process %d) has ended (%v); the other nodes continue. To restart it: %s node start %s --data-dir %s", c.name, pid, ending(ended), cli.Program("netbank-lab"), c.name, shown(c.dir))
+		say("%s (process %d) has ended (%v); the other nodes continue. To restart it: %s node start %[1]s --data-dir %[5]s",
+			c.Name(), p.PID, how, cli.Program("netbank-lab"), shown(filepath.Dir(c.Log)))
 		if configured {
-			c.note("Its last line: %s", why)
+			say("Its last line: %s", why)
 		}
-		return true, nil
+		c.Hold(true)
+		return nil
 	case configured:
-		return false, &agent.Error{Code: exit.ExitCode(), Err: fmt.Errorf("lab: %s cannot run: %s", c.name, why)}
-	case c.again != nil && !c.stands.Load():
-		return false, fmt.Errorf("lab: %s ended (%v) before the cluster was ready; see its log, %s", c.name, ending(ended), c.log())
+		return &agent.Error{Code: code, Err: fmt.Errorf("lab: %s cannot run: %s", c.Name(), why)}
+	case c.changed != nil && !c.stands.Load():
+		return fmt.Errorf("lab: %s ended (%v) before the cluster was ready; see its log, %s", c.Name(), how, c.Log)
 	}
-	return false, nil
-}
-
-func ending(err error) string {
-	if err == nil {
-		return "by itself"
+	if c.ends = append(c.ends, time.Now()); len(c.ends) > restartsMax {
+		if c.ends = c.ends[1:]; time.Since(c.ends[0]) < restartWindow {
+			return fmt.Errorf("lab: %s ended %d times within %v and is not restarted any more; see the end of %s", c.Name(), restartsMax, restartWindow, c.Log)
+		}
 	}
-	return err.Error()
-}
-
-// stop terminates the process, and kills it if it does not end.
-func stop(cmd *exec.Cmd, done <-chan error) error {
-	_ = cmd.Process.Signal(syscall.SIGTERM)
-	select {
-	case <-done:
-	case <-time.After(stopLimit):
-		_ = cmd.Process.Kill()
-		<-done
-	}
+	say("%s ended (%v); restarting it", c.Name(), how)
 	return nil
 }
 

@@ -19,11 +19,11 @@ func TestCoreFlagsReachEveryNodeOnlyWhenGiven(t *testing.T) {
 	given.CoreLimit, given.CoreConns = 3*time.Second, 2
 	for _, m := range plain.members() {
 		for _, want := range []string{"--core-dialect=host.yaml", "--core-acquirer=0042", "--core-terminal=T1", "--core-acceptor=WEB", "--core-timeout=3s", "--core-conns=2"} {
-			if !slices.Contains(given.memberArgs(m), want) {
-				t.Errorf("%s is run without %s", m.name, want)
+			if !slices.Contains(given.memberArgs(m, false), want) {
+				t.Errorf("%s is run without %s", m.Name, want)
 			}
-			if flag, _, _ := strings.Cut(want, "="); strings.Contains(strings.Join(plain.memberArgs(m), " "), flag) {
-				t.Errorf("%s is run with %s, which was not given", m.name, flag)
+			if flag, _, _ := strings.Cut(want, "="); strings.Contains(strings.Join(plain.memberArgs(m, false), " "), flag) {
+				t.Errorf("%s is run with %s, which was not given", m.Name, flag)
 			}
 		}
 	}

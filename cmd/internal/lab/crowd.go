@@ -1,20 +1,17 @@
 package lab
 
 import (
-	"context"
 	"crypto/rand"
 	"encoding/hex"
 	"fmt"
-	"os"
-	"os/signal"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"netbank/bench/demo"
 	"netbank/bench/flow"
 	"netbank/cmd/internal/agent"
+	"netbank/cmd/internal/harness"
 )
 
 // Crowd sends customers to a running demo bank. Each pays once, and waits in line if there is one.
@@ -61,7 +58,7 @@ func (c *Crowd) Run() error {
 		return err
 	}
 	defer site.Close()
-	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, cancel := harness.Interruptible()
 	defer cancel()
 
 	var all crowd
@@ -101,7 +98,7 @@ func (c *Crowd) Run() error {
 // pay lets one customer pay, and prints why if that fails.
 func (c *crowd) pay(shop *flow.Partner, site *flow.Site, who demo.Identity) {
 	c.came.Add(1)
-	switch told, err := errand(shop, site, who); {
+	switch told, err := orderAndPay(shop, site, who); {
 	case told == flow.ToldSettled:
 		c.paid.Add(1)
 		return
@@ -113,8 +110,8 @@ func (c *crowd) pay(shop *flow.Partner, site *flow.Site, who demo.Identity) {
 	c.gone.Add(1)
 }
 
-// errand orders something and pays for it.
-func errand(shop *flow.Partner, site *flow.Site, who demo.Identity) (flow.Told, error) {
+// orderAndPay orders something and pays for it.
+func orderAndPay(shop *flow.Partner, site *flow.Site, who demo.Identity) (flow.Told, error) {
 	customer, err := site.NewCustomer(who)
 	if err != nil {
 		return flow.ToldOther, err

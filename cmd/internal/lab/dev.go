@@ -12,8 +12,8 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"os/signal"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -23,6 +23,7 @@ import (
 	"netbank/cluster/kek"
 	"netbank/cmd/internal/agent"
 	"netbank/cmd/internal/cli"
+	"netbank/cmd/internal/harness"
 	"netbank/cmd/internal/lab/shop"
 	"netbank/frontend/ops"
 	"netbank/session"
@@ -90,7 +91,7 @@ type Dev struct {
 
 // Run runs the bank until it is interrupted.
 func (d *Dev) Run() error {
-	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, cancel := harness.Interruptible()
 	defer cancel()
 	return d.Serve(ctx, func(running context.Context, people []demo.Identity) error {
 		d.welcome(os.Stdout, people)
@@ -126,25 +127,20 @@ func (d *Dev) Serve(ctx context.Context, use func(ctx context.Context, people []
 
 // portsFree tries each address, so that one in use is reported in one line before anything starts.
 func (d *Dev) portsFree() error {
-	all := []struct{ flag, addr string }{
-		{"--customer-addr", d.CustomerAddr},
-		{"--partner-addr", d.PartnerAddr},
-		{"--operator-addr", d.OperatorAddr},
-		{"--shop-addr", d.ShopAddr},
-	}
+	type listener struct{ flag, addr string }
+	all := []listener{{"--customer-addr", d.CustomerAddr}, {"--partner-addr", d.PartnerAddr}, {"--operator-addr", d.OperatorAddr}, {"--shop-addr", d.ShopAddr}}
 	if d.startsCore() {
-		all = append(all, struct{ flag, addr string }{"--core-addr", d.CoreAddr}, struct{ flag, addr string }{"--core-admin", d.CoreAdmin})
+		all = append(all, listener{"--core-addr", d.CoreAddr}, listener{"--core-admin", d.CoreAdmin})
 	}
 	for _, m := range d.members() {
-		for _, addr := range []string{m.customer, m.partner, m.operator, m.peer} {
-			if addr == "" {
-				continue
+		for _, addr := range []string{m.Customer, m.Partner, m.Operator, m.Peer} {
+			if addr != "" {
+				all = append(all, listener{"--node-port", addr})
 			}
-			all = append(all, struct{ flag, addr string }{"--node-port", addr})
 		}
 	}
 	if d.clustered() {
-		all = append(all, struct{ flag, addr string }{"--control-addr", d.ControlAddr})
+		all = append(all, listener{"--control-addr", d.ControlAddr})
 	}
 	for _, a := range all {
 		if _, port, err := net.SplitHostPort(a.addr); err != nil || port == "" {
@@ -200,7 +196,7 @@ func (d *Dev) Prepare() error {
 			return err
 		}
 	}
-	if err := agent.EnsureToken(d.path("operator.token")); err != nil {
+	if err := agent.EnsureToken(d.OperatorTokenFile()); err != nil {
 		return err
 	}
 	if err := agent.EnsureToken(d.path(gatewayToken)); err != nil {
@@ -223,20 +219,19 @@ const gatewayToken = "gateway.token"
 
 // BankArgs returns the command line of the bank: netbank-lab's hidden command "bank" and its flags.
 func (d *Dev) BankArgs() []string {
-	return d.bankArgs(d.path("bank"), cmp.Or(d.BehindAddr, d.CustomerAddr), d.PartnerAddr, d.OperatorAddr)
+	return d.NodeArgs(harness.NewNode(d.DataDir, "bank", ops.RoleCoordinator, cmp.Or(d.BehindAddr, d.CustomerAddr), d.PartnerAddr, d.OperatorAddr))
 }
 
-// bankArgs returns the command line of a bank that listens at other addresses than those at which customers reach it.
-func (d *Dev) bankArgs(dir, customer, partner, operator string) []string {
+// NodeArgs returns the command line of a node, which may listen at other addresses than those at which customers reach it.
+func (d *Dev) NodeArgs(n *harness.Node) []string {
+	cert, key, ca := d.ServerFiles()
 	args := []string{
-		"bank", "--data-dir", dir, "--kek-file", d.path("kek"), "--operator-token-file", d.path("operator.token"),
-		"--bank-name", "Demo Bank 示例银行", "--customer-addr", customer, "--customer-url", "http://" + d.CustomerAddr,
-		"--partner-addr", partner, "--partner-cert", d.path("pki", serverCertFile), "--partner-key", d.path("pki", serverKeyFile), "--partner-ca", d.path("pki", caFile),
-		"--operator-addr", operator, "--core-seats", strconv.Itoa(d.CoreSeats),
-		"--password-hash", d.PasswordHash,
+		"bank", "--kek-file", d.path("kek"), "--operator-token-file", d.OperatorTokenFile(),
+		"--bank-name", "Demo Bank 示例银行", "--customer-url", "http://" + d.CustomerAddr,
+		"--partner-cert", cert, "--partner-key", key, "--partner-ca", ca, "--core-seats", strconv.Itoa(d.CoreSeats), "--password-hash", d.PasswordHash,
 		"--message-gateway", cmp.Or(d.Gateway, "http://"+d.ShopAddr+messagesPath), "--message-gateway-token-file", d.path(gatewayToken),
 	}
-	args = append(args, d.connectorArgs()...)
+	args = slices.Concat(args, n.Flags(), d.connectorArgs())
 	if !d.NoPhone {
 		args = append(args, "--demo-file", d.path(demo.Name))
 	}
@@ -268,7 +263,7 @@ func (d *Dev) bankArgs(dir, customer, partner, operator string) []string {
 func (d *Dev) logs() []string {
 	all := []string{d.path("core.log")}
 	for _, m := range d.members() {
-		all = append(all, d.path(m.name+".log"))
+		all = append(all, m.Log)
 	}
 	if !d.clustered() {
 		all = append(all, d.path("bank.log"))
@@ -276,30 +271,13 @@ func (d *Dev) logs() []string {
 	return all
 }
 
-func openLog(path string) (*os.File, error) {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
-	if err != nil {
-		return nil, fmt.Errorf("lab: %w", err)
-	}
-	return f, nil
-}
-
 // printTail prints the last lines of the children's logs, which say more than an exit code.
 func printTail(w io.Writer, paths ...string) {
 	for _, path := range paths {
-		if line := LastLine(path); line != "" {
+		if line := harness.LastLine(path); line != "" {
 			fmt.Fprintf(w, "%s: %s\n", filepath.Base(path), line)
 		}
 	}
-}
-
-// waitFor requests an address until it answers 200 or a child has failed.
-func (d *Dev) waitFor(ctx context.Context, failures chan error, url string) error {
-	err := Await(ctx, url, ReadyLimit, firstOf(failures))
-	if errors.Is(err, ErrSilent) {
-		return fmt.Errorf("%w; see the logs in %s", err, d.DataDir)
-	}
-	return err
 }
 
 func (d *Dev) passwordHash() (string, error) {
@@ -391,7 +369,7 @@ func (d *Dev) seedCustomers(ctx context.Context, there int) error {
 		_ = toCustomers.Encode(p.Customer)
 	}
 	if d.startsCore() {
-		if err := d.send(ctx, "http://"+d.CoreAdmin+"/accounts", "", accounts); err != nil {
+		if err := importLines(ctx, harness.Client{URL: "http://" + d.CoreAdmin}, "/accounts", accounts); err != nil {
 			return err
 		}
 	}
@@ -423,32 +401,24 @@ func (d *Dev) partners() (string, error) {
 	return lines.String(), nil
 }
 
+// OperatorTokenFile returns the file in which Prepare creates the operator's token.
+func (d *Dev) OperatorTokenFile() string { return d.path("operator.token") }
+
+// OperatorToken returns that token.
+func (d *Dev) OperatorToken() (string, error) { return agent.ReadToken(d.OperatorTokenFile()) }
+
 // post sends lines to the operator port.
-func (d *Dev) post(ctx context.Context, path string, body io.Reader) error {
-	token, err := os.ReadFile(d.path("operator.token"))
+func (d *Dev) post(ctx context.Context, path string, lines io.Reader) error {
+	token, err := d.OperatorToken()
 	if err != nil {
-		return fmt.Errorf("lab: %w", err)
+		return err
 	}
-	return d.send(ctx, "http://"+d.OperatorAddr+path+"?reason=demo+data", strings.TrimSpace(string(token)), body)
+	return importLines(ctx, harness.Client{URL: "http://" + d.OperatorAddr, Token: token}, path+"?reason=demo+data", lines)
 }
 
-func (d *Dev) send(ctx context.Context, url, token string, body io.Reader) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url, body)
-	if err != nil {
-		return fmt.Errorf("lab: %w", err)
-	}
-	req.Header.Set("Content-Type", "application/x-ndjson")
-	if token != "" {
-		req.Header.Set("Authorization", "Bearer "+token)
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
+func importLines(ctx context.Context, to harness.Client, path string, lines io.Reader) error {
+	if _, err := to.Send(ctx, http.MethodPost, path, "application/x-ndjson", lines); err != nil {
 		return fmt.Errorf("lab: importing the demo data: %w", err)
-	}
-	defer resp.Body.Close()
-	text, _ := io.ReadAll(io.LimitReader(resp.Body, 4096))
-	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("lab: importing the demo data: %s answered with status %d: %s", url, resp.StatusCode, text)
 	}
 	return nil
 }
@@ -459,7 +429,7 @@ func shown(path string) string { return cli.Quoted(cli.Relative(path)) }
 // SignInLink returns an address that signs a browser in to the console. It contains the demo's operator token.
 func (d *Dev) SignInLink() string {
 	link := "http://" + d.OperatorAddr + "/sign-in"
-	if token, err := agent.ReadToken(d.path("operator.token")); err == nil {
+	if token, err := d.OperatorToken(); err == nil {
 		link += "#token=" + url.QueryEscape(token)
 	}
 	return link

@@ -39,8 +39,7 @@ type gateway struct {
 const messagesPath = "/message-gateway/messages"
 
 func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	given, _ := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
-	if subtle.ConstantTimeCompare([]byte(given), []byte(g.token)) != 1 {
+	if !hasToken(r, g.token) {
 		http.Error(w, "wrong token", http.StatusUnauthorized)
 		return
 	}
@@ -60,6 +59,11 @@ func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.WriteHeader(http.StatusAccepted)
+}
+
+// hasToken reports whether a request carries this bearer token.
+func hasToken(r *http.Request, token string) bool {
+	return subtle.ConstantTimeCompare([]byte(strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")), []byte(token)) == 1
 }
 
 // take stores a message unless it is already there.

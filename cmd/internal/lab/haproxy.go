@@ -2,7 +2,6 @@ package lab
 
 import (
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -56,7 +55,7 @@ func (d *Dev) checkHAProxy() error {
 }
 
 // haproxy returns HAProxy as a child process of the demo bank.
-func (d *Dev) haproxy(note func(string, ...any)) (*child, error) {
+func (d *Dev) haproxy() (*child, error) {
 	program, err := haproxyProgram()
 	if err != nil {
 		return nil, err
@@ -67,21 +66,19 @@ func (d *Dev) haproxy(note func(string, ...any)) (*child, error) {
 			return nil, fmt.Errorf("lab: %w", err)
 		}
 	}
-	port := func(door int) string { return strconv.Itoa(d.NodePort + door) }
+	port := func(offset int) string { return strconv.Itoa(d.NodePort + offset) }
 	env := []string{
 		"NETBANK_CUSTOMERS=" + d.CustomerAddr, "NETBANK_PARTNERS=" + d.PartnerAddr, "NETBANK_SOCKET=" + d.haproxySocket(), "NETBANK_503=" + refusal, "NETBANK_502=" + broken,
 		"NETBANK_431=" + tooLarge,
 		"NETBANK_CUSTOMER_PORT=" + port(0), "NETBANK_PARTNER_PORT=" + port(1), "NETBANK_OPERATOR_PORT=" + port(2),
 	}
-	for i, m := range d.members()[:d.Nodes] {
-		host, _, err := net.SplitHostPort(m.customer)
-		if err != nil {
-			return nil, fmt.Errorf("lab: %w", err)
-		}
-		env = append(env, fmt.Sprintf("NETBANK_COORDINATOR_%d=%s", i+1, host))
+	for i := range d.Nodes {
+		env = append(env, fmt.Sprintf("NETBANK_COORDINATOR_%d=%s", i+1, haproxyHost(i)))
 	}
 	if d.WorkersFirst {
 		env = append(env, "NETBANK_WORKERS_FIRST=1")
 	}
-	return &child{name: haproxyName, program: program, env: env, args: []string{"-db", "-f", config}, dir: d.DataDir, note: note}, nil
+	c := newChild(d.DataDir, haproxyName, program, "-db", "-f", config)
+	c.Env = env
+	return c, nil
 }

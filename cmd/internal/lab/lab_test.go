@@ -72,7 +72,7 @@ func TestCertificatesLetTheShopInAndNobodyElse(t *testing.T) {
 	if again, _ := fingerprint(filepath.Join(dir, shopCertFile)); again != first || len(first) != 64 {
 		t.Errorf("the shop's certificate changed at the second start")
 	}
-	client, err := clientTLS(filepath.Join(dir, caFile), filepath.Join(dir, shopCertFile), filepath.Join(dir, shopKeyFile))
+	client, err := MutualTLS(filepath.Join(dir, caFile), filepath.Join(dir, shopCertFile), filepath.Join(dir, shopKeyFile))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -128,19 +128,6 @@ func TestPhoneBeginsWithBothWhoAreNamedAtTheStart(t *testing.T) {
 		if shown := strings.Contains(w.Body.String(), "<h2>"+p.Username+"</h2>"); shown != (i < 2) {
 			t.Errorf("%s is shown: %v\n%s", p.Username, shown, w.Body)
 		}
-	}
-}
-
-// Whoever has followed the handbook and removed a node can still replace it.
-func TestANodeThatIsNoMemberAnyMoreCountsAsRemoved(t *testing.T) {
-	leader := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.WriteHeader(http.StatusNotFound)
-		_, _ = io.WriteString(w, `{"status":404,"code":"unknown-node"}`)
-	}))
-	defer leader.Close()
-	n := &nodes{dev: &Dev{OperatorAddr: leader.Listener.Addr().String()}}
-	if err := n.remove(t.Context(), 3, "its disk is gone"); err != nil {
-		t.Error(err)
 	}
 }
 

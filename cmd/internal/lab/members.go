@@ -15,6 +15,7 @@ import (
 
 	"netbank/bench/demo"
 	"netbank/cmd/internal/cli"
+	"netbank/cmd/internal/harness"
 	"netbank/frontend/ops"
 )
 
@@ -42,13 +43,6 @@ const (
 	// clusterFile records the flags with which the cluster was created.
 	clusterFile = "cluster.json"
 )
-
-// member is a node of the demo cluster with its addresses. A worker has no address for other nodes.
-type member struct {
-	worker                            bool
-	name, dir                         string
-	customer, partner, operator, peer string
-}
 
 // founded has the flags with which a cluster was created. The first coordinators know each other by their addresses,
 // which therefore cannot change.
@@ -149,84 +143,63 @@ func (d *Dev) remember() error {
 }
 
 // members returns the nodes of a cluster; nil for a single process.
-func (d *Dev) members() []member {
+func (d *Dev) members() (all []*harness.Node) {
 	if !d.clustered() {
 		return nil
 	}
-	var all []member
 	for i := range d.Nodes + d.Workers {
-		addr := func(door int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(d.NodePort+i*NodePorts+door)) }
-		if d.behindHAProxy() {
-			addr = func(door int) string { return net.JoinHostPort(haproxyHost(i), strconv.Itoa(d.NodePort+door)) }
-		}
-		m := member{name: fmt.Sprintf("node-%d", i+1), customer: addr(0), partner: addr(1), operator: addr(2), peer: addr(3)}
+		name, role, addrs := fmt.Sprintf("node-%d", i+1), ops.RoleCoordinator, nodeAddrs("127.0.0.1", d.NodePort+i*NodePorts)
 		if i >= d.Nodes {
-			m.worker, m.name, m.peer = true, fmt.Sprintf("worker-%d", i-d.Nodes+1), ""
+			name, role = fmt.Sprintf("worker-%d", i-d.Nodes+1), ops.RoleWorker
 		}
-		m.dir = d.path(m.name)
-		all = append(all, m)
+		if d.behindHAProxy() {
+			addrs = nodeAddrs(haproxyHost(i), d.NodePort)
+		}
+		all = append(all, harness.NewNode(d.DataDir, name, role, addrs...))
 	}
 	return all
 }
 
-// memberArgs returns the command line of a node of a cluster.
-func (d *Dev) memberArgs(m member) []string {
-	if m.worker {
-		return d.joinArgs(m)
+// nodeAddrs returns the four addresses of a node, from a port on.
+func nodeAddrs(host string, port int) (addrs []string) {
+	for i := range 4 {
+		addrs = append(addrs, net.JoinHostPort(host, strconv.Itoa(port+i)))
 	}
-	var founders []string
-	for _, other := range d.members() {
-		if !other.worker {
-			founders = append(founders, other.peer)
-		}
-	}
-	args := append(d.nodeArgs(m), "--peer-addr", m.peer, "--bootstrap-expect", strconv.Itoa(d.Nodes), "--join", strings.Join(founders, ","))
-	return append(args, d.scaleArgs()...)
+	return addrs
 }
 
-// nodeArgs returns the flags that all nodes have in common.
-func (d *Dev) nodeArgs(m member) []string {
-	notice := memberNotice
-	args := d.bankArgs(m.dir, m.customer, m.partner, m.operator)
+// memberArgs returns the command line of a node of a cluster, which founds it unless it is a worker or a replacement.
+func (d *Dev) memberArgs(m *harness.Node, replacement bool) []string {
+	args, notice := d.NodeArgs(m), memberNotice
 	if d.behindHAProxy() {
-		notice, args = haproxyNotice, append(args, "--proxy-from", haproxyFrom)
+		args, notice = append(args, "--proxy-from", haproxyFrom), haproxyNotice
 	}
-	return append(args, "--drain-notice", notice.String())
+	args = append(args, "--drain-notice", notice.String())
+	if !m.IsWorker() {
+		args = append(args, d.scaleArgs()...)
+	}
+	if m.IsWorker() || replacement {
+		return append(args, m.JoinFlags()...)
+	}
+	var peers []string
+	for _, founder := range d.members()[:d.Nodes] {
+		peers = append(peers, founder.Peer)
+	}
+	return append(args, harness.BootstrapFlags(peers...)...)
 }
 
-// joinArgs returns the command line of a node that joins an existing cluster with a token.
-func (d *Dev) joinArgs(m member) []string {
-	args := append(d.nodeArgs(m), "--role", m.role(), "--join-token-file", d.tokenFile(m))
-	if m.worker {
-		return args
-	}
-	return append(append(args, "--peer-addr", m.peer), d.scaleArgs()...)
-}
-
-func (m member) role() string {
-	if m.worker {
-		return ops.RoleWorker
-	}
-	return ops.RoleCoordinator
-}
-
-// tokenFile is the file with a worker's join token.
-func (d *Dev) tokenFile(m member) string { return d.path(m.name + ".token") }
-
-// entry returns a member as an entry of demo.json.
-func (m member) entry() demo.Node {
+// entry returns a node as an entry of demo.json.
+func (d *Dev) entry(m *harness.Node, pid int) demo.Node {
+	dir, _ := filepath.Rel(d.DataDir, m.Dir)
 	return demo.Node{
-		Name: m.name, Role: m.role(), CustomerURL: "http://" + m.customer, PartnerURL: "https://" + m.partner, OperatorURL: "http://" + m.operator,
-		PeerAddr: m.peer, DataDir: m.name, Log: m.name + ".log",
+		Name: m.Name, Role: m.Role, PID: pid, CustomerURL: "http://" + m.Customer, PartnerURL: "https://" + m.Partner, OperatorURL: "http://" + m.Operator,
+		PeerAddr: m.Peer, DataDir: dir, Log: dir + ".log",
 	}
 }
 
 // asCluster and aboutNodes return the parts of the welcome text about a cluster.
 func (d *Dev) asCluster() string {
-	if !d.clustered() {
-		return ""
-	}
-	if d.Nodes+d.Workers == 1 {
+	if !d.clustered() || d.Nodes+d.Workers == 1 {
 		return ""
 	}
 	return fmt.Sprintf(", as a cluster of %d nodes behind a balancer", d.Nodes+d.Workers)
@@ -245,7 +218,7 @@ func (d *Dev) aboutNodes() string {
     %s scale out 3 --reason "to see it" --for 10m \
       --operator-token-file %s%s
 
-`, cli.Program("netbank"), shown(d.path("operator.token")), operator)
+`, cli.Program("netbank"), shown(d.OperatorTokenFile()), operator)
 	if d.Nodes+d.Workers == 1 {
 		return expand
 	}

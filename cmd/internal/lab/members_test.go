@@ -10,31 +10,32 @@ import (
 	"netbank/bench/demo"
 )
 
-func TestEveryNodeHasItsOwnDoorsAndKnowsAllFounders(t *testing.T) {
+func TestEveryNodeHasItsOwnAddressesAndKnowsAllFounders(t *testing.T) {
 	d := &Dev{DataDir: t.TempDir(), Nodes: 5, Workers: 2, NodePort: 7110, CustomerAddr: "localhost:8080"}
 	seen := make(map[string]bool)
 	for _, m := range d.members() {
-		for _, addr := range []string{m.customer, m.partner, m.operator, m.peer, m.dir} {
+		for _, addr := range []string{m.Customer, m.Partner, m.Operator, m.Peer, m.Dir} {
 			if seen[addr] && addr != "" {
-				t.Errorf("%s shares %s with another", m.name, addr)
+				t.Errorf("%s shares %s with another", m.Name, addr)
 			}
 			seen[addr] = true
 		}
-		args := d.memberArgs(m)
+		args := d.memberArgs(m, false)
 		flag := func(name string) string { return args[slices.Index(args, name)+1] }
-		if m.worker {
-			if flag("--role") != "worker" || flag("--join-token-file") != d.tokenFile(m) || slices.Contains(args, "--peer-addr") {
-				t.Errorf("%s is run with %v", m.name, args)
+		if m.IsWorker() {
+			if flag("--role") != "worker" || flag("--join-token-file") != d.path(m.Name+".token") || slices.Contains(args, "--peer-addr") {
+				t.Errorf("%s is run with %v", m.Name, args)
 			}
-		} else if got := flag("--join"); len(strings.Split(got, ",")) != 5 || !strings.Contains(got, m.peer) {
-			t.Errorf("%s joins %s", m.name, got)
+		} else if got := flag("--join"); len(strings.Split(got, ",")) != 5 || !strings.Contains(got, m.Peer) {
+			t.Errorf("%s joins %s", m.Name, got)
 		}
-		if flag("--data-dir") != m.dir || flag("--customer-addr") != m.customer || flag("--operator-addr") != m.operator || flag("--customer-url") != "http://localhost:8080" {
-			t.Errorf("%s is run with %v", m.name, args)
+		if flag("--data-dir") != m.Dir || flag("--customer-addr") != m.Customer || flag("--operator-addr") != m.Operator ||
+			flag("--customer-url") != "http://localhost:8080" {
+			t.Errorf("%s is run with %v", m.Name, args)
 		}
 	}
 	d.Nodes, d.Workers = 1, 0
-	if all := d.members(); len(all) != 1 || !slices.Contains(d.memberArgs(all[0]), "--scale") {
+	if all := d.members(); len(all) != 1 || !slices.Contains(d.memberArgs(all[0], false), "--scale") {
 		t.Error("workers cannot be added to one coordinator")
 	}
 	d.Alone = true

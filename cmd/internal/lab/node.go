@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 
 	"netbank/bench/demo"
 	"netbank/cmd/internal/agent"
+	"netbank/cmd/internal/harness"
 	"netbank/frontend/ops"
 )
 
@@ -64,21 +66,13 @@ func (r *runningBank) call(method, path string) ([]byte, error) {
 	if err != nil {
 		return nil, &agent.Error{Code: agent.ExitUsage, Err: err}
 	}
-	req, err := http.NewRequest(method, d.Balancer.URL+path, nil)
-	if err != nil {
-		return nil, fmt.Errorf("lab: %w", err)
-	}
-	req.Header.Set("Authorization", "Bearer "+token)
-	resp, err := (&http.Client{Timeout: controlTimeout}).Do(req)
-	if err != nil {
+	text, err := harness.Client{URL: d.Balancer.URL, Token: token, Timeout: controlTimeout}.Send(context.Background(), method, path, "", nil)
+	if refusal := new(harness.StatusError); errors.As(err, &refusal) {
+		return nil, errors.New(refusal.Body)
+	} else if err != nil {
 		return nil, fmt.Errorf("the demo bank in %s does not answer: %w", r.DataDir, rootCause(err))
 	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(resp.Body, 1<<20))
-	if err == nil && resp.StatusCode != http.StatusOK {
-		err = errors.New(strings.TrimSpace(string(text)))
-	}
-	return text, err
+	return text, nil
 }
 
 type listNodes struct {

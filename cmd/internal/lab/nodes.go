@@ -1,26 +1,21 @@
 package lab
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"crypto/subtle"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"netbank/bench/demo"
 	"netbank/cmd/internal/agent"
+	"netbank/cmd/internal/harness"
 	"netbank/cmd/internal/lab/balancer"
 	"netbank/deploy/haproxy"
 	"netbank/frontend/ops"
@@ -29,44 +24,46 @@ import (
 // Settings for watching a cluster.
 const (
 	watchEvery   = 200 * time.Millisecond
-	removeWait   = 5 * time.Second // that a leader may take to hear from the others
 	watchTimeout = 500 * time.Millisecond
+	// inviteLifetime is how long a join token is valid. The node uses it at once.
+	inviteLifetime = 5 * time.Minute
 	// Names of the balancer's fronts.
-	customerDoor = "customers"
-	partnerDoor  = "partners"
-	operatorDoor = "operator"
+	customerFront = "customers"
+	partnerFront  = "partners"
+	operatorFront = "operator"
 )
 
 // nodes is a running demo cluster: its processes, the balancer in front of them, and demo.json, which is kept up to
 // date.
 type nodes struct {
 	dev      *Dev
-	token    string
-	note     func(format string, args ...any)
+	cluster  harness.Cluster
 	balancer *balancer.Balancer
 	control  *http.Server
-	children []*child
-	client   *http.Client
+	children []*child      // in the order of the cluster's nodes
 	look     chan struct{} // something has changed
 	cancel   context.CancelFunc
 	tasks    sync.WaitGroup
 
 	scaled *scaled
+	routed []*harness.Node // those of its workers that the balancer knows
 
 	lock sync.Mutex
 	file *demo.Demo
 }
 
 // openNodes opens the balancer and the control address. No node runs yet.
-func (d *Dev) openNodes(ctx context.Context, note func(string, ...any)) (_ *nodes, err error) {
+func (d *Dev) openNodes(ctx context.Context) (_ *nodes, err error) {
 	if err := d.remember(); err != nil {
 		return nil, err
 	}
-	token, err := agent.ReadToken(d.path("operator.token"))
+	token, err := d.OperatorToken()
 	if err != nil {
 		return nil, err
 	}
-	n := &nodes{dev: d, token: token, note: note, client: &http.Client{Timeout: watchTimeout, Transport: &http.Transport{}}, look: make(chan struct{}, 1), file: d.demoFile()}
+	n := &nodes{dev: d, look: make(chan struct{}, 1), file: d.demoFile(), cluster: harness.Cluster{
+		Nodes: d.members(), Token: token, Join: ops.TokenRequest{Uses: 1, LifetimeSeconds: int64(inviteLifetime / time.Second), Reason: "netbank-lab starts"},
+	}}
 	if n.scaled, err = d.openScaled(); err != nil {
 		return nil, err
 	}
@@ -76,9 +73,10 @@ func (d *Dev) openNodes(ctx context.Context, note func(string, ...any)) (_ *node
 		}
 	}()
 	n.file.Balancer = &demo.Balancer{URL: "http://" + d.ControlAddr}
-	fronts := []balancer.Front{{Name: operatorDoor, Addr: d.OperatorAddr, Policy: balancer.ToLeader}}
+	fronts := []balancer.Front{{Name: operatorFront, Addr: d.OperatorAddr, Policy: balancer.ToLeader}}
 	if !d.behindHAProxy() {
-		fronts = append(fronts, balancer.Front{Name: customerDoor, Addr: d.CustomerAddr, Refusal: haproxy.Refusal}, balancer.Front{Name: partnerDoor, Addr: d.PartnerAddr})
+		fronts = append(fronts, balancer.Front{Name: customerFront, Addr: d.CustomerAddr, Refusal: haproxy.Refusal},
+			balancer.Front{Name: partnerFront, Addr: d.PartnerAddr})
 	}
 	n.balancer, err = balancer.Listen(balancer.Config{
 		Fronts: fronts,
@@ -87,23 +85,19 @@ func (d *Dev) openNodes(ctx context.Context, note func(string, ...any)) (_ *node
 	if err != nil {
 		return nil, &agent.Error{Code: agent.ExitAddress, Err: err}
 	}
-	for _, m := range d.members() {
-		n.file.Nodes = append(n.file.Nodes, m.entry())
-		n.children = append(n.children, &child{
-			name: m.name, args: d.memberArgs(m), dir: d.DataDir, note: note, kept: d.Restart || d.Nodes == 1 && !m.worker, again: make(chan struct{}), changed: n.wake,
-		})
+	for _, m := range n.cluster.Nodes {
+		c := newChild(d.DataDir, m.Name, "", d.memberArgs(m, false)...)
+		c.kept, c.changed = d.Restart || d.Nodes == 1 && !m.IsWorker(), n.wake
+		n.file.Nodes, n.children = append(n.file.Nodes, d.entry(m, 0)), append(n.children, c)
 	}
 	if err := n.route(nil); err != nil {
 		n.balancer.Close()
 		return nil, err
 	}
-	l, err := net.Listen("tcp", d.ControlAddr)
-	if err != nil {
+	if n.control, err = serve(d.ControlAddr, "--control-addr", n.handler(), controlTimeout, func(error) {}); err != nil {
 		n.balancer.Close()
-		return nil, &agent.Error{Code: agent.ExitAddress, Err: fmt.Errorf("cannot listen on %s: %w; choose another address with --control-addr", d.ControlAddr, rootCause(err))}
+		return nil, err
 	}
-	n.control = &http.Server{Handler: n.handler(), ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second, WriteTimeout: controlTimeout, MaxHeaderBytes: 16 << 10}
-	n.tasks.Go(func() { _ = n.control.Serve(l) })
 	watching, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	n.cancel = cancel
 	n.tasks.Go(func() { n.watch(watching) })
@@ -111,37 +105,23 @@ func (d *Dev) openNodes(ctx context.Context, note func(string, ...any)) (_ *node
 }
 
 // start starts the coordinators, waits until all are ready and one leads, and then lets the workers join.
-func (n *nodes) start(ctx context.Context, failures chan error, run func(*child) error) error {
-	members := n.dev.members()
-	for i, m := range members {
-		if !m.worker {
-			if err := run(n.children[i]); err != nil {
-				return err
-			}
-		}
-	}
-	for _, m := range members[:n.dev.Nodes] {
-		if err := n.dev.waitFor(ctx, failures, "http://"+m.operator+"/readyz"); err != nil {
-			return err
-		}
-	}
-	if err := n.awaitLeader(ctx, failures); err != nil {
+func (n *nodes) start(ctx context.Context, failed func() error, run func(*child)) error {
+	runNode := func(i int) { run(n.children[i]) }
+	if err := n.cluster.Start(ctx, ops.RoleCoordinator, runNode, failed); err != nil {
 		return err
 	}
-	for i, m := range members {
-		if m.worker {
-			if err := n.invite(ctx, m); err != nil {
-				return err
-			}
-			if err := run(n.children[i]); err != nil {
-				return err
-			}
+	limit := time.Now().Add(harness.ReadyLimit)
+	err := harness.Poll(ctx, func() (bool, error) {
+		if time.Now().After(limit) {
+			return false, fmt.Errorf("lab: no node became the leader; see the logs in %s", n.dev.DataDir)
 		}
+		return n.balancer.Status().Leader != "", failed()
+	})
+	if err != nil {
+		return err
 	}
-	for _, m := range members[n.dev.Nodes:] {
-		if err := n.dev.waitFor(ctx, failures, "http://"+m.operator+"/readyz"); err != nil {
-			return err
-		}
+	if err := n.cluster.Start(ctx, ops.RoleWorker, runNode, failed); err != nil {
+		return err
 	}
 	for _, c := range n.children {
 		c.stands.Store(true)
@@ -149,156 +129,40 @@ func (n *nodes) start(ctx context.Context, failures chan error, run func(*child)
 	return nil
 }
 
-// awaitLeader waits until the balancer knows the leader.
-func (n *nodes) awaitLeader(ctx context.Context, failures chan error) error {
-	limit := time.NewTimer(ReadyLimit)
-	defer limit.Stop()
-	for {
-		changed := n.balancer.Changed()
-		if n.balancer.Status().Leader != "" {
-			return nil
-		}
-		select {
-		case <-changed:
-		case err := <-failures:
-			return err
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-limit.C:
-			return fmt.Errorf("lab: no node became the leader; see the logs in %s", n.dev.DataDir)
-		}
-	}
-}
-
-// inviteLifetime is how long a worker's join token is valid. The worker uses it at once.
-const inviteLifetime = 5 * time.Minute
-
-// invite gets a join token from the leader for a worker that has not joined yet.
-func (n *nodes) invite(ctx context.Context, m member) error {
-	if _, err := os.Stat(filepath.Join(m.dir, "identity")); err == nil {
-		return nil
-	}
-	return n.letIn(ctx, m)
-}
-
-// letIn gets a token from the leader with which a member can join once.
-func (n *nodes) letIn(ctx context.Context, m member) error {
-	made, err := n.change(ctx, "/api/v1/cluster/tokens", ops.TokenRequest{
-		Role: m.role(), Uses: 1, LifetimeSeconds: int64(inviteLifetime / time.Second), Reason: "netbank-lab starts " + m.name,
-	})
-	if err == nil && made.Token == "" {
-		err = errors.New("the leader gave none")
-	}
-	if err != nil {
-		return fmt.Errorf("lab: getting a join token for %s: %w", m.name, err)
-	}
-	if err := os.WriteFile(n.dev.tokenFile(m), []byte(made.Token+"\n"), 0o600); err != nil {
-		return fmt.Errorf("lab: %w", err)
-	}
-	return nil
-}
-
-// errNoLeader means that the node that was asked does not lead.
-var errNoLeader = errors.New("no node leads")
-
-// errNotAllowed means that the leader refuses a change because of the state of the cluster.
-var errNotAllowed = errors.New("not allowed")
-
-// change makes a change through the leader. While there is no leader, it tries again.
-func (n *nodes) change(ctx context.Context, path string, request any) (made ops.Change, err error) {
-	ctx, cancel := context.WithTimeout(ctx, ops.ChangeTimeout)
-	defer cancel()
-	text, err := json.Marshal(request)
-	if err != nil {
-		return made, err
-	}
-	for {
-		made, err = n.ask(ctx, path, text)
-		if !errors.Is(err, errNoLeader) {
-			return made, err
-		}
-		select {
-		case <-ctx.Done():
-			return made, err
-		case <-time.After(watchEvery):
-		}
-	}
-}
-
-// ask requests a change from the node that the balancer takes for the leader.
-func (n *nodes) ask(ctx context.Context, path string, request []byte) (made ops.Change, err error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+n.dev.OperatorAddr+path, bytes.NewReader(request))
-	if err != nil {
-		return made, err
-	}
-	req.Header.Set("Authorization", "Bearer "+n.token)
-	req.Header.Set("Content-Type", "application/json")
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return made, err
-	}
-	defer resp.Body.Close()
-	answer, err := io.ReadAll(io.LimitReader(resp.Body, 1<<20))
-	switch {
-	case err != nil:
-		return made, err
-	case resp.StatusCode == http.StatusConflict && bytes.Contains(answer, []byte(`"not-leader"`)), resp.StatusCode == http.StatusServiceUnavailable:
-		return made, fmt.Errorf("%w: the answer was %d: %s", errNoLeader, resp.StatusCode, answer)
-	case resp.StatusCode == http.StatusConflict && bytes.Contains(answer, []byte(`"not-allowed"`)):
-		return made, fmt.Errorf("%w: the leader answered: %s", errNotAllowed, answer)
-	case resp.StatusCode == http.StatusNotFound && bytes.Contains(answer, []byte(`"unknown-node"`)):
-		return made, errNoNode
-	case resp.StatusCode != http.StatusOK:
-		return made, fmt.Errorf("the leader answered %d: %s", resp.StatusCode, answer)
-	}
-	return made, json.Unmarshal(answer, &made)
-}
-
 // route gives the balancer the list of all nodes.
-func (n *nodes) route(scaled []member) error {
+func (n *nodes) route(scaled []*harness.Node) error {
 	var backends []balancer.Backend
-	for _, m := range append(n.dev.members(), scaled...) {
-		b := balancer.Backend{Name: m.name, Ready: "http://" + m.operator + "/readyz", Doors: map[string]string{operatorDoor: m.operator}}
+	for _, m := range slices.Concat(n.cluster.Nodes, scaled) {
+		b := balancer.Backend{Name: m.Name, Ready: m.ReadyURL(), Addrs: map[string]string{operatorFront: m.Operator}}
 		if !n.dev.behindHAProxy() {
-			b.Doors[customerDoor], b.Doors[partnerDoor] = m.customer, m.partner
+			b.Addrs[customerFront], b.Addrs[partnerFront] = m.Customer, m.Partner
 		}
-		if n.dev.WorkersFirst && !m.worker {
-			b.Reserve = []string{customerDoor}
+		if n.dev.WorkersFirst && !m.IsWorker() {
+			b.Reserve = []string{customerFront}
 		}
 		backends = append(backends, b)
 	}
 	return n.balancer.Set(backends)
 }
 
-// endScaled stops the workers started by `netbank scale`.
-func (n *nodes) endScaled() {
-	if n == nil {
-		return
+// close stops the nodes, which are among these processes, and all that serves them. It updates demo.json.
+func (n *nodes) close(among *processes) {
+	endScaled := func() {
+		if err := n.scaled.end(); err != nil {
+			say("%v", err)
+		}
 	}
-	if err := n.scaled.end(); err != nil {
-		n.note("%v", err)
-	}
-}
-
-// stop refuses new connections. It does nothing for a bank of one process.
-func (n *nodes) stop() {
-	if n != nil {
-		n.balancer.Stop()
-	}
-}
-
-// close stops what is left after the nodes have ended, and updates demo.json.
-func (n *nodes) close() {
-	if n == nil {
-		return
-	}
+	n.balancer.Stop()
+	among.stop()
+	endScaled()
+	among.all.Wait()
+	endScaled() // one that a leader had just started again
 	n.control.Close()
 	n.balancer.Close()
 	n.cancel()
 	n.tasks.Wait()
 	n.see(context.Background()) // nobody runs any more
 	n.scaled.lives.Close()
-	n.client.CloseIdleConnections()
 }
 
 // wake makes the watcher look at the nodes soon.
@@ -328,14 +192,15 @@ func (n *nodes) watch(ctx context.Context) {
 func (n *nodes) see(ctx context.Context) {
 	heard := make([]*ops.Status, len(n.children))
 	scaled, processes := n.scaled.now(ctx)
-	if n.scaled.changed(scaled) {
+	if !slices.EqualFunc(scaled, n.routed, func(a, b *harness.Node) bool { return *a == *b }) {
+		n.routed = scaled
 		if err := n.route(scaled); err != nil {
-			n.note("%v", err)
+			say("%v", err)
 		}
 	}
 	var asking sync.WaitGroup
-	for i, m := range n.dev.members() {
-		if n.children[i].process.Load() != 0 {
+	for i, m := range n.cluster.Nodes {
+		if n.children[i].PID() != 0 {
 			asking.Go(func() { heard[i] = n.status(ctx, m) })
 		}
 	}
@@ -346,14 +211,14 @@ func (n *nodes) see(ctx context.Context) {
 	leader, term := "", uint64(0)
 	for i, s := range heard {
 		if s != nil && s.Role == "leader" && s.Term >= term {
-			leader, term = n.children[i].name, s.Term
+			leader, term = n.children[i].Name(), s.Term
 		}
 	}
 	n.lock.Lock()
 	before := slices.Clone(n.file.Nodes)
 	for i, c := range n.children {
 		node := &n.file.Nodes[i]
-		node.PID = int(c.process.Load())
+		node.PID = c.PID()
 		if heard[i] != nil {
 			node.Number = heard[i].Node
 		}
@@ -362,7 +227,7 @@ func (n *nodes) see(ctx context.Context) {
 	}
 	now := slices.Clone(n.file.Nodes[:len(n.children)])
 	for i, m := range scaled {
-		now = append(now, m.scaledEntry(processes[i]))
+		now = append(now, n.dev.entry(m, processes[i]))
 	}
 	n.file.Nodes = slices.Clone(now)
 	n.lock.Unlock()
@@ -374,25 +239,17 @@ func (n *nodes) see(ctx context.Context) {
 	}
 	if !slices.Equal(before, now) {
 		if err := n.file.Write(n.dev.DataDir); err != nil {
-			n.note("%v", err)
+			say("%v", err)
 		}
 	}
 }
 
 // status returns a node's status; nil: it does not answer.
-func (n *nodes) status(ctx context.Context, m member) *ops.Status {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+m.operator+"/api/v1/status", nil)
-	if err != nil {
-		return nil
-	}
-	req.Header.Set("Authorization", "Bearer "+n.token)
-	resp, err := n.client.Do(req)
-	if err != nil {
-		return nil
-	}
-	defer resp.Body.Close()
+func (n *nodes) status(ctx context.Context, m *harness.Node) *ops.Status {
+	ctx, cancel := context.WithTimeout(ctx, watchTimeout)
+	defer cancel()
 	s := new(ops.Status)
-	if resp.StatusCode != http.StatusOK || json.NewDecoder(http.MaxBytesReader(nil, resp.Body, 1<<20)).Decode(s) != nil {
+	if n.cluster.At(m).Get(ctx, "/api/v1/status", s) != nil {
 		return nil
 	}
 	return s
@@ -416,10 +273,9 @@ func (n *nodes) handler() http.Handler {
 		w.Header().Set("Content-Type", "application/json")
 		_ = json.NewEncoder(w).Encode(s)
 	})
-	for verb, do := range map[string]func(context.Context, string) error{"start": n.again, "replace": n.replace} {
+	for verb, do := range map[string]func(context.Context, string) error{"start": n.restart, "replace": n.replace} {
 		mux.HandleFunc("POST /nodes/{name}/"+verb, func(w http.ResponseWriter, r *http.Request) {
-			given := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
-			if subtle.ConstantTimeCompare([]byte(given), []byte(n.token)) != 1 {
+			if !hasToken(r, n.cluster.Token) {
 				http.Error(w, "this request needs the operator token", http.StatusUnauthorized)
 				return
 			}
@@ -431,57 +287,25 @@ func (n *nodes) handler() http.Handler {
 	return mux
 }
 
-// Errors of restarting a node.
-var (
-	errNoNode  = errors.New("the cluster has no such node")
-	errRunning = errors.New("the node is already running")
-)
-
 // down returns a node that is not running.
 func (n *nodes) down(name string) (int, error) {
-	i := slices.IndexFunc(n.children, func(c *child) bool { return c.name == name })
+	i := slices.IndexFunc(n.children, func(c *child) bool { return c.Name() == name })
 	if i < 0 {
-		return 0, fmt.Errorf("%w: %.64q", errNoNode, name)
+		return 0, fmt.Errorf("the cluster has no such node: %.64q", name)
 	}
-	if pid := n.children[i].process.Load(); pid != 0 {
-		return 0, fmt.Errorf("%w: %s is process %d", errRunning, name, pid)
+	if pid := n.children[i].PID(); pid != 0 {
+		return 0, fmt.Errorf("the node is already running: %s is process %d", name, pid)
 	}
 	return i, nil
 }
 
-// again starts a node that is down.
-func (n *nodes) again(ctx context.Context, name string) error {
+// restart starts a node that is down.
+func (n *nodes) restart(_ context.Context, name string) error {
 	i, err := n.down(name)
-	if err != nil {
-		return err
+	if err == nil && !n.children[i].Hold(false) {
+		err = fmt.Errorf("%s is already starting, or the demo bank is stopping", name)
 	}
-	ctx, cancel := context.WithTimeout(ctx, restartAfter*10)
-	defer cancel()
-	select {
-	case n.children[i].again <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return fmt.Errorf("%s is already starting, or the demo bank is stopping", name)
-	}
-}
-
-// remove removes a node through the leader. A new leader may refuse at first, because it has not heard from the others
-// yet and takes them to be down; then remove tries again for a while.
-func (n *nodes) remove(ctx context.Context, number uint32, reason string) error {
-	for limit := time.Now().Add(removeWait); ; {
-		_, err := n.change(ctx, fmt.Sprintf("/api/v1/cluster/nodes/%d/remove", number), ops.NodeRequest{Reason: reason})
-		if errors.Is(err, errNoNode) { // an operator has removed it
-			return nil
-		}
-		if !errors.Is(err, errNotAllowed) || time.Now().After(limit) {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return err
-		case <-time.After(watchEvery):
-		}
-	}
+	return err
 }
 
 // replace removes a node that is down from the cluster, deletes its data, and lets a new node join at its addresses.
@@ -490,23 +314,23 @@ func (n *nodes) replace(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	m := n.dev.members()[i]
+	m := n.cluster.Nodes[i]
 	n.lock.Lock()
 	number := n.file.Nodes[i].Number
 	n.lock.Unlock()
 	if number != 0 {
-		if err := n.remove(ctx, number, name+" is replaced"); err != nil {
+		if err := n.cluster.Remove(ctx, number, name+" is replaced"); err != nil {
 			return fmt.Errorf("removing node %d: %w", number, err)
 		}
 	}
-	if err := os.RemoveAll(m.dir); err != nil {
+	if err := os.RemoveAll(m.Dir); err != nil {
 		return fmt.Errorf("lab: %w", err)
 	}
-	if err := n.letIn(ctx, m); err != nil {
+	if err := n.cluster.Invite(ctx, m); err != nil {
 		return err
 	}
 	// The child reads its arguments when it is told to start. Later starts find the identity saved by this one and
 	// ignore the join token.
-	n.children[i].args = n.dev.joinArgs(m)
-	return n.again(ctx, name)
+	n.children[i].Args = n.dev.memberArgs(m, true)
+	return n.restart(ctx, name)
 }

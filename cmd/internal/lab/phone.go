@@ -3,10 +3,8 @@ package lab
 import (
 	"context"
 	_ "embed"
-	"encoding/json"
 	"fmt"
 	"html/template"
-	"io"
 	"net/http"
 	"net/url"
 	"strings"
@@ -16,6 +14,7 @@ import (
 
 	"netbank/bench/demo"
 	"netbank/cmd/internal/agent"
+	"netbank/cmd/internal/harness"
 )
 
 //go:embed phone.html
@@ -44,19 +43,8 @@ func fetchMessages(gateway, token, to string) (all []received, err error) {
 	if gateway == "" || to == "" {
 		return nil, nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
-	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, gateway+"?to="+url.QueryEscape(to), nil)
-	if err != nil {
-		return nil, err
-	}
-	r.Header.Set("Authorization", "Bearer "+token)
-	answer, err := http.DefaultClient.Do(r)
-	if err != nil {
-		return nil, err
-	}
-	defer answer.Body.Close()
-	return all, json.NewDecoder(io.LimitReader(answer.Body, 64<<10)).Decode(&all)
+	err = harness.Client{URL: gateway, Token: token, Timeout: 2 * time.Second}.Get(context.Background(), "?to="+url.QueryEscape(to), &all)
+	return all, err
 }
 
 // phone shows the one-time code of a demo customer's authenticator, and the messages from the gateway. It stands for

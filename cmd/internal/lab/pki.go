@@ -30,6 +30,12 @@ const (
 	bankKeyFile  = "bank-key.pem"
 )
 
+// ServerFiles are the PEM files of the partner API: its certificate, its key, and the authority that signs partners'
+// certificates.
+func (d *Dev) ServerFiles() (cert, key, ca string) {
+	return d.path("pki", serverCertFile), d.path("pki", serverKeyFile), d.path("pki", caFile)
+}
+
 // demoYears is how long the demo's certificates are valid.
 const demoYears = 5
 
@@ -90,8 +96,8 @@ func fingerprint(path string) (string, error) {
 	return pki.Fingerprint(text)
 }
 
-// clientTLS returns a client's TLS configuration: it trusts the authority and presents the client's certificate.
-func clientTLS(ca, cert, key string) (*tls.Config, error) {
+// MutualTLS returns a configuration for either end: it presents the certificate, and trusts only the authority.
+func MutualTLS(ca, cert, key string) (*tls.Config, error) {
 	text, err := os.ReadFile(ca)
 	if err != nil {
 		return nil, err
@@ -104,5 +110,7 @@ func clientTLS(ca, cert, key string) (*tls.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &tls.Config{RootCAs: pool, Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS13}, nil
+	return &tls.Config{
+		Certificates: []tls.Certificate{pair}, RootCAs: pool, ClientCAs: pool, ClientAuth: tls.RequireAndVerifyClientCert, MinVersion: tls.VersionTLS13,
+	}, nil
 }

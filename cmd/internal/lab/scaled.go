@@ -4,17 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
-	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 
-	"netbank/bench/demo"
 	"netbank/cluster/scaling"
 	"netbank/cmd/internal/agent"
+	"netbank/cmd/internal/harness"
+	"netbank/frontend/ops"
 )
 
 const (
@@ -28,10 +26,9 @@ const (
 // scaled handles the workers that `netbank scale` adds and removes. Those of --workers belong to the demo itself, as if
 // they had been started by hand.
 type scaled struct {
-	dev    *Dev
-	local  *scaling.Local // as the leader has them
-	lives  *os.File       // locked
-	routed []string       // those that the balancer knows
+	dev   *Dev
+	local *scaling.Local // as the leader has them
+	lives *os.File       // locked
 }
 
 // scaleArgs returns the flags with which a coordinator can start workers.
@@ -99,7 +96,7 @@ func WhileLocked(path string, end func()) error {
 
 // now lists the running workers, including those that are stopping. Behind HAProxy it lists none: the leader that has
 // started a worker gives it its own host address and tells HAProxy, and `netbank scale status` shows it.
-func (s *scaled) now(ctx context.Context) (all []member, processes []int) {
+func (s *scaled) now(ctx context.Context) (all []*harness.Node, processes []int) {
 	if s.dev.behindHAProxy() {
 		return nil, nil
 	}
@@ -116,41 +113,16 @@ func (s *scaled) now(ctx context.Context) (all []member, processes []int) {
 }
 
 // scaledAt returns the worker in a place, as its coordinator starts it.
-func (d *Dev) scaledAt(slot int) member {
-	addr := func(door int) string {
-		return net.JoinHostPort("127.0.0.1", strconv.Itoa(d.scalePort()+(slot-1)*agent.WorkerPorts+door))
-	}
-	return member{
-		worker: true, name: fmt.Sprintf("scaled-%d", slot), dir: d.path(scaledDir, fmt.Sprintf("worker-%d", slot)),
-		customer: addr(0), partner: addr(1), operator: addr(2),
-	}
-}
-
-// scaledEntry returns such a worker as an entry of demo.json.
-func (m member) scaledEntry(process int) demo.Node {
-	n := m.entry()
-	n.PID = process
-	n.DataDir = filepath.Join(scaledDir, filepath.Base(m.dir))
-	n.Log = n.DataDir + ".log"
+func (d *Dev) scaledAt(slot int) *harness.Node {
+	addrs := nodeAddrs("127.0.0.1", d.scalePort()+(slot-1)*agent.WorkerPorts)
+	n := harness.NewNode(d.path(scaledDir), fmt.Sprintf("worker-%d", slot), ops.RoleWorker, addrs...)
+	n.Name = fmt.Sprintf("scaled-%d", slot) // the demo's own workers have the other names
 	return n
-}
-
-// changed reports whether the running workers differ from those that the balancer knows.
-func (s *scaled) changed(workers []member) bool {
-	var names []string
-	for _, m := range workers {
-		names = append(names, m.name)
-	}
-	if slices.Equal(names, s.routed) {
-		return false
-	}
-	s.routed = names
-	return true
 }
 
 // end stops all of them.
 func (s *scaled) end() error {
-	ctx, cancel := context.WithTimeout(context.Background(), stopLimit)
+	ctx, cancel := context.WithTimeout(context.Background(), harness.StopLimit)
 	defer cancel()
 	return s.local.EndAll(ctx)
 }

@@ -37,21 +37,27 @@ func (d *Dev) startShop(failures chan error) (*http.Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	l, err := net.Listen("tcp", d.ShopAddr)
-	if err != nil {
-		return nil, &agent.Error{Code: agent.ExitAddress, Err: fmt.Errorf("cannot listen on %s: %w; choose another address with --shop-addr", d.ShopAddr, rootCause(err))}
-	}
 	token, err := agent.ReadToken(d.path(gatewayToken))
 	if err != nil {
 		return nil, err
 	}
-	doors := http.NewServeMux() // the message gateway stands beside the shop, as another house that the bank has a contract with
-	doors.Handle("/", pages.Handler())
-	doors.Handle(messagesPath, &gateway{token: token})
-	server := &http.Server{Handler: doors, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second, WriteTimeout: 30 * time.Second, MaxHeaderBytes: 16 << 10}
+	mux := http.NewServeMux() // the message gateway shares the shop's listener
+	mux.Handle("/", pages.Handler())
+	mux.Handle(messagesPath, &gateway{token: token})
+	return serve(d.ShopAddr, "--shop-addr", mux, 30*time.Second, func(err error) { failures <- fmt.Errorf("lab: the shop: %w", err) })
+}
+
+// serve serves HTTP at the address of a flag until the server is closed. If it ends before that, it calls failed.
+func serve(addr, flag string, h http.Handler, writeTimeout time.Duration, failed func(error)) (*http.Server, error) {
+	l, err := net.Listen("tcp", addr)
+	if err != nil {
+		err = fmt.Errorf("cannot listen on %s: %w; choose another address with %s", addr, rootCause(err), flag)
+		return nil, &agent.Error{Code: agent.ExitAddress, Err: err}
+	}
+	server := &http.Server{Handler: h, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second, WriteTimeout: writeTimeout, MaxHeaderBytes: 16 << 10}
 	go func() {
 		if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-			failures <- fmt.Errorf("lab: the shop: %w", err)
+			failed(err)
 		}
 	}()
 	return server, nil

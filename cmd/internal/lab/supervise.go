@@ -10,6 +10,7 @@ import (
 
 	"netbank/bench/demo"
 	"netbank/cmd/internal/agent"
+	"netbank/cmd/internal/harness"
 )
 
 // processes are child processes that are stopped together.
@@ -57,6 +58,9 @@ func (d *Dev) supervise(ctx context.Context, use func(context.Context, []demo.Id
 	if err != nil && ctx.Err() != nil && errors.Is(err, context.Canceled) {
 		return nil
 	}
+	if errors.Is(err, harness.ErrSilent) {
+		err = fmt.Errorf("%w; see the logs in %s", err, d.DataDir)
+	}
 	// An error with its own exit code already says why.
 	if coded := new(agent.Error); err != nil && !errors.As(err, &coded) {
 		printTail(os.Stderr, d.logs()...)
@@ -70,10 +74,8 @@ func say(format string, args ...any) { fmt.Fprintf(os.Stderr, format+"\n", args.
 func (r *demoBank) open(ctx context.Context) (err error) {
 	d := r.dev
 	if d.startsCore() {
-		if err := r.start(&r.core, &child{name: "core", args: d.CoreArgs(), dir: d.DataDir, note: say}); err != nil {
-			return err
-		}
-		if err := d.waitFor(ctx, r.failures, "http://"+d.CoreAdmin+"/status"); err != nil {
+		r.start(&r.core, newChild(d.DataDir, "core", "", d.CoreArgs()...))
+		if err := r.await(ctx, nil, "http://"+d.CoreAdmin+"/status"); err != nil {
 			return err
 		}
 	}
@@ -83,8 +85,9 @@ func (r *demoBank) open(ctx context.Context) (err error) {
 	}
 	if d.clustered() {
 		err = r.openCluster(ctx)
-	} else if err = r.start(&r.bank, &child{name: "bank", args: d.BankArgs(), dir: d.DataDir, note: say}); err == nil {
-		err = d.waitFor(ctx, r.failures, "http://"+d.OperatorAddr+"/readyz")
+	} else {
+		r.start(&r.bank, newChild(d.DataDir, "bank", "", d.BankArgs()...))
+		err = r.await(ctx, nil, "http://"+d.OperatorAddr+"/readyz")
 	}
 	if err != nil {
 		return err
@@ -98,35 +101,42 @@ func (r *demoBank) open(ctx context.Context) (err error) {
 
 // openCluster starts the nodes and what stands in front of them.
 func (r *demoBank) openCluster(ctx context.Context) (err error) {
-	if r.nodes, err = r.dev.openNodes(ctx, say); err != nil {
+	if r.nodes, err = r.dev.openNodes(ctx); err != nil {
 		return err
 	}
 	if r.dev.behindHAProxy() {
-		c, err := r.dev.haproxy(say)
+		c, err := r.dev.haproxy()
 		if err != nil {
 			return err
 		}
-		if err := r.start(&r.bank, c); err != nil {
-			return err
-		}
+		r.start(&r.bank, c)
 	}
-	return r.nodes.start(ctx, r.failures, func(c *child) error { return r.start(&r.bank, c) })
+	return r.nodes.start(ctx, r.failed, func(c *child) { r.start(&r.bank, c) })
 }
 
-// start runs a child process until those that it belongs to are stopped.
-func (r *demoBank) start(among *processes, c *child) error {
-	log, err := openLog(c.log())
-	if err != nil {
-		return err
-	}
-	c.out = log
+// start runs a child process, with an empty log, until those that it belongs to are stopped.
+func (r *demoBank) start(among *processes, c *child) {
+	_ = os.Truncate(c.Log, 0) // it may not exist; Run reports a log that cannot be written
 	among.all.Go(func() {
-		defer log.Close()
-		if err := c.run(among.ctx); err != nil {
+		if err := c.Run(among.ctx); err != nil {
 			r.failures <- err
 		}
 	})
-	return nil
+}
+
+// failed returns a failure, if one has come.
+func (r *demoBank) failed() error {
+	select {
+	case err := <-r.failures:
+		return err
+	default:
+		return nil
+	}
+}
+
+// await requests a URL until it answers 200 or a child has failed. transport may be nil.
+func (r *demoBank) await(ctx context.Context, transport http.RoundTripper, url string) error {
+	return harness.Client{Transport: transport}.Await(ctx, url, harness.ReadyLimit, r.failed)
 }
 
 // close stops everything, the core last, so that calls inside it are still answered.
@@ -134,12 +144,12 @@ func (r *demoBank) close() {
 	if r.shop != nil {
 		r.shop.Close()
 	}
-	r.nodes.stop()
-	r.bank.stop()
-	r.nodes.endScaled()
-	r.bank.all.Wait()
-	r.nodes.endScaled() // one that a leader had just started again
-	r.nodes.close()
+	if r.nodes == nil {
+		r.bank.stop()
+		r.bank.all.Wait()
+	} else {
+		r.nodes.close(&r.bank)
+	}
 	r.core.stop()
 	r.core.all.Wait()
 }

@@ -6,12 +6,11 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"os/signal"
 	"path/filepath"
-	"syscall"
 
 	"netbank/cmd/internal/agent"
 	"netbank/cmd/internal/cli"
+	"netbank/cmd/internal/harness"
 	"netbank/cmd/internal/setup"
 )
 
@@ -41,14 +40,14 @@ func (u *Up) Run() error {
 	if err := os.MkdirAll(logs, 0o700); err != nil {
 		return &agent.Error{Code: agent.ExitDirectory, Err: err}
 	}
-	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, cancel := harness.Interruptible()
 	defer cancel()
 	r := newDemoBank(ctx, nil)
 	defer r.close()
 	if err := u.start(r, bank, logs); err != nil {
 		return err
 	}
-	if err := u.await(ctx, bank, r.failures); errors.Is(err, context.Canceled) {
+	if err := u.await(ctx, r, bank); errors.Is(err, context.Canceled) {
 		return nil
 	} else if err != nil {
 		return fmt.Errorf("%w\nThe logs are in %s. For other ports, run `netbank init` with --first-port", err, shown(logs))
@@ -68,41 +67,32 @@ func (u *Up) start(r *demoBank, bank *setup.Bank, logs string) error {
 	if err != nil {
 		return err
 	}
-	var all []*child
 	if bank.HAProxy {
 		program, err := haproxyProgram()
 		if err != nil {
 			return &agent.Error{Code: agent.ExitUsage, Err: err}
 		}
-		all = append(all, &child{name: haproxyName, program: program, args: []string{"-db", "-C", filepath.Join(u.Dir, setup.HAProxyFolder), "-f", "haproxy.cfg"}})
-	}
-	for _, n := range bank.Nodes {
-		all = append(all, &child{name: filepath.Base(n.Folder), program: netbank, env: os.Environ(), args: []string{"serve", "--config", filepath.Join(u.Dir, n.Folder, setup.NodeFile)}})
+		r.start(&r.bank, newChild(logs, haproxyName, program, "-db", "-C", filepath.Join(u.Dir, setup.HAProxyFolder), "-f", "haproxy.cfg"))
 	}
 	if home := filepath.Join(u.Dir, setup.CoreFolder); bank.SimulatedCore != "" {
-		if err := r.start(&r.core, &child{name: "core", args: setup.CoreArgs(home, filepath.Join(home, "data"), bank.SimulatedCore), dir: logs, note: say}); err != nil {
-			return err
-		}
+		r.start(&r.core, newChild(logs, "core", "", setup.CoreArgs(home, filepath.Join(home, "data"), bank.SimulatedCore)...))
 	}
-	for _, c := range all {
-		c.dir, c.note = logs, say
-		if err := r.start(&r.bank, c); err != nil {
-			return err
-		}
+	for _, n := range bank.Nodes {
+		r.start(&r.bank, newChild(logs, filepath.Base(n.Folder), netbank, "serve", "--config", filepath.Join(u.Dir, n.Folder, setup.NodeFile)))
 	}
 	return nil
 }
 
 // await waits until all nodes are ready.
-func (u *Up) await(ctx context.Context, bank *setup.Bank, failures chan error) error {
-	config, err := clientTLS(filepath.Join(u.Dir, setup.OperatorCA), filepath.Join(u.Dir, setup.OperatorCert), filepath.Join(u.Dir, setup.OperatorKey))
+func (u *Up) await(ctx context.Context, r *demoBank, bank *setup.Bank) error {
+	config, err := MutualTLS(filepath.Join(u.Dir, setup.OperatorCA), filepath.Join(u.Dir, setup.OperatorCert), filepath.Join(u.Dir, setup.OperatorKey))
 	if err != nil {
 		return &agent.Error{Code: agent.ExitUsage, Err: err}
 	}
 	transport := &http.Transport{TLSClientConfig: config}
 	defer transport.CloseIdleConnections()
 	for _, n := range bank.Nodes {
-		if err := awaitOver(ctx, transport, n.OperatorURL+"/readyz", ReadyLimit, firstOf(failures)); err != nil {
+		if err := r.await(ctx, transport, n.OperatorURL+"/readyz"); err != nil {
 			return err
 		}
 	}

@@ -1,8 +1,6 @@
 package browser
 
 import (
-	"bytes"
-	"encoding/json"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -22,6 +20,7 @@ import (
 	"netbank/cluster"
 	"netbank/cluster/journal"
 	"netbank/cmd/internal/e2e/programs"
+	"netbank/cmd/internal/harness"
 	"netbank/cmd/internal/lab"
 	"netbank/frontend/ops"
 )
@@ -199,20 +198,12 @@ func (c *consoleLab) levelAndClasses(t *testing.T) {
 // api calls the operator API; with a request, by POST.
 func (c *consoleLab) api(t *testing.T, path string, request, into any) {
 	t.Helper()
-	method, body := http.MethodGet, new(bytes.Buffer)
+	method := http.MethodGet
 	if request != nil {
 		method = http.MethodPost
-		_ = json.NewEncoder(body).Encode(request)
 	}
-	r, _ := http.NewRequestWithContext(t.Context(), method, c.address+path, body)
-	r.Header.Set("Authorization", "Bearer "+c.token)
-	resp, err := http.DefaultClient.Do(r)
-	if err != nil {
+	if err := (harness.Client{URL: c.address, Token: c.token}).Call(t.Context(), method, path, request, into); err != nil {
 		t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	if err := json.NewDecoder(resp.Body).Decode(into); err != nil || resp.StatusCode != http.StatusOK {
-		t.Fatalf("%s: %d, %v", path, resp.StatusCode, err)
 	}
 }
 

@@ -7,18 +7,16 @@ import (
 	"image/draw"
 	"image/png"
 	"maps"
-	"net/http"
 	"os"
-	"os/exec"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 
 	"github.com/chromedp/cdproto/page"
 
 	"netbank/bench/ports"
 	"netbank/cmd/internal/e2e/programs"
+	"netbank/cmd/internal/harness"
 )
 
 // TestPictureOfTheConsole takes the picture that the README shows: a real cluster under load, whose simulated core slows
@@ -45,26 +43,11 @@ func TestPictureOfTheConsole(t *testing.T) {
 	}
 	o.sees(".plot[data-samples]:not(.blank)")
 
-	crowd := exec.Command(programs.Lab, "crowd", "--data-dir", lab.Path("."), "--people", "2900", "--per-second", "30")
-	if err := crowd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = crowd.Process.Kill()
-		_ = crowd.Wait()
-	})
+	programs.Start(t, harness.Command{Program: programs.Lab, Args: []string{"crowd", "--data-dir", lab.Path("."), "--people", "2900", "--per-second", "30"}})
 	charted(25)
 	lab.netbank(t, "scale", "out", "2", "--reason", "the sale begins", "--yes")
 	charted(35)
-	slow, err := http.NewRequestWithContext(t.Context(), http.MethodPut, lab.Core.Admin+"/faults", strings.NewReader(`{"extraLatencyMillis": 2500}`))
-	if err != nil {
-		t.Fatal(err)
-	}
-	resp, err := http.DefaultClient.Do(slow)
-	if err != nil {
-		t.Fatal(err)
-	}
-	resp.Body.Close()
+	lab.faults(t, `{"extraLatencyMillis": 2500}`)
 	charted(25)
 	o.reads("What would not help")
 	bottom := evaluate[float64](o.visitor, `document.querySelector('.charts').getBoundingClientRect().bottom`)

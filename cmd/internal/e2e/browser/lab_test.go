@@ -15,7 +15,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -26,6 +25,7 @@ import (
 	"netbank/bench/demo"
 	"netbank/bench/ports"
 	"netbank/cmd/internal/e2e/programs"
+	"netbank/cmd/internal/harness"
 )
 
 // bankLab is a whole bank of its own: its processes, its data, its ports.
@@ -53,40 +53,11 @@ func startLab(t *testing.T, more ...string) *bankLab {
 		"--shop-addr", reserved.Addrs[3], "--core-addr", reserved.Addrs[4], "--core-admin", reserved.Addrs[5],
 		"--notify-addr", webhooks.Listener.Addr().String(),
 	}
-	lab := exec.Command(programs.Lab, append(args, more...)...)
-	var out bytes.Buffer
-	lab.Stdout, lab.Stderr = &out, &out
-	if err := lab.Start(); err != nil {
+	lab := programs.Start(t, harness.Command{Program: programs.Lab, Args: append(args, more...)})
+	t.Cleanup(func() { lab.Stop(30 * time.Second) })
+	if err := lab.Await(t.Context(), "http://"+reserved.Addrs[3], stepLimit); err != nil { // the shop opens last
 		t.Fatal(err)
 	}
-	ended := make(chan error, 1)
-	go func() { ended <- lab.Wait() }()
-	t.Cleanup(func() {
-		_ = lab.Process.Signal(syscall.SIGTERM)
-		select {
-		case <-ended:
-		case <-time.After(30 * time.Second):
-			_ = lab.Process.Kill()
-			<-ended
-		}
-		if t.Failed() {
-			t.Logf("netbank-lab said:\n%s", out.String())
-		}
-	})
-	eventually(t, "the shop opens", func() bool {
-		select {
-		case err := <-ended:
-			ended <- err
-			t.Fatalf("netbank-lab ended: %v\n%s", err, out.String())
-		default:
-		}
-		resp, err := http.Get("http://" + reserved.Addrs[3])
-		if err != nil {
-			return false
-		}
-		resp.Body.Close()
-		return resp.StatusCode == http.StatusOK
-	})
 	d, err := demo.Load(data)
 	if err != nil {
 		t.Fatal(err)
@@ -187,10 +158,7 @@ func (l *bankLab) lockOut(t *testing.T) {
 	if err := os.WriteFile(file, []byte(`{"id":2,"name":"Demo partner"}`+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	said, err := exec.Command(programs.Bank, "partners", "import", file, "--operator", l.Operator.URL, "--operator-token-file", l.Path(l.Operator.TokenFile)).CombinedOutput()
-	if err != nil {
-		t.Fatalf("netbank partners import: %v\n%s", err, said)
-	}
+	l.netbank(t, "partners", "import", file)
 }
 
 func (l *bankLab) status(t *testing.T, id string) string {
@@ -205,24 +173,16 @@ func (l *bankLab) status(t *testing.T, id string) string {
 // loseAnswers makes the core do what it is asked and lose every answer, until healed is called; that may be often.
 func (l *bankLab) loseAnswers(t *testing.T) (healed func()) {
 	t.Helper()
-	put := func(part float64) {
-		body := strings.NewReader(fmt.Sprintf(`{"dropAnswers": %g}`, part))
-		r, err := http.NewRequestWithContext(context.Background(), http.MethodPut, l.Core.Admin+"/faults", body)
-		if err != nil {
-			t.Fatal(err)
-		}
-		r.Header.Set("Content-Type", "application/json")
-		resp, err := http.DefaultClient.Do(r)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer resp.Body.Close()
-		if said, _ := io.ReadAll(resp.Body); resp.StatusCode != http.StatusOK {
-			t.Fatalf("the core's faults: %d %s", resp.StatusCode, said)
-		}
+	l.faults(t, `{"dropAnswers": 1}`)
+	return func() { l.faults(t, `{"dropAnswers": 0}`) }
+}
+
+// faults sets what is wrong with the core.
+func (l *bankLab) faults(t *testing.T, faults string) {
+	t.Helper()
+	if err := (harness.Client{URL: l.Core.Admin}).Call(context.Background(), http.MethodPut, "/faults", json.RawMessage(faults), nil); err != nil {
+		t.Fatal(err)
 	}
-	put(1)
-	return func() { put(0) }
 }
 
 // somebody gives a customer that no test has used: nobody's session replaces another's.

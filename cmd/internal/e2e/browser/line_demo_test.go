@@ -1,15 +1,15 @@
 package browser
 
 import (
-	"bytes"
 	"fmt"
 	"io"
 	"net/http"
-	"os/exec"
+	"os"
 	"strings"
 	"testing"
 
 	"netbank/cmd/internal/e2e/programs"
+	"netbank/cmd/internal/harness"
 )
 
 // TestTheLineDemoInABrowser follows docs/reference/waiting-room.md: a bank that has just started, the command crowd, and
@@ -19,15 +19,7 @@ func TestTheLineDemoInABrowser(t *testing.T) {
 	browser := startBrowser(t)
 	lab := startLab(t, "--customers", "70", "--core-seats", "1", "--core-fixed", "--core-model", "fixed:1s")
 	v := visit(t, browser, lab, "en", false)
-	crowd := exec.CommandContext(t.Context(), programs.Lab, "crowd", "--data-dir", lab.dir)
-	var said bytes.Buffer
-	crowd.Stdout, crowd.Stderr = &said, &said
-	if err := crowd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	ended := make(chan struct{})
-	go func() { _ = crowd.Wait(); close(ended) }()
-	t.Cleanup(func() { <-ended })
+	crowd := programs.Start(t, harness.Command{Program: programs.Lab, Args: []string{"crowd", "--data-dir", lab.dir}})
 
 	// The page comes anew by itself, so its number is read from its text in one step.
 	ahead := func() int {
@@ -51,12 +43,13 @@ func TestTheLineDemoInABrowser(t *testing.T) {
 		advances()
 	}
 	v.sees("#password")
-	<-ended
+	crowd.Wait()
+	said, _ := os.ReadFile(crowd.Log)
 	v.signIn()
 	v.choose()
 	v.pays()
-	if status := lab.status(t, id); status != "ACSC" || !strings.Contains(said.String(), "60 have paid, 0 left") {
-		t.Errorf("the payment is %s, and crowd said:\n%s", status, said.String())
+	if status := lab.status(t, id); status != "ACSC" || !strings.Contains(string(said), "60 have paid, 0 left") {
+		t.Errorf("the payment is %s, and crowd said:\n%s", status, said)
 	}
 }
 

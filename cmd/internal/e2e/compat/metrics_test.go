@@ -12,6 +12,8 @@ import (
 	dto "github.com/prometheus/client_model/go"
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
+
+	"netbank/cmd/internal/harness"
 )
 
 func (n *node) scrape(t *testing.T) map[string]*dto.MetricFamily {
@@ -60,8 +62,9 @@ func startRoles(t *testing.T) map[string][]*node {
 	roles["single"] = []*node{start("--message-gateway", "http://"+silentAddr(t), "--message-gateway-token-file", gatewayToken)}
 	peers := []string{freeAddr(t), freeAddr(t), freeAddr(t)}
 	for _, peer := range peers {
-		roles["coordinator"] = append(roles["coordinator"], start("--peer-addr", peer, "--bootstrap-expect", "3", "--join", strings.Join(peers, ","),
-			"--scale", "exec", "--scale-exec", "false {verb} {workers} {fence}", "--scale-auto", "max=2", "--traffic", "hook=/usr/bin/true"))
+		args := append(harness.BootstrapFlags(peers...), "--peer-addr", peer,
+			"--scale", "exec", "--scale-exec", "false {verb} {workers} {fence}", "--scale-auto", "max=2", "--traffic", "hook=/usr/bin/true")
+		roles["coordinator"] = append(roles["coordinator"], start(args...))
 	}
 	for _, n := range append(roles["single"], roles["coordinator"]...) {
 		n.get(t, n.operatorURL+"/readyz")

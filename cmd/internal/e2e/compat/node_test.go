@@ -17,12 +17,12 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"netbank/bench/ports"
 	"netbank/cmd/internal/e2e/programs"
+	"netbank/cmd/internal/harness"
 )
 
 // The secrets of every bank in these tests and fixtures. They protect nothing.
@@ -83,26 +83,10 @@ func writeCertificate(t *testing.T, dir string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// startLab starts netbank-lab and returns a function that kills it. A failed test shows its log.
-func startLab(t *testing.T, args ...string) (kill func()) {
+// startLab starts netbank-lab. A failed test shows its log.
+func startLab(t *testing.T, args ...string) *harness.Process {
 	t.Helper()
-	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
-	check(t, err)
-	defer log.Close()
-	cmd := exec.Command(programs.Lab, args...)
-	cmd.Stdout, cmd.Stderr = log, log
-	check(t, cmd.Start())
-	kill = sync.OnceFunc(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-	})
-	t.Cleanup(func() {
-		kill()
-		if text, _ := os.ReadFile(log.Name()); t.Failed() {
-			t.Logf("the log of netbank-lab %s ends with:\n%s", args[0], text[max(0, len(text)-2000):])
-		}
-	})
-	return kill
+	return programs.Start(t, harness.Command{Program: programs.Lab, Args: args})
 }
 
 // node is a running node: `netbank-lab bank`, which is `netbank serve` with an adjustable clock and cheap hashes.
@@ -139,7 +123,7 @@ func startNode(t *testing.T, dir string, args ...string) *node {
 		"bank", "--password-hash", "cheap", "--kek-file", kek, "--operator-token-file", n.tokenFile, "--operator-addr", operator,
 		"--customer-addr", customer, "--customer-url", n.customerURL,
 		"--partner-addr", partner, "--partner-cert", n.certificate, "--partner-key", n.certificate, "--partner-ca", n.certificate,
-	}, args...)...)
+	}, args...)...).Kill
 	return n
 }
 

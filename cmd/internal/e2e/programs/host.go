@@ -1,11 +1,10 @@
 package programs
 
 import (
-	"bufio"
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -16,6 +15,7 @@ import (
 	"time"
 
 	"netbank/bench/ports"
+	"netbank/cmd/internal/harness"
 )
 
 const hostPackage = "netbank/cmd/internal/e2e/testhost"
@@ -41,7 +41,7 @@ type Host struct {
 	t       testing.TB
 	program string
 	args    []string
-	cmd     *exec.Cmd
+	process *harness.Process
 }
 
 // StartHost starts a test host with an empty book, on free ports unless args name others. It ends with the test.
@@ -58,8 +58,8 @@ func StartHost(t testing.TB, args ...string) *Host {
 		t.Fatal(err)
 	}
 	addrs := ports.ForTest(t, 2).Addrs
-	h := &Host{t: t, program: program, args: append([]string{"--stop-at-eof", "--book", filepath.Join(dir, "book"), "--listen", addrs[0], "--admin", addrs[1]}, args...)}
-	t.Cleanup(h.Kill)
+	args = append([]string{"--book", filepath.Join(dir, "book"), "--listen", addrs[0], "--admin", addrs[1]}, args...)
+	h := &Host{t: t, program: program, args: args}
 	h.Start()
 	return h
 }
@@ -67,34 +67,21 @@ func StartHost(t testing.TB, args ...string) *Host {
 // Start starts the host again after Kill, with its book, its addresses and the flags of StartHost.
 func (h *Host) Start() {
 	h.t.Helper()
-	cmd := exec.Command(h.program, h.args...)
-	cmd.Stderr = h.t.Output()
-	if _, err := cmd.StdinPipe(); err != nil { // open until Wait, or until this process ends
-		h.t.Fatal(err)
-	}
-	out, err := cmd.StdoutPipe()
+	h.process = Start(h.t, harness.Command{Program: h.program, Args: h.args})
+	var admin string
+	err := harness.Poll(h.t.Context(), func() (bool, error) {
+		text, _ := os.ReadFile(h.process.Log)
+		_, err := fmt.Sscanln(string(text), &h.Addr, &admin)
+		return err == nil, h.process.Err()
+	})
 	if err != nil {
-		h.t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		h.t.Fatal(err)
-	}
-	h.cmd = cmd
-	var addr, admin string
-	if _, err := fmt.Fscanln(bufio.NewReader(out), &addr, &admin); err != nil {
 		h.t.Fatalf("the test host did not print its addresses: %v", err)
 	}
-	h.Addr, h.Admin = addr, "http://"+admin
+	h.Admin = "http://" + admin
 }
 
 // Kill ends the host with SIGKILL, and waits.
-func (h *Host) Kill() {
-	if h.cmd != nil {
-		_ = h.cmd.Process.Signal(os.Kill)
-		_ = h.cmd.Wait()
-		h.cmd = nil
-	}
-}
+func (h *Host) Kill() { h.process.Kill() }
 
 // Behave replaces the host's switches; "{}" makes it correct.
 func (h *Host) Behave(json string) {
@@ -110,19 +97,11 @@ func (h *Host) Get(path string) []byte {
 
 func (h *Host) call(method, path, body string) []byte {
 	h.t.Helper()
-	req, err := http.NewRequest(method, h.Admin+path, strings.NewReader(body))
+	// A kept connection would not survive Kill.
+	admin := harness.Client{URL: h.Admin, Timeout: time.Minute, Transport: &http.Transport{DisableKeepAlives: true}}
+	text, err := admin.Send(context.Background(), method, path, "", strings.NewReader(body))
 	if err != nil {
-		h.t.Fatal(err)
-	}
-	req.Close = true // a kept connection would not survive Kill
-	resp, err := (&http.Client{Timeout: time.Minute}).Do(req)
-	if err != nil {
-		h.t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	if err != nil || resp.StatusCode != http.StatusOK {
-		h.t.Fatalf("the test host: %s %s %s: %d %s (%v)", method, path, body, resp.StatusCode, text, err)
+		h.t.Fatalf("the test host, sent %q: %v", body, err)
 	}
 	return text
 }

@@ -7,6 +7,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"netbank/cmd/internal/harness"
 )
 
 // built names an environment variable with the directory of programs that are up to date, as `make system` sets it.
@@ -39,6 +41,25 @@ func Test(m *testing.M) int {
 	}
 	sharedHost = lazyHost(dir, scratch)
 	return m.Run()
+}
+
+// Start starts a program, which is killed when the test ends. If it has no log, a failed test shows the end of its output.
+func Start(t testing.TB, c harness.Command) *harness.Process {
+	t.Helper()
+	if c.Log == "" {
+		c.Log = filepath.Join(t.TempDir(), filepath.Base(c.Program)+".log")
+		t.Cleanup(func() {
+			if text, _ := os.ReadFile(c.Log); t.Failed() {
+				t.Logf("the output of %s %s ends with:\n%s", c.Name(), c.Args[0], text[max(0, len(text)-4000):])
+			}
+		})
+	}
+	p, err := harness.Start(c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(p.Kill)
+	return p
 }
 
 func build(dir string, packages ...string) error {

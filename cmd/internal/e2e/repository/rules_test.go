@@ -129,7 +129,10 @@ func TestPurePackagesHoldNoGoroutineClockSocketFileOrRandomNumber(t *testing.T) 
 func TestTheProductLinksNoDemoBenchOrSimulatedPart(t *testing.T) {
 	for _, p := range list(t, "./cmd/netbank") {
 		for _, d := range p.Deps {
-			for _, part := range []string{"netbank/bench", "netbank/core-adapter/simulated", "netbank/core-adapter/postgres", "netbank/core-adapter/internal/labcore", "netbank/cmd/netbank-lab", "netbank/cmd/internal/lab", "netbank/cmd/internal/lab/balancer", "netbank/cmd/internal/lab/benchmark", "netbank/cmd/internal/lab/chaos"} {
+			for _, part := range []string{
+				"netbank/bench", "netbank/core-adapter/simulated", "netbank/core-adapter/postgres", "netbank/core-adapter/internal/labcore",
+				"netbank/cmd/netbank-lab", "netbank/cmd/internal/lab", "netbank/cmd/internal/harness",
+			} {
 				if d == part || strings.HasPrefix(d, part+"/") {
 					t.Errorf("cmd/netbank links %s, which belongs to netbank-lab only", d)
 				}

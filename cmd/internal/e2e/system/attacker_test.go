@@ -12,10 +12,10 @@ import (
 	"netbank/cluster/journal"
 )
 
-// A scripted attacker at the doors of three coordinators and two workers at once, past the balancer, gets nothing; and
+// A scripted attacker at three coordinators and two workers at once, past the balancer, gets nothing; and
 // the audit of core and journal finds nothing afterwards.
 func TestAttacker_GetsNothingAtFiveNodes(t *testing.T) {
-	c := newTrio(t, 10)
+	c := newCluster(t, 10)
 	c.works("worker1")
 	c.works("worker2")
 	c.guessPasswords()
@@ -30,12 +30,12 @@ func TestAttacker_GetsNothingAtFiveNodes(t *testing.T) {
 	}
 }
 
-// everywhere does something at all doors at once, several times.
-func (c *trio) everywhere(times int, do func(door string, n int)) {
+// everywhere does something at all nodes at once, several times.
+func (c *testCluster) everywhere(times int, do func(addr string, n int)) {
 	var all sync.WaitGroup
 	for i, node := range c.nodes {
 		for n := range times {
-			all.Go(func() { do(node.customers, i*times+n) })
+			all.Go(func() { do(node.Customer, i*times+n) })
 		}
 	}
 	all.Wait()
@@ -51,93 +51,93 @@ func (h *hand) tries(method, address string, form url.Values) *shown {
 	return p
 }
 
-func (c *trio) guessPasswords() {
+func (c *testCluster) guessPasswords() {
 	c.t.Helper()
 	victim := c.demo.Customers[0]
 	link := c.order("guess-passwords", nil).Link
-	guess := func(door, word string) {
-		h := c.hand(door)
+	guess := func(addr, word string) {
+		h := c.hand(addr)
 		p := h.tries(http.MethodGet, link, nil)
 		f := p.Asks("current-password")
 		if f == nil {
-			c.t.Errorf("%s asks for no password: %d", door, p.Status)
+			c.t.Errorf("%s asks for no password: %d", addr, p.Status)
 			return
 		}
 		h.tries(http.MethodPost, address(p, f), filled(f, map[string]string{"username": victim.Username, "current-password": word}))
 		if h.cookies["netbank"] != "" {
-			c.t.Errorf("a guess at %s signed in", door)
+			c.t.Errorf("a guess at %s signed in", addr)
 		}
 	}
-	c.everywhere(2, func(door string, n int) { guess(door, fmt.Sprintf("guess number %d", n)) })
+	c.everywhere(2, func(addr string, n int) { guess(addr, fmt.Sprintf("guess number %d", n)) })
 	for _, node := range c.nodes {
-		guess(node.customers, victim.Password) // the lane is full, at every door
+		guess(node.Customer, victim.Password) // the lane is full, at every node
 	}
 }
 
-func (c *trio) guessCodes() {
+func (c *testCluster) guessCodes() {
 	c.t.Helper()
 	victim := c.demo.Customers[1]
 	created := c.order("guess-codes", nil)
-	thief := c.hand(c.nodes[0].customers) // who knows the password
+	thief := c.hand(c.nodes[0].Customer) // who knows the password
 	to, form := thief.toCode(created.Link, victim)
 	guesses := wrongCodes(c.t, victim, 10)
-	c.everywhere(2, func(door string, n int) { thief.at(door).tries(http.MethodPost, to, typed(form, guesses[n])) })
+	c.everywhere(2, func(addr string, n int) { thief.at(addr).tries(http.MethodPost, to, typed(form, guesses[n])) })
 	for _, node := range c.nodes {
-		thief.at(node.customers).tries(http.MethodPost, to, typed(form, codeOf(c.t, victim, 0)))
+		thief.at(node.Customer).tries(http.MethodPost, to, typed(form, codeOf(c.t, victim, 0)))
 	}
 	c.stays(created, "guessing codes")
 	for _, node := range c.nodes {
-		c.out(thief.at(node.customers), created.Link)
+		c.out(thief.at(node.Customer), created.Link)
 	}
 }
 
-// out waits until a session is over at a door: the node hears of its end as soon as it has the entry.
-func (c *trio) out(h *hand, page string) {
+// out waits until a session is over at a node: the node hears of its end as soon as it has the entry.
+func (c *testCluster) out(h *hand, page string) {
 	c.t.Helper()
-	c.await("the end of a session at "+h.door, func() bool { return h.at(h.door).open(page).Asks("current-password") != nil })
+	c.await("the end of a session at "+h.addr, func() bool { return h.at(h.addr).open(page).Asks("current-password") != nil })
 }
 
-func (c *trio) stays(created flow.Created, what string) {
+func (c *testCluster) stays(created flow.Created, what string) {
 	c.t.Helper()
 	if s := c.stands(created.PaymentID); s != "RCVD" {
 		c.t.Errorf("%s: the payment is %s", what, s)
 	}
 }
 
-func (c *trio) replayCookie() {
+func (c *testCluster) replayCookie() {
 	c.t.Helper()
 	victim := c.demo.Customers[2]
 	created := c.order("replay", nil)
-	owner := c.hand(c.nodes[4].customers)
+	owner := c.hand(c.nodes[4].Customer)
 	to, form := owner.toCode(created.Link, victim)
-	stolen := owner.at(c.nodes[1].customers)
+	stolen := owner.at(c.nodes[1].Customer)
 	if p := stolen.open("/payments"); p.Asks("current-password") != nil {
 		c.t.Error("a session is good at one node only")
 	}
 	owner.goOn(http.MethodPost, "/sign-out", url.Values{"csrf": form["csrf"]})
 	for _, node := range c.nodes {
 		// At once: what money moves by goes through the journal, wherever this node is.
-		stolen.at(node.customers).tries(http.MethodPost, to, typed(form, codeOf(c.t, victim, 0)))
+		stolen.at(node.Customer).tries(http.MethodPost, to, typed(form, codeOf(c.t, victim, 0)))
 	}
 	c.stays(created, "replaying a cookie")
 	for _, node := range c.nodes {
-		c.out(stolen.at(node.customers), "/payments")
-		c.out(stolen.at(node.customers), "/security")
+		c.out(stolen.at(node.Customer), "/payments")
+		c.out(stolen.at(node.Customer), "/security")
 	}
 }
 
-func (c *trio) forgeLinks() {
+func (c *testCluster) forgeLinks() {
 	c.t.Helper()
 	created, other := c.order("forged", nil), c.order("other", func(o *flow.Order) { o.CreditorName = "Somebody else" })
 	link, mac, _ := strings.Cut(created.Link, "?s=")
 	otherLink, otherMAC, _ := strings.Cut(other.Link, "?s=")
 	forged := []string{link, link + "?s=", link + "?s=" + otherMAC, otherLink + "?s=" + mac, created.Link + "A", link + "?s=" + mac[1:]}
-	c.everywhere(len(forged), func(door string, n int) {
-		h := c.hand(door)
+	c.everywhere(len(forged), func(addr string, n int) {
+		h := c.hand(addr)
 		at := forged[n%len(forged)]
 		for _, p := range []*shown{h.tries(http.MethodGet, at, nil), h.tries(http.MethodPost, strings.Replace(at, "?", "/cancel?", 1), nil)} {
 			if p.Status < 400 || strings.Contains(string(p.Body), "System Shop") || strings.Contains(string(p.Body), "Somebody else") {
-				c.t.Errorf("a forged link is answered with %d at %s", p.Status, door)
+				c.t.Errorf("a forged link is answered with %d at %s", p.Status, addr)
 			}
 		}
 	})
@@ -146,45 +146,45 @@ func (c *trio) forgeLinks() {
 }
 
 // swapPayee sends what was agreed to for one payment with the address of another one, and the other way round.
-func (c *trio) swapPayee() {
+func (c *testCluster) swapPayee() {
 	c.t.Helper()
 	victim := c.demo.Customers[3]
 	seen := c.order("seen", nil)
 	thiefs := c.order("thief", func(o *flow.Order) {
 		o.CreditorName, o.CreditorAccount, o.Amount = "Thief", "6228480000000000666", "90.00"
 	})
-	h := c.hand(c.nodes[2].customers)
+	h := c.hand(c.nodes[2].Customer)
 	to, form := h.toCode(seen.Link, victim)
 	at, err := url.Parse(to)
 	if err != nil {
 		c.t.Fatal(err)
 	}
 	swapped := strings.Replace(thiefs.Link, "?", "/code?", 1) + "&c=" + url.QueryEscape(at.Query().Get("c"))
-	c.everywhere(1, func(door string, _ int) {
-		h.at(door).tries(http.MethodPost, swapped, typed(form, codeOf(c.t, victim, 0)))
-		h.at(door).tries(http.MethodPost, swapped+"&f=totp&amount=0.01", typed(form, codeOf(c.t, victim, 1)))
+	c.everywhere(1, func(addr string, _ int) {
+		h.at(addr).tries(http.MethodPost, swapped, typed(form, codeOf(c.t, victim, 0)))
+		h.at(addr).tries(http.MethodPost, swapped+"&f=totp&amount=0.01", typed(form, codeOf(c.t, victim, 1)))
 	})
 	c.stays(thiefs, "swapping the payee")
 	c.stays(seen, "swapping the payee")
 }
 
-// raceConfirmations sends one code for two payments, at four doors at once: as many attempts as there may be in a row.
+// raceConfirmations sends one code for two payments, at four nodes at once: as many attempts as there may be in a row.
 // One more, and it would be a lock that holds the rest.
-func (c *trio) raceConfirmations() {
+func (c *testCluster) raceConfirmations() {
 	c.t.Helper()
 	victim := c.demo.Customers[4]
 	first, second := c.order("race-1", nil), c.order("race-2", nil)
-	h := c.hand(c.nodes[3].customers)
+	h := c.hand(c.nodes[3].Customer)
 	to, form := h.toCode(first.Link, victim)
 	otherTo, otherForm := h.toCode(second.Link, victim)
 	code := codeOf(c.t, victim, 0)
-	c.everywhere(1, func(door string, n int) {
+	c.everywhere(1, func(addr string, n int) {
 		switch {
 		case n >= journal.LockAfter-1:
 		case n%2 == 0:
-			h.at(door).tries(http.MethodPost, to, typed(form, code))
+			h.at(addr).tries(http.MethodPost, to, typed(form, code))
 		default:
-			h.at(door).tries(http.MethodPost, otherTo, typed(otherForm, code))
+			h.at(addr).tries(http.MethodPost, otherTo, typed(otherForm, code))
 		}
 	})
 	states := func() (both []string) {

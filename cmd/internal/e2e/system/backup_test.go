@@ -22,6 +22,7 @@ import (
 	"netbank/bench/flow"
 	"netbank/cmd/internal/agent"
 	"netbank/cmd/internal/e2e/programs"
+	"netbank/cmd/internal/harness"
 )
 
 // command runs a command of the product to its end, wants its exit code, and gives what it printed.
@@ -69,24 +70,11 @@ type booked struct {
 
 func readLines[T any](r *rig, url string) (all []T) {
 	r.t.Helper()
-	req, err := http.NewRequestWithContext(r.t.Context(), http.MethodGet, url, nil)
+	text, err := harness.Client{Token: r.token, Timeout: callWait}.Send(r.t.Context(), http.MethodGet, url, "", nil)
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	token, err := os.ReadFile(r.demo.Path(r.demo.Operator.TokenFile))
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	req.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(token)))
-	resp, err := r.client.Do(req)
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		r.t.Fatalf("%s: %d", url, resp.StatusCode)
-	}
-	for d := json.NewDecoder(resp.Body); ; {
+	for d := json.NewDecoder(bytes.NewReader(text)); ; {
 		var one T
 		if err := d.Decode(&one); errors.Is(err, io.EOF) {
 			return all
@@ -172,7 +160,7 @@ func TestAtMostOneDebit_RestoredFromABackup(t *testing.T) {
 	if said, err := payer.Pay(open.Link, false); err != nil || said != flow.ToldSettled {
 		t.Fatal(said, err)
 	}
-	r.bank.kill()
+	r.bank.Kill()
 	lives := []map[string]entry{} // what the core's ledger held at the end of each life
 	for life := range 3 {
 		if life > 0 {
@@ -204,7 +192,7 @@ func TestAtMostOneDebit_RestoredFromABackup(t *testing.T) {
 			if fresh < 100 {
 				t.Errorf("only %d new references", fresh)
 			}
-			r.bank.kill()
+			r.bank.Kill()
 		}
 		ledger := make(map[string]entry)
 		for _, e := range readLines[entry](r, r.demo.Core.Admin+"/ledger/references") {
@@ -218,24 +206,24 @@ func TestAtMostOneDebit_RestoredFromABackup(t *testing.T) {
 // it, and a worker of the old cluster learns that it must join again.
 func TestARestoredClusterGrowsAgainWithoutItsOldNodes(t *testing.T) {
 	t.Parallel()
-	c := newTrio(t, 40)
+	c := newCluster(t, 40)
 	worker, first := c.works("worker1"), c.leader()
 	file := filepath.Join(t.TempDir(), "netbank.backup")
-	c.command(0, "backup", "--out", file, "--operator", "http://"+first.operator, "--operator-token-file", c.demo.Path(c.demo.Operator.TokenFile))
+	c.command(0, "backup", "--out", file, "--operator", "http://"+first.Operator, "--operator-token-file", c.demo.Path(c.demo.Operator.TokenFile))
 	for _, n := range c.nodes {
-		n.kill()
+		n.Kill()
 	}
-	first.data += "-restored"
-	t.Log(c.command(0, "restore", "--from", file, "--data-dir", first.data, "--yes"))
+	first.Dir += "-restored"
+	t.Log(c.command(0, "restore", "--from", file, "--data-dir", first.Dir, "--yes"))
 	c.launch(first)
 	c.awaitReady(first)
 	c.launch(worker)
 	if code := worker.exit(t, upWait); code != agent.ExitUsage || !strings.Contains(worker.tail(), "no longer a member") {
 		t.Errorf("a worker of the old cluster ended with %d\n%s", code, worker.tail())
 	}
-	for _, n := range []*coordinator{c.joins("second"), c.joins("third"), c.works("worker2")} {
+	for _, n := range []*testNode{c.joins("second"), c.joins("third"), c.works("worker2")} {
 		if number := c.number(n); number <= 1000 {
-			t.Errorf("%s has number %d, as an old node may have", n.name, number)
+			t.Errorf("%s has number %d, as an old node may have", n.Name, number)
 		}
 	}
 	if m, err := c.members(c.leader()); err != nil || len(m.Nodes) != 4 || m.Voters != 3 || !m.Well {
@@ -334,7 +322,7 @@ func TestAnInterruptedBackupLeavesNothingThatLooksWhole(t *testing.T) {
 			t.Error("interrupted, it left its half behind")
 		}
 	})
-	interrupt((*process).kill)
+	interrupt((*process).Kill)
 	if said := r.command(agent.ExitUsage, "restore", "--from", partial, "--data-dir", filepath.Join(t.TempDir(), "x"), "--yes"); !strings.Contains(said, "ends at byte "+strconv.Itoa(len(text)/2)) {
 		t.Errorf("half a backup was refused with: %s", said)
 	}

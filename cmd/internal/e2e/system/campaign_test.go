@@ -12,10 +12,10 @@ import (
 )
 
 // partnerAt returns the demo partner with connections to one node.
-func (c *trio) partnerAt(n *coordinator) *flow.Partner {
+func (c *testCluster) partnerAt(n *testNode) *flow.Partner {
 	c.t.Helper()
 	d := *c.demo
-	d.Partner.URL = "https://" + n.partners
+	d.Partner.URL = "https://" + n.Partner
 	p, err := flow.NewPartner(&d, flow.Options{Timeout: 20 * time.Second})
 	if err != nil {
 		c.t.Fatal(err)
@@ -25,7 +25,7 @@ func (c *trio) partnerAt(n *coordinator) *flow.Partner {
 }
 
 // change makes an operator's change at a worker or a coordinator.
-func (c *trio) change(n *coordinator, path string, request any) {
+func (c *testCluster) change(n *testNode, path string, request any) {
 	c.t.Helper()
 	if err := c.call(n, http.MethodPost, path, request, new(ops.Change)); err != nil {
 		c.t.Fatalf("%s: %v", path, err)
@@ -34,7 +34,7 @@ func (c *trio) change(n *coordinator, path string, request any) {
 
 // feedShows waits until the feed shows what was committed before the call. Figures that say that they are newer than that
 // must show it. The delay is logged, not judged.
-func (c *trio) feedShows(p *flow.Partner, what string, shows func(flow.Capacity) bool) {
+func (c *testCluster) feedShows(p *flow.Partner, what string, shows func(flow.Capacity) bool) {
 	c.t.Helper()
 	var committed time.Time // by the bank's clock, at the latest
 	began := time.Now()
@@ -56,7 +56,7 @@ func (c *trio) feedShows(p *flow.Partner, what string, shows func(flow.Capacity)
 
 func TestCampaign_NoticesAtAllNodesAndTheFeedAtAWorker(t *testing.T) {
 	t.Parallel()
-	c := newTrio(t, 10)
+	c := newCluster(t, 10)
 	worker := c.works("worker")
 	atWorker := c.partnerAt(worker)
 	var policy ops.Policy
@@ -117,7 +117,7 @@ func TestCampaign_NoticesAtAllNodesAndTheFeedAtAWorker(t *testing.T) {
 	c.feedShows(atWorker, "the plan's end", func(f flow.Capacity) bool { return f.AdviceUntil.IsZero() })
 
 	for _, n := range c.nodes[:3] {
-		n.kill()
+		n.Kill()
 	}
 	c.await("a stale feed", func() bool {
 		feed, err := atWorker.Capacity()

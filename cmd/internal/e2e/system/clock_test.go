@@ -51,11 +51,11 @@ func TestRule7_AWrongClockStopsGrantsUntilItIsRightOrAccepted(t *testing.T) {
 	r.customersPay("clock right again", 2)
 	set("-8s")
 	stopped("behind")
-	r.bank.kill()
+	r.bank.Kill()
 	r.bank = r.launchBank()
 	r.await("the bank to live", func() bool { return r.answers(r.demo.Operator.URL + "/livez") }, r.bank)
 	r.await("the clock to be noticed at the start", func() bool { return strings.Contains(why(), "[-]clock failed") }, r.bank)
-	r.bank.kill()
+	r.bank.Kill()
 	r.bankArgs = append(r.bankArgs, "--accept-clock")
 	r.startBank()
 	// The client's connections are those of the killed bank until it has noticed.
@@ -63,12 +63,12 @@ func TestRule7_AWrongClockStopsGrantsUntilItIsRightOrAccepted(t *testing.T) {
 	r.customersPay("clock accepted", 2)
 	// The journal's time goes ahead with a clock that is wrong at a start, and stays there once the clock is right.
 	accepting := r.bankArgs
-	r.bank.kill()
+	r.bank.Kill()
 	set("24h")
 	r.bankArgs = accepting[:len(accepting)-1]
 	r.bank = r.launchBank()
 	r.await("the bank to believe the clock", func() bool { return r.answers(ready) }, r.bank)
-	r.bank.kill()
+	r.bank.Kill()
 	set("0s")
 	r.bankArgs = accepting
 	r.startBank()

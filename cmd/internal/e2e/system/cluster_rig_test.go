@@ -1,91 +1,79 @@
 package system
 
 import (
-	"bytes"
-	"encoding/json"
-	"errors"
+	"context"
 	"fmt"
 	"io"
 	"net"
-	"net/http"
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"netbank/bench/ports"
-	"netbank/cmd/internal/agent"
 	"netbank/cmd/internal/e2e/programs"
+	"netbank/cmd/internal/harness"
 	"netbank/frontend/ops"
 )
 
-// coordinator is one node of a cluster under test.
-type coordinator struct {
+// testNode is one node of a cluster under test.
+type testNode struct {
+	*harness.Node
 	*process
-	name                                      string
-	customers, partners, operator, peer, data string
-	args                                      []string // how it came to the cluster
+	args []string // how it came to the cluster
 }
 
-// trio is a cluster of real processes behind the addresses of the rig's one bank.
-type trio struct {
+// testCluster is a cluster of real processes behind the addresses of the rig's one bank.
+type testCluster struct {
 	*rig
-	nodes []*coordinator
-	doors atomic.Pointer[[]*coordinator] // who alone has open doors for customers and partners; nil: all
-	lock  sync.Mutex                     // guards changes of nodes, and reads by other goroutines than the test's
-	front atomic.Pointer[[]*coordinator] // who gets connections, the leader first
-	token string
+	cluster harness.Cluster // without nodes: each request names the one that it is for
+	nodes   []*testNode
+	only    atomic.Pointer[[]*testNode] // who alone gets customers and partners; nil: all
+	lock    sync.Mutex                  // guards changes of nodes, and reads by other goroutines than the test's
+	front   atomic.Pointer[[]*testNode] // who gets connections, the leader first
 }
 
-// newTrio founds a cluster of three and seeds it.
-func newTrio(t *testing.T, customers int) *trio {
+// newCluster founds a cluster of three and seeds it.
+func newCluster(t *testing.T, customers int) *testCluster {
 	t.Helper()
-	c := prepareTrio(t, customers)
-	c.found()
+	c := prepareCluster(t, customers)
+	c.open(c.addFounders()...)
 	return c
 }
 
-// found starts three founders and seeds them.
-func (c *trio) found() {
+// addFounders prepares three coordinators that found a cluster, with further flags.
+func (c *testCluster) addFounders(more ...string) []*testNode {
 	c.t.Helper()
 	addr := ports.ForTest(c.t, 12).Addrs
-	founders := []string{addr[3], addr[7], addr[11]}
 	for i := range 3 {
-		c.add(fmt.Sprintf("founder%d", i+1), addr[4*i:4*i+4], "--bootstrap-expect=3", "--join="+strings.Join(founders, ","))
+		c.add(fmt.Sprintf("founder%d", i+1), addr[4*i:4*i+4], append(harness.BootstrapFlags(addr[3], addr[7], addr[11]), more...)...)
 	}
-	c.open(c.nodes...)
+	return c.nodes
 }
 
-// prepareTrio opens the doors in front of a cluster, and starts nothing.
-func prepareTrio(t *testing.T, customers int) *trio {
+// prepareCluster opens the listeners in front of a cluster, and starts nothing.
+func prepareCluster(t *testing.T, customers int) *testCluster {
 	t.Helper()
 	c := prepareNodes(t, customers)
-	c.forward(c.dev.CustomerAddr, func(n *coordinator) string { return n.customers })
-	c.forward(c.dev.PartnerAddr, func(n *coordinator) string { return n.partners })
+	c.forward(c.dev.CustomerAddr, func(n *testNode) string { return n.Customer })
+	c.forward(c.dev.PartnerAddr, func(n *testNode) string { return n.Partner })
 	return c
 }
 
-// prepareNodes opens the operator's door in front of a cluster, and starts nothing.
-func prepareNodes(t *testing.T, customers int) *trio {
+// prepareNodes opens the operator's listener in front of a cluster, and starts nothing.
+func prepareNodes(t *testing.T, customers int) *testCluster {
 	t.Helper()
-	c := &trio{rig: prepare(t, customers, "fixed:15ms")}
+	c := &testCluster{rig: prepare(t, customers, "fixed:15ms")}
 	c.told.newest = make(map[string]uint32)
-	token, err := agent.ReadToken(filepath.Join(c.dev.DataDir, c.demo.Operator.TokenFile))
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.token = token
-	c.front.Store(&[]*coordinator{})
-	c.forward(c.dev.OperatorAddr, func(n *coordinator) string { return n.operator })
+	c.cluster = harness.Cluster{Token: c.token, Timeout: callWait}
+	c.front.Store(&[]*testNode{})
+	c.forward(c.dev.OperatorAddr, func(n *testNode) string { return n.Operator })
 	return c
 }
 
 // open starts the core and the nodes, and seeds them.
-func (c *trio) open(nodes ...*coordinator) {
+func (c *testCluster) open(nodes ...*testNode) {
 	c.t.Helper()
 	c.startCore()
 	for _, n := range nodes {
@@ -96,38 +84,48 @@ func (c *trio) open(nodes ...*coordinator) {
 	c.use()
 }
 
-// add prepares a node with four addresses, and does not start it.
-func (c *trio) add(name string, addr []string, args ...string) *coordinator {
-	n := &coordinator{name: name, customers: addr[0], partners: addr[1], operator: addr[2], peer: addr[3], data: filepath.Join(c.dev.DataDir, name), args: args}
+// add prepares a coordinator with four addresses, or three if it runs alone, and does not start it.
+func (c *testCluster) add(name string, addr []string, args ...string) *testNode {
+	return c.keep(&testNode{Node: harness.NewNode(c.dev.DataDir, name, ops.RoleCoordinator, addr...), args: args})
+}
+
+// invite prepares a node that joins with a token for so many starts, and does not start it.
+func (c *testCluster) invite(name, role string, uses int, addr []string, more ...string) *testNode {
+	c.t.Helper()
+	n := harness.NewNode(c.dev.DataDir, name, role, addr...)
+	terms := ops.TokenRequest{Role: role, Uses: uses, LifetimeSeconds: 600, Reason: "test"}
+	if err := c.cluster.At(c.leader().Node).Invite(c.t.Context(), n, terms); err != nil {
+		c.t.Fatal(err)
+	}
+	return c.keep(&testNode{Node: n, args: append(n.JoinFlags(), more...)})
+}
+
+func (c *testCluster) keep(n *testNode) *testNode {
 	c.lock.Lock()
 	c.nodes = append(c.nodes, n)
 	c.lock.Unlock()
 	return n
 }
 
-func (c *trio) launch(n *coordinator) {
+func (c *testCluster) launch(n *testNode) {
 	c.t.Helper()
-	n.process = start(c.t, programs.Lab, c.log(n.name), c.nodeArgs(n)...)
+	n.process = start(c.t, programs.Lab, n.Log, c.nodeArgs(n)...)
 }
 
-func (c *trio) nodeArgs(n *coordinator) []string {
-	args := append(c.dev.BankArgs(), "--data-dir", n.data, "--customer-addr", n.customers, "--partner-addr", n.partners, "--operator-addr", n.operator)
-	if n.peer != "" {
-		args = append(args, "--peer-addr", n.peer)
-	}
-	return append(args, n.args...)
+func (c *testCluster) nodeArgs(n *testNode) []string {
+	return append(c.dev.NodeArgs(n.Node), n.args...)
 }
 
-func (c *trio) awaitReady(nodes ...*coordinator) {
+func (c *testCluster) awaitReady(nodes ...*testNode) {
 	c.t.Helper()
 	for _, n := range nodes {
-		c.await(n.name, func() bool { return c.answers("http://" + n.operator + "/readyz") }, n.process)
+		c.await(n.Name, func() bool { return c.answers(n.ReadyURL()) }, n.process)
 	}
 	c.look()
 }
 
 // use makes customers, a partner and an audit, as open does with one bank.
-func (c *trio) use() {
+func (c *testCluster) use() {
 	t := c.t
 	t.Helper()
 	if err := c.dev.Seed(t.Context()); err != nil {
@@ -150,16 +148,16 @@ func (c *trio) use() {
 }
 
 // look finds out who is ready, and who of them leads.
-func (c *trio) look() {
-	var ready []*coordinator
+func (c *testCluster) look() {
+	var ready []*testNode
 	c.lock.Lock()
 	nodes := slices.Clone(c.nodes)
 	c.lock.Unlock()
 	for _, n := range nodes {
-		if !c.answers("http://" + n.operator + "/readyz") {
+		if !c.answers(n.ReadyURL()) {
 			continue
 		}
-		if m, err := c.members(n); err == nil && m.Leader == m.Self {
+		if c.cluster.Leads(context.Background(), n.Node) {
 			ready = slices.Insert(ready, 0, n)
 			continue
 		}
@@ -169,7 +167,7 @@ func (c *trio) look() {
 }
 
 // forward passes connections on to the first node that takes them.
-func (c *trio) forward(addr string, door func(*coordinator) string) {
+func (c *testCluster) forward(addr string, addrOf func(*testNode) string) {
 	c.t.Helper()
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
@@ -185,8 +183,8 @@ func (c *trio) forward(addr string, door func(*coordinator) string) {
 				return
 			}
 			nodes := *c.front.Load()
-			if only := c.doors.Load(); only != nil && !leaderOnly {
-				nodes = slices.DeleteFunc(slices.Clone(nodes), func(n *coordinator) bool { return !slices.Contains(*only, n) })
+			if only := c.only.Load(); only != nil && !leaderOnly {
+				nodes = slices.DeleteFunc(slices.Clone(nodes), func(n *testNode) bool { return !slices.Contains(*only, n) })
 			}
 			go func() {
 				defer in.Close()
@@ -195,7 +193,7 @@ func (c *trio) forward(addr string, door func(*coordinator) string) {
 					if !leaderOnly { // every node has its share
 						at = int((turn.Add(1) + uint64(i)) % uint64(len(nodes)))
 					}
-					out, err := net.DialTimeout("tcp", door(nodes[at]), time.Second)
+					out, err := net.DialTimeout("tcp", addrOf(nodes[at]), time.Second)
 					if err != nil {
 						continue
 					}
@@ -213,47 +211,24 @@ func (c *trio) forward(addr string, door func(*coordinator) string) {
 }
 
 // call asks a node's operator's port.
-func (c *trio) call(n *coordinator, method, path string, in, out any) error {
-	text, err := json.Marshal(in)
-	if err != nil {
-		return err
-	}
-	req, err := http.NewRequest(method, "http://"+n.operator+path, bytes.NewReader(text))
-	if err != nil {
-		return err
-	}
-	req.Header.Set("Authorization", "Bearer "+c.token)
-	req.Header.Set("Content-Type", "application/json")
-	resp, err := c.client.Do(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	answer, err := io.ReadAll(resp.Body)
-	if err != nil {
-		return err
-	}
-	if resp.StatusCode != http.StatusOK {
-		return errors.New(string(answer))
-	}
-	return json.Unmarshal(answer, out)
+func (c *testCluster) call(n *testNode, method, path string, in, out any) error {
+	return c.cluster.At(n.Node).Call(context.Background(), method, path, in, out)
 }
 
-func (c *trio) members(n *coordinator) (m ops.Members, err error) {
-	err = c.call(n, http.MethodGet, "/api/v1/cluster", nil, &m)
-	return m, err
+func (c *testCluster) members(n *testNode) (ops.Members, error) {
+	return c.cluster.Members(context.Background(), n.Node)
 }
 
 // leader waits until a node that is ready leads.
-func (c *trio) leader() *coordinator {
+func (c *testCluster) leader() *testNode {
 	c.t.Helper()
-	var leader *coordinator
+	var leader *testNode
 	c.await("a leader", func() bool {
 		for _, n := range c.nodes {
 			if n.process == nil || n.ended() {
 				continue
 			}
-			if m, err := c.members(n); err == nil && m.Leader != 0 && m.Leader == m.Self && c.answers("http://"+n.operator+"/readyz") {
+			if c.cluster.Leads(c.t.Context(), n.Node) && c.answers(n.ReadyURL()) {
 				leader = n
 				return true
 			}
@@ -264,7 +239,7 @@ func (c *trio) leader() *coordinator {
 }
 
 // number gives a node's number in the cluster.
-func (c *trio) number(n *coordinator) uint32 {
+func (c *testCluster) number(n *testNode) uint32 {
 	c.t.Helper()
 	m, err := c.members(n)
 	if err != nil {
@@ -274,9 +249,9 @@ func (c *trio) number(n *coordinator) uint32 {
 }
 
 // joins starts a new coordinator with a token, and waits until it has a vote.
-func (c *trio) joins(name string) *coordinator {
+func (c *testCluster) joins(name string) *testNode {
 	c.t.Helper()
-	n := c.add(name, ports.ForTest(c.t, 4).Addrs, "--join-token-file", c.invite(name, ops.RoleCoordinator, 1))
+	n := c.invite(name, ops.RoleCoordinator, 1, ports.ForTest(c.t, 4).Addrs)
 	c.launch(n)
 	c.awaitReady(n)
 	c.await(name+"'s vote", func() bool {
@@ -287,25 +262,10 @@ func (c *trio) joins(name string) *coordinator {
 }
 
 // works starts a new worker with a token.
-func (c *trio) works(name string) *coordinator {
+func (c *testCluster) works(name string, more ...string) *testNode {
 	c.t.Helper()
-	n := c.add(name, append(ports.ForTest(c.t, 3).Addrs, ""), "--role=worker", "--join-token-file", c.invite(name, ops.RoleWorker, 1))
+	n := c.invite(name, ops.RoleWorker, 1, ports.ForTest(c.t, 3).Addrs, more...)
 	c.launch(n)
 	c.awaitReady(n)
 	return n
-}
-
-// invite makes a token for so many nodes, in a file.
-func (c *trio) invite(name, role string, uses int) string {
-	t := c.t
-	t.Helper()
-	var made ops.Change
-	if err := c.call(c.leader(), http.MethodPost, "/api/v1/cluster/tokens", ops.TokenRequest{Role: role, Uses: uses, LifetimeSeconds: 600, Reason: "test"}, &made); err != nil {
-		t.Fatal(err)
-	}
-	file := filepath.Join(c.dev.DataDir, name+".token")
-	if err := os.WriteFile(file, []byte(made.Token+"\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return file
 }

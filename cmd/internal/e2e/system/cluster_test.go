@@ -17,14 +17,14 @@ import (
 func TestNothingAcknowledgedIsLost_KillTheLeader(t *testing.T) {
 	t.Parallel()
 	kills := times(t, "NETBANK_LEADER_KILLS", 3)
-	c := newTrio(t, 4000)
+	c := newCluster(t, 4000)
 	l := c.startLoad(shoppers)
 	for range kills {
 		c.bank = c.leader().process // whose end must not fail the waiting for progress
 		leader := c.leader()
 		c.progress(l, 20)
 		<-time.After(time.Duration(c.random.IntN(400)) * time.Millisecond) // the random point
-		leader.kill()
+		leader.Kill()
 		c.progress(l, 20) // by those that are left
 		c.launch(leader)
 		c.awaitReady(leader)
@@ -41,7 +41,7 @@ func TestNothingAcknowledgedIsLost_KillTheLeader(t *testing.T) {
 // A fourth joins by a token and gets its vote; a dead one is removed and replaced; then all are restarted one after the
 // other. Nobody who pays notices more than one repetition.
 func TestNodesAreReplacedAndRestartedUnderLoad(t *testing.T) {
-	c := newTrio(t, 4000)
+	c := newCluster(t, 4000)
 	l := c.startLoad(shoppers)
 	c.progress(l, 10)
 	c.joins("joiner4")
@@ -50,7 +50,7 @@ func TestNodesAreReplacedAndRestartedUnderLoad(t *testing.T) {
 		dead = c.nodes[1]
 	}
 	number := c.number(dead)
-	dead.kill()
+	dead.Kill()
 	c.progress(l, 10)
 	var done ops.Change
 	if err := c.call(c.leader(), http.MethodPost, fmt.Sprintf("/api/v1/cluster/nodes/%d/remove", number), ops.NodeRequest{Reason: "its disk is gone"}, &done); err != nil {
@@ -58,11 +58,11 @@ func TestNodesAreReplacedAndRestartedUnderLoad(t *testing.T) {
 	}
 	c.joins("joiner5")
 	c.lock.Lock()
-	c.nodes = slices.DeleteFunc(c.nodes, func(n *coordinator) bool { return n == dead })
+	c.nodes = slices.DeleteFunc(c.nodes, func(n *testNode) bool { return n == dead })
 	c.lock.Unlock()
 	for _, n := range slices.Clone(c.nodes) {
 		if code := n.stop(t); code != 0 {
-			t.Errorf("%s ended with %d\n%s", n.name, code, n.tail())
+			t.Errorf("%s ended with %d\n%s", n.Name, code, n.tail())
 		}
 		c.progress(l, 5)
 		c.launch(n)
@@ -81,8 +81,8 @@ func TestNodesAreReplacedAndRestartedUnderLoad(t *testing.T) {
 	c.audit()
 	// A node that was removed stays out, whatever it remembers.
 	c.launch(dead)
-	c.await("the removed node to see that it is alone", func() bool { return !dead.ended() && c.answers("http://"+dead.operator+"/livez") })
-	if c.answers("http://" + dead.operator + "/readyz") {
+	c.await("the removed node to see that it is alone", func() bool { return !dead.ended() && c.answers("http://"+dead.Operator+"/livez") })
+	if c.answers(dead.ReadyURL()) {
 		t.Error("a removed node is ready")
 	}
 }
@@ -90,22 +90,22 @@ func TestNodesAreReplacedAndRestartedUnderLoad(t *testing.T) {
 // A bank that has run as one node for a while goes on as the first of a cluster, with all that it knows.
 func TestANodeAloneBecomesACluster(t *testing.T) {
 	t.Parallel()
-	c := prepareTrio(t, 2000)
+	c := prepareCluster(t, 2000)
 	addr := ports.ForTest(t, 4).Addrs
-	first := c.add("first", append(addr[:3:3], ""))
+	first := c.add("first", addr[:3])
 	c.open(first)
 	l := c.startLoad(shoppers)
 	c.progress(l, 10)
 	if code := first.stop(t); code != 0 {
 		t.Fatalf("it ended with %d\n%s", code, first.tail())
 	}
-	first.peer = addr[3]
+	first.Peer = addr[3]
 	c.launch(first)
 	c.awaitReady(first)
 	c.joins("second")
 	c.joins("third")
 	c.progress(l, 10)
-	first.kill()
+	first.Kill()
 	c.progress(l, 10)
 	c.launch(first)
 	c.awaitReady(first)
@@ -113,7 +113,7 @@ func TestANodeAloneBecomesACluster(t *testing.T) {
 	c.bank = c.leader().process
 	c.audit()
 	first.stop(t)
-	first.peer = ""
+	first.Peer = ""
 	c.launch(first)
 	if code := first.exit(t, upWait); code != agent.ExitUsage {
 		t.Errorf("without --peer-addr a member of a cluster ended with %d\n%s", code, first.tail())
@@ -121,7 +121,7 @@ func TestANodeAloneBecomesACluster(t *testing.T) {
 }
 
 // progress waits until so many more customers were told that they have paid, by whichever nodes there are.
-func (c *trio) progress(l *load, n int64) {
+func (c *testCluster) progress(l *load, n int64) {
 	c.t.Helper()
 	goal := l.settled.Load() + n
 	c.await("progress of the load", func() bool { return l.settled.Load() >= goal }, c.core)

@@ -219,7 +219,7 @@ func TestCoreCheck_ReversesWhenInterrupted(t *testing.T) {
 		time.Sleep(pollPause)
 	}
 	code := p.stop(t)
-	out, err := os.ReadFile(p.log)
+	out, err := os.ReadFile(p.Log)
 	if err != nil || code != 1 || !bytes.Contains(out, []byte("the check was interrupted")) {
 		t.Errorf("exit code %d (%v):\n%s", code, err, out)
 	}

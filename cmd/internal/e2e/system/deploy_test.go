@@ -27,6 +27,7 @@ import (
 
 	"netbank/bench/ports"
 	"netbank/cmd/internal/e2e/programs"
+	"netbank/cmd/internal/harness"
 )
 
 // deployed gives the path of something under deploy/.
@@ -259,14 +260,10 @@ func balance(t *testing.T, dir, port string, env ...string) {
 // balanceAs does the same with another configuration.
 func balanceAs(t *testing.T, config, dir, port string, env ...string) {
 	t.Helper()
-	cmd := exec.Command(tool(t, "haproxy"), "-db", "-f", config)
-	cmd.Env = append(os.Environ(), "NETBANK_CUSTOMERS=unix@"+filepath.Join(dir, "customers"), "NETBANK_PARTNERS=unix@"+filepath.Join(dir, "partners"), "NETBANK_SOCKET="+filepath.Join(dir, "admin"),
-		"NETBANK_503="+deployed(t, "haproxy", "503.http"), "NETBANK_COORDINATOR_1=127.0.0.1", "NETBANK_CUSTOMER_PORT="+port, "NETBANK_PARTNER_PORT="+port, "NETBANK_OPERATOR_PORT="+port)
-	cmd.Env = append(cmd.Env, env...)
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() })
+	defaults := append(os.Environ(), "NETBANK_CUSTOMERS=unix@"+filepath.Join(dir, "customers"), "NETBANK_PARTNERS=unix@"+filepath.Join(dir, "partners"),
+		"NETBANK_SOCKET="+filepath.Join(dir, "admin"), "NETBANK_503="+deployed(t, "haproxy", "503.http"), "NETBANK_COORDINATOR_1=127.0.0.1",
+		"NETBANK_CUSTOMER_PORT="+port, "NETBANK_PARTNER_PORT="+port, "NETBANK_OPERATOR_PORT="+port)
+	programs.Start(t, harness.Command{Program: tool(t, "haproxy"), Args: []string{"-db", "-f", config}, Env: append(defaults, env...)})
 }
 
 // On the busiest day a handshake waits for a processor, at all nodes: a balancer that took them for dead would have nobody left.
@@ -315,10 +312,10 @@ func TestDeployedHAProxyKeepsNodesWhoseHandshakesAreSlow(t *testing.T) {
 func TestDeployedHAProxy_OneAddressCannotHoldAllConnections(t *testing.T) {
 	node := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer node.Close()
-	doors, dir := ports.ForTest(t, 2).Addrs, t.TempDir()
+	fronts, dir := ports.ForTest(t, 2).Addrs, t.TempDir()
 	const limit = "sc0_conn_cur gt "
 	text := read(t, deployed(t, "haproxy", "haproxy.cfg"))
-	if strings.Count(text, limit+"10000") != len(doors) {
+	if strings.Count(text, limit+"10000") != len(fronts) {
 		t.Fatal("haproxy.cfg does not limit the connections of an address at each port")
 	}
 	config := filepath.Join(dir, "haproxy.cfg")
@@ -326,7 +323,7 @@ func TestDeployedHAProxy_OneAddressCannotHoldAllConnections(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, port, _ := net.SplitHostPort(node.Listener.Addr().String())
-	balanceAs(t, config, dir, port, "NETBANK_CUSTOMERS="+doors[0], "NETBANK_PARTNERS="+doors[1])
+	balanceAs(t, config, dir, port, "NETBANK_CUSTOMERS="+fronts[0], "NETBANK_PARTNERS="+fronts[1])
 	open := func(from, to string) net.Conn {
 		for began := time.Now(); ; time.Sleep(20 * time.Millisecond) {
 			c, err := (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(from)}}).Dial("tcp", to)
@@ -345,14 +342,14 @@ func TestDeployedHAProxy_OneAddressCannotHoldAllConnections(t *testing.T) {
 		return !errors.Is(err, os.ErrDeadlineExceeded)
 	}
 	for n := range 5 {
-		if c := open("127.0.0.2", doors[0]); closed(c) != (n >= 3) {
+		if c := open("127.0.0.2", fronts[0]); closed(c) != (n >= 3) {
 			t.Errorf("connection %d of one address: closed is %v", n+1, closed(c))
 		}
 	}
-	if closed(open("127.0.0.1", doors[0])) {
+	if closed(open("127.0.0.1", fronts[0])) {
 		t.Error("another customer is refused")
 	}
-	if !closed(open("127.0.0.2", doors[1])) {
+	if !closed(open("127.0.0.2", fronts[1])) {
 		t.Error("the port for partners does not count the same connections")
 	}
 }

@@ -63,7 +63,7 @@ func TestNothingAcknowledgedIsLost_FullDisk(t *testing.T) {
 			t.Errorf("the start on the full disk ended with %d, want %d or %d", code, agent.ExitDirectory, agent.ExitFatal)
 		}
 	}
-	p.kill()
+	p.Kill()
 	free()
 	r.startBank()
 	l.progress(50)

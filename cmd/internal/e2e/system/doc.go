@@ -1,4 +1,4 @@
-// Package system holds tests of the whole: the real programs as processes, reached through their real doors, killed,
+// Package system holds tests of the whole: the real programs as processes, reached through their real listeners, killed,
 // starved and attacked, and then audited. It has no code of its own.
 //
 //	TestMain builds netbank-lab ──> rig: core and bank as processes, seeded through the operator's port

@@ -21,28 +21,28 @@ import (
 	"netbank/frontend/ops"
 )
 
-// expanding is one coordinator that expands by itself, to two workers at most, behind doors that give each node its
+// expanding is one coordinator that expands by itself, to two workers at most, behind a balancer that gives each node its
 // share.
 type expanding struct {
-	*trio
-	lead *coordinator
+	*testCluster
+	lead *testNode
 }
 
 func newExpanding(t *testing.T, customers int) *expanding {
 	t.Helper()
-	c := prepareTrio(t, customers)
+	c := prepareCluster(t, customers)
 	c.dev.CoreSeats = 2
 	c.dev.PasswordHash = "standard" // what a sign-in costs is what this is about
 	addr := ports.ForTest(t, 4).Addrs
 	first := ports.ForTest(c.t, 2*agent.WorkerPorts).First
 	dir := filepath.Join(c.dev.DataDir, "scaled")
-	x := &expanding{trio: c}
+	x := &expanding{testCluster: c}
 	x.lead = c.add("coordinator", addr, "--bootstrap-expect=1", "--join="+addr[3], "--scale=local", "--scale-dir="+dir, "--scale-port="+strconv.Itoa(first),
 		"--scale-auto=max=2,out-after=1s,out-pause=2s,in-after=1s,in-pause=1s", "--while-locked="+x.locked(), "--drain-notice=200ms")
 	for slot := range 2 {
-		var of [4]string
-		for door := range 3 {
-			of[door] = net.JoinHostPort("127.0.0.1", strconv.Itoa(first+slot*agent.WorkerPorts+door))
+		var of [3]string
+		for i := range 3 {
+			of[i] = net.JoinHostPort("127.0.0.1", strconv.Itoa(first+slot*agent.WorkerPorts+i))
 		}
 		c.add("worker", of[:])
 	}

@@ -21,10 +21,10 @@ const connsPerNode = 50
 
 // expressRig is three coordinators and a worker, with a partner's client for each.
 type expressRig struct {
-	*trio
+	*testCluster
 	inboxes  *lab.Inboxes
-	partners map[*coordinator]*flow.Partner
-	worker   *coordinator
+	partners map[*testNode]*flow.Partner
+	worker   *testNode
 	linked   int // customers
 }
 
@@ -43,18 +43,18 @@ func TestAtMostOneDebit_BoundConsent_DebitsAndRefunds(t *testing.T) {
 }
 
 func newExpressRig(t *testing.T) *expressRig {
-	r := &expressRig{trio: prepareTrio(t, 20), partners: make(map[*coordinator]*flow.Partner)}
+	r := &expressRig{testCluster: prepareCluster(t, 20), partners: make(map[*testNode]*flow.Partner)}
 	r.dev.CoreLimit = 2 * time.Second
 	var err error
 	if r.inboxes, err = r.dev.OpenInboxes(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { r.inboxes.Close() })
-	r.found()
+	r.open(r.addFounders()...)
 	r.worker = r.works("worker")
 	for _, n := range r.nodes {
 		d := *r.demo
-		d.Partner.URL = "https://" + n.partners
+		d.Partner.URL = "https://" + n.Partner
 		if r.partners[n], err = flow.NewPartner(&d, flow.Options{Conns: connsPerNode}); err != nil {
 			t.Fatal(err)
 		}
@@ -100,7 +100,7 @@ func (r *expressRig) oneKeyAtTwoNodesIsOneDebit() {
 		x := transfer{parent: mandate, key: fmt.Sprint("twice-", i), minor: 1_00}
 		var both sync.WaitGroup
 		var answers [2]flow.Express
-		for j, n := range []*coordinator{r.worker, r.nodes[i%3]} {
+		for j, n := range []*testNode{r.worker, r.nodes[i%3]} {
 			both.Go(func() { answers[j], _ = r.request(r.partners[n], x) })
 		}
 		both.Wait()
@@ -173,7 +173,7 @@ func (r *expressRig) aThousandDebitsWhileTheLeaderIsKilled() string {
 		})
 	}
 	<-answered
-	leader.kill()
+	leader.Kill()
 	r.faults(`{}`)
 	all.Wait()
 	// What was not sent or was reversed can be used again, and no more than that.

@@ -19,11 +19,11 @@ import (
 	"netbank/bench/flow"
 )
 
-// hand is a browser that somebody drives himself, at the door of whichever node he likes: past the balancer, from page
+// hand is a browser that somebody drives himself, at whichever node he likes: past the balancer, from page
 // to page as he sees fit.
 type hand struct {
 	*rig
-	door    string // the node's address for customers
+	addr    string // the node's address for customers
 	cookies map[string]string
 	from    net.IP      // nil: any
 	header  http.Header // of every request
@@ -35,11 +35,11 @@ type shown struct {
 	location string
 }
 
-func (r *rig) hand(door string) *hand { return &hand{rig: r, door: door, cookies: map[string]string{}} }
+func (r *rig) hand(addr string) *hand { return &hand{rig: r, addr: addr, cookies: map[string]string{}} }
 
-// at is the same browser, with the same cookies, at another door.
-func (h *hand) at(door string) *hand {
-	return &hand{rig: h.rig, door: door, cookies: maps.Clone(h.cookies)}
+// at is the same browser, with the same cookies, at another node.
+func (h *hand) at(addr string) *hand {
+	return &hand{rig: h.rig, addr: addr, cookies: maps.Clone(h.cookies)}
 }
 
 // send asks once, and follows nothing.
@@ -64,7 +64,7 @@ func (h *hand) send(method, address string, form url.Values) (*shown, error) {
 		req.Header.Set("Origin", h.demo.Customer.URL)
 	}
 	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
-		return (&net.Dialer{LocalAddr: &net.TCPAddr{IP: h.from}}).DialContext(ctx, network, h.door)
+		return (&net.Dialer{LocalAddr: &net.TCPAddr{IP: h.from}}).DialContext(ctx, network, h.addr)
 	}}
 	defer transport.CloseIdleConnections()
 	resp, err := (&http.Client{Transport: transport, Timeout: 30 * time.Second, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}).Do(req)

@@ -17,25 +17,26 @@ import (
 	"time"
 
 	"netbank/bench/ports"
+	"netbank/cmd/internal/harness"
 	"netbank/frontend/ops"
 )
 
 // proxied is a cluster behind a real HAProxy with the configuration of deploy/haproxy. Its nodes have an address each
 // on loopback, and the same ports, as they would have on machines of their own.
 type proxied struct {
-	*trio
+	*testCluster
 	haproxy *process
 	socket  string   // of HAProxy's runtime API
 	ports   []string // of customers, partners, operators and other nodes
-	door    []string // flags of every node's ports
+	flags   []string // flags of every node's ports
 }
 
 // newProxied founds a cluster of three behind HAProxy and seeds it.
 func newProxied(t *testing.T, customers int) *proxied {
 	t.Helper()
 	program := tool(t, "haproxy")
-	p := &proxied{trio: prepareNodes(t, customers)}
-	p.idle = time.Second / 5 // the client looks about that often, so it is twice as much; well below that of a door that is drained
+	p := &proxied{testCluster: prepareNodes(t, customers)}
+	p.idle = time.Second / 5 // the client looks about that often, so it is twice as much; well below that of a listener that is drained
 	// A connection stays with its node. Real customers bring new ones, but the shoppers share theirs, and would reach a
 	// new node only after half a minute.
 	p.turnover = 20
@@ -49,9 +50,12 @@ func newProxied(t *testing.T, customers int) *proxied {
 	}
 	p.socket = filepath.Join(socketDir(t), "admin")
 	pki := filepath.Join(p.dev.DataDir, "pki")
-	p.door = []string{"--proxy-from=127.0.0.0/8", "--customer-cert=" + filepath.Join(pki, "server.pem"), "--customer-key=" + filepath.Join(pki, "server-key.pem")}
+	p.flags = []string{
+		"--proxy-from=127.0.0.0/8", "--customer-cert=" + filepath.Join(pki, "server.pem"), "--customer-key=" + filepath.Join(pki, "server-key.pem"),
+	}
 	for i := range 3 {
-		p.add(fmt.Sprintf("founder%d", i+1), p.addresses(i), append(p.door, "--traffic=haproxy=unix:"+p.socket, "--bootstrap-expect=3", "--join="+strings.Join(founders, ","))...)
+		flags := append(harness.BootstrapFlags(founders...), "--traffic=haproxy=unix:"+p.socket)
+		p.add(fmt.Sprintf("founder%d", i+1), p.addresses(i), append(flags, p.flags...)...)
 	}
 	for name, value := range map[string]string{
 		"CUSTOMERS": p.dev.CustomerAddr, "PARTNERS": p.dev.PartnerAddr, "SOCKET": p.socket, "503": deployed(t, "haproxy", "503.http"), "502": deployed(t, "haproxy", "502.http"),
@@ -64,7 +68,7 @@ func newProxied(t *testing.T, customers int) *proxied {
 	p.open(p.nodes...)
 	// It begins by taking every node for one that serves, finds that none does, and looks again a quarter of a second
 	// later.
-	p.await("HAProxy to see three nodes behind both doors", func() bool { return p.seen(servingLine) == 6 }, p.haproxy)
+	p.await("HAProxy to see three nodes behind both frontends", func() bool { return p.seen(servingLine) == 6 }, p.haproxy)
 	return p
 }
 
@@ -130,14 +134,14 @@ func (p *proxied) explainFailure() {
 	}
 	show("haproxy", downLine)
 	for _, n := range p.nodes {
-		show(n.name, electionLine)
+		show(n.Name, electionLine)
 	}
 }
 
 var (
-	servingLine = regexp.MustCompile(`(?m)^(customers|partners),coordinator\d,.*,UP,.*,L7OK,`)            // a coordinator's door that has answered HAProxy's looks
+	servingLine = regexp.MustCompile(`(?m)^(customers|partners),coordinator\d,.*,UP,.*,L7OK,`)            // a coordinator that has passed its health check
 	drainedLine = regexp.MustCompile(`(?m)^(customers|partners),coordinator\d,0,\d+,0,.*,DOWN,.*,L7STS,`) // one that has said it is not ready, and has no session left
-	unreadyLine = regexp.MustCompile(`(?m)^(customers|partners),BACKEND,.*,DOWN,`)                        // a door behind which no node is ready
+	unreadyLine = regexp.MustCompile(`(?m)^(customers|partners),BACKEND,.*,DOWN,`)                        // a frontend behind which no node is ready
 )
 
 // host is the address of the node that was made as number i, from 0.
@@ -151,10 +155,9 @@ func (p *proxied) addresses(i int) (all []string) {
 }
 
 // worker starts a new worker. The leader tells HAProxy of it.
-func (p *proxied) worker(name string) *coordinator {
+func (p *proxied) worker(name string) *testNode {
 	p.t.Helper()
-	addr := p.addresses(len(p.nodes))
-	n := p.add(name, append(addr[:3:3], ""), append(p.door, "--role=worker", "--join-token-file", p.invite(name, ops.RoleWorker, 1))...)
+	n := p.invite(name, ops.RoleWorker, 1, p.addresses(len(p.nodes)), p.flags...)
 	p.launch(n)
 	p.awaitReady(n)
 	return n
@@ -162,9 +165,9 @@ func (p *proxied) worker(name string) *coordinator {
 
 var answeredLine = regexp.MustCompile(`(?m)^netbank_http_requests_total\{.*listener="(\w+)",outcome="answered".*\} (\d+)`)
 
-// answered counts the requests that a node has answered, by door.
-func (p *proxied) answered(n *coordinator) map[string]int {
-	resp, err := p.client.Get("http://" + n.operator + "/metrics")
+// answered counts the requests that a node has answered, by listener.
+func (p *proxied) answered(n *testNode) map[string]int {
+	resp, err := p.client.Get("http://" + n.Operator + "/metrics")
 	if err != nil {
 		return nil
 	}
@@ -179,16 +182,16 @@ func (p *proxied) answered(n *coordinator) map[string]int {
 }
 
 // awaitServing waits until a node has answered customers and partners since it had answered so many.
-func (p *proxied) awaitServing(n *coordinator, before map[string]int) {
+func (p *proxied) awaitServing(n *testNode, before map[string]int) {
 	p.t.Helper()
-	p.await(n.name+" to serve customers and partners", func() bool {
+	p.await(n.Name+" to serve customers and partners", func() bool {
 		now := p.answered(n)
 		return now["customer"] > before["customer"] && now["partner"] > before["partner"]
 	}, n.process, p.haproxy)
 }
 
 // order drains or undrains a node by asking another one.
-func (p *proxied) order(by, n *coordinator, verb string) {
+func (p *proxied) order(by, n *testNode, verb string) {
 	p.t.Helper()
 	var done ops.Change
 	if err := p.call(by, http.MethodPost, fmt.Sprintf("/api/v1/cluster/nodes/%d/%s", p.number(n), verb), ops.NodeRequest{Reason: "test"}, &done); err != nil {
@@ -197,8 +200,8 @@ func (p *proxied) order(by, n *coordinator, verb string) {
 }
 
 // readiness gives what a node says to balancers.
-func (p *proxied) readiness(n *coordinator) string {
-	resp, err := p.client.Get("http://" + n.operator + "/readyz?verbose")
+func (p *proxied) readiness(n *testNode) string {
+	resp, err := p.client.Get("http://" + n.Operator + "/readyz?verbose")
 	if err != nil {
 		return err.Error()
 	}
@@ -238,12 +241,12 @@ func TestNoRequestFails_NodesComeAndGoBehindHAProxy(t *testing.T) {
 	p.awaitServing(leader, before)
 
 	if code := first.stop(t); code != 0 {
-		t.Errorf("%s ended with %d\n%s", first.name, code, first.tail())
+		t.Errorf("%s ended with %d\n%s", first.Name, code, first.tail())
 	}
 	p.progress(l, 10)
 	for _, n := range p.nodes[:min(times(t, "NETBANK_RESTARTS", 1), 3)] {
 		if code := n.stop(t); code != 0 {
-			t.Errorf("%s ended with %d\n%s", n.name, code, n.tail())
+			t.Errorf("%s ended with %d\n%s", n.Name, code, n.tail())
 		}
 		p.progress(l, 5)
 		p.launch(n)
@@ -268,7 +271,7 @@ func TestWithoutAMajority_HAProxyLeadsToTheBanksOwnPages(t *testing.T) {
 	order := p.rig.order("open", nil)
 	left := p.nodes[0]
 	for _, n := range p.nodes[1:] {
-		n.kill()
+		n.Kill()
 	}
 	p.await("HAProxy to find no node ready", func() bool { return p.seen(unreadyLine) == 2 }, left.process, p.haproxy)
 	p.await("the bank's own page", func() bool {

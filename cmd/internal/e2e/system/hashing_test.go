@@ -17,7 +17,7 @@ import (
 func (r *rig) hashing() int {
 	r.t.Helper()
 	var all []string
-	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", r.bank.cmd.Process.Pid))
+	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", r.bank.PID))
 	for _, path := range lists {
 		text, err := os.ReadFile(path)
 		if err != nil {
@@ -79,7 +79,7 @@ func TestIsolation_PasswordsAreHashedByAProcessThatEndsWithTheBankHoweverThatEnd
 		second = r.hashing()
 		return second != 0
 	}, r.bank)
-	r.bank.kill()
+	r.bank.Kill()
 	r.await("the end of the hashing process of a killed bank", func() bool { return gone(second) })
 	r.startBank()
 	third := r.hashing()

@@ -199,7 +199,7 @@ func TestEverythingIsBounded_StrangersWhoNeverFinish(t *testing.T) {
 	crowds[0].ended(t)
 	crowds[1].ended(t)
 
-	// The partner's door: a handshake that never comes, and one that breaks off.
+	// The partner's listener: a handshake that never comes, and one that breaks off.
 	open = crowds[0].join(r.dev.PartnerAddr, slow/5, func(i int) string { return []string{"", "\x16\x03\x01\x02\x00\x01"}[i%2] })
 	t.Logf("half-open handshakes: %d connections open", open)
 	r.customersPay("during half-open handshakes", served)
@@ -209,7 +209,7 @@ func TestEverythingIsBounded_StrangersWhoNeverFinish(t *testing.T) {
 	r.audit()
 }
 
-// Invariant EverythingIsBounded: headers of a megabyte at each door are refused, and cost nothing that stays.
+// Invariant EverythingIsBounded: headers of a megabyte at each listener are refused, and cost nothing that stays.
 func TestEverythingIsBounded_HeadersOfAMegabyte(t *testing.T) {
 	r := newRig(t, 100, "fixed:1ms")
 	partnerTLS := &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS13}

@@ -28,8 +28,8 @@ import (
 
 // watched is three coordinators and a worker behind a balancer that sends the PROXY protocol, under steady load.
 type watched struct {
-	*trio
-	worker   *coordinator
+	*testCluster
+	worker   *testNode
 	balancer *balancer.Balancer
 	orders   atomic.Int64
 }
@@ -37,14 +37,10 @@ type watched struct {
 const trustLoopback = "--proxy-from=127.0.0.1"
 
 func newWatched(t *testing.T, customers int) *watched {
-	w := &watched{trio: prepareNodes(t, customers)}
+	w := &watched{testCluster: prepareNodes(t, customers)}
 	w.dev.WorkerSignIns = 10
-	addr := ports.ForTest(t, 12).Addrs
-	for i := range 3 {
-		w.add(fmt.Sprintf("founder%d", i+1), addr[4*i:4*i+4], "--bootstrap-expect=3", "--join="+addr[3]+","+addr[7]+","+addr[11], trustLoopback)
-	}
-	w.open(w.nodes...)
-	w.worker = w.add("worker", append(ports.ForTest(t, 3).Addrs, ""), "--role=worker", "--join-token-file", w.invite("worker", ops.RoleWorker, 1), trustLoopback)
+	w.open(w.addFounders(trustLoopback)...)
+	w.worker = w.invite("worker", ops.RoleWorker, 1, ports.ForTest(t, 3).Addrs, trustLoopback)
 	w.startWorker(trustLoopback)
 	w.startBalancer()
 	t.Cleanup(func() { w.balancer.Close() })
@@ -67,15 +63,16 @@ func (w *watched) startBalancer() {
 	}
 	var backends []balancer.Backend
 	for _, n := range w.nodes {
-		backends = append(backends, balancer.Backend{Name: n.name, Ready: "http://" + n.operator + "/readyz", Doors: map[string]string{"customers": n.customers, "partners": n.partners}})
+		addrs := map[string]string{"customers": n.Customer, "partners": n.Partner}
+		backends = append(backends, balancer.Backend{Name: n.Name, Ready: n.ReadyURL(), Addrs: addrs})
 	}
 	if err := w.balancer.Set(backends); err != nil {
 		w.t.Fatal(err)
 	}
 }
 
-// arrive calls errand at random times, whether earlier ones have ended or not, until stop is called.
-func (w *watched) arrive(perSecond float64, errand func(context.Context)) (stop func()) {
+// arrive calls visit at random times, whether earlier ones have ended or not, until stop is called.
+func (w *watched) arrive(perSecond float64, visit func(context.Context)) (stop func()) {
 	ctx, cancel := context.WithCancel(w.t.Context())
 	random := rand.New(rand.NewPCG(w.random.Uint64(), 3))
 	var all sync.WaitGroup
@@ -86,7 +83,7 @@ func (w *watched) arrive(perSecond float64, errand func(context.Context)) (stop 
 			case <-ctx.Done():
 				return
 			case <-time.After(time.Until(next)):
-				all.Go(func() { errand(ctx) })
+				all.Go(func() { visit(ctx) })
 			}
 		}
 	})
@@ -145,7 +142,7 @@ func (w *watched) flooder() *flow.Partner {
 // all returns the condition that every running node says so in its series.
 func (w *watched) all(says func(*ops.Series) bool) func() bool {
 	return func() bool {
-		return !slices.ContainsFunc(w.nodes, func(n *coordinator) bool {
+		return !slices.ContainsFunc(w.nodes, func(n *testNode) bool {
 			var s ops.Series
 			return !n.ended() && (w.call(n, http.MethodGet, "/api/v1/series", nil, &s) != nil || !says(&s))
 		})
@@ -176,7 +173,7 @@ func (w *watched) check() (code int, out string) {
 	if n == w.leader() {
 		n = w.nodes[1]
 	}
-	cmd := exec.Command(programs.Bank, "status", "--check", "--operator", "http://"+n.operator, "--operator-token-file", w.demo.Path(w.demo.Operator.TokenFile))
+	cmd := exec.Command(programs.Bank, "status", "--check", "--operator", "http://"+n.Operator, "--operator-token-file", w.demo.Path(w.demo.Operator.TokenFile))
 	text, _ := cmd.CombinedOutput()
 	return cmd.ProcessState.ExitCode(), string(text)
 }
@@ -194,7 +191,7 @@ func (w *watched) incidents() []incident {
 	}
 	restart := func(proxyFrom string) { w.worker.stop(w.t); w.startWorker(proxyFrom) }
 	return []incident{
-		{verdict.NodeDown, []string{worker, "start it again"}, func() func() { w.worker.kill(); return func() { w.startWorker(trustLoopback) } }},
+		{verdict.NodeDown, []string{worker, "start it again"}, func() func() { w.worker.Kill(); return func() { w.startWorker(trustLoopback) } }},
 		{verdict.CoreErrors, []string{"code 91", "core's operators"}, core(`{"decline":"91"}`)},
 		{verdict.CoreSlow, []string{"the core is slow", "More nodes"}, core(`{"extraLatencyMillis":6000}`)},
 		{verdict.ProxyUntrusted, []string{worker, "--proxy-from", "127.0.0.1"}, func() func() {

@@ -26,7 +26,7 @@ func TestAtMostOneDebit_NothingAcknowledgedIsLost_KillTheBank(t *testing.T) {
 	for range kills {
 		l.progress(20)
 		<-time.After(time.Duration(r.random.IntN(400)) * time.Millisecond) // the random point
-		r.bank.kill()
+		r.bank.Kill()
 		killed := time.Now()
 		r.startBank()
 		down += time.Since(killed)
@@ -51,7 +51,7 @@ func TestAtMostOneDebit_NothingAcknowledgedIsLost_KillTheCore(t *testing.T) {
 	for range kills {
 		l.progress(20)
 		<-time.After(time.Duration(r.random.IntN(400)) * time.Millisecond) // the random point
-		r.core.kill()
+		r.core.Kill()
 		r.startCore()
 	}
 	l.progress(20)

@@ -146,7 +146,7 @@ func (l *load) up() {
 	}
 }
 
-// shop is one customer's errand.
+// shop is one customer's visit.
 func (l *load) shop(c *flow.Customer, random *rand.Rand) {
 	n := l.orders.Add(1)
 	if every := l.rig.turnover; every > 0 && n%every == 0 {

@@ -66,10 +66,10 @@ func TestRestore_HoldsDebitsAndRefundsUntilItIsReconciled(t *testing.T) {
 		t.Fatalf("revoking: %v, %v", certain, err)
 	}
 	r.await("the revocation in the log", func() bool {
-		_, after, _ := strings.Cut(read(t, r.bank.log), "a mandate was revoked")
+		_, after, _ := strings.Cut(read(t, r.bank.Log), "a mandate was revoked")
 		return strings.Contains(after, mandate)
 	}, r.bank)
-	r.bank.kill()
+	r.bank.Kill()
 
 	if said := r.restoreInto(backup); !strings.Contains(said, "debits and refunds are held") || !strings.Contains(said, "netbank mandates revoke") {
 		t.Errorf("the restore does not say what is held:\n%s", said)

@@ -17,7 +17,7 @@ import (
 // each node has stored is good for its next start.
 func TestNobodyNoticesARotationOfTheAuthority(t *testing.T) {
 	t.Parallel()
-	c := newTrio(t, 2000)
+	c := newCluster(t, 2000)
 	c.works("worker1")
 	leader := c.leader()
 	before := c.status(leader)
@@ -42,7 +42,7 @@ func TestNobodyNoticesARotationOfTheAuthority(t *testing.T) {
 	}
 	c.works("worker2") // who joins now knows the new one
 	for _, n := range c.nodes {
-		n.kill()
+		n.Kill()
 		c.launch(n)
 		c.awaitReady(n)
 	}
@@ -55,17 +55,17 @@ func TestNobodyNoticesARotationOfTheAuthority(t *testing.T) {
 // A worker is away when a rotation begins, and the leader that began it dies. Nobody is locked out: the next leader
 // waits for both.
 func TestARotationWaitsForWhoIsAwayAndOutlivesItsLeader(t *testing.T) {
-	c := newTrio(t, 500)
+	c := newCluster(t, 500)
 	w := c.works("worker1")
 	away := c.number(w)
-	w.kill()
+	w.Kill()
 	leader := c.leader()
 	before := c.status(leader).Cluster.Authority.Fingerprint
 	var begun ops.Change
 	if err := c.call(leader, http.MethodPost, "/api/v1/cluster/authority/rotate", ops.RotateRequest{Reason: "test"}, &begun); err != nil {
 		t.Fatal(err)
 	}
-	waits := func(n *coordinator, numbers ...uint32) {
+	waits := func(n *testNode, numbers ...uint32) {
 		t.Helper()
 		c.await("the leader to wait for those who are away", func() bool {
 			m, err := c.members(n)
@@ -74,9 +74,9 @@ func TestARotationWaitsForWhoIsAwayAndOutlivesItsLeader(t *testing.T) {
 	}
 	waits(leader, away)
 	number := c.number(leader)
-	leader.kill()
+	leader.Kill()
 	waits(c.leader(), number, away)
-	for _, n := range []*coordinator{leader, w} {
+	for _, n := range []*testNode{leader, w} {
 		c.launch(n)
 		c.awaitReady(n)
 	}
@@ -89,7 +89,7 @@ func TestARotationWaitsForWhoIsAwayAndOutlivesItsLeader(t *testing.T) {
 		}
 		return true
 	}, w.process)
-	w.kill()
+	w.Kill()
 	c.launch(w)
 	c.awaitReady(w)
 	l := c.startLoad(shoppers)
@@ -102,17 +102,16 @@ func TestARotationWaitsForWhoIsAwayAndOutlivesItsLeader(t *testing.T) {
 // A worker without a data directory joins at each start, and leaves nothing behind.
 func TestAWorkerNeedsNoDisk(t *testing.T) {
 	t.Parallel()
-	c := newTrio(t, 1000)
-	addr := append(ports.ForTest(t, 3).Addrs, "")
-	w := c.add("memory", addr, "--role=worker", "--join-token-file", c.invite("memory", ops.RoleWorker, 2))
-	w.data = ""
+	c := newCluster(t, 1000)
+	w := c.invite("memory", ops.RoleWorker, 2, ports.ForTest(t, 3).Addrs)
+	w.Dir = ""
 	c.launch(w)
 	c.awaitReady(w)
-	c.doors.Store(&[]*coordinator{w})
+	c.only.Store(&[]*testNode{w})
 	first := c.number(w)
 	l := c.startLoad(shoppers)
 	c.progress(l, 10)
-	w.kill()
+	w.Kill()
 	c.launch(w)
 	c.awaitReady(w)
 	second := c.number(w)
@@ -128,11 +127,11 @@ func TestAWorkerNeedsNoDisk(t *testing.T) {
 		}
 		ended, goesOn := m.Nodes[first-1], m.Nodes[second-1]
 		return ended.State == ops.NodeDown && goesOn.State == ops.NodeUp && goesOn.Ready && goesOn.Core != nil && goesOn.Core.Reachable &&
-			goesOn.Operator == "http://"+w.operator && goesOn.Version != ""
+			goesOn.Operator == "http://"+w.Operator && goesOn.Version != ""
 	}, w.process)
 	// One that the cluster has given up says so. The partner, who asks for the keys of notifications when the first one
-	// comes, needs other doors.
-	c.doors.Store(nil)
+	// comes, needs other nodes.
+	c.only.Store(nil)
 	var done ops.Change
 	if err := c.call(c.leader(), http.MethodPost, fmt.Sprintf("/api/v1/cluster/nodes/%d/remove", second), ops.NodeRequest{Reason: "test"}, &done); err != nil {
 		t.Fatal(err)
@@ -152,28 +151,28 @@ func TestAWorkerNeedsNoDisk(t *testing.T) {
 // do without one of them only if they reach it where it is now.
 func TestACoordinatorComesBackAtAnotherAddress(t *testing.T) {
 	t.Parallel()
-	c := newTrio(t, 1000)
+	c := newCluster(t, 1000)
 	l := c.startLoad(shoppers)
 	c.progress(l, 10)
 	for _, n := range c.nodes[:2] {
 		number := c.number(n)
 		if code := n.stop(t); code != 0 {
-			t.Fatalf("%s ended with %d\n%s", n.name, code, n.tail())
+			t.Fatalf("%s ended with %d\n%s", n.Name, code, n.tail())
 		}
-		n.peer, n.args = ports.ForTest(t, 1).Addrs[0], nil
+		n.Peer, n.args = ports.ForTest(t, 1).Addrs[0], nil
 		c.launch(n)
 		c.awaitReady(n)
 		c.await("the others to know where it is", func() bool {
 			for _, other := range c.nodes {
 				m, err := c.members(other)
-				if err != nil || m.Nodes[number-1].Address != n.peer {
+				if err != nil || m.Nodes[number-1].Address != n.Peer {
 					return false
 				}
 			}
 			return true
 		}, n.process)
 		other := c.nodes[2]
-		other.kill()
+		other.Kill()
 		c.progress(l, 10)
 		c.launch(other)
 		c.awaitReady(other)
@@ -184,7 +183,7 @@ func TestACoordinatorComesBackAtAnotherAddress(t *testing.T) {
 }
 
 // status is what a node says of itself.
-func (c *trio) status(n *coordinator) (s ops.Status) {
+func (c *testCluster) status(n *testNode) (s ops.Status) {
 	c.t.Helper()
 	if err := c.call(n, http.MethodGet, "/api/v1/status", nil, &s); err != nil {
 		c.t.Fatal(err)

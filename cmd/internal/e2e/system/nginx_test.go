@@ -25,11 +25,11 @@ func otherSites(kib int) map[string]string {
 	return all
 }
 
-// checkLargeHeaders pays at a balancer's door with 32 KiB of cookies, and is led back with more.
-func (r *rig) checkLargeHeaders(door string) {
+// checkLargeHeaders pays at a balancer's address with 32 KiB of cookies, and is led back with more.
+func (r *rig) checkLargeHeaders(front string) {
 	t := r.t
 	t.Helper()
-	order, who, h := r.order("cookies", nil), r.demo.Customers[0], r.hand(door)
+	order, who, h := r.order("cookies", nil), r.demo.Customers[0], r.hand(front)
 	h.cookies = otherSites(64)
 	p := h.open(order.Link)
 	for _, want := range []string{"Delete the cookies", "返回商户", `class="go" href="http`} {
@@ -77,20 +77,21 @@ func TestBehindNginx_CustomersPayAndAreToldApart(t *testing.T) {
 	tool(t, "nginx")
 	r := prepare(t, 10, "fixed:1ms")
 	addr := ports.ForTest(t, 5).Addrs
-	node, secure, partnerDoor, down, metrics := addr[0], addr[1], addr[2], addr[3], addr[4]
+	node, secure, partnerFront, down, metrics := addr[0], addr[1], addr[2], addr[3], addr[4]
 	pki := func(name string) string { return filepath.Join(r.dev.DataDir, "pki", name) }
 	r.dev.BehindAddr = node
 	r.bankArgs = []string{"--proxy-from=127.0.0.1", "--customer-cert=" + pki("server.pem"), "--customer-key=" + pki("server-key.pem"), "--metrics-addr=" + metrics}
 	r.open()
-	door := r.dev.CustomerAddr
+	front := r.dev.CustomerAddr
 	partners := r.startNginx(
 		"10.0.0.1:8080", node, "10.0.0.1:8443", r.dev.PartnerAddr, "10.0.0.2:8080", down, "10.0.0.3:8080", down, "10.0.0.2:8443", down, "10.0.0.3:8443", down,
-		"listen 443 ssl http2;", "listen "+secure+" ssl http2; listen "+door+";", "listen 8443;", "listen "+partnerDoor+";", "node.netbank.internal", "localhost",
+		"listen 443 ssl http2;", "listen "+secure+" ssl http2; listen "+front+";", "listen 8443;", "listen "+partnerFront+";",
+		"node.netbank.internal", "localhost",
 		"/etc/nginx/netbank/pay.pem", pki("server.pem"), "/etc/nginx/netbank/pay-key.pem", pki("server-key.pem"), "/etc/nginx/netbank/operators-ca.pem", pki("ca.pem"),
 	)
 
 	// One client guesses, and claims another address each time.
-	guesser, neighbour := r.hand(door), r.hand(door)
+	guesser, neighbour := r.hand(front), r.hand(front)
 	guesser.from, neighbour.from = net.IPv4(127, 0, 0, 2), net.IPv4(127, 0, 0, 3)
 	shutOut := func(h *hand, n int) bool {
 		h.header = http.Header{"X-Forwarded-For": {fmt.Sprintf("198.51.100.%d, 127.0.0.1", n)}}
@@ -107,7 +108,7 @@ func TestBehindNginx_CustomersPayAndAreToldApart(t *testing.T) {
 		t.Errorf("after %d wrong sign-ins of one client, another is shut out", n)
 	}
 
-	r.checkLargeHeaders(door)
+	r.checkLargeHeaders(front)
 	if p := neighbour.tries(http.MethodHead, r.order("head", nil).Link, nil); p.Status != http.StatusOK {
 		t.Errorf("HEAD: %d", p.Status)
 	}
@@ -132,20 +133,20 @@ func TestBehindNginx_CustomersPayAndAreToldApart(t *testing.T) {
 		}
 	}
 	f("https://"+secure+"/sign-in", 32, 200, "HTTP/2.0")
-	f("http://"+door+"/sign-in", 100, 431, "返回 · Go back")
+	f("http://"+front+"/sign-in", 100, 431, "返回 · Go back")
 	// Health checks come with neither a client's address nor a certificate.
 	f("https://"+node+"/readyz", 0, 200, "ok\n")
 	f("https://"+r.dev.PartnerAddr+"/readyz", 0, 200, "ok\n")
 	f("http://"+metrics+"/metrics", 0, 200, `netbank_http_connections_unannounced_total{listener="customer"} 0`)
 	f("http://"+metrics+"/api/v1/status", 0, 404, "")
 	if partners {
-		f("https://"+partnerDoor+"/discovery/status", 0, 200, "{")
+		f("https://"+partnerFront+"/discovery/status", 0, 200, "{")
 	} else {
 		t.Log("partners.conf is not tested, because nginx has no stream module (Debian: libnginx-mod-stream)")
 	}
 	if report := r.audit(); report.Settled != 1 {
 		t.Errorf("%d payments were settled", report.Settled)
 	}
-	r.bank.kill()
+	r.bank.Kill()
 	f("https://"+secure+"/sign-in", 0, 502, "do not pay in another way yet")
 }

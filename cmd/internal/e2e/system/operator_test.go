@@ -12,6 +12,7 @@ import (
 
 	"netbank/cmd/internal/agent"
 	"netbank/cmd/internal/e2e/programs"
+	"netbank/cmd/internal/harness"
 	"netbank/frontend/ops"
 )
 
@@ -26,12 +27,12 @@ func (r *rig) startBankWith(files int) {
 	r.await("the bank", func() bool { return r.answers(r.demo.Operator.URL + "/readyz") }, r.bank)
 }
 
-// Failures: "metrics and console stay". Who fills the doors for customers and partners takes no file descriptor from
+// Failures: "metrics and console stay". Who fills the listeners for customers and partners takes no file descriptor from
 // the operator.
-func TestOperatorPortAnswersWhileTheOtherDoorsAreFull(t *testing.T) {
+func TestOperatorPortAnswersWhileTheOtherListenersAreFull(t *testing.T) {
 	const (
 		files  = 1_024
-		asked  = 1_200 // by strangers, of each door: more than the process has files
+		asked  = 1_200 // by strangers, of each listener: more than the process has files
 		served = 448   // of them; the rest is shed
 	)
 	r := prepare(t, 2, "fixed:0ms")
@@ -59,7 +60,7 @@ func TestOperatorPortAnswersWhileTheOtherDoorsAreFull(t *testing.T) {
 	}
 	metrics := string(r.fetch(r.demo.Operator.URL + "/metrics"))
 	if open := fmt.Sprintf(`netbank_http_connections_open{listener="customer"} %d`, served); !strings.Contains(metrics, open) {
-		t.Errorf("the customers' door is not full: it lacks %q in\n%s", open, metrics)
+		t.Errorf("the customers' listener is not full: it lacks %q in\n%s", open, metrics)
 	}
 	out, err := exec.Command(programs.Bank, "status", "--operator", r.demo.Operator.URL, "--operator-token-file", r.demo.Path(r.demo.Operator.TokenFile)).CombinedOutput()
 	if err != nil || !strings.HasPrefix(string(out), "Payments are getting through.\n") {
@@ -92,10 +93,10 @@ func TestStatusExitsWithWhatTheNodeIs(t *testing.T) {
 
 // The operator's commands at a real cluster, and at what is left of it when the majority is gone.
 func TestOperatorCommandsAtAClusterWithAndWithoutALeader(t *testing.T) {
-	c := newTrio(t, 2)
-	f := func(n *coordinator, code int, words []string, args ...string) {
+	c := newCluster(t, 2)
+	f := func(n *testNode, code int, words []string, args ...string) {
 		t.Helper()
-		cmd := exec.Command(programs.Bank, append(args, "--operator", "http://"+n.operator, "--operator-token-file", c.demo.Path(c.demo.Operator.TokenFile))...)
+		cmd := exec.Command(programs.Bank, append(args, "--operator", "http://"+n.Operator, "--operator-token-file", c.demo.Path(c.demo.Operator.TokenFile))...)
 		out, _ := cmd.CombinedOutput()
 		if got := cmd.ProcessState.ExitCode(); got != code {
 			t.Errorf("%q: exit code %d, want %d\n%s", args, got, code, out)
@@ -107,7 +108,7 @@ func TestOperatorCommandsAtAClusterWithAndWithoutALeader(t *testing.T) {
 		}
 	}
 	leader := c.leader()
-	var others []*coordinator
+	var others []*testNode
 	for _, n := range c.nodes {
 		if n != leader {
 			others = append(others, n)
@@ -117,19 +118,19 @@ func TestOperatorCommandsAtAClusterWithAndWithoutALeader(t *testing.T) {
 		m, err := c.members(leader)
 		return err == nil && m.VotersUp == 3
 	})
-	f(leader, 0, []string{"3 of 3 coordinators answer", others[0].peer}, "cluster", "status")
+	f(leader, 0, []string{"3 of 3 coordinators answer", others[0].Peer}, "cluster", "status")
 	f(leader, 0, []string{"Payments are getting through", "3 of 3"}, "status")
 	f(leader, 0, []string{"hands the leadership", "Nothing was changed"}, "cluster", "lead", "--reason=a try", "--dry-run")
 	worker, partners := c.works("worker"), filepath.Join(t.TempDir(), "partners.ndjson")
 	if err := os.WriteFile(partners, []byte(`{"id":77,"name":"Shop","fingerprints":["`+strings.Repeat("7", 64)+`"]}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for _, n := range []*coordinator{others[0], worker} {
+	for _, n := range []*testNode{others[0], worker} {
 		c.await("the leader's view at another node", func() bool {
 			m, err := c.members(n)
 			return err == nil && m.VotersUp == 3 && m.Self != m.Leader
 		})
-		f(n, 0, []string{"Done"}, "node", "undrain", "1", "--reason=through "+n.operator, "--yes")
+		f(n, 0, []string{"Done"}, "node", "undrain", "1", "--reason=through "+n.Operator, "--yes")
 		f(n, 0, []string{"imported 1"}, "partners", "import", partners, "--reason=a stream")
 		f(n, 0, []string{"Done"}, "cluster", "token", "--role=worker", "--out", filepath.Join(t.TempDir(), "token"), "--reason=only the leader can", "--yes")
 		c.await("the leader's figures at another node", func() bool {
@@ -140,22 +141,22 @@ func TestOperatorCommandsAtAClusterWithAndWithoutALeader(t *testing.T) {
 	f(worker, 0, []string{"only the leader can", "a stream"}, "audit")
 	f(worker, 0, nil, "payments")
 	f(worker, 0, nil, "backup", "--out", filepath.Join(t.TempDir(), "backup"))
-	if log, _ := os.ReadFile(leader.log); !strings.Contains(string(log), fmt.Sprintf("through node %d", c.number(worker))) {
+	if log, _ := os.ReadFile(leader.Log); !strings.Contains(string(log), fmt.Sprintf("through node %d", c.number(worker))) {
 		t.Errorf("the leader's log does not say which node has forwarded:\n%s", leader.tail())
 	}
 	f(leader, 1, []string{"no node 99"}, "cluster", "promote", "99", "--reason=a slip", "--yes")
 
 	for _, n := range others {
-		n.kill()
+		n.Kill()
 	}
 	r := c.rig
-	r.await("a node that has no leader", func() bool { return !r.answers("http://" + leader.operator + "/readyz") }, leader.process)
+	r.await("a node that has no leader", func() bool { return !r.answers(leader.ReadyURL()) }, leader.process)
 	f(leader, exitNotNow, []string{"Payments are not getting through", "knows no leader", "failing (no-quorum)", "[+] member"}, "status") // said once
 	r.await("a node that knows that nobody leads", func() bool {
-		return strings.Contains(string(r.fetch("http://"+leader.operator+"/cluster")), "This node knows no leader")
+		return strings.Contains(string(r.fetch("http://"+leader.Operator+"/cluster")), "This node knows no leader")
 	}, leader.process)
 	f(leader, exitNotNow, []string{"This node knows no leader, so it refuses payments. 2 of 3"}, "cluster", "status")
-	missing := []string{"here is no quorum", " at " + others[0].peer, " at " + others[1].peer, "irst start 1 of the missing"}
+	missing := []string{"here is no quorum", " at " + others[0].Peer, " at " + others[1].Peer, "irst start 1 of the missing"}
 	c.await("a worker that knows that nobody leads", func() bool {
 		m, err := c.members(worker)
 		return err == nil && len(m.Missing) == 2
@@ -163,9 +164,10 @@ func TestOperatorCommandsAtAClusterWithAndWithoutALeader(t *testing.T) {
 	f(worker, exitNotNow, missing, "status")
 	f(worker, exitNotNow, missing, "audit")
 	c.await("an answer from the node's own journal, marked as such", func() bool {
-		out, err := exec.Command(programs.Bank, "audit", "--operator", "http://"+leader.operator, "--operator-token-file", c.demo.Path(c.demo.Operator.TokenFile)).CombinedOutput()
+		out, err := exec.Command(programs.Bank, "audit", "--operator", "http://"+leader.Operator,
+			"--operator-token-file", c.demo.Path(c.demo.Operator.TokenFile)).CombinedOutput()
 		return err == nil && strings.Contains(string(out), "a stream") && strings.Contains(string(out), "may be out of date: there is no quorum")
 	})
-	listed := &coordinator{operator: others[0].operator + ",http://" + leader.operator}
+	listed := &testNode{Node: &harness.Node{Operator: others[0].Operator + ",http://" + leader.Operator}}
 	f(listed, exitNotNow, append(missing, "there is no leader at the moment"), "cluster", "lead", "--reason=in vain", "--yes")
 }

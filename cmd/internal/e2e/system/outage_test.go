@@ -16,13 +16,13 @@ import (
 // only to those that were being granted in the moment of the loss, and not again and again while the core is away.
 func TestRefusedMeansNotCharged_CoreEndsAndPaymentsAreKept(t *testing.T) {
 	t.Parallel()
-	c := newTrio(t, 3000)
+	c := newCluster(t, 3000)
 	c.works("worker1")
 	c.works("worker2")
 	c.hasty = true
 	l := c.startLoad(3 * shoppers)
 	l.progress(100)
-	c.core.kill()
+	c.core.Kill()
 	time.Sleep(10 * time.Second) // losses that repeat add up in this time
 	c.startCore()
 	l.progress(40)
@@ -39,14 +39,14 @@ func TestRefusedMeansNotCharged_CoreEndsAndPaymentsAreKept(t *testing.T) {
 }
 
 // notSent counts the payments that a node was granted and has not sent.
-func (c *trio) notSent(node *coordinator) (n int) {
+func (c *testCluster) notSent(node *testNode) (n int) {
 	c.t.Helper()
-	for line := range strings.Lines(string(c.fetch("http://" + node.operator + "/metrics"))) {
+	for line := range strings.Lines(string(c.fetch("http://" + node.Operator + "/metrics"))) {
 		if _, err := fmt.Sscanf(line, `netbank_core_call_seconds_count{op="debit",word="not-sent"} %d`, &n); err == nil {
 			return n
 		}
 	}
-	c.t.Fatalf("the metrics of %s do not count what was not sent", node.name)
+	c.t.Fatalf("the metrics of %s do not count what was not sent", node.Name)
 	return 0
 }
 
@@ -55,14 +55,14 @@ func (c *trio) notSent(node *coordinator) (n int) {
 // at last all are. The leader says so, too.
 func TestNodesStayReadyWhileTheCoreHangs(t *testing.T) {
 	t.Parallel()
-	c := newTrio(t, 40)
+	c := newCluster(t, 40)
 	leader := c.leader()
 	c.faults(`{"freeze":true}`)
 	none := 0
 	c.await("nodes that are ready without a core", func() bool {
 		ready := 0
 		for _, n := range c.nodes {
-			if c.answers("http://" + n.operator + "/readyz") {
+			if c.answers(n.ReadyURL()) {
 				ready++
 			}
 		}
@@ -79,7 +79,7 @@ func TestNodesStayReadyWhileTheCoreHangs(t *testing.T) {
 // A core that answers echoes and no payments can be reached. Every node once said that payments were getting through.
 func TestEveryNodeSaysThatTheCoreHasStoppedAnswering(t *testing.T) {
 	t.Parallel()
-	c := newTrio(t, 3000)
+	c := newCluster(t, 3000)
 	l := c.startLoad(shoppers)
 	l.progress(20)
 	c.faults(`{"extraLatencyMillis":60000}`)

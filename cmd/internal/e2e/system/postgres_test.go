@@ -59,7 +59,7 @@ func TestPostgres_LoadWithLostAnswersAndCrashes(t *testing.T) {
 					t.Fatalf("cannot kill the database server, process %d", pid)
 				}
 			}
-			r.core.kill()
+			r.core.Kill()
 		},
 		start:    func() { r.startCore(); r.faults(faults) },
 		endOfDay: r.endOfDayByCommand,

@@ -112,10 +112,10 @@ func TestReconcile_FindsPlantedDifferencesAndWhatARestoreHasLost(t *testing.T) {
 	}
 
 	r.paysFor(4, flow.ToldSettled)
-	r.bank.kill()
+	r.bank.Kill()
 	r.restoreInto(backup)
 	restored(true)
-	r.bank.kill()
+	r.bank.Kill()
 	r.startBank()
 	restored(true)
 	r.operates(1, []string{"reconcile", r.saved(r.text(r.demo.Core.Admin + "/end-of-day")), "--reason", "after the restore"}, "1 new", "debited CNY 12.34")

@@ -1,14 +1,13 @@
 package system
 
 import (
-	"bytes"
 	"context"
-	"io"
 	"math/rand/v2"
 	"net/http"
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -18,6 +17,7 @@ import (
 	"netbank/bench/flow"
 	"netbank/bench/ports"
 	"netbank/cmd/internal/e2e/programs"
+	"netbank/cmd/internal/harness"
 	"netbank/cmd/internal/lab"
 )
 
@@ -25,6 +25,7 @@ import (
 const (
 	upWait      = 60 * time.Second
 	resolveWait = 60 * time.Second // the issue's: all that is in doubt is resolved within a minute
+	callWait    = 30 * time.Second
 	pollPause   = 20 * time.Millisecond
 )
 
@@ -40,6 +41,7 @@ type rig struct {
 
 	core, bank *process
 	demo       *demo.Demo
+	token      string // the operator's
 	partner    *flow.Partner
 	site       *flow.Site
 	receiver   *flow.Receiver
@@ -82,7 +84,7 @@ func prepare(t *testing.T, customers int, model string) *rig {
 	t.Helper()
 	random := seedOf(t)
 	addr := ports.ForTest(t, 7).Addrs
-	r := &rig{t: t, random: random, told: new(told), client: &http.Client{Timeout: 30 * time.Second}}
+	r := &rig{t: t, random: random, told: new(told), client: &http.Client{Timeout: callWait}}
 	r.dev = lab.Dev{
 		DataDir: t.TempDir(), CustomerAddr: addr[0], PartnerAddr: addr[1], OperatorAddr: addr[2], ShopAddr: addr[3], NotifyAddr: addr[4],
 		CoreAddr: addr[5], CoreAdmin: addr[6], CoreModel: model, CoreSeats: 64, Customers: customers, PasswordHash: "cheap", TOTPMax: lab.TOTPMaxForLoads,
@@ -95,6 +97,9 @@ func prepare(t *testing.T, customers int, model string) *rig {
 	}
 	var err error
 	if r.demo, err = demo.Load(r.dev.DataDir); err != nil {
+		t.Fatal(err)
+	}
+	if r.token, err = r.dev.OperatorToken(); err != nil {
 		t.Fatal(err)
 	}
 	return r
@@ -177,12 +182,17 @@ func (r *rig) launchBank() *process {
 }
 
 func (r *rig) answers(url string) bool {
-	resp, err := r.client.Get(url)
+	return harness.Client{Timeout: callWait}.Get(context.Background(), url, nil) == nil
+}
+
+// send makes a request without a token, wants status 200, and gives the answer.
+func (r *rig) send(method, url, body string) []byte {
+	r.t.Helper()
+	answer, err := harness.Client{Timeout: callWait}.Send(context.Background(), method, url, "", strings.NewReader(body))
 	if err != nil {
-		return false
+		r.t.Fatalf("%v; it was sent %q", err, body)
 	}
-	resp.Body.Close()
-	return resp.StatusCode == http.StatusOK
+	return answer
 }
 
 // await waits for a condition, or fails the test: at the limit, or when one of the processes ends.
@@ -192,7 +202,7 @@ func (r *rig) await(what string, ok func() bool, alive ...*process) {
 	for !ok() {
 		for _, p := range alive {
 			if p.ended() {
-				r.t.Fatalf("waiting for %s: the process has ended (%v)\n%s", what, p.err, p.tail())
+				r.t.Fatalf("waiting for %s: the process has ended (%v)\n%s", what, p.Wait(), p.tail())
 			}
 		}
 		select {
@@ -209,24 +219,7 @@ func (r *rig) await(what string, ok func() bool, alive ...*process) {
 // faults sets what is wrong with the core; "{}" heals it.
 func (r *rig) faults(json string) {
 	r.t.Helper()
-	r.put(r.demo.Core.Admin+"/faults", json)
-}
-
-func (r *rig) put(url, json string) {
-	r.t.Helper()
-	req, err := http.NewRequest(http.MethodPut, url, bytes.NewReader([]byte(json)))
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	resp, err := r.client.Do(req)
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		text, _ := io.ReadAll(resp.Body)
-		r.t.Fatalf("PUT %s %s: %d %s", url, json, resp.StatusCode, text)
-	}
+	r.send(http.MethodPut, r.demo.Core.Admin+"/faults", json)
 }
 
 // audit waits for the resolver and the webhooks, and fails the test on any finding.

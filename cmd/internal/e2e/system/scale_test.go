@@ -115,14 +115,14 @@ func TestTheWishSurvivesTheLeadersDeath_TheNumberAskedAndNotMore(t *testing.T) {
 // A service manager kills what a coordinator leaves behind. So the workers that it runs must have ended before it does, and
 // a payment that is in the core through one of them must be answered.
 func TestNoRequestFails_ACoordinatorIsStoppedWithItsWorkers(t *testing.T) {
-	c := prepareTrio(t, 40)
+	c := prepareCluster(t, 40)
 	addr := ports.ForTest(t, 4).Addrs
 	first := ports.ForTest(c.t, agent.WorkerPorts).First
 	workers := &scaling.Local{Dir: filepath.Join(c.dev.DataDir, "scaled")}
 	lead := c.add("coordinator", addr, "--bootstrap-expect=1", "--join="+addr[3], "--scale=local", "--scale-dir="+workers.Dir, "--scale-port="+strconv.Itoa(first), "--drain-notice=200ms")
-	var of [4]string
-	for door := range 3 {
-		of[door] = net.JoinHostPort("127.0.0.1", strconv.Itoa(first+door))
+	var of [3]string
+	for i := range 3 {
+		of[i] = net.JoinHostPort("127.0.0.1", strconv.Itoa(first+i))
 	}
 	worker := c.add("worker", of[:])
 	t.Cleanup(func() {
@@ -135,9 +135,9 @@ func TestNoRequestFails_ACoordinatorIsStoppedWithItsWorkers(t *testing.T) {
 	if err := c.call(lead, "POST", "/api/v1/scale/workers", ops.WishRequest{Value: 1, Reason: "test"}, &made); err != nil {
 		t.Fatal(err)
 	}
-	c.await("the worker", func() bool { return c.answers("http://" + worker.operator + "/readyz") }, lead.process)
+	c.await("the worker", func() bool { return c.answers(worker.ReadyURL()) }, lead.process)
 	c.look()
-	c.doors.Store(&[]*coordinator{worker})
+	c.only.Store(&[]*testNode{worker})
 
 	c.faults(`{"extraLatencyMillis":1000}`)
 	paid := make(chan struct{})
@@ -146,7 +146,7 @@ func TestNoRequestFails_ACoordinatorIsStoppedWithItsWorkers(t *testing.T) {
 		c.customersPay("through the worker", 1)
 	}()
 	c.await("the payment to be in the core", func() bool { s, err := c.auditor.Standing(t.Context()); return err == nil && s.Seats == 1 }, lead.process)
-	c.doors.Store(nil) // as balancers do once the worker is not ready any more
+	c.only.Store(nil) // as balancers do once the worker is not ready any more
 	if code := lead.stop(t); code != 0 {
 		t.Errorf("the coordinator ended with %d", code)
 	}

@@ -3,7 +3,6 @@ package system
 import (
 	"bytes"
 	"encoding/base32"
-	"io"
 	"io/fs"
 	"net/http"
 	"net/url"
@@ -52,16 +51,7 @@ func tree(t *testing.T, dir string, needles []needle) (all []byte) {
 
 func (r *rig) fetch(address string) []byte {
 	r.t.Helper()
-	resp, err := r.client.Get(address)
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	if err != nil || resp.StatusCode != http.StatusOK {
-		r.t.Fatalf("%s: %d %v", address, resp.StatusCode, err)
-	}
-	return text
+	return r.send(http.MethodGet, address, "")
 }
 
 // Passwords, one-time seeds, hashes, cookies and keys are nowhere in clear: not in the data directory, the log or the

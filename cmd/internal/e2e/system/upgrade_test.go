@@ -26,7 +26,7 @@ const withoutMandates = "0.1.0"
 
 // upgrade is a cluster of the product itself, whose nodes run either a release or the present version.
 type upgrade struct {
-	*trio
+	*testCluster
 	release  string
 	old      string // the release's program
 	partners string // the demo's partners with their largest debits, which 0.1.0 does not know
@@ -37,13 +37,12 @@ func newUpgrade(t *testing.T, release string) (*upgrade, flow.Inbox) {
 	t.Helper()
 	old := programs.Released(t, release) // first, because compiling would starve the nodes of parallel tests
 	t.Parallel()
-	u := &upgrade{trio: prepareTrio(t, 400), release: release, old: old}
+	u := &upgrade{testCluster: prepareCluster(t, 400), release: release, old: old}
 	u.dev.PasswordHash = "standard" // the product takes no other
 	inbox := u.openGateway()
 	u.startCore()
-	addr := ports.ForTest(t, 15).Addrs
-	for i := range 3 {
-		u.run(old, u.add(fmt.Sprintf("founder%d", i+1), addr[4*i:4*i+4], "--bootstrap-expect=3", "--join="+addr[3]+","+addr[7]+","+addr[11]))
+	for _, n := range u.addFounders() {
+		u.run(old, n)
 	}
 	u.awaitReady(u.nodes...)
 	u.bank = u.leader().process
@@ -51,14 +50,14 @@ func newUpgrade(t *testing.T, release string) (*upgrade, flow.Inbox) {
 		u.seedWithoutDebits()
 	}
 	u.use()
-	worker := u.add("worker", append(addr[12:15:15], ""), "--role=worker", "--join-token-file", u.invite("worker", ops.RoleWorker, 1))
+	worker := u.invite("worker", ops.RoleWorker, 1, ports.ForTest(t, 3).Addrs)
 	u.run(old, worker)
 	u.awaitReady(worker)
 	return u, inbox
 }
 
 // run starts `netbank serve` with the lab's flags, apart from those that the program does not have.
-func (u *upgrade) run(program string, n *coordinator) {
+func (u *upgrade) run(program string, n *testNode) {
 	u.t.Helper()
 	args := u.nodeArgs(n)
 	args[0] = "serve"
@@ -69,13 +68,13 @@ func (u *upgrade) run(program string, n *coordinator) {
 	if program == u.old && u.release == withoutMandates {
 		args = slices.DeleteFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "--core-refunds") })
 	}
-	n.process = start(u.t, program, u.log(n.name), args...)
+	n.process = start(u.t, program, u.log(n.Name), args...)
 }
 
-func (u *upgrade) restart(program string, n *coordinator) {
+func (u *upgrade) restart(program string, n *testNode) {
 	u.t.Helper()
 	if code := n.stop(u.t); code != 0 {
-		u.t.Fatalf("%s ended with %d\n%s", n.name, code, n.tail())
+		u.t.Fatalf("%s ended with %d\n%s", n.Name, code, n.tail())
 	}
 	u.run(program, n)
 }
@@ -83,7 +82,7 @@ func (u *upgrade) restart(program string, n *coordinator) {
 // seedWithoutDebits imports the demo through a proxy that keeps the partners' new fields back.
 func (u *upgrade) seedWithoutDebits() {
 	u.t.Helper()
-	leader := &url.URL{Scheme: "http", Host: u.leader().operator}
+	leader := &url.URL{Scheme: "http", Host: u.leader().Operator}
 	proxy := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
 		if r.SetURL(leader); r.In.URL.Path != "/api/v1/partners" {
 			return
@@ -108,10 +107,10 @@ func (u *upgrade) seedWithoutDebits() {
 }
 
 // partnerAt returns a partner that calls only one node. An old node does not have the new routes.
-func (u *upgrade) partnerAt(n *coordinator) *flow.Partner {
+func (u *upgrade) partnerAt(n *testNode) *flow.Partner {
 	u.t.Helper()
 	d := *u.demo
-	d.Partner.URL = "https://" + n.partners
+	d.Partner.URL = "https://" + n.Partner
 	p, err := flow.NewPartner(&d, flow.Options{})
 	if err != nil {
 		u.t.Fatal(err)
@@ -121,7 +120,7 @@ func (u *upgrade) partnerAt(n *coordinator) *flow.Partner {
 }
 
 // awaitUpgrade waits until the status of a node names exactly these nodes.
-func (u *upgrade) awaitUpgrade(at func() *coordinator, want ops.Upgrade) {
+func (u *upgrade) awaitUpgrade(at func() *testNode, want ops.Upgrade) {
 	u.t.Helper()
 	u.await(fmt.Sprintf("a status with %+v", want), func() bool {
 		s := ops.Status{Upgrade: &ops.Upgrade{}}
@@ -130,7 +129,7 @@ func (u *upgrade) awaitUpgrade(at func() *coordinator, want ops.Upgrade) {
 	})
 }
 
-func (u *upgrade) handOver(to *coordinator) {
+func (u *upgrade) handOver(to *testNode) {
 	u.t.Helper()
 	if err := u.call(u.leader(), http.MethodPost, "/api/v1/cluster/lead", ops.LeadRequest{Node: u.number(to), Reason: "new version"}, &ops.Change{}); err != nil {
 		u.t.Fatal(err)
@@ -140,9 +139,9 @@ func (u *upgrade) handOver(to *coordinator) {
 }
 
 // roles returns the leader, the other coordinators and the worker.
-func (u *upgrade) roles() (leader *coordinator, followers []*coordinator, worker *coordinator) {
+func (u *upgrade) roles() (leader *testNode, followers []*testNode, worker *testNode) {
 	leader = u.leader()
-	return leader, slices.DeleteFunc(slices.Clone(u.nodes[:3]), func(n *coordinator) bool { return n == leader }), u.nodes[3]
+	return leader, slices.DeleteFunc(slices.Clone(u.nodes[:3]), func(n *testNode) bool { return n == leader }), u.nodes[3]
 }
 
 // keepDebiting debits one minor unit after another under a mandate, and repeats each request until its outcome is final.
@@ -192,9 +191,9 @@ func TestUpgrade_MandatesWorkAtEveryStep(t *testing.T) {
 		if steps++; steps > 1 {
 			for _, n := range u.nodes {
 				p, again := u.partnerAt(n), flow.Express{}
-				u.await("a repeat at "+n.name, func() bool { again, _ = u.request(p, earlier); return again.Final() }, n.process)
+				u.await("a repeat at "+n.Name, func() bool { again, _ = u.request(p, earlier); return again.Final() }, n.process)
 				if again.PaymentID != earlierID || again.Status.Status != "ACSC" || !again.Replayed {
-					t.Fatalf("step %d: %s answers the repeat of debit %s with %+v", steps, n.name, earlierID, again)
+					t.Fatalf("step %d: %s answers the repeat of debit %s with %+v", steps, n.Name, earlierID, again)
 				}
 			}
 			u.mustEnd(transfer{parent: earlierID, key: "refund", minor: 40, refund: true}, "")
@@ -205,7 +204,7 @@ func TestUpgrade_MandatesWorkAtEveryStep(t *testing.T) {
 			earlier.key += "."
 		}
 	}
-	upgrades := func(n *coordinator) {
+	upgrades := func(n *testNode) {
 		t.Helper()
 		u.restart(programs.Bank, n)
 		u.awaitReady(u.nodes...)
@@ -243,7 +242,7 @@ func TestUpgrade_MandatesWorkAtEveryStep(t *testing.T) {
 func TestUpgrade_MandatesBeginWhenTheLastNodeIsNew(t *testing.T) {
 	u, inbox := newUpgrade(t, withoutMandates)
 	first, others, worker := u.roles()
-	number := func(nodes ...*coordinator) (all []uint32) {
+	number := func(nodes ...*testNode) (all []uint32) {
 		for _, n := range nodes {
 			all = append(all, u.number(n))
 		}
@@ -251,25 +250,26 @@ func TestUpgrade_MandatesBeginWhenTheLastNodeIsNew(t *testing.T) {
 	}
 	paid, _ := u.paysFor(1, flow.ToldSettled)
 	l := u.startLoad(3)
-	upgrades := func(n *coordinator) {
+	upgrades := func(n *testNode) {
 		t.Helper()
 		u.restart(programs.Bank, n)
 		u.awaitReady(n)
 		u.progress(l, 3)
 	}
-	isOff := func(at *coordinator) {
+	isOff := func(at *testNode) {
 		t.Helper()
 		p := u.partnerAt(at)
 		if m, err := p.CreateMandate(usualTerms(), "mandate"); !unavailableFor("upgrading", err) {
-			t.Fatalf("%s answers a mandate with %+v (%v)", at.name, m, err)
+			t.Fatalf("%s answers a mandate with %+v (%v)", at.Name, m, err)
 		}
 		u.refusesFor("upgrading", debitOf(p, paid.PaymentID, "1.00", "debit"), refundOf(p, paid.PaymentID, "1.00", "refund"))
 	}
 
 	upgrades(others[0]) // it follows an old leader
-	u.awaitUpgrade(func() *coordinator { return others[0] }, ops.Upgrade{Old: number(first)})
+	u.awaitUpgrade(func() *testNode { return others[0] }, ops.Upgrade{Old: number(first)})
 	isOff(others[0])
-	if err := u.call(others[0], http.MethodPost, "/api/v1/cluster/lead", ops.LeadRequest{Reason: "cannot be forwarded"}, &ops.Change{}); !strings.Contains(fmt.Sprint(err), "ask with --operator http://"+first.operator) {
+	err := u.call(others[0], http.MethodPost, "/api/v1/cluster/lead", ops.LeadRequest{Reason: "cannot be forwarded"}, &ops.Change{})
+	if !strings.Contains(fmt.Sprint(err), "ask with --operator http://"+first.Operator) {
 		t.Errorf("a follower of an old leader answers: %v", err)
 	}
 	u.handOver(others[0]) // it leads old coordinators
@@ -301,10 +301,10 @@ func TestUpgrade_MandatesBeginWhenTheLastNodeIsNew(t *testing.T) {
 	u.awaitUpgrade(u.leader, refused)
 	u.operates(0, []string{"status"}, fmt.Sprint("their version does not know mandates: node ", refused.Refused[0]))
 	u.operates(0, []string{"cluster", "status"}, "is a worker that is refused")
-	if u.answers("http://" + worker.operator + "/readyz") {
+	if u.answers(worker.ReadyURL()) {
 		t.Error("the old worker is ready")
 	}
-	worker.kill()
+	worker.Kill()
 	u.run(programs.Bank, worker)
 	u.awaitReady(worker)
 	u.awaitUpgrade(u.leader, ops.Upgrade{})

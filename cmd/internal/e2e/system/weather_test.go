@@ -48,15 +48,7 @@ func TestNothingAcknowledgedIsLost_CoreSlowRefusingAndFrozen(t *testing.T) {
 	l.progress(20)
 
 	r.faults(`{"refuseConnections":true}`)
-	req, err := http.NewRequest(http.MethodDelete, r.demo.Core.Admin+"/connections", nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	resp, err := r.client.Do(req)
-	if err != nil {
-		t.Fatal(err)
-	}
-	resp.Body.Close()
+	r.send(http.MethodDelete, r.demo.Core.Admin+"/connections", "")
 	r.await("a bank that says that its core is away", r.lacksCore, r.bank)
 	r.faults("{}")
 	r.await("the bank's return to the core", func() bool { return !r.lacksCore() }, r.bank)

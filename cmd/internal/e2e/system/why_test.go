@@ -17,7 +17,6 @@ import (
 
 	"netbank/bench/demo"
 	"netbank/bench/flow"
-	"netbank/bench/ports"
 	"netbank/cmd/internal/e2e/programs"
 	"netbank/frontend/edge"
 	"netbank/frontend/ops"
@@ -31,24 +30,17 @@ var shownReference = regexp.MustCompile(`class="ref">([^ <]+)(?: ([^ <]+))?<`)
 // page at every node, and by another page's reference at the node that showed it.
 func TestWhy_PageMetricLogCallAndCommandSayTheSame(t *testing.T) {
 	c := prepareNodes(t, 12)
-	c.forward(c.dev.PartnerAddr, func(n *coordinator) string { return n.partners })
+	c.forward(c.dev.PartnerAddr, func(n *testNode) string { return n.Partner })
 	c.dev.CoreSeats, c.dev.CoreFixed = 1, true
-	addr := ports.ForTest(t, 12).Addrs
-	founders := []string{addr[3], addr[7], addr[11]}
 	more := []string{"--core-limit=1s", "--support-token-file=" + c.dev.DataDir + "/support.token"}
-	for i := range 3 {
-		c.add(fmt.Sprintf("founder%d", i+1), addr[4*i:4*i+4], append(more, "--bootstrap-expect=3", "--join="+strings.Join(founders, ","))...)
-	}
-	c.open(c.nodes...)
-	worker := c.add("worker1", append(ports.ForTest(t, 3).Addrs, ""), append(more, "--role=worker", "--join-token-file", c.invite("worker1", ops.RoleWorker, 1))...)
-	c.launch(worker)
-	c.awaitReady(worker)
+	c.open(c.addFounders(more...)...)
+	worker := c.works("worker1", more...)
 	leader := c.leader()
 	follower := c.nodes[(slices.Index(c.nodes, leader)+1)%3]
 	last := c.nodes[(slices.Index(c.nodes, leader)+2)%3]
 
 	c.whyRefused(follower, c.demo.Customers[:4])
-	c.sendsOn(leader, follower, string(shownReference.FindSubmatch(c.hand(follower.customers).open("/nowhere").Body)[1]))
+	c.sendsOn(leader, follower, string(shownReference.FindSubmatch(c.hand(follower.Customer).open("/nowhere").Body)[1]))
 	paid := c.order("paid", nil)
 	receipt := c.confirms(worker, paid, c.demo.Customers[5])
 	c.finds(worker, paid.PaymentID, "--order", strings.ToUpper(c.explained(leader, receipt).Order))
@@ -69,31 +61,31 @@ func TestWhy_PageMetricLogCallAndCommandSayTheSame(t *testing.T) {
 	c.why(expired.PaymentID, "expired", c.nodes...)
 
 	// Without a leader: nobody may be told that it is known, and nobody is told more than that.
-	open := map[*coordinator]func() *shown{}
-	for i, n := range []*coordinator{last, worker} {
-		h := c.hand(n.customers)
-		to, form := h.toCode(c.order("led-"+n.name, nil).Link, c.demo.Customers[8+i])
+	open := map[*testNode]func() *shown{}
+	for i, n := range []*testNode{last, worker} {
+		h := c.hand(n.Customer)
+		to, form := h.toCode(c.order("led-"+n.Name, nil).Link, c.demo.Customers[8+i])
 		open[n] = func() *shown {
 			return h.goOn(http.MethodPost, to, typed(form, codeOf(t, c.demo.Customers[8+i], 0)))
 		}
 	}
 	// Who is left must have the sign-ins: a node that has not heard of one takes it for another's after a while.
 	after := c.order("after", nil).PaymentID
-	c.await(last.name+" to have heard of all that", func() bool {
+	c.await(last.Name+" to have heard of all that", func() bool {
 		return c.call(last, http.MethodGet, "/api/v1/support/"+after, nil, &ops.Case{}) == nil
 	})
-	c.doors.Store(&[]*coordinator{})
-	leader.kill()
-	follower.kill()
+	c.only.Store(&[]*testNode{})
+	leader.Kill()
+	follower.Kill()
 	for n, press := range open {
-		c.await(n.name+" to miss its leader", func() bool { return !c.answers("http://" + n.operator + "/readyz") })
+		c.await(n.Name+" to miss its leader", func() bool { return !c.answers(n.ReadyURL()) })
 		c.refusedAs(n, press(), "no-leader")
 	}
 	c.partnerRefusedAs(last, "no-leader")
 	c.why(paid.PaymentID, "settled", last)
 
 	// The node that showed the receipt is gone, and the reference comes by telephone.
-	worker.kill()
+	worker.Kill()
 	heard := strings.NewReplacer("-", " ", "0", "o", "1", "l").Replace(strings.ToLower(receipt))
 	c.why(heard, "settled", last)
 	if e := c.explained(last, heard); e.Payment != paid.PaymentID || e.Reference != receipt || len(e.Told["en"]) != 2 {
@@ -101,41 +93,41 @@ func TestWhy_PageMetricLogCallAndCommandSayTheSame(t *testing.T) {
 	}
 }
 
-func (c *trio) explained(n *coordinator, reference string) (e ops.Case) {
+func (c *testCluster) explained(n *testNode, reference string) (e ops.Case) {
 	c.t.Helper()
-	c.await(n.name+" to explain "+reference, func() bool {
+	c.await(n.Name+" to explain "+reference, func() bool {
 		return c.call(n, http.MethodGet, "/api/v1/support/"+url.PathEscape(reference), nil, &e) == nil
 	})
 	return e
 }
 
 // finds searches for a payment with both commands, as support staff do.
-func (c *trio) finds(n *coordinator, id string, search ...string) {
+func (c *testCluster) finds(n *testNode, id string, search ...string) {
 	c.t.Helper()
 	for _, command := range [][]string{{"why"}, {"payments", "find"}} {
-		args := slices.Concat(command, search, []string{"--operator", "http://" + n.operator, "--operator-token-file", c.dev.DataDir + "/support.token"})
+		args := slices.Concat(command, search, []string{"--operator", "http://" + n.Operator, "--operator-token-file", c.dev.DataDir + "/support.token"})
 		if out, err := exec.Command(programs.Bank, args...).CombinedOutput(); err != nil || !strings.Contains(string(out), id) {
 			c.t.Errorf("netbank %q does not find %s (%v):\n%s", args, id, err, out)
 		}
 	}
 }
 
-// partnerRefusedAs has the partner create a payment at a node's own door, which must refuse it for this reason.
-func (c *trio) partnerRefusedAs(n *coordinator, want string) {
+// partnerRefusedAs has the partner create a payment at a node's own address, which must refuse it for this reason.
+func (c *testCluster) partnerRefusedAs(n *testNode, want string) {
 	c.t.Helper()
-	door := *c.demo
-	door.Partner.URL = "https://" + n.partners
-	partner, err := flow.NewPartner(&door, flow.Options{})
+	at := *c.demo
+	at.Partner.URL = "https://" + n.Partner
+	partner, err := flow.NewPartner(&at, flow.Options{})
 	if err != nil {
 		c.t.Fatal(err)
 	}
 	_, err = partner.Create(&flow.Order{EndToEndID: "refused", Amount: "12.34", Currency: "CNY", CreditorAccount: "6228480000000000017", CreditorName: "System Shop"}, "refused")
 	var refused *flow.Problem
 	if !errors.As(err, &refused) || !refused.Refused() || refused.Reason != want {
-		c.t.Fatalf("%s answers the partner %v, want the reason %s", n.name, err, want)
+		c.t.Fatalf("%s answers the partner %v, want the reason %s", n.Name, err, want)
 	}
-	if line := fmt.Sprintf("netbank_partner_refused_total{code=%q} 1\n", want); !strings.Contains(string(c.fetch("http://"+n.operator+"/metrics")), line) {
-		c.t.Errorf("%s does not count the refusal", n.name)
+	if line := fmt.Sprintf("netbank_partner_refused_total{code=%q} 1\n", want); !strings.Contains(string(c.fetch("http://"+n.Operator+"/metrics")), line) {
+		c.t.Errorf("%s does not count the refusal", n.Name)
 	}
 	c.why(refused.Reference, want, n)
 	if node, ok := edge.NodeIn(refused.Reference); !ok || node == 0 {
@@ -143,16 +135,16 @@ func (c *trio) partnerRefusedAs(n *coordinator, want string) {
 	}
 }
 
-// confirms pays, at a node's own door, and returns the reference of the last page.
-func (c *trio) confirms(n *coordinator, created flow.Created, who demo.Identity) (reference string) {
+// confirms pays, at a node's own address, and returns the reference of the last page.
+func (c *testCluster) confirms(n *testNode, created flow.Created, who demo.Identity) (reference string) {
 	c.t.Helper()
-	h := c.hand(n.customers)
+	h := c.hand(n.Customer)
 	to, form := h.toCode(created.Link, who)
 	code := codeOf(c.t, who, 0)
-	c.await("a confirmation at "+n.name, func() bool { // the gate remembers for a while how slow the core was
+	c.await("a confirmation at "+n.Name, func() bool { // the gate remembers for a while how slow the core was
 		p := h.goOn(http.MethodPost, to, typed(form, code))
 		if p.Asks("one-time-code") != nil {
-			c.t.Fatalf("%s: %s:\n%s", n.name, p.URL, p.Body)
+			c.t.Fatalf("%s: %s:\n%s", n.Name, p.URL, p.Body)
 		}
 		if m := shownReference.FindSubmatch(p.Body); m != nil {
 			reference = string(m[1])
@@ -164,7 +156,7 @@ func (c *trio) confirms(n *coordinator, created flow.Created, who demo.Identity)
 
 // whyRefused has several customers press at once where the core takes one at a time and needs longer than anybody may
 // wait.
-func (c *trio) whyRefused(n *coordinator, people []demo.Identity) {
+func (c *testCluster) whyRefused(n *testNode, people []demo.Identity) {
 	c.t.Helper()
 	c.faults(`{"extraLatencyMillis":900}`)
 	defer c.faults(`{}`)
@@ -172,7 +164,7 @@ func (c *trio) whyRefused(n *coordinator, people []demo.Identity) {
 	pages := make([]*shown, len(people))
 	press := make(chan struct{}) // when all are ready: on a busy machine that takes them longer than the core a payment
 	for i, who := range people {
-		h := c.hand(n.customers)
+		h := c.hand(n.Customer)
 		to, form := h.toCode(c.order("refused-"+who.Username, nil).Link, who)
 		all.Go(func() {
 			<-press
@@ -189,7 +181,7 @@ func (c *trio) whyRefused(n *coordinator, people []demo.Identity) {
 	for _, p := range pages {
 		if strings.Contains(p.location, "/busy") {
 			refused++
-			reference := c.refusedAs(n, c.hand(n.customers).open(p.location), "")
+			reference := c.refusedAs(n, c.hand(n.Customer).open(p.location), "")
 			c.why(reference, c.explained(n, reference).Code, c.nodes...)
 		}
 	}
@@ -199,31 +191,32 @@ func (c *trio) whyRefused(n *coordinator, people []demo.Identity) {
 }
 
 // sendsOn asks a node about a page of another, and expects to be told which one to ask, and how.
-func (c *trio) sendsOn(asked, knows *coordinator, reference string) {
+func (c *testCluster) sendsOn(asked, knows *testNode, reference string) {
 	c.t.Helper()
-	out, err := exec.Command(programs.Bank, "why", reference, "--operator", "http://"+asked.operator, "--operator-token-file", c.dev.DataDir+"/support.token").CombinedOutput()
-	if err == nil || !strings.Contains(string(out), "netbank why "+reference+" --operator http://"+knows.operator) {
-		c.t.Errorf("%s does not send on to %s (%v): %s", asked.name, knows.name, err, out)
+	out, err := exec.Command(programs.Bank, "why", reference, "--operator", "http://"+asked.Operator,
+		"--operator-token-file", c.dev.DataDir+"/support.token").CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "netbank why "+reference+" --operator http://"+knows.Operator) {
+		c.t.Errorf("%s does not send on to %s (%v): %s", asked.Name, knows.Name, err, out)
 	}
 }
 
 // refusedAs holds a page that refuses something to its one word, which is this one, or if that is empty whichever the
 // page has. It returns the page's reference.
-func (c *trio) refusedAs(n *coordinator, p *shown, want string) string {
+func (c *testCluster) refusedAs(n *testNode, p *shown, want string) string {
 	c.t.Helper()
 	m := shownReference.FindSubmatch(p.Body)
 	if m == nil || len(m[2]) == 0 || want != "" && string(m[2]) != want {
-		c.t.Errorf("%s: the page %s (%d) is no refusal as %q: %q", n.name, p.URL, p.Status, want, m)
+		c.t.Errorf("%s: the page %s (%d) is no refusal as %q: %q", n.Name, p.URL, p.Status, want, m)
 		return ""
 	}
 	reference, code := string(m[1]), string(m[2])
-	metrics := string(c.fetch("http://" + n.operator + "/metrics"))
+	metrics := string(c.fetch("http://" + n.Operator + "/metrics"))
 	if line := fmt.Sprintf("netbank_pages_refused_total{code=%q} ", code); !strings.Contains(metrics, line) || strings.Contains(metrics, line+"0\n") {
-		c.t.Errorf("%s: %s is not counted", n.name, code)
+		c.t.Errorf("%s: %s is not counted", n.Name, code)
 	}
-	text, err := os.ReadFile(n.log)
+	text, err := os.ReadFile(n.Log)
 	if err != nil || !strings.Contains(string(text), fmt.Sprintf(`"msg":"customer: refused","code":%q`, code)) {
-		c.t.Errorf("%s: the log does not say %s (%v)", n.name, code, err)
+		c.t.Errorf("%s: the log does not say %s (%v)", n.Name, code, err)
 	}
 	c.why(reference, code, n)
 	c.why(reference+" "+code, code, n) // as a customer reads it out
@@ -231,26 +224,26 @@ func (c *trio) refusedAs(n *coordinator, p *shown, want string) string {
 }
 
 // why asks some nodes why, and the last of them in every way that there is.
-func (c *trio) why(reference, want string, nodes ...*coordinator) {
+func (c *testCluster) why(reference, want string, nodes ...*testNode) {
 	c.t.Helper()
 	token := c.dev.DataDir + "/support.token"
 	for _, n := range nodes {
-		c.await(n.name+" to explain "+reference+" as "+want, func() bool { // it may be behind by an entry
+		c.await(n.Name+" to explain "+reference+" as "+want, func() bool { // it may be behind by an entry
 			var e ops.Case
 			err := c.call(n, http.MethodGet, "/api/v1/support/"+url.PathEscape(reference), nil, &e)
 			return err == nil && e.Code == want && e.Meaning != ""
 		})
 	}
 	n := nodes[len(nodes)-1]
-	out, err := exec.Command(programs.Bank, "why", reference, "--operator", "http://"+n.operator, "--operator-token-file", token).Output()
+	out, err := exec.Command(programs.Bank, "why", reference, "--operator", "http://"+n.Operator, "--operator-token-file", token).Output()
 	if first, _, _ := strings.Cut(string(out), "\n"); err != nil || !strings.HasSuffix(first, ": "+want) {
-		c.t.Errorf("%s: netbank why %s says (%v), want %s:\n%s", n.name, reference, err, want, out)
+		c.t.Errorf("%s: netbank why %s says (%v), want %s:\n%s", n.Name, reference, err, want, out)
 	}
 	secret, err := os.ReadFile(token)
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	req, err := http.NewRequest(http.MethodGet, "http://"+n.operator+"/support?reference="+url.QueryEscape(reference), nil)
+	req, err := http.NewRequest(http.MethodGet, "http://"+n.Operator+"/support?reference="+url.QueryEscape(reference), nil)
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -262,6 +255,6 @@ func (c *trio) why(reference, want string, nodes ...*coordinator) {
 	defer resp.Body.Close()
 	page, err := io.ReadAll(resp.Body)
 	if err != nil || resp.StatusCode != http.StatusOK || !strings.Contains(string(page), want) {
-		c.t.Errorf("%s: the page of support is %d (%v) and does not say %q of %s", n.name, resp.StatusCode, err, want, reference)
+		c.t.Errorf("%s: the page of support is %d (%v) and does not say %q of %s", n.Name, resp.StatusCode, err, want, reference)
 	}
 }

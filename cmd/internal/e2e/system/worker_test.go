@@ -9,12 +9,12 @@ import (
 func TestAtMostOneDebit_NothingAcknowledgedIsLost_KillTheWorker(t *testing.T) {
 	t.Parallel()
 	kills := times(t, "NETBANK_WORKER_KILLS", 2)
-	c := newTrio(t, 4000)
-	workers := []*coordinator{c.works("worker1"), c.works("worker2")}
-	c.doors.Store(&workers)
+	c := newCluster(t, 4000)
+	workers := []*testNode{c.works("worker1"), c.works("worker2")}
+	c.only.Store(&workers)
 	for _, w := range workers {
 		if n := c.number(w); n <= 3 {
-			t.Errorf("%s has a founder's number, %d", w.name, n)
+			t.Errorf("%s has a founder's number, %d", w.Name, n)
 		}
 	}
 	l := c.startLoad(shoppers)
@@ -22,21 +22,21 @@ func TestAtMostOneDebit_NothingAcknowledgedIsLost_KillTheWorker(t *testing.T) {
 		c.progress(l, 20)
 		<-time.After(time.Duration(c.random.IntN(400)) * time.Millisecond) // the random point
 		w := workers[i%2]
-		w.kill()
+		w.Kill()
 		c.progress(l, 10)
 		began := time.Now()
 		c.launch(w)
 		c.awaitReady(w)
-		t.Logf("%s was ready %v after its start", w.name, time.Since(began).Round(time.Millisecond))
+		t.Logf("%s was ready %v after its start", w.Name, time.Since(began).Round(time.Millisecond))
 		leader := c.leader()
-		leader.kill()
+		leader.Kill()
 		c.progress(l, 20)
 		c.launch(leader)
 		c.awaitReady(leader)
 	}
 	for _, w := range workers {
 		if code := w.stop(t); code != 0 {
-			t.Errorf("%s ended with %d\n%s", w.name, code, w.tail())
+			t.Errorf("%s ended with %d\n%s", w.Name, code, w.tail())
 		}
 		c.launch(w)
 		c.awaitReady(w)

@@ -11,7 +11,6 @@
 //	--admin ADDRESS     for HTTP, likewise. Both addresses are printed as the first line of standard output
 //	--book FILE         append-only; a restart with the same file continues the book. Required
 //	--behaviour JSON    the behaviour at the start
-//	--stop-at-eof       exit when standard input closes, so that the host ends with its parent
 //
 // These change one property of the wire:
 //

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"log"
 	"net"
 	"net/http"
@@ -27,7 +26,6 @@ func run(args []string) error {
 	admin := flags.String("admin", "127.0.0.1:0", "address for HTTP")
 	path := flags.String("book", "", "file of the book")
 	switches := flags.String("behaviour", "{}", "switches, as JSON")
-	stopAtEOF := flags.Bool("stop-at-eof", false, "exit when standard input closes")
 	var changes []func(*wire) error
 	for _, property := range []string{"length", "header", "bitmap", "digits", "charset", "network", "accounts", "zone", "acquirer"} {
 		flags.Func(property, "changes this property of the wire; see go doc", func(value string) error {
@@ -63,15 +61,9 @@ func run(args []string) error {
 	}
 	fmt.Println(messages.Addr(), requests.Addr())
 
-	done := make(chan error, 3)
+	done := make(chan error, 2)
 	go func() { done <- h.serve(messages) }()
 	go func() { done <- (&http.Server{Handler: h.admin(), ReadTimeout: time.Minute}).Serve(requests) }()
-	if *stopAtEOF {
-		go func() {
-			_, err := io.Copy(io.Discard, os.Stdin)
-			done <- err
-		}()
-	}
 	return <-done
 }
 

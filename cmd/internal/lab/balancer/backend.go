@@ -59,7 +59,7 @@ type backend struct {
 }
 
 func (k *backend) same(b Backend) bool {
-	return k.Name == b.Name && k.Ready == b.Ready && maps.Equal(k.Doors, b.Doors) && slices.Equal(k.Reserve, b.Reserve)
+	return k.Name == b.Name && k.Ready == b.Ready && maps.Equal(k.Addrs, b.Addrs) && slices.Equal(k.Reserve, b.Reserve)
 }
 
 // take chooses a backend for a connection of a front, counts the connection, and returns the leader at that moment. If
@@ -99,7 +99,7 @@ func (k *backend) share(now time.Time, slowStart time.Duration) float64 {
 // rank returns how well a backend suits a front; 0: not at all. The lock is held.
 func (b *Balancer) rank(f *front, k *backend) int {
 	switch {
-	case k.leaving || k.Doors[f.Name] == "":
+	case k.leaving || k.Addrs[f.Name] == "":
 		return 0
 	case f.Policy == ToLeader && k.Name == b.leader && k.state != Down:
 		return 5

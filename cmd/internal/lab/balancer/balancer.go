@@ -117,7 +117,7 @@ func (b *Balancer) Set(all []Backend) error {
 
 // begin adds a backend and starts to check it. The lock is held.
 func (b *Balancer) begin(want Backend) *backend {
-	want.Doors = maps.Clone(want.Doors)
+	want.Addrs = maps.Clone(want.Addrs)
 	k := &backend{Backend: want, since: time.Now(), heard: time.Now(), look: make(chan struct{}, 1)}
 	ctx, end := context.WithCancel(b.ctx)
 	k.end = end
@@ -160,14 +160,6 @@ func (b *Balancer) leaveOldLeader() {
 // leader led already is elsewhere because the leader did not take it. The lock is held.
 func (b *Balancer) mayStay(l *link) bool {
 	return b.leader == "" || l.front.Policy != ToLeader || l.backend.Name == b.leader || l.leader == b.leader
-}
-
-// Changed returns a channel that is closed at the next change of a backend's state, of the set of backends, or of the
-// leader.
-func (b *Balancer) Changed() <-chan struct{} {
-	b.lock.Lock()
-	defer b.lock.Unlock()
-	return b.changed
 }
 
 // tell wakes everybody who waits for a change. The lock is held.
@@ -276,7 +268,7 @@ func (b *Balancer) connect(f *front) (*backend, *net.TCPConn, string, error) {
 	for {
 		k, leader, changed := b.take(f, tried)
 		if k != nil {
-			c, err := dialer.DialContext(b.ctx, "tcp", k.Doors[f.Name])
+			c, err := dialer.DialContext(b.ctx, "tcp", k.Addrs[f.Name])
 			if err == nil {
 				return k, c.(*net.TCPConn), leader, nil
 			}

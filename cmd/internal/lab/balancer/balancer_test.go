@@ -32,7 +32,7 @@ func TestConnectionsAreSpreadEvenly(t *testing.T) {
 	b := start(t, nil, nodes...)
 	came := make(map[string]int)
 	for range 30 {
-		came[dial(t, b.Addr("door")).line(t)]++ // and stays
+		came[dial(t, b.Addr("main")).line(t)]++ // and stays
 	}
 	if came["a"] != 10 || came["b"] != 10 || came["c"] != 10 {
 		t.Errorf("30 connections went %v", came)
@@ -49,12 +49,12 @@ func TestABackendThatHasJustComeIsNotGivenEverything(t *testing.T) {
 	b.backends[0].since = time.Now().Add(-25 * time.Hour)
 	b.lock.Unlock()
 	for range 20 {
-		dial(t, b.Addr("door")).line(t)
+		dial(t, b.Addr("main")).line(t)
 	}
 	set(t, b, a, cold)
 	b.await(t, "both", func(s Status) bool { return s.state("cold") == Ready })
 	for range 20 {
-		dial(t, b.Addr("door")).line(t)
+		dial(t, b.Addr("main")).line(t)
 	}
 	if n := cold.came.Load(); n < 1 || n > 6 {
 		t.Errorf("%d of 20 connections came to the new backend, want about a tenth of its share", n)
@@ -65,14 +65,14 @@ func TestABackendInReserveIsUsedOnlyWhileNoOtherIsReady(t *testing.T) {
 	reserve, other := newNode(t, "reserve"), newNode(t, "other")
 	b := start(t, nil)
 	held := reserve.backend()
-	held.Reserve = []string{"door"}
+	held.Reserve = []string{"main"}
 	if err := b.Set([]Backend{held, other.backend()}); err != nil {
 		t.Fatal(err)
 	}
 	f := func(want string) {
 		t.Helper()
 		for range 5 {
-			if got := dial(t, b.Addr("door")).line(t); got != want {
+			if got := dial(t, b.Addr("main")).line(t); got != want {
 				t.Fatalf("went to %s, want %s", got, want)
 			}
 		}
@@ -91,10 +91,10 @@ func TestAConnectionThatIsRefusedGoesToAnotherBackend(t *testing.T) {
 	nodes := []*node{newNode(t, "a"), newNode(t, "b"), newNode(t, "c")}
 	// No check comes in between: who is asked must find out by itself.
 	b := start(t, func(c *Config) { c.CheckEvery = time.Hour }, nodes...)
-	nodes[0].door.Close()
-	nodes[1].door.Close()
+	nodes[0].listener.Close()
+	nodes[1].listener.Close()
 	for range 5 {
-		if got := dial(t, b.Addr("door")).line(t); got != "c" {
+		if got := dial(t, b.Addr("main")).line(t); got != "c" {
 			t.Fatalf("went to %s", got)
 		}
 	}
@@ -107,9 +107,9 @@ func TestABackendThatRefusesAConnectionIsAskedAtOnce(t *testing.T) {
 	a, c := newNode(t, "a"), newNode(t, "c")
 	b := start(t, func(c *Config) { c.CheckEvery = time.Hour }, a, c)
 	a.answer.Store(http.StatusServiceUnavailable)
-	a.door.Close()
+	a.listener.Close()
 	for range 2 {
-		if got := dial(t, b.Addr("door")).line(t); got != "c" {
+		if got := dial(t, b.Addr("main")).line(t); got != "c" {
 			t.Fatalf("went to %s", got)
 		}
 	}
@@ -144,13 +144,13 @@ func TestAConnectionThatIsNotTakenGoesToAnotherBackend(t *testing.T) {
 	}
 	b := start(t, nil)
 	stuck := a.backend()
-	stuck.Doors["door"] = full
+	stuck.Addrs["main"] = full
 	if err := b.Set([]Backend{stuck, c.backend()}); err != nil {
 		t.Fatal(err)
 	}
 	b.await(t, "both ready", func(s Status) bool { return s.state("a") == Ready && s.state("c") == Ready })
 	for range 3 {
-		if got := dial(t, b.Addr("door")).line(t); got != "c" {
+		if got := dial(t, b.Addr("main")).line(t); got != "c" {
 			t.Fatalf("went to %s", got)
 		}
 	}
@@ -159,7 +159,7 @@ func TestAConnectionThatIsNotTakenGoesToAnotherBackend(t *testing.T) {
 func TestAConnectionThatHasCarriedBytesIsBrokenByAResetAndNeverMoved(t *testing.T) {
 	a, other := newNode(t, "a"), newNode(t, "other")
 	b := start(t, nil, a)
-	c := dial(t, b.Addr("door"))
+	c := dial(t, b.Addr("main"))
 	c.line(t)
 	c.echo(t, "pay once")
 	set(t, b, a, other)
@@ -177,7 +177,7 @@ func TestTheDeathOfABackendIsNoticedByNobodyWhoComesAfterwards(t *testing.T) {
 	b := start(t, nil, nodes...)
 	nodes[1].kill()
 	for range 20 {
-		c := dial(t, b.Addr("door"))
+		c := dial(t, b.Addr("main"))
 		c.line(t)
 		c.echo(t, "here")
 	}
@@ -191,7 +191,7 @@ func TestWhoHasLostHisConnectionIsNotSentToTheSameBackendAgain(t *testing.T) {
 	b := start(t, nil, dies, lives)
 	var held []*client
 	for range 8 {
-		c := dial(t, b.Addr("door"))
+		c := dial(t, b.Addr("main"))
 		if c.line(t) == "dies" {
 			held = append(held, c)
 		}
@@ -204,7 +204,7 @@ func TestWhoHasLostHisConnectionIsNotSentToTheSameBackendAgain(t *testing.T) {
 		c.wantReset(t)
 	}
 	for range 20 {
-		if got := dial(t, b.Addr("door")).line(t); got != "lives" {
+		if got := dial(t, b.Addr("main")).line(t); got != "lives" {
 			t.Fatalf("who came again was sent to %s", got)
 		}
 	}
@@ -214,7 +214,7 @@ func TestWhoHasLostHisConnectionIsNotSentToTheSameBackendAgain(t *testing.T) {
 func TestABackendThatEndsAConnectionAndAnswersIsUsedAgain(t *testing.T) {
 	a, c := newNode(t, "a"), newNode(t, "c")
 	b := start(t, nil, a, c)
-	first := dial(t, b.Addr("door"))
+	first := dial(t, b.Addr("main"))
 	name := first.line(t)
 	for _, n := range []*node{a, c} {
 		if n.name == name {
@@ -222,26 +222,26 @@ func TestABackendThatEndsAConnectionAndAnswersIsUsedAgain(t *testing.T) {
 		}
 	}
 	first.wantReset(t)
-	b.await(t, "both used again", func(Status) bool { return dial(t, b.Addr("door")).line(t) == name })
+	b.await(t, "both used again", func(Status) bool { return dial(t, b.Addr("main")).line(t) == name })
 }
 
 func TestABackendThatIsNotReadyKeepsItsConnectionsAndGetsNoMore(t *testing.T) {
 	a, c := newNode(t, "a"), newNode(t, "c")
 	b := start(t, nil, a)
-	old := dial(t, b.Addr("door"))
+	old := dial(t, b.Addr("main"))
 	old.line(t)
 	set(t, b, a, c)
 	a.answer.Store(http.StatusServiceUnavailable)
 	b.await(t, "a not ready", func(s Status) bool { return s.state("a") == NotReady && s.state("c") == Ready })
 	for range 4 {
-		if got := dial(t, b.Addr("door")).line(t); got != "c" {
+		if got := dial(t, b.Addr("main")).line(t); got != "c" {
 			t.Fatalf("went to %s", got)
 		}
 	}
 	old.echo(t, "still here")
 	a.answer.Store(http.StatusOK)
 	b.await(t, "a ready", func(s Status) bool { return s.state("a") == Ready })
-	if got := dial(t, b.Addr("door")).line(t); got != "a" {
+	if got := dial(t, b.Addr("main")).line(t); got != "a" {
 		t.Errorf("went to %s, which has more connections", got)
 	}
 }
@@ -259,7 +259,7 @@ func TestWithoutAReadyBackendThoseThatAnswerAreUsedAndThoseThatStartAreNot(t *te
 		t.Errorf("not ready because %q", why)
 	}
 	for range 4 {
-		if got := dial(t, b.Addr("door")).line(t); got != "a" {
+		if got := dial(t, b.Addr("main")).line(t); got != "a" {
 			t.Fatalf("went to %s", got)
 		}
 	}
@@ -281,7 +281,7 @@ func TestANodeThatReadsItsJournalIsStarting(t *testing.T) {
 
 func TestAConnectionWaitsForABackend(t *testing.T) {
 	b := start(t, nil)
-	c := dial(t, b.Addr("door"))
+	c := dial(t, b.Addr("main"))
 	if _, err := fmt.Fprintln(c, "early"); err != nil {
 		t.Fatal(err)
 	}
@@ -297,7 +297,7 @@ func TestAConnectionWaitsForABackend(t *testing.T) {
 
 func TestEverythingIsBounded_AConnectionThatNobodyTakesIsRefusedInTheFrontsWords(t *testing.T) {
 	b := start(t, func(c *Config) { c.hold = 20 * time.Millisecond; c.Fronts[0].Refusal = []byte("nobody is here\n") })
-	c := dial(t, b.Addr("door"))
+	c := dial(t, b.Addr("main"))
 	fmt.Fprintln(c, "hello")
 	if got := c.line(t); got != "nobody is here" {
 		t.Errorf("was told %q", got)
@@ -312,10 +312,10 @@ func TestEverythingIsBounded_AConnectionThatNobodyTakesIsRefusedInTheFrontsWords
 
 func TestEverythingIsBounded_ConnectionsBeyondTheLimitAreReset(t *testing.T) {
 	b := start(t, func(c *Config) { c.ConnectionsMax = 2 }, newNode(t, "a"))
-	first, second := dial(t, b.Addr("door")), dial(t, b.Addr("door"))
+	first, second := dial(t, b.Addr("main")), dial(t, b.Addr("main"))
 	first.line(t)
 	second.line(t)
-	if third, err := net.Dial("tcp", b.Addr("door").String()); err == nil {
+	if third, err := net.Dial("tcp", b.Addr("main").String()); err == nil {
 		(&client{third.(*net.TCPConn), bufio.NewReader(third)}).wantReset(t)
 	} else if !errors.Is(err, syscall.ECONNRESET) {
 		t.Error(err)
@@ -323,7 +323,7 @@ func TestEverythingIsBounded_ConnectionsBeyondTheLimitAreReset(t *testing.T) {
 	first.echo(t, "undisturbed")
 	second.Close()
 	b.await(t, "a place", func(s Status) bool { return s.Fronts[0].Open == 1 })
-	dial(t, b.Addr("door")).line(t)
+	dial(t, b.Addr("main")).line(t)
 	if s := b.Status(); s.Fronts[0].Refused != 1 || s.Fronts[0].Accepted != 4 {
 		t.Errorf("%+v", s)
 	}
@@ -337,7 +337,7 @@ func TestTheEndOfOneHalfIsTheEndOfThatHalfAlone(t *testing.T) {
 		io.WriteString(c, strings.Repeat("answer ", 50_000))
 	})
 	b := start(t, nil, a)
-	c := dial(t, b.Addr("door"))
+	c := dial(t, b.Addr("main"))
 	question := strings.Repeat("question ", 50_000)
 	io.WriteString(c, question)
 	c.CloseWrite()
@@ -360,7 +360,7 @@ func TestWhatABackendSaidLastArrivesAlthoughItListensNoMore(t *testing.T) {
 		close(closed)
 	})
 	b := start(t, nil, a)
-	c := dial(t, b.Addr("door"))
+	c := dial(t, b.Addr("main"))
 	_ = c.SetReadBuffer(64 << 10) // so that most of the answer waits at the balancer
 	io.WriteString(c, "more")
 	<-closed
@@ -374,19 +374,19 @@ func TestWhatABackendSaidLastArrivesAlthoughItListensNoMore(t *testing.T) {
 	}
 }
 
-func TestTheLeadersDoorIsTheLeadersAlone(t *testing.T) {
+func TestTheLeadersFrontIsTheLeadersAlone(t *testing.T) {
 	nodes := []*node{newNode(t, "a"), newNode(t, "b"), newNode(t, "c")}
 	b := start(t, func(c *Config) { c.Fronts[0].Policy = ToLeader }, nodes...)
 	b.Lead("b")
-	stays := dial(t, b.Addr("door"))
+	stays := dial(t, b.Addr("main"))
 	for range 5 {
-		if got := dial(t, b.Addr("door")).line(t); got != "b" {
+		if got := dial(t, b.Addr("main")).line(t); got != "b" {
 			t.Fatalf("went to %s", got)
 		}
 	}
 	nodes[1].answer.Store(http.StatusServiceUnavailable)
 	b.await(t, "b not ready", func(s Status) bool { return s.state("b") == NotReady })
-	if got := dial(t, b.Addr("door")).line(t); got != "b" {
+	if got := dial(t, b.Addr("main")).line(t); got != "b" {
 		t.Errorf("a leader that takes no payments was not asked why, but %s", got)
 	}
 	stays.line(t)
@@ -396,11 +396,11 @@ func TestTheLeadersDoorIsTheLeadersAlone(t *testing.T) {
 	b.Lead("c")
 	stays.echo(t, "the answer to the operator who has changed the leader")
 	stays.wantReset(t)
-	if got := dial(t, b.Addr("door")).line(t); got != "c" {
+	if got := dial(t, b.Addr("main")).line(t); got != "c" {
 		t.Errorf("went to %s", got)
 	}
 	nodes[2].kill()
-	if got := dial(t, b.Addr("door")).line(t); got == "c" {
+	if got := dial(t, b.Addr("main")).line(t); got == "c" {
 		t.Errorf("went to the dead")
 	}
 }
@@ -410,11 +410,11 @@ func TestConnectionsLeaveTheOldLeaderOnly(t *testing.T) {
 	nodes := []*node{newNode(t, "a"), newNode(t, "b"), newNode(t, "c")}
 	b := start(t, func(c *Config) { c.Fronts[0].Policy = ToLeader }, nodes...)
 	b.Lead("b")
-	old := dial(t, b.Addr("door"))
+	old := dial(t, b.Addr("main"))
 	old.line(t)
 	b.Lead("c")
 	nodes[2].kill()
-	stays := dial(t, b.Addr("door"))
+	stays := dial(t, b.Addr("main"))
 	stays.line(t)
 	old.wantReset(t)
 	b.Status() // returns when all that had to leave have been reset
@@ -439,7 +439,7 @@ func TestTheConnectionsOfAFrozenBackendAreReset(t *testing.T) {
 	defer close(thaw)
 	a.page = frozen
 	b := start(t, func(c *Config) { c.silent = time.Millisecond }, a)
-	c := dial(t, b.Addr("door"))
+	c := dial(t, b.Addr("main"))
 	c.line(t)
 	c.wantReset(t)
 	if got := b.Status().state("a"); got != Down {
@@ -450,14 +450,14 @@ func TestTheConnectionsOfAFrozenBackendAreReset(t *testing.T) {
 func TestABackendThatLeavesKeepsItsConnectionsUntilTheyEnd(t *testing.T) {
 	a, c := newNode(t, "a"), newNode(t, "c")
 	b := start(t, nil, a)
-	old := dial(t, b.Addr("door"))
+	old := dial(t, b.Addr("main"))
 	old.line(t)
 	set(t, b, c)
 	if k := b.Status().backend("a"); k == nil || !k.Leaving || k.Open != 1 {
 		t.Fatalf("%+v", b.Status())
 	}
 	for range 3 {
-		if got := dial(t, b.Addr("door")).line(t); got != "c" {
+		if got := dial(t, b.Addr("main")).line(t); got != "c" {
 			t.Errorf("went to %s", got)
 		}
 	}
@@ -473,10 +473,10 @@ func TestABackendThatLeavesKeepsItsConnectionsUntilTheyEnd(t *testing.T) {
 // Nothing of the balancer runs after Close; TestMain looks for goroutines.
 func TestCloseResetsWhatIsOpenAndLeavesNothing(t *testing.T) {
 	b := start(t, nil, newNode(t, "a"))
-	c := dial(t, b.Addr("door"))
+	c := dial(t, b.Addr("main"))
 	c.line(t)
 	b.Stop()
-	if _, err := net.DialTimeout("tcp", b.Addr("door").String(), time.Second); !errors.Is(err, syscall.ECONNREFUSED) {
+	if _, err := net.DialTimeout("tcp", b.Addr("main").String(), time.Second); !errors.Is(err, syscall.ECONNREFUSED) {
 		t.Errorf("the front is open after Stop: %v", err)
 	}
 	c.echo(t, "goes on")
@@ -516,13 +516,13 @@ func TestClientCertificatesPassThrough(t *testing.T) {
 	defer server.Close()
 	b := start(t, nil)
 	k := a.backend()
-	k.Doors["door"] = server.Listener.Addr().String()
+	k.Addrs["main"] = server.Listener.Addr().String()
 	if err := b.Set([]Backend{k}); err != nil {
 		t.Fatal(err)
 	}
 	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: pool, Certificates: []tls.Certificate{pair}}}
 	defer transport.CloseIdleConnections()
-	resp, err := (&http.Client{Transport: transport}).Get("https://" + b.Addr("door").String())
+	resp, err := (&http.Client{Transport: transport}).Get("https://" + b.Addr("main").String())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -548,7 +548,7 @@ func TestBytesArriveAsTheyWereSentWhileBackendsComeAndGo(t *testing.T) {
 					return
 				default:
 				}
-				c, err := net.Dial("tcp", b.Addr("door").String())
+				c, err := net.Dial("tcp", b.Addr("main").String())
 				if errors.Is(err, syscall.ECONNRESET) { // the node died while the client was connecting
 					broken.Add(1)
 					continue
@@ -623,15 +623,15 @@ func TestWhatCannotBeServedIsRefusedByName(t *testing.T) {
 			t.Errorf("%v; it should name %s", err, word)
 		}
 	}
-	good := Backend{Name: "a", Ready: "http://127.0.0.1:1/readyz", Doors: map[string]string{"door": "127.0.0.1:1"}}
+	good := Backend{Name: "a", Ready: "http://127.0.0.1:1/readyz", Addrs: map[string]string{"main": "127.0.0.1:1"}}
 	other := good
 	other.Ready = "nowhere"
 	g("nowhere", other)
 	g(`"a"`, good, good)
 	other = good
-	other.Doors = map[string]string{"window": "127.0.0.1:1"}
+	other.Addrs = map[string]string{"window": "127.0.0.1:1"}
 	g("window", other)
-	other.Doors = map[string]string{"door": "here"}
+	other.Addrs = map[string]string{"main": "here"}
 	g("here", other)
 	g("65 backends", make([]Backend, BackendsMax+1)...)
 	g(`""`, Backend{Ready: good.Ready})
@@ -650,7 +650,7 @@ func TestStatusIsReadableByPrograms(t *testing.T) {
 	if err := json.Unmarshal(w.Body.Bytes(), &s); err != nil {
 		t.Fatal(err)
 	}
-	if s.Leader != "a" || s.Fronts[0].Name != "door" || s.Backends[0].State != "ready" {
+	if s.Leader != "a" || s.Fronts[0].Name != "main" || s.Backends[0].State != "ready" {
 		t.Errorf("%s", w.Body)
 	}
 }

@@ -26,15 +26,15 @@ func exchange(b *testing.B, addr net.Addr) {
 }
 
 // What a request pays for its way through the balancer: compare both.
-func BenchmarkExchange_Direct(b *testing.B) { exchange(b, newNode(b, "a").door.Addr()) }
+func BenchmarkExchange_Direct(b *testing.B) { exchange(b, newNode(b, "a").listener.Addr()) }
 
 func BenchmarkExchange_Balanced(b *testing.B) {
-	exchange(b, start(b, nil, newNode(b, "a")).Addr("door"))
+	exchange(b, start(b, nil, newNode(b, "a")).Addr("main"))
 }
 
 // What a new connection pays.
 func BenchmarkConnect_Direct(b *testing.B) {
-	addr := newNode(b, "a").door.Addr()
+	addr := newNode(b, "a").listener.Addr()
 	for b.Loop() {
 		c := dial(b, addr)
 		c.line(b)
@@ -43,7 +43,7 @@ func BenchmarkConnect_Direct(b *testing.B) {
 }
 
 func BenchmarkConnect_Balanced(b *testing.B) {
-	addr := start(b, nil, newNode(b, "a"), newNode(b, "b"), newNode(b, "c")).Addr("door")
+	addr := start(b, nil, newNode(b, "a"), newNode(b, "b"), newNode(b, "c")).Addr("main")
 	for b.Loop() {
 		c := dial(b, addr)
 		c.line(b)
@@ -61,7 +61,7 @@ func BenchmarkForward(b *testing.B) {
 				if err != nil {
 					return
 				}
-				out, err := net.Dial("tcp", target.door.Addr().String())
+				out, err := net.Dial("tcp", target.listener.Addr().String())
 				if err != nil {
 					return
 				}

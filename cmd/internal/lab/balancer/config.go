@@ -1,6 +1,7 @@
 package balancer
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -70,7 +71,7 @@ const (
 
 // Front is an address that clients reach.
 type Front struct {
-	Name   string // the door's name, which each backend's Doors use
+	Name   string // its key in each backend's Addrs
 	Addr   string // host:port to listen on
 	Policy Policy
 	// ProxyHeader sends the client's address to the backend in a PROXY protocol header, version 2.
@@ -84,7 +85,7 @@ type Front struct {
 type Backend struct {
 	Name  string
 	Ready string            // URL that is asked; 200 means that connections may come
-	Doors map[string]string // host:port by the name of the front; a front that is not named has no such door there
+	Addrs map[string]string // host:port by the name of the front; a front that is not named sends it nothing
 	// Reserve lists the fronts whose connections this backend gets only while no other backend is ready.
 	Reserve []string
 }
@@ -114,21 +115,9 @@ func (c *Config) check() error {
 	if c.ConnectionsMax < 0 || c.CheckEvery < 0 || c.SlowStart < 0 {
 		return fmt.Errorf("%w: %d connections, a check every %v, a slow start of %v; none may be negative", ErrConfig, c.ConnectionsMax, c.CheckEvery, c.SlowStart)
 	}
-	if c.ConnectionsMax == 0 {
-		c.ConnectionsMax = DefaultConnectionsMax
-	}
-	if c.CheckEvery == 0 {
-		c.CheckEvery = DefaultCheckEvery
-	}
-	if c.SlowStart == 0 {
-		c.SlowStart = DefaultSlowStart
-	}
-	if c.silent == 0 {
-		c.silent = silentLimit
-	}
-	if c.hold == 0 {
-		c.hold = holdLimit
-	}
+	c.ConnectionsMax = cmp.Or(c.ConnectionsMax, DefaultConnectionsMax)
+	c.CheckEvery, c.SlowStart = cmp.Or(c.CheckEvery, DefaultCheckEvery), cmp.Or(c.SlowStart, DefaultSlowStart)
+	c.silent, c.hold = cmp.Or(c.silent, silentLimit), cmp.Or(c.hold, holdLimit)
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -160,12 +149,12 @@ func (c *Config) checkBackends(all []Backend) error {
 		if u, err := url.Parse(b.Ready); err != nil || u.Host == "" {
 			return fmt.Errorf("%w: the readiness URL of %s is %q; write a URL such as http://127.0.0.1:9090/readyz", ErrBackend, b.Name, b.Ready)
 		}
-		for door, addr := range b.Doors {
-			if !fronts[door] {
-				return fmt.Errorf("%w: %s has an address for %q, but there is no front with that name", ErrBackend, b.Name, door)
+		for front, addr := range b.Addrs {
+			if !fronts[front] {
+				return fmt.Errorf("%w: %s has an address for %q, but there is no front with that name", ErrBackend, b.Name, front)
 			}
 			if _, _, err := net.SplitHostPort(addr); err != nil {
-				return fmt.Errorf("%w: the address of %s for %s is %q; write host:port", ErrBackend, b.Name, door, addr)
+				return fmt.Errorf("%w: the address of %s for %s is %q; write host:port", ErrBackend, b.Name, front, addr)
 			}
 		}
 	}

@@ -1,7 +1,7 @@
-// Package balancer gives a demo cluster on one machine one address for each door: a small TCP balancer, for trying and
+// Package balancer gives a demo cluster on one machine one address for each listener: a small TCP balancer, for trying and
 // measuring only. A real bank puts HAProxy, a hardware balancer or a Kubernetes service in front of its nodes.
 //
-//	client ──> front ──(who is ready, and has the fewest connections?)──> backend's door of the same name
+//	client ──> front ──(who is ready, and has the fewest connections?)──> backend's address of the same name
 //	                            ▲
 //	                            └── /readyz of each backend, ten times a second, and at once after a connection failed
 //
@@ -17,7 +17,7 @@
 //
 //	ready      answers 200                                   new connections come
 //	not ready  answers something else: draining, no leader   new connections come only if nobody is ready: its pages say what is wrong
-//	starting   answers that it is starting                   no new connections; its doors are open, but nobody serves behind them yet
+//	starting   answers that it is starting                   no new connections; it listens, but serves nobody yet
 //	down       does not answer, or refused a connection      no new connections; after three seconds of silence those that it has are reset
 //
 // One that ends a connection of its own accord is asked at once how it is, and others are preferred until it has

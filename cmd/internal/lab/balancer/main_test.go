@@ -26,16 +26,16 @@ func TestMain(m *testing.M) {
 // patience bounds what a test waits for.
 const patience = 20 * time.Second
 
-// node is a backend: a door that says its name and then sends back what it is sent, and a page that says how it is.
+// node is a backend: a listener that says its name and then sends back what it is sent, and a page that says how it is.
 type node struct {
-	name   string
-	door   *net.TCPListener
-	page   *httptest.Server
-	answer atomic.Int32                  // of the page
-	words  atomic.Value                  // of the page
-	frozen atomic.Pointer[chan struct{}] // until it is closed the page does not answer; nil: it does
-	came   atomic.Int64                  // connections
-	tasks  sync.WaitGroup
+	name     string
+	listener *net.TCPListener
+	page     *httptest.Server
+	answer   atomic.Int32                  // of the page
+	words    atomic.Value                  // of the page
+	frozen   atomic.Pointer[chan struct{}] // until it is closed the page does not answer; nil: it does
+	came     atomic.Int64                  // connections
+	tasks    sync.WaitGroup
 
 	lock  sync.Mutex
 	conns []*net.TCPConn
@@ -61,7 +61,7 @@ func newNode(t testing.TB, name string) *node {
 
 func newNodeServing(t testing.TB, name string, serve func(c *net.TCPConn)) *node {
 	t.Helper()
-	n := &node{name: name, door: listen(t)}
+	n := &node{name: name, listener: listen(t)}
 	n.answer.Store(http.StatusOK)
 	n.words.Store("")
 	n.page = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -73,7 +73,7 @@ func newNodeServing(t testing.TB, name string, serve func(c *net.TCPConn)) *node
 	}))
 	n.tasks.Go(func() {
 		for {
-			c, err := n.door.AcceptTCP()
+			c, err := n.listener.AcceptTCP()
 			if err != nil {
 				return
 			}
@@ -93,7 +93,7 @@ func newNodeServing(t testing.TB, name string, serve func(c *net.TCPConn)) *node
 
 // kill ends a node as SIGKILL does: nobody listens any more, and every connection is reset.
 func (n *node) kill() {
-	n.door.Close()
+	n.listener.Close()
 	n.page.CloseClientConnections()
 	n.page.Close()
 	n.cut()
@@ -103,7 +103,7 @@ func (n *node) kill() {
 // pause lets the page answer nobody until a channel is closed.
 func (n *node) pause(until chan struct{}) { n.frozen.Store(&until) }
 
-// cut resets every connection of the door.
+// cut resets every connection of the listener.
 func (n *node) cut() {
 	n.lock.Lock()
 	defer n.lock.Unlock()
@@ -114,13 +114,13 @@ func (n *node) cut() {
 }
 
 func (n *node) backend() Backend {
-	return Backend{Name: n.name, Ready: n.page.URL + "/readyz", Doors: map[string]string{"door": n.door.Addr().String()}}
+	return Backend{Name: n.name, Ready: n.page.URL + "/readyz", Addrs: map[string]string{"main": n.listener.Addr().String()}}
 }
 
-// start runs a balancer with one front, called door.
+// start runs a balancer with one front, called main.
 func start(t testing.TB, change func(*Config), nodes ...*node) *Balancer {
 	t.Helper()
-	c := Config{Fronts: []Front{{Name: "door", Addr: "127.0.0.1:0"}}, CheckEvery: 5 * time.Millisecond}
+	c := Config{Fronts: []Front{{Name: "main", Addr: "127.0.0.1:0"}}, CheckEvery: 5 * time.Millisecond}
 	if change != nil {
 		change(&c)
 	}
@@ -163,18 +163,15 @@ func (s Status) state(name string) State {
 	return Down
 }
 
-// await waits until the balancer's status is as wanted, looking at each change and, for what is only counted, now and
-// then.
+// await waits until the balancer's status is as wanted.
 func (b *Balancer) await(t testing.TB, what string, ok func(Status) bool) {
 	t.Helper()
 	limit := time.After(patience)
 	for {
-		changed := b.Changed()
 		if ok(b.Status()) {
 			return
 		}
 		select {
-		case <-changed:
 		case <-time.After(time.Millisecond):
 		case <-limit:
 			t.Fatalf("%s: not within %v: %+v", what, patience, b.Status())

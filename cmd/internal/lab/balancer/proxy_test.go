@@ -11,7 +11,7 @@ import (
 func TestProxyHeaderComesBeforeTheFirstByte(t *testing.T) {
 	a := newNode(t, "a")
 	b := start(t, func(c *Config) { c.Fronts[0].ProxyHeader = true }, a)
-	c := dial(t, b.Addr("door"))
+	c := dial(t, b.Addr("main"))
 	c.line(t)
 	io.WriteString(c, "hello")
 	const signature, version2, tcp4 = "\r\n\r\n\x00\r\nQUIT\n", "\x21", "\x11\x00\x0c"

@@ -1,12 +1,9 @@
 package benchmark
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"path/filepath"
 	"slices"
@@ -19,7 +16,7 @@ import (
 	"netbank/bench/demo"
 	"netbank/bench/machine"
 	"netbank/bench/scenario"
-	"netbank/cmd/internal/agent"
+	"netbank/cmd/internal/harness"
 	"netbank/cmd/internal/lab"
 	"netbank/cmd/internal/lab/balancer"
 	"netbank/frontend/ops"
@@ -27,22 +24,19 @@ import (
 
 // Settings for watching a cluster under load.
 const (
-	clusterPoll = 20 * time.Millisecond
 	// clusterWait bounds each action on a node.
 	clusterWait = 60 * time.Second
+	// callTimeout allows for a replacement, which takes two changes of the cluster.
+	callTimeout = 2*ops.ChangeTimeout + 10*time.Second
 	// importEach is how much longer the start may take for each demo customer.
 	importEach = time.Millisecond
-	answerMax  = 4 << 20
 )
 
 // cluster is a demo cluster under load: `netbank-lab dev` with several nodes.
 type cluster struct {
-	control  string // URL
-	operator string // URL of the leader's port
-	token    string
-	file     string // the token's
-	alive    func() error
-	client   *http.Client
+	control, operator harness.Client // the operator's address leads to the leader
+	tokenFile         string
+	process           *harness.Process
 
 	lock  sync.Mutex
 	ended map[string]time.Duration // processor time of each node's past lives
@@ -63,41 +57,22 @@ func (r *rig) raiseCluster(ctx context.Context, d *lab.Dev, coreCapacity int) (s
 		"--nodes", strconv.Itoa(d.Nodes), "--workers", strconv.Itoa(d.Workers), "--node-port", strconv.Itoa(nodes.First), "--no-phone",
 		"--balancer", d.Balancer, "--worker-sign-ins", fmt.Sprint(d.WorkerSignIns), "--totp-max", d.TOTPMax, "--gateway=" + d.Gateway,
 		"--scale-auto=" + d.ScaleAuto, "--campaign-lead=" + d.CampaignLead.String(),
-	}
-	if d.WorkersFirst {
-		args = append(args, "--workers-first")
-	}
-	if d.CoreNoSync {
-		args = append(args, "--core-no-sync")
-	}
-	if d.Tiers {
-		args = append(args, "--tiers")
-	}
-	if d.CoreFixed {
-		args = append(args, "--core-fixed")
-	}
-	if d.NoCache {
-		args = append(args, "--no-cache")
-	}
-	if d.NoLine {
-		args = append(args, "--no-line")
+		fmt.Sprint("--workers-first=", d.WorkersFirst), fmt.Sprint("--core-no-sync=", d.CoreNoSync), fmt.Sprint("--tiers=", d.Tiers),
+		fmt.Sprint("--core-fixed=", d.CoreFixed), fmt.Sprint("--no-cache=", d.NoCache), fmt.Sprint("--no-line=", d.NoLine),
 	}
 	// The shop opens last, after the import.
-	limit := lab.ReadyLimit + time.Duration(d.Customers)*importEach
-	if err := r.run(ctx, d.DataDir, "balancer", "http://"+d.ShopAddr+"/", limit, args...); err != nil {
+	limit := harness.ReadyLimit + time.Duration(d.Customers)*importEach
+	if err := r.run(ctx, d.DataDir, "balancer", "http://"+d.ShopAddr+"/", limit, "", args...); err != nil {
 		return nil, err
 	}
-	file, err := demo.Load(d.DataDir)
-	if err != nil {
-		return nil, err
-	}
-	token, err := agent.ReadToken(file.Path(file.Operator.TokenFile))
+	token, err := d.OperatorToken()
 	if err != nil {
 		return nil, err
 	}
 	c := &cluster{
-		control: "http://" + d.ControlAddr, operator: file.Operator.URL, token: token, file: file.Path(file.Operator.TokenFile), alive: r.processes[len(r.processes)-1].alive, client: &http.Client{Timeout: 2*ops.ChangeTimeout + 10*time.Second},
-		ended: make(map[string]time.Duration), last: make(map[string]int),
+		control:   harness.Client{URL: "http://" + d.ControlAddr, Token: token, Timeout: callTimeout},
+		operator:  harness.Client{URL: "http://" + d.OperatorAddr, Token: token, Timeout: callTimeout},
+		tokenFile: d.OperatorTokenFile(), process: r.processes[len(r.processes)-1], ended: make(map[string]time.Duration), last: make(map[string]int),
 	}
 	if _, err = c.standing(ctx); err == nil && coreCapacity > 0 {
 		_, err = c.change(ctx, "policy", "set", "--core-capacity", strconv.Itoa(coreCapacity))
@@ -105,34 +80,18 @@ func (r *rig) raiseCluster(ctx context.Context, d *lab.Dev, coreCapacity int) (s
 	return c, err
 }
 
-// call makes a request to the demo cluster's control address.
-func (c *cluster) call(ctx context.Context, method, path string, into any) error {
-	req, err := http.NewRequestWithContext(ctx, method, c.control+path, nil)
-	if err != nil {
-		return fmt.Errorf("benchmark: %w", err)
-	}
-	req.Header.Set("Authorization", "Bearer "+c.token)
-	resp, err := c.client.Do(req)
-	if err != nil {
-		return errors.Join(c.alive(), fmt.Errorf("benchmark: the demo cluster: %w", err))
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(resp.Body, answerMax))
-	switch {
-	case err != nil:
-		return fmt.Errorf("benchmark: the demo cluster: %w", err)
-	case resp.StatusCode != http.StatusOK:
-		return fmt.Errorf("benchmark: the demo cluster answered %d to %s: %s", resp.StatusCode, path, bytes.TrimSpace(text))
-	case into == nil:
+// explain adds to an error that the demo cluster has ended, if it has.
+func (c *cluster) explain(err error) error {
+	if err == nil {
 		return nil
 	}
-	return json.Unmarshal(text, into)
+	return errors.Join(c.process.Err(), err)
 }
 
 // standing returns the state of the nodes, and records their process IDs.
 func (c *cluster) standing(ctx context.Context) (s lab.Standing, err error) {
-	if err = c.call(ctx, http.MethodGet, "/", &s); err != nil {
-		return s, err
+	if err = c.control.Get(ctx, "/", &s); err != nil {
+		return s, c.explain(err)
 	}
 	c.lock.Lock()
 	defer c.lock.Unlock()
@@ -148,29 +107,23 @@ func (c *cluster) Nodes(ctx context.Context) ([]demo.Node, error) {
 	return s.Nodes, err
 }
 
-// await waits until a node has the wanted state.
-func (c *cluster) await(ctx context.Context, name, what string, ok func(n *demo.Node, k *balancer.BackendStatus) bool) error {
+// await waits until a node has the wanted state, and returns the node.
+func (c *cluster) await(ctx context.Context, name, what string, ok func(n *demo.Node, k *balancer.BackendStatus) bool) (n demo.Node, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, clusterWait)
 	defer cancel()
-	for {
+	err := harness.Poll(ctx, func() (bool, error) {
 		s, err := c.standing(ctx)
-		if err != nil {
-			return err
+		i := slices.IndexFunc(s.Nodes, func(n demo.Node) bool { return n.Name == name })
+		if err != nil || i < 0 {
+			return false, err
 		}
-		for i := range s.Nodes {
-			for j := range s.Balancer.Backends {
-				n, k := &s.Nodes[i], &s.Balancer.Backends[j]
-				if n.Name == name && k.Name == name && !k.Leaving && ok(n, k) {
-					return nil
-				}
-			}
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("benchmark: %s: %s: %w", name, what, ctx.Err())
-		case <-time.After(clusterPoll):
-		}
+		n = s.Nodes[i]
+		return slices.ContainsFunc(s.Balancer.Backends, func(k balancer.BackendStatus) bool { return k.Name == name && !k.Leaving && ok(&n, &k) }), nil
+	})
+	if err != nil {
+		return n, fmt.Errorf("benchmark: %s: %s: %w", name, what, err)
 	}
+	return n, nil
 }
 
 // Kill kills a node.
@@ -197,58 +150,42 @@ func (c *cluster) end(ctx context.Context, name string, signal syscall.Signal) e
 	if err := syscall.Kill(pid, signal); err != nil {
 		return fmt.Errorf("benchmark: ending %s: %w", name, err)
 	}
-	return c.await(ctx, name, "waiting for its end", func(n *demo.Node, _ *balancer.BackendStatus) bool { return n.PID == 0 })
+	_, err := c.await(ctx, name, "waiting for its end", func(n *demo.Node, _ *balancer.BackendStatus) bool { return n.PID == 0 })
+	return err
 }
 
-func ready(n *demo.Node, k *balancer.BackendStatus) bool {
-	return n.PID != 0 && k.State == balancer.Ready
+// bringUp has the demo cluster start or replace a node, and waits until that is ready.
+func (c *cluster) bringUp(ctx context.Context, name, verb string) (demo.Node, error) {
+	if err := c.control.Call(ctx, http.MethodPost, "/nodes/"+name+"/"+verb, nil, nil); err != nil {
+		return demo.Node{}, c.explain(err)
+	}
+	ready := func(n *demo.Node, k *balancer.BackendStatus) bool { return n.PID != 0 && k.State == balancer.Ready }
+	return c.await(ctx, name, "waiting until it is ready", ready)
 }
 
 // Start restarts a node that has ended.
 func (c *cluster) Start(ctx context.Context, name string) error {
-	if err := c.call(ctx, http.MethodPost, "/nodes/"+name+"/start", nil); err != nil {
-		return err
-	}
-	return c.await(ctx, name, "waiting until it is ready", ready)
+	_, err := c.bringUp(ctx, name, "start")
+	return err
 }
 
-// Replace replaces a node that has ended by a new one.
+// Replace replaces a node that has ended by a new one, and waits until a coordinator has its vote.
 func (c *cluster) Replace(ctx context.Context, name string) error {
-	if err := c.call(ctx, http.MethodPost, "/nodes/"+name+"/replace", nil); err != nil {
-		return err
-	}
-	if err := c.await(ctx, name, "waiting until it is ready", ready); err != nil {
-		return err
-	}
-	var at string
-	err := c.await(ctx, name, "", func(n *demo.Node, _ *balancer.BackendStatus) bool { at = n.OperatorURL; return true })
+	node, err := c.bringUp(ctx, name, "replace")
 	if err != nil {
 		return err
 	}
-	return c.voter(ctx, at)
-}
-
-// voter waits until a coordinator has its vote.
-func (c *cluster) voter(ctx context.Context, operator string) error {
 	ctx, cancel := context.WithTimeout(ctx, clusterWait)
 	defer cancel()
-	for {
+	err = harness.Poll(ctx, func() (bool, error) {
 		var m ops.Members
-		one := &cluster{control: operator, token: c.token, alive: c.alive, client: c.client}
-		if err := one.call(ctx, http.MethodGet, "/api/v1/cluster", &m); err != nil {
-			return err
-		}
-		for _, n := range m.Nodes {
-			if n.Self && (n.Voter || n.Role == ops.RoleWorker) {
-				return nil
-			}
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("benchmark: waiting for a vote: %w", ctx.Err())
-		case <-time.After(clusterPoll):
-		}
+		err := harness.Client{URL: node.OperatorURL, Token: c.operator.Token}.Get(ctx, "/api/v1/cluster", &m)
+		return slices.ContainsFunc(m.Nodes, func(n ops.Node) bool { return n.Self && (n.Voter || n.Role == ops.RoleWorker) }), err
+	})
+	if err != nil {
+		return c.explain(fmt.Errorf("benchmark: waiting for a vote: %w", err))
 	}
+	return nil
 }
 
 // Scale runs `netbank scale`.
@@ -258,19 +195,15 @@ func (c *cluster) Scale(ctx context.Context, words ...string) (string, error) {
 
 // change runs a command of netbank that changes something.
 func (c *cluster) change(ctx context.Context, words ...string) (string, error) {
-	out, err := lab.Operate(ctx, c.operator, c.file, append(words, "--reason", "a measurement", "--yes")...)
-	if err != nil {
-		return out, errors.Join(c.alive(), err)
-	}
-	return out, nil
+	out, err := lab.Operate(ctx, c.operator.URL, c.tokenFile, append(words, "--reason", "a measurement", "--yes")...)
+	return out, c.explain(err)
 }
 
 // Scaled asks the leader for the state of the workers.
 func (c *cluster) Scaled(ctx context.Context) (scenario.Scaled, error) {
 	var s ops.Scale
-	leader := &cluster{control: c.operator, token: c.token, alive: c.alive, client: c.client}
-	if err := leader.call(ctx, http.MethodGet, "/api/v1/scale", &s); err != nil {
-		return scenario.Scaled{}, err
+	if err := c.operator.Get(ctx, "/api/v1/scale", &s); err != nil {
+		return scenario.Scaled{}, c.explain(err)
 	}
 	out := scenario.Scaled{Wished: int(s.Workers.Value), Wanted: -1}
 	if s.Provider.Known {
@@ -313,30 +246,28 @@ func (r *rig) BareRaft(ctx context.Context, entryBytes, inFlight int, during tim
 	peers, admins := reserved.Addrs[:bareNodes], reserved.Addrs[bareNodes:]
 	for i, addr := range peers {
 		name := fmt.Sprintf("raft-%d", i+1)
-		err := r.run(ctx, r.dir, name, "http://"+admins[i]+"/", lab.ReadyLimit, "raw-raft", "--dir", filepath.Join(r.dir, name), "--addr", addr, "--peers", strings.Join(peers, ","), "--admin", admins[i])
+		err := r.runLab(ctx, r.dir, name, "http://"+admins[i]+"/",
+			"raw-raft", "--dir", filepath.Join(r.dir, name), "--addr", addr, "--peers", strings.Join(peers, ","), "--admin", admins[i])
 		if err != nil {
 			return 0, err
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, clusterWait+during)
 	defer cancel()
-	for {
-		for _, admin := range admins {
-			one := &cluster{control: "http://" + admin, alive: r.Alive, client: http.DefaultClient}
-			if one.call(ctx, http.MethodGet, "/leader", nil) != nil {
-				continue
-			}
-			var done rawDone
-			err := one.call(ctx, http.MethodPost, fmt.Sprintf("/load?bytes=%d&inFlight=%d&ms=%d", entryBytes, inFlight, during.Milliseconds()), &done)
-			if err != nil || done.Seconds <= 0 {
-				return 0, err
-			}
-			return float64(done.Entries) / done.Seconds, nil
-		}
-		select {
-		case <-ctx.Done():
-			return 0, errors.Join(r.Alive(), fmt.Errorf("benchmark: no bare Raft node leads: %w", ctx.Err()))
-		case <-time.After(clusterPoll):
-		}
+	var leader harness.Client
+	err = harness.Poll(ctx, func() (bool, error) {
+		return slices.ContainsFunc(admins, func(admin string) bool {
+			leader.URL = "http://" + admin
+			return leader.Get(ctx, "/leader", nil) == nil
+		}), nil
+	})
+	if err != nil {
+		return 0, errors.Join(r.Alive(), fmt.Errorf("benchmark: no bare Raft node leads: %w", err))
 	}
+	var done rawDone
+	err = leader.Call(ctx, http.MethodPost, fmt.Sprintf("/load?bytes=%d&inFlight=%d&ms=%d", entryBytes, inFlight, during.Milliseconds()), nil, &done)
+	if err != nil || done.Seconds <= 0 {
+		return 0, errors.Join(r.Alive(), err)
+	}
+	return float64(done.Entries) / done.Seconds, nil
 }

@@ -7,11 +7,9 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"golang.org/x/term"
@@ -21,6 +19,7 @@ import (
 	"netbank/bench/report"
 	"netbank/bench/scenario"
 	"netbank/cmd/internal/agent"
+	"netbank/cmd/internal/harness"
 	"netbank/cmd/internal/lab"
 	"netbank/session"
 )
@@ -133,7 +132,7 @@ func (c *Command) Run() error {
 			return usage(fmt.Errorf("--customers is %d; it must be %d to %d", o.Customers, scenario.CustomersMin, lab.CustomersMax))
 		}
 	}
-	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, cancel := harness.Interruptible()
 	defer cancel()
 	out := filepath.Join(c.Out, time.Now().UTC().Format("20060102T150405Z")+"-"+c.Scenario)
 	var (
@@ -233,10 +232,10 @@ func (c *Command) folders(out string) (data string, err error) {
 	if err := os.MkdirAll(out, 0o755); err != nil {
 		return "", fmt.Errorf("cannot write results to %s: %w; choose another directory with --out", out, err)
 	}
-	if err := os.MkdirAll(c.DataDir, 0o700); err != nil {
-		return "", fmt.Errorf("cannot use %s: %w; choose another directory with --data-dir", c.DataDir, err)
+	if err = os.MkdirAll(c.DataDir, 0o700); err == nil {
+		data, err = os.MkdirTemp(c.DataDir, "run-")
 	}
-	if data, err = os.MkdirTemp(c.DataDir, "run-"); err != nil {
+	if err != nil {
 		return "", fmt.Errorf("cannot use %s: %w; choose another directory with --data-dir", c.DataDir, err)
 	}
 	return data, nil
@@ -304,10 +303,10 @@ func (c *Command) measure(ctx context.Context, s *scenario.Scenario, dir string,
 	}
 	result.Notes = append(append(result.Notes, notes...),
 		"Bank, core, generator and whatever stands beside them share one machine: the bank has what the others leave it. Processor time by process is in the table above.",
-		"The customer door is plain HTTP, as it is behind a balancer that ends TLS. The partner door is mutual TLS 1.3.",
+		"The customer listener is plain HTTP, as it is behind a balancer that ends TLS. The partner listener is mutual TLS 1.3.",
 		"Loopback has no latency to speak of and no loss.",
 	)
-	if slices.Contains(r.raisedWith, "cheap") {
+	if slices.Contains(r.hashKinds, "cheap") {
 		result.Notes = append(result.Notes, "Password hashes are cheap, so that signing in does not hide everything else. With the product's hashes a sign-in costs about 20 ms of one core more.")
 	}
 	if len(result.Profiles) > 0 {
@@ -318,15 +317,11 @@ func (c *Command) measure(ctx context.Context, s *scenario.Scenario, dir string,
 
 // hashes describes the password hashes used in the run.
 func (r *rig) hashes() string {
-	describe := func(p session.Params, note string) string {
-		return fmt.Sprintf("argon2id m=%d,t=%d,p=%d%s", p.MemoryKiB, p.Passes, p.Lanes, note)
+	p, note := session.Standard, ""
+	if slices.Contains(r.hashKinds, "cheap") {
+		p, note = session.Cheap, " (cheap; the product refuses it)"
 	}
-	switch {
-	case slices.Contains(r.raisedWith, "cheap"):
-		return describe(session.Cheap, " (cheap; the product refuses it)")
-	default:
-		return describe(session.Standard, "")
-	}
+	return fmt.Sprintf("argon2id m=%d,t=%d,p=%d%s", p.MemoryKiB, p.Passes, p.Lanes, note)
 }
 
 // line returns the command that repeats a run.
@@ -334,48 +329,26 @@ func (c *Command) line(s *scenario.Scenario, o scenario.Options) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "bin/netbank-lab bench %s --seed %d --seconds %v --connections %d --customers %d --generators %d --core-model %s --core-seats %d --open-share %v --pace %v",
 		s.Name, o.Seed, o.Seconds, o.Connections, o.Customers, c.Generators, o.CoreModel, o.CoreSeats, o.OpenShare, o.Pace)
-	if c.NoWebhooks {
-		b.WriteString(" --no-webhooks")
-	}
-	if c.WebhookDelay != 0 {
-		fmt.Fprintf(&b, " --webhook-delay %v", c.WebhookDelay)
-	}
-	if o.CoreFixed {
-		b.WriteString(" --core-fixed")
-	}
-	if o.CoreSync {
-		b.WriteString(" --core-sync")
-	}
-	if o.RealHashes {
-		b.WriteString(" --real-hashes")
-	}
-	if o.NoLine {
-		b.WriteString(" --no-line")
-	}
-	if s.Defaults.MandateShare > 0 {
-		fmt.Fprintf(&b, " --mandate-share %v", o.MandateShare)
-	}
-	if o.Debits > 0 {
-		fmt.Fprintf(&b, " --debits %d", o.Debits)
-	}
-	if o.Waiting > 0 {
-		fmt.Fprintf(&b, " --waiting %d", o.Waiting)
-	}
-	if o.Nodes > 1 || o.Workers > 0 {
-		fmt.Fprintf(&b, " --nodes %d --workers %d", o.Nodes, o.Workers)
-	}
-	if o.Kills > 0 {
-		fmt.Fprintf(&b, " --kills %d --down %v", o.Kills, o.Down)
-	}
-	if o.WorkersAfter > 0 {
-		fmt.Fprintf(&b, " --workers-after %d --worker-sign-ins %v --settle %v --balancer %s --down %v", o.WorkersAfter, o.WorkerSignIns, o.Settle, cmp.Or(o.Balancer, "own"), o.Down)
-		if o.KillLeader {
-			b.WriteString(" --kill-leader")
+	addIf := func(given bool, format string, args ...any) {
+		if given {
+			fmt.Fprintf(&b, " "+format, args...)
 		}
 	}
-	if o.Rate > 0 {
-		fmt.Fprintf(&b, " --rate %v", o.Rate)
-	}
+	addIf(c.NoWebhooks, "--no-webhooks")
+	addIf(c.WebhookDelay != 0, "--webhook-delay %v", c.WebhookDelay)
+	addIf(o.CoreFixed, "--core-fixed")
+	addIf(o.CoreSync, "--core-sync")
+	addIf(o.RealHashes, "--real-hashes")
+	addIf(o.NoLine, "--no-line")
+	addIf(s.Defaults.MandateShare > 0, "--mandate-share %v", o.MandateShare)
+	addIf(o.Debits > 0, "--debits %d", o.Debits)
+	addIf(o.Waiting > 0, "--waiting %d", o.Waiting)
+	addIf(o.Nodes > 1 || o.Workers > 0, "--nodes %d --workers %d", o.Nodes, o.Workers)
+	addIf(o.Kills > 0, "--kills %d --down %v", o.Kills, o.Down)
+	addIf(o.WorkersAfter > 0, "--workers-after %d --worker-sign-ins %v --settle %v --balancer %s --down %v",
+		o.WorkersAfter, o.WorkerSignIns, o.Settle, cmp.Or(o.Balancer, "own"), o.Down)
+	addIf(o.WorkersAfter > 0 && o.KillLeader, "--kill-leader")
+	addIf(o.Rate > 0, "--rate %v", o.Rate)
 	if len(o.Multiples) > 0 {
 		var multiples []string
 		for _, m := range o.Multiples {

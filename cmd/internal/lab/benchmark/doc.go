@@ -5,5 +5,5 @@
 //	netbank-lab bench ──starts──> netbank-lab core    (ISO 8583)
 //	  generator       ──starts──> netbank-lab bank    (the bank of the product; cheap password hashes, pprof)
 //	      │           ──starts──> netbank-lab hello   (answers everything with the same 200)
-//	      └──── HTTP, TLS ──────> doors of bank and hello
+//	      └──── HTTP, TLS ──────> listeners of bank and hello
 package benchmark

@@ -3,17 +3,16 @@ package benchmark
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"fmt"
 	"net"
 	"net/http"
 	"net/http/pprof"
-	"os"
-	"os/signal"
-	"syscall"
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"netbank/cmd/internal/harness"
+	"netbank/cmd/internal/lab"
 )
 
 // Hello runs the minimal HTTP server with which a bank is compared.
@@ -42,7 +41,7 @@ func helloServer() *fasthttp.Server {
 
 // Run serves until the process is terminated.
 func (h *Hello) Run() error {
-	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, cancel := harness.Interruptible()
 	defer cancel()
 	server := helloServer()
 	failed := make(chan error, 2)
@@ -52,10 +51,11 @@ func (h *Hello) Run() error {
 	}
 	go func() { failed <- server.Serve(plain) }()
 	if h.TLSAddr != "" {
-		config, err := h.tls()
+		config, err := lab.MutualTLS(h.CA, h.Cert, h.Key) // as the partner API has it
 		if err != nil {
-			return err
+			return fmt.Errorf("benchmark: %w", err)
 		}
+		config.NextProtos = []string{"http/1.1"}
 		secured, err := tls.Listen("tcp", h.TLSAddr, config)
 		if err != nil {
 			return fmt.Errorf("benchmark: %w", err)
@@ -71,26 +71,6 @@ func (h *Hello) Run() error {
 	defer stop()
 	_ = server.ShutdownWithContext(limit)
 	return nil
-}
-
-// tls returns the same settings as the partner API: version 1.3, with a checked client certificate.
-func (h *Hello) tls() (*tls.Config, error) {
-	pair, err := tls.LoadX509KeyPair(h.Cert, h.Key)
-	if err != nil {
-		return nil, fmt.Errorf("benchmark: %w", err)
-	}
-	text, err := os.ReadFile(h.CA)
-	if err != nil {
-		return nil, fmt.Errorf("benchmark: %w", err)
-	}
-	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(text) {
-		return nil, fmt.Errorf("benchmark: %s holds no certificate", h.CA)
-	}
-	return &tls.Config{
-		Certificates: []tls.Certificate{pair}, ClientCAs: pool, ClientAuth: tls.RequireAndVerifyClientCert,
-		MinVersion: tls.VersionTLS13, NextProtos: []string{"http/1.1"},
-	}, nil
 }
 
 // ProfilesPath is the path of Profiles.

@@ -54,18 +54,19 @@ func (r *rig) RaiseKeycloak(ctx context.Context, users int) (*scenario.SignInPee
 	const spi = "--spi-password-hashing--argon2--"
 	cost := session.Standard
 	// Each hash allocates its memory anew, so the default heap of 512 MB would be collected all the time.
-	err = r.runProgram(ctx, r.dir, scenario.Keycloak, k.base+"/realms/master", keycloakWait, []string{
-		"env", "JAVA_OPTS_KC_HEAP=-Xms2g -Xmx2g", "KC_BOOTSTRAP_ADMIN_USERNAME=admin", "KC_BOOTSTRAP_ADMIN_PASSWORD=" + k.password,
-		r.peers[scenario.Keycloak], "start", "--db=dev-mem", "--cache=local", "--http-enabled=true", "--http-host=127.0.0.1", fmt.Sprint("--http-port=", reserved.First), "--hostname=" + k.base,
+	err = r.run(ctx, r.dir, scenario.Keycloak, k.base+"/realms/master", keycloakWait,
+		"env", "JAVA_OPTS_KC_HEAP=-Xms2g -Xmx2g", "KC_BOOTSTRAP_ADMIN_USERNAME=admin", "KC_BOOTSTRAP_ADMIN_PASSWORD="+k.password,
+		r.peers[scenario.Keycloak], "start", "--db=dev-mem", "--cache=local", "--http-enabled=true",
+		"--http-host=127.0.0.1", fmt.Sprint("--http-port=", reserved.First), "--hostname="+k.base,
 		fmt.Sprint(spi, "memory=", cost.MemoryKiB), fmt.Sprint(spi, "iterations=", cost.Passes), fmt.Sprint(spi, "parallelism=", cost.Lanes),
-	})
+	)
 	if err == nil {
 		err = k.admin(ctx, http.MethodPost, "", k.realm(), nil)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("benchmark: starting Keycloak: %w", err)
 	}
-	return &scenario.SignInPeer{PID: r.processes[0].pid(), SignIn: k.signIn, CheckHash: k.checkHash}, nil
+	return &scenario.SignInPeer{PID: r.processes[0].PID, SignIn: k.signIn, CheckHash: k.checkHash}, nil
 }
 
 // The parts of Keycloak's admin API that are used. Two fields of a credential are JSON in a string.

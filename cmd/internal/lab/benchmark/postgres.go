@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 
+	"netbank/cmd/internal/harness"
 	"netbank/cmd/internal/lab"
 	"netbank/core-adapter/postgres"
 )
@@ -35,7 +36,7 @@ func (r *rig) raisePostgres(ctx context.Context, d *lab.Dev, rows int) error {
 		return fmt.Errorf("benchmark: %w", err)
 	}
 	command := slices.Concat(r.coreLauncher, []string{self}, d.CoreArgs())
-	if err := r.runProgram(ctx, d.DataDir, "core", "http://"+d.CoreAdmin+"/status", lab.ReadyLimit, command); err != nil {
+	if err := r.run(ctx, d.DataDir, "core", "http://"+d.CoreAdmin+"/status", harness.ReadyLimit, command[0], command[1:]...); err != nil {
 		return err
 	}
 	return postgres.AddHistory(ctx, d.PostgresDir(), rows)

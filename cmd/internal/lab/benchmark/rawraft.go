@@ -1,7 +1,6 @@
 package benchmark
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,12 +9,10 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"strconv"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -23,6 +20,7 @@ import (
 	wal "github.com/hashicorp/raft-wal"
 
 	"netbank/cluster/replica"
+	"netbank/cmd/internal/harness"
 )
 
 // RawRaft runs one node of a plain Raft group with which a cluster is compared. It has the bank's Raft library, log and
@@ -52,21 +50,17 @@ func (idle) Restore(r io.ReadCloser) error { return r.Close() }
 
 // Run serves until the process is terminated.
 func (n *RawRaft) Run() error {
-	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, cancel := harness.Interruptible()
 	defer cancel()
 	node, err := n.open()
 	if err != nil {
 		return fmt.Errorf("benchmark: %w", err)
 	}
 	defer func() { _ = node.Shutdown().Error() }()
-	l, err := net.Listen("tcp", n.Admin)
-	if err != nil {
-		return fmt.Errorf("benchmark: %w", err)
-	}
-	server := &http.Server{Handler: rawHandler(node), ReadHeaderTimeout: 5 * time.Second, WriteTimeout: rawSecondsMax*time.Second + rawTimeout}
+	server := &http.Server{Addr: n.Admin, Handler: rawHandler(node), ReadHeaderTimeout: 5 * time.Second, WriteTimeout: rawSecondsMax*time.Second + rawTimeout}
 	defer server.Close()
 	failed := make(chan error, 1)
-	go func() { failed <- server.Serve(l) }()
+	go func() { failed <- fmt.Errorf("benchmark: %w", server.ListenAndServe()) }()
 	select {
 	case err := <-failed:
 		return err

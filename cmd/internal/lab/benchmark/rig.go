@@ -17,6 +17,7 @@ import (
 	"netbank/bench/ports"
 	"netbank/bench/scenario"
 	"netbank/cmd/internal/agent"
+	"netbank/cmd/internal/harness"
 	"netbank/cmd/internal/lab"
 	"netbank/session/passkeytest"
 )
@@ -24,12 +25,12 @@ import (
 // rig starts banks, each with its core and a minimal HTTP server for comparison, and the processes that generate the
 // load.
 type rig struct {
-	dir        string         // of all data; each bank has a folder of its own in it
-	raisedWith []string       // the password hashes of each bank
-	processes  []*process     // of the bank that is raised, in the order of their start
-	ports      []*ports.Block // of the same
-	generators *generator.Processes
-	afar       *generator.Processes // for the bank that is raised, if it asks for it
+	dir         string             // of all data; each bank has a folder of its own in it
+	hashKinds   []string           // the password hashes of each bank
+	processes   []*harness.Process // of the running bank, in the order of their start
+	ports       []*ports.Block     // of the same
+	generators  *generator.Processes
+	lowPriority *generator.Processes // Target.Afar of the running bank, if it asks for one
 
 	peers        map[string]string // their programs, by name
 	coreLauncher []string          // what precedes the command of the PostgreSQL core
@@ -54,7 +55,7 @@ func generate(n int, args ...string) (*generator.Processes, error) {
 	}
 	return generator.Start(n, func() *exec.Cmd {
 		cmd := exec.Command(self, append([]string{"generate"}, args...)...)
-		cmd.Stderr, cmd.SysProcAttr = os.Stderr, lab.ChildAttributes()
+		cmd.Stderr, cmd.SysProcAttr = os.Stderr, harness.ChildAttributes()
 		return cmd
 	})
 }
@@ -69,19 +70,19 @@ func (r *rig) Generators() scenario.Generators {
 
 func (r *rig) lower() {
 	for _, p := range slices.Backward(r.processes) {
-		p.stop()
+		p.Stop(harness.StopLimit)
 	}
 	for _, reserved := range r.ports {
 		reserved.Release()
 	}
 	r.processes, r.ports = nil, nil
-	if r.afar != nil {
-		r.afar.Close()
-		r.afar = nil
+	if r.lowPriority != nil {
+		r.lowPriority.Close()
+		r.lowPriority = nil
 	}
 }
 
-// reserve reserves consecutive ports until the bank is lowered.
+// reserve reserves consecutive ports until the bank is stopped.
 func (r *rig) reserve(n int) (*ports.Block, error) {
 	reserved, err := ports.Reserve(n)
 	if err == nil {
@@ -102,7 +103,7 @@ func (r *rig) close() {
 func (r *rig) Alive() error {
 	var errs []error
 	for _, p := range r.processes {
-		errs = append(errs, p.alive())
+		errs = append(errs, p.Err())
 	}
 	return errors.Join(errs...)
 }
@@ -110,8 +111,8 @@ func (r *rig) Alive() error {
 // Raise starts core, bank and comparison server and imports the demo data. They replace those that ran before.
 func (r *rig) Raise(ctx context.Context, b scenario.Bank) (_ *scenario.Target, err error) {
 	r.lower()
-	r.raisedWith = append(r.raisedWith, b.PasswordHash)
-	dir := filepath.Join(r.dir, fmt.Sprintf("bank-%d", len(r.raisedWith)))
+	r.hashKinds = append(r.hashKinds, b.PasswordHash)
+	dir := filepath.Join(r.dir, fmt.Sprintf("bank-%d", len(r.hashKinds)))
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		return nil, &agent.Error{Code: agent.ExitDirectory, Err: fmt.Errorf("cannot use %s: %w; choose another directory with --data-dir", r.dir, err)}
 	}
@@ -139,7 +140,7 @@ func (r *rig) Raise(ctx context.Context, b scenario.Bank) (_ *scenario.Target, e
 		return nil, err
 	}
 	for _, p := range r.processes {
-		t.Processes[p.name] = p.pid()
+		t.Processes[p.Name()] = p.PID
 	}
 	if r.generators != nil {
 		for i, pid := range r.generators.PIDs() {
@@ -147,10 +148,10 @@ func (r *rig) Raise(ctx context.Context, b scenario.Bank) (_ *scenario.Target, e
 		}
 	}
 	if b.Afar {
-		if r.afar, err = generate(1, "--yield"); err != nil {
+		if r.lowPriority, err = generate(1, "--yield"); err != nil {
 			return nil, err
 		}
-		t.Afar, t.Processes["generator-afar"] = r.afar, r.afar.PIDs()[0]
+		t.Afar, t.Processes["generator-afar"] = r.lowPriority, r.lowPriority.PIDs()[0]
 	}
 	return t, nil
 }
@@ -197,23 +198,19 @@ func (r *rig) bank(dir string, b scenario.Bank) (*lab.Dev, error) {
 	return d, nil
 }
 
-// run starts this program with other arguments, and waits until one of its addresses answers.
-func (r *rig) run(ctx context.Context, dir, name, ready string, limit time.Duration, args ...string) error {
-	self, err := os.Executable()
-	if err != nil {
-		return fmt.Errorf("benchmark: %w", err)
-	}
-	return r.runProgram(ctx, dir, name, ready, limit, append([]string{self}, args...))
-}
-
-// runProgram is run for any program.
-func (r *rig) runProgram(ctx context.Context, dir, name, ready string, limit time.Duration, command []string) error {
-	p, err := launch(dir, name, command[0], command[1:]...)
+// run starts a program, and waits until a URL answers. An empty program is this one.
+func (r *rig) run(ctx context.Context, dir, name, ready string, limit time.Duration, program string, args ...string) error {
+	p, err := harness.Start(harness.Command{Program: program, Args: args, Log: filepath.Join(dir, name+".log")})
 	if err != nil {
 		return err
 	}
 	r.processes = append(r.processes, p)
-	return p.await(ctx, ready, limit)
+	return p.Await(ctx, ready, limit)
+}
+
+// runLab is run for a command of this program.
+func (r *rig) runLab(ctx context.Context, dir, name, ready string, args ...string) error {
+	return r.run(ctx, dir, name, ready, harness.ReadyLimit, "", args...)
 }
 
 // raiseOne starts a bank of one process, and another limiter in front of it if one was given.
@@ -221,12 +218,12 @@ func (r *rig) raiseOne(ctx context.Context, d *lab.Dev, t *scenario.Target, b sc
 	if b.HistoryRows > 0 {
 		err = r.raisePostgres(ctx, d, b.HistoryRows)
 	} else {
-		err = r.run(ctx, d.DataDir, "core", "http://"+d.CoreAdmin+"/status", lab.ReadyLimit, d.CoreArgs()...)
+		err = r.runLab(ctx, d.DataDir, "core", "http://"+d.CoreAdmin+"/status", d.CoreArgs()...)
 	}
 	if err != nil {
 		return err
 	}
-	if err := r.run(ctx, d.DataDir, "bank", "http://"+d.OperatorAddr+"/readyz", lab.ReadyLimit, d.BankArgs()...); err != nil {
+	if err := r.runLab(ctx, d.DataDir, "bank", "http://"+d.OperatorAddr+"/readyz", d.BankArgs()...); err != nil {
 		return err
 	}
 	if d.BehindAddr != "" {
@@ -236,7 +233,7 @@ func (r *rig) raiseOne(ctx context.Context, d *lab.Dev, t *scenario.Target, b sc
 				return err
 			}
 		}
-		if err := r.runProgram(ctx, d.DataDir, "front", "http://"+d.CustomerAddr+"/sign-in", lab.ReadyLimit, front); err != nil {
+		if err := r.run(ctx, d.DataDir, "front", "http://"+d.CustomerAddr+"/sign-in", harness.ReadyLimit, front[0], front[1:]...); err != nil {
 			return err
 		}
 	}
@@ -258,7 +255,8 @@ func (r *rig) raiseHello(ctx context.Context, d *lab.Dev, t *scenario.Target) er
 	}
 	t.Hello, t.HelloTLS = hello.Addrs[0], hello.Addrs[1]
 	cert, key, ca := d.ServerFiles()
-	return r.run(ctx, d.DataDir, "hello", "http://"+t.Hello+"/", lab.ReadyLimit, "hello", "--addr", t.Hello, "--tls-addr", t.HelloTLS, "--cert", cert, "--key", key, "--ca", ca)
+	return r.runLab(ctx, d.DataDir, "hello", "http://"+t.Hello+"/",
+		"hello", "--addr", t.Hello, "--tls-addr", t.HelloTLS, "--cert", cert, "--key", key, "--ca", ca)
 }
 
 // kinds lists the kinds of processes in a run.
@@ -270,7 +268,7 @@ func (r *rig) kinds(o scenario.Options, generators int) []string {
 			workers += fmt.Sprintf(" to %d", o.WorkersAfter)
 		}
 		all := []string{fmt.Sprintf("coordinator ×%d", o.Nodes), workers, "core", "balancer and shop", load}
-		if slices.ContainsFunc(r.processes, func(p *process) bool { return p.name == "hello" }) {
+		if slices.ContainsFunc(r.processes, func(p *harness.Process) bool { return p.Name() == "hello" }) {
 			all = append(all, "hello world")
 		}
 		return all

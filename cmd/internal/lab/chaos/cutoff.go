@@ -13,6 +13,7 @@ import (
 	"netbank/bench/flow"
 	"netbank/cluster"
 	"netbank/cluster/gate"
+	"netbank/cmd/internal/harness"
 )
 
 // Settings for checking a worker that is cut off.
@@ -43,8 +44,8 @@ type cuts struct {
 type cutOff struct {
 	load     *load
 	node     *node
-	door     int
-	errand   *errand // with a payment that the worker has shown; nil: there was none
+	via      int
+	visit    *visit // with a payment that the worker has shown; nil: there was none
 	life     int
 	from, to time.Time // to is zero while it lasts
 	ended    chan struct{}
@@ -52,7 +53,7 @@ type cutOff struct {
 
 // beforeCut prepares for a cut: the worker shows a payment.
 func (l *load) beforeCut(s Step) *cutOff {
-	c := &cutOff{load: l, node: l.rig.nodes[s.Node-1], door: s.Node - 1, ended: make(chan struct{})}
+	c := &cutOff{load: l, node: l.rig.nodes[s.Node-1], via: s.Node - 1, ended: make(chan struct{})}
 	if s.For < cutLookMin {
 		return c
 	}
@@ -60,17 +61,17 @@ func (l *load) beforeCut(s Step) *cutOff {
 	l.cuts.created++
 	key := fmt.Sprintf("%s-cut-%d", l.name, l.cuts.created)
 	l.cuts.lock.Unlock()
-	e := l.newErrand(context.Background(), key)
+	e := l.newVisit(context.Background(), key)
 	order := e.order()
 	for range patience { // there may be no leader just now
-		c.life = c.node.lives()
-		if e.submit(&order, c.door) {
-			if at, err := e.readAt(c.door); err == nil && at.Status == received && !at.Stale {
-				c.errand = e
+		c.life = c.node.Starts()
+		if e.submit(&order, c.via) {
+			if at, err := e.readAt(c.via); err == nil && at.Status == received && !at.Stale {
+				c.visit = e
 				break
 			}
 		}
-		pause(e.ctx, retryPause)
+		harness.Sleep(e.ctx, retryPause)
 	}
 	return c
 }
@@ -98,42 +99,42 @@ func (c *cutOff) lasts() bool {
 	case <-c.ended:
 		return false
 	default:
-		return c.node.lives() == c.life && c.node.process() != nil
+		return c.node.Starts() == c.life && c.node.Process() != nil
 	}
 }
 
 // during checks the worker once it must have noticed the cut.
 func (c *cutOff) during(ctx context.Context) {
-	if c.errand == nil || !pause(ctx, cutNoticed) {
+	if c.visit == nil || !harness.Sleep(ctx, cutNoticed) {
 		return
 	}
 	l := c.load
-	at, err := c.errand.readAt(c.door)
+	at, err := c.visit.readAt(c.via)
 	problem := new(flow.Problem)
 	switch {
 	case !c.lasts(), err != nil && !errors.As(err, &problem): // it was killed, or stands still
 		l.cuts.miss()
 		return
 	case err != nil:
-		l.cuts.tell("%s, cut off, does not show a payment that it has shown: %v", c.node.name, err)
+		l.cuts.tell("%s, cut off, does not show a payment that it has shown: %v", c.node.Name(), err)
 		return
 	case at.Status != received || !at.Stale:
-		l.cuts.tell("%s, cut off, shows a payment as %s, marked as last seen: %t", c.node.name, at.Status, at.Stale)
+		l.cuts.tell("%s, cut off, shows a payment as %s, marked as last seen: %t", c.node.Name(), at.Status, at.Stale)
 		return
 	}
-	browser, err := l.doors[c.door].site.NewCustomer(l.rig.nodes[0].demo.Customers[0])
+	browser, err := l.endpoints[c.via].site.NewCustomer(l.rig.nodes[0].demo.Customers[0])
 	if err != nil {
 		l.cuts.miss()
 		return
 	}
-	page, err := browser.Open(c.errand.at(c.door))
+	page, err := browser.Open(c.visit.at(c.via))
 	switch {
 	case err != nil || !c.lasts():
 		l.cuts.miss()
 	case page.Status != http.StatusOK && !noPlace(page):
-		l.cuts.tell("%s, cut off, answers %d to who comes to pay", c.node.name, page.Status)
+		l.cuts.tell("%s, cut off, answers %d to who comes to pay", c.node.Name(), page.Status)
 	case c.staysReady(ctx):
-		l.cuts.tell("%s, cut off, says that it is ready", c.node.name)
+		l.cuts.tell("%s, cut off, says that it is ready", c.node.Name())
 	default:
 		l.cuts.lock.Lock()
 		l.cuts.seen++
@@ -143,7 +144,7 @@ func (c *cutOff) during(ctx context.Context) {
 
 // staysReady reports whether the worker is still ready after cutUnready, if the cut lasts that long.
 func (c *cutOff) staysReady(ctx context.Context) bool {
-	return pause(ctx, time.Until(c.from.Add(cutUnready))) && c.load.rig.answers(c.node.ready) && c.lasts()
+	return harness.Sleep(ctx, time.Until(c.from.Add(cutUnready))) && c.node.isReady(ctx) && c.lasts()
 }
 
 // noPlace reports whether a page says that nobody can be asked now. This is a correct answer to a new customer if the

@@ -3,7 +3,7 @@
 //
 //	seed ──> Plan: what goes wrong, when, for how long ──> inflict ─┐
 //	  │                                                             ▼
-//	  └────> load: errands at random moments ──────────────> core, nodes as processes
+//	  └────> load: visits at random moments ───────────────> core, nodes as processes
 //	             │ what was done, and what was told                 │ ledger, journal
 //	             ▼                                                  ▼
 //	          History ──> Check (porcupine): one payment at a time   audit: journal, ledger and clients compared
@@ -20,7 +20,7 @@
 // it. Where the money is, clients cannot see: that is the audit's part, when the bank is at rest.
 // The monthly reports must then have the audit's totals, and every node must give the partner the same (report.go).
 //
-// One errand in ten links an account by a code from the lab's message gateway, and debits it: singly, in bursts against
+// One visit in ten links an account by a code from the lab's message gateway, and debits it: singly, in bursts against
 // a small limit, and with one key at several nodes. It polls what is not final, refunds, and has the partner, an operator
 // or the customer revoke the mandate in the middle of a burst. Some redirect payments are refunded too. Each debit and
 // refund is held to the model of a payment. A second model (model_limit.go) takes all of one mandate or original
@@ -32,7 +32,7 @@
 //
 // # What a seed repeats
 //
-// The plan, and the load's dice. Times depend on the machine, so the interleaving differs from run to run; a violation
+// The plan, and the load's random choices. Times depend on the machine, so the interleaving differs from run to run; a violation
 // is a violation in each.
 //
 // # Faults

@@ -9,20 +9,21 @@ import (
 	"syscall"
 	"time"
 
+	"netbank/cmd/internal/harness"
 	"netbank/frontend/ops"
 )
 
 // inflict executes a plan. It returns when the last fault is over or ctx is done.
 func (r *rig) inflict(ctx context.Context, l *load, began time.Time, plan []Step) {
 	inTurn(ctx, began, plan, func(s Step) {
-		r.say("%8.3f s  %s", time.Since(began).Seconds(), s.String()[12:])
+		say("%8.3f s  %s", time.Since(began).Seconds(), s.String()[12:])
 		if s.Fault == Cut && s.Node > r.coordinators {
 			r.cutWorker(ctx, l, s)
 			return
 		}
 		undo, err := r.do(s)
 		if err != nil {
-			r.say("            %s could not be done: %v", s.Fault, err)
+			say("            %s could not be done: %v", s.Fault, err)
 			return
 		}
 		r.undo(ctx, s, undo)
@@ -36,7 +37,7 @@ func inTurn(ctx context.Context, began time.Time, plan []Step, fault func(Step))
 	var going sync.WaitGroup
 	last := make(map[string]chan struct{}) // by what it is about; closed when it is over
 	for _, s := range plan {
-		if !pause(ctx, time.Until(began.Add(s.At))) {
+		if !harness.Sleep(ctx, time.Until(began.Add(s.At))) {
 			break
 		}
 		before, over := last[s.about()], make(chan struct{})
@@ -56,9 +57,9 @@ func inTurn(ctx context.Context, began time.Time, plan []Step, fault func(Step))
 
 // undo ends a fault after its time.
 func (r *rig) undo(ctx context.Context, s Step, undo func() error) {
-	pause(ctx, s.For)
+	harness.Sleep(ctx, s.For)
 	if err := undo(); err != nil {
-		r.say("            %s could not be undone: %v", s.Fault, err)
+		say("            %s could not be undone: %v", s.Fault, err)
 	}
 }
 
@@ -67,7 +68,7 @@ func (r *rig) cutWorker(ctx context.Context, l *load, s Step) {
 	look := l.beforeCut(s)
 	undo, err := r.do(s)
 	if err != nil {
-		r.say("            %s could not be done: %v", s.Fault, err)
+		say("            %s could not be done: %v", s.Fault, err)
 		return
 	}
 	look.begin()
@@ -78,18 +79,6 @@ func (r *rig) cutWorker(ctx context.Context, l *load, s Step) {
 		return undo()
 	})
 	looking.Wait()
-}
-
-// pause waits, and reports whether ctx is still active.
-func pause(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // do begins a fault, and returns the function that ends it.
@@ -105,12 +94,12 @@ func (r *rig) do(s Step) (undo func() error, err error) {
 	case KillCore:
 		return r.kill(r.core), nil
 	case Pause:
-		p := n.process()
+		p := n.Process()
 		if p == nil {
 			return fine, nil
 		}
-		p.signal(syscall.SIGSTOP)
-		return func() error { p.signal(syscall.SIGCONT); return nil }, nil
+		p.Signal(syscall.SIGSTOP)
+		return func() error { p.Signal(syscall.SIGCONT); return nil }, nil
 	case CoreLoses:
 		return r.coreIs(`{"dropAnswers":0.1,"dropRequests":0.1}`)
 	case CoreTwice:
@@ -120,7 +109,7 @@ func (r *rig) do(s Step) (undo func() error, err error) {
 	case CoreFrozen:
 		return r.coreIs(`{"freeze":true}`)
 	case CoreAway:
-		if err := r.ask(http.MethodDelete, "/connections", ""); err != nil {
+		if err := r.coreAdmin(http.MethodDelete, "/connections", ""); err != nil {
 			return nil, err
 		}
 		return r.coreIs(`{"refuseConnections":true}`)
@@ -164,9 +153,7 @@ func (r *rig) cut(n *node, others ...int) func() error {
 
 // cutLeader stops the traffic between a node and the leader, unless the node leads itself.
 func (r *rig) cutLeader(n *node) (func() error, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), askTimeout)
-	defer cancel()
-	leader, err := r.leader(ctx)
+	leader, err := r.leader(context.Background(), askTimeout)
 	if err != nil {
 		return nil, err
 	}
@@ -185,20 +172,17 @@ func each(all []func()) func() error {
 // handOver asks the leader to transfer the leadership. A failure is no error of the run, because nobody may be able to
 // take over.
 func (r *rig) handOver() error {
-	ctx, cancel := context.WithTimeout(context.Background(), askTimeout)
-	defer cancel()
-	leader, err := r.leader(ctx)
+	leader, err := r.leader(context.Background(), askTimeout)
 	if err != nil {
 		return err
 	}
-	var done ops.Change
-	return r.operate(leader, http.MethodPost, "/api/v1/cluster/lead", ops.LeadRequest{Reason: "chaos"}, &done)
+	return r.operate(leader, http.MethodPost, "/api/v1/cluster/lead", ops.LeadRequest{Reason: "chaos"}, nil)
 }
 
 func (r *rig) kill(n *node) func() error {
-	n.hold(true)
+	n.Hold(true)
 	n.signal(syscall.SIGKILL)
-	return func() error { n.hold(false); return nil }
+	return func() error { n.Hold(false); return nil }
 }
 
 func (r *rig) coreIs(faults string) (func() error, error) {
@@ -221,29 +205,23 @@ func (r *rig) heal() {
 		}
 		_ = n.putClock(0)
 		n.signal(syscall.SIGCONT)
-		n.hold(false)
+		n.Hold(false)
 	}
-	r.core.hold(false)
+	r.core.Hold(false)
 	if r.net != nil {
 		r.net.heal()
 	}
 	_ = r.coreFaults("{}")
 }
 
-// drawn is the random source of the load, safe for concurrent use.
-type drawn struct {
-	lock sync.Mutex
-	r    *rand.Rand
+// lockedSource makes a rand.Rand safe for concurrent use.
+type lockedSource struct {
+	lock   sync.Mutex
+	source rand.Source
 }
 
-func (d *drawn) intN(n int) int {
-	d.lock.Lock()
-	defer d.lock.Unlock()
-	return d.r.IntN(n)
-}
-
-func (d *drawn) exp() float64 {
-	d.lock.Lock()
-	defer d.lock.Unlock()
-	return d.r.ExpFloat64()
+func (s *lockedSource) Uint64() uint64 {
+	s.lock.Lock()
+	defer s.lock.Unlock()
+	return s.source.Uint64()
 }

@@ -16,16 +16,17 @@ import (
 	"netbank/bench/audit"
 	"netbank/bench/demo"
 	"netbank/bench/flow"
+	"netbank/cmd/internal/harness"
 	"netbank/cmd/internal/lab"
 )
 
 // Limits of a load.
 const (
-	underWayMax = 300                    // errands at once; one that comes while so many are under way does not begin
+	underWayMax = 300                    // visits at once; one that comes while so many are under way does not begin
 	patience    = 5                      // tries of one step
 	retryPause  = 200 * time.Millisecond // before the next try
 	callTimeout = 8 * time.Second
-	newestKept  = 256 // payments that are looked at beside their errands
+	newestKept  = 256 // payments that are looked at beside their visits
 )
 
 // The payee of all payments.
@@ -39,16 +40,16 @@ const (
 type load struct {
 	rig     *rig
 	history *History
-	dice    *drawn
+	rng     *rand.Rand
 	name    string // of this load, in its idempotency keys
 
-	doors  []door
-	people chan *person
-	// twice are people who sign in a second time while they confirm. They run no other errands, which would not know
+	endpoints []endpoint
+	people    chan *person
+	// twice are people who sign in a second time while they confirm. They run no other visits, which would not know
 	// which of their codes are used up.
 	twice   chan *person
 	owners  chan *person // people who pay by passkey; they are few, so that each does so many times
-	errands sync.WaitGroup
+	visits  sync.WaitGroup
 	session atomic.Int64
 	clients atomic.Int64
 
@@ -68,8 +69,8 @@ type load struct {
 	unexpected []error
 }
 
-// door is a node as clients reach it.
-type door struct {
+// endpoint is a node as clients reach it.
+type endpoint struct {
 	node    *node
 	partner *flow.Partner
 	site    *flow.Site
@@ -85,7 +86,8 @@ type person struct {
 }
 
 func newLoad(r *rig, h *History, seed uint64) (*load, error) {
-	l := &load{rig: r, history: h, name: fmt.Sprintf("chaos-%x", seed), ids: make(map[string]string), dice: &drawn{r: rand.New(rand.NewPCG(seed, 0x10ad))}}
+	l := &load{rig: r, history: h, name: fmt.Sprintf("chaos-%x", seed), ids: make(map[string]string)}
+	l.rng = rand.New(&lockedSource{source: rand.NewPCG(seed, 0x10ad)})
 	options := flow.Options{Timeout: callTimeout}
 	for _, n := range r.nodes {
 		partner, err := flow.NewPartner(n.demo, options)
@@ -96,7 +98,7 @@ func newLoad(r *rig, h *History, seed uint64) (*load, error) {
 		if err != nil {
 			return nil, err
 		}
-		l.doors = append(l.doors, door{n, partner, site})
+		l.endpoints = append(l.endpoints, endpoint{n, partner, site})
 	}
 	var err error
 	if l.inboxes, err = r.dev.OpenInboxes(); err != nil {
@@ -105,8 +107,8 @@ func newLoad(r *rig, h *History, seed uint64) (*load, error) {
 	all := r.nodes[0].demo.Customers
 	l.people, l.twice, l.owners = make(chan *person, len(all)), make(chan *person, len(all)), make(chan *person, ownersMax)
 	for i, who := range all {
-		home := i % len(l.doors)
-		browser, err := l.doors[home].site.NewCustomer(who)
+		home := i % len(l.endpoints)
+		browser, err := l.endpoints[home].site.NewCustomer(who)
 		if err != nil {
 			return nil, err
 		}
@@ -130,19 +132,19 @@ func newLoad(r *rig, h *History, seed uint64) (*load, error) {
 
 func (l *load) close() {
 	l.inboxes.Close()
-	for _, d := range l.doors {
+	for _, d := range l.endpoints {
 		d.partner.Close()
 		d.site.Close()
 	}
 }
 
-// run starts rate errands a second until ctx is done, and waits for all of them.
+// run starts rate visits a second until ctx is done, and waits for all of them.
 func (l *load) run(ctx context.Context, rate float64) {
 	places := make(chan struct{}, underWayMax)
 	next := time.Now()
 	for {
-		next = next.Add(time.Duration(l.dice.exp() / rate * float64(time.Second)))
-		if !pause(ctx, time.Until(next)) {
+		next = next.Add(time.Duration(l.rng.ExpFloat64() / rate * float64(time.Second)))
+		if !harness.Sleep(ctx, time.Until(next)) {
 			break
 		}
 		select {
@@ -152,18 +154,18 @@ func (l *load) run(ctx context.Context, rate float64) {
 			continue
 		}
 		number := l.begun.Add(1)
-		l.errands.Go(func() {
+		l.visits.Go(func() {
 			defer func() { <-places }()
-			l.errand(ctx, number)
+			l.runVisit(ctx, number)
 		})
 	}
-	l.errands.Wait()
+	l.visits.Wait()
 }
 
-// errand runs what one customer or partner comes for.
-func (l *load) errand(ctx context.Context, number int64) {
-	e := l.newErrand(ctx, fmt.Sprintf("%s-%d", l.name, number))
-	switch kind := l.dice.intN(100); {
+// runVisit runs what one customer or partner comes for.
+func (l *load) runVisit(ctx context.Context, number int64) {
+	e := l.newVisit(ctx, fmt.Sprintf("%s-%d", l.name, number))
+	switch kind := l.rng.IntN(100); {
 	case kind < 12:
 		e.look()
 	case kind < 20:
@@ -184,12 +186,12 @@ func (l *load) errand(ctx context.Context, number int64) {
 	}
 }
 
-func (l *load) newErrand(ctx context.Context, key string) *errand {
-	return &errand{load: l, ctx: ctx, client: int(l.clients.Add(1)), key: key}
+func (l *load) newVisit(ctx context.Context, key string) *visit {
+	return &visit{load: l, ctx: ctx, client: int(l.clients.Add(1)), key: key}
 }
 
-// errand is one client and one payment.
-type errand struct {
+// visit is one client and one payment.
+type visit struct {
 	load   *load
 	ctx    context.Context
 	client int
@@ -199,34 +201,34 @@ type errand struct {
 	link   string
 }
 
-func (e *errand) door() int { return e.load.dice.intN(len(e.load.doors)) }
+func (e *visit) anyEndpoint() int { return e.load.rng.IntN(len(e.load.endpoints)) }
 
 // begin returns an operation that is about to start.
-func (e *errand) begin(kind Kind, door int) Operation {
-	n := e.load.doors[door].node
-	return Operation{Client: e.client, Kind: kind, Key: e.key, Call: e.load.history.Now(), Node: n.number, Life: n.lives()}
+func (e *visit) begin(kind Kind, via int) Operation {
+	n := e.load.endpoints[via].node
+	return Operation{Client: e.client, Kind: kind, Key: e.key, Call: e.load.history.Now(), Node: n.number, Life: n.Starts()}
 }
 
 // create creates the payment, sometimes at two nodes at once, and reports whether the bank has accepted it.
-func (e *errand) create() bool {
+func (e *visit) create() bool {
 	order := e.order()
-	if e.load.dice.intN(10) == 0 {
+	if e.load.rng.IntN(10) == 0 {
 		second := *e
-		e.load.errands.Go(func() { second.submit(&order, second.door()) })
+		e.load.visits.Go(func() { second.submit(&order, second.anyEndpoint()) })
 	}
 	for range patience {
-		if e.submit(&order, e.door()) {
+		if e.submit(&order, e.anyEndpoint()) {
 			return true
 		}
-		if !pause(e.ctx, retryPause) {
+		if !harness.Sleep(e.ctx, retryPause) {
 			return false
 		}
 	}
 	return false
 }
 
-func (e *errand) order() flow.Order {
-	n := e.load.dice.intN(9000)
+func (e *visit) order() flow.Order {
+	n := e.load.rng.IntN(9000)
 	e.minor = int64(100 + n)
 	return flow.Order{
 		EndToEndID: fmt.Sprintf("order-%d", n), Amount: decimal(e.minor), Currency: "CNY",
@@ -234,9 +236,9 @@ func (e *errand) order() flow.Order {
 	}
 }
 
-func (e *errand) submit(order *flow.Order, door int) bool {
-	o := e.begin(Create, door)
-	created, err := e.load.doors[door].partner.Create(order, e.key)
+func (e *visit) submit(order *flow.Order, via int) bool {
+	o := e.begin(Create, via)
+	created, err := e.load.endpoints[via].partner.Create(order, e.key)
 	switch {
 	case refused(err):
 		return false
@@ -258,9 +260,9 @@ func refused(err error) bool {
 }
 
 // at returns the payment's link at another node.
-func (e *errand) at(door int) string {
+func (e *visit) at(via int) string {
 	u, err := url.Parse(e.link)
-	base, _ := url.Parse(e.load.doors[door].node.demo.Customer.URL)
+	base, _ := url.Parse(e.load.endpoints[via].node.demo.Customer.URL)
 	if err != nil {
 		return e.link
 	}
@@ -269,7 +271,7 @@ func (e *errand) at(door int) string {
 }
 
 // buy creates a payment and pays. Some payments are then refunded.
-func (e *errand) buy(among chan *person, twice bool) {
+func (e *visit) buy(among chan *person, twice bool) {
 	if !e.create() {
 		return
 	}
@@ -283,10 +285,10 @@ func (e *errand) buy(among chan *person, twice bool) {
 	if among == e.load.owners {
 		e.enrol(p)
 	}
-	if !pause(e.ctx, p.browser.CodeWait(time.Now())) {
+	if !harness.Sleep(e.ctx, p.browser.CodeWait(time.Now())) {
 		return
 	}
-	if e.load.dice.intN(3) == 0 {
+	if e.load.rng.IntN(3) == 0 {
 		p.browser.Forget()
 	}
 	for try := range patience {
@@ -314,21 +316,21 @@ func (e *errand) buy(among chan *person, twice bool) {
 			o.Return, again = Never, told == flow.ToldRefused
 		}
 		e.load.note(o)
-		if !again || !pause(e.ctx, retryPause) {
+		if !again || !harness.Sleep(e.ctx, retryPause) {
 			break
 		}
 	}
 	e.read()
-	if s, err := e.readAt(e.door()); err == nil && s.Final() && e.load.dice.intN(10) == 0 {
+	if s, err := e.readAt(e.anyEndpoint()); err == nil && s.Final() && e.load.rng.IntN(10) == 0 {
 		e.refunds(e.id, e.minor, s.Status == settled)
 	}
 }
 
-func (e *errand) cancel() {
+func (e *visit) cancel() {
 	for range patience {
-		door := e.door()
-		o := e.begin(Cancel, door)
-		certain, err := e.load.doors[door].partner.Cancel(e.id)
+		via := e.anyEndpoint()
+		o := e.begin(Cancel, via)
+		certain, err := e.load.endpoints[via].partner.Cancel(e.id)
 		problem := new(flow.Problem)
 		switch {
 		case err == nil && certain:
@@ -342,18 +344,18 @@ func (e *errand) cancel() {
 			o.Return = Never
 			e.load.note(o)
 		}
-		if !pause(e.ctx, retryPause) {
+		if !harness.Sleep(e.ctx, retryPause) {
 			return
 		}
 	}
 }
 
 // read asks for the status.
-func (e *errand) read() { _, _ = e.readAt(e.door()) }
+func (e *visit) read() { _, _ = e.readAt(e.anyEndpoint()) }
 
-func (e *errand) readAt(door int) (flow.Status, error) {
-	o := e.begin(Read, door)
-	s, err := e.load.doors[door].partner.Status(e.id)
+func (e *visit) readAt(via int) (flow.Status, error) {
+	o := e.begin(Read, via)
+	s, err := e.load.endpoints[via].partner.Status(e.id)
 	problem := new(flow.Problem)
 	switch {
 	case err == nil && s.Version > 0:
@@ -363,19 +365,19 @@ func (e *errand) readAt(door int) (flow.Status, error) {
 	default:
 		return s, err
 	}
-	if e.load.doors[door].node.lives() != o.Life {
+	if e.load.endpoints[via].node.Starts() != o.Life {
 		o.Life = -1 // which of the lives has answered is not known
 	}
 	e.load.note(o)
 	return s, err
 }
 
-// look reads payments of other errands.
-func (e *errand) look() {
+// look reads payments of other visits.
+func (e *visit) look() {
 	for range 3 {
 		e.load.lock.Lock()
 		if len(e.load.newest) > 0 {
-			e.key = e.load.newest[e.load.dice.intN(len(e.load.newest))]
+			e.key = e.load.newest[e.load.rng.IntN(len(e.load.newest))]
 			e.id = e.load.ids[e.key]
 		}
 		e.load.lock.Unlock()
@@ -424,7 +426,7 @@ func (l *load) readAll() {
 		})
 	}
 	for _, key := range keys {
-		e := &errand{load: l, client: int(l.clients.Add(1)), key: key, id: ids[key]}
+		e := &visit{load: l, client: int(l.clients.Add(1)), key: key, id: ids[key]}
 		work <- e.read
 	}
 	for _, x := range l.transfers {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"netbank/bench/flow"
+	"netbank/cmd/internal/harness"
 	"netbank/frontend/ops"
 )
 
@@ -31,7 +32,7 @@ const (
 func decimal(minor int64) string { return fmt.Sprintf("%d.%02d", minor/100, minor%100) }
 
 // useMandate links an account, debits it, and usually revokes the mandate in the middle of a burst.
-func (e *errand) useMandate() {
+func (e *visit) useMandate() {
 	var p *person
 	select {
 	case p = <-e.load.people:
@@ -43,18 +44,18 @@ func (e *errand) useMandate() {
 		return
 	}
 	var both sync.WaitGroup
-	if e.load.dice.intN(4) == 0 {
+	if e.load.rng.IntN(4) == 0 {
 		both.Go(func() { e.debit("early", 1) })
 	}
 	linked := e.consent(p)
 	both.Wait()
-	for round := e.load.dice.intN(roundsMax); linked && round >= 0; round-- {
+	for round := e.load.rng.IntN(roundsMax); linked && round >= 0; round-- {
 		e.debits(fmt.Sprint(round))
-		if !pause(e.ctx, time.Duration(e.load.dice.intN(roundPauseMs))*time.Millisecond) {
+		if !harness.Sleep(e.ctx, time.Duration(e.load.rng.IntN(roundPauseMs))*time.Millisecond) {
 			return
 		}
 	}
-	if e.load.dice.intN(5) > 0 {
+	if e.load.rng.IntN(5) > 0 {
 		both.Go(func() { e.burst("racing", e.smallDebit) })
 		e.revoke(p, linked)
 		e.smallDebit("late")
@@ -63,34 +64,34 @@ func (e *errand) useMandate() {
 	e.readMandate()
 }
 
-func (e *errand) createMandate() bool {
+func (e *visit) createMandate() bool {
 	terms := &flow.Terms{
 		CreditorAccount: shopAccount, CreditorName: shopName, ValidTo: time.Now().AddDate(0, 1, 0).Format(time.DateOnly), Currency: "CNY",
 		DebitMax: decimal(debitMax),
 		Limits:   []flow.Limit{{Period: "day", Amount: decimal(mandateLimit)}, {Period: "week", Alignment: "consent", Amount: decimal(mandateLimit)}},
 	}
 	for range patience {
-		m, err := e.load.doors[e.door()].partner.CreateMandate(terms, e.key)
+		m, err := e.load.endpoints[e.anyEndpoint()].partner.CreateMandate(terms, e.key)
 		if e.load.expect(err); err == nil && m.Link != "" {
 			e.id, e.link = m.MandateID, m.Link
 			return true
 		}
-		if !pause(e.ctx, retryPause) {
+		if !harness.Sleep(e.ctx, retryPause) {
 			break
 		}
 	}
 	return false
 }
 
-// beginOnMandate returns an operation on the errand's mandate that is about to start, and has no answer yet.
-func (e *errand) beginOnMandate(kind Kind, door int) Operation {
-	o := e.begin(kind, door)
+// beginOnMandate returns an operation on the visit's mandate that is about to start, and has no answer yet.
+func (e *visit) beginOnMandate(kind Kind, via int) Operation {
+	o := e.begin(kind, via)
 	o.Key, o.Parent, o.Return = "", e.id, Never
 	return o
 }
 
 // consent reports whether the customer was told that the account is linked.
-func (e *errand) consent(p *person) bool {
+func (e *visit) consent(p *person) bool {
 	for range patience {
 		o := e.beginOnMandate(Consent, p.home)
 		told, err := p.browser.Consent(e.at(p.home))
@@ -102,7 +103,7 @@ func (e *errand) consent(p *person) bool {
 		}
 		e.load.note(o)
 		p.browser.Forget()
-		if !pause(e.ctx, retryPause) {
+		if !harness.Sleep(e.ctx, retryPause) {
 			break
 		}
 	}
@@ -110,22 +111,22 @@ func (e *errand) consent(p *person) bool {
 }
 
 // debits makes one debit, a burst of them, or one that it then refunds.
-func (e *errand) debits(name string) {
+func (e *visit) debits(name string) {
 	// One in eleven is above the maximum.
-	amount := func() int64 { return 1 + int64(e.load.dice.intN(debitMax+debitMax/10)) }
-	switch e.load.dice.intN(4) {
+	amount := func() int64 { return 1 + int64(e.load.rng.IntN(debitMax+debitMax/10)) }
+	switch e.load.rng.IntN(4) {
 	case 0:
 		e.burst(name, func(name string) { e.debit(name, amount()) })
 	case 1:
 		if x := e.debit(name, amount()); x.last.Final() {
-			x.errand.refunds(x.last.PaymentID, x.request.Minor, x.last.Status.Status == settled)
+			x.visit.refunds(x.last.PaymentID, x.request.Minor, x.last.Status.Status == settled)
 		}
 	default:
 		e.debit(name, amount())
 	}
 }
 
-func (e *errand) burst(name string, do func(name string)) {
+func (e *visit) burst(name string, do func(name string)) {
 	var all sync.WaitGroup
 	for i := range burstSize {
 		all.Go(func() { do(fmt.Sprintf("%s.%d", name, i)) })
@@ -133,15 +134,15 @@ func (e *errand) burst(name string, do func(name string)) {
 	all.Wait()
 }
 
-func (e *errand) debit(name string, minor int64) *transfer {
+func (e *visit) debit(name string, minor int64) *transfer {
 	return e.transfer(name, Operation{Kind: Debit, Parent: e.id, Minor: minor, Max: debitMax, Limit: mandateLimit})
 }
 
 // smallDebit is seldom stopped by a limit, so only a revocation stands in its way.
-func (e *errand) smallDebit(name string) { e.debit(name, 1) }
+func (e *visit) smallDebit(name string) { e.debit(name, 1) }
 
 // refunds asks for three refunds of a final payment at once, which are often more than it, and then for the rest.
-func (e *errand) refunds(original string, minor int64, paid bool) {
+func (e *visit) refunds(original string, minor int64, paid bool) {
 	o := Operation{Kind: Refund, Parent: original}
 	if paid {
 		o.Limit = minor
@@ -150,7 +151,7 @@ func (e *errand) refunds(original string, minor int64, paid bool) {
 	var parts [3]*transfer
 	for i := range parts {
 		part := o
-		part.Minor = 1 + int64(e.load.dice.intN(int(minor*2/3+1)))
+		part.Minor = 1 + int64(e.load.rng.IntN(int(minor*2/3+1)))
 		all.Go(func() { parts[i] = e.transfer(fmt.Sprint("refund", i), part) })
 	}
 	all.Wait()
@@ -166,17 +167,17 @@ func (e *errand) refunds(original string, minor int64, paid bool) {
 }
 
 // revoke has the partner, an operator or the customer revoke the mandate.
-func (e *errand) revoke(p *person, linked bool) {
+func (e *visit) revoke(p *person, linked bool) {
 	for range patience {
-		door, who := e.door(), e.load.dice.intN(revokers)
+		via, who := e.anyEndpoint(), e.load.rng.IntN(revokers)
 		if who == byCustomer && linked {
-			door = p.home
+			via = p.home
 		} else if who == byCustomer {
 			who = byPartner
 		}
-		o := e.beginOnMandate(Revoke, door)
+		o := e.beginOnMandate(Revoke, via)
 		var certain bool
-		switch d := e.load.doors[door]; who {
+		switch d := e.load.endpoints[via]; who {
 		case byCustomer:
 			certain = p.browser.Revoke(e.id) == nil
 		case byOperator:
@@ -190,16 +191,16 @@ func (e *errand) revoke(p *person, linked bool) {
 			o.Return = 0
 			e.load.revoked[who].Add(1)
 		}
-		if e.load.note(o); certain || !pause(e.ctx, retryPause) {
+		if e.load.note(o); certain || !harness.Sleep(e.ctx, retryPause) {
 			return
 		}
 	}
 }
 
-func (e *errand) readMandate() {
-	door := e.door()
-	o := e.beginOnMandate(ReadMandate, door)
-	m, err := e.load.doors[door].partner.Mandate(e.id)
+func (e *visit) readMandate() {
+	via := e.anyEndpoint()
+	o := e.beginOnMandate(ReadMandate, via)
+	m, err := e.load.endpoints[via].partner.Mandate(e.id)
 	if e.load.expect(err); err == nil && !m.Stale {
 		o.Status, o.Return = m.Status, 0
 		e.load.note(o)

@@ -9,19 +9,19 @@ const ownersMax = 60
 
 // enrol has a customer add a passkey, once. If the bank's answer is lost, the customer tries it all the same, and uses the
 // password if it is refused. Half of the authenticators keep no counter.
-func (e *errand) enrol(p *person) {
+func (e *visit) enrol(p *person) {
 	if p.browser.Passkey != nil {
 		return
 	}
-	key := passkeytest.New(e.load.doors[p.home].node.demo.Customer.URL)
-	key.Counts = e.load.dice.intN(2) == 0
+	key := passkeytest.New(e.load.endpoints[p.home].node.demo.Customer.URL)
+	key.Counts = e.load.rng.IntN(2) == 0
 	p.enrolled = p.browser.AddPasskey(key) == nil
 	p.browser.Passkey = key
 }
 
 // withholdAssertion signs the page of a known device, and sends the assertion while or after the customer signs in elsewhere.
 // In the history its challenge is a session, which that sign-in ends: from then on it must not move money.
-func (e *errand) withholdAssertion() {
+func (e *visit) withholdAssertion() {
 	if !e.create() {
 		return
 	}

@@ -8,6 +8,7 @@ import (
 
 	"netbank/bench/audit"
 	"netbank/bench/flow"
+	"netbank/cmd/internal/harness"
 )
 
 // A status that is not final is polled for long enough to learn that a request has done nothing, which takes 15 s.
@@ -18,7 +19,7 @@ const (
 
 // transfer is one debit or refund: an idempotency key, and all calls with it.
 type transfer struct {
-	errand  *errand
+	visit   *visit
 	request Operation // its kind, parent, amount and limits
 
 	lock sync.Mutex
@@ -27,20 +28,20 @@ type transfer struct {
 
 // transfer requests a debit or a refund until it has an answer, sometimes at several nodes at once, and sometimes once
 // more afterwards.
-func (e *errand) transfer(name string, request Operation) *transfer {
-	x := &transfer{errand: e.load.newErrand(e.ctx, e.key+"-"+name), request: request}
+func (e *visit) transfer(name string, request Operation) *transfer {
+	x := &transfer{visit: e.load.newVisit(e.ctx, e.key+"-"+name), request: request}
 	e.load.lock.Lock()
 	e.load.transfers = append(e.load.transfers, x)
 	e.load.lock.Unlock()
 	var copies sync.WaitGroup
-	if e.load.dice.intN(4) == 0 {
+	if e.load.rng.IntN(4) == 0 {
 		copies.Go(func() { x.call() })
 		copies.Go(func() { x.call() })
 	}
-	for try := 0; try < patience && !x.call() && pause(e.ctx, retryPause); try++ {
+	for try := 0; try < patience && !x.call() && harness.Sleep(e.ctx, retryPause); try++ {
 	}
 	copies.Wait()
-	if e.load.dice.intN(8) == 0 {
+	if e.load.rng.IntN(8) == 0 {
 		x.call()
 	}
 	return x
@@ -48,12 +49,12 @@ func (e *errand) transfer(name string, request Operation) *transfer {
 
 // call sends the request to one node, and polls a status that is not final. It reports whether the payment is known.
 func (x *transfer) call() bool {
-	e, door := x.errand, x.errand.door()
-	o := e.begin(x.request.Kind, door)
+	e, via := x.visit, x.visit.anyEndpoint()
+	o := e.begin(x.request.Kind, via)
 	o.Parent, o.Minor, o.Max, o.Limit = x.request.Parent, x.request.Minor, x.request.Max, x.request.Limit
 	var answer flow.Express
 	var err error
-	if partner := e.load.doors[door].partner; o.Kind == Debit {
+	if partner := e.load.endpoints[via].partner; o.Kind == Debit {
 		answer, err = partner.Debit(o.Parent, &flow.Debit{EndToEndID: "order", Amount: decimal(o.Minor), Currency: "CNY"}, e.key)
 	} else {
 		answer, err = partner.Refund(o.Parent, &flow.Refund{Amount: decimal(o.Minor), Currency: "CNY"}, e.key)
@@ -64,7 +65,7 @@ func (x *transfer) call() bool {
 	}
 	nothingDone, known := refused(err), answer.Version > 0
 	// Half of the partners repeat the request instead of asking for its status.
-	if err == nil && !answer.Final() && (known || e.load.dice.intN(2) == 0) {
+	if err == nil && !answer.Final() && (known || e.load.rng.IntN(2) == 0) {
 		known, nothingDone = x.poll(answer.PaymentID, known)
 	}
 	if !nothingDone {
@@ -78,7 +79,7 @@ func (x *transfer) call() bool {
 
 // poll asks for the status until it is final, or the bank says that the request with this id has done nothing.
 func (x *transfer) poll(id string, known bool) (_, nothingDone bool) {
-	for polls := 0; polls < pollsMax && pause(x.errand.ctx, pollPause); polls++ {
+	for polls := 0; polls < pollsMax && harness.Sleep(x.visit.ctx, pollPause); polls++ {
 		s, missing := x.read(id, known)
 		if known = known || s.Version > 0; missing || s.Final() {
 			return known, !known
@@ -89,8 +90,8 @@ func (x *transfer) poll(id string, known bool) (_, nothingDone bool) {
 
 // read asks one node for the status. That the payment is missing is recorded only if the bank has shown it before.
 func (x *transfer) read(id string, known bool) (s flow.Express, missing bool) {
-	e, door := x.errand, x.errand.door()
-	o, d := e.begin(Read, door), e.load.doors[door]
+	e, via := x.visit, x.visit.anyEndpoint()
+	o, d := e.begin(Read, via), e.load.endpoints[via]
 	o.Parent = x.request.Parent
 	status := d.partner.DebitStatus
 	if x.request.Kind == Refund {
@@ -109,7 +110,7 @@ func (x *transfer) read(id string, known bool) (s flow.Express, missing bool) {
 		e.load.expect(err)
 		return s, false
 	}
-	if d.node.lives() != o.Life {
+	if d.node.Starts() != o.Life {
 		o.Life = -1 // which of the lives has answered is not known
 	}
 	e.load.note(o)
@@ -118,7 +119,7 @@ func (x *transfer) read(id string, known bool) (s flow.Express, missing bool) {
 
 // answered completes an operation with an answer that has a version.
 func (x *transfer) answered(o *Operation, a flow.Express) {
-	o.Return, o.Payment, o.Status, o.Version, o.Reason = x.errand.load.history.Now(), a.PaymentID, a.Status.Status, a.Version, a.Reason
+	o.Return, o.Payment, o.Status, o.Version, o.Reason = x.visit.load.history.Now(), a.PaymentID, a.Status.Status, a.Version, a.Reason
 	x.lock.Lock()
 	defer x.lock.Unlock()
 	if a.Version > x.last.Version {

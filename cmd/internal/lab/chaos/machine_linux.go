@@ -21,16 +21,7 @@ type disk struct{ dir string }
 
 // newDisk creates and mounts a disk, which needs root.
 func newDisk(image, dir string) (*disk, error) {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("chaos: %w", err)
-	}
-	f, err := os.Create(image)
-	if err != nil {
-		return nil, fmt.Errorf("chaos: %w", err)
-	}
-	err = f.Truncate(diskBytes)
-	f.Close()
-	if err != nil {
+	if err := errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(image, nil, 0o600), os.Truncate(image, diskBytes)); err != nil {
 		return nil, fmt.Errorf("chaos: %w", err)
 	}
 	for _, args := range [][]string{{"mkfs.ext4", "-q", "-m", "0", image}, {"mount", "-o", "loop", image, dir}} {

@@ -25,11 +25,11 @@ const (
 // namespaces is a network in which each node has a namespace and an address of its own, joined by a bridge. Packets are
 // really lost: what a node sends to another one that it must not reach goes to a hardware address that no device has.
 // So connections are neither accepted nor refused nor closed, and TCP finds out slowly. Clients, the core and the
-// receiver of webhooks stay outside; they have the same addresses inside, and their connections are forwarded (doors).
+// receiver of webhooks stay outside; they have the same addresses inside, and their connections are forwarded.
 type namespaces struct {
 	prefix  string
 	files   []*os.File // of the nodes' namespaces
-	doors   *links
+	proxies *links
 	delays  bool // the kernel can make packets late
 	say     func(format string, args ...any)
 	lock    sync.Mutex
@@ -40,7 +40,7 @@ type namespaces struct {
 func newNamespaces(nodes int, say func(string, ...any)) (_ *namespaces, err error) {
 	s := &namespaces{
 		prefix: fmt.Sprintf("netbank-chaos-%d-", os.Getpid()), say: say, stopped: make(map[[2]int]int),
-		doors: newLinks(func(_, _ net.Addr) int { return 0 }, nil),
+		proxies: newLinks(func(_, _ net.Addr) int { return 0 }, nil),
 	}
 	defer func() {
 		if err != nil {
@@ -115,7 +115,7 @@ func (s *namespaces) open(addr string, node int) error {
 	if err != nil {
 		return fmt.Errorf("chaos: %w", err)
 	}
-	s.doors.pass(port, node, func() (c net.Conn, err error) {
+	s.proxies.pass(port, node, func() (c net.Conn, err error) {
 		err = s.inside(node, func() (err error) {
 			c, err = net.DialTimeout("tcp", addr, dialTimeout)
 			return err
@@ -135,7 +135,7 @@ func (s *namespaces) offer(addr string, node int) error {
 	if err != nil {
 		return fmt.Errorf("chaos: %w", err)
 	}
-	s.doors.pass(port, node, func() (net.Conn, error) { return net.DialTimeout("tcp", addr, dialTimeout) })
+	s.proxies.pass(port, node, func() (net.Conn, error) { return net.DialTimeout("tcp", addr, dialTimeout) })
 	return nil
 }
 
@@ -201,7 +201,7 @@ func (s *namespaces) heal() {
 
 // close closes all connections and deletes the namespaces.
 func (s *namespaces) close() {
-	s.doors.close()
+	s.proxies.close()
 	for i := range len(s.files) + 1 {
 		_ = ip("netns del %s", s.name(i))
 	}

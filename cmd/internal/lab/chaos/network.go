@@ -1,10 +1,6 @@
 package chaos
 
-import (
-	"time"
-
-	"netbank/cmd/internal/lab"
-)
+import "time"
 
 // Kinds of network between nodes.
 const (
@@ -24,7 +20,7 @@ type network interface {
 // they reach it.
 func (r *rig) lay(c *Command, take func() string) (peers, founders []string, err error) {
 	if c.Network == byNamespaces {
-		all, err := newNamespaces(c.Nodes+c.Workers, r.say)
+		all, err := newNamespaces(c.Nodes+c.Workers, say)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -56,17 +52,17 @@ func (r *rig) lay(c *Command, take func() string) (peers, founders []string, err
 
 // connect lets clients reach a node in a namespace, and lets the node reach the core, the receiver of webhooks and
 // the message gateway.
-func (r *rig) connect(n *node, d *lab.Dev) error {
+func (r *rig) connect(n *node) error {
 	if r.spaces == nil {
 		return nil
 	}
-	n.enter = func() error { return r.spaces.enter(n.number) }
-	for _, addr := range []string{d.CustomerAddr, d.PartnerAddr, d.OperatorAddr} {
+	n.Enter = func() error { return r.spaces.enter(n.number) }
+	for _, addr := range []string{n.member.Customer, n.member.Partner, n.member.Operator} {
 		if err := r.spaces.open(addr, n.number); err != nil {
 			return err
 		}
 	}
-	for _, addr := range []string{d.CoreAddr, d.NotifyAddr, d.ShopAddr} {
+	for _, addr := range []string{r.dev.CoreAddr, r.dev.NotifyAddr, r.dev.ShopAddr} {
 		if err := r.spaces.offer(addr, n.number); err != nil {
 			return err
 		}

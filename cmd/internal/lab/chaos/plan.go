@@ -74,25 +74,18 @@ type Shape struct {
 
 // has reports whether a fault is possible in a bank of this shape.
 func (s Shape) has(f Fault) bool {
+	possible := true
 	switch f {
 	case DiskFull, DiskStall:
-		if !s.Disks {
-			return false
-		}
+		possible = s.Disks
 	case Cut, CutLeader, OneWay, Delay:
-		if s.Coordinators+s.Workers < 2 || f == Delay && !s.Delays {
-			return false
-		}
+		possible = s.Coordinators+s.Workers > 1 && (f != Delay || s.Delays)
 	case HandOver:
-		if s.Coordinators < 2 {
-			return false
-		}
+		possible = s.Coordinators > 1
 	case Replace:
-		if s.Workers == 0 {
-			return false
-		}
+		possible = s.Workers != 0
 	}
-	return s.Only == nil || slices.Contains(s.Only, f)
+	return possible && (s.Only == nil || slices.Contains(s.Only, f))
 }
 
 // Step is one fault of a plan.

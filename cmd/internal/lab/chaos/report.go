@@ -98,16 +98,17 @@ func (r *rig) checkReports(leader *node, l *load, before reports, a *audit.Repor
 	}
 	summary, findings := compareTotals(before, a, after)
 	for _, bank := range after {
-		for i, door := range l.doors {
+		for i, at := range l.endpoints {
 			var own report.Report
-			if err := door.partner.Report(bank.Month.String(), &own); err != nil {
+			if err := at.partner.Report(bank.Month.String(), &own); err != nil {
 				findings = append(findings, fmt.Sprintf("%v: node %d: %v", bank.Month, i+1, err))
 				continue
 			}
 			findings = append(findings, comparePartner(bank, &own, i+1)...)
 		}
 	}
-	say("%s", strings.Join(append([]string{fmt.Sprintf("report: %s; compared with the audit, and with the partner's at %d nodes: %d findings", summary, len(l.doors), len(findings))}, findings...), "\n  "))
+	summary = fmt.Sprintf("report: %s; compared with the audit, and with the partner's at %d nodes: %d findings", summary, len(l.endpoints), len(findings))
+	say("%s", strings.Join(append([]string{summary}, findings...), "\n  "))
 	if len(findings) > 0 {
 		return fmt.Errorf("%w: the monthly report is wrong in %d figures", ErrFound, len(findings))
 	}

@@ -1,17 +1,13 @@
 package chaos
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -20,79 +16,66 @@ import (
 	"netbank/bench/demo"
 	"netbank/bench/ports"
 	"netbank/cmd/internal/agent"
+	"netbank/cmd/internal/harness"
 	"netbank/cmd/internal/lab"
 	"netbank/frontend/ops"
 )
 
 // Limits of a rig.
 const (
-	diskBytes    = 512 << 20 // of a node's file system: a segment of the log is 64 MiB and allocated whole
-	restartPause = 200 * time.Millisecond
-	askTimeout   = 2 * time.Second
-	customers    = 3000
-	coreLimit    = 2 * time.Second // of the nodes: what is in doubt is asked for soon
+	diskBytes  = 512 << 20        // of a node's file system: a segment of the log is 64 MiB and allocated whole
+	stopLimit  = 30 * time.Second // until a process that is asked to end is killed
+	askTimeout = 2 * time.Second
+	customers  = 3000
+	coreLimit  = 2 * time.Second // of the nodes: what is in doubt is asked for soon
 )
 
 // rig is a bank of several processes, with its core.
 type rig struct {
 	ports   *ports.Block // of all processes, which may be restarted
 	dir     string
-	program string // netbank-lab, or a copy with a planted bug
+	program string // a copy of netbank-lab with a planted bug; empty: this program
 	dev     lab.Dev
+	cluster harness.Cluster
 	core    *node
-	nodes   []*node     // the coordinators, and behind them the workers
-	devs    []lab.Dev   // of the nodes
+	nodes   []*node     // in the cluster's order: the coordinators, then the workers
 	net     network     // between them; nil: there is one
 	spaces  *namespaces // the net, if it is made of them
 	delays  bool        // the net can make bytes late
-	token   string      // of the operator
-	client  *http.Client
 	// coordinators is how many of the nodes have a journal.
 	coordinators int
-	say          func(format string, args ...any)
+
+	services sync.WaitGroup
+	stop     context.CancelFunc // ends the services
+	done     sync.Once
 
 	lock sync.Mutex
-	ends []string // how processes ended that nobody ended
-	bad  []string // of them, those that no fault explains
-	over bool     // the run is over: processes are being ended
-	done sync.Once
+	bad  []string // how processes have ended that no fault explains
 }
 
-// node is a process that is restarted whenever it ends.
+// node is a node of the bank, or its core.
 type node struct {
-	rig    *rig
-	name   string
-	number int // 0: the core
-	args   []string
-	demo   *demo.Demo   // how clients reach this node
-	ready  string       // URL that answers 200 when it can be used
-	clock  string       // file of its wrong clock
-	disk   *disk        // nil: it shares the machine's
-	enter  func() error // brings a thread into the node's namespace; nil: it has none
-
-	lock sync.Mutex
-	now  *process // nil: none
-	life int
-	held bool          // it is not to be started
-	wake chan struct{} // held has changed
-	kept sync.WaitGroup
+	harness.Service
+	member *harness.Node // nil: the core
+	number int           // 0: the core
+	demo   *demo.Demo    // how clients reach this node
+	ready  string        // URL that answers 200 when it can be used
+	clock  string        // file of its wrong clock
+	disk   *disk         // nil: it shares the machine's
 }
 
 // newRig prepares a bank and starts nothing.
-func newRig(c *Command, say func(string, ...any)) (_ *rig, err error) {
+func newRig(c *Command) (_ *rig, err error) {
 	dir, coordinators := c.DataDir, c.Nodes
 	reserved, err := ports.Reserve(5 + 5*coordinators + 3*c.Workers)
 	if err != nil {
 		return nil, err
 	}
 	addr := reserved.Addrs
-	r := &rig{ports: reserved, dir: dir, program: c.Program, say: say, client: &http.Client{Timeout: askTimeout}, coordinators: coordinators}
+	r := &rig{ports: reserved, dir: dir, program: c.Program, stop: func() {}, coordinators: coordinators}
 	defer func() {
-		if err != nil && r.net != nil {
-			r.net.close()
-		}
 		if err != nil {
-			reserved.Release()
+			r.close()
 		}
 	}()
 	take := func() string {
@@ -103,8 +86,9 @@ func newRig(c *Command, say func(string, ...any)) (_ *rig, err error) {
 	r.dev = lab.Dev{
 		DataDir: dir, ShopAddr: take(), NotifyAddr: take(), CoreAddr: take(), CoreAdmin: take(),
 		CoreModel: c.CoreModel, CoreSeats: 32, Customers: customers, PasswordHash: "cheap", TOTPMax: lab.TOTPMaxForLoads,
+		CoreLimit: coreLimit, NoPhone: true, // the demo phone would hold every customer in each node's memory
 	}
-	r.core = r.newNode("core", 0, r.dev.CoreArgs())
+	r.core = r.newNode("core", r.dev.CoreArgs())
 	r.core.ready = "http://" + r.dev.CoreAdmin + "/status"
 	peers, founders, err := r.lay(c, take)
 	if err != nil {
@@ -113,66 +97,68 @@ func newRig(c *Command, say func(string, ...any)) (_ *rig, err error) {
 	if err := r.dev.Prepare(); err != nil {
 		return nil, err
 	}
-	if r.token, err = agent.ReadToken(filepath.Join(dir, "operator.token")); err != nil {
+	r.cluster = harness.Cluster{Timeout: askTimeout, Join: ops.TokenRequest{Uses: inviteUses, LifetimeSeconds: inviteSeconds, Reason: "chaos starts"}}
+	if r.cluster.Token, err = r.dev.OperatorToken(); err != nil {
 		return nil, err
 	}
 	for i := range coordinators + c.Workers {
-		d := r.dev
-		d.CustomerAddr, d.PartnerAddr, d.OperatorAddr = take(), take(), take()
-		n := r.newNode(fmt.Sprintf("node-%d", i+1), i+1, nil)
+		name, role := fmt.Sprintf("node-%d", i+1), ops.RoleCoordinator
 		if i >= coordinators {
-			n.name = fmt.Sprintf("worker-%d", i+1-coordinators)
+			name, role = fmt.Sprintf("worker-%d", i+1-coordinators), ops.RoleWorker
 		}
-		if err := n.reachedBy(&d); err != nil {
-			return nil, err
+		m, flags := harness.NewNode(dir, name, role, take(), take(), take()), []string(nil)
+		if m.IsWorker() {
+			flags = m.JoinFlags()
+		} else if r.net != nil {
+			m.Peer, flags = peers[i], append(harness.BootstrapFlags(founders...), "--peer-advertise", founders[i])
 		}
-		switch {
-		case i >= coordinators:
-			n.args = append(n.args, "--role", ops.RoleWorker, "--join-token-file", n.token())
-		case r.net != nil:
-			n.args = append(n.args, "--peer-addr", peers[i], "--peer-advertise", founders[i],
-				"--bootstrap-expect", strconv.Itoa(coordinators), "--join", strings.Join(founders, ","))
-		}
-		r.nodes, r.devs = append(r.nodes, n), append(r.devs, d)
-		if err := r.connect(n, &d); err != nil {
+		if err := r.add(m, flags); err != nil {
 			return nil, err
 		}
 	}
 	return r, nil
 }
 
-// reachedBy returns a node's command line and what its clients need.
-func (n *node) reachedBy(d *lab.Dev) (err error) {
+// devAt returns the bank as clients reach it at one node. Passkeys need a host name.
+func (r *rig) devAt(m *harness.Node) *lab.Dev {
+	d := r.dev
+	d.CustomerAddr, d.PartnerAddr, d.OperatorAddr = strings.Replace(m.Customer, "127.0.0.1", "localhost", 1), m.Partner, m.Operator
+	return &d
+}
+
+// add prepares a node of the bank.
+func (r *rig) add(m *harness.Node, flags []string) (err error) {
+	d, clock := r.devAt(m), m.Dir+".clock"
+	n := r.newNode(m.Name, slices.Concat(d.NodeArgs(m), flags, []string{"--clock-file", clock, "--snapshot-bytes", "1048576"}))
+	n.member, n.number, n.ready, n.clock = m, len(r.nodes)+1, m.ReadyURL(), clock
+	r.nodes, r.cluster.Nodes = append(r.nodes, n), append(r.cluster.Nodes, m)
 	if _, err := d.WriteDemo(); err != nil {
 		return err
 	}
 	if n.demo, err = demo.Load(d.DataDir); err != nil {
 		return err
 	}
-	n.clock = filepath.Join(d.DataDir, n.name+".clock")
-	n.ready = n.demo.Operator.URL + "/readyz"
-	args := d.BankArgs()
-	// Passkeys need a host name.
-	n.demo.Customer.URL = strings.Replace(n.demo.Customer.URL, "127.0.0.1", "localhost", 1)
-	args[slices.Index(args, "--customer-url")+1] = n.demo.Customer.URL
-	// The demo phone would hold every customer in the node's memory.
-	if i := slices.Index(args, "--demo-file"); i >= 0 {
-		args = slices.Delete(args, i, i+2)
+	return r.connect(n)
+}
+
+func (r *rig) newNode(name string, args []string) *node {
+	n := new(node)
+	n.Command = harness.Command{Program: r.program, Args: args, Log: filepath.Join(r.dir, name+".log")}
+	n.Ended = func(p *harness.Process) error {
+		if code := p.Wait().ExitCode(); code != -1 {
+			// A failing or hanging disk ends a node, and a full one may prevent its start.
+			r.ended(n, fmt.Sprintf("by itself, with code %d: %s", code, lastPlain(n.Log)), code != agent.ExitFatal && code != agent.ExitDirectory)
+		}
+		return nil
 	}
-	args[slices.Index(args, "--data-dir")+1] = filepath.Join(d.DataDir, n.name)
-	n.args = append(args, "--clock-file", n.clock, "--core-limit", coreLimit.String(), "--snapshot-bytes", "1048576")
-	return nil
+	return n
 }
 
 // opener returns which node has opened a connection.
 func (r *rig) opener(client, server net.Addr) int {
 	var pids []int
 	for _, n := range r.nodes {
-		if p := n.process(); p != nil {
-			pids = append(pids, p.cmd.Process.Pid)
-		} else {
-			pids = append(pids, 0)
-		}
+		pids = append(pids, n.PID())
 	}
 	owner := ownerOf(client, server, pids)
 	if owner == 0 {
@@ -181,57 +167,27 @@ func (r *rig) opener(client, server net.Addr) int {
 	return slices.Index(pids, owner) + 1
 }
 
-// leader returns the node that says that it leads.
-func (r *rig) leader(ctx context.Context) (*node, error) {
-	for {
-		for _, n := range r.nodes[:r.coordinators] {
-			var m ops.Members
-			if err := r.operate(n, http.MethodGet, "/api/v1/cluster", nil, &m); err == nil && (m.Alone || m.Leader != 0 && m.Leader == m.Self) {
-				return n, nil
-			}
-		}
-		if !pause(ctx, 50*time.Millisecond) {
-			return nil, fmt.Errorf("chaos: nobody leads: %w", ctx.Err())
-		}
+// leader waits until a node says that it leads, for the limit at most.
+func (r *rig) leader(ctx context.Context, limit time.Duration) (*node, error) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	m, err := r.cluster.Leader(ctx)
+	if err != nil {
+		return nil, err
 	}
+	return r.nodes[slices.Index(r.cluster.Nodes, m)], nil
 }
 
-// operate makes a request to a node's operator port. in may be nil.
-func (r *rig) operate(n *node, method, path string, in, out any) error {
-	body, err := json.Marshal(in)
-	if err != nil {
-		return fmt.Errorf("chaos: %w", err)
-	}
-	req, err := http.NewRequest(method, n.demo.Operator.URL+path, bytes.NewReader(body))
-	if err != nil {
-		return fmt.Errorf("chaos: %w", err)
-	}
-	req.Header.Set("Authorization", "Bearer "+r.token)
-	req.Header.Set("Content-Type", "application/json")
-	resp, err := r.client.Do(req)
-	if err != nil {
-		return fmt.Errorf("chaos: %w", err)
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(resp.Body, 1<<20))
-	if err != nil {
-		return fmt.Errorf("chaos: %w", err)
-	}
-	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("chaos: %s %s answered %d: %.300s", method, path, resp.StatusCode, text)
-	}
-	return json.Unmarshal(text, out)
-}
-
-func (r *rig) newNode(name string, number int, args []string) *node {
-	return &node{rig: r, name: name, number: number, args: args, wake: make(chan struct{}, 1)}
+// operate makes a request to a node's operator port. It is not cut short when the load ends.
+func (r *rig) operate(n *node, method, path string, request, into any) error {
+	return r.cluster.At(n.member).Call(context.Background(), method, path, request, into)
 }
 
 // mountDisks gives each coordinator its own file system. Workers need none; their directories hold only their
 // identities.
 func (r *rig) mountDisks() error {
 	for _, n := range r.nodes[:r.coordinators] {
-		d, err := newDisk(filepath.Join(r.dir, n.name+".image"), filepath.Join(r.dir, n.name))
+		d, err := newDisk(n.member.Dir+".image", n.member.Dir)
 		if err != nil {
 			return err
 		}
@@ -244,92 +200,76 @@ func (r *rig) mountDisks() error {
 
 // start starts core and nodes and waits until all can be used.
 func (r *rig) start(ctx context.Context) error {
-	coordinators, workers := r.nodes[:r.coordinators], r.nodes[r.coordinators:]
-	if err := r.startAll(ctx, r.core); err != nil {
+	var running context.Context
+	running, r.stop = context.WithCancel(context.WithoutCancel(ctx))
+	run := func(n *node) {
+		r.services.Go(func() {
+			if err := n.Run(running); err != nil {
+				r.ended(n, err.Error(), true)
+			}
+		})
+	}
+	runNode := func(i int) { run(r.nodes[i]) }
+	run(r.core)
+	if err := r.core.await(ctx); err != nil {
 		return err
 	}
-	if err := r.startAll(ctx, coordinators...); err != nil {
+	if err := r.cluster.Start(ctx, ops.RoleCoordinator, runNode, ctx.Err); err != nil {
 		return err
 	}
-	leader, err := r.leader(ctx)
+	leader, err := r.cluster.Leader(ctx)
 	if err != nil {
 		return err
 	}
-	if err := r.devs[leader.number-1].Seed(ctx); err != nil {
+	if err := r.devAt(leader).Seed(ctx); err != nil {
 		return err
 	}
-	for _, n := range workers {
-		if err := r.invite(ctx, n); err != nil {
-			return err
-		}
-	}
-	return r.startAll(ctx, workers...)
-}
-
-func (r *rig) startAll(ctx context.Context, all ...*node) error {
-	for _, n := range all {
-		n.kept.Go(n.keep)
-	}
-	for _, n := range all {
-		if err := r.await(ctx, n); err != nil {
-			return err
-		}
-	}
-	return nil
+	return r.cluster.Start(ctx, ops.RoleWorker, runNode, ctx.Err)
 }
 
 // await waits until a node can be used.
-func (r *rig) await(ctx context.Context, n *node) error {
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for !r.answers(n.ready) {
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("chaos: %s cannot be used: %w; its last line: %s", n.name, ctx.Err(), lab.LastLine(n.log()))
-		case <-tick.C:
-		}
+func (n *node) await(ctx context.Context) error {
+	if err := harness.Poll(ctx, func() (bool, error) { return n.isReady(ctx), nil }); err != nil {
+		return fmt.Errorf("chaos: %s cannot be used: %w; its last line: %s", n.Name(), err, harness.LastLine(n.Log))
 	}
 	return nil
 }
 
-// autopsy makes an unusable process write its goroutines' stacks to its log, and returns the status that it reports.
-func (r *rig) autopsy(n *node) string {
-	var verdict string
-	if resp, err := r.client.Get(n.ready + "?verbose"); err != nil {
-		verdict = err.Error()
-	} else {
-		text, _ := io.ReadAll(io.LimitReader(resp.Body, 4096))
-		resp.Body.Close()
-		verdict = strings.Join(strings.Fields(string(text)), " ")
-	}
-	n.hold(true)
-	n.signal(syscall.SIGQUIT)
-	return verdict
+func (n *node) isReady(ctx context.Context) bool {
+	return harness.Client{Timeout: askTimeout}.Get(ctx, n.ready, nil) == nil
 }
 
-func (r *rig) answers(url string) bool {
-	resp, err := r.client.Get(url)
-	if err != nil {
-		return false
+// diagnose makes an unusable process write its goroutines' stacks to its log, and returns the status that it reports.
+func (n *node) diagnose() string {
+	status, err := harness.Client{Timeout: askTimeout}.Send(context.Background(), http.MethodGet, n.ready+"?verbose", "", nil)
+	n.Hold(true)
+	n.signal(syscall.SIGQUIT)
+	if len(status) == 0 {
+		return fmt.Sprint(err)
 	}
-	resp.Body.Close()
-	return resp.StatusCode == http.StatusOK
+	return strings.Join(strings.Fields(string(status)), " ")
 }
 
 // close stops all processes and unmounts the disks.
 func (r *rig) close() { r.done.Do(r.finish) }
 
 func (r *rig) finish() {
-	r.lock.Lock()
-	r.over = true
-	r.lock.Unlock()
-	for _, n := range r.nodes {
+	all := append(slices.Clone(r.nodes), r.core)
+	for _, n := range all {
+		n.Hold(true)
+	}
+	for _, n := range all {
 		if n.disk != nil {
 			_ = n.disk.thaw()
 		}
-		n.end()
+		if p := n.Process(); p != nil {
+			if p.Stop(stopLimit); !p.Wait().Success() {
+				r.ended(n, fmt.Sprintf("when it was asked to, with code %d: %s", p.Wait().ExitCode(), lastPlain(n.Log)), true)
+			}
+		}
 	}
-	r.core.end()
+	r.stop()
+	r.services.Wait()
 	if r.net != nil {
 		r.net.close()
 	}
@@ -341,109 +281,25 @@ func (r *rig) finish() {
 	}
 }
 
-func (n *node) log() string { return filepath.Join(n.rig.dir, n.name+".log") }
-
-// keep restarts the process until the run is over.
-func (n *node) keep() {
-	for {
-		n.lock.Lock()
-		held := n.held
-		n.lock.Unlock()
-		if n.rig.isOver() {
-			return
-		}
-		if held {
-			<-n.wake
-			continue
-		}
-		p, err := start(n.enter, n.log(), n.rig.program, n.args...)
-		if err != nil {
-			n.rig.ended(n, err.Error(), true)
-			return
-		}
-		n.lock.Lock()
-		n.now = p
-		n.life++
-		n.lock.Unlock()
-		<-p.done
-		n.lock.Lock()
-		n.now, held = nil, n.held
-		n.lock.Unlock()
-		if n.rig.isOver() {
-			return
-		}
-		if code := p.exit(); !held && code != -1 {
-			// A failing or hanging disk ends a node, and a full one may prevent its start.
-			n.rig.ended(n, fmt.Sprintf("by itself, with code %d: %s", code, lastPlain(n.log())), code != agent.ExitFatal && code != agent.ExitDirectory)
-		}
-		time.Sleep(restartPause)
-	}
-}
-
 func lastPlain(log string) string {
-	line := lab.LastLine(log)
+	line := harness.LastLine(log)
 	return strings.ToValidUTF8(line[:min(len(line), 300)], "")
 }
 
-func (r *rig) isOver() bool {
-	r.lock.Lock()
-	defer r.lock.Unlock()
-	return r.over
-}
-
 func (r *rig) ended(n *node, how string, bad bool) {
-	text := fmt.Sprintf("%s ended %s", n.name, how)
-	r.say("%s", text)
+	text := fmt.Sprintf("%s ended %s", n.Name(), how)
+	say("%s", text)
 	r.lock.Lock()
 	defer r.lock.Unlock()
-	if len(r.ends) < 1000 {
-		r.ends = append(r.ends, text)
-		if bad {
-			r.bad = append(r.bad, text)
-		}
+	if bad && len(r.bad) < 1000 {
+		r.bad = append(r.bad, text)
 	}
-}
-
-func (n *node) process() *process {
-	n.lock.Lock()
-	defer n.lock.Unlock()
-	return n.now
-}
-
-// lives returns how often the node was started.
-func (n *node) lives() int {
-	n.lock.Lock()
-	defer n.lock.Unlock()
-	return n.life
 }
 
 func (n *node) signal(s syscall.Signal) {
-	if p := n.process(); p != nil {
-		p.signal(s)
+	if p := n.Process(); p != nil {
+		p.Signal(s)
 	}
-}
-
-// hold keeps the node from being restarted until it is released.
-func (n *node) hold(held bool) {
-	n.lock.Lock()
-	n.held = held
-	n.lock.Unlock()
-	select {
-	case n.wake <- struct{}{}:
-	default:
-	}
-}
-
-// end stops the process for good.
-func (n *node) end() {
-	n.hold(false)
-	if p := n.process(); p != nil {
-		p.stop()
-		if code := p.exit(); code != 0 {
-			n.rig.ended(n, fmt.Sprintf("when it was asked to, with code %d: %s", code, lastPlain(n.log())), true)
-		}
-	}
-	n.kept.Wait()
 }
 
 // putClock sets the error of a node's clock.
@@ -454,24 +310,11 @@ func (n *node) putClock(off time.Duration) error {
 	return os.Rename(n.clock+".new", n.clock)
 }
 
-// coreFaults sets the core's faults; "{}" ends them.
-func (r *rig) coreFaults(json string) error {
-	return r.ask(http.MethodPut, "/faults", json)
+// coreAdmin makes a request to the core's admin port.
+func (r *rig) coreAdmin(method, path, body string) error {
+	_, err := harness.Client{URL: "http://" + r.dev.CoreAdmin, Timeout: askTimeout}.Send(context.Background(), method, path, "", strings.NewReader(body))
+	return err
 }
 
-func (r *rig) ask(method, path, json string) error {
-	req, err := http.NewRequest(method, "http://"+r.dev.CoreAdmin+path, strings.NewReader(json))
-	if err != nil {
-		return fmt.Errorf("chaos: %w", err)
-	}
-	resp, err := r.client.Do(req)
-	if err != nil {
-		return fmt.Errorf("chaos: %w", err)
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode/100 != 2 {
-		text, _ := io.ReadAll(io.LimitReader(resp.Body, 300))
-		return fmt.Errorf("chaos: the core answered %d: %s", resp.StatusCode, text)
-	}
-	return nil
-}
+// coreFaults sets the core's faults; "{}" ends them.
+func (r *rig) coreFaults(json string) error { return r.coreAdmin(http.MethodPut, "/faults", json) }

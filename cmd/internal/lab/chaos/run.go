@@ -7,17 +7,16 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"netbank/bench/audit"
 	"netbank/bench/flow"
 	"netbank/cmd/internal/agent"
+	"netbank/cmd/internal/harness"
 )
 
 // Command is `netbank-lab chaos`: a run, or a check of a recorded history.
@@ -46,8 +45,8 @@ const (
 	settleLimit = 90 * time.Second // after the last fault, until nothing is in doubt and everything was told
 	historyName = "history.ndjson"
 	workersMax  = 8
-	// enoughErrands is how many a run needs to be sure of some with a mandate.
-	enoughErrands = 200
+	// enoughVisits is how many a run needs to be sure of some with a mandate.
+	enoughVisits = 200
 )
 
 // Run injects the faults and checks the promises.
@@ -75,11 +74,6 @@ func (c *Command) Run() error {
 	if c.Seed == 0 {
 		c.Seed = rand.Uint64()>>1 | 1
 	}
-	if c.Program == "" {
-		if c.Program, err = os.Executable(); err != nil {
-			return fmt.Errorf("chaos: %w", err)
-		}
-	}
 	shape := Shape{Coordinators: c.Nodes, Workers: c.Workers, Disks: os.Geteuid() == 0, Delays: c.Network == byLinks, Only: only}
 	if c.Plan {
 		for _, s := range Plan(c.Seed, c.length(), shape) {
@@ -98,7 +92,7 @@ func (c *Command) Run() error {
 		return &agent.Error{Code: agent.ExitDirectory, Err: err}
 	}
 	say("seed %d: `make chaos SEED=%d SECONDS=%d CHAOSFLAGS='--nodes=%d --workers=%d --network=%s'` makes the same plan again", c.Seed, c.Seed, c.Seconds, c.Nodes, c.Workers, c.Network)
-	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, cancel := harness.Interruptible()
 	defer cancel()
 	err = c.run(ctx, shape)
 	if err == nil && made {
@@ -135,7 +129,7 @@ func (c *Command) judge(all []Operation) error {
 }
 
 func (c *Command) run(ctx context.Context, shape Shape) error {
-	r, err := newRig(c, say)
+	r, err := newRig(c)
 	if err != nil {
 		return err
 	}
@@ -163,7 +157,7 @@ func (c *Command) run(ctx context.Context, shape Shape) error {
 	}
 	defer l.close()
 	heard := &heard{mandates: make(map[string]flow.Notification)}
-	receiver, err := flow.Listen(r.nodes[0].demo.Partner.NotificationURI, l.doors[0].partner.Keys, heard.add)
+	receiver, err := flow.Listen(r.nodes[0].demo.Partner.NotificationURI, l.endpoints[0].partner.Keys, heard.add)
 	if err != nil {
 		return err
 	}
@@ -200,11 +194,11 @@ func (c *Command) settle(ctx context.Context, r *rig, l *load, h *heard) error {
 	ctx, cancel := context.WithTimeout(ctx, settleLimit)
 	defer cancel()
 	for _, n := range append([]*node{r.core}, r.nodes...) {
-		if err := r.await(ctx, n); err != nil {
-			return fmt.Errorf("%w: %w; %s", ErrFound, err, r.autopsy(n))
+		if err := n.await(ctx); err != nil {
+			return fmt.Errorf("%w: %w; %s", ErrFound, err, n.diagnose())
 		}
 	}
-	leader, err := r.leader(ctx)
+	leader, err := r.leader(ctx, settleLimit)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrFound, err)
 	}
@@ -244,7 +238,7 @@ func (c *Command) settle(ctx context.Context, r *rig, l *load, h *heard) error {
 	if l.settled.Load() == 0 {
 		found = append(found, fmt.Errorf("%w: nobody could pay within %d s", ErrFound, c.Seconds))
 	}
-	if report.ByMandate == 0 && l.begun.Load() >= enoughErrands {
+	if report.ByMandate == 0 && l.begun.Load() >= enoughVisits {
 		found = append(found, fmt.Errorf("%w: no debit under a mandate was settled within %d s", ErrFound, c.Seconds))
 	}
 	return errors.Join(found...)

@@ -6,11 +6,12 @@ import (
 	"time"
 
 	"netbank/bench/flow"
+	"netbank/cmd/internal/harness"
 )
 
 // signInTwice confirms a payment in a session that ends before or meanwhile, because the customer signs in elsewhere.
 // From then on the session must not move money: the judge of the history checks that.
-func (e *errand) signInTwice() {
+func (e *visit) signInTwice() {
 	if !e.create() {
 		return
 	}
@@ -22,7 +23,7 @@ func (e *errand) signInTwice() {
 	}
 	defer func() { e.load.twice <- p }()
 	spent := *p.codes
-	if _, wait, ok := spent.Next(time.Now()); !ok && !pause(e.ctx, wait) {
+	if _, wait, ok := spent.Next(time.Now()); !ok && !harness.Sleep(e.ctx, wait) {
 		return
 	}
 	session := int(e.load.session.Add(1))
@@ -43,12 +44,12 @@ func (e *errand) signInTwice() {
 
 // confirmWhileReplaced sends a confirmation that belongs to a session, while or after the customer signs in elsewhere. send
 // reports whether it has sent it.
-func (e *errand) confirmWhileReplaced(p *person, session int, send func() bool) {
-	elsewhere := e.door()
+func (e *visit) confirmWhileReplaced(p *person, session int, send func() bool) {
+	elsewhere := e.anyEndpoint()
 	end := func() {
 		o := e.begin(SignOut, elsewhere)
 		o.Key, o.Session = "", session
-		other, err := e.load.doors[elsewhere].site.NewCustomer(p.who)
+		other, err := e.load.endpoints[elsewhere].site.NewCustomer(p.who)
 		if err != nil {
 			return
 		}
@@ -58,7 +59,7 @@ func (e *errand) confirmWhileReplaced(p *person, session int, send func() bool) 
 		}
 	}
 	var both sync.WaitGroup
-	if e.load.dice.intN(2) == 0 {
+	if e.load.rng.IntN(2) == 0 {
 		both.Go(end)
 	} else {
 		end()
@@ -75,7 +76,7 @@ func (e *errand) confirmWhileReplaced(p *person, session int, send func() bool) 
 }
 
 // signIn opens a link in a browser without a session, and signs in.
-func (e *errand) signIn(p *person, browser *flow.Customer, link string) (*flow.Page, error) {
+func (e *visit) signIn(p *person, browser *flow.Customer, link string) (*flow.Page, error) {
 	page, err := browser.Open(link)
 	if err != nil {
 		return nil, err
@@ -96,7 +97,7 @@ func (e *errand) signIn(p *person, browser *flow.Customer, link string) (*flow.P
 }
 
 // reachCode signs in and continues to the form that asks for the code.
-func (e *errand) reachCode(p *person) (*flow.Form, *flow.Page, error) {
+func (e *visit) reachCode(p *person) (*flow.Form, *flow.Page, error) {
 	page, err := e.signIn(p, p.browser, e.at(p.home))
 	if err != nil {
 		return nil, nil, err

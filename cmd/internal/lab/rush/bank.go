@@ -2,11 +2,8 @@ package rush
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"net/url"
 	"strconv"
 	"time"
@@ -17,6 +14,7 @@ import (
 	"netbank/bench/people"
 	"netbank/cluster/verdict"
 	"netbank/cmd/internal/agent"
+	"netbank/cmd/internal/harness"
 	"netbank/cmd/internal/lab"
 	"netbank/frontend/ops"
 	"netbank/frontend/report"
@@ -29,7 +27,6 @@ const (
 	// rateOver is how many of the bank's samples of a second give a rate.
 	rateOver    = 5
 	readTimeout = 5 * time.Second
-	answerMax   = 4 << 20
 	auditWait   = 30 * time.Second
 )
 
@@ -37,10 +34,10 @@ const (
 type demoBank struct {
 	*crowd
 	*flow.Partner
-	operator, token, tokenFile string
-	client                     *http.Client
-	webhooks                   *people.Webhooks
-	auditor                    *audit.Bank
+	operator  harness.Client
+	tokenFile string
+	webhooks  *people.Webhooks
+	auditor   *audit.Bank
 }
 
 // openBank gives a demo cluster its first worker, the core's capacity and some mandates. The caller must call close.
@@ -49,8 +46,8 @@ func openBank(ctx context.Context, dir string) (*demoBank, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &demoBank{operator: d.Operator.URL, tokenFile: d.Path(d.Operator.TokenFile), client: &http.Client{Timeout: readTimeout}}
-	if b.token, err = agent.ReadToken(b.tokenFile); err != nil {
+	b := &demoBank{operator: harness.Client{URL: d.Operator.URL, Timeout: readTimeout}, tokenFile: d.Path(d.Operator.TokenFile)}
+	if b.operator.Token, err = agent.ReadToken(b.tokenFile); err != nil {
 		return nil, err
 	}
 	if b.auditor, err = audit.NewBank(d); err != nil {
@@ -117,25 +114,7 @@ func link(ctx context.Context, d *demo.Demo, shop *flow.Partner) (ids []string, 
 }
 
 func (b *demoBank) netbank(ctx context.Context, words ...string) (string, error) {
-	return lab.Operate(ctx, b.operator, b.tokenFile, words...)
-}
-
-// get reads from the operator API.
-func (b *demoBank) get(ctx context.Context, path string, into any) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, b.operator+"/api/v1/"+path, nil)
-	if err != nil {
-		return err
-	}
-	req.Header.Set("Authorization", "Bearer "+b.token)
-	resp, err := b.client.Do(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("/api/v1/%s answered %d", path, resp.StatusCode)
-	}
-	return json.NewDecoder(io.LimitReader(resp.Body, answerMax)).Decode(into)
+	return lab.Operate(ctx, b.operator.URL, b.tokenFile, words...)
 }
 
 func (b *demoBank) look(ctx context.Context) (r reading, _ error) {
@@ -144,10 +123,10 @@ func (b *demoBank) look(ctx context.Context) (r reading, _ error) {
 		scale  ops.Scale
 	)
 	after := time.Now().Add(-2 * rateOver * time.Second).UTC().Format(time.RFC3339)
-	if err := b.get(ctx, "series?after="+url.QueryEscape(after), &series); err != nil {
+	if err := b.operator.Get(ctx, "/api/v1/series?after="+url.QueryEscape(after), &series); err != nil {
 		return r, err
 	}
-	if err := b.get(ctx, "scale", &scale); err != nil {
+	if err := b.operator.Get(ctx, "/api/v1/scale", &scale); err != nil {
 		return r, err
 	}
 	if len(series.Samples) == 0 || series.Health == nil {
@@ -187,12 +166,12 @@ func (b *demoBank) audit(ctx context.Context) (*audit.Report, error) {
 
 func (b *demoBank) report(ctx context.Context) (r report.Report, _ error) {
 	var index report.Index
-	if err := b.get(ctx, "reports", &index); err != nil {
+	if err := b.operator.Get(ctx, "/api/v1/reports", &index); err != nil {
 		return r, err
 	}
 	if len(index.Months) == 0 {
 		return r, errors.New("the bank has no monthly report")
 	}
-	err := b.get(ctx, "reports/"+index.Months[0].String()+"?format=json", &r)
+	err := b.operator.Get(ctx, "/api/v1/reports/"+index.Months[0].String()+"?format=json", &r)
 	return r, err
 }

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"os/signal"
 	"syscall"
 	"time"
 
@@ -15,6 +14,7 @@ import (
 	"netbank/bench/ports"
 	"netbank/cmd/internal/agent"
 	"netbank/cmd/internal/cli"
+	"netbank/cmd/internal/harness"
 	"netbank/cmd/internal/lab"
 )
 
@@ -41,7 +41,7 @@ func (c *Command) Run() error {
 	if err := c.check(); err != nil {
 		return err
 	}
-	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, cancel := harness.Interruptible()
 	defer cancel()
 	reserved, err := ports.Reserve(lab.NodePorts + lab.ClusterPorts)
 	if err != nil {
@@ -105,8 +105,8 @@ func (c *Command) show(ctx context.Context, d *lab.Dev, people []demo.Identity) 
 	}
 	defer b.close()
 	fmt.Printf("\n  Open the console now:   http://%s/\n\nThe first customers come in %v.\n", c.OperatorAddr, c.Pause)
-	if err := pause(ctx, c.Pause); err != nil {
-		return err
+	if !harness.Sleep(ctx, c.Pause) {
+		return ctx.Err()
 	}
 	t := &tour{bank: b, out: os.Stdout, began: time.Now()}
 	if err := t.run(ctx); err != nil {
@@ -126,13 +126,4 @@ The bank keeps running until Ctrl-C, which deletes its data.
 `, d.SignInLink(), d.ShopAddr, people[0].Username, people[1].Username, lab.Password, c.OperatorAddr, cli.Quoted(b.tokenFile), cli.Program("netbank"))
 	<-ctx.Done()
 	return nil
-}
-
-// pause sleeps for d, or until ctx ends.
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return ctx.Err()
 }

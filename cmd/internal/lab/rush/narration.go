@@ -10,6 +10,7 @@ import (
 	"netbank/bench/audit"
 	"netbank/bench/flow"
 	"netbank/cluster/verdict"
+	"netbank/cmd/internal/harness"
 	"netbank/frontend/ops"
 	"netbank/frontend/report"
 )
@@ -104,7 +105,7 @@ func (t *tour) miss(what, format string, args ...any) {
 
 // watch reads the bank until enough returns true or a time has passed. It reports whether enough did.
 func (t *tour) watch(ctx context.Context, limit time.Duration, enough func(reading) bool) bool {
-	for end := time.Now().Add(limit); time.Now().Before(end) && pause(ctx, min(lookEvery, time.Until(end))) == nil; {
+	for end := time.Now().Add(limit); time.Now().Before(end) && harness.Sleep(ctx, min(lookEvery, time.Until(end))); {
 		r, err := t.bank.look(ctx)
 		due := time.Since(t.shown) >= figuresEvery
 		if err != nil {

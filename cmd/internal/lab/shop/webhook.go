@@ -1,6 +1,7 @@
 package shop
 
 import (
+	"cmp"
 	"crypto/ed25519"
 	"encoding/json"
 	"errors"
@@ -81,10 +82,7 @@ func (s *Shop) verify(h http.Header, body []byte) error {
 
 // apply takes an event about something that the shop knows by the bank's id. It may come twice, or after a newer one.
 func (s *Shop) apply(e *event) {
-	id := e.PaymentID
-	if id == "" {
-		id = e.MandateID
-	}
+	id := cmp.Or(e.PaymentID, e.MandateID)
 	v := s.visitors.owner(id)
 	if v == nil {
 		return
