@@ -107,13 +107,13 @@ func (c *core) Run() error {
 	}
 	model, err := simulated.ParseModel(c.Model)
 	if err != nil {
-		return &agent.Error{Code: agent.ExitUsage, Err: err}
+		return agent.Usage("%w", err)
 	}
 	var secured *tls.Config
 	if c.Cert != "" || c.Key != "" {
 		pair, err := tls.LoadX509KeyPair(c.Cert, c.Key)
 		if err != nil {
-			return &agent.Error{Code: agent.ExitUsage, Err: fmt.Errorf("--cert and --key: %w", err)}
+			return agent.Usage("--cert and --key: %w", err)
 		}
 		secured = &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS13}
 	}
@@ -121,7 +121,7 @@ func (c *core) Run() error {
 	if c.Accounts != "" {
 		file, err := os.Open(c.Accounts)
 		if err != nil {
-			return &agent.Error{Code: agent.ExitUsage, Err: fmt.Errorf("--accounts: %w", err)}
+			return agent.Usage("--accounts: %w", err)
 		}
 		defer file.Close()
 		accounts = file
@@ -173,7 +173,7 @@ func (b *labBank) Run() error {
 	if b.DemoFile != "" {
 		phone, err := lab.Phone(b.DemoFile, b.MessageGateway, b.MessageGatewayTokenFile)
 		if err != nil {
-			return &agent.Error{Code: agent.ExitUsage, Err: err}
+			return agent.Usage("%w", err)
 		}
 		b.Lab.Operator["/demo-phone"] = phone
 	}

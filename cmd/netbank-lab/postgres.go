@@ -34,7 +34,7 @@ func (c *postgresCore) Run() error {
 	defer cancel()
 	switch err := c.run(ctx); {
 	case errors.Is(err, postgres.ErrConfig), errors.Is(err, postgres.ErrNotInstalled):
-		return &agent.Error{Code: agent.ExitUsage, Err: err}
+		return agent.Usage("%w", err)
 	case errors.Is(err, postgres.ErrDirectory):
 		return &agent.Error{Code: agent.ExitDirectory, Err: err}
 	case errors.Is(err, syscall.EADDRINUSE):
@@ -51,7 +51,7 @@ func (c *postgresCore) run(ctx context.Context) error {
 	}
 	secured, err := c.mutualTLS()
 	if err != nil {
-		return &agent.Error{Code: agent.ExitUsage, Err: err}
+		return agent.Usage("%w", err)
 	}
 	logger := cli.Logger(false)
 	return postgres.Run(ctx, postgres.Config{

@@ -240,6 +240,4 @@ func (o *operator) open(ctx context.Context, path string, cancel func()) (*reply
 	return &reply{resp.Body, timer, stalled}, nil
 }
 
-func usage(format string, args ...any) error {
-	return &agent.Error{Code: agent.ExitUsage, Err: fmt.Errorf(format, args...)}
-}
+func usage(format string, args ...any) error { return agent.Usage(format, args...) }

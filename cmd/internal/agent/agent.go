@@ -112,7 +112,7 @@ func Run(ctx context.Context, c Config, logger *slog.Logger, ready func()) error
 	if c.PlannedOutages != "" {
 		outages, err := partner.OpenOutages(c.PlannedOutages, logger)
 		if err != nil {
-			return usage("--planned-outages: %w", err)
+			return Usage("--planned-outages: %w", err)
 		}
 		a.outages = outages.Planned
 	}

@@ -148,8 +148,8 @@ func (e *Error) Unwrap() error { return e.Err }
 // ExitCode returns the exit code.
 func (e *Error) ExitCode() int { return e.Code }
 
-// usage is an error about a flag.
-func usage(format string, args ...any) error {
+// Usage returns an error about a flag, with the code ExitUsage.
+func Usage(format string, args ...any) error {
 	return &Error{Code: ExitUsage, Err: fmt.Errorf(format, args...)}
 }
 
@@ -158,7 +158,7 @@ func flagError(flag string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return usage("%s: %w", flag, err)
+	return Usage("%s: %w", flag, err)
 }
 
 // hasLine reports whether new customers wait in the waiting room.
@@ -183,7 +183,7 @@ func (c *Config) mistakes() []error {
 		c.checkOperator(), c.checkCustomerURL(), flagError("--proxy-from", proxies), c.checkCluster(), c.checkAutoscaler(), c.checkFactors(),
 		c.checkPartners(), c.CoreConnection.Check(),
 	}
-	refuse := func(format string, args ...any) { wrong = append(wrong, usage(format, args...)) }
+	refuse := func(format string, args ...any) { wrong = append(wrong, Usage(format, args...)) }
 	if c.MetricsAddr != "" {
 		wrong = append(wrong, checkHostPort("--metrics-addr", c.MetricsAddr))
 	}
@@ -219,7 +219,7 @@ func (c *Config) mistakes() []error {
 
 func checkHostPort(flag, addr string) error {
 	if _, port, err := net.SplitHostPort(addr); err != nil || port == "" { // without a port, the system would choose one
-		return usage("%s is %q; write host:port", flag, addr)
+		return Usage("%s is %q; write host:port", flag, addr)
 	}
 	return nil
 }
@@ -230,7 +230,8 @@ func (c *Config) checkCustomerURL() error {
 		return flagError("--customer-url", err)
 	}
 	if u.Scheme == "http" && !OnLoopback(u.Hostname()) {
-		return usage("--customer-url is %s: http is allowed only on loopback, because cookies would be sent unencrypted; terminate TLS in front of netbank and give the https address", c.CustomerURL)
+		return Usage("--customer-url is %s: http is allowed only on loopback, because cookies would be sent unencrypted; "+
+			"terminate TLS in front of netbank and give the https address", c.CustomerURL)
 	}
 	_, err = c.passkeySite()
 	return flagError("--passkey-domain", err)
@@ -239,11 +240,11 @@ func (c *Config) checkCustomerURL() error {
 func (c *Config) checkAutoscaler() error {
 	switch auto, err := expansion.Parse(c.ScaleAuto); {
 	case err != nil:
-		return usage("--scale-auto: %w", err)
+		return Usage("--scale-auto: %w", err)
 	case auto.On() && c.Scale == "":
-		return usage("--scale-auto needs --scale; add --scale local, exec or kubernetes")
+		return Usage("--scale-auto needs --scale; add --scale local, exec or kubernetes")
 	case c.Scale == scaleLocal && auto.Max > scaling.SlotsMax:
-		return usage("--scale-auto: max is %d; with --scale local it must be 1 to %d", auto.Max, scaling.SlotsMax)
+		return Usage("--scale-auto: max is %d; with --scale local it must be 1 to %d", auto.Max, scaling.SlotsMax)
 	}
 	return nil
 }
@@ -268,11 +269,12 @@ func (c *Config) checkOperator() error {
 	}
 	switch {
 	case given != 0 && given != 3:
-		return usage("--operator-cert, --operator-key and --operator-ca must be given together; give all three, or none for plain HTTP on loopback")
+		return Usage("--operator-cert, --operator-key and --operator-ca must be given together; give all three, or none for plain HTTP on loopback")
 	case given == 0 && !OnLoopback(host):
-		return usage("--operator-addr is %s: without --operator-cert the operator port uses plain HTTP and must be on loopback; give --operator-cert, --operator-key and --operator-ca, or use 127.0.0.1:9090 and an SSH tunnel", c.OperatorAddr)
+		return Usage("--operator-addr is %s: without --operator-cert the operator port uses plain HTTP and must be on loopback; "+
+			"give --operator-cert, --operator-key and --operator-ca, or use 127.0.0.1:9090 and an SSH tunnel", c.OperatorAddr)
 	case given == 0 && c.OperatorTokenFile == "":
-		return usage("--operator-token-file is missing; name a file, and netbank creates a token in it (or use client certificates: --operator-cert)")
+		return Usage("--operator-token-file is missing; name a file, and netbank creates a token in it (or use client certificates: --operator-cert)")
 	}
 	return nil
 }

@@ -19,17 +19,18 @@ func (c *Config) checkCluster() error {
 	alone := c.runsAlone()
 	switch {
 	case alone && (c.PeerAdvertise != "" || c.BootstrapExpect != 0 || len(c.Join) > 0 || c.JoinTokenFile != "" || c.Role != ""):
-		return usage("--peer-advertise, --bootstrap-expect, --join, --join-token-file and --role need --peer-addr, the address for the other nodes (only workers do without: --role worker)")
+		return Usage("--peer-advertise, --bootstrap-expect, --join, --join-token-file and --role need --peer-addr, " +
+			"the address for the other nodes (only workers do without: --role worker)")
 	case alone && (c.Scale != "" || len(c.Traffic) > 0):
-		return usage("--scale and --traffic need --peer-addr, the address at which workers reach this node; add it, or leave both out")
+		return Usage("--scale and --traffic need --peer-addr, the address at which workers reach this node; add it, or leave both out")
 	case alone:
 		return nil
 	case c.Role != "" && c.Role != peer.Coordinator.String() && c.Role != peer.Worker.String():
-		return usage("--role is %q; it must be coordinator or worker", c.Role)
+		return Usage("--role is %q; it must be coordinator or worker", c.Role)
 	case worker && c.BootstrapExpect != 0:
-		return usage("--role is worker, but only coordinators can create a cluster; replace --bootstrap-expect by --join-token-file")
+		return Usage("--role is worker, but only coordinators can create a cluster; replace --bootstrap-expect by --join-token-file")
 	case worker && c.DataDir == "" && c.JoinTokenFile == "":
-		return usage("a worker without --data-dir joins the cluster at each start; give --join-token-file with a token that has enough uses")
+		return Usage("a worker without --data-dir joins the cluster at each start; give --join-token-file with a token that has enough uses")
 	}
 	if c.BootstrapExpect != 0 && c.JoinTokenFile != "" {
 		// Kubernetes gives all coordinators the same flags: the first ones, and later one that has lost its disk.
@@ -43,7 +44,7 @@ func (c *Config) checkCluster() error {
 		c.Cluster = "netbank"
 	}
 	if err := peer.CheckCluster(c.Cluster); err != nil {
-		return usage("--cluster: %w", err)
+		return Usage("--cluster: %w", err)
 	}
 	if worker {
 		return nil // nobody dials it
@@ -53,10 +54,10 @@ func (c *Config) checkCluster() error {
 	}
 	host, _, err := net.SplitHostPort(c.PeerAdvertise)
 	if err != nil || anyHost(host) {
-		return usage("other nodes cannot reach this node at %q; give --peer-advertise with a host:port that they can reach", c.PeerAdvertise)
+		return Usage("other nodes cannot reach this node at %q; give --peer-advertise with a host:port that they can reach", c.PeerAdvertise)
 	}
 	if err := peer.CheckAddr(c.PeerAdvertise); err != nil {
-		return usage("--peer-advertise: %w", err)
+		return Usage("--peer-advertise: %w", err)
 	}
 	return c.checkFounders()
 }
@@ -64,27 +65,29 @@ func (c *Config) checkCluster() error {
 func (c *Config) checkFounders() error {
 	switch {
 	case c.BootstrapExpect == 0 && len(c.Join) > 0:
-		return usage("--join is only for creating a cluster, together with --bootstrap-expect; to join an existing cluster, give --join-token-file instead")
+		return Usage("--join is only for creating a cluster, together with --bootstrap-expect; to join an existing cluster, give --join-token-file instead")
 	case c.BootstrapExpect == 0:
 		return nil
 	case c.BootstrapExpect != 1 && c.BootstrapExpect != 3 && c.BootstrapExpect != replica.VotersMax:
-		return usage("--bootstrap-expect is %d; it must be 1, 3 or %d, because an even number of coordinators survives no more failures than one fewer", c.BootstrapExpect, replica.VotersMax)
+		return Usage("--bootstrap-expect is %d; it must be 1, 3 or %d, because an even number of coordinators survives no more failures than one fewer",
+			c.BootstrapExpect, replica.VotersMax)
 	}
 	if c.BootstrapExpect == 1 && len(c.Join) == 0 {
 		c.Join = []string{c.PeerAdvertise}
 	}
 	for _, addr := range c.Join {
 		if err := peer.CheckAddr(addr); err != nil {
-			return usage("--join: %w", err)
+			return Usage("--join: %w", err)
 		}
 	}
 	founders := c.founders()
 	if len(founders) != c.BootstrapExpect || len(c.Join) != c.BootstrapExpect {
-		return usage("--join has %d different addresses, but --bootstrap-expect is %d; list each of the first coordinators once, including this one, and use the same list on all of them", len(founders), c.BootstrapExpect)
+		return Usage("--join has %d different addresses, but --bootstrap-expect is %d; list each of the first coordinators once, "+
+			"including this one, and use the same list on all of them", len(founders), c.BootstrapExpect)
 	}
 	// A coordinator that was moved or restored keeps these flags, and has a journal.
 	if node, _, _ := replica.Whose(c.DataDir); node == 0 && !slices.Contains(founders, c.PeerAdvertise) {
-		return usage("--join does not contain the address of this node, %s; add it, or correct --peer-advertise", c.PeerAdvertise)
+		return Usage("--join does not contain the address of this node, %s; add it, or correct --peer-advertise", c.PeerAdvertise)
 	}
 	return nil
 }

@@ -18,18 +18,18 @@ type OutboundProxyFlags struct {
 func (f *OutboundProxyFlags) proxy() (p *egress.Proxy, err error) {
 	if f.OutboundProxy == "" {
 		if f.OutboundProxyCredentialsFile != "" || len(f.OutboundProxyExcept) > 0 {
-			return nil, usage("--outbound-proxy-credentials-file and --outbound-proxy-except need --outbound-proxy; give it, or leave them out")
+			return nil, Usage("--outbound-proxy-credentials-file and --outbound-proxy-except need --outbound-proxy; give it, or leave them out")
 		}
 		return nil, nil
 	}
 	credentials := ""
 	if f.OutboundProxyCredentialsFile != "" {
 		if credentials, err = readSecret(f.OutboundProxyCredentialsFile); err != nil {
-			return nil, usage("--outbound-proxy-credentials-file: %w", err)
+			return nil, Usage("--outbound-proxy-credentials-file: %w", err)
 		}
 	}
 	if p, err = egress.NewProxy(f.OutboundProxy, credentials, f.OutboundProxyExcept); err != nil {
-		return nil, usage("--outbound-proxy: %w", err)
+		return nil, Usage("--outbound-proxy: %w", err)
 	}
 	return p, nil
 }
@@ -39,7 +39,7 @@ func (c *Config) currencies() (codes []string, err error) {
 	for _, text := range c.Currencies {
 		code, err := money.Currency(text)
 		if err != nil {
-			return nil, usage("--currencies: %w", err)
+			return nil, Usage("--currencies: %w", err)
 		}
 		codes = append(codes, code)
 	}

@@ -43,22 +43,22 @@ func (c *CoreConnection) Check() (err error) {
 	u, _ := url.Parse(c.CoreURL)
 	switch {
 	case (c.CoreCert == "") != (c.CoreKey == ""):
-		return usage("--core-cert and --core-key must be given together")
+		return Usage("--core-cert and --core-key must be given together")
 	case c.CoreCert != "" && !c.secured():
-		return usage("--core-cert needs --core-pin or --core-ca: without them the connection is not encrypted, and nobody is identified on it")
+		return Usage("--core-cert needs --core-pin or --core-ca: without them the connection is not encrypted, and nobody is identified on it")
 	case c.CoreCA != "" && (c.CorePin != "" || c.CoreURL == ""):
-		return usage("--core-ca is for --core-url, and takes the place of --core-pin; give only one of the two, and --core-pin for ISO 8583")
+		return Usage("--core-ca is for --core-url, and takes the place of --core-pin; give only one of the two, and --core-pin for ISO 8583")
 	case c.CoreLimit != 0 && (c.CoreLimit < cluster.CoreLimitMin || c.CoreLimit > cluster.CoreLimitMax):
-		return usage("--core-timeout is %v; it must be %v to %v", c.CoreLimit, cluster.CoreLimitMin, cluster.CoreLimitMax)
+		return Usage("--core-timeout is %v; it must be %v to %v", c.CoreLimit, cluster.CoreLimitMin, cluster.CoreLimitMax)
 	case c.CoreURL != "" && c.CoreDialect != "":
-		return usage("--core-dialect describes ISO 8583, and --core-url names a core that speaks JSON; give only one of the two")
+		return Usage("--core-dialect describes ISO 8583, and --core-url names a core that speaks JSON; give only one of the two")
 	case c.CoreURL != "" && u != nil && u.Scheme == "https" && !c.secured():
-		return usage("--core-url is https; name the core's certificate with --core-pin, or its authority with --core-ca")
+		return Usage("--core-url is https; name the core's certificate with --core-pin, or its authority with --core-ca")
 	case c.CoreURL != "":
 		return nil
 	}
 	if c.Dialect, err = dialect.Load(c.CoreDialect); err != nil {
-		return usage("--core-dialect: %w", err)
+		return Usage("--core-dialect: %w", err)
 	}
 	return nil
 }

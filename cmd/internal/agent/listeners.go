@@ -39,7 +39,7 @@ func (a *Agent) listen() (*listeners, error) {
 	c := &a.config
 	proxies, err := edge.ParseProxies(c.ProxyFrom)
 	if err != nil {
-		return nil, usage("--proxy-from: %w", err)
+		return nil, Usage("--proxy-from: %w", err)
 	}
 	a.customerLimits, a.partnerLimits, a.filesNote = connectionLimits()
 	a.customerLimits = customer.Limits(a.customerLimits)

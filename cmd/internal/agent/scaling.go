@@ -42,7 +42,7 @@ const TrafficMax = 16
 // parseTraffic parses --traffic.
 func parseTraffic(all []string) ([]scaling.Traffic, error) {
 	if len(all) > TrafficMax {
-		return nil, usage("--traffic names %d balancers; at most %d are possible", len(all), TrafficMax)
+		return nil, Usage("--traffic names %d balancers; at most %d are possible", len(all), TrafficMax)
 	}
 	var out []scaling.Traffic
 	for _, text := range all {
@@ -57,10 +57,10 @@ func parseTraffic(all []string) ([]scaling.Traffic, error) {
 		case "hook":
 			t, err = scaling.ParseHook(what)
 		default:
-			return nil, usage("--traffic is %.200q; write haproxy=unix:/run/haproxy/admin.sock, or hook=/usr/local/bin/steer", text)
+			return nil, Usage("--traffic is %.200q; write haproxy=unix:/run/haproxy/admin.sock, or hook=/usr/local/bin/steer", text)
 		}
 		if err != nil {
-			return nil, usage("--traffic: %w", err)
+			return nil, Usage("--traffic: %w", err)
 		}
 		out = append(out, t)
 	}
@@ -76,7 +76,7 @@ func (a *Agent) openScaleSettings(ctx context.Context) (ops.Levers, error) {
 	l := &scaleSettings{node: a.node, config: &a.config}
 	auto, err := expansion.Parse(a.config.ScaleAuto)
 	if err != nil {
-		return nil, usage("--scale-auto: %w", err)
+		return nil, Usage("--scale-auto: %w", err)
 	}
 	if a.member != nil {
 		if err := a.openScaling(ctx, l); err != nil {

@@ -45,21 +45,21 @@ func (a *Agent) provider() (scaling.Provider, error) {
 	case scaleExec:
 		e, err := scaling.ParseExec(c.ScaleExec)
 		if err != nil {
-			return nil, usage("--scale-exec: %w", err)
+			return nil, Usage("--scale-exec: %w", err)
 		}
 		return e, nil
 	case scaleKubernetes:
 		target, err := scaling.ParseTarget(c.ScaleKubernetes)
 		if err != nil {
-			return nil, usage("--scale-kubernetes: %w", err)
+			return nil, Usage("--scale-kubernetes: %w", err)
 		}
 		k, err := scaling.NewKubernetes(scaling.KubernetesConfig{Target: target, Namespace: c.ScaleNamespace, Server: c.ScaleServer, Dir: c.ScaleAccount})
 		if err != nil {
-			return nil, usage("--scale kubernetes: %w", err)
+			return nil, Usage("--scale kubernetes: %w", err)
 		}
 		return k, nil
 	}
-	return nil, usage("--scale is %q; it must be local, exec or kubernetes", c.Scale)
+	return nil, Usage("--scale is %q; it must be local, exec or kubernetes", c.Scale)
 }
 
 // localWorkers runs processes of this program, which join with a token.

@@ -23,11 +23,11 @@ type SecondFactors struct {
 // checkFactors refuses invalid flags.
 func (c *Config) checkFactors() error {
 	if c.MessageGateway == "" && c.MessageGatewayTokenFile != "" {
-		return usage("--message-gateway-token-file needs --message-gateway; give both or none")
+		return Usage("--message-gateway-token-file needs --message-gateway; give both or none")
 	}
 	if c.MessageGateway != "" {
 		if err := message.CheckURL(c.MessageGateway); err != nil {
-			return usage("--message-gateway: %w", err)
+			return Usage("--message-gateway: %w", err)
 		}
 	}
 	_, err := c.totpMax()
@@ -43,11 +43,11 @@ func (c *Config) totpMax() (map[string]int64, error) {
 	for _, one := range c.TOTPMax {
 		currency, amount, _ := strings.Cut(one, "=")
 		if _, ok := money.Exponent(currency); !ok {
-			return nil, usage("--totp-max: %.40q has no supported currency; write for example CNY=1000.00,EUR=30.00", one)
+			return nil, Usage("--totp-max: %.40q has no supported currency; write for example CNY=1000.00,EUR=30.00", one)
 		}
 		minor, err := money.Parse(amount, currency)
 		if err != nil && amount != "0" {
-			return nil, usage("--totp-max: %w", err)
+			return nil, Usage("--totp-max: %w", err)
 		}
 		most[currency] = minor
 	}

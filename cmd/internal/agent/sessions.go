@@ -67,7 +67,7 @@ func (a *Agent) openBreached() (lists, here []session.Breached, err error) {
 	lists = []session.Breached{common}
 	if path := a.config.BreachedFile; path != "" {
 		if a.breached, err = breached.Open(path); err != nil {
-			return nil, nil, usage("--breached-file: %w", err)
+			return nil, nil, Usage("--breached-file: %w", err)
 		}
 		lists = append(lists, a.breached)
 	}
@@ -75,7 +75,7 @@ func (a *Agent) openBreached() (lists, here []session.Breached, err error) {
 	if address := a.config.BreachedRange; address != "" {
 		service, err := breached.NewRange(address)
 		if err != nil {
-			return nil, nil, usage("--breached-range: %w", err)
+			return nil, nil, Usage("--breached-range: %w", err)
 		}
 		lists = append(lists, service)
 	}

@@ -108,13 +108,13 @@ func (d *Dev) Run() error {
 // ctx, or when a part of the bank fails.
 func (d *Dev) Serve(ctx context.Context, use func(ctx context.Context, people []demo.Identity) error) error {
 	if err := d.checkNodes(); err != nil {
-		return &agent.Error{Code: agent.ExitUsage, Err: err}
+		return agent.Usage("%w", err)
 	}
 	if err := d.checkCore(); err != nil {
-		return &agent.Error{Code: agent.ExitUsage, Err: err}
+		return agent.Usage("%w", err)
 	}
 	if d.Customers < 2 || d.Customers > CustomersMax {
-		return &agent.Error{Code: agent.ExitUsage, Err: fmt.Errorf("--customers is %d; it must be 2 to %d", d.Customers, CustomersMax)}
+		return agent.Usage("--customers is %d; it must be 2 to %d", d.Customers, CustomersMax)
 	}
 	if err := d.portsFree(); err != nil {
 		return err
@@ -144,7 +144,7 @@ func (d *Dev) portsFree() error {
 	}
 	for _, a := range all {
 		if _, port, err := net.SplitHostPort(a.addr); err != nil || port == "" {
-			return &agent.Error{Code: agent.ExitUsage, Err: fmt.Errorf("%s is %q; write host:port, such as 127.0.0.1:8090", a.flag, a.addr)}
+			return agent.Usage("%s is %q; write host:port, such as 127.0.0.1:8090", a.flag, a.addr)
 		}
 		l, err := net.Listen("tcp", a.addr)
 		if err != nil {

@@ -46,7 +46,7 @@ func (r *runningBank) load() (*demo.Demo, error) {
 		}
 		d, err := demo.Load(dir)
 		if err != nil {
-			return nil, &agent.Error{Code: agent.ExitUsage, Err: err}
+			return nil, agent.Usage("%w", err)
 		}
 		r.DataDir = dir
 		return d, nil
@@ -60,11 +60,11 @@ func (r *runningBank) call(method, path string) ([]byte, error) {
 		return nil, err
 	}
 	if d.Balancer == nil {
-		return nil, &agent.Error{Code: agent.ExitUsage, Err: fmt.Errorf("the demo bank in %s is one process and has no nodes to list; start it without --alone to get a cluster", r.DataDir)}
+		return nil, agent.Usage("the demo bank in %s is one process and has no nodes to list; start it without --alone to get a cluster", r.DataDir)
 	}
 	token, err := agent.ReadToken(d.Path(d.Operator.TokenFile))
 	if err != nil {
-		return nil, &agent.Error{Code: agent.ExitUsage, Err: err}
+		return nil, agent.Usage("%w", err)
 	}
 	text, err := harness.Client{URL: d.Balancer.URL, Token: token, Timeout: controlTimeout}.Send(context.Background(), method, path, "", nil)
 	if refusal := new(harness.StatusError); errors.As(err, &refusal) {

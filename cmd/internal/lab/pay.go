@@ -62,10 +62,6 @@ type notYet struct{ error }
 
 func (e notYet) Unwrap() error { return e.error }
 
-func usage(format string, args ...any) error {
-	return &agent.Error{Code: agent.ExitUsage, Err: fmt.Errorf(format, args...)}
-}
-
 // persist repeats a step while waiting may cure its error, for --wait at most. It says once what it waits for.
 func (p *Pay) persist(step func() error) error {
 	for began, said := time.Now(), false; ; time.Sleep(payPause) {
@@ -103,7 +99,7 @@ func (p *Pay) Run() error {
 	err = p.persist(func() (err error) {
 		entrance := t.entrance()
 		if partner, err = flow.NewPartner(&demo.Demo{Partner: t.partner}, flow.Options{ConnectTo: entrance.Partner}); err != nil {
-			return usage("the partner's files or URL: %w", err)
+			return agent.Usage("the partner's files or URL: %w", err)
 		}
 		via = entrance.Customer
 		if created, err = partner.Create(&order, order.EndToEndID); err == nil && created.Link == "" { // again under the same key, it is the same payment
@@ -223,9 +219,9 @@ func trusted(files ...string) (*x509.CertPool, error) {
 			continue
 		}
 		if text, err := os.ReadFile(file); err != nil {
-			return nil, usage("%w", err)
+			return nil, agent.Usage("%w", err)
 		} else if !pool.AppendCertsFromPEM(text) {
-			return nil, usage("%s holds no certificate in PEM form", file)
+			return nil, agent.Usage("%s holds no certificate in PEM form", file)
 		}
 	}
 	return pool, nil

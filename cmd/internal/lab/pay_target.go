@@ -45,7 +45,7 @@ func (p *Pay) target() (t *target, err error) {
 	isDemo := p.Dir == "" && p.PartnerURL == "" || p.Dir != "" && noDemo == nil
 	switch {
 	case p.Enroll && (isDemo || p.Dir == ""):
-		return nil, usage("--enroll imports the test partner and customer of `netbank init`; name the folder that it has written, or leave out the flag")
+		return nil, agent.Usage("--enroll imports the test partner and customer of `netbank init`; name the folder that it has written, or leave out the flag")
 	case isDemo:
 		t, err = p.demoTarget()
 	case p.Dir != "":
@@ -68,7 +68,8 @@ func (p *Pay) target() (t *target, err error) {
 		{"--payee-account", p.PayeeAccount, &t.payee},
 	} {
 		if *f.value = cmp.Or(f.given, *f.value); *f.value == "" {
-			return nil, usage("%s is missing; without a folder, give --partner-url, --partner-ca, --partner-cert, --partner-key, --redirect-uri and --payee-account", f.flag)
+			return nil, agent.Usage("%s is missing; without a folder, give --partner-url, --partner-ca, --partner-cert, --partner-key, "+
+				"--redirect-uri and --payee-account", f.flag)
 		}
 	}
 	if p.PartnerURL != "" && t.initialised != nil {
@@ -104,7 +105,7 @@ func (p *Pay) demoTarget() (*target, error) {
 func (p *Pay) initTarget() (*target, error) {
 	bank, err := setup.Load(p.Dir)
 	if err != nil {
-		return nil, usage("%w", err)
+		return nil, agent.Usage("%w", err)
 	}
 	in := func(name string) string { return filepath.Join(p.Dir, name) }
 	var partner ops.Partner
@@ -123,11 +124,11 @@ func (p *Pay) initTarget() (*target, error) {
 func readRecord[T any](path string, into *T) error {
 	f, err := os.Open(path)
 	if err != nil {
-		return usage("%w", err)
+		return agent.Usage("%w", err)
 	}
 	defer f.Close()
 	if err := json.NewDecoder(io.LimitReader(f, recordBytesMax)).Decode(into); err != nil {
-		return usage("%s does not begin with a JSON object of the expected form: %w", path, err)
+		return agent.Usage("%s does not begin with a JSON object of the expected form: %w", path, err)
 	}
 	return nil
 }
@@ -139,7 +140,8 @@ func readCustomer(path string) (*demo.Identity, error) {
 		return nil, err
 	}
 	if _, err := flow.NewAuthenticator(c.TOTP); err != nil || c.Username == "" || c.Password == "" {
-		return nil, usage(`%s must have "username", "password" and "totp", the authenticator's seed in base32; for a customer with another second factor, use --link`, path)
+		return nil, agent.Usage(`%s must have "username", "password" and "totp", the authenticator's seed in base32; `+
+			`for a customer with another second factor, use --link`, path)
 	}
 	return &demo.Identity{Username: c.Username, Password: c.Password, TOTP: c.TOTP}, nil
 }

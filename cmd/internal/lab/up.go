@@ -28,10 +28,11 @@ func (*Up) Help() string {
 func (u *Up) Run() error {
 	bank, err := setup.Load(u.Dir)
 	if err != nil {
-		return &agent.Error{Code: agent.ExitUsage, Err: err}
+		return agent.Usage("%w", err)
 	}
 	if !bank.Local {
-		return &agent.Error{Code: agent.ExitUsage, Err: fmt.Errorf("the bank in %s is for other machines; start it with `sh %[1]s/deploy.sh`, or make one for this machine with `netbank init --nodes 3`", shown(u.Dir))}
+		return agent.Usage("the bank in %s is for other machines; start it with `sh %[1]s/deploy.sh`, "+
+			"or make one for this machine with `netbank init --nodes 3`", shown(u.Dir))
 	}
 	logs := filepath.Join(u.Dir, "run")
 	if alive := process(logs); alive != "" {
@@ -70,7 +71,7 @@ func (u *Up) start(r *demoBank, bank *setup.Bank, logs string) error {
 	if bank.HAProxy {
 		program, err := haproxyProgram()
 		if err != nil {
-			return &agent.Error{Code: agent.ExitUsage, Err: err}
+			return agent.Usage("%w", err)
 		}
 		r.start(&r.bank, newChild(logs, haproxyName, program, "-db", "-C", filepath.Join(u.Dir, setup.HAProxyFolder), "-f", "haproxy.cfg"))
 	}
@@ -87,7 +88,7 @@ func (u *Up) start(r *demoBank, bank *setup.Bank, logs string) error {
 func (u *Up) await(ctx context.Context, r *demoBank, bank *setup.Bank) error {
 	config, err := MutualTLS(filepath.Join(u.Dir, setup.OperatorCA), filepath.Join(u.Dir, setup.OperatorCert), filepath.Join(u.Dir, setup.OperatorKey))
 	if err != nil {
-		return &agent.Error{Code: agent.ExitUsage, Err: err}
+		return agent.Usage("%w", err)
 	}
 	transport := &http.Transport{TLSClientConfig: config}
 	defer transport.CloseIdleConnections()

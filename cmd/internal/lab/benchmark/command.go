@@ -109,27 +109,27 @@ func (c *Command) Run() error {
 	if c.Scenario != Everything {
 		s, err := scenario.Find(c.Scenario)
 		if err != nil {
-			return usage(fmt.Errorf("%w, and %s", err, Everything))
+			return agent.Usage("%w, and %s", err, Everything)
 		}
 		scenarios, short = []*scenario.Scenario{s}, c.Short
 	}
 	if c.Generators < 1 || c.Generators > generator.ProcessesMax {
-		return usage(fmt.Errorf("--generators is %d; it must be 1 to %d", c.Generators, generator.ProcessesMax))
+		return agent.Usage("--generators is %d; it must be 1 to %d", c.Generators, generator.ProcessesMax)
 	}
 	given, err := c.options()
 	if err != nil {
-		return usage(err)
+		return agent.Usage("%w", err)
 	}
 	for _, s := range scenarios {
 		o := s.With(given, short)
 		if err := s.Check(&o); err != nil {
-			return usage(err)
+			return agent.Usage("%w", err)
 		}
 		if _, err := c.find(o.PeerOptions); err != nil {
-			return usage(err)
+			return agent.Usage("%w", err)
 		}
 		if o.Customers > lab.CustomersMax {
-			return usage(fmt.Errorf("--customers is %d; it must be %d to %d", o.Customers, scenario.CustomersMin, lab.CustomersMax))
+			return agent.Usage("--customers is %d; it must be %d to %d", o.Customers, scenario.CustomersMin, lab.CustomersMax)
 		}
 	}
 	ctx, cancel := harness.Interruptible()
@@ -162,8 +162,6 @@ func (c *Command) Run() error {
 	}
 	return errors.Join(errs...)
 }
-
-func usage(err error) error { return &agent.Error{Code: agent.ExitUsage, Err: err} }
 
 // options returns the options given by flags.
 func (c *Command) options() (scenario.Options, error) {

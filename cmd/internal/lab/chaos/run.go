@@ -69,7 +69,7 @@ func (c *Command) Run() error {
 		err = fmt.Errorf("--apart is %v; it needs --network links, and at most one time for each node", c.Apart)
 	}
 	if err != nil {
-		return &agent.Error{Code: agent.ExitUsage, Err: err}
+		return agent.Usage("%w", err)
 	}
 	if c.Seed == 0 {
 		c.Seed = rand.Uint64()>>1 | 1
@@ -109,7 +109,7 @@ func say(format string, args ...any) { fmt.Fprintf(os.Stderr, format+"\n", args.
 func (c *Command) check() error {
 	f, err := os.Open(c.Check)
 	if err != nil {
-		return &agent.Error{Code: agent.ExitUsage, Err: err}
+		return agent.Usage("%w", err)
 	}
 	defer f.Close()
 	all, err := Parse(f)

@@ -79,10 +79,10 @@ func (c *Command) Run() error {
 // check finds what would fail later.
 func (c *Command) check() error {
 	if c.Pause < 0 || c.Pause > pauseMax {
-		return &agent.Error{Code: agent.ExitUsage, Err: fmt.Errorf("--pause is %v; it must be 0s to 1h", c.Pause)}
+		return agent.Usage("--pause is %v; it must be 0s to 1h", c.Pause)
 	}
 	if _, port, err := net.SplitHostPort(c.OperatorAddr); err != nil || port == "" || port == "0" {
-		return &agent.Error{Code: agent.ExitUsage, Err: fmt.Errorf("--operator-addr is %q; write host:port, such as 127.0.0.1:9091", c.OperatorAddr)}
+		return agent.Usage("--operator-addr is %q; write host:port, such as 127.0.0.1:9091", c.OperatorAddr)
 	}
 	l, err := net.Listen("tcp", c.OperatorAddr)
 	if err != nil {
