@@ -1,21 +1,44 @@
 # netbank. `make help` lists the targets.
 SHELL := /bin/bash
 GO ?= go
-# `make check` runs go vet; without this it would run again, for every way of compiling.
-GOTEST = $(GO) test -vet=off -timeout 20m
+# `make check` runs go vet; without -vet=off it would run again, for every way of compiling. Go's cache of results does not know the seed.
+GOTEST = $(GO) test -vet=off -timeout 20m $(if $(and $(SWEEP),$(filter 1,$(RAPID_SEED))),,-count=1)
 TOOL = $(GO) tool -modfile=.ci/tools.mod
-# Packages whose tests run the real programs, some with browsers. They mostly wait, so all of them run at once.
-SYSTEM = netbank/cmd/internal/e2e/browser netbank/cmd/internal/e2e/system netbank/cmd/internal/lab/benchmark
-# Their tests that allow no failed request, or that have only seconds for a step. These run after the others, which use up the processors.
-STRICT = TestNoRequestFails_|TestNobodyNotices|TestScaleOut|TestRule7_
-# The compatibility guard and the test of the packages run them too, but also compile, which would starve the others' nodes. They run after them.
-COMPILING = netbank/cmd/internal/e2e/compat netbank/cmd/internal/e2e/install
-# Packages that only calculate, in one goroutine. The race detector would find nothing, and take five times as long.
-PURE = netbank/bench/report netbank/bench/sim netbank/cluster/gate netbank/cluster/journal netbank/cmd/internal/e2e/repository
-# Tests of package cluster that simulate days, hundreds of clusters or thousands of customers, without the race detector.
-LONG = TestInvariants_HoldInRandomHistoriesOfThree|TestPrune_|TestFoundLimit_|TestLine_CustomersWhoReturnAllAtOnce|TestLine_LeaderLearns|TestLine_ACrowdThatStays|TestLine_ThoseWhoLooked
+
+# A package that is not named here is tested with the race detector, and so are all its tests that are not named here.
+# Packages whose tests run the real programs.
+SYSTEM = netbank/cmd/internal/e2e/system
+BROWSER = netbank/cmd/internal/e2e/browser
+COMPAT = netbank/cmd/internal/e2e/compat
+INSTALL = netbank/cmd/internal/e2e/install
+BENCHMARK = netbank/cmd/internal/lab/benchmark
+# Packages in whose tests no goroutines share state. The race detector would find nothing, compile them again, and take five times as long.
+PLAIN = netbank/bench/external netbank/bench/report netbank/bench/scenario netbank/cluster/gate netbank/cluster/journal netbank/cluster/scaling/expansion \
+	netbank/cluster/verdict netbank/cmd/internal/cli netbank/cmd/internal/e2e/repository netbank/cmd/internal/lab/simulate netbank/cmd/internal/setup \
+	netbank/cmd/netbank netbank/frontend/reconcile netbank/frontend/record netbank/frontend/report
+SIM = netbank/bench/sim
+# Packages without tests are left out, because `go test` would compile them and all that they import.
+RACY = $(filter-out $(SYSTEM) $(BROWSER) $(COMPAT) $(INSTALL) $(BENCHMARK) $(PLAIN) $(SIM),$(TESTED))
+TESTED = $(shell $(GO) list -e -f '{{if or .TestGoFiles .XTestGoFiles .Error}}{{.ImportPath}}{{end}}' ./...)
 # Packages that `make quick` leaves out, because their tests run programs, wait for real time, or simulate hours.
-SLOW = $(SYSTEM) netbank/bench/sim netbank/bench/external netbank/cmd/internal/e2e/% netbank/cmd/internal/agent netbank/cluster/replica netbank/core-adapter/postgres
+SLOW = $(BENCHMARK) $(SIM) netbank/bench/external netbank/cmd/internal/e2e/% netbank/cmd/internal/agent netbank/cluster/replica netbank/core-adapter/postgres
+
+# Tests of the real programs that allow no failed request, or that have only seconds for a step. They run after the others, one at a time.
+STRICT = TestNoRequestFails_|TestNobodyNotices|TestScaleOut|TestRule7_
+# The benchmark that `make test` tries.
+SMOKE = TestSingleMeasuresARealBank
+# Tests that simulate days or thousands of customers, or only calculate for long. They run without the race detector.
+LONG := TestPrune_|TestFoundLimit_|TestMandate_TheLeaderRecordsItsExpiry|TestFairLine_StandsStillWhileNobodyCanPoll
+LONG := $(LONG)|TestLine_(CustomersWhoReturnAllAtOnce|LeaderLearns|ACrowdThatStays|ThoseWhoLooked)
+LONG := $(LONG)|TestFailedDeliveryIsRepeatedForThreeDays|TestRetryAfterDoesNotEndTheAttempts|TestImport_TakesAsManyLines
+LONG := $(LONG)|TestReplay_GivesTheSameBook|TestAtMostOneDebit_RefundsInWhateverOrder
+HISTORIES = TestInvariants_HoldInRandomHistoriesOfThree
+# Tests that compile the code generators.
+GENERATED = TestGenerated(Pages|Code)
+# The unit tests skip these, and $(call only,PATTERN) runs them in whichever packages have them.
+APART = $(LONG)|$(HISTORIES)|$(GENERATED)
+only = -run '$1' $(sort $(dir $(shell grep -rlE --include='*_test.go' '^func \w*($1)' .)))
+
 # The seed of all random choices in tests. `make test-long` draws a new one.
 TEST_SEED ?= 1
 export RAPID_SEED ?= $(TEST_SEED)
@@ -29,11 +52,20 @@ export CGO_ENABLED = 0
 # With cgo, Pebble would bring a C library that the product does not use, and that takes long to compile.
 RACE = -race -tags pebblegozstd
 # Tests need no information for debuggers, which takes a sixth of the compiler's time. With -trimpath, a copy of this tree is not compiled again.
-quick test unit race histories pure system check format lint chaos: export GOFLAGS := $(filter-out -trimpath -gcflags=all=-dwarf=false,$(shell $(GO) env GOFLAGS 2>/dev/null)) -trimpath -gcflags=all=-dwarf=false
+TESTING = quick test test-extra unit plain race race-build long programs system system-1 system-2 browser strict compat
+TESTING += benchmarks installation simulator generated check format lint chaos
+$(TESTING): export GOFLAGS := $(filter-out -trimpath -gcflags=all=-dwarf=false,$(shell $(GO) env GOFLAGS 2>/dev/null)) -trimpath -gcflags=all=-dwarf=false
+# $(call stage,TARGETS) makes targets at the same time, and prints how long they took.
+stage = +@TIMEFORMAT='== $1: %0lR, %P%% CPU'; time $(MAKE) --no-print-directory -O $(if $(filter -j%,$(MAKEFLAGS)),,-j 4) $1
+# What only calculates takes the processor time that the tests of the real programs leave idle.
+IDLE = nice -n 19
+# $(call compile,FLAGS PACKAGES) compiles tests without linking or running them.
+compile = $(GO) list -export -test -f '{{""}}' $1
+REAL = NETBANK_PROGRAMS=$(CURDIR)/bin $(GOTEST) -count=1
 
 .DEFAULT_GOAL := help
-.PHONY: help build install dist run rush quick test test-long unit race histories pure system needs
-.PHONY: check format lint screenshots console-picture generate limits vuln fuzz bench bench-compare chaos chaos-bugs peers clean go-version
+.PHONY: $(TESTING) help build install dist run rush test-long needs
+.PHONY: screenshots console-picture generate limits vuln fuzz bench bench-compare chaos-bugs peers clean go-version
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -60,17 +92,25 @@ run: build ## run a whole bank on this machine, with a shop to try it; as a clus
 rush: build ## watch a sale hit a small cluster for three minutes, with narration and the console; KEEP=1 leaves the bank running
 	@exec bin/netbank-lab rush $(if $(KEEP),--keep)
 
-# What only calculates leaves the processors to the tests beside it that also wait, and takes what they leave idle.
-test: go-version ## run all checks and tests: unit and property tests, browsers, crashes
-	@$(MAKE) --no-print-directory -j 2 -O needs format
-	@$(MAKE) --no-print-directory -j 2 -O race lint
-	@$(MAKE) --no-print-directory -j 3 -O histories pure system
+# The system tests come first because they mostly wait: meanwhile the unit tests are compiled.
+test: go-version ## run the unit and property tests, and test the real programs with browsers and crashes
+	$(call stage,needs programs)
+	$(call stage,system long)
+	$(call stage,plain)
+	$(call stage,race)
 
-test-long: ## the same with every seed and scenario of the simulator, more random histories, and a new seed
-	@seed=$$((RANDOM + 1)); echo "TEST_SEED=$$seed"; $(MAKE) --no-print-directory test SWEEP= RAPID_SEED=$$seed NETBANK_SEED=$$seed
+test-extra: go-version ## run what `make test` leaves out: lint, the simulator, the benchmarks' tests and the installation
+	$(call stage,needs build format)
+	$(call stage,benchmarks lint simulator)
+	$(call stage,generated)
+	$(call stage,installation)
+
+test-long: ## both, with every seed and scenario of the simulator, more random histories, and a new seed
+	@seed=$$((RANDOM + 1)); echo "TEST_SEED=$$seed"; \
+	for target in test test-extra; do $(MAKE) --no-print-directory $$target SWEEP= RAPID_SEED=$$seed NETBANK_SEED=$$seed || exit; done
 
 quick: go-version ## run the unit tests, without race detector, browsers and crashes
-	$(GOTEST) -p $$((2 * $$(nproc))) -short -skip '$(LONG)' $(filter-out $(SLOW),$(shell $(GO) list ./...))
+	$(GOTEST) -p $$((2 * $$(nproc))) -short -skip '$(APART)' $(filter-out $(SLOW),$(TESTED))
 
 needs: ## install what the tests need besides Go
 	.ci/needs
@@ -82,32 +122,72 @@ format: go-version
 	@for page in $$(find . -name '*.templ'); do $(TOOL) templ fmt -log-level error -stdout $$page | cmp -s - $$page || { echo "$$page is not formatted; run '$(TOOL) templ fmt $$page'"; exit 1; }; done
 
 lint: go-version
-	nice -n 19 $(GO) vet ./...
-	nice -n 19 $(TOOL) staticcheck ./...
+	$(IDLE) $(GO) vet ./...
+	$(IDLE) $(TOOL) staticcheck ./...
 
-unit: race ## run the unit and property tests
-	@$(MAKE) --no-print-directory -j 2 -O histories pure
+generated:
+	$(GOTEST) $(call only,$(GENERATED))
 
-race: go-version
-	CGO_ENABLED=1 $(GOTEST) $(RACE) -p $$(($$(nproc) + 1)) -parallel 4 -skip '$(LONG)' $$($(GO) list ./... | grep -v -F -x $(SYSTEM:%=-e %) $(COMPILING:%=-e %) $(PURE:%=-e %))
+unit: go-version ## run the unit and property tests
+	$(call stage,plain)
+	$(call stage,race)
+	$(call stage,long)
 
-histories:
-	CGO_ENABLED=1 nice -n 19 $(GOTEST) $(RACE) ./cluster -run HistoriesOfThree $(call checks,3,10)
-	nice -n 19 $(GOTEST) ./cluster -run '$(LONG)' $(call checks,30,100)
-	nice -n 19 $(GOTEST) ./cluster -run 'Invariants_HoldInRandomHistories$$' $(call checks,500,2000)
+plain:
+	$(GOTEST) -skip '$(APART)' $(PLAIN)
 
-pure:
-	nice -n 19 $(GOTEST) $(filter-out netbank/bench/sim,$(PURE))
-	nice -n 19 $(GOTEST) $(SWEEP) netbank/bench/sim
+race:
+	CGO_ENABLED=1 $(GOTEST) $(RACE) -p $$(($$(nproc) + 1)) -parallel 4 -skip '$(APART)' $(RACY)
 
-bin/netbank-%: cmd/internal/e2e/compat/testdata/%/source.tar.gz
+race-build:
+	CGO_ENABLED=1 $(IDLE) $(call compile,$(RACE) $(RACY))
+
+long: race-build
+	CGO_ENABLED=1 $(IDLE) $(GOTEST) $(RACE) $(call only,$(HISTORIES)) $(call checks,3,10)
+	$(IDLE) $(GOTEST) $(call only,$(LONG))
+	$(IDLE) $(GOTEST) $(call only,$(HISTORIES)) $(call checks,30,100)
+	$(IDLE) $(GOTEST) ./cluster -run 'Invariants_HoldInRandomHistories$$' $(call checks,500,2000)
+
+simulator:
+	$(IDLE) $(GOTEST) $(SWEEP) -skip '$(APART)' $(SIM)
+
+# After the build, or all would compile the same dependencies at once.
+bin/netbank-%: cmd/internal/e2e/compat/testdata/%/source.tar.gz | build
 	GO=$(GO) .ci/build-release $* $@
 
-system: go-version build bin/netbank-0.1.0 bin/netbank-0.2.0 ## test the real programs, with browsers and crashes
+# All that the system tests need is compiled before they begin, because a compiler beside them would starve their nodes.
+programs: build bin/netbank-0.1.0 bin/netbank-0.2.0
 	$(GO) build -o bin/ ./cmd/internal/e2e/testhost
-	NETBANK_PROGRAMS=$(CURDIR)/bin $(GOTEST) -p 3 -count=1 -skip '$(STRICT)' $(SYSTEM)
-	NETBANK_PROGRAMS=$(CURDIR)/bin $(GOTEST) -p 2 -count=1 -parallel 1 -run '$(STRICT)' $(SYSTEM)
-	NETBANK_PROGRAMS=$(CURDIR)/bin $(GOTEST) -p 1 -count=1 $(COMPILING)
+	$(call compile,$(SYSTEM) $(BROWSER) $(COMPAT) $(BENCHMARK))
+
+system: programs ## test the real programs, with browsers and crashes
+	$(call stage,system-1 system-2 browser)
+	$(call stage,strict)
+	$(call stage,compat)
+
+# Many system tests wait, one after the other, so each half of them has a process.
+system-1:
+	$(REAL) -run '^Test[A-D]' -skip '$(STRICT)' $(SYSTEM)
+	$(REAL) -run '$(SMOKE)' $(BENCHMARK)
+
+system-2:
+	$(REAL) -skip '^Test[A-D]|$(STRICT)' $(SYSTEM)
+
+browser:
+	$(REAL) -skip '$(STRICT)' $(BROWSER)
+
+strict:
+	$(REAL) -p 1 -parallel 1 -run '$(STRICT)' $(SYSTEM) $(BROWSER)
+
+compat:
+	$(REAL) $(COMPAT)
+
+benchmarks: build
+	$(REAL) -skip '$(SMOKE)|$(STRICT)' $(BENCHMARK)
+	$(REAL) -parallel 1 -run '$(STRICT)' $(BENCHMARK)
+
+installation:
+	$(GOTEST) -count=1 $(INSTALL)
 
 screenshots: go-version needs ## save pictures of the customer pages and the console in results/screenshots, in both languages, light and dark
 	@mkdir -p results/screenshots

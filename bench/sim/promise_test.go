@@ -8,7 +8,7 @@ import (
 // one runs a scenario with one seed.
 func one(t *testing.T, s Scenario, p Policy) Result { return with(t, s, p, TuningSeed) }
 
-// sample returns the first n cases with -short, as `make test` runs these tests, and all of them for `make test-long`.
+// sample returns the first n cases with -short, as `make test-extra` runs these tests, and all of them for `make test-long`.
 func sample[T any](n int, all ...T) []T {
 	if testing.Short() {
 		return all[:n]
