@@ -2,11 +2,14 @@ package flow
 
 import (
 	"bytes"
-	"html"
+	"cmp"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"golang.org/x/net/html"
 )
 
 // Page is a loaded page with its forms and links.
@@ -98,173 +101,48 @@ func (p *Page) Offers() *Form {
 	return nil
 }
 
-// ParsePage finds the forms and links of an HTML document. It scans for tags and does not validate: like a browser, it
-// skips what it does not understand, and it never fails.
+// ParsePage finds the forms and links of an HTML document. Like a browser without scripts, it skips what it does not
+// understand, and it never fails.
 func ParsePage(p *Page) {
 	p.Forms, p.Links = p.Forms[:0], p.Links[:0]
-	form := -1
-	rest := p.Body
-	for {
-		i := bytes.IndexByte(rest, '<')
-		if i < 0 {
+	inForm := false
+	for tokens := html.NewTokenizer(bytes.NewReader(p.Body)); ; {
+		switch tokens.Next() {
+		case html.ErrorToken:
 			return
-		}
-		rest = rest[i+1:]
-		if after, ok := bytes.CutPrefix(rest, []byte("!--")); ok {
-			if rest = afterString(after, "-->"); rest == nil {
-				return
-			}
-			continue
-		}
-		name, attributes, after := tag(rest)
-		rest = after
-		switch name {
-		case "script", "style", "textarea", "title":
-			// The text of these elements contains no tags except their own end tag.
-			rest = afterEnd(rest, name)
-		case "a":
-			if href := attribute(attributes, "href"); href != "" {
-				p.Links = append(p.Links, href)
-			}
-		case "form":
-			f := Form{Action: attribute(attributes, "action"), Method: strings.ToUpper(attribute(attributes, "method"))}
-			if f.Method == "" {
-				f.Method = "GET"
-			}
-			p.Forms = append(p.Forms, f)
-			form = len(p.Forms) - 1
-		case "/form":
-			form = -1
-		case "input", "button":
-			if form >= 0 {
-				p.Forms[form].Fields = append(p.Forms[form].Fields, fieldOf(name, attributes))
+		case html.EndTagToken:
+			inForm = inForm && tokens.Token().Data != "form"
+		case html.StartTagToken, html.SelfClosingTagToken:
+			switch t := tokens.Token(); {
+			case t.Data == "noscript":
+				tokens.NextIsNotRawText()
+			case t.Data == "a" && attribute(t, "href") != "":
+				p.Links = append(p.Links, attribute(t, "href"))
+			case t.Data == "form":
+				p.Forms, inForm = append(p.Forms, Form{Action: attribute(t, "action"), Method: strings.ToUpper(cmp.Or(attribute(t, "method"), "GET"))}), true
+			case inForm && (t.Data == "input" || t.Data == "button"):
+				form := &p.Forms[len(p.Forms)-1]
+				form.Fields = append(form.Fields, fieldOf(t))
 			}
 		}
 	}
 }
 
-func fieldOf(tag string, attributes []byte) Field {
-	f := Field{
-		Name: attribute(attributes, "name"), Value: attribute(attributes, "value"), Type: strings.ToLower(attribute(attributes, "type")),
-		Autocomplete: strings.ToLower(attribute(attributes, "autocomplete")), Checked: has(attributes, "checked"),
+func fieldOf(t html.Token) Field {
+	kind := "text"
+	if t.Data == "button" {
+		kind = "submit"
 	}
-	if f.Type == "" {
-		f.Type = "text"
-		if tag == "button" {
-			f.Type = "submit"
-		}
-	}
-	return f
-}
-
-// tag parses a tag after its "<". It returns the name in lower case (with the slash of an end tag), the attributes, and
-// the rest of the document.
-func tag(rest []byte) (name string, attributes, after []byte) {
-	end := 0
-	for end < len(rest) && (rest[end] == '/' && end == 0 || isName(rest[end])) {
-		end++
-	}
-	name = strings.ToLower(string(rest[:end]))
-	quote := byte(0)
-	for i := end; i < len(rest); i++ {
-		switch c := rest[i]; {
-		case quote != 0:
-			if c == quote {
-				quote = 0
-			}
-		case c == '"' || c == '\'':
-			quote = c
-		case c == '>':
-			return name, rest[end:i], rest[i+1:]
-		}
-	}
-	return name, rest[end:], nil
-}
-
-func isName(c byte) bool {
-	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '-'
-}
-
-func afterString(text []byte, end string) []byte {
-	i := bytes.Index(text, []byte(end))
-	if i < 0 {
-		return nil
-	}
-	return text[i+len(end):]
-}
-
-func afterEnd(text []byte, name string) []byte {
-	for {
-		text = afterString(text, "</")
-		if text == nil || len(text) >= len(name) && strings.EqualFold(string(text[:len(name)]), name) {
-			return text
-		}
+	return Field{
+		Name: attribute(t, "name"), Value: attribute(t, "value"), Type: strings.ToLower(cmp.Or(attribute(t, "type"), kind)),
+		Autocomplete: strings.ToLower(attribute(t, "autocomplete")),
+		Checked:      slices.ContainsFunc(t.Attr, func(a html.Attribute) bool { return a.Key == "checked" }),
 	}
 }
 
-func isSpace(c byte) bool { return c == ' ' || c == '\t' || c == '\n' || c == '\r' || c == '\f' }
-
-// each calls f with the attributes of a tag until f returns false. Names are in lower case, values unchanged.
-func each(attributes []byte, f func(name string, value []byte) bool) {
-	for i := 0; i < len(attributes); {
-		if isSpace(attributes[i]) || attributes[i] == '/' || attributes[i] == '=' {
-			i++
-			continue
-		}
-		start := i
-		for i < len(attributes) && !isSpace(attributes[i]) && attributes[i] != '=' && attributes[i] != '/' {
-			i++
-		}
-		name := strings.ToLower(string(attributes[start:i]))
-		for i < len(attributes) && isSpace(attributes[i]) {
-			i++
-		}
-		var value []byte
-		if i < len(attributes) && attributes[i] == '=' {
-			i++
-			for i < len(attributes) && isSpace(attributes[i]) {
-				i++
-			}
-			value, i = attributeValue(attributes, i)
-		}
-		if !f(name, value) {
-			return
-		}
+func attribute(t html.Token, name string) string {
+	if i := slices.IndexFunc(t.Attr, func(a html.Attribute) bool { return a.Key == name }); i >= 0 {
+		return t.Attr[i].Val
 	}
-}
-
-func attributeValue(attributes []byte, i int) (value []byte, next int) {
-	if i < len(attributes) && (attributes[i] == '"' || attributes[i] == '\'') {
-		quote := attributes[i]
-		i++
-		end := bytes.IndexByte(attributes[i:], quote)
-		if end < 0 {
-			return attributes[i:], len(attributes)
-		}
-		return attributes[i : i+end], i + end + 1
-	}
-	start := i
-	for i < len(attributes) && !isSpace(attributes[i]) {
-		i++
-	}
-	return attributes[start:i], i
-}
-
-func attribute(attributes []byte, name string) (value string) {
-	each(attributes, func(n string, v []byte) bool {
-		if n == name {
-			value = html.UnescapeString(string(v))
-			return false
-		}
-		return true
-	})
-	return value
-}
-
-func has(attributes []byte, name string) (found bool) {
-	each(attributes, func(n string, _ []byte) bool {
-		found = n == name
-		return !found
-	})
-	return found
+	return ""
 }
