@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"netbank/cluster"
+	"netbank/cluster/internal/periodic"
 	"netbank/cluster/journal"
 	"netbank/cluster/replica"
 )
@@ -54,29 +55,13 @@ func (mb *Member) Run(ctx context.Context, local func(*cluster.Status) LocalStat
 
 // publishReports keeps this node's status report up to date.
 func (mb *Member) publishReports(ctx context.Context, local func(*cluster.Status) LocalStatus) {
-	ticker := time.NewTicker(reportEvery)
-	defer ticker.Stop()
-	for {
-		mb.updateReport(local)
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
-	}
+	periodic.Run(ctx.Done(), reportEvery, func() { mb.updateReport(local) })
 }
 
 // watchLeader applies the leader's reports at a worker.
 func (mb *Member) watchLeader(ctx context.Context) {
-	ticker := time.NewTicker(pollEvery)
-	defer ticker.Stop()
 	lastLogged := ""
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
+	for range periodic.Ticks(ctx.Done(), pollEvery) {
 		leader, ok := mb.leaderReport()
 		if !ok || leader.Led == nil {
 			continue
@@ -92,16 +77,9 @@ func (mb *Member) watchLeader(ctx context.Context) {
 
 // watchJournal applies changes of the members in the journal.
 func (mb *Member) watchJournal(ctx context.Context) {
-	ticker := time.NewTicker(pollEvery)
-	defer ticker.Stop()
 	var last *journal.Membership
 	lastLogged := ""
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
+	for range periodic.Ticks(ctx.Done(), pollEvery) {
 		n := mb.node.Load()
 		m := n.Membership()
 		mb.liveness.observe(n, m)
@@ -137,15 +115,8 @@ func (mb *Member) applyMembers(m *journal.Membership) error {
 
 // runLeaderTasks does the leader's tasks while this node leads.
 func (mb *Member) runLeaderTasks(ctx context.Context) {
-	ticker := time.NewTicker(reconcileEvery)
-	defer ticker.Stop()
 	lastLogged := ""
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
+	for range periodic.Ticks(ctx.Done(), reconcileEvery) {
 		if !mb.node.Load().Leading() {
 			lastLogged = ""
 			continue

@@ -11,6 +11,7 @@ import (
 	"netbank/cluster"
 	"netbank/cluster/capacity"
 	"netbank/cluster/gate"
+	"netbank/cluster/internal/periodic"
 	"netbank/cluster/journal"
 	"netbank/cluster/verdict"
 )
@@ -48,16 +49,7 @@ type reading struct {
 
 // Run keeps the report up to date until ctx is done.
 func (c *Capacity) Run(ctx context.Context) {
-	ticker := time.NewTicker(lookEvery)
-	defer ticker.Stop()
-	for {
-		c.look()
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
-	}
+	periodic.Run(ctx.Done(), lookEvery, c.look)
 }
 
 func (c *Capacity) look() {

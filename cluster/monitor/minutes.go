@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"netbank/cluster/internal/periodic"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 	"netbank/cluster/verdict"
@@ -30,14 +31,7 @@ var levels = [journal.Conditions]verdict.Level{
 
 // recordMinutes commits how the bank stood during each minute, while this node leads.
 func (m *Monitor) recordMinutes(ctx context.Context) {
-	ticker := time.NewTicker(recordEvery)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
+	for range periodic.Ticks(ctx.Done(), recordEvery) {
 		if !m.Node.Leading() {
 			continue
 		}

@@ -13,6 +13,7 @@ import (
 	"netbank/cluster"
 	"netbank/cluster/capacity"
 	"netbank/cluster/gate"
+	"netbank/cluster/internal/periodic"
 	"netbank/cluster/journal"
 	"netbank/cluster/verdict"
 )
@@ -92,16 +93,7 @@ func (m *Monitor) Run(ctx context.Context) {
 	var recorder sync.WaitGroup
 	defer recorder.Wait()
 	recorder.Go(func() { m.recordMinutes(ctx) })
-	ticker := time.NewTicker(lookEvery)
-	defer ticker.Stop()
-	for {
-		m.look()
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
-	}
+	periodic.Run(ctx.Done(), lookEvery, m.look)
 }
 
 func (m *Monitor) now() time.Time { return m.Node.TimeOf(m.Node.Now()).UTC() }

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"time"
+
+	"netbank/cluster/internal/periodic"
 )
 
 const (
@@ -20,16 +22,7 @@ const (
 // watchDisk measures the free space for Stats until Close. It has a goroutine of its own because a disk that hangs may
 // never answer, while status and metrics must.
 func (r *Replica) watchDisk() {
-	ticker := time.NewTicker(diskInterval)
-	defer ticker.Stop()
-	for {
-		r.measureDisk()
-		select {
-		case <-r.stop:
-			return
-		case <-ticker.C:
-		}
-	}
+	periodic.Run(r.stop, diskInterval, r.measureDisk)
 }
 
 // measureDisk updates what Stats says about the disk, and whether the log may grow for members that are behind.

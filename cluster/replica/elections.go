@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"netbank/cluster/internal/periodic"
 )
 
 const (
@@ -70,14 +72,7 @@ func (e *elections) isCandidate() bool {
 func (e *elections) watch(usual time.Duration, stop <-chan struct{}) {
 	r := e.raft.Load()
 	led := r.CurrentTerm() // the last term in which this node knew a leader
-	ticker := time.NewTicker(electionsInterval)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-stop:
-			return
-		case <-ticker.C:
-		}
+	for range periodic.Ticks(stop, electionsInterval) {
 		term := r.CurrentTerm()
 		if leader, _ := r.LeaderWithID(); leader != "" {
 			led = term

@@ -10,6 +10,7 @@ import (
 
 	"netbank/cluster"
 	"netbank/cluster/gate"
+	"netbank/cluster/internal/periodic"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 	"netbank/cluster/phrase"
@@ -102,15 +103,8 @@ func (as *Autoscaler) Finding() *expansion.Finding { return as.finding.Load() }
 
 // Run runs the autoscaler until ctx is done. Each leadership starts afresh.
 func (as *Autoscaler) Run(ctx context.Context) {
-	ticker := time.NewTicker(expansion.LookEvery)
-	defer ticker.Stop()
 	var e *expansion.Expansion
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
+	for range periodic.Ticks(ctx.Done(), expansion.LookEvery) {
 		if !as.config.Node.Leading() {
 			e, as.capacity = nil, capacityTracker{}
 			as.finding.Store(nil)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"netbank/cluster"
+	"netbank/cluster/internal/periodic"
 )
 
 // Settings with which the leader tests whether balancers send customers to new workers.
@@ -29,16 +30,9 @@ const (
 // come. It returns when ctx is done.
 func ProbeBalancers(ctx context.Context, node *cluster.Node, unused func() (names []string), customerURL string, logger *slog.Logger) {
 	client := newProbeClient()
-	ticker := time.NewTicker(probeEvery)
-	defer ticker.Stop()
 	var waiting, logged string
 	var since time.Time
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
+	for range periodic.Ticks(ctx.Done(), probeEvery) {
 		if !node.Leading() {
 			continue
 		}

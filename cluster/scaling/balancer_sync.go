@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"netbank/cluster"
+	"netbank/cluster/internal/periodic"
 	"netbank/cluster/journal"
 )
 
@@ -55,19 +56,12 @@ func (b *BalancerSync) Err() error {
 
 // Run keeps balancers informed about the workers while this node leads, until ctx is done.
 func (b *BalancerSync) Run(ctx context.Context) {
-	ticker := time.NewTicker(balancerPollEvery)
-	defer ticker.Stop()
 	var (
 		known routeTable
 		sent  []Route
 		at    time.Time
 	)
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
+	for range periodic.Ticks(ctx.Done(), balancerPollEvery) {
 		n := b.node
 		if !n.Leading() {
 			known, sent, at = routeTable{}, nil, time.Time{}

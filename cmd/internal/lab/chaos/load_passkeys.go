@@ -1,8 +1,6 @@
 package chaos
 
-import (
-	"netbank/session/passkeytest"
-)
+import "netbank/session/passkeytest"
 
 // ownersMax is how many customers pay by passkey.
 const ownersMax = 60

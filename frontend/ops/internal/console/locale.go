@@ -91,19 +91,20 @@ func (l locale) html(key string, args ...any) template.HTML {
 }
 
 func (l locale) fill(key string, args []any, format func(string) string, value func(any) string) string {
-	var pairs []string
+	shown := map[string]*phrase.Phrase{}
 	for i := 0; i+1 < len(args); i += 2 {
-		name, text := fmt.Sprint(args[i]), value(args[i+1])
-		if pairs = append(pairs, "{"+name+"}", text); name == "n" && text == "1" && l.has(key+".one") {
-			key += ".one"
-		}
+		shown[fmt.Sprint(args[i])] = &phrase.Phrase{Text: value(args[i+1])}
 	}
-	m := messages()[key]
-	text := m.English
+	text, _ := l.lookup(key, shown)
+	return phrase.Fill(format(text), shown, (*phrase.Phrase).String)
+}
+
+func (l locale) lookup(key string, args map[string]*phrase.Phrase) (text string, known bool) {
+	entry, known := messages().Lookup(key, args)
 	if l.language == chinese {
-		text = m.Chinese
+		return entry.Chinese, known
 	}
-	return strings.NewReplacer(pairs...).Replace(format(cmp.Or(text, key)))
+	return entry.English, known
 }
 
 // phrase shows a text of the API as HTML. What has no known key stays English, and is marked as that.
@@ -125,11 +126,7 @@ func (l locale) translate(p *phrase.Phrase, asHTML bool) string {
 	if at, err := time.Parse(time.RFC3339, p.Args["at"].String()); err == nil && p.Key == phrase.KeyTime {
 		return l.time(at) + " " + l.zoneName(at)
 	}
-	entry, known := messages().Lookup(p.Key, p.Args)
-	text := entry.English
-	if l.language == chinese {
-		text = entry.Chinese
-	}
+	text, known := l.lookup(p.Key, p.Args)
 	switch {
 	case !known && asHTML && l.language != english:
 		return `<span lang="en">` + format(p.Text) + `</span>`
