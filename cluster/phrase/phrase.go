@@ -47,8 +47,11 @@ func Arguments(args ...any) (all map[string]*Phrase) {
 			all[name] = Of(value)
 		case time.Time:
 			all[name] = Time(value, time.DateTime+" UTC")
-		default:
+		default: // the only values that are translated are netbank's own names for operators, such as "token"
 			all[name] = &Phrase{Text: fmt.Sprint(value)}
+			if name == "operator" {
+				all[name] = Word("word.operator", all[name].Text)
+			}
 		}
 	}
 	return all

@@ -117,6 +117,8 @@ func TestActions_EachShowsBeforeAndAfterInBothLanguagesAndItsCommand(t *testing.
 	f(a.ann, "undrain?node=2", "kernel", "Node 2 drained not drained Nodes that take customers 3 4", "节点 2 已摘流 未摘流")
 	f(a.ann, "resolve?outcome=paid&payment="+doubt, "ticket 1", "State in doubt settled The partner is told PDNG ACSC", "状态 存疑 成功")
 	f(a.ann, "resolve?outcome=not-charged&approval=yes&payment="+reversing, "ticket 2", "State being reversed rejected", "核心系统尚未确认冲正")
+	a.ann.open("/actions/resolve/preview?outcome=paid&payment="+reversing+"&lang=zh-CN").shows(200, "判定为未扣款").open("/doubts?lang=en")
+	clear(a.ann.cookies)
 	f(a.bob, "approve-resolution?payment="+reversing, "checked", "not yet known nothing was charged", "状态 冲正中 失败")
 	f(a.ann, "close-disagreement?payment=ZZ0000000001", "refunded", "debited CNY 12.34 (end-of-day file) open closed", "未关闭 已关闭")
 	partner, h := newPartnerBank(t, func(c *Config) { c.Tokens, c.ClientCertificates = nil, true })
@@ -131,7 +133,7 @@ func TestActions_EachShowsBeforeAndAfterInBothLanguagesAndItsCommand(t *testing.
 	f(customers, "block?username=wang", "stolen", "Customer 7 is signed out at once", "客户 7 将立即退出登录")
 	f(customers, "unblock?username=wang", "it is over", "Customer 7 is not blocked", "客户 7 未被冻结")
 	table, err := os.ReadFile("internal/console/action_table.go")
-	names := regexp.MustCompile(`\{name: "([\w-]+)", page:`).FindAllStringSubmatch(string(table), -1)
+	names := regexp.MustCompile(`name: "([\w-]+)", page:`).FindAllStringSubmatch(string(table), -1)
 	if len(names) == 0 {
 		t.Fatalf("no action is found (%v)", err)
 	}
@@ -365,5 +367,21 @@ func TestDoubtsPage_ListsDisagreementsByPagesAndSaysWhatItDoesNotKnow(t *testing
 	b.h = newPort(t, &fakeBank{worker: true})
 	if b.open("/doubts").shows(404, "In doubt not known"); strings.Contains(b.text(), "No payment is in doubt") {
 		t.Error("without a journal it says that none is in doubt")
+	}
+}
+
+func TestForms_AnOldPreviewDoesNotLiftANewerBlock(t *testing.T) {
+	bank := &fakeBank{verdict: journal.Done}
+	b := newTab(t, changedPort(t, io.Discard, bank, nil, func(*Config) {}), "").signIn(token)
+	for _, reason := range []string{"stolen", "stolen again"} {
+		b.preview("unblock?username=wang")
+		bank.block = journal.Block{At: 1000, Operator: "token", Reason: reason}
+		if b.confirm("it is over").shows(409, "something has changed", reason); len(bank.commands) > 0 {
+			t.Fatalf("the block for %q was lifted unseen", reason)
+		}
+	}
+	b.open("/actions/unblock/preview?username=wang&lang=zh-CN").shows(200, "被 运维令牌 冻结")
+	if b.confirm("it is over").shows(200); len(bank.commands) != 1 {
+		t.Errorf("%d commands", len(bank.commands))
 	}
 }

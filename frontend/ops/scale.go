@@ -184,25 +184,19 @@ func (p *port) scale(w http.ResponseWriter, _ *http.Request) {
 	answer(w, http.StatusOK, s)
 }
 
-func settingNamed(r *http.Request) (journal.Lever, error) {
-	switch name := r.PathValue("lever"); name {
-	case "workers":
-		return journal.LeverWorkers, nil
-	case "level":
-		return journal.LeverLevel, nil
-	default:
-		return 0, api.Invalid("problem.lever", "value", api.Quote(name))
+// readTargetRequest returns the setting in the path, and reads the body. If it returns false, the request has been answered.
+func (p *port) readTargetRequest(w http.ResponseWriter, r *http.Request, into any) (journal.Lever, bool) {
+	lever, known := map[string]journal.Lever{"workers": journal.LeverWorkers, "level": journal.LeverLevel}[r.PathValue("lever")]
+	if !known {
+		failWith(w, api.Invalid("problem.lever", "value", api.Quote(r.PathValue("lever"))))
 	}
+	return lever, known && body(w, r, into) && p.requireSettings(w)
 }
 
 func (p *port) setTarget(w http.ResponseWriter, r *http.Request) {
-	lever, err := settingNamed(r)
 	var in WishRequest
-	if err != nil {
-		failWith(w, err)
-		return
-	}
-	if !body(w, r, &in) || !p.requireSettings(w) {
+	lever, ok := p.readTargetRequest(w, r, &in)
+	if !ok {
 		return
 	}
 	if in.ForSeconds < 0 || in.ForSeconds > int64(WishForMax/time.Second) {
@@ -278,13 +272,9 @@ func staleTarget(lever journal.Lever, now *journal.Wanted) error {
 var errOwnRequest = api.Refuse("problem.own-request")
 
 func (p *port) approveTarget(w http.ResponseWriter, r *http.Request) {
-	lever, err := settingNamed(r)
 	var in ApproveRequest
-	if err != nil {
-		failWith(w, err)
-		return
-	}
-	if !body(w, r, &in) || !p.requireSettings(w) {
+	lever, ok := p.readTargetRequest(w, r, &in)
+	if !ok {
 		return
 	}
 	p.perform(w, r, action{

@@ -4,8 +4,8 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
+	"fmt"
 	"html/template"
 	"net/http"
 	"net/url"
@@ -84,7 +84,8 @@ func (a *actionPlan) commandLine(reason string) string {
 	if strings.HasPrefix(reason, "-") { // it would be taken for a flag
 		flag = []string{"--reason=" + reason}
 	}
-	return shell.Line(slices.Concat([]string{"netbank"}, a.command, flag)...)
+	end := slices.Index(append(slices.Clip(a.command), "--"), "--") // flags come before it
+	return shell.Line(slices.Concat([]string{"netbank"}, a.command[:end], flag, a.command[end:])...)
 }
 
 // digest identifies what the operator agrees to.
@@ -92,9 +93,11 @@ func (a *actionPlan) digest(l locale) string {
 	l.language = english
 	v := actionView{}
 	v.describe(l, a, "")
-	sum := sha256.New()
-	_ = json.NewEncoder(sum).Encode([]any{a.path, a.body(""), v.Changes, v.Warnings, a.waits})
-	return hex.EncodeToString(sum.Sum(nil))
+	if a.changes != nil { // without them, the dry run is all that the operator has seen
+		v.Effect = nil
+	}
+	shown, _ := json.Marshal([]any{a.path, a.body(""), v.Changes, v.Effect, v.Warnings, a.waits})
+	return fmt.Sprintf("%x", sha256.Sum256(shown))
 }
 
 // actionView is the data of an action's three pages.

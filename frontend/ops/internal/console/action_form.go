@@ -2,16 +2,17 @@ package console
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"netbank/frontend/ops/internal/api"
 )
 
 // Form makes an action of a route that needs only the wildcards of its path and a reason. The action's preview is the
-// route's dry run, and its button is on Page.
+// route's dry run, which must not depend on the time of day: if it differs at the confirmation, it is shown again.
 type Form struct {
 	Name    string   // as in the phrases action.NAME and action.NAME.lead
-	Page    string   // the path of a section
+	Page    string   // the path of the section that has its button
 	Fields  []string // one for each wildcard, in their order; the label is the phrase field.FIELD
 	Command string   // the arguments of netbank that come before the fields
 	Danger  bool     // it cannot be undone, or refuses customers
@@ -29,8 +30,12 @@ func (p *Console) Offer(pattern string, f *Form) {
 			values = append(values, in.Get(f.Fields[len(values)]))
 			return segment(values[len(values)-1])
 		})
+		command := strings.Fields(f.Command)
+		if slices.ContainsFunc(values, func(v string) bool { return strings.HasPrefix(v, "-") }) {
+			command = append(command, "--")
+		}
 		return &actionPlan{
-			path: path, command: append(strings.Fields(f.Command), values...), subject: verbatim(strings.Join(values, " ")),
+			path: path, command: append(command, values...), subject: verbatim(strings.Join(values, " ")),
 			body: func(reason string) any { return api.ReasonRequest{Reason: reason} },
 		}, nil
 	}
