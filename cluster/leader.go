@@ -186,9 +186,6 @@ func (l *leader) dispatch(c *call) {
 	}
 	switch c.kind {
 	case kindCommand:
-		if l.delayAdmission(c) {
-			return
-		}
 		if c.release != nil {
 			l.releaseInheritedSeat(c.release)
 			if c.release.answer.Elapsed > 0 {

@@ -36,6 +36,9 @@ func (l *leader) gateConfig(found int) gate.Config {
 		}
 		c.Limit = min(max(1, int(limitCarryOver*float64(found))), c.Ceiling)
 	}
+	if l.n.cfg.Line && c.QueueMax == 0 {
+		c.QueueMax = lineQueueMax
+	}
 	l.limit = storedLimit{at: l.now}
 	return c
 }

@@ -52,9 +52,7 @@ func (l *leader) offer(c *call) {
 	if c.within > 0 {
 		o.Budget = min(o.Budget, c.within)
 	}
-	if o.LetIn = l.letIn(c.class); o.LetIn {
-		o.Earlier = l.line.retrying.earlier(c.payment, c.created)
-	}
+	o.LetIn = l.letIn(c.class)
 	l.decide(l.gate.Offer(l.now, o, l.decisions[:0]))
 }
 
@@ -128,7 +126,6 @@ func (l *leader) decide(decisions []gate.Decision) {
 			continue
 		}
 		c.markDuplicatesOffered()
-		l.line.retrying.remove(c.payment)
 		l.urgent.push(c)
 	}
 	l.decisions = decisions[:0]
@@ -154,9 +151,6 @@ func (l *leader) refuse(c *call, reason gate.Reason, retryAfter time.Duration) {
 	}
 	if c.stage.CompareAndSwap(waiting, withdrawn) {
 		l.n.metrics.refused(c.class, reason)
-		if c.kind == kindAuthorise && l.letIn(c.class) {
-			l.line.retrying.record(c.payment, c.created, l.now)
-		}
 		c.refuse(reason, retryAfter)
 	}
 	l.abandon(c)

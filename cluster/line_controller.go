@@ -17,6 +17,9 @@ import (
 // lineMoveEvery is the shortest time between two entries that move the watermark.
 const lineMoveEvery = 100 * time.Millisecond
 
+// lineQueueMax is how many calls may wait at a gate that has a waiting line: half a minute's confirmations of a large core.
+const lineQueueMax = 16_384
+
 // signInsMax is the most passwords per second that a node is believed to check.
 const signInsMax = 1e6
 
@@ -30,18 +33,17 @@ const signInsFor = 15 * time.Second
 // lineController is the leader's part of the waiting room. The gate's Room decides how many can come in, and the
 // journal who is next. Each leadership starts with a new one.
 type lineController struct {
-	room      *gate.Room // nil: there is no line
-	flows     uint64     // flows let in by this node, as last counted
-	called    uint64     // places called according to the journal, as last counted
-	signedIn  gate.Time  // when a customer last signed in at this node; at first, when the leadership began
-	marks     []mark     // recent watermarks, oldest first
-	pending   pendingAdmissions
-	retrying  pendingAdmissions // customers inside whose confirmation was refused, and who will try again
-	confirmed recentPayments    // payments whose customers have reached the confirmation
-	byPasskey recentPayments    // payments whose customers have signed in with the passkey that confirms them
-	moving    bool              // an entry that moves the watermark is being committed
-	moved     gate.Time         // when the last one was proposed
-	published gate.Time         // when the line was last checked for publishing
+	room      *gate.Room     // nil: there is no line
+	flows     uint64         // flows let in by this node, as last counted
+	called    uint64         // places called according to the journal, as last counted
+	signedIn  gate.Time      // when a customer last signed in at this node; at first, when the leadership began
+	marks     []mark         // recent watermarks, oldest first
+	entered   recentPayments // payments whose customers have taken their turns
+	confirmed recentPayments // payments whose customers have reached the confirmation
+	byPasskey recentPayments // payments whose customers have signed in with the passkey that confirms them
+	moving    bool           // an entry that moves the watermark is being committed
+	moved     gate.Time      // when the last one was proposed
+	published gate.Time      // when the line was last checked for publishing
 	profile   storedProfile
 	presence  *presence   // who is still present; nil if some node does not report that
 	lost      []*presence // the last reports of nodes whose processes have ended
@@ -109,10 +111,7 @@ func (l *leader) tickLine() {
 		lc.counted = l.now
 		l.countPresence(now.Watermark)
 	}
-	load := l.gate.Load()
-	lc.retrying.sweep(l.now, retryingTTL)
-	load.Again = weightDebit * float64(len(lc.retrying.at))
-	lc.room.Pass(l.now, load, now.Waiting, l.signIns())
+	lc.room.Pass(l.now, l.gate.Load(), now.Waiting, l.signIns())
 	due := 0
 	if now.Waiting > 0 && !lc.outage && !l.linePaused() {
 		due = lc.room.Due()
@@ -156,7 +155,6 @@ func (lc *lineController) countArrivals(l *leader, now journal.Line) {
 	if came > 0 {
 		lc.room.Entered(int(min(came, math.MaxInt32)))
 	}
-	lc.room.Left(lc.pending.sweep(l.now, pendingTTL))
 }
 
 // since returns how long ago a place was called, as far as the marks reach.
@@ -200,6 +198,20 @@ func (l *leader) noteSignIn(c *call) {
 		c.remote.session.signedIn = l.now
 	default:
 		l.line.signedIn = l.now
+	}
+}
+
+// noteAdmission tells the waiting room that a customer who was called has come in.
+func (l *leader) noteAdmission(c *call) {
+	id, lc := c.result.Payment.ID, &l.line
+	if c.cmd.GetEnter() == nil || lc.room == nil || c.result.Verdict != journal.Done {
+		return
+	}
+	var p journal.Place
+	l.n.log.View(func(m *journal.Machine) { p, _ = m.Place(id) })
+	if p.Entered != 0 && lc.entered.first(id) {
+		lc.room.Knocked(lc.since(l.now, p.At))
+		lc.room.Came()
 	}
 }
 

@@ -17,7 +17,7 @@ type entry struct {
 	deadline   Time   // waiting: when the core's answer is no longer of use
 	due        Time   // waiting: the deadline of the caller's first try, by which a flow queue is ordered
 	granted    Time   // inside: when the seat was taken
-	budget     Time   // as offered; 0 if found by a new leader
+	budget     Time   // how long the call may take: see Offer.callBudget; 0 if found by a new leader
 	cost       work   // weight, as work
 	inFlightNs int64  // inside: what limitSearch.inFlightNs was when the call began
 	arrival    uint64 // order of arrival, to break ties
@@ -29,7 +29,6 @@ type entry struct {
 	class Class
 	tier  uint8
 	place place
-	letIn bool // waiting: see Offer
 	// Inside: the call's silence says nothing about the core, because it is a call of Resolve or was granted by an
 	// earlier leader.
 	apart  bool

@@ -101,7 +101,7 @@ func (g *Gate) Offer(now Time, o Offer, out []Decision) []Decision {
 	cost := workOf(o.Weight)
 	if g.lightlyLoaded() && o.Class != Resolve && !g.closed[o.Class] && o.Budget > 0 {
 		g.brought[o.Class] += cost
-		return g.start(g.allot(o.Ticket, o.Class, cost, o.Budget), false, out)
+		return g.start(g.allot(o.Ticket, o.Class, cost, o.callBudget()), false, out)
 	}
 	return g.decide(&o, cost, out)
 }
@@ -370,11 +370,11 @@ func (g *Gate) wanted() bool { return g.queue.length > 0 || g.shared() >= g.limi
 
 // enter takes an entry for an offer that may have to wait.
 func (g *Gate) enter(o *Offer, cost work) int32 {
-	slot := g.allot(o.Ticket, o.Class, cost, o.Budget)
+	slot := g.allot(o.Ticket, o.Class, cost, o.callBudget())
 	g.brought[o.Class] += cost
 	e := &g.entries[slot]
 	e.tier, e.deadline = o.Tier, g.now+o.Budget
-	e.letIn, e.due = o.LetIn, e.deadline-min(max(o.Earlier, 0), BudgetMax)
+	e.due = e.deadline - min(max(o.Earlier, 0), BudgetMax)
 	return slot
 }
 

@@ -115,9 +115,6 @@ func (e *estimate) typical(w work) float64 {
 	return e.median * e.stretch * w.weight()
 }
 
-// slow returns the time of a slow call of this work, in ns: the 85th percentile.
-func (e *estimate) slow(w work) float64 { return e.tail * e.stretch * w.weight() }
-
 // lower, higher and clamp do what min and max do, except for NaN and negative zero, which never get here. The builtin
 // functions order these as well. That takes 3 ns each time, and a call and its answer need them a dozen times.
 func lower(a, b float64) float64 {

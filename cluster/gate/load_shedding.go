@@ -45,9 +45,8 @@ type Level struct {
 // every confirmation, which has a budget of two seconds, and give all seats to debits, which have five. While at most
 // half of the seats are taken there is no test, so that a gate with wrong estimates can still learn better ones.
 //
-// A customer who was let in is not tested, unless the core is down. Few such customers wait at a time, since the room
-// calls fewer while they do. One who is refused presses again at once, and would use up all patience within a moment in which
-// the queue happens to be long.
+// A customer who was let in is not tested, and is refused only if the core is down. The room bounds how many such
+// customers wait, since it calls fewer while they do.
 func (l *Level) Refuses(o Offer) (Reason, time.Duration) {
 	if l.shuts(min(o.Tier, Tiers-1)) {
 		return l.Shut, l.RetryAfter
@@ -63,6 +62,9 @@ func (l *Level) infeasible(cost work, budget time.Duration, letIn bool) (Reason,
 	}
 	if !l.Tested || letIn && !l.Down {
 		return Admitted, 0
+	}
+	if letIn {
+		return Stalled, max(RetryMin, l.Later)
 	}
 	call := time.Duration(float64(l.CallTime) * cost.weight())
 	over := max(l.Wait-time.Duration(waitPart*float64(budget)), l.Wait+call-time.Duration((1-budgetKept)*float64(budget)))
@@ -160,6 +162,15 @@ func (g *Gate) wait(class Class, own work, seatTime float64) time.Duration {
 		wait = lower(wait, float64(own)*perWork/share)
 	}
 	return time.Duration(lower(wait, float64(BudgetMax)))
+}
+
+// QueueWait returns how long a confirmation waits for its seat with so many others ahead of it. It returns false while
+// the core is silent or cannot be reached.
+func (g *Gate) QueueWait(ahead int) (time.Duration, bool) {
+	seats := max(g.estimate.seats, 1)
+	seats -= min(float64(g.takenOf[Express]), g.shares[Express]*seats) // debits keep their share however many confirmations wait
+	wait := float64(max(ahead, 0)) * g.seatTime() / seats
+	return time.Duration(lower(wait, float64(BudgetMax))), !g.stalled && !g.breaker
 }
 
 // seatTime returns how long a unit of work holds its seat, in ns: the time on the way, and the time in the core. The

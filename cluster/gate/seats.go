@@ -121,7 +121,7 @@ func (g *Gate) fill(out []Decision) []Decision {
 		}
 		slot, flow := g.queue.next(class)
 		e := &g.entries[slot]
-		if g.tooLate(e) || g.waitedTooLong(e) {
+		if g.tooLate(e) {
 			out = g.drop(slot, TooLate, out)
 			continue
 		}
@@ -302,13 +302,3 @@ func (g *Gate) lateAt(e *entry) Time {
 }
 
 func (g *Gate) tooLate(e *entry) bool { return g.now >= g.lateAt(e) }
-
-// waitedTooLong is the feasibility test for a call that was spared it on arrival, when its turn has come. It counts the
-// wait that the call really had. The call fails only if that wait is the reason, and not if the core is merely slow.
-func (g *Gate) waitedTooLong(e *entry) bool {
-	if !e.letIn || g.stalled || !g.crowded(e.class) {
-		return false
-	}
-	wait, budget := float64(g.now-(e.deadline-e.budget)), float64(e.budget)
-	return wait > waitPart*budget && wait+g.estimate.slow(e.cost)+g.estimate.transit > (1-budgetKept)*budget
-}

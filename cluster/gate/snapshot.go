@@ -64,5 +64,9 @@ func (g *Gate) Snapshot() Snapshot {
 	for class := range s.Wait {
 		s.Wait[class] = g.wait(Class(class), g.queue.workOf[class], g.seatTime())
 	}
+	if g.takenOf[Express] > 0 {
+		behindDebits, _ := g.QueueWait(s.QueuedBy[Confirm])
+		s.Wait[Confirm] = max(s.Wait[Confirm], behindDebits)
+	}
 	return s
 }

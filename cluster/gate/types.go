@@ -62,11 +62,22 @@ type Offer struct {
 	Weight  float64       // relative cost of the operation; 1 is a debit
 	Budget  time.Duration // how long from now the caller waits for the core's answer
 	// LetIn says that a Room has let the customer in, and so has promised that the flow can finish. Unless the core is
-	// down, no expected wait refuses such an offer: it waits, and is judged by the wait that it really had.
+	// down, no expected wait refuses such an offer: it waits for as long as its budget allows.
 	LetIn bool
 	// Earlier is how long ago the caller first asked for this work and was refused, up to BudgetMax; 0 for a first try.
 	// The offer takes the place in the queue that it would have had then.
 	Earlier time.Duration
+}
+
+// letInCallBudget is the most of a long budget that counts as time for the call itself. The rest is time to wait.
+const letInCallBudget = 2500 * time.Millisecond
+
+// callBudget returns the time by which the search for the limit judges whether the call was slow.
+func (o *Offer) callBudget() time.Duration {
+	if o.LetIn {
+		return min(o.Budget, letInCallBudget)
+	}
+	return o.Budget
 }
 
 // Action is what the gate has decided about a ticket.
