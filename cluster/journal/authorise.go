@@ -32,6 +32,7 @@ func (m *Machine) authorise(c *command.Authorise, out *Result) {
 		}
 		return
 	}
+	clicked := m.clicked(c)
 	switch {
 	case r.expires <= m.now || m.references >= referenceMax:
 		m.answer(NotAllowed, out)
@@ -39,12 +40,12 @@ func (m *Machine) authorise(c *command.Authorise, out *Result) {
 		m.answer(StaleTerm, out)
 	case !known:
 		m.answer(NotFound, out)
-	case !m.inForce(slot, c.SessionEpoch, c.SessionExpiresMs):
+	case !m.inForce(slot, c.SessionEpoch, c.SessionExpiresMs, clicked):
 		m.answer(NoSession, out)
 	case !m.consents(c):
 		m.answer(ConsentDiffers, out)
 	default:
-		if verdict := m.proves(slot, Subject(r.id), &proof); verdict != Done {
+		if verdict := m.provesAt(slot, Subject(r.id), &proof, clicked); verdict != Done {
 			m.answer(verdict, out)
 			return
 		}
@@ -60,11 +61,21 @@ func (m *Machine) authorise(c *command.Authorise, out *Result) {
 	}
 }
 
-// inForce reports whether the confirming session is the customer's newest, and has neither ended nor expired
-// (OutMeansOut).
-func (m *Machine) inForce(slot uint32, epoch uint64, expiresMs int64) bool {
+// clicked returns the time as of which a confirmation's session and code must not have expired. The wait for a seat is the
+// bank's doing, and must not cost the customer either. The time is bounded, not refused, since a node's clock may differ
+// a little from the journal's.
+func (m *Machine) clicked(c *command.Authorise) Millis {
+	if m.version < VersionQueue || c.ClickedMs == 0 {
+		return m.now
+	}
+	return min(max(Millis(c.ClickedMs), m.now-ClickAgeMax), m.now)
+}
+
+// inForce reports whether the confirming session is the customer's newest, has not been ended (OutMeansOut), and had not
+// expired at the given time.
+func (m *Machine) inForce(slot uint32, epoch uint64, expiresMs int64, at Millis) bool {
 	a := m.access.cells.at(slot).access()
-	return a.InForce(Epoch(epoch), m.now) && m.now < Millis(expiresMs)
+	return a.InForce(Epoch(epoch), at) && at < Millis(expiresMs)
 }
 
 // consents reports whether the customer agreed to exactly this payment, and may debit the account (BoundConsent).

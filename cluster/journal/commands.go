@@ -73,7 +73,7 @@ var commandTable = indexByBody(
 	row((*Command).GetArrive, (*Machine).arrive, Version, needsNothing, ofPayment),
 	row((*Command).GetEnter, (*Machine).enter, Version, needsNothing, ofPayment),
 	row((*Command).GetMoveLine, (*Machine).moveLine, Version, needsNothing, noSubject),
-	row((*Command).GetRecordCoreProfile, (*Machine).recordCoreProfile, VersionStatistics, needsNothing, noSubject),
+	row((*Command).GetRecordCoreProfile, (*Machine).recordCoreProfile, VersionStatistics, coreProfileNeeds, noSubject),
 	row((*Command).GetFindLimit, (*Machine).findLimit, Version, needsNothing, noSubject),
 
 	// Contingency plans and campaigns.

@@ -56,3 +56,21 @@ func TestCoreProfile_IsStoredForTheNextLeader(t *testing.T) {
 		t.Errorf("after a restore, the profile is %+v, want %+v", got, want)
 	}
 }
+
+func TestCoreProfile_HasTheTypingTimeFromVersion18(t *testing.T) {
+	b := newBank(t, DefaultLimits())
+	f := func(version, typing uint32, verdict Verdict, want uint32, snapshot byte) {
+		t.Helper()
+		got := b.inBatchOf(version, &command.RecordCoreProfile{Alone: 1, Calls: 8, Rate: 10_000, TypingMs: typing})
+		again, _ := restored(t, b.m, b.store, DefaultLimits())
+		written := snapshotOf(t, b.m).Bytes()[len(snapshotMagic)+1]
+		if got != verdict || again.CoreProfile().Typing != want || written != snapshot || again.Digest() != b.m.Digest() {
+			t.Errorf("%v, and a snapshot of version %d has %+v; want %v, version %d and %d ms", got, written, again.CoreProfile(), verdict, snapshot, want)
+		}
+	}
+	f(VersionSignIn, TypingMax+1, Done, 0, 12) // as at nodes that do not know the field
+	f(VersionQueue, 0, Done, 0, 12)
+	f(VersionQueue, TypingMax+1, BadCommand, 0, 12)
+	f(VersionQueue, TypingMax, Done, TypingMax, 14)
+	f(VersionQueue, 0, Done, 0, 14)
+}

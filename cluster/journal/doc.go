@@ -62,6 +62,10 @@
 //     not exceed the limit that the command names (TooMany);
 //   - it does not exceed the customer's own daily limit (OverLimit).
 //
+// A confirmation may have waited for its seat. So the age of the session and of a code count as of the customer's click,
+// at most ClickAgeMax ago. Everything else counts as of the grant: the payment's expiry, and whatever has ended the session
+// or has used or replaced the factor meanwhile.
+//
 // The grant names the payment's executor, and no second one is ever named: every later Authorise of the same customer
 // is answered with Attached, and its sender follows the first one's outcome. The payment's identity on the wire (fields
 // 7, 11 and 37) comes from counters in the journal, so any node can build the reversal later. The first two characters

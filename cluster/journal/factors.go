@@ -99,6 +99,12 @@ func isLargePasskey(c *command.PutPasskey) bool {
 // proves checks whether a proof is still valid, and valid for this subject. It returns Done, or the reason why it is
 // not.
 func (m *Machine) proves(slot uint32, subject Subject, p *Proof) Verdict {
+	return m.provesAt(slot, subject, p, m.now)
+}
+
+// provesAt is proves for a proof that was given at an earlier time. Only the age of a code counts as of then: what has been
+// used, replaced or dropped since is refused.
+func (m *Machine) provesAt(slot uint32, subject Subject, p *Proof, at Millis) Verdict {
 	access := m.access.cells.at(slot)
 	if p.Factor == command.Factor_FACTOR_TOTP {
 		if p.Step <= access.step {
@@ -108,7 +114,7 @@ func (m *Machine) proves(slot uint32, subject Subject, p *Proof) Verdict {
 	}
 	f := m.factorsOf(access.id)
 	if p.Factor == command.Factor_FACTOR_MESSAGE {
-		if s := m.codeFor(access.id, subject, &f); s.number != p.Step || m.now >= s.at+CodeFor {
+		if s := m.codeFor(access.id, subject, &f); s.number != p.Step || at >= s.at+CodeFor {
 			return FactorUsed
 		}
 		if len(p.SentTo) > 0 && !m.hasPhone(access.id, p.SentTo) {

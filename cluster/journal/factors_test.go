@@ -272,7 +272,7 @@ func TestDynamicLinking_InRandomHistories(t *testing.T) {
 			who, subject, proof := proofIn(s.cmd)
 			switch proof.GetFactor() {
 			case command.Factor_FACTOR_MESSAGE:
-				if sent := newest[use{who, string(subject)}]; sent.number != proof.Step || s.m.Now() >= sent.until {
+				if sent := newest[use{who, string(subject)}]; sent.number != proof.Step || s.clicked() >= sent.until {
 					t.Fatalf("%v was done with another code than %+v", s.cmd, sent)
 				}
 				delete(newest, use{who, string(subject)})

@@ -292,7 +292,7 @@ func FuzzApply(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Add(uint64(1), closing)
-	for _, e := range recorded(f, fixtureSignIn)[len(recorded(f, fixtureDiffers)):] {
+	for _, e := range recorded(f, fixtureQueue)[len(recorded(f, fixtureDiffers)):] {
 		f.Add(e.term, e.bytes)
 	}
 	f.Fuzz(func(t *testing.T, term uint64, contents []byte) {

@@ -146,8 +146,10 @@ const (
 
 // The times and counts of signing in. They are fixed: changing one changes the algorithm.
 const (
-	// SessionMax is how long after its sign-in a session can authorise a payment, whatever its cookie says.
+	// SessionMax is how long after its sign-in a session can confirm a payment, whatever its cookie says.
 	SessionMax = 30 * minute
+	// ClickAgeMax is the longest wait for a seat that does not count towards the expiry of a confirmation's session and code.
+	ClickAgeMax = 5 * minute
 	// LockAfter is the number of consecutive failed attempts after which a lane is locked.
 	LockAfter = 5
 	// LockFor is how long a lane stays locked, counted from the last attempt that was accepted for checking.

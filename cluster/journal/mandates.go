@@ -76,7 +76,7 @@ func (m *Machine) consentMandate(c *command.ConsentMandate, out *Result) {
 		verdict = NotAllowed
 	case !known:
 		verdict = NotFound
-	case !m.inForce(access, c.SessionEpoch, c.SessionExpiresMs):
+	case !m.inForce(access, c.SessionEpoch, c.SessionExpiresMs, m.now):
 		verdict = NoSession
 	case !m.consentsTo(slot, c):
 		verdict = ConsentDiffers

@@ -143,7 +143,10 @@ func (c *commandGenerator) record() any {
 		return partner(uint32(c.number(1, 3, "partner")))
 	case 1:
 		if c.number(0, 3, "profile") == 0 {
-			return &command.RecordCoreProfile{Alone: uint32(c.number(0, 9000, "alone")), Calls: uint32(c.number(0, 64, "calls")), Rate: uint32(c.number(0, 90_000, "rate"))}
+			return &command.RecordCoreProfile{
+				Alone: uint32(c.number(0, 9000, "alone")), Calls: uint32(c.number(0, 64, "calls")), Rate: uint32(c.number(0, 90_000, "rate")),
+				TypingMs: uint32(c.number(0, 2, "typing")) * 9000,
+			}
 		}
 		if rapid.Bool().Draw(c.t, "limit") {
 			return &command.FindLimit{Seats: uint32(c.number(1, 4096, "seats"))}
@@ -220,6 +223,10 @@ func (c *commandGenerator) consent(id []byte, who uint64) any {
 	if c.number(0, 3, "limit") > 0 {
 		cmd.TotpMaxMinor = 30_000
 	}
+	if rapid.Bool().Draw(c.t, "queued") { // also in the future, and too long ago
+		cmd.ClickedMs = int64(c.now) - int64(c.number(-2, 8, "waited"))*int64(minute)
+		cmd.SessionExpiresMs = min(cmd.SessionExpiresMs, cmd.ClickedMs+int64(c.number(0, 5, "idle"))*int64(minute))
+	}
 	return cmd
 }
 
@@ -284,6 +291,15 @@ type step struct {
 	result    Result
 	changes   []Change
 	m         *Machine
+}
+
+// clicked returns the time as of which the command's session and code count.
+func (s step) clicked() Millis {
+	at := Millis(s.cmd.GetAuthorise().GetClickedMs())
+	if at == 0 || at > s.m.Now() {
+		return s.m.Now()
+	}
+	return max(at, s.m.Now()-5*minute)
 }
 
 // walk applies a random log, and calls see after each command. It returns the log as it would be on disk.
@@ -475,14 +491,16 @@ func checkUntil(t *testing.T, tried *int, enough int, check func(*rapid.T)) {
 }
 
 func TestBoundConsent_GrantsMatchWhatTheCustomerSaw(t *testing.T) {
-	grants := 0
+	outwaited := 0 // grants whose session has expired in the queue, the rarest kind
 	check := func(t *rapid.T) {
 		walk(t, newSmall(), func(s step) {
 			a := s.cmd.GetAuthorise()
 			if a == nil || s.result.Verdict != Done {
 				return
 			}
-			grants++
+			if a.SessionExpiresMs <= int64(s.m.Now()) {
+				outwaited++
+			}
 			p, who := s.before[PaymentID(a.PaymentId)], s.access[CustomerID(a.Customer)]
 			f := func(holds bool, what string) {
 				t.Helper()
@@ -497,14 +515,14 @@ func TestBoundConsent_GrantsMatchWhatTheCustomerSaw(t *testing.T) {
 			c, _ := s.m.CustomerByID(CustomerID(a.Customer))
 			f(slices.ContainsFunc(c.Accounts, func(own Account) bool { return own.Number == a.DebtorAccount && own.Currency == a.Currency }), "the account is not the customer's")
 			f(uint64(who.Epoch) == a.SessionEpoch && !who.Ended, "the session is not in force")
-			f(s.m.Now()-who.SignedIn < 30*minute && int64(s.m.Now()) < a.SessionExpiresMs, "the session is over")
+			f(s.clicked()-who.SignedIn < 30*minute && int64(s.clicked()) < a.SessionExpiresMs, "the session was over at the click")
 			f(p.Expires > s.m.Now(), "the payment had expired")
 			f(a.Factor != command.Factor_FACTOR_TOTP || a.FactorStep > who.TOTPStep, "the code was used")
 			f(s.result.Payment.DebtorAccount == a.DebtorAccount && s.result.Payment.Customer == CustomerID(a.Customer), "something else is stored")
 			f(a.Factor != command.Factor_FACTOR_TOTP || s.result.Access.TOTPStep == a.FactorStep, "the code is still valid")
 		})
 	}
-	checkUntil(t, &grants, 20, check)
+	checkUntil(t, &outwaited, 10, check)
 }
 
 func TestOutMeansOut_EndedSessionGetsNoGrant(t *testing.T) {

@@ -26,7 +26,8 @@ const (
 	VersionMandates   = 15 // mandates, express debits, refunds, receipts, daily limits, the redirect share
 	VersionStatistics = 16 // statistics, contingency plans, campaigns, the core's capacity
 	VersionSignIn     = 17 // sign-in by passkey, hashes from other systems, webhook secrets
-	VersionNewest     = VersionSignIn
+	VersionQueue      = 18 // Authorise.clicked_ms and RecordCoreProfile.typing_ms take effect
+	VersionNewest     = VersionQueue
 )
 
 // VersionOf returns the lowest batch version in which the command takes full effect.
@@ -98,13 +99,24 @@ func cancelNeeds(c *command.CancelPayment) versions {
 }
 
 func authoriseNeeds(c *command.Authorise) versions {
+	v := firstVersion
 	switch {
-	case len(c.GetCredential()) > credentialBytesV16:
-		return knownFrom(VersionSignIn)
+	case c.GetClickedMs() != 0:
+		v = effectiveFrom(VersionQueue)
 	case len(c.GetSentTo()) > 0:
-		return effectiveFrom(VersionSentTo)
+		v = effectiveFrom(VersionSentTo)
 	case c.GetTotpMaxMinor() != 0:
-		return effectiveFrom(VersionTOTP)
+		v = effectiveFrom(VersionTOTP)
+	}
+	if len(c.GetCredential()) > credentialBytesV16 {
+		return v.atLeast(VersionSignIn)
+	}
+	return v
+}
+
+func coreProfileNeeds(c *command.RecordCoreProfile) versions {
+	if c.GetTypingMs() != 0 {
+		return effectiveFrom(VersionQueue)
 	}
 	return firstVersion
 }

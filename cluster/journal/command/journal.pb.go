@@ -2535,8 +2535,12 @@ type Authorise struct {
 	// With TOTP: the most that the customer's authenticator codes may confirm in this currency within 24 hours, including
 	// this payment. 0 means no limit, and then the payment does not count towards later limits. Ignored before
 	// Batch.version 2.
-	TotpMaxMinor  int64  `protobuf:"varint,17,opt,name=totp_max_minor,json=totpMaxMinor,proto3" json:"totp_max_minor,omitempty"`
-	SentTo        []byte `protobuf:"bytes,18,opt,name=sent_to,json=sentTo,proto3" json:"sent_to,omitempty"` // as in Proof
+	TotpMaxMinor int64  `protobuf:"varint,17,opt,name=totp_max_minor,json=totpMaxMinor,proto3" json:"totp_max_minor,omitempty"`
+	SentTo       []byte `protobuf:"bytes,18,opt,name=sent_to,json=sentTo,proto3" json:"sent_to,omitempty"` // as in Proof
+	// When the second factor was checked, by the journal's time; 0 means now. The session and a code that was sent must not
+	// have expired by then. A time in the future counts as now, and one more than ClickAgeMax ago as that long ago. Ignored
+	// before Batch.version 18.
+	ClickedMs     int64 `protobuf:"varint,19,opt,name=clicked_ms,json=clickedMs,proto3" json:"clicked_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2695,6 +2699,13 @@ func (x *Authorise) GetSentTo() []byte {
 		return x.SentTo
 	}
 	return nil
+}
+
+func (x *Authorise) GetClickedMs() int64 {
+	if x != nil {
+		return x.ClickedMs
+	}
+	return 0
 }
 
 // Proof is a second factor that a node has checked, with the value that makes it valid only once.
@@ -5109,10 +5120,13 @@ func (x *FindLimit) GetSeats() uint32 {
 // RecordCoreProfile records what the leader has measured of the core, so that the next leader's waiting room can begin with
 // that. Rates are in thousandths of a debit a second. It is void if the entry has another term than the batch.
 type RecordCoreProfile struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Alone         uint32                 `protobuf:"varint,1,opt,name=alone,proto3" json:"alone,omitempty"` // the rate with one call inside at a time
-	Calls         uint32                 `protobuf:"varint,2,opt,name=calls,proto3" json:"calls,omitempty"` // the most concurrent calls that were measured, 1 to LimitMax
-	Rate          uint32                 `protobuf:"varint,3,opt,name=rate,proto3" json:"rate,omitempty"`   // the rate with so many
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Alone uint32                 `protobuf:"varint,1,opt,name=alone,proto3" json:"alone,omitempty"` // the rate with one call inside at a time; at least 1, because earlier versions begin with it
+	Calls uint32                 `protobuf:"varint,2,opt,name=calls,proto3" json:"calls,omitempty"` // the seats with which the capacity was measured, 1 to LimitMax
+	Rate  uint32                 `protobuf:"varint,3,opt,name=rate,proto3" json:"rate,omitempty"`   // the core's capacity
+	// How long customers take from their admission to their confirmation, at most TypingMax; 0 means unknown. Ignored before
+	// Batch.version 18.
+	TypingMs      uint32 `protobuf:"varint,4,opt,name=typing_ms,json=typingMs,proto3" json:"typing_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5164,6 +5178,13 @@ func (x *RecordCoreProfile) GetCalls() uint32 {
 func (x *RecordCoreProfile) GetRate() uint32 {
 	if x != nil {
 		return x.Rate
+	}
+	return 0
+}
+
+func (x *RecordCoreProfile) GetTypingMs() uint32 {
+	if x != nil {
+		return x.TypingMs
 	}
 	return 0
 }
@@ -8285,7 +8306,7 @@ const file_journal_proto_rawDesc = "" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\x12\x18\n" +
 	"\apartner\x18\x02 \x01(\rR\apartner\x12\x1a\n" +
-	"\brestored\x18\x03 \x01(\bR\brestored\"\xf8\x04\n" +
+	"\brestored\x18\x03 \x01(\bR\brestored\"\x97\x05\n" +
 	"\tAuthorise\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\x12\x12\n" +
@@ -8310,7 +8331,9 @@ const file_journal_proto_rawDesc = "" +
 	"\n" +
 	"sign_count\x18\x10 \x01(\rR\tsignCount\x12$\n" +
 	"\x0etotp_max_minor\x18\x11 \x01(\x03R\ftotpMaxMinor\x12\x17\n" +
-	"\asent_to\x18\x12 \x01(\fR\x06sentTo\"\xa4\x01\n" +
+	"\asent_to\x18\x12 \x01(\fR\x06sentTo\x12\x1d\n" +
+	"\n" +
+	"clicked_ms\x18\x13 \x01(\x03R\tclickedMs\"\xa4\x01\n" +
 	"\x05Proof\x12/\n" +
 	"\x06factor\x18\x01 \x01(\x0e2\x17.netbank.journal.FactorR\x06factor\x12\x12\n" +
 	"\x04step\x18\x02 \x01(\x03R\x04step\x12\x1e\n" +
@@ -8486,11 +8509,12 @@ const file_journal_proto_rawDesc = "" +
 	"\x06closed\x18\x01 \x01(\bR\x06closed\x12!\n" +
 	"\fwatermark_ms\x18\x02 \x01(\x03R\vwatermarkMs\"!\n" +
 	"\tFindLimit\x12\x14\n" +
-	"\x05seats\x18\x01 \x01(\rR\x05seats\"S\n" +
+	"\x05seats\x18\x01 \x01(\rR\x05seats\"p\n" +
 	"\x11RecordCoreProfile\x12\x14\n" +
 	"\x05alone\x18\x01 \x01(\rR\x05alone\x12\x14\n" +
 	"\x05calls\x18\x02 \x01(\rR\x05calls\x12\x12\n" +
-	"\x04rate\x18\x03 \x01(\rR\x04rate\"\xc9\x02\n" +
+	"\x04rate\x18\x03 \x01(\rR\x04rate\x12\x1b\n" +
+	"\ttyping_ms\x18\x04 \x01(\rR\btypingMs\"\xc9\x02\n" +
 	"\tPutPolicy\x12\x14\n" +
 	"\x05fence\x18\x01 \x01(\x04R\x05fence\x12\x16\n" +
 	"\x06shares\x18\x02 \x03(\rR\x06shares\x12\x16\n" +

@@ -2363,6 +2363,13 @@ func (m *Authorise) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.ClickedMs != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ClickedMs))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0x98
+	}
 	if len(m.SentTo) > 0 {
 		i -= len(m.SentTo)
 		copy(dAtA[i:], m.SentTo)
@@ -4542,6 +4549,11 @@ func (m *RecordCoreProfile) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.TypingMs != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.TypingMs))
+		i--
+		dAtA[i] = 0x20
 	}
 	if m.Rate != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Rate))
@@ -8396,6 +8408,9 @@ func (m *Authorise) SizeVT() (n int) {
 	if l > 0 {
 		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
+	if m.ClickedMs != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.ClickedMs))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -9207,6 +9222,9 @@ func (m *RecordCoreProfile) SizeVT() (n int) {
 	}
 	if m.Rate != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Rate))
+	}
+	if m.TypingMs != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.TypingMs))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -15949,6 +15967,25 @@ func (m *Authorise) UnmarshalVT(dAtA []byte) error {
 				m.SentTo = []byte{}
 			}
 			iNdEx = postIndex
+		case 19:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ClickedMs", wireType)
+			}
+			m.ClickedMs = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.ClickedMs |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -21002,6 +21039,25 @@ func (m *RecordCoreProfile) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.Rate |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 4:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field TypingMs", wireType)
+			}
+			m.TypingMs = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.TypingMs |= uint32(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
