@@ -78,6 +78,9 @@ type Confirmation struct {
 	// once if it does not expect an answer by then. A call that has got its seat may take longer, up to Budget. 0 means
 	// Budget.
 	Within time.Duration
+	// Wait is how long the confirmation may wait in the gate's queue, up to QueueWaitMax. Unless it is 0, it takes the place
+	// of Budget and Within, and the confirmation counts against QueuedMax instead of the bounds of other calls.
+	Wait time.Duration
 	// Began is when the customer's flow began, for the waiting line; 0 if unknown.
 	Began journal.Millis
 }

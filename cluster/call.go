@@ -39,6 +39,7 @@ type call struct {
 	kind     kind
 	urgent   bool // packed before other calls: grants, outcomes, decisions of the resolver
 	internal bool // nobody waits for it; it is repeated until its result is definite
+	queued   bool // a confirmation of this process with Confirmation.Wait
 	class    gate.Class
 	tier     uint8
 	partner  uint32
@@ -55,6 +56,7 @@ type call struct {
 
 	// Owned by the leader's goroutine.
 	ticket         gate.Ticket
+	arrival        uint64 // of a confirmation: leader.arrivals when it was offered
 	granted        gate.Time
 	duplicates     []*call
 	done           func(l *leader) // of housekeeping: called when the result is definite
@@ -75,8 +77,9 @@ type call struct {
 	failed     atomic.Bool
 	result     journal.Result
 	refusal    Refusal
-	applied    uint64 // of kindApplied
-	confirming bool   // of kindApplied: the leader has a confirmation of the payment
+	applied    uint64        // of kindApplied
+	confirming bool          // of kindApplied: the leader has a confirmation of the payment
+	queueWait  time.Duration // of kindApplied: how long that confirmation is expected to wait; 0 if unknown
 	err        error
 	wake       chan struct{} // capacity 1; receives a token after answered is set, and when the payment has changed
 }
@@ -156,16 +159,21 @@ type inbox struct {
 	callers atomic.Int64 // callers that wait for the leader
 }
 
-// enter counts a caller, which must call left when it has its answer or gives up.
-func (b *inbox) enter() error {
-	if b.callers.Add(1) > CommandsMax {
+// enter counts a caller, which must call leave when it has its answer or gives up. Queued confirmations have a bound of
+// their own.
+func (b *inbox) enter(c *call) error {
+	if !c.queued && b.callers.Add(1) > CommandsMax {
 		b.callers.Add(-1)
 		return ErrOverloaded
 	}
 	return nil
 }
 
-func (b *inbox) leave() { b.callers.Add(-1) }
+func (b *inbox) leave(c *call) {
+	if !c.queued {
+		b.callers.Add(-1)
+	}
+}
 
 // push adds an event. With must, it does so even if the inbox is closed: for events that must not be lost, such as
 // answers and repeats, whose number is bounded by seats and entries. The number of calls is bounded by enter.

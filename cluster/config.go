@@ -31,8 +31,18 @@ const (
 
 // Bounds of a node. docs/reference/limits.md lists them.
 const (
-	// BudgetMax is the longest that a confirmation waits; longer budgets are cut to this.
+	// BudgetMax is the longest that a confirmation waits, unless it is queued; longer budgets are cut to this.
 	BudgetMax = 30 * time.Second
+	// QueueWaitMax is the longest that a queued confirmation waits; a longer Confirmation.Wait is cut to this.
+	QueueWaitMax = 2 * time.Minute
+	// QueuedMax is the number of queued confirmations that one node holds. It refuses further ones. They count against
+	// neither CommandsMax nor CallsAwayMax, and take at most half of a worker's AsksMax.
+	QueuedMax = AsksMax / 2
+	// QueueLostAfter is how long the leader must be without a confirmation before AwaitQueued reports it as lost. Other
+	// nodes need a moment to repeat their calls at a new leader.
+	QueueLostAfter = 1500 * time.Millisecond
+	// QueueAskWait is how long AwaitQueued waits for an answer of a leader. It is longer than an election takes.
+	QueueAskWait = 3 * time.Second
 	// ExpressBudget is the longest that a debit or refund waits for its outcome. It ends well before
 	// journal.ExpressDeadline, and long after journal.AnsweredWithin.
 	ExpressBudget = 10 * time.Second
@@ -48,7 +58,7 @@ const (
 	BalanceBudget = 800 * time.Millisecond
 	// WaitMax is the longest that Submit and Await wait; later deadlines are cut to this.
 	WaitMax = time.Minute
-	// CommandsMax is the number of calls of all kinds that may wait for the leader.
+	// CommandsMax is the number of calls that may wait for the leader, apart from queued confirmations.
 	CommandsMax = 16384
 	// WaitersMax is the number of callers that may wait for payments to change.
 	WaitersMax = 1 << 17
@@ -98,7 +108,7 @@ const (
 	GuestsMax = 128
 	// GuestCallsMax is the number of forwarded calls of one follower that a leader holds at once. A node that sends
 	// more is disconnected.
-	GuestCallsMax = 2*CallsAwayMax + ExecutorsMax
+	GuestCallsMax = 2*(CallsAwayMax+QueuedMax) + ExecutorsMax
 	// WithdrawWait is how long a caller whose time is over waits to hear whether its call could be withdrawn from
 	// another node's leader.
 	WithdrawWait = 500 * time.Millisecond

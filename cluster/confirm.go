@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"bytes"
 	"fmt"
 	"time"
 
@@ -27,11 +28,18 @@ func (n *Node) Confirm(x Confirmation) (Confirmed, error) {
 }
 
 func (n *Node) confirm(x *Confirmation) (Confirmed, error) {
-	budget := min(x.Budget, BudgetMax)
+	budget, within := min(x.Budget, BudgetMax), x.Within
+	if x.Wait > 0 {
+		defer n.queued.Add(-1)
+		if n.queued.Add(1) > QueuedMax {
+			return Confirmed{}, ErrOverloaded
+		}
+		budget, within = min(x.Wait, QueueWaitMax), 0
+	}
 	now := n.clock.elapsed()
 	c := &call{
-		kind: kindAuthorise, urgent: true, class: gate.Confirm, tier: x.Tier, partner: uint32(x.Partner),
-		weight: weightDebit, payment: x.Payment, created: now, deadline: now + budget, within: x.Within, began: x.Began, wake: make(chan struct{}, 1),
+		kind: kindAuthorise, urgent: true, queued: x.Wait > 0, class: gate.Confirm, tier: x.Tier, partner: uint32(x.Partner),
+		weight: weightDebit, payment: x.Payment, created: now, deadline: now + budget, within: within, began: x.Began, wake: make(chan struct{}, 1),
 	}
 	w := &waiter{id: x.Payment, outcome: true, wake: c.wake}
 	// Register first, then look the payment up: so a change between the two cannot be missed.
@@ -57,7 +65,7 @@ func (n *Node) confirm(x *Confirmation) (Confirmed, error) {
 		if err := n.request(c); err != nil {
 			return Confirmed{}, err
 		}
-		defer n.inbox.leave()
+		defer n.inbox.leave(c)
 	}
 	done, fired, err := n.awaitOutcome(c, w, x, p, c.deadline-n.clock.elapsed())
 	return done, err
@@ -68,12 +76,12 @@ func (n *Node) request(c *call) error {
 	if c.size = sizeInEntry(c.cmd); c.size > commandBytesMax {
 		return fmt.Errorf("%w: it has %d bytes; shorten its texts", ErrTooLarge, c.size)
 	}
-	if err := n.inbox.enter(); err != nil {
+	if err := n.inbox.enter(c); err != nil {
 		return err
 	}
 	err := n.inbox.push(event{call: c}, false)
 	if err != nil {
-		n.inbox.leave()
+		n.inbox.leave(c)
 	}
 	return err
 }
@@ -120,6 +128,9 @@ func (n *Node) awaitOutcome(c *call, w *waiter, x *Confirmation, p journal.Payme
 		if n.watch.fired(w) {
 			done = n.outcome(w, x, verdict)
 			n.reader.unsubscribe(w)
+			if c.cmd != nil && done.Payment.Granted == 0 { // cancelled or expired: it needs its place in the queue no longer
+				n.withdraw(c)
+			}
 			return done, true, nil
 		}
 		if c.answered.Load() {
@@ -216,7 +227,7 @@ func (n *Node) Unconfirmed(id journal.PaymentID, customer journal.CustomerID) bo
 	if !n.surelyLeads() && (n.gateTerm.Load() != 0 || !n.Led()) {
 		return false
 	}
-	if confirming, ok := n.catchUp(id, UnconfirmedWait); !ok || confirming {
+	if found, ok := n.catchUp(id, UnconfirmedWait); !ok || found.Waits {
 		return false
 	}
 	// Read the attempts before the payment: an authorisation clears the attempt and changes the payment in the same
@@ -234,6 +245,10 @@ func (n *Node) Unconfirmed(id journal.PaymentID, customer journal.CustomerID) bo
 
 // authorise creates the command that a grant commits.
 func (n *Node) authorise(c *call, x *Confirmation) {
+	var clicked journal.Millis
+	if c.queued { // session and code must not expire while it waits
+		clicked = n.Now()
+	}
 	c.cmd = &journal.Command{
 		Id: newCommandID(),
 		Body: &command.Command_Authorise{Authorise: &command.Authorise{
@@ -241,8 +256,8 @@ func (n *Node) authorise(c *call, x *Confirmation) {
 			Customer: uint64(x.Customer), SessionEpoch: uint64(x.SessionEpoch), SessionExpiresMs: int64(x.SessionExpires),
 			AmountMinor: x.Amount.Minor, Currency: x.Amount.Currency,
 			CreditorAccount: x.CreditorAccount, CreditorName: x.CreditorName, DebtorAccount: x.DebtorAccount,
-			Factor: x.Proof.Factor, FactorStep: x.Proof.Step, Credential: x.Proof.Credential, SignCount: x.Proof.SignCount, SentTo: x.Proof.SentTo, KnownDevice: x.KnownDevice,
-			TotpMaxMinor: x.TOTPMax,
+			Factor: x.Proof.Factor, FactorStep: x.Proof.Step, Credential: bytes.Clone(x.Proof.Credential), SignCount: x.Proof.SignCount,
+			SentTo: bytes.Clone(x.Proof.SentTo), KnownDevice: x.KnownDevice, TotpMaxMinor: x.TOTPMax, ClickedMs: int64(clicked),
 		}},
 	}
 	c.size = sizeInEntry(c.cmd)

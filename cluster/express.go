@@ -77,7 +77,7 @@ func (n *Node) awaitExpress(c *call) (ExpressResult, error) {
 	if err := n.request(c); err != nil {
 		return ExpressResult{}, err
 	}
-	defer n.inbox.leave()
+	defer n.inbox.leave(c)
 	timer := time.NewTimer(c.deadline - n.clock.elapsed())
 	defer timer.Stop()
 	for over := false; !over && !c.answered.Load() && !n.watch.fired(w); {
@@ -145,12 +145,12 @@ func (n *Node) followExpress(c *call, p journal.Payment) (ExpressResult, error) 
 
 // withdrawnExpress answers a call that was taken back. It refuses only if the leader knows no payment with the key.
 func (n *Node) withdrawnExpress(c *call) (ExpressResult, error) {
-	confirming, current := n.catchUp(c.payment, UnconfirmedWait)
+	found, current := n.catchUp(c.payment, UnconfirmedWait)
 	p, ok, _, err := n.reader.expressPayment(journal.PaymentID(c.cmd.GetExpress().Parent), c.payment)
 	switch {
 	case ok:
 		return c.expressResult(p), nil
-	case err != nil || !current || confirming:
+	case err != nil || !current || found.Waits:
 		return ExpressResult{}, n.notOffered()
 	}
 	refusal, err := n.refuseWithdrawn(c, ExpressBudget)

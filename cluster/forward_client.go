@@ -23,7 +23,8 @@ type forwarder struct {
 	batchVersion uint32       // version of a batch that it understands
 	timeTerm     uint64       // term of the leader whose time was received last
 	lastID       uint64
-	bytes        int              // total size of the commands in calls, except internal ones
+	bytes        int              // total size of the commands in calls, except internal and queued ones
+	queued       int              // number of queued confirmations in calls
 	calls        map[uint64]*call // calls without a definite answer
 	// Calls without a journal entry that are inside the core. While this node does not lead, this includes those to
 	// which its own leadership gave seats.
@@ -110,7 +111,7 @@ func (l *leader) forward(c *call) {
 	if c.abandoned && !c.internal {
 		return // its caller was told ErrUnknown
 	}
-	full := len(l.forwarder.calls) >= CallsAwayMax || l.forwarder.bytes >= CallsAwayBytesMax || c.kind == kindAuthorise && l.n.executors.Load() >= ExecutorsMax
+	full := !c.queued && l.forwarder.room() <= 0 || c.kind == kindAuthorise && l.n.executors.Load() >= ExecutorsMax
 	if full && !c.internal && c.stage.Load() == waiting {
 		l.parkWithDuplicates(c, true)
 		return
@@ -136,9 +137,25 @@ func (l *leader) forward(c *call) {
 // trackForwarded adds a call to the forwarded calls.
 func (l *leader) trackForwarded(c *call) {
 	l.forwarder.calls[c.id] = c
-	if !c.internal {
-		l.forwarder.bytes += c.size
+	l.forwarder.count(c, 1)
+}
+
+// count counts a call that is added to the forwarded calls (1), or removed (-1).
+func (f *forwarder) count(c *call, sign int) {
+	switch {
+	case c.queued:
+		f.queued += sign
+	case !c.internal:
+		f.bytes += sign * c.size
 	}
+}
+
+// room returns how many more calls may be forwarded now, apart from queued confirmations.
+func (f *forwarder) room() int {
+	if f.bytes >= CallsAwayBytesMax {
+		return 0
+	}
+	return CallsAwayMax - (len(f.calls) - f.queued)
 }
 
 // encodeCall encodes a call for the stream. An outcome includes what the leader must know about its seat.
@@ -219,7 +236,7 @@ func (l *leader) disconnectLeader(why error) {
 	l.n.loseLeader()
 	sent := slices.SortedFunc(maps.Values(l.forwarder.calls), func(a, b *call) int { return cmp.Compare(a.id, b.id) })
 	clear(l.forwarder.calls)
-	l.forwarder.bytes = 0
+	l.forwarder.bytes, l.forwarder.queued = 0, 0
 	for _, c := range sent {
 		switch c.kind {
 		case kindSeat, kindApplied:

@@ -34,7 +34,7 @@ func decodeCall(peer stream.Identity, m *wire.Call, now gate.Time) *call {
 	rc := &remoteCall{id: m.Id, command: m.Command, sent: m.SentUs, arrived: now}
 	c := &call{
 		urgent: m.Urgent, class: gate.Class(min(m.Class, uint32(gate.Classes-1))), tier: uint8(min(m.Tier, gate.Tiers-1)),
-		partner: m.Partner, weight: m.Weight, deadline: min(max(stream.Duration(m.BudgetUs), 0), WaitMax),
+		partner: m.Partner, weight: m.Weight, deadline: min(max(stream.Duration(m.BudgetUs), 0), QueueWaitMax),
 		within: max(stream.Duration(m.WithinUs), 0), began: journal.Millis(max(m.BeganMs, 0)), remote: rc,
 	}
 	switch m.Kind {

@@ -54,8 +54,8 @@ func (l *leader) handleLeaderMessages(link *stream.Link, all []*wire.Message) {
 
 // unpark sends calls that found no room before.
 func (l *leader) unpark() {
-	for len(l.parked) > 0 && len(l.forwarder.calls) < CallsAwayMax && l.forwarder.bytes < CallsAwayBytesMax && l.n.executors.Load() < ExecutorsMax {
-		parked := l.parked[:min(len(l.parked), CallsAwayMax-len(l.forwarder.calls))]
+	for len(l.parked) > 0 && l.forwarder.room() > 0 && l.n.executors.Load() < ExecutorsMax {
+		parked := l.parked[:min(len(l.parked), l.forwarder.room())]
 		l.parked = append([]*call(nil), l.parked[len(parked):]...)
 		for _, c := range parked {
 			l.dispatch(c)
@@ -66,9 +66,7 @@ func (l *leader) unpark() {
 // untrackForwarded removes a call from the forwarded calls.
 func (l *leader) untrackForwarded(c *call) {
 	delete(l.forwarder.calls, c.id)
-	if !c.internal {
-		l.forwarder.bytes -= c.size
-	}
+	l.forwarder.count(c, -1)
 }
 
 // handleResult handles the leader's answer to a call. An error means that the answer is not plausible.
@@ -113,7 +111,7 @@ func (l *leader) handleResult(r *wire.Result) error {
 	case kindSeat:
 		l.handleSeatResult(c, r)
 	case kindApplied:
-		c.applied, c.confirming = r.Applied, r.Confirming
+		c.applied, c.confirming, c.queueWait = r.Applied, r.Confirming, max(stream.Duration(r.QueueWaitUs), 0)
 		if c.stage.CompareAndSwap(forwarded, offered) {
 			c.finish()
 		}

@@ -228,7 +228,7 @@ func (fs *followerSession) sendPermit(c *call, term uint64) {
 // reply sends the answer to a follower's call. For a call of this process, finish wakes the caller instead.
 func (rc *remoteCall) reply(c *call) {
 	fs := rc.session
-	r := &wire.Result{Id: rc.id, Applied: c.applied, Confirming: c.confirming}
+	r := &wire.Result{Id: rc.id, Applied: c.applied, Confirming: c.confirming, QueueWaitUs: stream.Micros(c.queueWait)}
 	switch {
 	case c.err != nil && !errors.Is(c.err, ErrTooLarge):
 		// This leader is closing. The node will ask the next one.
@@ -255,7 +255,10 @@ func (l *leader) answerAppliedIndex(c *call) {
 		l.park(c) // leadership has changed; the signal of this is on its way
 		return
 	}
-	c.applied, c.confirming = l.n.log.Stats().AppliedIndex, l.confirmations[c.payment.Request()] != nil
+	c.applied = l.n.log.Stats().AppliedIndex
+	if first := l.confirmations[c.payment.Request()]; first != nil && !l.dropIfSessionEnded(first) {
+		c.confirming, c.queueWait = true, l.expectedWait(first)
+	}
 	if c.stage.CompareAndSwap(waiting, offered) {
 		c.finish()
 	}

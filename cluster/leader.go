@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"maps"
+	"slices"
 	"time"
 
 	"netbank/cluster/gate"
@@ -39,6 +41,7 @@ type leader struct {
 	detached      map[gate.Ticket]*call // possibly inside the core, with nobody waiting for them
 	seatOf        map[journal.PaymentID]gate.Ticket
 	confirmations map[journal.PaymentID]*call // grants that wait for a seat, an entry or an outcome, by PaymentID.Request
+	arrivals      uint64                      // number of confirmations that were offered to the gate
 	decisions     []gate.Decision
 	quotas        debitQuotas
 
@@ -301,8 +304,8 @@ func (l *leader) stepDown() {
 	l.closeSessions()
 	l.n.followers.Store(nil)
 	l.keepSeatsForNextLeader()
-	for t, c := range l.calls {
-		if c.stage.Load() != offered { // never granted; its caller may have given up meanwhile
+	for _, t := range slices.Sorted(maps.Keys(l.calls)) { // so that they reach the next leader in their order
+		if c := l.calls[t]; c.stage.Load() != offered { // never granted; its caller may have given up meanwhile
 			delete(l.calls, t)
 			l.parkAll(c)
 		}

@@ -46,6 +46,10 @@ func (l *leader) offer(c *call) {
 	l.calls[c.ticket] = c
 	if c.kind == kindAuthorise {
 		l.confirmations[c.payment.Request()] = c
+		if c.class == gate.Confirm {
+			l.arrivals++
+			c.arrival = l.arrivals
+		}
 		l.noteConfirmation(c)
 	}
 	o := gate.Offer{Ticket: c.ticket, Class: c.class, Tier: c.tier, Partner: c.partner, Weight: c.weight, Budget: c.deadline - l.now}

@@ -63,6 +63,7 @@ type Node struct {
 	presence       presenceTracker
 	refusals       refusalCounts
 	executors      atomic.Int64 // payments between their permission to be sent and the end of their call
+	queued         atomic.Int64 // confirmations in Confirm that have a Wait
 	noticed        chan struct{}
 
 	executions    chan execution // unbuffered; to the executors' goroutines that are idle

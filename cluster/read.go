@@ -180,14 +180,14 @@ func (n *Node) CatchUp(limit time.Duration) bool {
 }
 
 // catchUp is CatchUp, and also asks whether the leader had a confirmation of the payment at that moment.
-func (n *Node) catchUp(id journal.PaymentID, limit time.Duration) (confirming, ok bool) {
+func (n *Node) catchUp(id journal.PaymentID, limit time.Duration) (found QueuePlace, ok bool) {
 	limit = min(limit, WaitMax)
 	now := n.clock.elapsed()
 	c := &call{kind: kindApplied, payment: id, created: now, deadline: now + limit, wake: make(chan struct{}, 1)}
 	if n.await(c, limit) != nil || !n.reader.catchUp(c.applied, c.deadline) {
-		return false, false
+		return QueuePlace{}, false
 	}
-	return c.confirming, true
+	return QueuePlace{Waits: c.confirming, Expected: c.queueWait}, true
 }
 
 // On a worker, the reads below return ErrUnavailable if no coordinator answers. Partners and keys are as last received.

@@ -105,8 +105,8 @@ func (n *Node) CachedAccess(id journal.CustomerID) (journal.Access, bool, error)
 	return a, ok, err
 }
 
-// CachedPayment is Payment for pages, and as current as CachedAccess. The Executor of a payment that awaits confirmation
-// may be older.
+// CachedPayment is Payment for pages, and as current as CachedAccess. A payment that awaits confirmation may still have an
+// Executor that the journal has cleared.
 func (n *Node) CachedPayment(id journal.PaymentID) (journal.Payment, bool, error) {
 	worker := n.Worker()
 	var seen journal.Payment

@@ -9,8 +9,11 @@ import (
 )
 
 // Submit writes a command other than a grant to the journal and returns its result. It gives a command without an id
-// a random one; the caller must not change the command afterwards. While there is no leader, Submit waits until the
-// deadline, and at most for WaitMax. The verdict Repeated means that an earlier attempt with the same id took effect.
+// a random one. While there is no leader, Submit waits until the deadline, and at most for WaitMax. The verdict Repeated
+// means that an earlier attempt with the same id took effect.
+//
+// The node works with a copy, because it reads a command after Submit has returned, too. So a command may point into
+// memory that its caller uses again, such as a request's.
 //
 // After ErrNoLeader, ErrTooLarge, ErrOverloaded and ErrClosed it is certain that nothing was done. After ErrUnknown it
 // is not.
@@ -19,7 +22,18 @@ func (n *Node) Submit(cmd *journal.Command, deadline time.Time) (journal.Result,
 		return journal.Result{}, errors.New("cluster: Submit does not accept Authorise or Express, because only the gate may grant payments; use Confirm or Express")
 	}
 	n.setExecutor(cmd)
-	return n.submit(cmd, time.Until(deadline), false)
+	if len(cmd.Id) == 0 {
+		cmd.Id = newCommandID()
+	}
+	own := new(journal.Command)
+	encoded, err := cmd.MarshalVT()
+	if err == nil {
+		err = own.UnmarshalVT(encoded)
+	}
+	if err != nil {
+		return journal.Result{}, fmt.Errorf("cluster: copy the command: %w", err)
+	}
+	return n.submit(own, time.Until(deadline), false)
 }
 
 // setExecutor enters this process into an attempt to confirm a payment, and into the command that takes it back: a
@@ -58,10 +72,10 @@ func (n *Node) submit(cmd *journal.Command, wait time.Duration, urgent bool) (jo
 
 // await hands a call to the leader's goroutine and waits for its answer. After the given time it withdraws the call.
 func (n *Node) await(c *call, wait time.Duration) error {
-	if err := n.inbox.enter(); err != nil {
+	if err := n.inbox.enter(c); err != nil {
 		return err
 	}
-	defer n.inbox.leave()
+	defer n.inbox.leave(c)
 	if err := n.inbox.push(event{call: c}, false); err != nil {
 		return err
 	}
@@ -99,6 +113,8 @@ func (n *Node) withdraw(c *call) (back, answered bool) {
 		if c.stage.CompareAndSwap(stage, withdrawn) {
 			if stage == forwarded {
 				n.inbox.do(func(l *leader) { l.withdrawForwarded(c) })
+			} else if c.kind == kindAuthorise || c.kind == kindSeat {
+				n.inbox.do(func(l *leader) { l.unqueue(c) })
 			}
 			return true, false
 		}

@@ -51,6 +51,7 @@ type Opener interface {
 const (
 	purposeCookie  = "netbank cookie v1"
 	purposeDevice  = "netbank device v1"
+	purposeFactor  = "netbank accepted factor v1"
 	purposeConsent = "netbank consent v2"
 	purposeChange  = "netbank change of factors v1"
 	purposePass    = "netbank pass v1"

@@ -80,6 +80,7 @@ func (m *Machine) awaitConfirmation(subject []byte, by Executor) {
 			by = SeveralExecutors
 		}
 		p.setExecutor(by)
+		m.touch(Touch{Part: PartReceived, Payment: p.id})
 	}
 }
 

@@ -88,30 +88,63 @@ func (c *Pages) authorise(q *request, a *challenge, proof *journal.Proof, starte
 	if proof.Factor == command.Factor_FACTOR_TOTP {
 		totpMax = c.TOTPMax[consent.Amount.Currency]
 	}
-	confirmed, err := c.Bank.Confirm(cluster.Confirmation{
+	x := cluster.Confirmation{
 		Payment: q.payment.ID, Customer: q.session.Customer, SessionEpoch: q.session.Epoch, SessionExpires: q.session.Expires(),
 		Amount: consent.Amount, CreditorAccount: consent.CreditorAccount, CreditorName: consent.CreditorName, DebtorAccount: consent.DebtorAccount,
 		Proof: *proof, TOTPMax: totpMax, KnownDevice: q.session.KnownDevice, Tier: q.session.Tier, Partner: q.payment.Partner,
 		Budget: ConfirmBudget - time.Since(started), Within: c.within(), Began: c.admittedAt(q),
-	})
+	}
+	end, ended := c.confirmOrQueue(q, x, started)
 	switch {
-	case err != nil && !cluster.NothingDone(err): // invariant UnknownIsNotFailed: only what is certain is presented as certain
-		if !errors.Is(err, cluster.ErrUnknown) {
-			c.Logger.Error("customer: a confirmation ended in an unknown way", "payment", q.payment.ID.String(), "reference", edge.Reference(q.RequestCtx), "error", err)
-		}
+	case !ended:
+		c.redirectToQueue(q, proof)
+	case end.refusal != nil:
+		c.refuse(q, *end.refusal, a.token)
+	case end.unknown:
 		c.redirectOutcomeUnknown(q)
-	case err != nil:
-		c.refundAttempt(q, proof.Factor)
-		c.refuse(q, refusalOf(err), a.token)
-	case confirmed.Refusal != nil:
-		c.refundAttempt(q, proof.Factor)
-		c.refuse(q, *confirmed.Refusal, a.token)
 	default:
-		if confirmed.Verdict == journal.Done && proof.Factor == command.Factor_FACTOR_PASSKEY {
+		if end.Verdict == journal.Done && proof.Factor == command.Factor_FACTOR_PASSKEY {
 			c.rememberPasskey(q, proof.Credential, consent.DebtorAccount)
 		}
-		c.answerConfirmation(q, a, proof.Factor, &confirmed)
+		c.answerConfirmation(q, a, &end.Confirmed)
 	}
+}
+
+// confirmationEnd is how a confirmation has ended.
+type confirmationEnd struct {
+	cluster.Confirmed
+	refusal *cluster.Refusal // by the gate, or because the node could do nothing
+	unknown bool             // it may have taken effect, or still may
+}
+
+// runConfirmation confirms a payment, and takes back the attempt at the factor if that was in vain. It may outlive the
+// request with this reference.
+func (c *Pages) runConfirmation(x cluster.Confirmation, s *session.Session, reference string) confirmationEnd {
+	confirmed, err := c.Bank.Confirm(x)
+	end := confirmationEnd{Confirmed: confirmed, refusal: confirmed.Refusal}
+	switch {
+	case cluster.NothingDone(err):
+		refusal := refusalOf(err)
+		end.refusal = &refusal
+	case err != nil: // invariant UnknownIsNotFailed: only what is certain is presented as certain
+		if !errors.Is(err, cluster.ErrUnknown) {
+			c.Logger.Error("customer: a confirmation ended in an unknown way", "payment", x.Payment.String(), "reference", reference, "error", err)
+		}
+		return confirmationEnd{unknown: true}
+	}
+	if end.refusal != nil || leavesFactorUnused(confirmed.Verdict) {
+		c.forgive(s, x.Payment, x.Proof.Factor, reference)
+	}
+	return end
+}
+
+// leavesFactorUnused reports whether a verdict grants nothing, for a reason other than the factor or its session.
+func leavesFactorUnused(v journal.Verdict) bool {
+	switch v {
+	case journal.Done, journal.Attached, journal.Repeated, journal.NoSession, journal.FactorUsed, journal.FactorRefused, journal.Locked:
+		return false
+	}
+	return true
 }
 
 // within returns the time within which the core should answer a confirmation.
@@ -156,8 +189,12 @@ func (u *inFlightPayments) any(id journal.PaymentID) bool {
 // refundAttempt takes back the attempt that was counted for a correct code if the payment was then refused. On a day with
 // many refusals, customers who did everything right must not be locked out.
 func (c *Pages) refundAttempt(q *request, factor command.Factor) {
-	if err := c.Sessions.ForgiveCode(q.session, journal.Subject(q.payment.ID), factor, time.Now().Add(forgiveBudget)); err != nil {
-		c.Logger.Warn("customer: a right code stays counted as an attempt", "reference", edge.Reference(q.RequestCtx), "error", err)
+	c.forgive(q.session, q.payment.ID, factor, edge.Reference(q.RequestCtx))
+}
+
+func (c *Pages) forgive(s *session.Session, id journal.PaymentID, factor command.Factor, reference string) {
+	if err := c.Sessions.ForgiveCode(s, journal.Subject(id), factor, time.Now().Add(forgiveBudget)); err != nil {
+		c.Logger.Warn("customer: a right code stays counted as an attempt", "reference", reference, "error", err)
 	}
 }
 
@@ -192,7 +229,7 @@ func (c *Pages) answerFactorRefused(q *request, a *challenge, err error) {
 	}
 }
 
-func (c *Pages) answerConfirmation(q *request, a *challenge, factor command.Factor, confirmed *cluster.Confirmed) {
+func (c *Pages) answerConfirmation(q *request, a *challenge, confirmed *cluster.Confirmed) {
 	q.update(confirmed.Payment, confirmed.Payment.State != journal.StateNone, nil)
 	switch confirmed.Verdict {
 	case journal.Done:
@@ -203,28 +240,23 @@ func (c *Pages) answerConfirmation(q *request, a *challenge, factor command.Fact
 	case journal.NoSession:
 		c.redirectToStep(q, "", "session")
 	case journal.ConsentDiffers:
-		c.refundAttempt(q, factor)
 		c.redirectToStep(q, "confirm", "consent-old")
 	case journal.FactorUsed:
 		c.answerFactorRefused(q, a, session.ErrUsed)
 	case journal.FactorRefused:
 		c.answerFactorRefused(q, a, session.ErrPasskey)
 	case journal.TooMany: // other payments were confirmed since the page was shown; it now offers what is left
-		c.refundAttempt(q, factor)
 		c.redirect(q, q.at(a, "code", byDefault, "totp-max"))
 	case journal.OverLimit: // that page says so, with the amounts
-		c.refundAttempt(q, factor)
 		c.redirect(q, q.at(a, "code", a.method, "over-limit"))
 	case journal.Locked:
 		until := confirmed.Access.Lanes[journal.LaneOneTimeCode].LastAttempt + journal.LockFor
 		c.answerFactorRefused(q, a, &session.LockedError{Until: until.Time()})
 	case journal.StaleTerm:
-		c.refundAttempt(q, factor)
 		c.refuse(q, noLeader(), a.token)
 	default: // usually the payment has moved on: it has expired, was cancelled or belongs to another customer
 		if p, ok, _ := c.Bank.Payment(q.payment.ID); ok && p.State == journal.StateReceived && c.Bank.Now() < p.Expires {
 			c.Logger.Error("customer: the journal did not authorise", "verdict", confirmed.Verdict.String(), "payment", p.ID.String(), "reference", edge.Reference(q.RequestCtx))
-			c.refundAttempt(q, factor)
 			c.refuse(q, noLeader(), a.token)
 			return
 		}
@@ -241,6 +273,9 @@ func (c *Pages) remember(q *request, s *session.Session) {
 
 // redirectOutcomeUnknown leads to the result page if it is not known whether a confirmation was recorded. The address contains the
 // time, so that the page knows how long to wait.
-func (c *Pages) redirectOutcomeUnknown(q *request) {
-	c.redirect(q, q.step("result")+"&sent="+strconv.FormatInt(int64(c.Bank.Now()), 10))
+func (c *Pages) redirectOutcomeUnknown(q *request) { c.redirect(q, q.resultSince(c.Bank.Now())) }
+
+// resultSince returns the address of the result page for a confirmation that was sent at that time.
+func (q *request) resultSince(sent journal.Millis) string {
+	return q.step("result") + "&sent=" + strconv.FormatInt(int64(sent), 10)
 }

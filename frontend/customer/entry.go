@@ -111,7 +111,7 @@ func (c *Pages) requireOpenPayment(q *request) bool {
 		c.showMessage(q, fasthttp.StatusForbidden, messagePage{tone: "bad", page: "merchant-out", order: true, still: true})
 		return false
 	}
-	return !c.refuseDuringMaintenance(q)
+	return !c.redirectIfQueued(q) && !c.refuseDuringMaintenance(q)
 }
 
 func (c *Pages) signIn(q *request) {

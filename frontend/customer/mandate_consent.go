@@ -79,7 +79,10 @@ func (c *Pages) consentToMandate(q *request, a *challenge) {
 		c.refundAttempt(q, proof.Factor)
 		c.redirectToStep(q, "confirm", "")
 	default:
-		c.answerConfirmation(q, a, proof.Factor, &cluster.Confirmed{Verdict: result.Verdict, Payment: result.Payment, Access: result.Access})
+		if leavesFactorUnused(result.Verdict) {
+			c.refundAttempt(q, proof.Factor)
+		}
+		c.answerConfirmation(q, a, &cluster.Confirmed{Verdict: result.Verdict, Payment: result.Payment, Access: result.Access})
 	}
 }
 

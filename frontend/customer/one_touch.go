@@ -106,7 +106,7 @@ func (c *Pages) payInOneTouch(q *request) {
 
 // passkeyOffer returns what the page of a settled payment says to a customer who has used no passkey in this browser, or nil.
 func (c *Pages) passkeyOffer(q *request) *web.Offer {
-	if q.session == nil || !c.Sessions.PasskeySite().On() || c.Sessions.RemembersPasskey(q.session, q.Request.Header.Cookie(c.passkeyCookie)) {
+	if q.session == nil || q.byPasskey || !c.Sessions.PasskeySite().On() || c.Sessions.RemembersPasskey(q.session, q.Request.Header.Cookie(c.passkeyCookie)) {
 		return nil
 	}
 	return &web.Offer{Text: c.text(q, "offer-passkey"), Link: web.Link{Href: q.step("add-passkey"), Text: c.text(q, "passkey-add")}}

@@ -31,7 +31,7 @@ const (
 	// ConfirmObjective is the time within which the core's answer is wanted. If it cannot be expected by then, the
 	// customer is told at once that the bank is busy, and not after a long wait.
 	ConfirmObjective = 2 * time.Second
-	// AdmittedObjective takes the place of ConfirmObjective if there is a waiting room. Customers who were let in were
+	// AdmittedObjective takes the place of ConfirmObjective if there is a waiting room but no queue. Customers who were let in were
 	// promised that they can finish. So if more of them than usual confirm at once, they wait, and are refused
 	// only if their turn does not come in time. The gate keeps a reserve, so answers nearly always arrive within
 	// ConfirmObjective.
@@ -112,7 +112,14 @@ type CachingBank interface {
 	CachedPayment(id journal.PaymentID) (journal.Payment, bool, error)
 }
 
+// QueueBank is a Bank in which confirmations can wait after their requests have been answered.
+type QueueBank interface {
+	Queued(id journal.PaymentID) bool
+	AwaitQueued(id journal.PaymentID, hold time.Duration) (cluster.QueuePlace, error)
+}
+
 var (
+	_ QueueBank       = (*cluster.Node)(nil)
 	_ MandateBank     = (*cluster.Node)(nil)
 	_ CachingBank     = (*cluster.Node)(nil)
 	_ session.Revised = (*cluster.Node)(nil)
@@ -134,6 +141,9 @@ type Config struct {
 	// there is no limit.
 	TOTPMax map[string]int64
 	Line    bool // new customers wait while the bank's line is closed
+	// ConfirmWait is how long a confirmation with a right second factor may wait in the queue, without its request: up to
+	// cluster.QueueWaitMax. It needs Line, and a Bank that is a QueueBank. 0 means that confirmations are not queued.
+	ConfirmWait time.Duration
 	// Hidden means that all requests come from a balancer that does not say who its clients are. Wrong sign-ins are then
 	// not counted by address, or an attacker could lock out everybody.
 	Hidden bool
@@ -147,6 +157,7 @@ type Pages struct {
 	site        *web.Site
 	mandateBank MandateBank           // nil if Bank is none
 	caching     CachingBank           // the same
+	queue       QueueBank             // nil if confirmations are not queued
 	soon        map[web.Locale]string // the announcement of a session's end that most pages contain
 	traces      *edge.Recent[trace]
 	// Limits on how often one payment's link and one customer may come. People never reach them, and they do not depend
@@ -157,6 +168,8 @@ type Pages struct {
 	codes            *edge.Rates // which codes have been handed to the message gateway
 	revokers         *edge.Rates // how often somebody may sign in for My mandates ahead of everybody else
 	paying           inFlightPayments
+	queued           atomic.Int64 // confirmations that run in goroutines of their own
+	held             atomic.Int64 // queue pages that wait for news
 	waits            *lineWaits
 	requests         *edge.Metrics
 	refused          *edge.Refusals
@@ -201,6 +214,9 @@ func New(c Config) (*Pages, error) {
 	}
 	p.mandateBank, _ = c.Bank.(MandateBank)
 	p.caching, _ = c.Bank.(CachingBank)
+	if c.Line && c.ConfirmWait > 0 {
+		p.queue, _ = c.Bank.(QueueBank)
+	}
 	if p.waits, err = newLineWaits(c.Registerer); err != nil {
 		return nil, fmt.Errorf("customer: register the metrics of the line: %w", err)
 	}

@@ -22,9 +22,15 @@ func (c *Pages) result(q *request) {
 		c.awaitUpdate(q, uint32(seen)-1)
 	}
 	sent, offered := c.sent(q)
-	if waits := q.payment.State == journal.StateReceived; !q.payment.State.Final() && (!waits || offered) {
+	switch received := q.payment.State == journal.StateReceived; {
+	case received && offered && c.queue != nil && !q.linking():
+		if c.followQueue(q, sent) {
+			return
+		}
+	case !q.payment.State.Final() && (!received || offered):
 		c.awaitUpdate(q, q.payment.Version)
 	}
+	c.rememberQueued(q)
 	if q.session != nil && q.payment.Customer != 0 && !q.payment.ConfirmedBy(q.session.Customer, q.session.Epoch) {
 		c.showMessage(q, fasthttp.StatusForbidden, messagePage{tone: "bad", page: "other", still: true})
 		return
@@ -65,7 +71,7 @@ func (c *Pages) result(q *request) {
 	case journal.StateExpired:
 		c.showMessage(q, fasthttp.StatusOK, t)
 	case journal.StateAuthorised:
-		c.await(q, v.page, 2)
+		c.await(q, v.page, c.processingPollSeconds(q))
 	default: // in doubt, reversing
 		c.await(q, v.page, doubtPollSeconds(c.Bank.Now()-q.payment.Granted))
 	}
@@ -90,7 +96,7 @@ func (c *Pages) await(q *request, page string, seconds int) {
 	q.unsure = true
 	again := q.step("result")
 	if sent, ok := c.sent(q); ok {
-		again += "&sent=" + strconv.FormatInt(int64(sent), 10)
+		again = q.resultSince(sent)
 	}
 	t := messagePage{tone: "wait", page: page, order: true, primary: &web.Link{Href: again, Text: c.text(q, "look-again")}}
 	if page == "doubt" {

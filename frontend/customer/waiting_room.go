@@ -190,7 +190,8 @@ func (c *Pages) admitOrQueue(q *request, ticket session.Pass, has bool) bool {
 
 // takeTurn takes the turn of a payment that has been called. If it returns false, it has answered the request.
 func (c *Pages) takeTurn(q *request) bool {
-	enter := &command.Enter{PaymentId: q.payment.ID[:]}
+	id := q.payment.ID
+	enter := &command.Enter{PaymentId: id[:]}
 	result, err := c.Bank.Submit(&journal.Command{Body: &command.Command_Enter{Enter: enter}}, time.Now().Add(lineBudget))
 	switch {
 	case err != nil:

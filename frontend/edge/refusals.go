@@ -59,6 +59,15 @@ func (r *Refusals) Add(ctx *fasthttp.RequestCtx, code string) (logged bool) {
 
 // AddPart is like Add, for something that the request's answer goes without, such as balances.
 func (r *Refusals) AddPart(ctx *fasthttp.RequestCtx, code string) (logged bool) {
+	return r.add(code, func() string { return Reference(ctx) })
+}
+
+// AddLate is like Add, for something that is refused after the request with this reference has been answered.
+func (r *Refusals) AddLate(reference, code string) (logged bool) {
+	return r.add(code, func() string { return reference })
+}
+
+func (r *Refusals) add(code string, reference func() string) (logged bool) {
 	r.counted.WithLabelValues(code).Inc()
 	r.lock.Lock()
 	line := r.told[code]
@@ -69,7 +78,7 @@ func (r *Refusals) AddPart(ctx *fasthttp.RequestCtx, code string) (logged bool) 
 	r.lock.Unlock()
 	leftOut, due := line.Due(time.Now(), refusalLogEvery)
 	if due {
-		r.logger.Info(r.message, "code", code, "refusals", leftOut+1, "reference", Reference(ctx))
+		r.logger.Info(r.message, "code", code, "refusals", leftOut+1, "reference", reference())
 	}
 	return due
 }

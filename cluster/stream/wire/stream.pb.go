@@ -1115,8 +1115,9 @@ type Result struct {
 	Verdict       uint32                 `protobuf:"varint,5,opt,name=verdict,proto3" json:"verdict,omitempty"`
 	Payment       *Payment               `protobuf:"bytes,6,opt,name=payment,proto3" json:"payment,omitempty"`
 	Access        *Access                `protobuf:"bytes,7,opt,name=access,proto3" json:"access,omitempty"`
-	Applied       uint64                 `protobuf:"varint,8,opt,name=applied,proto3" json:"applied,omitempty"`       // for KIND_APPLIED
-	Confirming    bool                   `protobuf:"varint,9,opt,name=confirming,proto3" json:"confirming,omitempty"` // for KIND_APPLIED: the leader has a confirmation of the payment
+	Applied       uint64                 `protobuf:"varint,8,opt,name=applied,proto3" json:"applied,omitempty"`                               // for KIND_APPLIED
+	Confirming    bool                   `protobuf:"varint,9,opt,name=confirming,proto3" json:"confirming,omitempty"`                         // for KIND_APPLIED: the leader has a confirmation of the payment
+	QueueWaitUs   int64                  `protobuf:"varint,10,opt,name=queue_wait_us,json=queueWaitUs,proto3" json:"queue_wait_us,omitempty"` // with confirming: how long it is expected to wait for its seat; 0 if unknown
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1212,6 +1213,13 @@ func (x *Result) GetConfirming() bool {
 		return x.Confirming
 	}
 	return false
+}
+
+func (x *Result) GetQueueWaitUs() int64 {
+	if x != nil {
+		return x.QueueWaitUs
+	}
+	return 0
 }
 
 // Go permits the process that sent the call to send the payment to the core, once.
@@ -4407,7 +4415,7 @@ const file_stream_proto_rawDesc = "" +
 	"\apayment\x18\r \x01(\fR\apayment\"4\n" +
 	"\bWithdraw\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
-	"\apayment\x18\x02 \x01(\fR\apayment\"\xbc\x02\n" +
+	"\apayment\x18\x02 \x01(\fR\apayment\"\xe0\x02\n" +
 	"\x06Result\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12+\n" +
 	"\x05error\x18\x02 \x01(\x0e2\x15.netbank.stream.ErrorR\x05error\x12\x18\n" +
@@ -4419,7 +4427,9 @@ const file_stream_proto_rawDesc = "" +
 	"\aapplied\x18\b \x01(\x04R\aapplied\x12\x1e\n" +
 	"\n" +
 	"confirming\x18\t \x01(\bR\n" +
-	"confirming\"\x94\x01\n" +
+	"confirming\x12\"\n" +
+	"\rqueue_wait_us\x18\n" +
+	" \x01(\x03R\vqueueWaitUs\"\x94\x01\n" +
 	"\x02Go\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x17\n" +

@@ -852,6 +852,11 @@ func (m *Result) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.QueueWaitUs != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.QueueWaitUs))
+		i--
+		dAtA[i] = 0x50
+	}
 	if m.Confirming {
 		i--
 		if m.Confirming {
@@ -4160,6 +4165,9 @@ func (m *Result) SizeVT() (n int) {
 	if m.Confirming {
 		n += 2
 	}
+	if m.QueueWaitUs != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.QueueWaitUs))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -7402,6 +7410,25 @@ func (m *Result) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.Confirming = bool(v != 0)
+		case 10:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field QueueWaitUs", wireType)
+			}
+			m.QueueWaitUs = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.QueueWaitUs |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

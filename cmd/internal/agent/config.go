@@ -42,6 +42,9 @@ const (
 // DrainNoticeMax bounds --drain-notice.
 const DrainNoticeMax = time.Minute
 
+// ConfirmWaitMin is the least --confirm-wait. In a rush, a queue of a few seconds is normal.
+const ConfirmWaitMin = 5 * time.Second
+
 // Config is the configuration of a node. The struct tags define the flags.
 type Config struct {
 	DataDir  string `help:"Directory for the journal, used by one node only. A worker (--role worker) can run without it; it then joins the cluster anew at each start." path:"whole"`
@@ -87,14 +90,15 @@ type Config struct {
 	MetricsAddr       string `help:"Another address for /metrics alone, with plain HTTP and open to all who can reach it, such as 0.0.0.0:9091 in a Kubernetes pod. Default: none." group:"Operator port:"`
 
 	CoreConnection
-	CoreSeats     int   `help:"Maximum concurrent calls to the core (seats), 1 to 4096." default:"64" group:"Core banking system:"`
-	CoreReserve   int   `name:"core-seats-reserve" help:"Maximum concurrent calls to the core while the level is 'reserve' (see 'netbank scale level'). Default: --core-seats." group:"Core banking system:"`
-	CoreEmergency int   `name:"core-seats-emergency" help:"Maximum concurrent calls to the core while the level is 'emergency'. Default: --core-seats-reserve." group:"Core banking system:"`
-	CoreFixed     bool  `help:"Use --core-seats as a fixed concurrency limit. By default netbank measures at which concurrency the core works best, and allows no more." group:"Core banking system:"`
-	NoLine        bool  `help:"Refuse new customers when too many come, instead of holding them in the waiting room. The same on every node." group:"Customer pages:"`
-	SessionCache  int   `help:"For how many signed-in customers the node caches what their pages show, at about 2 kB each. 0 turns the cache off." default:"100000" group:"Customer pages:"`
-	AcceptClock   bool  `help:"Start although this machine's clock and the journal's time are more than 5 s apart. First check that the clock is right."`
-	SnapshotBytes int64 `help:"Write a snapshot each time the log has grown by this many bytes, or by as much as the last one copied from memory, if that is more." default:"67108864"`
+	CoreSeats     int           `help:"Maximum concurrent calls to the core (seats), 1 to 4096." default:"64" group:"Core banking system:"`
+	CoreReserve   int           `name:"core-seats-reserve" help:"Maximum concurrent calls to the core while the level is 'reserve' (see 'netbank scale level'). Default: --core-seats." group:"Core banking system:"`
+	CoreEmergency int           `name:"core-seats-emergency" help:"Maximum concurrent calls to the core while the level is 'emergency'. Default: --core-seats-reserve." group:"Core banking system:"`
+	CoreFixed     bool          `help:"Use --core-seats as a fixed concurrency limit. By default netbank measures at which concurrency the core works best, and allows no more." group:"Core banking system:"`
+	NoLine        bool          `help:"Refuse new customers when too many come, instead of holding them in the waiting room. The same on every node." group:"Customer pages:"`
+	ConfirmWait   time.Duration `help:"How long a confirmed payment may wait in the queue for the core, 5s to 2m; 0 turns the queue off. A node that is being stopped serves its queue first. No effect with --no-line." default:"60s" group:"Customer pages:"`
+	SessionCache  int           `help:"For how many signed-in customers the node caches what their pages show, at about 2 kB each. 0 turns the cache off." default:"100000" group:"Customer pages:"`
+	AcceptClock   bool          `help:"Start although this machine's clock and the journal's time are more than 5 s apart. First check that the clock is right."`
+	SnapshotBytes int64         `help:"Write a snapshot each time the log has grown by this many bytes, or by as much as the last one copied from memory, if that is more." default:"67108864"`
 
 	SecondFactors
 
@@ -192,6 +196,9 @@ func (c *Config) mistakes() []error {
 	}
 	if c.SessionCache < 0 || c.SessionCache > cluster.CacheEntriesMax {
 		refuse("--session-cache is %d; it must be 0 (no cache) to %d", c.SessionCache, cluster.CacheEntriesMax)
+	}
+	if c.ConfirmWait != 0 && c.ConfirmWait < ConfirmWaitMin || c.ConfirmWait > cluster.QueueWaitMax {
+		refuse("--confirm-wait is %v; it must be %v to %v, or 0 for no queue", c.ConfirmWait, ConfirmWaitMin, cluster.QueueWaitMax)
 	}
 	if c.DrainNotice < 0 || c.DrainNotice > DrainNoticeMax {
 		refuse("--drain-notice is %v; it must be 0s to %v", c.DrainNotice, DrainNoticeMax)

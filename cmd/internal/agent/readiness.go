@@ -85,7 +85,11 @@ func (a *Agent) left() *int64 {
 	if !known {
 		return nil
 	}
-	n += a.node.Executing()
+	payments := a.node.Executing()
+	if pages := a.pages.Load(); pages != nil {
+		payments = max(payments, pages.Queued()) // a queued confirmation counts until its outcome
+	}
+	n += payments
 	return &n
 }
 

@@ -29,7 +29,7 @@ func (a *Agent) serve(ctx context.Context, d *listeners, ready func()) error {
 	}
 	pages, err := customer.New(customer.Config{
 		Bank: a.node, Sessions: a.sessions, BankName: c.BankName, Brand: a.brand, PublicURL: c.CustomerURL, Registerer: a.registry, Logger: a.logger, Location: time.Local, Line: c.hasLine(),
-		Messages: messages, TOTPMax: totpMax, Hidden: c.hidesCustomers(), Maintenance: a.maintenanceEnds,
+		Messages: messages, TOTPMax: totpMax, Hidden: c.hidesCustomers(), Maintenance: a.maintenanceEnds, ConfirmWait: c.ConfirmWait,
 	})
 	if err != nil {
 		return &Error{Code: ExitUsage, Err: err}
@@ -72,6 +72,7 @@ func (a *Agent) serve(ctx context.Context, d *listeners, ready func()) error {
 	serve := func(s *fasthttp.Server, listener edge.Door) func() error {
 		return func() error {
 			defer open.Done()
+			defer awaitQueue(pages, c.ConfirmWait+drainLimit)
 			return edge.Serve(ctx, s, listener, drain)
 		}
 	}
@@ -101,6 +102,17 @@ func (a *Agent) serve(ctx context.Context, d *listeners, ready func()) error {
 	a.open.Store(true)
 	ready()
 	return group.Wait()
+}
+
+// awaitQueue returns when the confirmations that are queued at this node have ended, or after the limit. Nobody else has them.
+func awaitQueue(pages *customer.Pages, limit time.Duration) {
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	for range nowAndTicks(ctx, DrainPollEvery) {
+		if pages.Queued() == 0 {
+			return
+		}
+	}
 }
 
 // openPartner creates the partner API and the sender of webhooks.

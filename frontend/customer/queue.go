@@ -1,0 +1,225 @@
+package customer
+
+import (
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"netbank/cluster"
+	"netbank/cluster/journal"
+	"netbank/frontend/edge"
+	"netbank/frontend/internal/refusals"
+	"netbank/frontend/web"
+	"netbank/session"
+)
+
+// The queue after the second factor. The node that took the factor waits for the seat in a goroutine. The pages keep no
+// state about that: each asks the leader.
+const (
+	// QueueAfter is how long the request of a confirmation waits for a seat, before it leads to the queue page.
+	QueueAfter = 2 * time.Second
+	// HeldMax is how many queue pages a node holds back at once, each for at most ResultWait, until their payments have
+	// outcomes. Others are answered at once.
+	HeldMax = 2048
+	// holdWithin is the expected wait from which on the page is held back, so that it shows the outcome without delay.
+	holdWithin = 10 * time.Second
+	// queuePollSeconds is the time between two looks of a page that is not held back.
+	queuePollSeconds = 2
+	// factorCookie has the token of session.SealFactor. Its path is that of the payment.
+	factorCookie = cookieName + "-factor"
+)
+
+// Queued returns the number of confirmations that wait at this node for a seat or an outcome. They are lost if it stops.
+func (c *Pages) Queued() int64 { return c.queued.Load() }
+
+// confirmOrQueue runs a confirmation whose factor was given at about the time started. ended is false if the confirmation
+// goes on without the request.
+func (c *Pages) confirmOrQueue(q *request, x cluster.Confirmation, started time.Time) (end confirmationEnd, ended bool) {
+	s, reference := q.session, edge.Reference(q.RequestCtx)
+	if c.queue == nil {
+		return c.runConfirmation(x, s, reference), true
+	}
+	x.Wait = c.ConfirmWait
+	result, answered := make(chan confirmationEnd), make(chan struct{})
+	defer close(answered)
+	c.queued.Add(1)
+	go func(s session.Session) { // it must not use q, which is another request's by then
+		defer c.queued.Add(-1)
+		end := c.runConfirmation(x, &s, reference)
+		select {
+		case result <- end:
+		case <-answered:
+			c.countLateRefusal(&x, end.refusal, reference)
+		}
+	}(*s)
+	timer := time.NewTimer(QueueAfter - time.Since(started))
+	defer timer.Stop()
+	for granted := false; ; granted = true {
+		select {
+		case end = <-result:
+			return end, true
+		case <-timer.C:
+		}
+		if p, _, _ := c.Bank.Payment(x.Payment); granted || p.Granted == 0 {
+			return end, false
+		}
+		timer.Reset(ConfirmBudget - time.Since(started)) // it has left the queue, and waits for the core
+	}
+}
+
+// countLateRefusal is countRefusal for a confirmation that has outlived its request. refusal may be nil.
+func (c *Pages) countLateRefusal(x *cluster.Confirmation, refusal *cluster.Refusal, reference string) {
+	if refusal == nil {
+		return
+	}
+	code := refusal.Reason.String()
+	if counter, ok := c.Bank.(RefusalCounter); ok {
+		counter.CountRefusal(x.Partner, journal.KindRedirect, refusals.OfGate(code), x.Payment)
+	}
+	if c.refused.AddLate(reference, code) {
+		c.traces.Add(reference, trace{at: c.Bank.Now(), code: code, payment: x.Payment})
+	}
+}
+
+// redirectToQueue answers a confirmation that goes on without its request.
+func (c *Pages) redirectToQueue(q *request, proof *journal.Proof) {
+	c.setCookieFor(q.RequestCtx, q.place, factorCookie, c.Sessions.SealFactor(q.session, q.payment.ID, proof.Credential), session.IdleLimit)
+	c.redirectOutcomeUnknown(q)
+}
+
+// rememberQueued remembers the browser whose factor has authorised the payment after its request.
+func (c *Pages) rememberQueued(q *request) {
+	p, token := &q.payment, q.Request.Header.Cookie(factorCookie)
+	if len(token) == 0 || q.session == nil || p.Granted == 0 || p.Customer != q.session.Customer || p.SessionEpoch != q.session.Epoch {
+		return
+	}
+	passkey, ok := c.Sessions.OpenFactor(q.session, p.ID, token)
+	if !ok {
+		return
+	}
+	c.remember(q, q.session)
+	if len(passkey) > 0 {
+		c.rememberPasskey(q, passkey, p.DebtorAccount)
+		q.byPasskey = true
+	}
+	c.setCookieFor(q.RequestCtx, q.place, factorCookie, "", -time.Second)
+}
+
+// redirectIfQueued leads to the queue page if a confirmation of the payment waits, and reports whether it has. Every
+// confirmation begins with an attempt that names its executor, so the leader is asked only if there is one.
+func (c *Pages) redirectIfQueued(q *request) bool {
+	if c.queue == nil || q.linking() || q.payment.Executor == (journal.Executor{}) || !c.queue.Queued(q.payment.ID) {
+		return false
+	}
+	c.redirect(q, q.queuePage(c.Bank.Now()))
+	return true
+}
+
+// queuePage returns the address of the queue page. It keeps the news that a cancellation may not have been recorded.
+func (q *request) queuePage(sent journal.Millis) string {
+	if q.cancelUnknown() {
+		return with(q.resultSince(sent), "why", "cancel-unknown")
+	}
+	return q.resultSince(sent)
+}
+
+func (q *request) cancelUnknown() bool { return string(q.QueryArgs().Peek("why")) == "cancel-unknown" }
+
+// followQueue shows the queue page, or asks to confirm again, and reports whether it has. Otherwise the payment has moved on,
+// or no leader can tell.
+func (c *Pages) followQueue(q *request, sent journal.Millis) bool {
+	id := q.payment.ID
+	if c.news.Take(id[:]) > 0 { // too many pages of this payment wait already
+		if !c.queue.Queued(id) {
+			c.await(q, "doubt", queuePollSeconds)
+		} else {
+			c.showQueued(q, sent, 0, false)
+		}
+		return true
+	}
+	wanted, hold := q.QueryArgs().Has("hold"), time.Duration(0)
+	if wanted {
+		defer c.held.Add(-1)
+		if c.held.Add(1) <= HeldMax {
+			hold = ResultWait
+		}
+	}
+	place, err := c.queue.AwaitQueued(id, hold)
+	q.update(c.Bank.Payment(id))
+	switch {
+	case q.payment.State == journal.StateAuthorised && hold == 0:
+		c.awaitUpdate(q, q.payment.Version)
+		return false
+	case q.payment.State != journal.StateReceived || err != nil:
+		return false
+	case place.Waits:
+		c.showQueued(q, sent, place.Expected, place.Expected <= holdWithin && (!wanted || q.wasHeld()))
+	default:
+		c.askAgain(q)
+	}
+	return true
+}
+
+// wasHeld reports whether the request has waited for news. If so, the next one can follow at once without making a busy loop.
+func (q *request) wasHeld() bool { return time.Since(q.Time()) >= ResultWait/2 }
+
+// processingPollSeconds returns after how many seconds the page of a payment at the core loads itself again.
+func (c *Pages) processingPollSeconds(q *request) int {
+	if c.queue != nil && q.wasHeld() {
+		return 0
+	}
+	return 2
+}
+
+// showQueued shows the queue page. expected is 0 if the wait is unknown. With hold, the page asks again at once, for an answer
+// that comes with the outcome.
+func (c *Pages) showQueued(q *request, sent journal.Millis, expected time.Duration, hold bool) {
+	q.unsure = true
+	again, wait := q.queuePage(sent), c.text(q, "queued-unknown")
+	if expected > 0 {
+		wait = c.text(q, "queued-wait", "Wait", c.durationText(q, roundedUp(expected)))
+	}
+	t := messagePage{tone: "wait", page: "queued", sentences: []string{wait, c.text(q, "queued-cancel")}, order: true, cancel: true, still: true}
+	if q.cancelUnknown() {
+		t.sentences[1] = c.text(q, "alert-cancel-unknown")
+	}
+	switch {
+	case !q.polls:
+		t.primary = &web.Link{Href: again, Text: c.text(q, "look-again")}
+	case hold:
+		t.pollAfter(0, with(again, "hold", "1"))
+		t.stay = with(again, "stay", "1")
+	default:
+		t.pollAfter(queuePollSeconds, again)
+	}
+	c.showMessage(q, fasthttp.StatusOK, t)
+}
+
+// roundedUp returns a wait in whole seconds, and from ten on in steps of five.
+func roundedUp(wait time.Duration) time.Duration {
+	step := time.Second
+	if wait > 10*time.Second {
+		step *= 5
+	}
+	return (wait + step - 1).Truncate(step)
+}
+
+// askAgain answers for a confirmation that was lost, or has ended without a grant. Nobody remembers why. If the session or a
+// limit was the reason, it still is, and the usual page says so.
+func (c *Pages) askAgain(q *request) {
+	var customer journal.CustomerID
+	if q.session != nil {
+		customer = q.session.Customer
+		if have, _ := c.Sessions.Factors(q.session); !c.checkDailyLimit(q, have.DailyLimits) {
+			return
+		}
+	} else if len(q.Request.Header.Cookie(c.sessionCookie)) > 0 {
+		c.redirectToStep(q, "", "session")
+		return
+	}
+	t := messagePage{tone: "wait", page: "again", order: true, cancel: true, primary: &web.Link{Href: q.step(""), Text: c.text(q, "unsent-go")}}
+	if q.stale || c.paying.any(q.payment.ID) || !c.Bank.Unconfirmed(q.payment.ID, customer) { // invariant RefusedMeansNotCharged
+		t.text, q.unsure = "unsent-text", true
+	}
+	c.showMessage(q, fasthttp.StatusOK, t)
+}
