@@ -109,6 +109,20 @@ func (b *Bank) unresolved(ctx context.Context) (int, error) {
 	return n, err
 }
 
+// Settled calls f for each settled payment, with the time of its outcome by the journal's clock.
+func (b *Bank) Settled(ctx context.Context, f func(at time.Time, byMandate bool)) error {
+	body, err := b.get(ctx, b.operator+"/api/v1/payments", b.token)
+	if err != nil {
+		return err
+	}
+	defer body.Close()
+	return lines(body, func(p *payment) {
+		if p.State == "settled" {
+			f(time.UnixMilli(p.Changed), p.Mandate != "")
+		}
+	})
+}
+
 // ErrUnresolved means that, when the time was over, payments were still in doubt or webhooks had not been delivered.
 var ErrUnresolved = errors.New("audit: not everything was resolved and told in time")
 

@@ -29,7 +29,7 @@ type answer struct {
 // connection. A connection that is being opened is kept for the next request even if the patience ends: platforms pool
 // their connections, and would otherwise begin more and more handshakes with a slow bank, and end none.
 func (c *client) call(again bool, build func(b []byte) []byte, read func(r *load.Response, into *answer)) (answer, error) {
-	ctx, cancel, patience := c.patience(c.v)
+	ctx, cancel, patience := c.patience(c.v, c.job.Habits.Patience)
 	defer cancel()
 	line, err := c.shop.Take(ctx)
 	if err != nil {

@@ -48,6 +48,7 @@ type customer struct {
 	lined   time.Duration // when the customer joined the line; 0: not in the line
 	entered time.Duration // when the customer was shown the first form; 0: not yet
 	refused bool          // the bank has refused a request since then
+	bounced bool          // after the click, a page has refused the payment or asked for it again
 	stays   time.Duration // how long this customer stays there; 0: until called
 	word    string        // the last definite information: the payment's outcome, or that this try did not charge it
 	line    *load.Client  // the customer's own connection; nil: none
@@ -66,6 +67,7 @@ func (c *customer) browse(p sheet, bad *load.Verdict) load.Verdict {
 		if p.kind != tells && c.entered == 0 {
 			c.entered = max(c.v.Now(), 1)
 		}
+		c.bounced = c.bounced || c.sending >= 0 && (p.kind != tells || p.turnedAway())
 		switch p.kind {
 		case signIn:
 			p, bad = c.signIn(&p)
@@ -139,7 +141,7 @@ func (c *customer) exchange(s step, path string, fields []string) (to string, p 
 			c.retries.Add(1)
 		}
 		c.tried[s]++
-		to, p, err := c.request(path, fields, c.tried[s] > 1)
+		to, p, err := c.request(path, fields, c.tried[s] > 1, c.patient(s))
 		if err == nil {
 			if fields == nil {
 				c.tried[s] = 0
@@ -155,13 +157,22 @@ func (c *customer) exchange(s step, path string, fields []string) (to string, p 
 		v := c.unanswered(c.v, err)
 		c.step(s, v.Outcome)
 		c.unsure = c.unsure || s == toSend
-		if int(c.tried[s]) >= c.job.Habits.tries() {
+		if int(c.tried[s]) >= c.job.Habits.tries() || s == toSend && c.job.Habits.Spins && c.watched(0) {
 			return "", p, &v
 		}
 		if !c.pause(c.job.Habits.RetryAfter) {
 			return "", p, verdict(c.v.Ended())
 		}
 	}
+}
+
+// patient returns how long the customer waits for the answer to a request.
+func (c *customer) patient(s step) time.Duration {
+	h := &c.job.Habits
+	if s == toSend && h.Spins {
+		return max(h.Patience, c.sending+h.Watch-c.v.Now())
+	}
+	return h.Patience
 }
 
 // pause waits for the bank between two requests. This counts towards the customer's whole wait, but not towards the
@@ -198,8 +209,8 @@ func answered(to string, p *sheet) load.Outcome {
 // request makes one request on the next free connection, within the customer's patience. A request that is repeated
 // because no answer came uses a new connection, like a browser's: whatever broke one connection has often broken all
 // open ones.
-func (c *customer) request(path string, fields []string, again bool) (to string, p sheet, err error) {
-	ctx, cancel, patience := c.patience(c.v)
+func (c *customer) request(path string, fields []string, again bool, within time.Duration) (to string, p sheet, err error) {
+	ctx, cancel, patience := c.patience(c.v, within)
 	defer cancel()
 	line, err := c.take(ctx)
 	if err != nil {
@@ -264,8 +275,7 @@ func (p *Prepared) buffer() *[]byte {
 
 // patience limits one request of a visit, including the wait for a connection. The context ends when patience does, and
 // the returned function gives the remaining time.
-func (p *Prepared) patience(v *load.Visit) (context.Context, context.CancelFunc, func() time.Duration) {
-	d := p.job.Habits.Patience
+func (p *Prepared) patience(v *load.Visit, d time.Duration) (context.Context, context.CancelFunc, func() time.Duration) {
 	if d == 0 {
 		return v.Context(), func() {}, func() time.Duration { return v.Within(load.DefaultTimeout) }
 	}
@@ -293,7 +303,7 @@ func (c *customer) wait(p *sheet) (sheet, *load.Verdict) {
 	case c.stays > 0 && now+p.wait-c.lined > c.stays:
 		return leaves(ReasonLine)
 	}
-	if !c.v.Think(p.wait) { // does not count as pause: the line has a step of its own
+	if !c.idle(p.wait) { // does not count as pause: the line has a step of its own
 		c.outOfLine(load.Abandoned)
 		return sheet{}, verdict(c.v.Ended())
 	}
@@ -359,7 +369,17 @@ func (c *customer) choose(p *sheet) (sheet, *load.Verdict) {
 }
 
 func (c *customer) think(mean time.Duration) bool {
-	return c.v.Think(c.v.Lognormal(mean, thinkVariation))
+	return c.idle(c.v.Lognormal(mean, thinkVariation))
+}
+
+// idle lets time pass in which the bank owes no answer. It returns false if the visit is over.
+func (c *customer) idle(d time.Duration) bool {
+	j := &c.job
+	if left := j.WarmUp + j.Measure + j.CoolDown - c.v.Now(); j.Dismiss && c.sending < 0 && d > left {
+		c.v.Think(left)
+		return false
+	}
+	return c.v.Think(d)
 }
 
 // confirm sends the code. This is the only request that moves money.
@@ -490,7 +510,10 @@ func (c *customer) leave(v load.Verdict) load.Verdict {
 		c.v.Span(c.index[ofTier], v.Outcome, word)
 		v.Late = c.job.SLO > 0 && word > c.job.SLO
 		if c.job.Trace {
-			c.confirmations.add(c.v.N, Confirmation{Payment: c.order.ID, Sent: c.Start.Add(c.sending), Took: word, Word: c.word, Why: v.Reason})
+			c.confirmations.add(c.v.N, Confirmation{
+				Payment: c.order.ID, Sent: c.Start.Add(c.sending), Took: word, Word: c.word, Why: v.Reason,
+				Came: c.v.Intended, Again: c.bounced || c.tried[toSend] > 1 || v.Outcome != load.Completed,
+			})
 		}
 		if c.word == "" {
 			c.tell("PDNG")

@@ -24,6 +24,9 @@ type Habits struct {
 	// Watch is how long a customer stays on a page that does not know the payment's outcome yet, counted from the
 	// moment at which the customer first wanted to send the code. The page reloads itself meanwhile. 0: Job.SLO.
 	Watch time.Duration `json:"watch"`
+	// Spins means that the customer waits for the answer to the code until Watch is over, and not only for Patience: a
+	// proxy that queues the request cannot show a page meanwhile.
+	Spins bool `json:"spins,omitempty"`
 	// Queues is how long customers stay in the waiting line, in the mean; the times vary like those of Think. 0: until it
 	// is the customer's turn.
 	Queues time.Duration `json:"queues"`
@@ -43,6 +46,9 @@ type Think struct {
 	Code    time.Duration `json:"code"`    // picking up the phone, typing the code
 }
 
+// QueueWatch is the Watch of a customer who sits out the bank's queue after the code: its 60 s, and a slow call to the core.
+const QueueWatch = 70 * time.Second
+
 // Machine returns the habits of a client that never waits and never repeats. It serves to measure a bank's own speed.
 func Machine() Habits { return Habits{} }
 
@@ -50,7 +56,7 @@ func Machine() Habits { return Habits{} }
 func Patient() Habits {
 	return Habits{
 		Think:    Think{SignIn: 8 * time.Second, Confirm: 5 * time.Second, Code: 6 * time.Second},
-		Patience: 15 * time.Second, Tries: 3, RetryAfter: time.Second, Heeds: true, Watch: 30 * time.Second,
+		Patience: 15 * time.Second, Tries: 3, RetryAfter: time.Second, Heeds: true, Watch: QueueWatch,
 	}
 }
 

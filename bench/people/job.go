@@ -117,6 +117,8 @@ type Job struct {
 	Measure  time.Duration `json:"measure"`
 	CoolDown time.Duration `json:"coolDown,omitempty"`
 	Grace    time.Duration `json:"grace"`
+	// Dismiss makes customers who have not sent a code leave when the load ends, so that only the others use the grace.
+	Dismiss bool `json:"dismiss,omitempty"`
 
 	// Notify is where the bank sends the webhooks of the job's payments; empty: they have none.
 	Notify string `json:"notify,omitempty"`
@@ -168,6 +170,8 @@ const (
 type Outcome struct {
 	Name string       `json:"name"`
 	Load *load.Result `json:"load"`
+	// Start is when the warm-up began, by the machine's clock.
+	Start time.Time `json:"start"`
 	// Told is what clients were told about payments, for the audit. For each client, it is in the order of the answers.
 	Told []audit.Told `json:"told"`
 	// Unsettled are the payments whose customers sent the code and left without a definite answer.
@@ -207,6 +211,10 @@ type Confirmation struct {
 	// left without knowing the outcome, after Took.
 	Word string `json:"word"`
 	Why  string `json:"why,omitempty"` // why it was not completed
+	// Came is when the customer arrived, since Outcome.Start.
+	Came time.Duration `json:"cameNs"`
+	// Again means that one click was not enough: the customer was refused, was asked again, clicked again or gave up.
+	Again bool `json:"again,omitempty"`
 }
 
 // Void returns an error if the run must not be used.

@@ -214,6 +214,7 @@ type Phase struct {
 	HoldsAtOnce    int64   `json:"holdsAtOnce,omitempty"` // highest number of concurrent flows
 
 	Webhooks *Webhooks `json:"webhooks,omitempty"` // nil: there were none
+	Rush     *Rush     `json:"rush,omitempty"`     // in overload and peers-overload
 
 	Latency *Quantiles `json:"latency"`
 	Service *Quantiles `json:"service,omitempty"` // open loops: from the sending, which hides earlier waits

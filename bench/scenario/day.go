@@ -113,11 +113,11 @@ func (b *bench) dayArm(ctx context.Context, arm string) error {
 		defer m.close()
 		mandates = m.ids
 	}
-	peak, err := b.corePeak(ctx)
+	peak, err := b.modelPeak()
 	if err != nil {
 		return err
 	}
-	speed := dayPeak * dayRate / peak
+	speed := dayPeak * dayRate / peak.DebitsPerSecond
 	if err := b.target.coreSpeed(ctx, speed); err != nil {
 		return err
 	}
@@ -129,7 +129,7 @@ func (b *bench) dayArm(ctx context.Context, arm string) error {
 		Habits: habits, SLO: confirmObjective, Connections: customerConnections,
 	}
 	if b.Line && arm == report.ArmOn {
-		job.Habits.Queues, job.Grace = lineStay, lineStay+overloadGrace
+		job.Habits.Queues, job.Habits.Watch, job.Grace = lineStay, people.QueueWatch, lineStay+overloadGrace
 	}
 	var changes []coreChange
 	if arm == report.ArmOff {
@@ -147,7 +147,7 @@ func (b *bench) dayArm(ctx context.Context, arm string) error {
 		debits = b.result.Phase(dayMandateName(arm)).Timeline
 	}
 	b.result.Hours = append(b.result.Hours, d.hours(arm, b.result.Phase(dayName(arm)).Timeline, debits)...)
-	if err := b.heal(ctx, arm); err != nil {
+	if err := b.heal(ctx, arm, b.result.Phase(dayName(arm)).InDoubt); err != nil {
 		return err
 	}
 	return b.audit(ctx, arm)
@@ -251,6 +251,7 @@ func (b *bench) dayHeadlines() {
 		of         func(day []report.Hour) float64
 	}
 	figures := []figure{
+		{"customers who paid", "Customers who were told that they had paid, however long after their click, as a share of all who came that day.", paidAtAll},
 		{"customers who could pay", "Customers whose payment was confirmed within two seconds of their click, as a share of all who came that day.", inTime},
 		{"customers who could pay in the worst hour", "The same for the hour in which it is lowest.", inTimeAtWorst},
 	}
@@ -273,6 +274,11 @@ func (b *bench) dayHeadlines() {
 		}
 		b.headline(h)
 	}
+}
+
+func paidAtAll(day []report.Hour) float64 {
+	all := report.Total(day)
+	return share(all.Paid+all.Late, all.Came)
 }
 
 // inTime returns the share of a day's customers, in percent, who paid in time.

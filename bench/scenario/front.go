@@ -99,7 +99,11 @@ func (b *bench) noteFront(f *Front) {
 func (f *Front) describe() string {
 	switch f.Proxy.Peer {
 	case HAProxy:
-		return fmt.Sprintf("HAProxy with maxconn %d for confirmations, and a priority queue", f.Proxy.MaxConn)
+		queue := "250 ms"
+		if f.Proxy.Queues {
+			queue = "60 s"
+		}
+		return fmt.Sprintf("HAProxy with maxconn %d for confirmations, and a priority queue of %s", f.Proxy.MaxConn, queue)
 	case Envoy:
 		return "Envoy with adaptive concurrency for confirmations"
 	}

@@ -32,7 +32,7 @@ type bench struct {
 	pools   *pools    // only for scenarios that call beside
 	onStart func()    // called once, when the next load starts
 	loadEnd time.Time // when the last customer of a disturbed load is due
-	swept   float64   // the peak of the PostgreSQL core, in debits per second
+	top     peak      // of the core, in overload and peers-overload
 	// The following fields belong to the current bank.
 	webhooks *people.Webhooks
 	told     []audit.Told

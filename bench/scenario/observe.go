@@ -19,6 +19,8 @@ import (
 type observed struct {
 	resident, goroutines, files float64
 	seats, queued               float64 // of the gate, for all classes
+	limit, line                 float64 // the concurrency limit, and customers in the waiting line
+	at                          time.Time
 	admitted                    float64 // confirmations that got a seat since the bank started
 }
 
@@ -80,6 +82,7 @@ func (t *Target) observe(ctx context.Context) (o observed, err error) {
 	if err != nil {
 		return o, err
 	}
+	o.at = time.Now()
 	for _, f := range []struct {
 		name string
 		into *float64
@@ -89,6 +92,8 @@ func (t *Target) observe(ctx context.Context) (o observed, err error) {
 		{"process_open_fds", &o.files},
 		{"netbank_gate_seats", &o.seats},
 		{"netbank_gate_queued", &o.queued},
+		{"netbank_gate_limit", &o.limit},
+		{"netbank_line_waiting", &o.line},
 		{"netbank_gate_wait_seconds", &o.admitted},
 	} {
 		for _, m := range families[f.name].GetMetric() {
@@ -112,6 +117,7 @@ type watch struct {
 	queued  float64 // highest value
 	seats   float64 // highest value
 	samples []report.Sample
+	all     []observed
 	missed  int
 }
 
@@ -131,6 +137,9 @@ func (b *bench) watching(ctx context.Context, every time.Duration, samples bool)
 			w.first = o
 		}
 		w.last, w.queued, w.seats = o, max(w.queued, o.queued), max(w.seats, o.seats)
+		if len(w.all) < samplesMax {
+			w.all = append(w.all, o)
+		}
 		if samples && len(w.samples) < samplesMax {
 			w.samples = append(w.samples, report.Sample{
 				Second: time.Since(b.result.Started).Seconds(), ResidentMB: int64(o.resident) >> 20, Goroutines: int64(o.goroutines), Files: int64(o.files),

@@ -3,14 +3,15 @@ package scenario
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"math"
 	"slices"
+	"strconv"
 	"time"
 
-	"netbank/bench/load"
 	"netbank/bench/people"
 	"netbank/bench/report"
-	"netbank/core-adapter/simulated/congestion"
 )
 
 // Limits of the scenario overload.
@@ -39,7 +40,7 @@ const (
 	// admission control, there can be a hundred thousand of them.
 	resolvedPerSecond = 100
 	// customerConnections limits the connections of customers. Each customer who waits for an answer needs one.
-	customerConnections = 12_000
+	customerConnections = 16_000
 	// narrowCore is the reference core (ps: σ 0.02, κ 0.00024, knee near 64) with an eighth of its capacity: with n
 	// calls inside, it behaves like the reference core with 8n. This allows one small machine to offer ten times its
 	// peak. On larger machines, the reference core itself can be used.
@@ -53,10 +54,11 @@ const overloadScenario = "overload"
 func overload() *Scenario {
 	return &Scenario{
 		Name: overloadScenario,
-		Help: "more customers than the core can serve: with admission control, and without",
+		Help: "more customers than the core can serve: how many pay, who has to act again, and how long they wait",
 		Defaults: Options{
 			Seconds: 20, CoreModel: narrowCore, CoreSeats: narrowCoreSeats, Pace: .1, Multiples: []float64{.5, .9, 1.2, 2, 5, 10},
 			Arms: []string{report.ArmOff, report.ArmOn}, Habits: "impatient", Customers: 120_000, Line: true,
+			PeerOptions: PeerOptions{HistoryRows: historyRows},
 		},
 		Short: Options{Seconds: 5, Multiples: []float64{.5, 8}, Customers: 60_000},
 		run:   func(ctx context.Context, b *bench) error { return b.overload(ctx) },
@@ -66,22 +68,24 @@ func overload() *Scenario {
 func (b *bench) overload(ctx context.Context) error {
 	b.result.Asked = "In 2010, the core systems behind the banks' pages got more work than they could handle. A core with too many requests at once " +
 		"does not just fall behind: it gets slower at everything, waiting customers press the button again, and soon almost nothing " +
-		"finishes. This run offers multiples of the simulated core's highest rate to the same bank twice: with its admission " +
-		"control, and without. It counts the payments that were confirmed within two seconds of the customer's click."
+		"finishes. This run offers multiples of the core's highest rate to a bank. " + rushQuestion
+	if err := b.findPeak(ctx); err != nil {
+		return err
+	}
 	t := b.rushTimes(b.Line)
-	each := t.lead + t.warmUp + b.measure() + t.coolDown + t.grace + 8*time.Second
+	each := t.lead + t.warmUp + b.measure() + t.coolDown + overloadGrace + 8*time.Second
 	b.Plan(time.Duration(len(b.Arms)*len(b.Multiples))*each + time.Duration(len(b.Arms))*10*time.Second)
 	for _, arm := range b.Arms {
 		if err := b.overloadArm(ctx, arm); err != nil {
 			return fmt.Errorf("%s: %w", arm, err)
 		}
 	}
+	most := slices.Max(b.Multiples)
 	b.overloadHeadlines()
 	b.admittedHeadlines()
-	most := slices.Max(b.Multiples)
+	b.rushHeadlines(most)
 	b.tierHeadlines(most)
 	b.frontHeadlines(fmt.Sprintf("confirmed in time at %v × the core's peak", most), func(arm string) string { return overloadName(arm, most) })
-	b.note("The core is simulated and speaks ISO 8583 over TCP. Its model is %s at %v times its speed, with at most %d seats. It has little capacity, so that one small machine can exceed it.", b.CoreModel, cmp.Or(b.CoreSpeed, 1), b.CoreSeats)
 	if b.Cold {
 		b.note("Each load meets a bank that has just started and has never used its core. Goodput counts from %v after the first customer.", t.warmUp)
 	} else {
@@ -93,8 +97,7 @@ func (b *bench) overload(ctx context.Context) error {
 	} else {
 		b.leftOut("The waiting line, because of --no-line.")
 	}
-	b.leftOut("Express debits and balance inquiries. The load consists of customers who confirm payments.",
-		"Network delays and losses.")
+	b.noteRush()
 	return nil
 }
 
@@ -127,21 +130,26 @@ func (b *bench) overloadArm(ctx context.Context, arm string) error {
 func (b *bench) overloadBank(ctx context.Context, arm, name string, multiples ...float64) error {
 	b.Do(arm + ": starting a bank")
 	bank := b.bankOf(arm)
-	bank.Tiers = true
+	bank.Tiers, bank.Mandates = true, b.DebitLoad > 0
 	if err := b.raise(ctx, bank); err != nil {
 		return err
 	}
 	defer b.lower()
-	waits := [3]float64{}
-	for _, multiple := range multiples {
-		if err := b.setCoreSpeed(ctx, cmp.Or(b.CoreSpeed, 1)); err != nil {
-			return err
-		}
-		peak, err := b.corePeak(ctx)
+	if err := b.prepareCore(ctx, arm); err != nil {
+		return err
+	}
+	var mandates []string
+	if bank.Mandates {
+		m, err := b.mandates(ctx, rushMandates)
 		if err != nil {
 			return err
 		}
-		if err := b.overloadStep(ctx, arm, multiple, peak); err != nil {
+		defer m.close()
+		mandates = m.ids
+	}
+	waits := [3]float64{}
+	for _, multiple := range multiples {
+		if err := b.overloadStep(ctx, arm, multiple, mandates); err != nil {
 			return fmt.Errorf("at %v times the core's peak: %w", multiple, err)
 		}
 		if b.Line && arm == report.ArmOn {
@@ -162,71 +170,99 @@ func (b *bench) setCoreSpeed(ctx context.Context, speed float64) error {
 	return b.target.coreSpeed(ctx, speed)
 }
 
-// corePeak returns how many payments per second the core can handle at most, at its current speed.
-func (b *bench) corePeak(ctx context.Context) (float64, error) {
-	if b.Postgres {
-		return b.swept, nil
+// prepareCore gives a named core its calls, and states the core's capacity if the options ask for that.
+func (b *bench) prepareCore(ctx context.Context, arm string) error {
+	if core, ok := namedCores[b.Core]; ok {
+		if err := b.target.coreVariation(ctx, core.variation, b.Seed); err != nil {
+			return err
+		}
 	}
-	peak, err := b.target.peak(ctx)
-	if err != nil {
-		return 0, err
+	if !b.Stated || arm != report.ArmOn {
+		return nil
 	}
-	if model, err := congestion.ParseModel(b.CoreModel); err == nil && model.Kind == congestion.Fixed && model.Latency > 0 && b.CoreSpeed == 0 {
-		return float64(b.CoreSeats) / model.Latency.Seconds(), nil // only the seats limit such a core
-	}
-	if peak.Unlimited || peak.DebitsPerSecond <= 0 {
-		return 0, fmt.Errorf("the core model %s has no peak that the load could exceed; choose another with --core-model, such as ps", b.CoreModel)
-	}
-	return peak.DebitsPerSecond, nil
+	return b.target.Operate(ctx, "policy", "set", "--core-capacity", strconv.Itoa(max(int(math.Round(b.top.DebitsPerSecond)), 1)))
 }
 
 // overloadStep offers one multiple of the core's peak, and then waits until no payment is being processed.
-func (b *bench) overloadStep(ctx context.Context, arm string, multiple, peak float64) error {
+func (b *bench) overloadStep(ctx context.Context, arm string, multiple float64, mandates []string) error {
+	speed, peak := cmp.Or(b.CoreSpeed, 1), b.top.DebitsPerSecond
+	if err := b.setCoreSpeed(ctx, speed); err != nil {
+		return err
+	}
 	offered := multiple * peak
 	b.Do(fmt.Sprintf("%s: %.0f customers per second, %v × the core's peak", arm, offered, multiple))
-	habits := b.habits()
-	phase := report.Phase{
+	phases := []report.Phase{{
 		Name: overloadName(arm, multiple), Server: "bank", Unit: "payments", RequestsEach: requestsEach[people.Flow],
 		What: fmt.Sprintf("%.0f customers per second, %v times the core's peak, come from the shop, sign in and confirm", offered, multiple),
 		Arm:  arm, Multiple: multiple, PeakPerSecond: peak, OfferedPerSecond: offered,
-	}
-	w := b.watching(ctx, 250*time.Millisecond, false)
+	}}
 	lined := b.Line && arm == report.ArmOn
 	t := b.rushTimes(lined)
 	job := people.Job{
-		Kind: people.Flow, Curve: load.Constant(offered), WarmUp: t.lead + t.warmUp, Measure: b.measure(), CoolDown: t.coolDown, Grace: t.grace,
-		Habits: habits, SLO: confirmObjective, Connections: customerConnections, Tiers: true,
+		Kind: people.Flow, Curve: t.curve(min(offered, ordinary*peak), offered), WarmUp: t.lead + t.warmUp, Measure: b.measure(),
+		CoolDown: t.coolDown, Grace: t.grace, Habits: b.habits(), SLO: confirmObjective, Connections: customerConnections, Tiers: true, Trace: true,
+		Dismiss: b.long(),
 	}
-	if t.lead > 0 {
-		job.Curve = load.Curve{{From: 0, PerSecond: min(offered, ordinary*peak)}, {From: t.lead, PerSecond: offered}}
+	if f := b.front(arm); lined || f != nil {
+		job.Habits.Watch, job.Habits.Spins = people.QueueWatch, f != nil && f.Proxy.Queues
+	}
+	if job.Dismiss || job.Habits.Spins {
+		job.Grace = max(job.Grace, job.Habits.Watch+job.Habits.Patience)
 	}
 	// Customers in the line are served some time after they arrive, and a cold start shows in the first ones. So everyone who
 	// came during the rush counts, at the time when they were served.
-	whole := lined || b.Cold
+	whole := lined || b.Cold || b.long()
 	if whole {
 		job.WarmUp, job.Measure, job.Habits.Queues = t.lead, t.warmUp+b.measure(), t.stay
 	}
-	_, err := b.together(ctx, []report.Phase{phase}, []people.Job{job})
+	jobs := []people.Job{job}
+	if len(mandates) > 0 {
+		rate := b.DebitLoad * peak
+		jobs = append(jobs, people.Job{
+			Kind: people.Debit, Mandates: mandates, Curve: t.curve(0, rate), WarmUp: t.lead, Measure: t.length, Grace: overloadGrace,
+			SLO: confirmObjective, Connections: b.Connections,
+		})
+		phases = append(phases, report.Phase{
+			Name: phases[0].Name + "-mandate", Server: "bank", TLS: true, Unit: "payments", RequestsEach: requestsEach[people.Debit],
+			Arm: arm, OfferedPerSecond: rate,
+			What: fmt.Sprintf("%.1f debits per second under mandates beside the rush, each sent once", rate),
+		})
+	}
+	var changes []coreChange
+	if t.slowFor > 0 {
+		changes = []coreChange{{at: t.lead + t.slowFrom, speed: slowTo * speed}, {at: t.lead + t.slowFrom + t.slowFor, speed: speed}}
+	}
+	w, changed := b.watching(ctx, t.look, false), b.changing(ctx, changes)
+	outcomes, err := b.together(ctx, phases, jobs)
 	w.end(ctx, b.target)
-	if err != nil {
+	if err := errors.Join(err, changed()); err != nil {
 		return err
 	}
-	done := &b.result.Phases[len(b.result.Phases)-1]
+	done := &b.result.Phases[len(b.result.Phases)-len(phases)]
 	if whole {
 		var inTime float64
 		done.PerSecond, inTime = servedFrom(done, t.warmUp)
 		done.GoodputPercent = 100 * inTime / peak
 	}
 	done.Admitted, done.Waiting, done.Inside = w.admitted(), int64(w.queued), int64(w.seats)
-	return b.heal(ctx, fmt.Sprintf("%s at %v times the peak", arm, multiple))
+	if sent := stepNamed(done, "create").Completed; b.long() && lined && float64(sent) < reaching*float64(done.Offered) {
+		b.void("%s: the shop could send only %d of %d customers to the bank, so the machine was measured; use an idle one or a slower core",
+			done.Name, sent, done.Offered)
+	}
+	var settled []settlement
+	if err := b.auditor.Settled(ctx, func(at time.Time, debit bool) { settled = append(settled, settlement{at, debit}) }); err != nil {
+		return err
+	}
+	done.Rush = t.figures(b.top, outcomes, settled, w.all)
+	b.Say("  %v; within %v: %.1f %% of the peak", done.Rush, confirmObjective, done.GoodputPercent)
+	return b.heal(ctx, fmt.Sprintf("%s at %v times the peak", arm, multiple), done.InDoubt)
 }
 
 // heal makes the core fast after a load has ended, and waits until no payment is being processed.
-func (b *bench) heal(ctx context.Context, after string) error {
+func (b *bench) heal(ctx context.Context, after string, doubtful int64) error {
 	if err := b.setCoreSpeed(ctx, healed); err != nil {
 		return err
 	}
-	doubtful := b.result.Phases[len(b.result.Phases)-1].InDoubt
 	limit := rest + time.Duration(doubtful/resolvedPerSecond)*time.Second
 	waiting, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -253,28 +289,35 @@ func overloadName(arm string, multiple float64) string {
 	return fmt.Sprintf("overload-%s-%vx", armWord(arm), multiple)
 }
 
-// overloadHeadlines adds a headline that compares the arms at the highest multiple.
+// overloadHeadlines adds headlines that compare the arms at the highest multiple.
 func (b *bench) overloadHeadlines() {
-	if len(b.Arms) < 2 {
-		return
-	}
 	most := slices.Max(b.Multiples)
 	on, off := b.result.Phase(overloadName(report.ArmOn, most)), b.result.Phase(overloadName(report.ArmOff, most))
-	if on == nil || off == nil {
+	if on == nil {
 		return
 	}
-	b.headline(report.Headline{
+	inTime := report.Headline{
 		Name: fmt.Sprintf("confirmed in time at %v × the core's peak", most), Value: on.GoodputPercent, Unit: "% of the peak",
-		Against: "without admission control", Baseline: off.GoodputPercent,
-		Text: fmt.Sprintf("The rate of payments that were confirmed within %[2]v while %[1]v times as many customers came as the core can serve, as a percentage of the core's highest rate.", most, confirmObjective),
-	})
+		Text: fmt.Sprintf("The rate of payments that were confirmed within %[2]v while %[1]v times as many customers came as the core can serve, "+
+			"as a percentage of the core's highest rate. Those who waited longer in the queue after the code have paid, but do not count here.",
+			most, confirmObjective),
+	}
+	if off == nil {
+		b.headline(inTime)
+		return
+	}
+	inTime.Against, inTime.Baseline = "without admission control", off.GoodputPercent
+	b.headline(inTime)
+	unanswered := func(p *report.Phase) float64 {
+		return share(p.Abandoned-p.Reasons[people.ReasonLine]-b.dismissed(p)+p.InDoubt, p.Offered)
+	}
 	b.headline(report.Headline{
 		Name: "highest number of payments in the core", Value: float64(on.Inside), Unit: "payments", Against: "without admission control", Baseline: float64(off.Inside),
 		Text: "How many payments the bank sent to the core at the same time. With too many, the core slows down for all of them.",
 	})
 	b.headline(report.Headline{
-		Name: "customers who left without an answer", Value: share(on.Abandoned-on.Reasons[people.ReasonLine]+on.InDoubt, on.Offered), Unit: "% of customers",
-		Against: "without admission control", Baseline: share(off.Abandoned+off.InDoubt, off.Offered),
+		Name: "customers who left without an answer", Value: unanswered(on), Unit: "% of customers",
+		Against: "without admission control", Baseline: unanswered(off),
 		Text: "Customers who gave up before the bank could say whether they had paid. Customers who are refused are not included: they know that they have not paid.",
 	})
 }

@@ -22,6 +22,7 @@ func PeerScenarios() []*Scenario { return []*Scenario{peersOverload(), peersSign
 // PeerOptions are the options of PeerScenarios.
 type PeerOptions struct {
 	Peers []string // those that are measured
+	Only  string   // the one arm of peers-overload that is measured; empty: all
 	// Postgres puts the PostgreSQL core behind the bank. Each of its debits reads HistoryRows rows.
 	Postgres    bool
 	HistoryRows int
@@ -31,6 +32,7 @@ type PeerOptions struct {
 type Proxy struct {
 	Peer    string // HAProxy or Envoy
 	MaxConn int    // for HAProxy
+	Queues  bool   // HAProxy queues a confirmation for 60 s, like the bank
 }
 
 // PeerRig is a Rig that can start Keycloak.
@@ -57,8 +59,13 @@ func (s *Scenario) checkPeers(o *Options) error {
 			return fmt.Errorf("scenario: %s has no peer %q; it has %s", s.Name, peer, strings.Join(known, ", "))
 		}
 	}
-	if o.Postgres && s.Name != peersOverloadScenario {
-		return fmt.Errorf("scenario: %s uses the simulated core; only %s can use PostgreSQL", s.Name, peersOverloadScenario)
+	switch {
+	case o.Postgres && !s.rushes():
+		return fmt.Errorf("scenario: %s uses the simulated core; only %s and %s can use PostgreSQL", s.Name, peersOverloadScenario, overloadScenario)
+	case o.Only != "" && s.Name != peersOverloadScenario:
+		return fmt.Errorf("scenario: %s has no arm %q; only %s has arms to choose by name", s.Name, o.Only, peersOverloadScenario)
+	case o.Only != "" && !slices.Contains(peerArms, o.Only):
+		return fmt.Errorf("scenario: %s has no arm %q; it has %s", s.Name, o.Only, strings.Join(peerArms, ", "))
 	}
 	return nil
 }
@@ -67,7 +74,7 @@ func (s *Scenario) checkPeers(o *Options) error {
 func (b *bench) leftOutPeers(all ...string) {
 	for _, peer := range all {
 		if !slices.Contains(b.Peers, peer) {
-			b.leftOut(fmt.Sprintf("The peer %s, because of --peers.", peer))
+			b.leftOut(fmt.Sprintf("The peer %s, because of --peers or --arm.", peer))
 		}
 	}
 }

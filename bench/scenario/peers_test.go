@@ -8,10 +8,19 @@ import (
 	"netbank/bench/report"
 )
 
-func TestTheKneeIsTheFewestCallsNearThePeak(t *testing.T) {
-	if got := peakOf([]float64{40, 47, 49, 49.5, 50, 48, 30}); got != (peak{Knee: 3, DebitsPerSecond: 50}) {
-		t.Errorf("%+v", got)
+func TestNoiseOnAFlatCurveDoesNotMoveTheKnee(t *testing.T) {
+	f := func(knee int, top float64, rates ...float64) {
+		t.Helper()
+		if got := peakOf(rates); got != (peak{Knee: knee, DebitsPerSecond: top}) {
+			t.Errorf("%v: %+v, want %d calls and %v a second", rates, got, knee, top)
+		}
 	}
+	f(3, 14, 9, 12.5, 14, 14, 14, 14, 14)
+	f(3, 14, 9, 12.5, 13.8, 14.1, 13.6, 14, 15.2) // the last step was lucky
+	f(3, 14, 9, 12.5, 13.5, 14, 14.2, 13.9, 19)
+	f(3, 14.1, 9, 12.5, 13.7, 14.1, 11, 14.6, 14.5) // and here one was not
+	f(4, 49, 20, 33, 42, 49, 50, 38, 20)
+	f(32, 32, 1, 2, 3, 4, 8, 16, 32)
 }
 
 func TestHAProxyIsMistunedInBothDirections(t *testing.T) {
@@ -27,9 +36,9 @@ func TestHAProxyIsMistunedInBothDirections(t *testing.T) {
 			t.Errorf("%v, want %s", got, want)
 		}
 	}
-	f(16, "[{haproxy 16} {haproxy 64} {haproxy 4} {envoy 0}]", HAProxy, Envoy)
-	f(2, "[{haproxy 2} {haproxy 8} {haproxy 1}]", HAProxy)
-	f(1, "[{haproxy 1} {haproxy 4}]", HAProxy)
+	f(16, "[{haproxy 16 false} {haproxy 16 true} {haproxy 64 false} {haproxy 4 false} {envoy 0 false}]", HAProxy, Envoy)
+	f(2, "[{haproxy 2 false} {haproxy 2 true} {haproxy 8 false} {haproxy 1 false}]", HAProxy)
+	f(1, "[{haproxy 1 false} {haproxy 1 true} {haproxy 4 false}]", HAProxy)
 }
 
 func TestPeersBelongToTheirScenarios(t *testing.T) {
@@ -48,5 +57,7 @@ func TestPeersBelongToTheirScenarios(t *testing.T) {
 	f("peers-sign-in", PeerOptions{}, "<nil>")
 	f("peers-sign-in", PeerOptions{Peers: []string{Envoy}}, "it has keycloak")
 	f("overload", PeerOptions{Peers: []string{Envoy}}, "has no peers")
-	f("overload", PeerOptions{Postgres: true}, "only peers-overload")
+	f("core-weather", PeerOptions{Postgres: true}, "only peers-overload")
+	f("peers-overload", PeerOptions{Only: "nginx"}, "it has netbank, haproxy-knee")
+	f("overload", PeerOptions{Only: "envoy"}, "only peers-overload")
 }

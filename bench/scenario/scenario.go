@@ -140,7 +140,12 @@ type Options struct {
 	Pace        float64   // factor on customers' thinking times
 	Cold        bool      // for overload: each load meets a bank that has just started
 	Human       bool      // for overload: customers take six seconds for each page, and the defaults are those of humanPace
+	Fast        bool      // for overload: customers are ten times as fast as people; implied by Pace and by the short form
+	Core        string    // for overload: the name of a simulated core, which has defaults for CoreModel, CoreSpeed and CoreSeats
 	CoreSpeed   float64   // for overload: factor on the speed of the core's model
+	Slowdown    bool      // for overload: the core slows to a third in the middle of the rush
+	DebitLoad   float64   // for overload: debits under mandates beside the rush, as a multiple of the core's peak
+	Stated      bool      // for overload: an operator states the core's peak as its capacity
 	Nodes       int       // coordinators; 0 and 1: a single process
 	Workers     int       // nodes without a journal
 	Kills       int       // for failover
@@ -263,8 +268,8 @@ var common = Options{Nodes: 1, Seconds: 10, Connections: 128, Customers: 50_000,
 
 // With returns the options for a run of this scenario: the given ones, and defaults for the rest.
 func (s *Scenario) With(o Options, short bool) Options {
-	if o.Human {
-		o = o.over(humanPace)
+	if s.rushes() {
+		return s.withRush(o, short)
 	}
 	if short {
 		o = o.over(s.Short)
@@ -286,12 +291,10 @@ func (s *Scenario) Check(o *Options) error {
 		return fmt.Errorf("scenario: %s runs for a time; do not set a number of debits", s.Name)
 	case o.MandateShare > 0 && s.Defaults.MandateShare == 0:
 		return fmt.Errorf("scenario: %s does not mix the channels; do not set a share of mandates", s.Name)
-	case (o.Cold || o.Human || o.CoreSpeed != 0 && s.Defaults.CoreSpeed == 0) && s.Name != overloadScenario:
-		return fmt.Errorf("scenario: %s has no cold start, human pace or speed of the core to choose; only %s has", s.Name, overloadScenario)
 	case len(o.Fronts) > 0 && len(s.Defaults.Arms) == 0:
 		return fmt.Errorf("scenario: %s compares no arms; do not set fronts", s.Name)
 	}
-	return s.checkPeers(o)
+	return cmp.Or(s.checkRush(o), s.checkPeers(o))
 }
 
 // Check returns an error if an option is out of range.

@@ -24,6 +24,8 @@ type Target struct {
 	Gateway string
 	// NewAuthenticator returns a customer's device for passkeys, behind a browser at an origin.
 	NewAuthenticator func(origin string) flow.PasskeyDevice
+	// Operate runs an operator's command, such as "policy set", at a bank of one process.
+	Operate func(ctx context.Context, words ...string) error
 	// Processes are the ids of processes whose processor time is reported, by name, such as bank, core and generator.
 	Processes map[string]int
 	// Afar generates load in place of clients on other machines. It only uses processor time that no other process

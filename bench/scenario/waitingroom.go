@@ -174,7 +174,7 @@ func (b *bench) closeLine(ctx context.Context, d *pools, at people.Browser, link
 // waitsAsTold lets twice as many customers come as the core can serve. In the second part, it halves the core's speed
 // halfway. Afterwards it asks the bank how many customers waited as long as they were told.
 func (b *bench) waitsAsTold(ctx context.Context) error {
-	peak, err := b.target.peak(ctx)
+	peak, err := b.modelPeak()
 	if err != nil {
 		return err
 	}

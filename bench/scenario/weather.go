@@ -106,11 +106,12 @@ func (b *bench) weatherArm(ctx context.Context, arm string) ([]float64, error) {
 		return nil, err
 	}
 	defer b.lower()
-	peak, err := b.corePeak(ctx)
+	top, err := b.modelPeak()
 	if err != nil {
 		return nil, err
 	}
 	var (
+		peak    = top.DebitsPerSecond
 		part    = b.measure()
 		habits  = b.habits()
 		warm    = min(overloadWarmUp, part) + habits.Think.Whole()
@@ -137,7 +138,7 @@ func (b *bench) weatherArm(ctx context.Context, arm string) ([]float64, error) {
 		return nil, err
 	}
 	seconds := backAfter(b.result.Phases[len(b.result.Phases)-1].Timeline, peak, part)
-	if err := b.heal(ctx, arm); err != nil {
+	if err := b.heal(ctx, arm, b.result.Phase(phase.Name).InDoubt); err != nil {
 		return nil, err
 	}
 	return seconds, b.audit(ctx, arm)

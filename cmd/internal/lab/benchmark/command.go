@@ -35,7 +35,7 @@ type Command struct {
 	Debits        int           `help:"whole-day: number of debits. 0: 12.61 million."`
 	Generators    int           `help:"Number of processes that generate the load." default:"1"`
 	OpenShare     float64       `help:"Load of the open-loop phase, as a share of the highest throughput. 0: 0.6."`
-	Admission     string        `help:"overload, core-weather, singles-day-2010: run with admission control on, off, or both in turn; neither if only --front is measured." enum:"both,on,off,neither" default:"both"`
+	Admission     string        `help:"overload, core-weather, singles-day-2010: run with admission control on, off, or both in turn; neither if only --front is measured. Default: as defined by the scenario." enum:"both,on,off,neither," default:""`
 	Front         []string      `help:"overload, core-weather, singles-day-2010: also measure another limiter, NAME=PROGRAM ARGUMENTS. The program is started with --listen ADDRESS --bank ADDRESS in front of a bank without admission control. Can be repeated." sep:"none"`
 	Multiples     []float64     `help:"overload, core-weather: load as multiples of the core's highest throughput; core-weather takes one."`
 	Habits        string        `help:"overload, core-weather, singles-day-2010: patient or impatient customers." enum:"patient,impatient," default:""`
@@ -44,8 +44,12 @@ type Command struct {
 	MandateShare  *float64      `help:"singles-day-2010: share of the customers who pay by mandate, at least 0 and below 1. Default: 0.2."`
 	RealHashes    bool          `help:"overload, core-weather, singles-day-2010: check passwords with the product's hashes, each of which takes about 20 ms of a processor, instead of cheap ones."`
 	Pace          float64       `help:"Multiply the time that customers need for reading and typing by this. 0: as defined by the scenario."`
-	Cold          bool          `help:"overload: offer each load to a bank that has just started, without a warm-up."`
-	Human         bool          `help:"overload: customers take six seconds for each of three pages. The defaults are then a core of 10 payments a second and 2, 5 and 10 times that load, with admission control."`
+	Cold          bool          `help:"overload, peers-overload: offer each load to a bank that has just started, and not after calm traffic."`
+	Human         bool          `help:"overload, peers-overload: customers take six seconds for each of three pages, as they do without --fast, --pace and --short. Unless --core is given, overload then offers 2, 5 and 10 times the peak to a core of 10 payments a second."`
+	Fast          bool          `help:"overload, peers-overload: customers are ten times as fast as people."`
+	Slowdown      bool          `help:"overload, peers-overload: the core slows to a third for 40 s in the middle of the rush."`
+	DebitLoad     float64       `help:"overload, peers-overload: debits under mandates beside the rush, as a multiple of the core's peak."`
+	StateCapacity bool          `help:"overload, peers-overload: state the core's peak to the bank as its capacity."`
 	CoreSpeed     float64       `help:"overload, peers-overload: multiply the speed of the core's model by this. 0: as defined by the scenario."`
 	CoreModel     string        `help:"How the simulated core behaves: fixed:LATENCY, ps[:SIGMA,KAPPA] or servers:K. Default: as defined by the scenario."`
 	CoreSync      bool          `help:"Let the core write to disk before it answers. Without this flag only the bank uses the disk."`
@@ -93,9 +97,10 @@ func (Command) Help() string {
 		fmt.Fprintf(&b, "  netbank-lab bench %-20s %s\n", s.Name, s.Help)
 	}
 	b.WriteString("  netbank-lab bench throughput-express --nodes 3\n")
-	b.WriteString("  netbank-lab bench overload --admission off --multiples 2 --seconds 30\n")
-	b.WriteString("  netbank-lab bench overload --cold --human\n")
-	b.WriteString("  netbank-lab bench overload --no-line --admission on --multiples 2,5\n")
+	b.WriteString("  netbank-lab bench overload --core twenty-servers --cold --seed 2\n")
+	b.WriteString("  netbank-lab bench overload --core flat --slowdown --debit-load 0.3\n")
+	b.WriteString("  netbank-lab bench overload --fast --admission off --multiples 2 --seconds 30\n")
+	b.WriteString("  netbank-lab bench overload --fast --no-line --admission on --multiples 2,5\n")
 	b.WriteString("  netbank-lab bench overload --admission neither --front 'gradient2=bin/peers live --limiter Gradient2'\n")
 	b.WriteString("  netbank-lab bench peers-overload --core postgres\n")
 	b.WriteString("  netbank-lab bench failover --nodes 3 --workers 2 --kills 20 --rate 100\n")
@@ -134,7 +139,10 @@ func (c *Command) Run() error {
 	}
 	ctx, cancel := harness.Interruptible()
 	defer cancel()
-	out := filepath.Join(c.Out, time.Now().UTC().Format("20060102T150405Z")+"-"+c.Scenario)
+	out, err := c.claim()
+	if err != nil {
+		return &agent.Error{Code: agent.ExitDirectory, Err: fmt.Errorf("cannot write results to %s: %w; choose another directory with --out", c.Out, err)}
+	}
 	var (
 		errs []error
 		all  []report.Entry
@@ -163,6 +171,19 @@ func (c *Command) Run() error {
 	return errors.Join(errs...)
 }
 
+// claim creates the directory for a run's results. If another run has this second's name, it takes a later one.
+func (c *Command) claim() (out string, err error) {
+	if err := os.MkdirAll(c.Out, 0o755); err != nil {
+		return "", err
+	}
+	for at := time.Now().UTC(); ; at = at.Add(time.Second) {
+		out = filepath.Join(c.Out, at.Format("20060102T150405Z")+"-"+c.Scenario)
+		if err := os.Mkdir(out, 0o755); !errors.Is(err, os.ErrExist) {
+			return out, err
+		}
+	}
+}
+
 // options returns the options given by flags.
 func (c *Command) options() (scenario.Options, error) {
 	o := scenario.Options{
@@ -172,7 +193,10 @@ func (c *Command) options() (scenario.Options, error) {
 		Nodes: c.Nodes, Workers: c.Workers, Debits: c.Debits, Kills: c.Kills, Rate: c.Rate, Down: c.Down,
 		WorkersAfter: c.WorkersAfter, WorkerSignIns: c.WorkerSignIns, Settle: c.Settle, KillLeader: c.KillLeader, Balancer: c.Balancer,
 	}
-	o.PeerOptions = c.PeerFlags.options()
+	o.PeerOptions, o.Fast, o.Slowdown, o.DebitLoad, o.Stated = c.PeerFlags.options(), c.Fast, c.Slowdown, c.DebitLoad, c.StateCapacity
+	if c.Core != "simulated" && !o.Postgres {
+		o.Core = c.Core
+	}
 	if c.MandateShare != nil {
 		o.MandateShare, o.NoMandates = *c.MandateShare, *c.MandateShare == 0
 	}
@@ -186,7 +210,7 @@ func (c *Command) options() (scenario.Options, error) {
 			return o, errors.New("--admission neither leaves nothing to measure; add --front, or choose on, off or both")
 		}
 	default:
-		if len(c.Front) > 0 {
+		if c.Admission == "both" || len(c.Front) > 0 {
 			o.Arms = []string{report.ArmOff, report.ArmOn}
 		}
 	}
@@ -292,12 +316,13 @@ func (c *Command) measure(ctx context.Context, s *scenario.Scenario, dir string,
 	result.Machine, result.Command = m, c.line(s, o)
 	result.Setting = report.Setting{
 		Nodes: max(o.Nodes, 1), Workers: o.Workers, Connections: o.Connections, Seconds: o.Seconds, Customers: o.Customers, PartnerTLS: "mutual, version 1.3, kept-alive connections",
-		PasswordHash: r.hashes(), CoreModel: o.CoreModel, CoreSync: o.CoreSync, CoreSeats: o.CoreSeats, CoreSought: !o.CoreFixed, JournalSync: true, GeneratorShares: true,
+		PasswordHash: r.hashes(), CoreModel: o.CoreModel, CoreSpeed: o.CoreSpeed, CoreSync: o.CoreSync, CoreSeats: o.CoreSeats,
+		CoreSought: !o.CoreFixed, JournalSync: true, GeneratorShares: true,
 		Processes: r.kinds(o, c.Generators), WorkerSignIns: o.WorkerSignIns, Balancer: strings.TrimPrefix(o.Balancer, "own"),
 		Webhooks: !o.NoWebhooks, WebhookSeconds: o.WebhookDelay.Seconds(),
 	}
 	if o.Postgres {
-		result.Setting.CoreModel, result.Setting.CoreSync = report.PostgresCore, true
+		result.Setting.CoreModel, result.Setting.CoreSpeed, result.Setting.CoreSync = report.PostgresCore, 0, true
 	}
 	result.Notes = append(append(result.Notes, notes...),
 		"Bank, core, generator and whatever stands beside them share one machine: the bank has what the others leave it. Processor time by process is in the table above.",
@@ -338,6 +363,16 @@ func (c *Command) line(s *scenario.Scenario, o scenario.Options) string {
 	addIf(o.CoreSync, "--core-sync")
 	addIf(o.RealHashes, "--real-hashes")
 	addIf(o.NoLine, "--no-line")
+	addIf(o.Human, "--human")
+	addIf(o.Cold, "--cold")
+	addIf(o.Core != "", "--core %s", o.Core)
+	addIf(o.Postgres, "--core postgres --history-rows %d", o.HistoryRows)
+	addIf(o.CoreSpeed != 0 && !o.Postgres, "--core-speed %v", o.CoreSpeed)
+	addIf(o.Slowdown, "--slowdown")
+	addIf(o.DebitLoad > 0, "--debit-load %v", o.DebitLoad)
+	addIf(o.Stated, "--state-capacity")
+	addIf(len(s.Defaults.Peers) > 0, "--peers %s", cmp.Or(strings.Join(o.Peers, ","), "none"))
+	addIf(o.Only != "", "--arm %s", o.Only)
 	addIf(s.Defaults.MandateShare > 0, "--mandate-share %v", o.MandateShare)
 	addIf(o.Debits > 0, "--debits %d", o.Debits)
 	addIf(o.Waiting > 0, "--waiting %d", o.Waiting)
@@ -364,5 +399,5 @@ func (c *Command) line(s *scenario.Scenario, o scenario.Options) string {
 			fmt.Fprintf(&b, " --front '%s'", &f)
 		}
 	}
-	return b.String() + peerLine(s, o)
+	return b.String()
 }

@@ -15,7 +15,6 @@ import (
 	"runtime"
 	"slices"
 	"strconv"
-	"strings"
 	"text/template"
 
 	"netbank/bench/scenario"
@@ -26,15 +25,16 @@ import (
 // PeerFlags are the flags of the comparisons with other products.
 type PeerFlags struct {
 	Peers       []string `help:"peers-overload, peers-sign-in: measure only these peers: haproxy, envoy, keycloak; or none. Default: all of the scenario."`
-	Core        string   `help:"peers-overload: the core behind the bank: simulated, or postgres (must be installed)." enum:"simulated,postgres" default:"simulated"`
-	HistoryRows int      `help:"peers-overload: rows that PostgreSQL reads for each debit, which lowers its peak. 0: a million."`
+	Core        string   `help:"overload, peers-overload: the core behind the bank: flat, knee, five-calls, twenty-servers, postgres (must be installed), or simulated (as defined by the scenario and --core-model)." default:"simulated"`
+	Arm         string   `help:"peers-overload: measure only this arm: netbank, haproxy-knee, haproxy-queue, haproxy-high, haproxy-low or envoy."`
+	HistoryRows int      `help:"overload, peers-overload: rows that PostgreSQL reads for each debit, which lowers its peak. 0: a million."`
 	HAProxy     string   `name:"haproxy" help:"peers-overload: the program of HAProxy. Default: haproxy in the PATH." type:"path"`
 	Envoy       string   `help:"peers-overload: the program of Envoy. Default: envoy in the PATH." type:"path"`
 	Keycloak    string   `help:"peers-sign-in: the program of Keycloak. Default: kc.sh in the PATH." type:"path"`
 }
 
 func (f *PeerFlags) options() scenario.PeerOptions {
-	o := scenario.PeerOptions{Peers: f.Peers, Postgres: f.Core == "postgres", HistoryRows: f.HistoryRows}
+	o := scenario.PeerOptions{Peers: f.Peers, Only: f.Arm, Postgres: f.Core == "postgres", HistoryRows: f.HistoryRows}
 	if slices.Equal(f.Peers, []string{"none"}) {
 		o.Peers = []string{}
 	}
@@ -85,19 +85,6 @@ func (r *rig) preparePeers(ctx context.Context, f *PeerFlags, o scenario.PeerOpt
 	return notes, err
 }
 
-// peerLine returns the flags that repeat a comparison.
-func peerLine(s *scenario.Scenario, o scenario.Options) (line string) {
-	if len(s.Defaults.Peers) == 0 {
-		return ""
-	}
-	if line = " --peers " + cmp.Or(strings.Join(o.Peers, ","), "none"); o.Postgres {
-		return fmt.Sprintf("%s --core postgres --history-rows %d", line, o.HistoryRows)
-	} else if o.CoreSpeed != 0 {
-		return fmt.Sprintf("%s --core-speed %v", line, o.CoreSpeed)
-	}
-	return line
-}
-
 var versionNumber = regexp.MustCompile(`\d+\.\d+\.\d+`)
 
 // versionOf returns the version that a peer's program prints.
@@ -126,7 +113,8 @@ func (r *rig) proxyCommand(d *lab.Dev, p scenario.Proxy) ([]string, error) {
 	if err := template.Must(template.ParseFS(proxyFiles, "proxies/"+name)).Execute(&text, struct {
 		Listen, Bank         netip.AddrPort
 		MaxConn, Connections int
-	}{netip.MustParseAddrPort(d.CustomerAddr), netip.MustParseAddrPort(d.BehindAddr), p.MaxConn, proxyConnections}); err != nil {
+		Queues               bool
+	}{netip.MustParseAddrPort(d.CustomerAddr), netip.MustParseAddrPort(d.BehindAddr), p.MaxConn, proxyConnections, p.Queues}); err != nil {
 		return nil, fmt.Errorf("benchmark: %w", err)
 	}
 	file := filepath.Join(d.DataDir, name)

@@ -240,6 +240,10 @@ func (r *rig) raiseOne(ctx context.Context, d *lab.Dev, t *scenario.Target, b sc
 	if err := r.raiseHello(ctx, d, t); err != nil {
 		return err
 	}
+	t.Operate = func(ctx context.Context, words ...string) error {
+		_, err := lab.Operate(ctx, "http://"+d.OperatorAddr, d.OperatorTokenFile(), append(words, "--reason", "a measurement", "--yes")...)
+		return err
+	}
 	if err := d.Seed(ctx); err != nil {
 		return err
 	}
