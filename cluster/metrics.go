@@ -30,7 +30,7 @@ var outcomeNames = [outcomes]string{"in-doubt", "approved", "declined", "not-sen
 // The bounds of the classic buckets, in seconds: the service levels of bench (0.25, 1, 2, 3 and 5 s) and smaller
 // values.
 var (
-	waitEdges   = []float64{.001, .005, .025, .1, .25, 1, 2, 3, 5, 10}
+	waitEdges   = []float64{.001, .005, .025, .1, .25, 1, 2, 3, 5, 10, 20, 30, 60}
 	coreEdges   = []float64{.001, .005, .025, .05, .1, .25, .5, 1, 2, 5, 10}
 	commitEdges = []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, 1, 3}
 	batchEdges  = []float64{1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024}

@@ -60,8 +60,10 @@ type Config struct {
 	Leader func() *verdict.Report
 	// Bottleneck returns what limits the cluster now. It is called while the node leads.
 	Bottleneck func() verdict.Bottleneck
-	Registerer prometheus.Registerer
-	Logger     *slog.Logger
+	// ConfirmWait is the longest that a confirmation may wait for a seat; 0: there is no such queue.
+	ConfirmWait time.Duration
+	Registerer  prometheus.Registerer
+	Logger      *slog.Logger
 }
 
 // Monitor keeps the verdict and the last seconds. Its methods are safe for concurrent use.

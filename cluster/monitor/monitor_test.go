@@ -157,6 +157,24 @@ func TestASecondIsTheDifferenceOfTheTotals(t *testing.T) {
 	}
 }
 
+func TestTheQueueIsSampledFromTheGate(t *testing.T) {
+	var s sampler
+	f := func(tooLate, full uint64, want int) {
+		t.Helper()
+		var g gate.Snapshot
+		g.QueuedBy[gate.Confirm], g.Wait[gate.Confirm], g.Counts[gate.Express][gate.TooLate] = 30, 2*time.Second, 1000
+		g.Counts[gate.Confirm][gate.TooLate], g.Counts[gate.Confirm][gate.QueueFull] = tooLate, full
+		var got verdict.Second
+		if s.addQueue(&got, &g); got.Queue != 30 || got.QueueMillis != 2000 || got.RefusedQueue != want {
+			t.Errorf("%+v; want 30 who wait for 2 s, and %d refused", got, want)
+		}
+	}
+	f(0, 0, 0)
+	f(2, 5, 7)
+	f(3, 5, 1)
+	f(0, 0, 0) // a new term
+}
+
 func TestANodesCountersCountFromItsFirstReportAndAfterARestart(t *testing.T) {
 	var s sampler
 	for _, step := range [][2]int{{1000, 0}, {1007, 7}, {3, 3}} {

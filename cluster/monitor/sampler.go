@@ -17,12 +17,13 @@ type sampler struct {
 	totals   map[journal.PartnerID]journal.Tally // nil: no valid reading
 	readAt   time.Time
 	counters map[uint32]verdict.Counters // by node, while this one leads
+	refused  uint64                      // confirmations that this node's gate has refused for the length of the queue
 	workers  *workers                    // nil while this node does not lead
 }
 
 // follow keeps a reading of the totals at hand, so that no second is lost when this node begins to lead.
 func (s *sampler) follow(n Node, now time.Time) {
-	s.counters, s.workers = nil, nil
+	s.counters, s.workers, s.refused = nil, nil, 0
 	if n.Led() && !now.Truncate(time.Second).Equal(s.readAt.Truncate(time.Second)) {
 		s.totals, s.readAt = readTotals(n), now
 	}
@@ -55,6 +56,7 @@ func (s *sampler) sample(c *Config, now time.Time, previous verdict.Verdict) (ve
 	if !status.Line.Closed {
 		second.Line = 0 // those who are left have been called
 	}
+	s.addQueue(&second, &status.Gate)
 	s.addNodes(&second, members)
 
 	if s.workers == nil {
@@ -62,7 +64,7 @@ func (s *sampler) sample(c *Config, now time.Time, previous verdict.Verdict) (ve
 	}
 	facts := verdict.Facts{
 		Counting: totals != nil, CoreUnreachable: status.CoreShut, Closed: closedClasses(c.Node), Outage: outage(c.Node), Down: s.workers.lost(now, members),
-		Full: status.Counts.StoredMax > 0 && status.Counts.Stored >= status.Counts.StoredMax,
+		Full: status.Counts.StoredMax > 0 && status.Counts.Stored >= status.Counts.StoredMax, ConfirmWait: c.ConfirmWait,
 	}
 	if status.Clock.Stopped {
 		facts.ClockWrong = []uint32{c.ID}
@@ -80,6 +82,13 @@ func (s *sampler) sample(c *Config, now time.Time, previous verdict.Verdict) (ve
 		}
 	}
 	return second, facts
+}
+
+// addQueue adds the queue of confirmations. The gate's counts begin again with each term.
+func (s *sampler) addQueue(second *verdict.Second, g *gate.Snapshot) {
+	refused := g.Counts[gate.Confirm][gate.TooLate] + g.Counts[gate.Confirm][gate.QueueFull]
+	second.Queue, second.QueueMillis = g.QueuedBy[gate.Confirm], int(g.Wait[gate.Confirm].Milliseconds())
+	second.RefusedQueue, s.refused = int(refused-min(s.refused, refused)), refused
 }
 
 // addNodes adds what the nodes have counted.

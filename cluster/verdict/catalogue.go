@@ -148,6 +148,18 @@ var catalogue = map[Cause]entry{
 		translated{"Add workers with `netbank scale out 2 --for 2h --reason \"sign-ins\"`.", "请用 `netbank scale out 2 --for 2h --reason \"sign-ins\"` 增加工作节点。"},
 		translated{"A higher level: the core is not the cause.", "提高档位：原因不在核心系统。"},
 	},
+	QueueLong: {
+		translated{"confirmations wait too long for the core", "支付确认等待核心系统的时间过长"},
+		translated{
+			"Confirmations in the queue: {count}. They wait {latency}, and are refused after `--confirm-wait`. Refused in the last {seconds} s: {total}.",
+			"{count} 笔支付确认正在排队，需等待 {latency}，超过 `--confirm-wait` 将被拒绝。最近 {seconds} 秒内有 {total} 笔被拒绝。",
+		},
+		translated{
+			"The line admits fewer until the queue is short. If this lasts, ask the core's operators whether the core has become slower.",
+			"在队列缩短之前，系统会减少放行的客户。如果情况持续，请向核心系统运维人员确认核心系统是否变慢。",
+		},
+		translated{"More nodes: the core is the limit.", "增加节点：瓶颈在核心系统。"},
+	},
 	AtCapacity: {
 		translated{"more customers come than the core can serve", "客户数量超出核心系统的处理能力"},
 		translated{"The core works at its capacity. Customers in line: {count}. Requests refused in the last {seconds} s: {total}.", "核心系统已满负荷运行。{count} 位客户正在排队，最近 {seconds} 秒内有 {total} 个请求被拒绝。"},

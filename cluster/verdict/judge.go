@@ -45,6 +45,7 @@ func Judge(now time.Time, seconds []Second, facts Facts, previous Verdict) Verdi
 	j.inWindows(signInStorm)
 	j.add(j.failingStreak())
 	j.add(j.trafficStopped(previous))
+	j.add(j.queueLong())
 	j.add(j.overload())
 	j.add(j.refusals())
 	if slow, ok := j.finding(CoreSlow); ok && facts.CoreSilent < 2*time.Duration(slow.Millis)*time.Millisecond {
@@ -261,13 +262,26 @@ func noticeable(refused int, w window) bool {
 	return refused >= few && 20*refused >= refused+w.flow().Ended()
 }
 
+// queueLong finds that confirmations use more than half of the time that they may wait, or are refused from their queue. A
+// shorter queue is what keeps the core full in a rush. Behind a core that does not answer, the queue is only a symptom.
+func (j *judge) queueLong() Finding {
+	w, most := j.short(), int(j.facts.ConfirmWait.Milliseconds())
+	refused := w.sum(func(s *Second) int { return s.RefusedQueue })
+	long := 2*w.sum(func(s *Second) int { return count(2*s.QueueMillis > most) }) >= shortWindow
+	if most == 0 || !long && refused < few || j.has(CoreUnreachable, CoreSilent) {
+		return Finding{}
+	}
+	last := &w[len(w)-1]
+	return Finding{Level: Degraded, Cause: QueueLong, Count: last.Queue, Millis: last.QueueMillis, Total: refused, Seconds: shortWindow}
+}
+
 // overload finds that customers wait in line or are refused for lack of capacity, and names the bottleneck. A line that
 // lasts for a moment is none.
 func (j *judge) overload() Finding {
 	w := j.short()
 	refused := w.sum(func(s *Second) int { return s.RefusedBusy })
 	lined := 2*w.sum(func(s *Second) int { return count(s.Line > 0) }) >= shortWindow
-	if !lined && !noticeable(refused, w) || j.has(CoreUnreachable, CoreSilent, CoreSlow, ClassClosed) {
+	if !lined && !noticeable(refused, w) || j.has(CoreUnreachable, CoreSilent, CoreSlow, ClassClosed, QueueLong) {
 		return Finding{}
 	}
 	at := func(b Bottleneck) int { return w.sum(func(s *Second) int { return count(s.Bottleneck == b) }) }

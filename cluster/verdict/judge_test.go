@@ -96,6 +96,35 @@ func lined(at Bottleneck) scene {
 	return func(_ *bank, s *Second, _ *Facts) { s.Line, s.Bottleneck = 500, at }
 }
 
+// queued is a standing queue of confirmations, which may wait for a minute.
+func queued(wait time.Duration, refused int) scene {
+	return func(_ *bank, s *Second, f *Facts) {
+		s.Queue, s.QueueMillis, s.RefusedQueue, f.ConfirmWait = 20*int(wait.Seconds()), int(wait.Milliseconds()), refused, time.Minute
+		s.Refused, s.RefusedBusy, s.Bottleneck = s.Refused+refused, s.RefusedBusy+refused, BottleneckCore
+	}
+}
+
+func TestAQueueIsBlamedOnlyIfItIsTheCause(t *testing.T) {
+	f := func(scenes []scene, want ...Cause) {
+		t.Helper()
+		b := newBank(1)
+		for range 20 {
+			b.step(append([]scene{healthy(20)}, scenes...)...)
+		}
+		var got []Cause
+		for _, found := range b.verdict.Findings() {
+			got = append(got, found.Cause)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%v; want %v", got, want)
+		}
+	}
+	f([]scene{queued(2*time.Second, 0), lined(BottleneckCore)}, AtCapacity)
+	f([]scene{queued(40*time.Second, 0), lined(BottleneckCore)}, QueueLong)
+	f([]scene{queued(time.Minute, 5), fact(func(f *Facts) { f.CoreSilent = 4 * time.Second })}, CoreSilent)
+	f([]scene{queued(time.Second, 5), fact(func(f *Facts) { f.ConfirmWait = 0 })}, AtCapacity) // --no-line
+}
+
 func TestAnIncidentIsNamedWithin15SecondsAndEndsWithinAMinute(t *testing.T) {
 	f := func(name string, rate float64, incident scene, want Finding) {
 		t.Run(name, func(t *testing.T) {
@@ -130,6 +159,8 @@ func TestAnIncidentIsNamedWithin15SecondsAndEndsWithinAMinute(t *testing.T) {
 	f("a line for sign-ins", 20, lined(BottleneckSignIn), Finding{Level: Degraded, Cause: SignInStorm})
 	f("a line for processors", 20, lined(BottleneckNodes), Finding{Level: Degraded, Cause: NodesOverloaded})
 	f("a line for the core", 500, lined(BottleneckCore), Finding{Level: Degraded, Cause: AtCapacity})
+	f("a queue near its limit", 20, queued(31*time.Second, 0), Finding{Level: Degraded, Cause: QueueLong})
+	f("a full queue", 500, queued(10*time.Second, 50), Finding{Level: Degraded, Cause: QueueLong})
 	f("a flooding partner", 20, func(_ *bank, s *Second, _ *Facts) {
 		s.Excess, s.RefusedQuota, s.Refused, s.Offered = Excess{Partner: 7, Name: "Shop", Refused: 900, Offered: 1000}, 900, s.Refused+900, s.Offered+1000
 	}, Finding{Level: Degraded, Cause: PartnerFlood, Partner: 7, Name: "Shop"})
@@ -189,6 +220,8 @@ func TestWhatIsNotTheBanksFailureRaisesNoAlarm(t *testing.T) {
 	f(func(_ *bank, s *Second, _ *Facts) { s.Offered += 1000 }) // abandoned
 	f(func(_ *bank, s *Second, _ *Facts) { s.Failed, s.ByOperator = s.Failed+10, 10 })
 	f(fact(func(f *Facts) { f.Closed = []string{"inquiry"} }))
+	f(queued(2*time.Second, 0))
+	f(queued(20*time.Second, 0))
 	f(trouble(Trouble{Node: 1, Counters: Counters{Untrusted: 1, Visits: 100}})) // a stranger's header
 }
 

@@ -40,6 +40,9 @@ type Sample struct {
 	Line    int   `json:"line"`    // customers who wait in line
 	Workers int   `json:"workers"` // workers that are up
 	Level   Level `json:"level"`   // of the verdict at that time
+	// Queue is how many confirmations wait for a seat, and QueueMillis how long the next one will. Minutes have neither.
+	Queue       int `json:"queue,omitempty"`
+	QueueMillis int `json:"queueMillis,omitempty"`
 }
 
 // Bottleneck is what limits the number of customers that can be served.
@@ -64,6 +67,7 @@ type Second struct {
 	RefusedSignIn int `json:"refusedSignIn,omitempty"`
 	RefusedQuota  int `json:"refusedQuota,omitempty"`
 	RefusedClosed int `json:"refusedClosed,omitempty"`
+	RefusedQueue  int `json:"refusedQueue,omitempty"` // confirmations for which the queue was too long
 	// Excess is the partner with the most refusals for its quota.
 	Excess Excess `json:"excess,omitzero"`
 
@@ -129,6 +133,7 @@ type Facts struct {
 	ClockWrong      []uint32 // the leader, if its clock stops payments
 	CoreUnreachable bool
 	CoreSilent      time.Duration // for how long the core has answered nothing although it is asked
+	ConfirmWait     time.Duration // the longest that a confirmation may wait for a seat; 0: there is no such queue
 	Closed          []string      // the classes that an operator or a plan has closed
 	Outage          string        // the active plan, if it stops all payments
 	Full            bool          // the journal takes no new payments

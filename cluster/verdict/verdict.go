@@ -41,6 +41,7 @@ const (
 	NodeCutOff      Cause = "node-cut-off"     // Nodes cannot reach the core
 	NodeDown        Cause = "node-down"        // Nodes
 	NodesOverloaded Cause = "nodes-overloaded"
+	QueueLong       Cause = "queue-long"  // Count confirmations wait, for Millis; Total refused in Seconds
 	AtCapacity      Cause = "at-capacity" // Count wait in line; Total refusals in Seconds
 	Refusals        Cause = "refusals"    // Count of Total in Seconds, for no reason above
 	Stale           Cause = "stale"       // the last verdict is Seconds old
@@ -50,7 +51,8 @@ const (
 func Causes() []Cause {
 	return []Cause{
 		NoQuorum, NoLeader, ClockWrong, Maintenance, CoreUnreachable, CoreSilent, ClassClosed, BankFull, CoreErrors, CoreSlow, ProxyUntrusted, ProxyMissing,
-		TrafficStopped, PartnerFlood, SignInsStarved, SignInStorm, NodeCutOff, NodeDown, NodesOverloaded, AtCapacity, Refusals, Stale, None,
+		TrafficStopped, PartnerFlood, SignInsStarved, SignInStorm, NodeCutOff, NodeDown, NodesOverloaded, QueueLong, AtCapacity,
+		Refusals, Stale, None,
 	}
 }
 

@@ -46,6 +46,9 @@ func (c *coreCheck) tell(t *terminal, r *conformance.Report, show func(int64) st
 		if !c.CoreRefunds {
 			t.say("Refunds were not checked. If the core has them, check again with --core-refunds.")
 		}
+		t.say("\nThis check does not measure how many payments a second the core can do. Ask its operators, and state that figure once the bank runs:")
+		t.say(`    netbank policy set --core-capacity 800 --reason "load test"`)
+		t.say("Then a calm bank shows nobody a line, and a rush fills the core from the first second. Otherwise netbank has to find it out slowly.")
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"netbank/cluster/gate"
 	"netbank/cluster/verdict"
 	"netbank/cmd/internal/agent"
 	"netbank/cmd/internal/cli"
@@ -90,6 +91,7 @@ func (t *terminal) printStatus(v *ops.Status, asked *operator) {
 	}
 	if v.Role == "leader" || v.FiguresFrom != 0 {
 		t.say("gate      %d of %d seats taken", v.Seats, v.Limit)
+		t.printQueue(v.Classes)
 	}
 	if v.Role != ops.RoleWorker {
 		t.say("journal   %d unfinished payments, %d of them in doubt; %d notifications to deliver", v.Open, v.InDoubt, v.Outbox)
@@ -132,6 +134,19 @@ func (t *terminal) printStatus(v *ops.Status, asked *operator) {
 	if v.Cluster != nil {
 		t.say("")
 		t.printMembers(v.Cluster, asked)
+	}
+}
+
+// printQueue prints the queue of confirmations. A leader of version 0.2.0 or earlier does not tell its wait.
+func (t *terminal) printQueue(classes []ops.ClassStatus) {
+	for _, c := range classes {
+		switch {
+		case c.Class != gate.Confirm.String():
+		case c.WaitMillis == 0:
+			t.say("queue     %d confirmations wait for a seat", c.Queued)
+		default:
+			t.say("queue     %d confirmations wait for a seat, for about %s", c.Queued, verdict.Latency(c.WaitMillis))
+		}
 	}
 }
 

@@ -41,6 +41,9 @@ func TestStatusExitsByTheVerdictOnlyWithCheck(t *testing.T) {
 	}
 	f(judged(verdict.Good, verdict.None), 0, "Payments are getting through.\n", "120 offered, 50 settled, 0 declined, 0 failed, 70 refused")
 	f(judged(verdict.Degraded, verdict.AtCapacity), 1, "degraded (at-capacity)")
+	rush := judged(verdict.Good, verdict.None)
+	rush.Role, rush.Classes = "leader", []ops.ClassStatus{{Class: "confirm", Queued: 30, WaitMillis: 1500}, {Class: "express", Queued: 7}}
+	f(rush, 0, "queue     30 confirmations wait for a seat, for about 1.5 s\n")
 	f(judged(verdict.Failing, verdict.CoreSlow), 2, "Payments are not getting through: the core is slow.\n", "6.0 s", "remedy:", "no help:")
 	f(judged(verdict.Unknown, verdict.Stale), 3, "It is not known")
 	f(ops.Status{Ready: true, Verdict: "Payments are getting through"}, 0) // nodes of an earlier version

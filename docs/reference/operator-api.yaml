@@ -1943,6 +1943,8 @@ components:
         latencyMillis: {type: integer}
         limit: {type: integer, description: "The concurrency limit."}
         line: {type: integer, description: "Customers in line."}
+        queue: {type: integer, description: "Confirmations that wait for a seat. Missing if none does, and in minutes."}
+        queueMillis: {type: integer, description: "How long the next one is expected to wait. Missing likewise."}
         workers: {type: integer}
         level: {$ref: '#/components/schemas/HealthLevel'}
     Series:
@@ -2038,7 +2040,12 @@ components:
             type: object
             additionalProperties: false
             required: [class, queued, inside]
-            properties: {class: {type: string}, queued: {type: integer}, inside: {type: integer}, refused: {type: string}}
+            properties:
+              class: {type: string}
+              queued: {type: integer}
+              inside: {type: integer}
+              refused: {type: string}
+              waitMillis: {type: integer, description: "How long a call that comes now is expected to wait for its seat. Missing: not at all, or not known."}
         line:
           type: object
           description: The waiting line; missing with --no-line.

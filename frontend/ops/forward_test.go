@@ -24,6 +24,7 @@ import (
 	"time"
 
 	"netbank/cluster"
+	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 )
 
@@ -270,7 +271,7 @@ func TestStatus_AtAFollowerHasTheLeadersFigures(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // so that the leader is never too slow
 		var n fakeNetwork
 		leader, follower := n.join(t, 1, 1), n.join(t, 2, 1)
-		leader.bank.status.Gate.Limit = 48
+		leader.bank.status.Gate.Limit, leader.bank.status.Gate.Wait[gate.Confirm] = 48, 1500*time.Millisecond
 		leader.cluster.down(3)
 		var s Status
 		if err := json.Unmarshal(follower.askAs("ann", "GET", "/api/v1/status", "").Body.Bytes(), &s); err != nil {
@@ -278,6 +279,9 @@ func TestStatus_AtAFollowerHasTheLeadersFigures(t *testing.T) {
 		}
 		if c := s.Cluster; s.Node != 2 || s.FiguresFrom != 1 || s.Limit != 48 || c.Self != 2 || c.Nodes[0].Self || !c.Nodes[1].Self || c.VotersUp != 2 {
 			t.Errorf("%+v\n%+v", s, c)
+		}
+		if queue := s.Classes[gate.Confirm]; queue.WaitMillis != 1500 {
+			t.Errorf("the queue of confirmations is %+v, want the leader's wait of 1500 ms", queue)
 		}
 	})
 }

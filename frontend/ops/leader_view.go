@@ -75,7 +75,8 @@ func (s *nodeStatus) adopt(theirs *Status) {
 	}
 	s.Classes = slices.Clone(s.Classes) // concurrent requests share them, and the line
 	for i := range min(len(s.Classes), len(theirs.Classes)) {
-		s.Classes[i].Queued, s.Classes[i].Inside = theirs.Classes[i].Queued, theirs.Classes[i].Inside
+		own, leaders := &s.Classes[i], &theirs.Classes[i]
+		own.Queued, own.Inside, own.WaitMillis = leaders.Queued, leaders.Inside, leaders.WaitMillis
 	}
 	if s.Line != nil && theirs.Line != nil {
 		s.Line = new(*s.Line)

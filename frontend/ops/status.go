@@ -267,7 +267,7 @@ func (p *port) statusOf(s cluster.Status) nodeStatus {
 	out.scheduleAdvice, out.closedByPlan = append(p.planAdvice(), p.campaignAdvice()...), p.closedByPlan()
 	out.Line = lineOf(&s, p.Waits)
 	for c := range gate.Class(gate.Classes) {
-		line := ClassStatus{Class: c.String(), Queued: s.Gate.QueuedBy[c], Inside: s.Gate.TakenBy[c]}
+		line := ClassStatus{Class: c.String(), Queued: s.Gate.QueuedBy[c], Inside: s.Gate.TakenBy[c], WaitMillis: int(s.Gate.Wait[c].Milliseconds())}
 		if refusal, refused := p.Bank.Refused(c); refused {
 			line.Refused = refusal.Reason.String()
 		}

@@ -42,6 +42,9 @@ func (a *Agent) openMonitor(levers ops.Levers) (err error) {
 		Bottleneck: func() verdict.Bottleneck { _, found := levers.Watch(); return bottleneckOf(found) },
 		Registerer: a.registry, Logger: a.logger,
 	}
+	if !a.config.NoLine {
+		c.ConfirmWait = a.config.ConfirmWait
+	}
 	if a.member != nil {
 		c.ID, c.Leader = uint32(a.member.ID()), func() *verdict.Report { return a.member.LeaderReport().Verdict }
 	}

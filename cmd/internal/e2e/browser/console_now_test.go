@@ -39,7 +39,7 @@ func (c *consoleLab) now(t *testing.T) {
 
 	plain := c.guest(t, "zh-CN", false)
 	plain.goTo("/")
-	for _, chart := range []string{"payments", "latency", "limit", "line", "workers"} {
+	for _, chart := range []string{"payments", "latency", "limit", "line", "queue", "workers"} {
 		plain.sees("#chart-" + chart + " tbody td")
 	}
 	if text := plain.text(); strings.Contains(text, "暂停") {
@@ -84,7 +84,7 @@ func (*incident) samples(step time.Duration, n int) (all []verdict.Sample) {
 			s.Level, s.Settled, s.Refused, s.Limit = verdict.Degraded, offered*3/4, offered/6, 96
 		}
 		if part > .6 {
-			s.Workers, s.Line = 5, int(30_000*(part-.6))
+			s.Workers, s.Line, s.QueueMillis = 5, int(30_000*(part-.6)), 1400+offered%300
 		}
 		all = append(all, s)
 	}
@@ -107,6 +107,7 @@ func TestNowNeverLooksHealthyWhenItIsStale(t *testing.T) {
 	t.Parallel()
 	monitor := new(incident)
 	status := cluster.Status{Node: 1, Role: "leader", Core: cluster.CoreStatus{Reachable: true}, Gate: gate.Snapshot{Taken: 12, Limit: 64}}
+	status.Gate.QueuedBy[gate.Confirm], status.Gate.Wait[gate.Confirm] = 1170, 1500*time.Millisecond
 	port, err := ops.New(ops.Config{
 		Bank: &console{status: status}, Cluster: coordinators(troubled), Levers: logged{rush()}, Monitor: monitor, Gatherer: prometheus.NewRegistry(),
 		Tokens: func() ops.Tokens { return ops.Tokens{Operator: strings.Repeat("x", 32)} }, BankName: "Bank of Demonstration", Logger: slog.New(slog.DiscardHandler),
@@ -133,6 +134,9 @@ func TestNowNeverLooksHealthyWhenItIsStale(t *testing.T) {
 	o.goTo("/")
 	o.sees(`#live[data-state="live"] .plot:not(.blank) canvas`)
 	o.until("the verdict is green", green)
+	if queue := o.glance(`document.querySelector('#queue').innerText`); !strings.Contains(queue, "1,170") || !strings.Contains(queue, "1.5 s") {
+		t.Errorf("the queue of confirmations is shown as %q", queue)
+	}
 	o.inspect("now")
 
 	o.click("#live-pause")
@@ -157,7 +161,7 @@ func TestNowNeverLooksHealthyWhenItIsStale(t *testing.T) {
 	o.reads("What would not help")
 
 	chinese := c.operator(t, "zh-CN", true)
-	for name, path := range map[string]string{"now-failing": "/?range=3h", "cluster": "/cluster"} {
+	for name, path := range map[string]string{"now-failing": "/?range=3h", "now-queue": "/", "cluster": "/cluster"} {
 		chinese.goTo(path)
 		chinese.sees(`#live[data-state="live"]`)
 		chinese.inspect(name)

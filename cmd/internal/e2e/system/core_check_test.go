@@ -93,7 +93,7 @@ func TestCoreCheck_PassesGoodHosts(t *testing.T) {
 	defer c.running.Wait()
 	f := func(wire, behaviour string, words ...string) {
 		c.run(wire, behaviour, func(t *testing.T, host *programs.Host, flags []string) {
-			out := coreCheck(t, 0, flags, append(words, "Passed", "示例商店")...)
+			out := coreCheck(t, 0, flags, append(words, "Passed", "示例商店", "policy set --core-capacity")...)
 			leftAtHost(t, host, out, 0)
 			for _, e := range host.Book() {
 				if e.Debits > 0 && e.PayeeName != "示例商店" {

@@ -169,6 +169,8 @@ type ClassStatus struct {
 	Queued  int    `json:"queued"`
 	Inside  int    `json:"inside"`
 	Refused string `json:"refused,omitempty"` // the reason a new offer would get
+	// WaitMillis is how long a call that comes now is expected to wait for its seat.
+	WaitMillis int `json:"waitMillis,omitempty"`
 }
 
 // Well reports whether payments are getting through.

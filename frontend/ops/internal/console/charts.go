@@ -54,6 +54,7 @@ var charts = []struct {
 	{"latency", []line{{"latencyMillis", func(s *verdict.Sample) int { return s.LatencyMillis }}}},
 	{"limit", []line{{"limit", func(s *verdict.Sample) int { return s.Limit }}}},
 	{"line", []line{{"line", func(s *verdict.Sample) int { return s.Line }}}},
+	{"queue", []line{{"queueMillis", func(s *verdict.Sample) int { return s.QueueMillis }}}},
 	{"workers", []line{{"workers", func(s *verdict.Sample) int { return s.Workers }}}},
 }
 
@@ -71,8 +72,11 @@ type chartRow struct {
 
 func chartsOf(l locale, shown period, samples []verdict.Sample) []chartView {
 	rows := aggregate(samples, shown.row)
-	views := make([]chartView, len(charts))
-	for i, c := range charts {
+	var views []chartView
+	for _, c := range charts {
+		if c.name == "queue" && shown.step == time.Minute { // the journal's minutes do not have it
+			continue
+		}
 		v := chartView{Name: c.name, Title: l.word("now.chart", c.name), Caption: l.word("now.caption", c.name), Lines: c.lines}
 		if c.name == "payments" && shown.step == time.Minute {
 			v.Title = l.text("now.chart.payments-by-minute")
@@ -88,7 +92,7 @@ func chartsOf(l locale, shown period, samples []verdict.Sample) []chartView {
 			}
 			v.Rows = append(v.Rows, row)
 		}
-		views[i] = v
+		views = append(views, v)
 	}
 	return views
 }
@@ -102,6 +106,7 @@ func aggregate(samples []verdict.Sample, length time.Duration) (rows []verdict.S
 		row := &rows[len(rows)-1]
 		row.Flow = row.Plus(s.Flow)
 		row.Limit, row.Line, row.Workers = max(row.Limit, s.Limit), max(row.Line, s.Line), max(row.Workers, s.Workers)
+		row.QueueMillis = max(row.QueueMillis, s.QueueMillis)
 	}
 	return rows
 }

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"netbank/cluster/gate"
 	"netbank/cluster/verdict"
 	"netbank/frontend/money"
 	"netbank/frontend/ops/internal/api"
@@ -82,6 +83,22 @@ func (v *nowView) Answered() bool { return v.answered }
 
 // Leading reports whether the status has the figures that only the leader knows.
 func (v *nowView) Leading() bool { return v.Role == "leader" || v.FiguresFrom != 0 }
+
+// queueView is the queue of confirmations.
+type queueView struct {
+	Waiting int
+	Wait    string
+}
+
+// Queue returns nil if the leader's figures are not at hand.
+func (v *nowView) Queue() *queueView {
+	for _, c := range v.Classes {
+		if c.Class == gate.Confirm.String() && v.Leading() {
+			return &queueView{c.Queued, verdict.Latency(c.WaitMillis)}
+		}
+	}
+	return nil
+}
 
 // figure is one of the last minute's numbers.
 type figure struct{ Key, Value, Tone string }

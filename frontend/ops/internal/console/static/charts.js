@@ -9,6 +9,7 @@
     latencyMillis: { colour: "purple", fill: true },
     limit: { colour: "blue", fill: true, stepped: true },
     line: { colour: "amber", fill: true },
+    queueMillis: { colour: "amber", fill: true },
     workers: { colour: "grey", fill: true, stepped: true },
   };
   const levelColours = { good: "green", degraded: "amber", failing: "red" };
@@ -24,7 +25,7 @@
   const clock = (x, withSeconds) => new Date(x * 1000).toISOString().slice(11, withSeconds ? 19 : 16);
 
   // A latency of 0 means that no payment ended.
-  const valueOf = (row, field) => (row.gap ? null : field === "latencyMillis" ? row[field] || undefined : row[field]);
+  const valueOf = (row, field) => (row.gap ? null : field === "latencyMillis" ? row[field] || undefined : row[field] ?? 0);
 
   function drawLevels(u) {
     const { ctx, bbox } = u, height = 0.3 * rem() * uPlot.pxRatio;
