@@ -258,6 +258,31 @@ func TestCustomerGivesUpAfterAllTries(t *testing.T) {
 	}
 }
 
+func TestOneClickIsEnoughOnlyForWhoPaysWithoutBeingAskedAgain(t *testing.T) {
+	f := func(h Habits, again bool, took time.Duration, first func(b *bank, o *scripted) *event) {
+		t.Helper()
+		b := newBank(t)
+		b.script = func(name string, o *scripted, times int) *event {
+			if name == "POST code" && times == 1 {
+				return first(b, o)
+			}
+			return nil
+		}
+		if c := visits(t, b, 1, Job{Kind: Flow, Habits: h, Trace: true}).Confirmations; len(c) != 1 || c[0].Again != again || c[0].Took != took {
+			t.Errorf("%+v, want %v after %v", c, again, took)
+		}
+	}
+	does := func(e event) func(*bank, *scripted) *event { return func(*bank, *scripted) *event { return &e } }
+	f(hasty(), false, 4*time.Second, does(event{state: "twice settled"}))
+	f(hasty(), true, 6*time.Second, does(event{state: "processing"}))
+	f(hasty(), true, 0, func(b *bank, o *scripted) *event { return &event{answer: b.busy(o, "code")} })
+	f(hasty(), true, 3*time.Second, does(event{after: time.Minute}))
+	spins := hasty()
+	spins.Watch, spins.Spins = QueueWatch, true
+	f(spins, false, time.Minute, does(event{after: time.Minute}))
+	f(spins, true, QueueWatch, does(event{after: time.Hour}))
+}
+
 func TestCustomerWhoLeavesBeforeTheCodeWasNotCharged(t *testing.T) {
 	b := newBank(t)
 	b.script = func(name string, _ *scripted, _ int) *event {
@@ -496,30 +521,35 @@ func TestSignInsEndAtTheConfirmPage(t *testing.T) {
 }
 
 func TestVisitsStillRunningAtTheEndAreAbandoned(t *testing.T) {
-	b := newBank(t)
-	synctest.Test(t, func(t *testing.T) {
-		b.t = t
-		j := Job{
-			Name: "test", Kind: Flow, AtOnce: 1, Measure: time.Second, Grace: time.Second, Connections: 1, Customers: Range{0, 2},
-			Habits: Habits{Think: Think{Confirm: time.Hour}},
-		}
-		p, err := prepareAt(t.Context(), demoOf(2), b.addresses(), j)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer b.serving.Wait()
-		began := time.Now()
-		o, err := p.Run(t.Context())
-		if err != nil || time.Since(began) != 2*time.Second {
-			t.Fatal(err, time.Since(began))
-		}
-		if words := told(o)["0197a9a4-5b7f-7000-8000-000000000000"]; !slices.Equal(words, []string{"RCVD", audit.Refused}) {
-			t.Errorf("told %v", words)
-		}
-		if _, err := p.Run(t.Context()); err == nil {
-			t.Error("a job ran twice")
-		}
-	})
+	f := func(dismiss bool, took time.Duration) {
+		t.Helper()
+		b := newBank(t)
+		synctest.Test(t, func(t *testing.T) {
+			b.t = t
+			j := Job{
+				Name: "test", Kind: Flow, AtOnce: 1, Measure: time.Second, Grace: time.Second, Connections: 1, Customers: Range{0, 2},
+				Habits: Habits{Think: Think{Confirm: time.Hour}}, Dismiss: dismiss,
+			}
+			p, err := prepareAt(t.Context(), demoOf(2), b.addresses(), j)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer b.serving.Wait()
+			began := time.Now()
+			o, err := p.Run(t.Context())
+			if err != nil || time.Since(began) != took {
+				t.Fatal(err, time.Since(began))
+			}
+			if words := told(o)["0197a9a4-5b7f-7000-8000-000000000000"]; !slices.Equal(words, []string{"RCVD", audit.Refused}) {
+				t.Errorf("told %v", words)
+			}
+			if _, err := p.Run(t.Context()); err == nil {
+				t.Error("a job ran twice")
+			}
+		})
+	}
+	f(false, 2*time.Second)
+	f(true, time.Second)
 }
 
 // BenchmarkConfirmation measures what a customer who sends the code and reads the result costs the generator: two

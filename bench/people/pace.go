@@ -43,6 +43,9 @@ func (h Habits) String() string {
 	if h.Watch > 0 {
 		parts = append(parts, fmt.Sprintf("watch a payment that is not known yet for %v", h.Watch))
 	}
+	if h.Spins {
+		parts = append(parts, "wait as long for the answer to the code")
+	}
 	if h.Repeats > 0 {
 		parts = append(parts, fmt.Sprintf("repeat %.0f %% of creates", 100*h.Repeats))
 	}

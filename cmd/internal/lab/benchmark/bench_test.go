@@ -307,6 +307,26 @@ func TestOverloadMeasuresTwoBanks(t *testing.T) {
 	}
 }
 
+// A rush with everything beside it. Its figures must agree with the audit, and its command must repeat it.
+func TestOverloadCountsWhatTheJournalSettled(t *testing.T) {
+	r := measured(t, "overload", "--core", "flat", "--cold", "--slowdown", "--debit-load", "0.3", "--state-capacity",
+		"--seconds", "3", "--multiples", "2", "--pace", "0.01")
+	rush, audit := r.Phase("overload-on-2x").Rush, r.Audits[0].Report
+	var settled, debits int
+	for _, second := range rush.Timeline {
+		settled, debits = settled+int(second.Settled), debits+int(second.Debits)
+	}
+	if debits == 0 || debits > audit.ByMandate || settled == debits || settled > audit.Settled || rush.DebitsPercent == nil {
+		t.Errorf("%d settled with %d debits in %+v; the audit says %+v", settled, debits, rush, audit)
+	}
+	if h := r.Headlines[0]; h.Name != "settled at 2 × the core's peak" || h.Value != rush.SettledPercent {
+		t.Errorf("the first headline is %+v", h)
+	}
+	if !strings.Contains(r.Command, " --cold --core flat --core-speed 0.6 --slowdown --debit-load 0.3 --state-capacity ") {
+		t.Errorf("it is not repeated by %s", r.Command)
+	}
+}
+
 // What stands before a bank is an arm of its own: here a proxy that refuses every second confirmation. What the bank
 // did is audited all the same.
 func TestOverloadMeasuresWhatStandsBeforeTheBank(t *testing.T) {
@@ -428,6 +448,9 @@ func TestWhatCannotBeMeasuredIsToldWithAnExitCode(t *testing.T) {
 	f(64, "overload", "--admission", "perhaps")
 	f(64, "overload", "--admission", "neither")
 	f(64, "overload", "--front", "proxy")
+	f(64, "overload", "--core", "mainframe")
+	f(64, "overload", "--human", "--slowdown")
+	f(64, "single", "--core", "flat")
 	f(64, "single", "--front", "name=proxy")
 	f(64, "failover", "--nodes", "1")
 	f(64, "single", "--nodes", "3")
