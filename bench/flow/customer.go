@@ -23,6 +23,10 @@ const (
 	// lineMax is how long a customer stays in the waiting line in all. The bank keeps an order for as long.
 	lineMax  = 15 * time.Minute
 	looksMax = 2000 // requests for the page with the place in the line
+	// A page after the code that reloads itself within queuePollMax expects an outcome soon; that of a payment in doubt
+	// takes longer. queueLooksMax of them outlast the longest queue.
+	queuePollMax  = 2 * time.Second
+	queueLooksMax = 200
 	// busyPause is how long a customer takes to read that too many people are signing in, and to type the password
 	// again.
 	busyPause = 2 * time.Second
@@ -276,8 +280,8 @@ func (f *Form) choose() {
 }
 
 // Pay follows a payment's link until the bank names an outcome. It continues from whatever state the payment is in, so
-// it may be called again after any error. If the bank puts the customer in the waiting line, Pay waits there. With
-// twice, it sends the confirmation two times at once, like a double click.
+// it may be called again after any error. If the bank puts the customer in the waiting line, Pay waits there, and
+// likewise in the queue after the code. With twice, it sends the confirmation two times at once, like a double click.
 //
 // After an error, the confirmation may have been sent or not. Call Pay again, or ask the bank, to learn the outcome.
 func (c *Customer) Pay(link string, twice bool) (Told, error) {
@@ -306,6 +310,11 @@ func (c *Customer) Pay(link string, twice bool) (Told, error) {
 			page, err = c.Submit(page, f)
 		} else if page.inLine() {
 			page, err = c.stand(page)
+		} else if page.undecided() && page.Again != "" && page.In <= queuePollMax {
+			page, err = c.queue(page)
+		} else if page.undecided() && c.told(page) == ToldRefused {
+			c.codes.last = spent
+			page, err = c.Open(link) // to confirm again
 		} else if told := c.told(page); told != ToldProcessing {
 			if told == ToldRefused {
 				c.codes.last = spent // the phone still shows this code, and a person would type it again
@@ -329,16 +338,36 @@ func (c *Customer) stand(page *Page) (*Page, error) {
 		if stood += page.In; stood > lineMax || looks >= looksMax {
 			return page, fmt.Errorf("%w within %v", ErrLine, lineMax)
 		}
-		c.site.wait(page.In)
-		address, err := resolve(page.URL, page.Again)
-		if err != nil {
-			return page, err
-		}
-		if page, err = c.Open(address); err != nil {
+		var err error
+		if page, err = c.reload(page); err != nil {
 			return page, err
 		}
 	}
 	return page, nil
+}
+
+// queue follows the queue's page, and that of the call to the core after it, for as long as they reload themselves soon.
+func (c *Customer) queue(page *Page) (*Page, error) {
+	for looks := 0; strings.HasSuffix(pathOf(page.Again), "/result") && page.In <= queuePollMax; looks++ {
+		if looks >= queueLooksMax {
+			return page, fmt.Errorf("%w: the queue's page was loaded %d times", ErrLost, looks)
+		}
+		var err error
+		if page, err = c.reload(page); err != nil {
+			return page, err
+		}
+	}
+	return page, nil
+}
+
+// reload follows a page's Refresh header.
+func (c *Customer) reload(page *Page) (*Page, error) {
+	c.site.wait(page.In)
+	address, err := resolve(page.URL, page.Again)
+	if err != nil {
+		return page, err
+	}
+	return c.Open(address)
 }
 
 // SignIn starts a session without a payment. If the bank does not accept the sign-in, the error says why.

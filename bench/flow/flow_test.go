@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -265,6 +266,39 @@ func TestCustomerWaitsInLineUntilItIsTheirTurn(t *testing.T) {
 	f(40, "3; url=/pay/7/wait?s=x", "2m0s", true)
 	f(5, "60000; url=/pay/7/wait?s=x", "10m0s", false)
 	f(3000, "0; url=/pay/7/wait?s=x", "0s", false)
+}
+
+func TestCustomerFollowsTheQueueAndConfirmsAgainOnlyIfAsked(t *testing.T) {
+	const back, cancel = `<a href="http://shop/return?paymentId=7&amp;error=`, `<form method=post action="/pay/7/cancel?s=x"></form>`
+	pages := map[rune]struct{ after, body string }{
+		'q': {"2", cancel + back + `pending">`}, 'p': {"0", back + `pending">`}, 'd': {"5", back + `pending">`},
+		'a': {"", cancel + back + `not-completed">`}, 's': {"", back + `">`},
+	}
+	f := func(results string, want Told, wantCodes int64) {
+		t.Helper()
+		var looks, codes atomic.Int64
+		site, who := serving(t, func(w http.ResponseWriter, r *http.Request) {
+			switch r.URL.Path {
+			case "/pay/7":
+				fmt.Fprint(w, `<form method=post action="/pay/7/code"><input name=c autocomplete=one-time-code></form>`)
+			case "/pay/7/code":
+				codes.Add(1)
+				http.Redirect(w, r, "/pay/7/result?s=x", http.StatusSeeOther)
+			default:
+				page := pages[rune(results[looks.Add(1)-1])]
+				w.Header().Set("Refresh", page.after+"; url=/pay/7/result?s=x")
+				fmt.Fprint(w, page.body)
+			}
+		})
+		site.wait = func(time.Duration) {}
+		c, _ := site.NewCustomer(who)
+		if told, err := c.Pay(site.base.String()+"/pay/7", false); told != want || err != nil || codes.Load() != wantCodes {
+			t.Errorf("%s: %s after %d codes (%v)", results, told, codes.Load(), err)
+		}
+	}
+	f(strings.Repeat("q", 30)+"pps", ToldSettled, 1) // queued, processing, settled
+	f("qqaqs", ToldSettled, 2)                       // asked again
+	f("qpd", ToldInDoubt, 1)
 }
 
 func TestCustomerWaitsBeforeTryingABusySignInAgain(t *testing.T) {

@@ -49,6 +49,13 @@ func (p *Page) why() string {
 // place cannot be looked up now.
 func (p *Page) inLine() bool { return strings.HasSuffix(pathOf(p.Again), "/wait") }
 
+// undecided reports whether the page is the result of a payment that can still be cancelled. If it reloads itself, the
+// confirmation is in the queue. Otherwise it was lost.
+func (p *Page) undecided() bool {
+	cancels := func(f Form) bool { return strings.HasSuffix(pathOf(f.Action), "/cancel") }
+	return strings.HasSuffix(pathOf(p.URL), "/result") && slices.ContainsFunc(p.Forms, cancels)
+}
+
 // Form is one form of a page.
 type Form struct {
 	Action string

@@ -240,9 +240,9 @@ func (b *bank) signed(name string, o *scripted, user string, form url.Values, e 
 
 func (b *bank) code(o *scripted, user, code string, e *event) string {
 	seed := fmt.Appendf(nil, "seed of customer %03s", strings.TrimPrefix(user, "user"))
-	now := counterOf(time.Now())
+	now := counterOf(time.Now()) + 1
 	// The request may have been delayed, so older codes are accepted.
-	for late := 0; late < 2 && code != codeOf(seed, now); late++ {
+	for late := 0; late < 3 && code != codeOf(seed, now); late++ {
 		now--
 	}
 	if code != codeOf(seed, now) {
@@ -284,6 +284,8 @@ func (b *bank) result(o *scripted) string {
 	switch {
 	case strings.HasPrefix(state, "twice "), state == "processing":
 		return waits(2)
+	case state == "":
+		return b.page(200, "", `<a class="go" href="`+b.hand(o, "", "")+`">confirm again</a>`+b.back(o, "not-completed"))
 	case state == "doubt":
 		return waits(5)
 	case state == "settled":

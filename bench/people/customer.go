@@ -67,7 +67,7 @@ func (c *customer) browse(p sheet, bad *load.Verdict) load.Verdict {
 		if p.kind != tells && c.entered == 0 {
 			c.entered = max(c.v.Now(), 1)
 		}
-		c.bounced = c.bounced || c.sending >= 0 && (p.kind != tells || p.turnedAway())
+		c.bounced = c.bounced || c.sending >= 0 && (p.kind != tells || p.follows == "" && p.known != settled || p.turnedAway())
 		switch p.kind {
 		case signIn:
 			p, bad = c.signIn(&p)
@@ -409,6 +409,9 @@ func (c *customer) confirm(p *sheet) (sheet, *load.Verdict) {
 func (c *customer) send(action, csrf string) (sheet, *load.Verdict) {
 	now := time.Now()
 	c.counter = counterOf(now)
+	if c.job.Habits.Spins {
+		c.counter++
+	}
 	if c.counter < c.least {
 		c.counter = c.least
 		shown := time.Unix(c.least*int64(codeStep/time.Second), 0)
@@ -447,6 +450,15 @@ func (c *customer) judge(p *sheet) *load.Verdict {
 	case cancelled:
 		c.tell("CANC")
 		return verdict(failed("cancelled"))
+	case uncharged: // the confirmation was lost in the queue, and the page asks for it again
+		if p.step != "result" {
+			break
+		}
+		if p.again != "" && int(c.tried[toSend]) < c.job.Habits.tries() {
+			return nil
+		}
+		c.tell(audit.Refused)
+		return &load.Verdict{Outcome: load.Refused, Reason: "asked to confirm again"}
 	case unknown:
 		if leads := p.follows != "" || p.again != "" && int(c.tried[toSend]) < c.job.Habits.tries(); leads && !c.watched(p.wait) {
 			return nil

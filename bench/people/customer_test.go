@@ -259,7 +259,7 @@ func TestCustomerGivesUpAfterAllTries(t *testing.T) {
 }
 
 func TestOneClickIsEnoughOnlyForWhoPaysWithoutBeingAskedAgain(t *testing.T) {
-	f := func(h Habits, again bool, took time.Duration, first func(b *bank, o *scripted) *event) {
+	f := func(h Habits, again bool, word string, took time.Duration, first func(b *bank, o *scripted) *event) {
 		t.Helper()
 		b := newBank(t)
 		b.script = func(name string, o *scripted, times int) *event {
@@ -268,19 +268,23 @@ func TestOneClickIsEnoughOnlyForWhoPaysWithoutBeingAskedAgain(t *testing.T) {
 			}
 			return nil
 		}
-		if c := visits(t, b, 1, Job{Kind: Flow, Habits: h, Trace: true}).Confirmations; len(c) != 1 || c[0].Again != again || c[0].Took != took {
-			t.Errorf("%+v, want %v after %v", c, again, took)
+		c := visits(t, b, 1, Job{Kind: Flow, Habits: h, Trace: true}).Confirmations
+		if len(c) != 1 || c[0].Again != again || c[0].Took != took || c[0].Word != word {
+			t.Errorf("%+v, want %v and %q after %v", c, again, word, took)
 		}
 	}
 	does := func(e event) func(*bank, *scripted) *event { return func(*bank, *scripted) *event { return &e } }
-	f(hasty(), false, 4*time.Second, does(event{state: "twice settled"}))
-	f(hasty(), true, 6*time.Second, does(event{state: "processing"}))
-	f(hasty(), true, 0, func(b *bank, o *scripted) *event { return &event{answer: b.busy(o, "code")} })
-	f(hasty(), true, 3*time.Second, does(event{after: time.Minute}))
+	f(hasty(), false, "ACSC", 4*time.Second, does(event{state: "twice settled"}))
+	f(hasty(), true, "", 6*time.Second, does(event{state: "processing"}))
+	f(hasty(), true, "ACSC", 0, func(b *bank, o *scripted) *event { return &event{answer: b.busy(o, "code")} })
+	f(hasty(), true, "ACSC", 3*time.Second, does(event{after: time.Minute}))
+	lost := func(b *bank, o *scripted) *event { return &event{answer: b.lead(o, "result", "")} }
+	f(hasty(), true, "ACSC", 0, lost)
+	f(Machine(), true, audit.Refused, 0, lost)
 	spins := hasty()
 	spins.Watch, spins.Spins = QueueWatch, true
-	f(spins, false, time.Minute, does(event{after: time.Minute}))
-	f(spins, true, QueueWatch, does(event{after: time.Hour}))
+	f(spins, false, "ACSC", time.Minute, does(event{after: time.Minute}))
+	f(spins, true, "", QueueWatch, does(event{after: time.Hour}))
 }
 
 func TestCustomerWhoLeavesBeforeTheCodeWasNotCharged(t *testing.T) {

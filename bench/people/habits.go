@@ -25,7 +25,8 @@ type Habits struct {
 	// moment at which the customer first wanted to send the code. The page reloads itself meanwhile. 0: Job.SLO.
 	Watch time.Duration `json:"watch"`
 	// Spins means that the customer waits for the answer to the code until Watch is over, and not only for Patience: a
-	// proxy that queues the request cannot show a page meanwhile.
+	// proxy that queues the request cannot show a page meanwhile. The code is that of the next 30 s, so that it is still
+	// valid a minute later.
 	Spins bool `json:"spins,omitempty"`
 	// Queues is how long customers stay in the waiting line, in the mean; the times vary like those of Think. 0: until it
 	// is the customer's turn.
