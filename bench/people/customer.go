@@ -157,7 +157,7 @@ func (c *customer) exchange(s step, path string, fields []string) (to string, p 
 		v := c.unanswered(c.v, err)
 		c.step(s, v.Outcome)
 		c.unsure = c.unsure || s == toSend
-		if int(c.tried[s]) >= c.job.Habits.tries() || s == toSend && c.job.Habits.Spins && c.watched(0) {
+		if int(c.tried[s]) >= c.job.Habits.tries() || s == toSend && c.job.Habits.Spins && c.watched(time.Millisecond) {
 			return "", p, &v
 		}
 		if !c.pause(c.job.Habits.RetryAfter) {
