@@ -31,8 +31,8 @@ type Policy struct {
 	CoreCapacity int
 }
 
-// roomShare returns the redirect share for the waiting room. The seats that the gate guarantees to express debits come
-// first: customers who were called for those would only be refused.
+// roomShare returns the redirect share for the waiting room. The seats that operators guarantee to express debits come
+// first.
 func (p Policy) roomShare() float64 { return min(p.RedirectShare, 1-p.Shares[gate.Express]) }
 
 // Policy returns the policy according to this node's copy of the journal. A worker has no copy and returns its
@@ -152,13 +152,20 @@ func (l *leader) adoptPolicy(p Policy) {
 	if l.linePausedUntil = 0; p.Closed[gate.Confirm] || p.Closed[gate.SignIn] {
 		l.linePausedUntil = p.At + journal.Millis(linePauseMax.Milliseconds())
 	}
-	l.decide(l.gate.SetShares(l.now, p.Shares, p.Weights, l.decisions[:0]))
+	l.applyShares(p)
 	l.decide(l.gate.SetPlan(l.now, p.Closed, l.decisions[:0]))
+	l.n.logger.Info("the gate uses a new policy", "version", p.Version, "operator", p.Operator, "reason", p.Reason)
+}
+
+// applyShares divides the core as a policy says. Behind a waiting line confirmations queue for as long as a rush lasts, so
+// the gate has to guarantee debits all that the redirect share leaves.
+func (l *leader) applyShares(p Policy) {
 	if room := l.line.room; room != nil {
 		room.SetRedirectShare(p.roomShare())
 		room.SetStatedCapacity(weightDebit * float64(p.CoreCapacity))
+		p.Shares[gate.Express] = 1 - p.roomShare()
 	}
-	l.n.logger.Info("the gate uses a new policy", "version", p.Version, "operator", p.Operator, "reason", p.Reason)
+	l.decide(l.gate.SetShares(l.now, p.Shares, p.Weights, l.decisions[:0]))
 }
 
 func (l *leader) applyLevel(set *journal.Policy) {

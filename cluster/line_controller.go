@@ -83,9 +83,7 @@ func (l *leader) startLine() {
 	}
 	lc := &l.line
 	lc.room = gate.NewRoom(gate.FlowCost{Confirm: weightDebit}) // only the confirmation needs the core
-	policy := l.n.PolicyInForce()
-	lc.room.SetRedirectShare(policy.roomShare())
-	lc.room.SetStatedCapacity(weightDebit * float64(policy.CoreCapacity))
+	l.applyShares(l.n.PolicyInForce())
 	l.loadProfile()
 	lc.flows, lc.called = l.n.flowsCounted(), now.Called
 	lc.published, lc.counted, lc.signedIn = l.now-lineMoveEvery, l.now-presenceEvery, l.now

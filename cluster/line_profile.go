@@ -10,13 +10,13 @@ import (
 )
 
 const (
-	// profileChangeMin is the relative change of a rate after which the core's profile is written to the journal again.
-	profileChangeMin = 0.05
+	// profileChangeMin is the relative change after which the capacity or the typing time is written to the journal again.
+	profileChangeMin = 0.1
 	// profileStoreEvery is the shortest time between two entries that record it.
 	profileStoreEvery = 5 * time.Second
 )
 
-// storedProfile is what the journal has of the waiting room's knowledge of the core.
+// storedProfile is what the journal has of the core's capacity and of the customers' typing time.
 type storedProfile struct {
 	stored gate.CoreProfile
 	at     gate.Time // when it was last compared with the room's
@@ -26,7 +26,7 @@ type storedProfile struct {
 func (l *leader) loadProfile() {
 	var p journal.CoreProfile
 	l.n.log.View(func(m *journal.Machine) { p = m.CoreProfile() })
-	stored := gate.CoreProfile{Alone: float64(p.Alone) / 1000, Calls: int(p.Calls), PerSecond: float64(p.Rate) / 1000}
+	stored := gate.CoreProfile{PerSecond: float64(p.Rate) / 1000, Typing: time.Duration(p.Typing) * time.Millisecond}
 	l.line.profile = storedProfile{stored: stored, at: l.now}
 	l.line.room.SetCoreProfile(stored)
 }
@@ -40,11 +40,13 @@ func (l *leader) storeProfile() {
 	k.at = l.now
 	p := l.line.room.CoreProfile()
 	near := func(is, was float64) bool { return math.Abs(is-was) <= profileChangeMin*was }
-	if p.Calls == 0 || near(p.Alone, k.stored.Alone) && near(p.PerSecond, k.stored.PerSecond) {
+	if p.Calls == 0 || near(p.PerSecond, k.stored.PerSecond) && near(p.Typing.Seconds(), k.stored.Typing.Seconds()) {
 		return
 	}
 	thousandths := func(rate float64) uint32 { return uint32(min(max(1000*rate, 1), 1000*journal.CapacityMax)) }
-	record := &command.RecordCoreProfile{Alone: thousandths(p.Alone), Calls: uint32(min(p.Calls, journal.LimitMax)), Rate: thousandths(p.PerSecond)}
+	record := &command.RecordCoreProfile{
+		Alone: thousandths(p.Alone), Calls: uint32(min(p.Calls, journal.LimitMax)), Rate: thousandths(p.PerSecond), TypingMs: uint32(p.Typing.Milliseconds()),
+	}
 	c := internalCall(&journal.Command{Body: &command.Command_RecordCoreProfile{RecordCoreProfile: record}})
 	c.onlyInTerm = l.term
 	c.done = func(l *leader) {

@@ -60,3 +60,26 @@ func TestLine_LeavesExpressDebitsWhatThePolicySays(t *testing.T) {
 		f(3*capacity, 0.9)
 	})
 }
+
+// The core does 40 debits a second, and a hundred confirmations wait all the time.
+func TestRedirectShare_DebitsPassAStandingQueue(t *testing.T) {
+	withNode(t, func(t *testing.T, r *testNode) {
+		r.cfg.Line, r.cfg.Gate.Limit = true, 4
+		r.core.script = func(Debit) script { return script{work: 100 * time.Millisecond} }
+		r.allowMandates(1_000_000)
+		mandate := r.link(1_000_000)
+		r.boot()
+		var payers sync.WaitGroup
+		defer payers.Wait()
+		for range 300 {
+			x := r.create()
+			x.Budget = BudgetMax
+			payers.Go(func() { r.node.Confirm(x) })
+		}
+		r.expressLoad(mandate, 18, 8)
+		s := r.node.Status().Gate
+		if served := s.Counts[gate.Express][gate.Admitted]; served < 8*18-4 || s.QueuedBy[gate.Confirm] < 100 {
+			t.Errorf("%d of %d debits were served, and %d confirmations still wait", served, 8*18, s.QueuedBy[gate.Confirm])
+		}
+	})
+}

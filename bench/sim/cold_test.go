@@ -30,45 +30,54 @@ func upTo(seats int) Policy {
 	return Lined(Policy{Name: "seek", New: func(last int) Admission { return gate.New(gate.Config{Seek: true, Ceiling: seats, Limit: last}) }})
 }
 
-// fared returns the means over some seeds of two percentages: the admitted customers who met a refusal, and the use of the
-// core in the 15 seconds before a time.
-func fared(t *testing.T, s Scenario, p Policy, seeds int, by time.Duration) (refused, used float64) {
+// fate is how a sale went, as the mean over some seeds.
+type fate struct {
+	refused float64 // % of the admitted customers who met a refusal
+	used    float64 // % of the core that was used in the 15 seconds before a time
+	told    float64 // % of the waits with a range that ended within it
+}
+
+func fared(t *testing.T, s Scenario, p Policy, seeds int, by time.Duration) (f fate) {
 	t.Helper()
 	const span = 15 * time.Second
 	_, peak := s.Core.Knee()
 	for seed := range uint64(seeds) {
 		r := with(t, s, p, TuningSeed+seed)
-		refused += 100 * float64(r.SignedRefused) / float64(r.Signed) / float64(seeds)
+		f.refused += 100 * float64(r.SignedRefused) / float64(r.Signed) / float64(seeds)
+		f.told += 100 * float64(r.WaitsInside) / float64(max(r.WaitsKnown, 1)) / float64(seeds)
 		for _, w := range r.work[(by-span)/workBin : by/workBin] {
-			used += 100 * w.drawn / span.Seconds() / peak / float64(seeds)
+			f.used += 100 * w.drawn / span.Seconds() / peak / float64(seeds)
 		}
 	}
-	t.Logf("%v times: %.1f %% met a refusal, %.1f %% of the core used by %v", s.Times, refused, used, by)
-	return refused, used
+	t.Logf("%v times: %.1f %% met a refusal, %.1f %% of the core used by %v, %.0f %% of the waits as announced", s.Times, f.refused, f.used, by, f.told)
+	return f
 }
 
-func TestColdStart_TheLineHoldsAtHumanPace(t *testing.T) {
+func TestColdStart_TheCoreFillsAndNobodyIsRefused(t *testing.T) {
 	t.Parallel()
-	for _, times := range []float64{2, 5, 10} {
-		if refused, used := fared(t, evenCore(times), upTo(5), 8, time.Minute); refused > 2 || used < 90 {
-			t.Error("want at most 2 % and at least 90 %")
+	for _, times := range sample(1, 10.0, 2, 5) {
+		for _, s := range []Scenario{evenCore(times), sale(narrow(), 1, 10, times)} {
+			if f := fared(t, s, upTo(8), 8, 45*time.Second); f.refused > 0 || f.used < 90 || f.told < 85 {
+				t.Error("want no refusal, 90 % of the core, and 85 % of the waits as announced")
+			}
 		}
 	}
 }
 
-// Calls that vary as much as they are long make a small core refuse some customers at any useful load.
-func TestColdStart_AnUnevenCoreRefusesFew(t *testing.T) {
+func TestAdmittedStaysAdmitted_WhenTheCoreSlowsToAThird(t *testing.T) {
 	t.Parallel()
-	for _, times := range sample(1, 5.0, 2, 10) {
-		if refused, used := fared(t, sale(narrow(), 1, 10, times), upTo(8), 8, time.Minute); refused > 10 || used < 75 {
-			t.Error("want at most 10 % and at least 75 %")
-		}
+	s := sale(narrow(), 1, 15, 10)
+	s.Length, s.Weather = 200*time.Second, []Weather{{At: 90 * time.Second, Capacity: 1.0 / 3}, {At: 130 * time.Second, Capacity: 1}}
+	if f := fared(t, s, upTo(64), 4, s.Length); f.refused > 0.5 || f.used < 85 {
+		t.Error("want at most 0.5 % refused, and 85 % of the core afterwards")
 	}
 }
 
 func TestColdStart_ACalmBankShowsNoLine(t *testing.T) {
 	t.Parallel()
-	for _, s := range []Scenario{evenCore(0.3), sale(narrow(), 1, 10, 0.3), sale(convoying(), 1, 500, 0.02)} {
+	stated := sale(convoying(), 1, 500, 0.7)
+	stated.Stated, stated.Length = 500, 40*time.Second
+	for _, s := range []Scenario{evenCore(0.3), sale(narrow(), 1, 10, 0.3), sale(convoying(), 1, 500, 0.02), stated} {
 		for _, seed := range sample(1, tuningSeeds(4)...) {
 			if r := with(t, s, upTo(256), seed); r.Waits > 0 {
 				t.Errorf("%+v, seed %d: %d of %d customers waited", s.Core, seed, r.Waits, r.Offered)
@@ -77,12 +86,11 @@ func TestColdStart_ACalmBankShowsNoLine(t *testing.T) {
 	}
 }
 
-func TestColdStart_AFastCoreIsSoonUsed(t *testing.T) {
+func TestColdStart_AFastCoreIsUsedAfterTwoMinutes(t *testing.T) {
 	t.Parallel()
 	s := sale(convoying(), 1, 500, 1.2)
-	s.Length = 80 * time.Second
-	if refused, used := fared(t, s, upTo(256), 1, s.Length); refused > 2 || used < 90 {
-		t.Error("want at most 2 % and at least 90 %")
+	if f := fared(t, s, upTo(256), 1, s.Length); f.refused > 0 || f.used < 90 || f.told < 85 {
+		t.Error("want no refusal, 90 % of the core, and 85 % of the waits as announced")
 	}
 }
 
@@ -95,29 +103,29 @@ func TestColdStart_AKnownCoreIsUsedAtOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	earlier.loop()
-	unknown.Length = 50 * time.Second
+	unknown.Length = 40 * time.Second
 	stated, learned := unknown, unknown
 	stated.Stated, learned.Known = 100, earlier.line.room.CoreProfile()
-	_, without := fared(t, unknown, upTo(256), 1, unknown.Length)
+	without := fared(t, unknown, upTo(256), 1, unknown.Length)
 	for _, s := range []Scenario{stated, learned} {
-		if refused, used := fared(t, s, upTo(256), 1, s.Length); refused > 2 || used < 85 || used < 2*without {
-			t.Errorf("stated %v, learned %+v: want at most 2 %%, and at least 85 %% and twice as much as without", s.Stated, s.Known)
+		if f := fared(t, s, upTo(256), 1, s.Length); f.refused > 0 || f.used < 85 || f.used < 2*without.used {
+			t.Errorf("stated %v, learned %+v: want no refusal, and 85 %% of the core and twice as much as without", s.Stated, s.Known)
 		}
 	}
 }
 
 func TestColdStart_WrongKnowledgeIsCorrected(t *testing.T) {
 	t.Parallel()
-	f := func(known gate.CoreProfile, stated, refusedMost, usedLeast, usedMost float64) {
+	f := func(known gate.CoreProfile, stated, usedLeast, usedMost float64) {
 		t.Helper()
 		s := evenCore(5)
 		s.Known, s.Stated, s.Length = known, stated, 3*time.Minute
-		if refused, used := fared(t, s, upTo(5), 1, s.Length); refused > refusedMost || used < usedLeast || used > usedMost {
-			t.Errorf("learned %+v, stated %v: want at most %v %%, and %v to %v %%", known, stated, refusedMost, usedLeast, usedMost)
+		if f := fared(t, s, upTo(5), 1, s.Length); f.refused > 0 || f.used < usedLeast || f.used > usedMost {
+			t.Errorf("learned %+v, stated %v: want no refusal, and %v to %v %%", known, stated, usedLeast, usedMost)
 		}
 	}
-	f(gate.CoreProfile{Alone: 0.6, Calls: 5, PerSecond: 3}, 0, 8, 75, 105)
-	f(gate.CoreProfile{Alone: 4, Calls: 5, PerSecond: 20}, 0, 25, 75, 105)
-	f(gate.CoreProfile{}, 20, 25, 75, 105)
-	f(gate.CoreProfile{}, 5, 0, 30, 55) // a stated capacity is never exceeded
+	f(gate.CoreProfile{PerSecond: 3}, 0, 90, 105)
+	f(gate.CoreProfile{PerSecond: 20, Typing: 30 * time.Second}, 0, 90, 105)
+	f(gate.CoreProfile{}, 20, 90, 105)
+	f(gate.CoreProfile{}, 5, 40, 65) // the room plans with no more than is stated
 }

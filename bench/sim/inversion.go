@@ -11,7 +11,7 @@ import (
 // been answered in time. An inversion is explained if the guaranteed share of the started class asks for it:
 //
 //   - the class holds fewer whole seats than its share of the limit, or
-//   - what the class starts beyond those is, over any period, at most its share of all started work plus one debit.
+//   - what the class starts beyond those is, over any period, at most its share of all started work plus about one debit.
 //     This makes up for rounding to whole seats: 5 % of 16 seats is none.
 type precedence struct {
 	shares  [gate.Classes]float64
@@ -63,7 +63,9 @@ func (p *precedence) starts(now time.Duration, class gate.Class, weight float64,
 		p.spare[class] -= weight
 	}
 	for c, share := range p.shares {
-		p.spare[c] = min(p.spare[c]+share*weight, spareMax)
+		if p.spare[c] < spareMax {
+			p.spare[c] += share * weight
+		}
 	}
 	return inversion, explained
 }

@@ -12,11 +12,10 @@ import (
 const (
 	linePatience = 15 * time.Minute
 	lineTick     = 10 * time.Millisecond
-	lineLooks    = 2 * time.Second        // between two looks of a customer who has been shown no range yet
-	lineWithin   = 500 * time.Millisecond // extra time that a confirmation may wait if there is a line
-	lineNotices  = 3 * time.Second        // the longest time until a called customer notices it
-	lineCounts   = time.Second            // between two counts of those who are still there
-	lineRetry    = time.Second            // between two tries of a called customer who cannot come in yet
+	lineLooks    = 2 * time.Second // between two looks of a customer who has been shown no range yet
+	lineQueue    = time.Minute     // for which the calls of an admitted customer may queue, and the customer waits for them
+	lineNotices  = 3 * time.Second // the longest time until a called customer notices it
+	lineCounts   = time.Second     // between two counts of those who are still there
 )
 
 // line is the waiting line of a run. It uses the real gate.Room. The queue that the journal would keep is a slice.
@@ -25,7 +24,6 @@ type line struct {
 	waiting []waiter // first come, first served
 	next    int
 	untold  int // waiting customers who have been shown no range yet
-	again   int // customers inside whose confirmation was refused
 	looked  time.Duration
 	counted time.Duration // when the room was last told who is still there
 }
@@ -70,8 +68,14 @@ func (r *run) openLine() {
 		r.events.add(lineTick, lineDue, 0, 0)
 	}
 	r.line.room = gate.NewRoom(r.s.flowCost())
-	r.line.room.SetCoreProfile(known)
 	r.line.room.SetStatedCapacity(r.s.Stated)
+	r.line.room.SetCoreProfile(known)
+	if g, ok := r.adm.(*gate.Gate); ok {
+		// Debits are guaranteed all that the room's lowest redirect share leaves.
+		shares := &r.ranks.shares
+		shares[gate.Express] = 1 - gate.RedirectShareMin - shares[gate.SignIn]
+		g.SetShares(r.now, *shares, nil, nil)
+	}
 	if load, ok := r.adm.(loader); ok {
 		r.line.room.Pass(r.now, load.Load(), r.line.length(), 0)
 	}
@@ -134,9 +138,7 @@ func (r *run) move() {
 		return
 	}
 	l := r.line
-	now := load.Load()
-	now.Again = float64(l.again) * r.s.flowCost().Confirm
-	l.room.Pass(r.now, now, l.length(), 0)
+	l.room.Pass(r.now, load.Load(), l.length(), 0)
 	l.stand(r.now)
 	l.look(r.now)
 	places, there := l.upTo(r.now, l.room.Due())
@@ -201,15 +203,7 @@ func (l *line) upTo(now time.Duration, due int) (places, there int) {
 // knocks handles the arrival of a customer who was called.
 func (r *run) knocks(slot int32) {
 	c, room := &r.customers[slot], r.line.room
-	if !c.knocked {
-		c.knocked = true
-		room.Knocked(r.now - c.came)
-	}
-	if !room.Lets(r.now - c.came) {
-		r.rng.reseed(r.seed, c.id, 1<<62|uint64(r.now))
-		r.events.add(r.now+time.Duration((0.85+0.3*r.rng.uniform())*float64(lineRetry)), comesIn, slot, 0)
-		return
-	}
+	room.Knocked(r.now - c.came)
 	room.Came()
 	c.came = r.now
 	r.ask(slot)
@@ -248,14 +242,21 @@ func (r *run) confirming(c *customer) {
 	}
 }
 
-// retrying records whether a customer's confirmation was refused and is expected again.
-func (r *run) retrying(c *customer, is bool) {
-	if r.line == nil || c.retries == is {
-		return
+// queues reports whether a call belongs to an admitted customer, and so waits for its seat for up to lineQueue.
+func (r *run) queues(op Operation) bool { return r.line != nil && op <= Confirm }
+
+// timeLimit returns within what time of its try a call must be answered to have its value.
+func (r *run) timeLimit(op Operation) time.Duration {
+	if r.queues(op) {
+		return lineQueue
 	}
-	if c.retries = is; is {
-		r.line.again++
-	} else {
-		r.line.again--
+	return op.terms().slo
+}
+
+// patience returns how long a customer waits for a call before trying again.
+func (r *run) patience(op Operation) time.Duration {
+	if r.queues(op) {
+		return lineQueue + r.s.Habits.Patience
 	}
+	return r.s.Habits.Patience
 }

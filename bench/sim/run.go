@@ -66,9 +66,6 @@ type customer struct {
 	away    bool          // the customer has lost patience with the call, and will press the button again
 	stored  bool          // the call was answered in the meantime
 	refused bool          // has met a refusal since signing in
-	retries bool          // the confirmation was refused, and has had no seat since
-	knocked bool          // was called from the line and has arrived
-	began   time.Duration // the first try of the present operation
 	came    time.Duration // when the flow began or, before that, when the customer was called
 }
 
@@ -293,9 +290,6 @@ func (r *run) ask(slot int32) {
 		i = int32(len(r.calls))
 		r.calls = append(r.calls, call{})
 	}
-	if c.tries == 0 {
-		c.began = r.now
-	}
 	r.result.Tries[c.op]++
 	c.tries++
 	c.calling = i
@@ -306,7 +300,7 @@ func (r *run) ask(slot int32) {
 		asked: r.now, tried: r.now, weight: c.op.weight() * r.s.Misweighed[c.op],
 	}
 	r.events.add(r.now+r.s.Nodes[node], offered, i, r.calls[i].ticket)
-	r.events.add(r.now+r.s.Habits.Patience, patienceOver, i, r.calls[i].ticket)
+	r.events.add(r.now+r.patience(c.op), patienceOver, i, r.calls[i].ticket)
 }
 
 // attaches joins a repeated request to the call that is under way, or gives it the stored answer, and reports whether
@@ -328,7 +322,7 @@ func (r *run) attaches(slot int32) bool {
 	}
 	call := &r.calls[c.calling]
 	call.tried = r.now
-	r.events.add(r.now+r.s.Habits.Patience, patienceOver, c.calling, call.ticket)
+	r.events.add(r.now+r.patience(c.op), patienceOver, c.calling, call.ticket)
 	return true
 }
 
@@ -358,7 +352,7 @@ func (r *run) atLeader(e event) {
 			r.follow(r.adm.Withdraw(r.now, ticket, r.out[:0]))
 		}
 	case settles:
-		ticket, elapsed, late := c.ticket, c.elapsed, c.entered+c.elapsed-c.asked > c.op.terms().slo
+		ticket, elapsed, late := c.ticket, c.elapsed, c.entered+c.elapsed-c.asked > r.timeLimit(c.op)
 		r.seats.end(e.ticket)
 		r.ranks.answered(elapsed, c.weight)
 		r.freeCall(e.at32)
@@ -369,15 +363,9 @@ func (r *run) atLeader(e event) {
 // offerOf returns what the admission is told about a call whose customer is still there.
 func (r *run) offerOf(c *call) gate.Offer {
 	who, terms := &r.customers[c.customer], c.op.terms()
-	o := gate.Offer{Ticket: c.ticket, Class: terms.class, Weight: c.weight, Budget: terms.slo + c.still - (r.now - c.asked)}
+	o := gate.Offer{Ticket: c.ticket, Class: terms.class, Weight: c.weight, Budget: r.timeLimit(c.op) + c.still - (r.now - c.asked), LetIn: r.queues(c.op)}
 	if who.stream >= firstPartner && who.stream < inquiryStream {
 		o.Partner = uint32(who.stream)
-	}
-	if r.line != nil && terms.class == gate.Confirm {
-		o.LetIn, o.Earlier = true, c.asked-who.began
-	}
-	if r.line != nil && c.op == Confirm {
-		o.Budget += lineWithin
 	}
 	return o
 }
@@ -414,7 +402,7 @@ func (r *run) follow(out []gate.Decision) {
 			continue
 		}
 		r.result.Refusals[d.Reason]++
-		r.ranks.refuses(r.now, class, d.Reason, c.op.terms().slo+c.still-(r.now-c.asked), c.weight)
+		r.ranks.refuses(r.now, class, d.Reason, r.timeLimit(c.op)+c.still-(r.now-c.asked), c.weight)
 		e := event{at: back, kind: refused, at32: c.customer, ticket: c.ticket, retry: d.RetryAfter}
 		r.events.push(e)
 		r.freeCall(i)
@@ -445,7 +433,6 @@ func (r *run) enter(i int32, ticket gate.Ticket) {
 	r.rng.reseed(r.seed^0xde3a4d, uint64(c.ticket), 0)
 	if c.customer != none {
 		who := &r.customers[c.customer]
-		r.retrying(who, false)
 		r.rng.reseed(r.seed, who.id, uint64(c.op)<<8|uint64(who.tries))
 	}
 	c.demand = load.Lognormal(&r.rng, time.Duration(r.s.demand(c.op)*float64(time.Second)), r.s.Variation)
@@ -480,7 +467,7 @@ func (r *run) answered(i int32) {
 		who.calling, who.stored = none, true
 		return
 	}
-	inTime := r.now-c.tried <= c.op.terms().slo
+	inTime := r.now-c.tried <= r.timeLimit(c.op)
 	if !inTime {
 		r.result.late += c.demand
 	}
@@ -528,7 +515,6 @@ func (r *run) proceed(slot int32, inTime bool) {
 
 func (r *run) leave(slot int32, o Outcome) {
 	c := &r.customers[slot]
-	r.retrying(c, false)
 	r.result.Outcomes[c.stream][o]++
 	if c.signed {
 		r.result.SignedOutcomes[o]++
@@ -548,7 +534,6 @@ func (r *run) refused(e event) {
 		c.refused = true
 		r.result.SignedRefused++
 	}
-	r.retrying(c, c.op == Confirm)
 	if c.away {
 		return // the customer tries again anyway
 	}

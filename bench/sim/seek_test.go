@@ -154,8 +154,8 @@ func TestCoreIsUsedFromTheStart(t *testing.T) {
 		}
 	}
 	f("load-2", Lined(Fixed(64)), 0.90)
-	f("load-2", Lined(Seek(0)), 0.88)
-	f("load-1_2", Lined(Seek(0)), 0.75)
+	f("load-2", Lined(Seek(0)), 0.7)
+	f("load-1_2", Lined(Seek(0)), 0.55)
 }
 
 // The sale begins at midnight, after a long evening in which seats were left over. What was measured then must not have

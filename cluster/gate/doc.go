@@ -98,7 +98,7 @@
 //	queue*.go               priorities and fair queueing among tiers and partners
 //	load_shedding*.go       which calls are refused, and their RetryAfter
 //	latency_estimate.go     how long calls take
-//	usage.go                the seat time and work from which the waiting room learns the core's capacity
+//	usage.go                totals of seat time and work
 //	concurrency_limit.go    the limit in force
 //	limit_*.go              the search for the concurrency limit; begin with limit_search.go
 //	waiting_room*.go        how many customers may begin, and how long the others wait
@@ -110,7 +110,6 @@
 // The gate measures no time, retries nothing, remembers no payments, and does not know what a call is about. It has no
 // aging: work that waits long gets no better priority, because deadlines, guaranteed shares and turns protect it.
 // Room, in waiting_room.go, decides how many customers may begin; their calls are offered to the gate like all others.
-// It also divides the core between them and express debits: see Room.SetRedirectShare.
 //
 // # Sources
 //

@@ -17,7 +17,6 @@ type Gate struct {
 	closed       [Classes]bool
 	ignoreStalls bool
 	estimate     estimate
-	costs        costs
 
 	entries  []entry
 	unused   []int32 // free slots of entries
@@ -43,7 +42,7 @@ type Gate struct {
 
 	counts    [Classes][Reasons]uint64
 	overloads [Classes]overloadEpisode
-	done      float64       // debits answered, by the time for which they held their seats
+	done      float64       // work answered
 	brought   [Classes]work // work admitted, less what was dropped again
 	unsent    work          // express debits that had a seat but never reached the core
 	meter     usageMeter
@@ -202,12 +201,12 @@ func (g *Gate) Answer(now Time, t Ticket, elapsed time.Duration, late bool, out 
 				if !e.apart { // the seats of an earlier leader's calls were held until there was a new one
 					held = g.now - e.granted
 				}
-				g.costs.observe(e.class, g.estimate.observe(g.now, min(elapsed, CoreLimitMax), held, weight, g.limit.seats()), weight)
+				g.estimate.observe(g.now, min(elapsed, CoreLimitMax), held, weight, g.limit.seats())
 				if g.tally.Answers%ageEvery == 0 && g.own.work > 0 {
 					g.estimate.observeAge(g.age())
 				}
 			}
-			g.done += g.costs.held(e.class) * weight
+			g.done += weight
 			if e.metered() {
 				g.meter.work += weight
 			}

@@ -70,15 +70,14 @@ func newEstimate(serviceTime time.Duration, seats int) estimate {
 	return estimate{stretch: float64(serviceTime), seats: float64(seats), median: medianStart, tail: tailStart}
 }
 
-// observe records an answer under a limit, and returns its time per unit of weight, relative to the stretch.
-// held is for how long the call had its seat.
-func (e *estimate) observe(now Time, elapsed, held time.Duration, weight float64, seats int) (ratio float64) {
+// observe records an answer under a limit. held is for how long the call had its seat.
+func (e *estimate) observe(now Time, elapsed, held time.Duration, weight float64, seats int) {
 	perWeight := float64(elapsed) / weight
 	// Not perWeight/e.stretch: a processor can work at both divisions at once if neither needs the other.
-	ratio = float64(elapsed) / (weight * e.stretch)
+	ratio := float64(elapsed) / (weight * e.stretch)
 	if weight < lightWeight {
 		e.light += lightGain * (float64(elapsed) - e.light)
-		return ratio
+		return
 	}
 	e.transit += transitGain * (float64(max(held-elapsed-transitFree, 0)) - e.transit)
 	e.answers++
@@ -92,7 +91,6 @@ func (e *estimate) observe(now Time, elapsed, held time.Duration, weight float64
 	e.seats += gain * (float64(seats) - e.seats)
 	e.median = approach(e.median, ratio, 0.50)
 	e.tail = higher(e.median, approach(e.tail, ratio, slowPart))
-	return ratio
 }
 
 // observeAge records the mean age of the calls inside, in ns per unit of weight.

@@ -82,7 +82,7 @@ func (g *Gate) seatFor(class Class) bool {
 
 // owed reports whether a class holds less than its guaranteed share. Shares are counted in whole seats. What is lost by
 // rounding down, which with a small limit is everything, comes back as credit: each start gives every class its share
-// of the work started, up to one debit, and a class that has saved up one debit is owed a seat.
+// of the work started, until it has saved up one debit and is owed a seat.
 func (g *Gate) owed(class Class) bool {
 	return g.takenOf[class] < int(g.shares[class]*float64(g.seats())) || g.shares[class] > 0 && g.credit[class] >= workUnit
 }
@@ -158,7 +158,9 @@ func (g *Gate) charge(class Class, cost work, owed bool) {
 		g.credit[class] = max(min(g.credit[class], 0), g.credit[class]-cost)
 	}
 	for _, c := range g.sharing {
-		g.credit[c] = min(g.credit[c]+work(g.shares[c]*float64(cost)), workUnit)
+		if g.credit[c] < workUnit { // cutting it off there would lose much of a large share
+			g.credit[c] += work(g.shares[c] * float64(cost))
+		}
 	}
 }
 

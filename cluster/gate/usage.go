@@ -8,7 +8,7 @@ type Usage struct {
 	At      Time          // of the gate's last event
 	Busy    time.Duration // modulo 2^64
 	Work    float64       // by the calls' weights
-	Held    float64       // converts Work to the unit of Load.Done
+	Held    float64       // converts Work to the unit of Load.Done: 1
 	Ceiling int           // the most seats that the gate may come to have
 }
 
@@ -22,15 +22,9 @@ type usageMeter struct {
 func (e *entry) metered() bool { return !e.apart && e.class != Inquiry }
 
 func (g *Gate) usage() Usage {
-	u := Usage{At: g.now, Busy: time.Duration(g.meter.busy + g.meter.calls*int64(g.now)), Work: g.meter.work, Ceiling: g.limit.seats()}
+	u := Usage{At: g.now, Busy: time.Duration(g.meter.busy + g.meter.calls*int64(g.now)), Work: g.meter.work, Held: 1, Ceiling: g.limit.seats()}
 	if g.search.enabled {
 		u.Ceiling = g.limit.ceiling
 	}
-	held, work := g.costs.held(Confirm), 1.0
-	for _, class := range [...]Class{Confirm, Express, SignIn} {
-		held += g.costs.held(class) * g.costs.work[class]
-		work += g.costs.work[class]
-	}
-	u.Held = held / work
 	return u
 }

@@ -16,7 +16,6 @@ const (
 type passkeyFlows struct {
 	all    eventRate // flows that turned out to need no password
 	called eventRate // those of them that had taken a turn in the line
-	early  eventRate // flows that came into a closed room without a turn
 	spare  float64   // flows per second that the core could carry beyond those for which passwords can be checked
 	tokens float64   // flows that may still come in early; negative: too many have
 }
@@ -32,15 +31,13 @@ func (e *eventRate) pass(dt, over float64) {
 	e.pending = 0
 }
 
-// pass advances the time by dt seconds. inside is how long a flow lasts, so that the early ones count for as long as they are
-// inside.
-func (p *passkeyFlows) pass(dt, inside float64, closed bool) {
+// pass advances the time by dt seconds.
+func (p *passkeyFlows) pass(dt float64, closed bool) {
 	if dt <= 0 {
 		return
 	}
 	p.all.pass(dt, passkeySmooth)
 	p.called.pass(dt, passkeySmooth)
-	p.early.pass(dt, max(inside, passkeySmooth))
 	if !closed {
 		p.tokens = max(p.tokens, 0)
 	}
@@ -58,7 +55,6 @@ func (p *passkeyFlows) unhashed(closed bool) float64 {
 // entered counts flows that came in without being called.
 func (p *passkeyFlows) entered(n float64, closed bool) {
 	if closed && p.spare > 0 {
-		p.early.pending += n
 		p.tokens -= n
 	}
 }

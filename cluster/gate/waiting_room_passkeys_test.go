@@ -15,6 +15,7 @@ func twoWays(passwords, passkeys float64) (byPassword, byPasskey, queue float64)
 		passkey, called bool
 	}
 	v := newVisitors(carries)
+	v.room.SetStatedCapacity(carries)
 	var line, inside []flow
 	var said []RoomSnapshot
 	enter := func(f flow) {
@@ -30,17 +31,15 @@ func twoWays(passwords, passkeys float64) (byPassword, byPasskey, queue float64)
 	}
 	for v.now < 2*time.Minute {
 		v.now += tick
+		confirmed := 0.0
 		for ; len(inside) > 0 && inside[0].ready <= v.now; inside = inside[1:] {
 			if inside[0].passkey {
 				v.room.UsedPasskey(inside[0].called)
 			}
 			v.room.Confirmed(thinks)
-			v.load.FlowQueue++
+			confirmed++
 		}
-		served := min(v.load.FlowQueue, carries*tick.Seconds())
-		v.load.FlowQueue, v.load.Done = v.load.FlowQueue-served, v.load.Done+served
-		v.asking += 0.01 * (served/tick.Seconds() - v.asking)
-		v.load.Taken = min(int(v.asking*v.load.SeatTime.Seconds()+0.5), v.load.Seats)
+		v.serve(confirmed)
 		if v.now > time.Minute {
 			queue = max(queue, v.load.FlowQueue/carries)
 		}

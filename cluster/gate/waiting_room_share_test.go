@@ -31,8 +31,14 @@ func newTwoChannels(share float64) *twoChannels {
 		gate: New(Config{Limit: 20}), room: NewRoom(FlowCost{Confirm: 1}), rng: rand.New(rand.NewPCG(1, 2)),
 		agenda: map[Time][]func(){}, calls: map[Ticket]Offer{},
 	}
-	c.room.SetRedirectShare(share)
+	c.setShare(share)
 	return c
+}
+
+// setShare divides the core as a leader does.
+func (c *twoChannels) setShare(share float64) {
+	c.room.SetRedirectShare(share)
+	c.follow(c.gate.SetShares(c.now, [Classes]float64{Express: 1 - c.room.share}, nil, nil))
 }
 
 // after calls f between least and most milliseconds from now.
@@ -70,7 +76,7 @@ func (c *twoChannels) think() {
 	if c.rng.Float64() < 0.9 {
 		c.after(1000, 5000, func(took time.Duration) {
 			c.room.Confirmed(took)
-			c.offer(Offer{Class: Confirm, Budget: 2500 * time.Millisecond, LetIn: true})
+			c.offer(Offer{Class: Confirm, Budget: time.Minute, LetIn: true})
 		})
 	}
 }
@@ -157,6 +163,7 @@ func TestRedirectShare_DividesTheCoreAndLendsWhatIsUnused(t *testing.T) {
 
 func TestRedirectShare_FollowsARushAndANewSetting(t *testing.T) {
 	c := newTwoChannels(0.5)
+	c.run(10*time.Second, 3, 0) // the room finds the capacity
 	f := func(express, want float64) {
 		t.Helper()
 		c.run(10*time.Second, 3, express)
@@ -166,7 +173,7 @@ func TestRedirectShare_FollowsARushAndANewSetting(t *testing.T) {
 	}
 	f(0, 1)
 	f(5, 0.5)
-	c.room.SetRedirectShare(0.25)
+	c.setShare(0.25)
 	f(5, 0.25)
 	f(0, 1)
 }

@@ -25,6 +25,16 @@ type survivalCurve struct {
 	yet     [cohorts]float64 // by age: part of all people who go on at this age or later
 	goOn    float64          // part of all people who go on
 	mean    float64          // their mean age when they do, in seconds
+
+	measured float64 // the same without the prior, as of the last time when most people had gone on; 0 if never
+}
+
+// rememberedMax is the longest measured time that becomes the prior, in seconds.
+const rememberedMax = 30.0
+
+// remember keeps a measured mean, so that it outlasts a quiet night.
+func (a *survivalCurve) remember(seconds float64) {
+	a.measured, a.after = seconds, clamp(seconds, typingPrior, rememberedMax)
 }
 
 func cohort(second int64) int { return int((second%cohorts + cohorts) % cohorts) }
@@ -46,12 +56,16 @@ func (a *survivalCurve) begin(n float64) {
 	a.within[cohort(a.second)] += n
 }
 
-// assume sets how many people have begun each second. How many of them have gone on is not known.
+// assume sets how many people have begun each second, and that as many of them have gone on as usual.
 func (a *survivalCurve) assume(perSecond float64) {
-	for i := range a.began {
-		a.began[i], a.within[i] = perSecond, math.Inf(1)
+	for age, yet := range a.yet {
+		i := cohort(a.second - int64(age))
+		a.began[i], a.within[i] = perSecond, perSecond*(yet+a.never())
 	}
 }
+
+// never returns the part of all people who do not go on. It is never 0, or one who has left would be expected for minutes.
+func (a *survivalCurve) never() float64 { return max(1-a.goOn, 0.02) }
 
 // end counts a person who has gone on, and when that person began.
 func (a *survivalCurve) end(began Time) {
@@ -70,8 +84,7 @@ func (a *survivalCurve) ready(now Time) (n float64) {
 	part := phase / 2 // for the people who began in this second
 	for age := range int64(cohorts - 1) {
 		yet := (1-part)*a.yet[age] + part*a.yet[age+1]
-		i := cohort(a.second - age)
-		n += min(yet*a.began[i], max(a.within[i], 0))
+		n += max(a.within[cohort(a.second-age)], 0) * yet / (yet + a.never())
 		part = phase
 	}
 	return n
@@ -95,6 +108,9 @@ func (a *survivalCurve) learn() {
 		known += a.went[age] / of
 		seconds += a.went[age] / of * meanOf(age)
 		a.yet[age] = part
+	}
+	if a.later && known > a.part/2 {
+		a.remember(seconds / known)
 	}
 	a.goOn, a.mean = 0, 0
 	for age := cohorts - 1; age >= 0; age-- {

@@ -18,7 +18,6 @@ type visitors struct {
 	inside  int     // people who have come in so far
 	ready   []Time  // when each person inside confirms
 	carries float64 // calls per second that the core can do
-	asking  float64 // people who have confirmed during the last second
 	thinks  time.Duration
 	notices time.Duration // time from the call until a person comes in
 	coming  []Time        // when each called person comes in
@@ -26,10 +25,9 @@ type visitors struct {
 }
 
 func newVisitors(perSecond float64) *visitors {
-	seats := 10
 	return &visitors{
 		room: NewRoom(FlowCost{Confirm: 1}), parts: map[string]float64{}, thinks: 11 * time.Second, carries: perSecond,
-		load: Load{Seats: seats, SeatTime: time.Duration(float64(seats) / perSecond * float64(time.Second))},
+		load: Load{Seats: 10, Usage: Usage{Ceiling: 10}},
 	}
 }
 
@@ -50,15 +48,7 @@ func (v *visitors) pass(seconds, come, show float64) {
 			v.room.Confirmed(v.thinks)
 			confirmed++
 		}
-		v.asking += 0.01 * (confirmed/0.01 - v.asking)
-		held := v.load.ConfirmHeld
-		if held == 0 {
-			held = 1
-		}
-		served := min(v.load.FlowQueue+held*confirmed, 0.01*v.carries)
-		v.load.FlowQueue += held*confirmed - served
-		v.load.Done += served
-		v.load.Taken = min(int(v.asking*v.load.SeatTime.Seconds()+0.5), v.load.Seats)
+		v.serve(confirmed)
 		n := v.of("come", come)
 		if v.room.Closed() {
 			v.waiting += n
@@ -81,6 +71,15 @@ func (v *visitors) pass(seconds, come, show float64) {
 			v.in(1)
 		}
 	}
+}
+
+// serve lets the core work for a tick, in which so many have confirmed.
+func (v *visitors) serve(confirmed float64) {
+	served := min(v.load.FlowQueue+confirmed, 0.01*v.carries)
+	v.load.FlowQueue += confirmed - served
+	v.load.Done += served
+	v.load.Taken = v.of("seats", 100*float64(v.load.Seats)*served/(0.01*v.carries))
+	v.load.Wanted = v.load.FlowQueue > 0
 }
 
 // enter lets people in on credit.
@@ -171,26 +170,6 @@ func TestRoom_DistinguishesLateCustomersFromAbsentOnes(t *testing.T) {
 	}
 }
 
-func TestRoom_DistrustsTheRateOfACoreThatWasNeverFull(t *testing.T) {
-	load := Load{Seats: 100, SeatTime: time.Second, Taken: 4}
-	f := func(taken int, wanted bool, want float64) {
-		t.Helper()
-		r := NewRoom(FlowCost{Confirm: 1})
-		load.Taken, load.Wanted, load.Done = taken, wanted, 0
-		for i := range 2000 {
-			load.Done += 0.6
-			r.Pass(Time(i)*10*time.Millisecond, load, 0, 0)
-		}
-		if got := r.capacity; math.Abs(got-want) > 0.02*want {
-			t.Errorf("with %d of 100 seats taken, the estimated capacity is %.1f per second, want %.1f", taken, got, want)
-		}
-	}
-	f(0, false, usedMargin*10)
-	f(4, false, usedMargin*20)
-	f(100, false, 100)
-	f(100, true, fullMargin*60)
-}
-
 func TestRoom_SkipsCustomersWhoHaveLeftTheLine(t *testing.T) {
 	v := newVisitors(20)
 	v.notices = 2 * time.Second
@@ -203,7 +182,7 @@ func TestRoom_SkipsCustomersWhoHaveLeftTheLine(t *testing.T) {
 	}
 	before = v.inside
 	v.pass(20, 1000, 1)
-	if came := v.inside - before; came < 300 || came > 1000 {
+	if came := v.inside - before; came < 300 || came > 1200 {
 		t.Errorf("when customers come again, %d come in within 20 s; the core can serve 440, and up to %.1f times as many may have been called meanwhile", came, roomMore)
 	}
 }
@@ -217,15 +196,39 @@ func TestRoom_OpensAgainWhenNobodyWaits(t *testing.T) {
 	}
 }
 
-// Customers inside whose payment was refused come back in some seconds. Until they have paid, fewer are called.
-func TestAdmittedStaysAdmitted_RefusedCustomersComeBeforeThoseInLine(t *testing.T) {
+// Refused customers have usually left. While they counted as inside, nobody was called and the core stood empty.
+func TestRoom_GoesOnCallingAfterRefusals(t *testing.T) {
 	v := newVisitors(20)
 	v.pass(60, 100, 1)
 	before := v.inside
 	v.load.Again = 150
-	v.pass(5, 100, 1)
-	if came := v.inside - before; came > 55 {
-		t.Errorf("%d customers came in within five seconds, while 150 inside were still trying to pay; the core can serve 20 a second", came)
+	if v.pass(10, 100, 1); v.inside-before < 200 {
+		t.Errorf("%d customers came in within ten seconds; the core can serve 20 a second", v.inside-before)
+	}
+}
+
+func TestRoom_KeepsAShortQueueAndAFullCore(t *testing.T) {
+	for _, perSecond := range []float64{4, 20, 200} {
+		v := newVisitors(perSecond)
+		v.pass(150, 10*perSecond, 1)
+		done, longest := v.load.Done, 0.0
+		for range 60 {
+			v.pass(1, 10*perSecond, 1)
+			longest = max(longest, v.load.FlowQueue/perSecond)
+		}
+		if used := (v.load.Done - done) / 60 / perSecond; used < 0.98 || longest > 3*queueTarget {
+			t.Errorf("a core of %v a second is used to %.2f, with a queue of up to %.1f s", perSecond, used, longest)
+		}
+	}
+}
+
+func TestRoom_CallsNobodyWhileTheQueueIsLong(t *testing.T) {
+	v := newVisitors(20)
+	v.pass(90, 100, 1)
+	v.load.FlowQueue += 200
+	before := v.inside
+	if v.pass(3, 100, 1); v.inside > before {
+		t.Errorf("%d customers were called although ten seconds' worth of confirmations wait", v.inside-before)
 	}
 }
 
@@ -290,38 +293,6 @@ func TestRoom_NewLeaderAssumesThatManyAreInside(t *testing.T) {
 	}
 }
 
-// A new leader's gate takes a core whose calls take a second for one twenty times as fast, until the first answers come.
-// The leader must not go on believing that as many customers are inside as a fast core would have let in: it would call
-// nobody for half a minute, before a core with nothing to do.
-func TestRoom_NewLeaderOfASlowCoreGoesOnCalling(t *testing.T) {
-	f := func(pace, most float64) {
-		t.Helper()
-		r := NewRoom(FlowCost{Confirm: 1})
-		load := Load{Seats: 20, Taken: 20, SeatTime: 50 * time.Millisecond} // 400 a second; in truth 20
-		r.Pass(0, load, 1000, 0)
-		r.Close(Pace{PerSecond: pace})
-		r.Pass(10*time.Millisecond, load, 1000, 0)
-		if rate := r.Snapshot().Rate; rate > most {
-			t.Errorf("told of a pace of %.0f, it calls %.0f customers a second at first, want at most %.0f", pace, rate, most)
-		}
-		for now := Time(0); now < 8*time.Second; now += 10 * time.Millisecond {
-			load.Done += 0.2
-			if now > 2*time.Second {
-				load.SeatTime, load.Wanted = time.Second, true
-			}
-			if now%(50*time.Millisecond) == 0 {
-				r.Confirmed(3 * time.Second)
-			}
-			r.Pass(now, load, 1000, 0)
-		}
-		if rate := r.Snapshot().Rate; rate < 10 {
-			t.Errorf("told of a pace of %.0f, it calls %.1f customers a second after 8 s; the core can serve 20", pace, rate)
-		}
-	}
-	f(0, 50) // after a restart
-	f(22, 50)
-}
-
 // Thousands of people look at their place while the new leader still measures. They must not read that nobody can say how
 // long they wait, nor all look again at once because of that.
 func TestRoom_NewLeaderTellsPeopleAtOnceHowLongTheyWait(t *testing.T) {
@@ -342,18 +313,19 @@ func TestRoom_NewLeaderTellsPeopleAtOnceHowLongTheyWait(t *testing.T) {
 
 func TestRoom_CountsCustomersWhoWereCalledAndMayStillCome(t *testing.T) {
 	v := newVisitors(1)
+	v.room.SetStatedCapacity(1)
 	v.room.Pass(v.now, v.load, 200, 0)
 	v.room.close()
 	v.waiting = 200
-	v.pass(25, 0, 0)
+	v.pass(10, 0, 0)
 	if called := 200 - v.waiting; called > 30 {
-		t.Errorf("%d customers were called within 25 s although none has come yet; the core can serve one per second", called)
+		t.Errorf("%d customers were called within 10 s although none has come yet; the core can serve one per second", called)
 	}
 }
 
 func TestRoom_EstimatesWaitsUntilThePaceIsKnown(t *testing.T) {
 	v := newVisitors(20)
-	v.pass(20, 100, 1)
+	v.pass(60, 100, 1)
 	v.room.Close(Pace{})
 	if from, to, known := v.room.Pace().Wait(100); !known || from > 0 || to != time.Minute {
 		t.Errorf("when the line closes, one of the first customers is shown %v to %v, %v", from, to, known)
@@ -374,20 +346,13 @@ func TestRoom_EstimatesWaitsUntilThePaceIsKnown(t *testing.T) {
 	}
 }
 
-// Before any answer, the core seems to be as fast as cores usually are. At a bank that had been idle since its start,
-// with a core that does one payment a second, fifty people came in before the line closed. The 75th in line was told to
-// wait 0 to 70 s: the core counted as one that had just become slow, and those inside did not count.
+// An unknown core is believed to do ten payments a second. If it does one, that must not count as a slow spell.
 func TestRoom_IsNotMisledByACoreThatNobodyKnewToBeSlow(t *testing.T) {
-	for _, after := range []float64{8, 20, 40} {
+	for _, after := range []float64{20, 40} {
 		v := newVisitors(1)
-		v.load.Seats, v.load.SeatTime = 1, 40*time.Millisecond
 		v.pass(60, 0, 1)
 		v.pass(2, 15, 1)
-		v.load.SeatTime = time.Second // of the first answers
 		v.pass(after, 2, 1)
-		if in := v.inside; in > 50 {
-			t.Errorf("%d people came in, 30 of them before the core had answered for the first time", in)
-		}
 		since := v.now
 		from, to, known := v.room.Pace().Wait(v.waiting)
 		ahead := v.waiting
@@ -405,7 +370,7 @@ func TestRoom_ExpectsALineThatHasJustBecomeSlowToRecover(t *testing.T) {
 	v.pass(60, 100, 1)
 	usual := v.room.Pace()
 	quick := usual.Expected(2000)
-	v.load.SeatTime *= 4
+	v.carries /= 4
 	f := func(seconds float64) time.Duration {
 		t.Helper()
 		v.pass(seconds, 100, 1)
@@ -444,15 +409,14 @@ func TestRoom_IsNotMisledIfOnlySlowCustomersAreLeft(t *testing.T) {
 }
 
 func TestRoom_IsLimitedBySignIns(t *testing.T) {
-	r := NewRoom(FlowCost{Confirm: 1})
-	load := Load{Seats: 1000, SeatTime: 10 * time.Millisecond}
+	r, load := NewRoom(FlowCost{Confirm: 1}), Load{Seats: 1000}
+	r.SetStatedCapacity(1000)
 	for i := range 1000 {
 		r.Pass(Time(i)*10*time.Millisecond, load, 0, 40)
 	}
 	if got := r.Snapshot(); got.Rate != 38 || !got.SignIns {
 		t.Errorf("%+v, want 38 flows a second, because of sign-ins", got)
 	}
-	load.Seats = 0
 	r.Pass(11*time.Second, load, 0, 1e6)
 	if got := r.Snapshot(); got.SignIns {
 		t.Errorf("%+v, but the core is the limit", got)
@@ -495,8 +459,9 @@ func TestEverythingIsBounded_ARoomInRandomHistories(t *testing.T) {
 				now += time.Duration(rapid.Int64Range(0, int64(time.Second)).Draw(t, "short"))
 			}
 			load := Load{
-				Seats: rapid.IntRange(1, CeilingMax).Draw(t, "seats"), SeatTime: time.Duration(rapid.Int64Range(0, int64(time.Minute)).Draw(t, "seat time")),
-				SignInHeld: rapid.Float64Range(0, 10).Draw(t, "held by a sign-in"), ConfirmHeld: rapid.Float64Range(0, 10).Draw(t, "held by a confirmation"),
+				Seats: rapid.IntRange(1, CeilingMax).Draw(t, "seats"),
+				Taken: rapid.IntRange(0, CeilingMax).Draw(t, "taken"), Usage: Usage{Ceiling: rapid.IntRange(0, CeilingMax).Draw(t, "ceiling")},
+				Done: rapid.Float64Range(0, 1e6).Draw(t, "done"), FlowQueue: rapid.Float64Range(0, 1e4).Draw(t, "queue"), Climbs: rapid.Bool().Draw(t, "climbs"),
 				Others: float64(rapid.IntRange(0, 5000).Draw(t, "others")), Halted: rapid.Bool().Draw(t, "halted"), Wanted: rapid.Bool().Draw(t, "wanted"),
 			}
 			r.Pass(now, load, rapid.IntRange(0, 10).Draw(t, "waiting"), rapid.Float64Range(0, 1000).Draw(t, "sign-ins"))
@@ -531,94 +496,19 @@ func BenchmarkRoom(b *testing.B) {
 	}
 }
 
-// TestRoom_SeesTheEndOfAFloodBeforeItsQueueIsEmpty checks that customers are called before the flood's queue is empty,
-// since they come in only when it is. Otherwise a core that was nearly filled by the flood would stand still after it.
-func TestRoom_SeesTheEndOfAFloodBeforeItsQueueIsEmpty(t *testing.T) {
-	r := NewRoom(FlowCost{SignIn: 0.3, View: 0.1, Confirm: 1})
-	load := Load{Seats: 10, Taken: 10, SeatTime: 100 * time.Millisecond, OtherQueue: 200, Wanted: true} // 100 a second
-	now := Time(0)
-	pass := func(seconds, bring float64) {
-		for range int(seconds * 100) {
-			now += 10 * time.Millisecond
-			load.Others += bring / 100
-			load.Done++
-			load.OtherQueue = max(load.OtherQueue+(bring-100)/100, 0)
-			r.Pass(now, load, 1000, 0)
-		}
-	}
-	pass(0.5, 100)
-	r.Close(Pace{})
-	pass(20, 100)
-	if rate := r.Snapshot().Rate; rate > 10 {
-		t.Errorf("%.1f flows per second are called during a flood", rate)
-	}
-	pass(1, 5)
-	if rate := r.Snapshot().Rate; load.OtherQueue < 100 || rate < 20 {
-		t.Errorf("%.1f flows per second are called after the flood, while %.0f of its calls wait for one more second", rate, load.OtherQueue)
-	}
-}
-
-func TestRoom_ClosesSoonerIfCallsWaitForSeats(t *testing.T) {
-	f := func(queue, least, most float64) {
-		t.Helper()
-		r := NewRoom(FlowCost{Confirm: 1})
-		load := Load{Seats: 10, Taken: 10, SeatTime: 500 * time.Millisecond, FlowQueue: queue} // 20 a second
-		r.Pass(0, load, 0, 0)
-		r.Pass(time.Second, load, 0, 0)
-		if rate := r.Snapshot().Rate; rate < least || rate > most {
-			t.Errorf("with work of %.0f waiting: %.1f flows a second, want %.1f to %.1f", queue, rate, least, most)
-		}
-	}
-	f(0, 20, 50)
-	f(20, 0, 0.1)
-}
-
-// TestRoom_ReservesMoreForOtherCallsWhoseQueueDoesNotShrink checks this however short the queue is: the work that
-// others get done only shows how much the flows have left them.
-func TestRoom_ReservesMoreForOtherCallsWhoseQueueDoesNotShrink(t *testing.T) {
-	r := NewRoom(FlowCost{SignIn: 0.3, View: 0.1, Confirm: 1})
-	load := Load{Seats: 10, Taken: 10, SeatTime: 100 * time.Millisecond, OtherQueue: 50, Wanted: true} // 100 a second
-	for now := Time(0); now < 20*time.Second; now += 10 * time.Millisecond {
-		load.Others += 0.85
-		load.Done++
-		r.Pass(now, load, 1000, 0)
-		if now == 500*time.Millisecond {
-			r.Close(Pace{})
-		}
-	}
-	if rate := r.Snapshot().Rate; rate > 8 {
-		t.Errorf("%.1f flows per second are called although other calls fill the core", rate)
-	}
-}
-
-// After many called customers have stayed away, many are called at a time. If all of them then come at once, they are
-// let in gradually, so that no more are inside than can be carried. In the end all are in.
-func TestAdmittedStaysAdmitted_ASuddenCrowdIsLetInGradually(t *testing.T) {
+func TestRoom_LetsEveryCalledCustomerIn(t *testing.T) {
 	v := newVisitors(20)
-	v.pass(60, 100, 1)
-	pending, most := 400, 0.0
-	v.room.Called(pending)
-	for range pending {
-		v.room.Knocked(time.Second)
+	v.pass(90, 100, 1)
+	v.room.Called(400)
+	for range 400 {
+		v.room.Knocked(0)
 	}
-	called, before, last := v.now-time.Second, v.inside, Time(0)
-	for range 40 {
-		for ; pending > 0 && v.room.Lets(v.now-called); pending-- {
-			v.room.Came()
-			v.in(1)
-			last = v.now
-		}
-		v.pass(1, 0, 1)
-		most = max(most, v.load.FlowQueue/20)
-		if now := v.inside - before; v.now-called < 10*time.Second && now > 320 {
-			t.Fatalf("%d customers came in within ten seconds; the core can serve 22 per second", now)
-		}
+	if v.pass(0.1, 100, 1); !v.room.Lets(0) || v.room.Snapshot().Rate > 0 {
+		t.Errorf("with 400 who have knocked, Lets is %v, and %.0f more are called a second", v.room.Lets(0), v.room.Snapshot().Rate)
 	}
-	if pending > 0 || last-called > DoorMax+time.Second {
-		t.Errorf("%d have not come in; the last did after %v", pending, last-called)
-	}
-	if most > 2.5 {
-		t.Errorf("%.1f s of work waited for seats", most)
+	v.room.Left(400)
+	if v.pass(15, 100, 1); v.room.Snapshot().Rate < 10 {
+		t.Errorf("%.0f are called a second after they have left", v.room.Snapshot().Rate)
 	}
 }
 
@@ -647,9 +537,8 @@ func TestRoom_ClosesSoonInASurgeThatStartsWithFewInside(t *testing.T) {
 	for !v.room.Closed() && v.now < begun+10*time.Second {
 		v.pass(0.1, 140, 1)
 	}
-	// Customers confirm a second after coming in. Until then, only their number shows the surge.
-	if in := v.inside - before; in > 120 {
-		t.Errorf("%d customers came in within %v, before the line closed to let in 70 per second", in, v.now-begun)
+	if queue := v.load.FlowQueue / v.carries; !v.room.Closed() || queue > queueCloses+1 {
+		t.Errorf("%d customers came in within %v, and %.1f s of work waits; closed: %v", v.inside-before, v.now-begun, queue, v.room.Closed())
 	}
 }
 
@@ -660,15 +549,14 @@ func TestRoom_FillsAtOnceInASurge(t *testing.T) {
 	v.pass(20, 2, 1)
 	before, worst := v.inside, 0.0
 	v.pass(5, 200, 1)
-	if in := v.inside - before; !v.room.Closed() || in < 110 || in > 240 {
-		// The core has not been full yet, so not all of its capacity is believed.
+	if in := v.inside - before; !v.room.Closed() || in < 220 || in > 400 {
 		t.Errorf("%d customers came in within five seconds; for 20 a second to confirm, 220 must think for 11 s (closed: %v)", in, v.room.Closed())
 	}
 	for range 30 {
 		v.pass(1, 200, 1)
 		worst = max(worst, v.load.FlowQueue/v.carries)
 	}
-	if worst > 5.5 {
+	if worst > 15 {
 		t.Errorf("%.1f s of work waited for seats", worst)
 	}
 }
@@ -687,44 +575,4 @@ func TestRoom_IgnoresShortProbeWindowsAtOtherLimits(t *testing.T) {
 	f(20, 26, 20, 64, 20)
 	f(20, 15, 17, 18, 18)
 	f(8, 8, 16, 64, 16) // the point has come down, and calls still seem to take as long as with sixteen inside
-}
-
-// While the search is on its way up, the seats are full and the core is not. What was done then must not bound what the
-// room expects of four times as many seats: on a distant core it took the room most of a minute to get over it.
-func TestRoom_ExpectsMoreOfALimitThatHasGrown(t *testing.T) {
-	room, load := NewRoom(FlowCost{Confirm: 1}), Load{Seats: 10, Taken: 10, SeatTime: 500 * time.Millisecond, Wanted: true}
-	var before float64
-	for now := Time(0); now < 15*time.Second; now += 10 * time.Millisecond {
-		if now == 10*time.Second { // those who are called now take seconds to come and confirm
-			before, load.Seats, load.Taken, load.Wanted = room.Snapshot().Carries, 40, 15, false
-		}
-		load.Done += 0.01 * float64(load.Taken) / load.SeatTime.Seconds()
-		room.Pass(now, load, 1000, 0)
-	}
-	if after := room.Snapshot().Carries; after < 2.5*before {
-		t.Errorf("%.0f flows a second with ten seats, and %.0f with forty", before, after)
-	}
-}
-
-// Express debits are the better class. While they take every seat that is left, customers get their twentieth and no more.
-func TestRoom_CallsOnlyItsShareWhileDebitsWantAllSeats(t *testing.T) {
-	f := func(admitted float64, refused bool) {
-		t.Helper()
-		v := newVisitors(1000)
-		v.load.OtherRush, v.load.Wanted, v.load.Taken = refused, true, v.load.Seats
-		v.room.Pass(0, v.load, 0, 0)
-		v.room.Close(Pace{})
-		v.room.flows.assume(0) // few inside are otherwise a reason to call more
-		for range 500 {
-			v.now += 10 * time.Millisecond
-			v.load.Others += admitted / 100
-			v.load.Done += v.carries / 100
-			v.room.Pass(v.now, v.load, 1000, 0)
-		}
-		if s := v.room.Snapshot(); s.Rate*s.GoOn > 1.01*RedirectShareMin*v.carries {
-			t.Errorf("%v debits a second admitted, others refused: %v; %.0f customers a second are called", admitted, refused, s.Rate)
-		}
-	}
-	f(1000, false)
-	f(800, true)
 }

@@ -236,8 +236,10 @@ func (c *Pages) findOrTakePlace(q *request, ticket *session.Pass, has bool) (cal
 		}
 		q.called = called
 	}
-	if from, to, known := c.Bank.Line().Pace.Wait(q.ahead); !has && known {
-		ticket.From, ticket.To = rounded(from, to)
+	if from, to, known := c.Bank.Line().Pace.Wait(q.ahead); ticket.To == 0 && known {
+		from, to = rounded(from, to)
+		waited := now.Sub(ticket.Since).Truncate(time.Second) // the first range may come long after the place
+		ticket.From, ticket.To = waited+from, waited+to
 	}
 	return called, true
 }

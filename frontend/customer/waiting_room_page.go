@@ -44,6 +44,7 @@ func (c *Pages) waitingRoom(q *request) {
 		}
 		return
 	}
+	told := ticket.To
 	called, ok := c.findOrTakePlace(q, &ticket, has)
 	switch {
 	case !ok:
@@ -52,7 +53,7 @@ func (c *Pages) waitingRoom(q *request) {
 			c.writePlaceJSON(q, placeJSON{State: "unknown", Code: q.refused}, pollInterval(0, q.called, c.Bank.Line().Waiting))
 		}
 		return
-	case !has:
+	case !has || ticket.To != told:
 		c.storePass(q, ticket)
 	}
 	if called && (q.wantsJSON() || !q.QueryArgs().Has("soon")) {
