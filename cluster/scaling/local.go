@@ -25,8 +25,8 @@ import (
 const (
 	// SlotsMax is the largest number of workers on one machine.
 	SlotsMax = 64
-	// EndWithin is how long a worker may take to end before it is killed.
-	EndWithin = time.Minute
+	// EndWithin is how long a worker may take to end before it is killed. It serves its queued confirmations first.
+	EndWithin = 3 * time.Minute
 	lockEvery = 20 * time.Millisecond
 	logEnd    = 4096 // bytes of a worker's log in which its last line is looked for
 )

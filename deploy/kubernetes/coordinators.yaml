@@ -39,8 +39,8 @@ spec:
       labels: {app.kubernetes.io/name: netbank, app.kubernetes.io/component: coordinator}
     spec:
       serviceAccountName: netbank-coordinator
-      # A node that is being stopped ends after --drain-notice and at most ten more seconds.
-      terminationGracePeriodSeconds: 60
+      # A node that is being stopped ends after --drain-notice, its queued payments (at most --confirm-wait) and at most 30 more seconds.
+      terminationGracePeriodSeconds: 120
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532

@@ -3,6 +3,7 @@ package customer
 import (
 	"bytes"
 	"encoding/base32"
+	"encoding/binary"
 	"html"
 	"log/slog"
 	"net/url"
@@ -396,6 +397,9 @@ func newFixtureOver(t testing.TB, b *fakeBank, public string) *fixture {
 func (h *fixture) pay(change ...func(*command.CreatePayment)) (journal.PaymentID, string) {
 	h.t.Helper()
 	id := journal.PaymentID(uuid.Must(uuid.NewV7()))
+	if time.Until(id.Made().Time()) > time.Hour { // package uuid does not go back to virtual time
+		copy(id[:6], binary.BigEndian.AppendUint64(nil, uint64(time.Now().UnixMilli()))[2:])
+	}
 	c := &command.CreatePayment{
 		PaymentId: id[:], Partner: 1, IdempotencyKey: id[:], RequestHash: id[:], AmountMinor: 12800, Currency: "CNY", CreditorAccount: "DE89370400440532013000",
 		CreditorName: "Shop 店", EndToEndId: "order-1", Remittance: "reading lamp", RedirectUri: backURI, NokRedirectUri: nokURI,

@@ -161,7 +161,7 @@ func (c *Pages) followQueue(q *request, sent journal.Millis) bool {
 }
 
 // wasHeld reports whether the request has waited for news. If so, the next one can follow at once without making a busy loop.
-func (q *request) wasHeld() bool { return time.Since(q.Time()) >= ResultWait/2 }
+func (q *request) wasHeld() bool { return time.Since(q.began) >= ResultWait/2 }
 
 // processingPollSeconds returns after how many seconds the page of a payment at the core loads itself again.
 func (c *Pages) processingPollSeconds(q *request) int {
@@ -219,7 +219,7 @@ func (c *Pages) askAgain(q *request) {
 	}
 	t := messagePage{tone: "wait", page: "again", order: true, cancel: true, primary: &web.Link{Href: q.step(""), Text: c.text(q, "unsent-go")}}
 	if q.stale || c.paying.any(q.payment.ID) || !c.Bank.Unconfirmed(q.payment.ID, customer) { // invariant RefusedMeansNotCharged
-		t.text, q.unsure = "unsent-text", true
+		t.text, q.unsure = "again-unsure", true
 	}
 	c.showMessage(q, fasthttp.StatusOK, t)
 }

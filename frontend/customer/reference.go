@@ -36,7 +36,7 @@ var shownPages = strings.Fields(`/
 	/alert-over-limit /alert-revoke-later /alert-revoke-unknown /alert-idle /alert-expired-session /alert-new-password /alert-replaced /alert-ended
 	forbidden/forbidden-browser
 	touch/ /alert-passkey-refused /alert-passkey-old /alert-passkey-whose /alert-passkey-later
-	queued/- again/- again/unsent-text
+	queued/- again/- again/again-unsure
 `)
 
 // shownPositions has the position of each entry of shownPages, by heading and sentence.

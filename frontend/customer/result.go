@@ -2,6 +2,7 @@ package customer
 
 import (
 	"strconv"
+	"time"
 
 	"github.com/valyala/fasthttp"
 
@@ -11,7 +12,7 @@ import (
 
 // result shows the outcome of a payment. It needs no session: the link is enough to see what the merchant sees anyway.
 func (c *Pages) result(q *request) {
-	q.polls = !q.QueryArgs().Has("stay")
+	q.polls, q.began = !q.QueryArgs().Has("stay"), time.Now()
 	if !c.find(q) {
 		return
 	}

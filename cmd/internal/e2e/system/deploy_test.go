@@ -508,8 +508,8 @@ func TestDeployedManifestsFitTogether(t *testing.T) {
 			t.Errorf("%s: there is no account %s", name, pod.Spec.ServiceAccountName)
 		case w.Spec.ServiceName != "" && all["Service/"+w.Spec.ServiceName].Kind == "":
 			t.Errorf("%s: there is no service %s", name, w.Spec.ServiceName)
-		case pod.Spec.TerminationGracePeriodSeconds < 30:
-			t.Errorf("%s is killed after %d s, before its clients have left", name, pod.Spec.TerminationGracePeriodSeconds)
+		case pod.Spec.TerminationGracePeriodSeconds < 100:
+			t.Errorf("%s is killed after %d s, before its clients have left and its queue is served", name, pod.Spec.TerminationGracePeriodSeconds)
 		}
 		for _, c := range pod.Spec.Containers {
 			if c.ReadinessProbe == nil || c.LivenessProbe != nil {
