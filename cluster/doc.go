@@ -31,6 +31,7 @@
 // A payment passes through these files, in this order:
 //
 //	confirm.go          Confirm creates a call (call.go) and waits for the outcome
+//	confirm_queue.go    AwaitQueued asks the leader whether it still waits, and how long
 //	express.go          Express does the same for a debit under a mandate, or a refund
 //	forward_client.go   a follower forwards the call to the leader
 //	forward_server.go   the leader takes it from the follower's stream

@@ -7,7 +7,7 @@
 //	POST /pay/{id}/confirm
 //	GET  /pay/{id}/code          one-time code, for exactly what was shown (a sealed consent)
 //	POST /pay/{id}/code          the payment
-//	GET  /pay/{id}/result        the outcome; reloads itself while it is not known, and leads back to the merchant
+//	GET  /pay/{id}/result        the queue or the outcome; reloads itself until that is known, and leads back to the merchant
 //	GET  /pay/{id}/busy          refused: nothing was charged, and when to try again
 //	GET  /pay/{id}/locked        too many wrong attempts, and until when
 //	GET  /pay/{id}/blocked       the bank has blocked the customer's online access
@@ -16,7 +16,7 @@
 // the pages.
 //
 // A payment passes through entry.go (the link and sign-in), waiting_room.go if customers have to queue, confirm_page.go,
-// second_factor.go, confirm_pay.go (which calls Bank.Confirm) and result.go.
+// second_factor.go, confirm_pay.go (which calls Bank.Confirm), queue.go if it has to wait for a seat, and result.go.
 //
 // A mandate's link takes the same way in other words (web.Site.ForMandates), and ends in mandate_consent.go instead of
 // at the core. mandates.go lists and revokes mandates, and notifier.go reports them and their debits by message.
@@ -26,5 +26,5 @@
 // page, refusals included, shows a reference and, if there is a payment, the way back to the merchant.
 //
 // The package keeps no state that counts. The state of a payment is in the journal, that of a session in its sealed
-// cookie and the journal.
+// cookie and the journal. A queued confirmation is a goroutine; if it is lost, the customer is asked to confirm again.
 package customer

@@ -144,35 +144,26 @@ func (c *Pages) followQueue(q *request, sent journal.Millis) bool {
 			hold = ResultWait
 		}
 	}
+	began := time.Now()
 	place, err := c.queue.AwaitQueued(id, hold)
+	unheld := wanted && time.Since(began) < ResultWait/2 // asking again at once would be a busy loop
 	q.update(c.Bank.Payment(id))
 	switch {
-	case q.payment.State == journal.StateAuthorised && hold == 0:
+	case q.payment.State == journal.StateAuthorised:
 		c.awaitUpdate(q, q.payment.Version)
 		return false
 	case q.payment.State != journal.StateReceived || err != nil:
 		return false
 	case place.Waits:
-		c.showQueued(q, sent, place.Expected, place.Expected <= holdWithin && (!wanted || q.wasHeld()))
+		c.showQueued(q, sent, place.Expected, place.Expected <= holdWithin && !unheld)
 	default:
 		c.askAgain(q)
 	}
 	return true
 }
 
-// wasHeld reports whether the request has waited for news. If so, the next one can follow at once without making a busy loop.
-func (q *request) wasHeld() bool { return time.Since(q.began) >= ResultWait/2 }
-
-// processingPollSeconds returns after how many seconds the page of a payment at the core loads itself again.
-func (c *Pages) processingPollSeconds(q *request) int {
-	if c.queue != nil && q.wasHeld() {
-		return 0
-	}
-	return 2
-}
-
-// showQueued shows the queue page. expected is 0 if the wait is unknown. With hold, the page asks again at once, for an answer
-// that comes with the outcome.
+// showQueued shows the queue page. expected is 0 if the wait is unknown. With hold, the page asks for an answer that comes
+// with the outcome: at once if that is near, and otherwise after a second.
 func (c *Pages) showQueued(q *request, sent journal.Millis, expected time.Duration, hold bool) {
 	q.unsure = true
 	again, wait := q.queuePage(sent), c.text(q, "queued-unknown")
@@ -187,7 +178,10 @@ func (c *Pages) showQueued(q *request, sent journal.Millis, expected time.Durati
 	case !q.polls:
 		t.primary = &web.Link{Href: again, Text: c.text(q, "look-again")}
 	case hold:
-		t.pollAfter(0, with(again, "hold", "1"))
+		t.pollAfter(1, with(again, "hold", "1"))
+		if expected > 0 && expected < ResultWait {
+			t.after = 0
+		}
 		t.stay = with(again, "stay", "1")
 	default:
 		t.pollAfter(queuePollSeconds, again)

@@ -123,8 +123,9 @@ func TestQueue_PageTellsTheWaitAtAnyNodeAndThenTheOutcome(t *testing.T) {
 			}
 		}
 		f(31*time.Second, ResultWait, "2", "about 35\u00a0s")
-		f(9*time.Second, 0, "0", "about 9\u00a0s")
-		f(0, ResultWait, "0", h.says("queued-unknown"))
+		f(9*time.Second, 0, "1", "about 9\u00a0s")
+		f(0, ResultWait, "1", h.says("queued-unknown"))
+		f(time.Second, ResultWait, "0", "about 1\u00a0s")
 		v.h.pages.held.Add(HeldMax)
 		f(time.Second, 0, "2", "about 1\u00a0s") // no busy loop
 		q.end(nil)

@@ -31,7 +31,6 @@ type request struct {
 	session       *session.Session
 	token         string         // CSRF token of the page's forms; see csrf
 	ends          time.Time      // when the session ends without activity; zero if the page does not watch this
-	began         time.Time      // when the handler of a result page began
 	polls         bool           // the page loads itself again, and must go on with that whatever it says now
 	slowPoll      bool           // but only once a minute, because its reader needs the time
 	ahead         int            // customers ahead in the waiting room, if this was looked up

@@ -2,7 +2,6 @@ package customer
 
 import (
 	"strconv"
-	"time"
 
 	"github.com/valyala/fasthttp"
 
@@ -12,7 +11,7 @@ import (
 
 // result shows the outcome of a payment. It needs no session: the link is enough to see what the merchant sees anyway.
 func (c *Pages) result(q *request) {
-	q.polls, q.began = !q.QueryArgs().Has("stay"), time.Now()
+	q.polls = !q.QueryArgs().Has("stay")
 	if !c.find(q) {
 		return
 	}
@@ -72,7 +71,7 @@ func (c *Pages) result(q *request) {
 	case journal.StateExpired:
 		c.showMessage(q, fasthttp.StatusOK, t)
 	case journal.StateAuthorised:
-		c.await(q, v.page, c.processingPollSeconds(q))
+		c.await(q, v.page, 2)
 	default: // in doubt, reversing
 		c.await(q, v.page, doubtPollSeconds(c.Bank.Now()-q.payment.Granted))
 	}

@@ -120,8 +120,7 @@ func (i *inspector) walk() {
 	i.at("locked-code", step(link, "locked", "&what=code&until="+soon))
 	i.at("blocked", step(link, "blocked", ""))
 	i.at("enter-blocked", strings.SplitN(link, "/pay/", 2)[0]+"/blocked")
-	i.at("doubt", step(link, "result", "&stay=1&sent="+strconv.FormatInt(time.Now().UnixMilli(), 10))) // it would load again while a busy machine looks at it
-	i.at("unsent", step(link, "result", "&sent=1"))
+	i.at("again", step(link, "result", "&sent=1"))
 	i.open(link)
 	i.signIn()
 	i.look("confirm")

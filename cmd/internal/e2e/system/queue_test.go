@@ -124,11 +124,15 @@ func TestQueue_SurvivesItsNodesAndChargesOnlyWhoStays(t *testing.T) {
 	last := all[ahead:]
 	cancels, signsOut, blocked, served, atStopped, atKilled, atLeader := last[0], last[1], last[2], last[3], last[4], last[5], last[6]
 	var clicks sync.WaitGroup
+	answered := make(chan struct{}, len(all))
 	for i, q := range all {
 		if i == ahead {
-			c.await("a queue", func() bool { return c.queued(leader) >= ahead-2 })
+			<-answered // the first has had its turn, so the others wait
 		}
-		clicks.Go(func() { q.submit("/code?", map[string]string{"code": q.code}) })
+		clicks.Go(func() {
+			q.submit("/code?", map[string]string{"code": q.code})
+			answered <- struct{}{}
+		})
 	}
 	clicks.Wait()
 	for _, q := range last {
@@ -138,7 +142,7 @@ func TestQueue_SurvivesItsNodesAndChargesOnlyWhoStays(t *testing.T) {
 	}
 
 	cancels.submit("/cancel?", nil)
-	cancels.reads("cancelled")
+	cancels.reads("Payment cancelled")
 	signsOut.submit("/sign-out?", nil)
 	if err := c.call(leader, http.MethodPost, "/api/v1/customers/"+blocked.name+"/block", map[string]string{"reason": "stolen"}, nil); err != nil {
 		t.Fatal(err)
@@ -147,7 +151,8 @@ func TestQueue_SurvivesItsNodesAndChargesOnlyWhoStays(t *testing.T) {
 	killed.Kill()
 	leader.Kill()
 	c.bank = followers[0].process
-	for q, text := range map[*queuer]string{blocked: "blocked", served: "Paid", atStopped: "Paid", atKilled: "confirm this payment again", atLeader: "confirm this payment again"} {
+	const again = "Please confirm this payment again"
+	for q, text := range map[*queuer]string{blocked: "access is blocked", served: ">Paid<", atStopped: ">Paid<", atKilled: again, atLeader: again} {
 		clicks.Go(func() {
 			began := time.Now()
 			q.follows(text)
