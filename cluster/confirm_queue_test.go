@@ -201,7 +201,8 @@ func TestOutMeansOut_QueuedConfirmationOfAnEndedSessionChargesNothing(t *testing
 			return &journal.Command{Body: &command.Command_SignIn{SignIn: &command.SignIn{Customer: customer}}}
 		})
 		f(asked, func(customer uint64) *journal.Command {
-			return &journal.Command{Body: &command.Command_BlockCustomer{BlockCustomer: &command.BlockCustomer{Customer: customer, On: true, Reason: "stolen", Operator: "li"}}}
+			block := &command.BlockCustomer{Customer: customer, On: true, Reason: "stolen", Operator: "li"}
+			return &journal.Command{Body: &command.Command_BlockCustomer{BlockCustomer: block}}
 		})
 	}
 }
@@ -227,7 +228,8 @@ func TestAtMostOneDebit_QueueSurvivesAChangeOfLeaders(t *testing.T) {
 			last := all[len(all)-1]
 			r.callers.Go(func() { // its page never asks to confirm again
 				for r.state(last.Confirmation) == journal.StateReceived {
-					if place, err := r.nodes[4].AwaitQueued(last.Payment, time.Second); err == nil && !place.Waits && r.state(last.Confirmation) == journal.StateReceived {
+					place, err := r.nodes[4].AwaitQueued(last.Payment, time.Second)
+					if err == nil && !place.Waits && r.state(last.Confirmation) == journal.StateReceived {
 						t.Error("the confirmation is reported as lost")
 						return
 					}

@@ -50,6 +50,8 @@ func TestUnsafeConfigurationsAreRefusedBeforeAnythingIsOpened(t *testing.T) {
 	refuse(Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 0}, ExitUsage, "1 to 4096")
 	refuse(Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64, CustomerURL: "pay.bank.example"}, ExitUsage, "--customer-url")
 	refuse(Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64, CoreConnection: CoreConnection{CoreLimit: -5 * time.Second}}, ExitUsage, "--core-timeout")
+	refuse(Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64, ConfirmWait: time.Second}, ExitUsage, "--confirm-wait is 1s; it must be 5s to 2m0s")
+	refuse(Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64, ConfirmWait: time.Hour}, ExitUsage, "--confirm-wait")
 	refuse(Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64, SnapshotBytes: -1}, ExitUsage, "--snapshot-bytes")
 	refuse(Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64, PartnerCert: "nowhere.pem"}, ExitUsage, "--partner-cert")
 	refuse(Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64, CoreConnection: CoreConnection{CoreCert: "core-client.pem"}}, ExitUsage, "--core-key")

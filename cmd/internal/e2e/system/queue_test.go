@@ -37,7 +37,7 @@ func (c *testCluster) siteAt(n *testNode) *flow.Site {
 // toCode leads customer number i to the page that asks for the code of a new payment.
 func (c *testCluster) toCode(i int, at *testNode) *queuer {
 	t, who := c.t, c.demo.Customers[i]
-	order := flow.Order{EndToEndID: fmt.Sprint("order-", i), Amount: "1.00", Currency: "CNY", CreditorAccount: "6228480000000000017", CreditorName: "System Shop"}
+	order := flow.Order{EndToEndID: fmt.Sprint("order-", i), Amount: "1.00", Currency: "CNY", CreditorAccount: "6228480000000000017", CreditorName: "Shop"}
 	created, err := c.partner.Create(&order, order.EndToEndID)
 	if err != nil {
 		t.Fatal(err)
@@ -163,7 +163,8 @@ func TestQueue_SurvivesItsNodesAndChargesOnlyWhoStays(t *testing.T) {
 	if code := stopped.exit(t, endWait); code != 0 || served.browser.Cookie("netbank-device") == "" {
 		t.Errorf("the worker's exit code is %d; the device cookie is %q", code, served.browser.Cookie("netbank-device"))
 	}
-	for q, want := range map[*queuer]string{cancels: "CANC", signsOut: "RCVD", blocked: "RCVD", served: "ACSC", atStopped: "ACSC", atKilled: "RCVD", atLeader: "RCVD"} {
+	states := map[*queuer]string{cancels: "CANC", signsOut: "RCVD", blocked: "RCVD", served: "ACSC", atStopped: "ACSC", atKilled: "RCVD", atLeader: "RCVD"}
+	for q, want := range states {
 		if got, err := c.partner.Status(q.payment); err != nil || got.Status != want {
 			t.Errorf("%s: the payment is %s, want %s (%v)", q.name, got.Status, want, err)
 		}
