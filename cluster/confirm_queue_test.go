@@ -207,6 +207,28 @@ func TestOutMeansOut_QueuedConfirmationOfAnEndedSessionChargesNothing(t *testing
 	}
 }
 
+func TestRefusedMeansNotCharged_PartnerIsLockedOutWhileItsPaymentIsQueued(t *testing.T) {
+	withQueue(t, func(t *testing.T, r *queueRig) {
+		put := func(fingerprints ...[]byte) {
+			r.submit(&journal.Command{Body: &command.Command_PutPartner{PutPartner: &command.PutPartner{
+				Id: 1, Name: "Shop", Fingerprints: fingerprints, RedirectUris: []string{"https://shop.example/back"},
+			}}})
+		}
+		x, y := r.order(), r.order()
+		x.Partner, y.Partner = 1, 1
+		put(make([]byte, 32))
+		first := r.enqueue(1, x, time.Minute)
+		time.Sleep(100 * time.Millisecond)
+		second := r.enqueue(1, y, time.Minute)
+		put()
+		r.settles(first)
+		if <-second.done; second.got.Refusal == nil {
+			t.Errorf("%v, %v", second.got.Verdict, second.err)
+		}
+		r.is(y, journal.StateReceived, 0)
+	})
+}
+
 func TestAtMostOneDebit_QueuedAtThreeNodesTakesOnePlace(t *testing.T) {
 	withQueue(t, func(t *testing.T, r *queueRig) {
 		r.fill(3, 0)

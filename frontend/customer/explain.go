@@ -145,6 +145,9 @@ func (c *Pages) explain(e *Explanation, id journal.PaymentID) (bool, error) {
 	if p.State == journal.StateReceived {
 		e.Expires = moment(p.Expires)
 		e.Tell = c.translations(p.Kind, "why-received", "why-received-text")
+		if c.isQueued(&p) {
+			e.Uncertain, e.Tell = true, c.translations(p.Kind, "queued", "queued-text")
+		}
 		return true, nil
 	}
 	v := verdictOf(&p)

@@ -13,7 +13,7 @@ func (c *Pages) back(q *request) string {
 	if c.Bank.LockedOut(q.payment.Partner) {
 		return ""
 	}
-	return merchantURL(&q.payment, q.unsure || q.stale || c.paying.any(q.payment.ID))
+	return merchantURL(&q.payment, q.unsure || q.stale || c.paying.any(q.payment.ID) || c.isQueued(&q.payment))
 }
 
 // merchantURL returns the way back to the shop: the address that the partner gave for this payment, with its own query,

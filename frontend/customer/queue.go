@@ -105,10 +105,16 @@ func (c *Pages) rememberQueued(q *request) {
 	c.setCookieFor(q.RequestCtx, q.place, factorCookie, "", -time.Second)
 }
 
-// redirectIfQueued leads to the queue page if a confirmation of the payment waits, and reports whether it has. Every
-// confirmation begins with an attempt that names its executor, so the leader is asked only if there is one.
+// isQueued reports whether a confirmation of the payment waits. Every confirmation begins with an attempt that names its
+// executor, so the leader is asked only if there is one.
+func (c *Pages) isQueued(p *journal.Payment) bool {
+	attempted := p.Kind == journal.KindRedirect && p.State == journal.StateReceived && p.Executor != journal.Executor{}
+	return c.queue != nil && attempted && c.queue.Queued(p.ID)
+}
+
+// redirectIfQueued leads to the queue page if a confirmation of the payment waits, and reports whether it has.
 func (c *Pages) redirectIfQueued(q *request) bool {
-	if c.queue == nil || q.linking() || q.payment.Executor == (journal.Executor{}) || !c.queue.Queued(q.payment.ID) {
+	if !c.isQueued(&q.payment) {
 		return false
 	}
 	c.redirect(q, q.queuePage(c.Bank.Now()))
@@ -198,9 +204,13 @@ func roundedUp(wait time.Duration) time.Duration {
 	return (wait + step - 1).Truncate(step)
 }
 
-// askAgain answers for a confirmation that was lost, or has ended without a grant. Nobody remembers why. If the session or a
-// limit was the reason, it still is, and the usual page says so.
+// askAgain answers for a confirmation that was lost, or has ended without a grant. Nobody remembers why. If the partner, the
+// session or a limit was the reason, it still is, and the usual page says so.
 func (c *Pages) askAgain(q *request) {
+	if c.Bank.LockedOut(q.payment.Partner) {
+		c.redirectToStep(q, "", "")
+		return
+	}
 	var customer journal.CustomerID
 	if q.session != nil {
 		customer = q.session.Customer

@@ -153,12 +153,16 @@ func TestAtMostOneDebit_EveryWayBackLeadsToTheQueue(t *testing.T) {
 	withQueue(t, func(t *testing.T, q *fakeQueue) {
 		h := q.start(newFixture(t))
 		v := h.browser()
-		_, link, queued, code := q.queues(v)
+		id, link, queued, code := q.queues(v)
 		for _, p := range []page{
 			v.open(link), h.browser().open(link), v.toConfirm(link), v.open(code.address), v.open(queued.address),
 			v.follow(v.submit(code, "code", "code", h.code(0))), v.follow(v.submit(code, "code", "code", h.wrongCode())),
 		} {
 			p.want(t, 200, h.says("queued-title"))
+		}
+		v.open(strings.Replace(link, "?", "/session?", 1)).want(t, 200, "error=pending")
+		if e, _, _ := h.pages.Why(id.String()); !e.Uncertain || !slices.Contains(e.Tell["en"], h.says("queued-title")) {
+			t.Errorf("support is told %v", e.Tell)
 		}
 		if len(h.bank.confirms) != 1 || h.codeFailures() != 1 {
 			t.Errorf("%d confirmations, %d attempts", len(h.bank.confirms), h.codeFailures())
@@ -239,6 +243,17 @@ func TestOutMeansOut_LateVerdictsReachTheCustomer(t *testing.T) {
 	f(func(v *browser, _ page) { v.h.block(true) }, 403, "blocked-title")
 	f(func(v *browser, _ page) { v.h.browser().enters("anna", password) }, 200, "alert-replaced")
 	f(func(v *browser, _ page) { v.setsLimit("amount", "1") }, 200, "over-limit-title")
+}
+
+func TestPartnerLockedOut_QueuedCustomerIsNotAskedToConfirmAgain(t *testing.T) {
+	withQueue(t, func(t *testing.T, q *fakeQueue) {
+		h := q.start(newFixture(t))
+		v := h.browser()
+		_, _, p, _ := q.queues(v)
+		h.bank.must(t, &journal.Command{Body: &command.Command_PutPartner{PutPartner: &command.PutPartner{Id: 1, Name: "Shop", RedirectUris: []string{backURI}}}})
+		q.end(&cluster.Refusal{Reason: gate.Plan})
+		v.refreshed(p).want(t, 403, h.says("merchant-out-title"))
+	})
 }
 
 func TestQueue_OnlyTheBrowserThatGaveTheFactorIsRemembered(t *testing.T) {
