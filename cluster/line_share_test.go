@@ -75,6 +75,7 @@ func TestRedirectShare_DebitsPassAStandingQueue(t *testing.T) {
 			x := r.create()
 			x.Budget = BudgetMax
 			payers.Go(func() { r.node.Confirm(x) })
+			time.Sleep(time.Microsecond) // a customer's codes must come in their order
 		}
 		r.expressLoad(mandate, 18, 8)
 		s := r.node.Status().Gate

@@ -63,12 +63,12 @@ func TestNothingAcknowledgedIsLost_CoreSlowRefusingAndFrozen(t *testing.T) {
 	r.withinAMinute(r.audit())
 }
 
-// Invariant RefusedMeansNotCharged: with two seats and a slow core most are turned away, and each of them was not
+// Invariant RefusedMeansNotCharged: with two seats, a slow core and no line most are turned away, and each of them was not
 // charged.
 func TestRefusedMeansNotCharged_FullGate(t *testing.T) {
 	t.Parallel()
 	r := prepare(t, 2000, "fixed:400ms")
-	r.dev.CoreSeats = 2
+	r.dev.CoreSeats, r.dev.NoLine = 2, true
 	r.open()
 	// More payments are confirmed at once than can be answered in time.
 	l := r.startLoad(4 * shoppers)

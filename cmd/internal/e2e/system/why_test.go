@@ -31,7 +31,7 @@ var shownReference = regexp.MustCompile(`class="ref">([^ <]+)(?: ([^ <]+))?<`)
 func TestWhy_PageMetricLogCallAndCommandSayTheSame(t *testing.T) {
 	c := prepareNodes(t, 12)
 	c.forward(c.dev.PartnerAddr, func(n *testNode) string { return n.Partner })
-	c.dev.CoreSeats, c.dev.CoreFixed = 1, true
+	c.dev.CoreSeats, c.dev.CoreFixed, c.dev.NoLine = 1, true, true // with the line, confirmations would wait
 	more := []string{"--core-limit=1s", "--support-token-file=" + c.dev.DataDir + "/support.token"}
 	c.open(c.addFounders(more...)...)
 	worker := c.works("worker1", more...)
