@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 // op is an operation on the payment "k" between two moments.
@@ -127,6 +128,44 @@ func TestHistoriesThatNoSoundBankCanMakeAreFound(t *testing.T) {
 	f(born, out(7, 20, 25), by(7, op(Confirm, 30, 40, Settled, 0)))
 	f(born, out(7, 20, 25), by(7, op(Confirm, 30, Never, "", 0)), op(Read, 50, 60, settled, 3))
 	f(born, out(7, 20, 25), by(7, op(Confirm, 30, Never, "", 0)), op(Read, 50, 60, inDoubt, 3))
+}
+
+func TestWhoeverLeavesTheQueueBeforeTheGrantIsNotCharged(t *testing.T) {
+	f := func(fine bool, meanwhile ...Operation) {
+		t.Helper()
+		all := append([]Operation{op(Create, 10, 20, received, 1), op(Read, 90, 95, settled, 3)}, meanwhile...)
+		judge(t, Rules{}, fine, all...)
+		judge(t, Rules{Stale: true}, fine, all...)
+	}
+	waits, ends := by(7, op(Confirm, 30, Never, "", 0)), out(7, 40, 50)
+	fresh := func(call, ret int64, status string, version uint32) Operation {
+		o := op(Read, call, ret, status, version)
+		o.Fresh = true
+		return o
+	}
+	f(false, waits, op(Cancel, 40, 50, cancelled, 0))
+	f(false, by(7, op(Confirm, 30, 80, Refused, 0)))
+	f(false, waits, ends, fresh(60, 70, received, 1))
+
+	f(true, waits, ends)                                // the grant may have come first
+	f(true, waits, ends, fresh(60, 70, authorised, 2))  // it has
+	f(true, waits, ends, fresh(45, 70, received, 1))    // asked before the end was acknowledged
+	f(true, waits, ends, op(Read, 60, 70, received, 1)) // by a node that may be behind
+	f(true, waits, fresh(60, 70, received, 1))
+	f(true, waits, ends, fresh(60, 70, received, 1), by(77, op(Confirm, 30, Never, "", 0))) // by another session
+}
+
+func TestARunInWhichNobodyPaidFromTheQueueFails(t *testing.T) {
+	f := func(length time.Duration, fates map[fate]int, fine bool, says string) {
+		t.Helper()
+		s := &rushes{length: length, fates: fates}
+		if err := s.judge(); (err == nil) != fine || !strings.Contains(s.String(), says) {
+			t.Errorf("%v, and %q; want fine: %t, and %q", err, s, fine, says)
+		}
+	}
+	f(time.Second, map[fate]int{fatePaid: 2, fateCancelled: 1}, true, "3 confirmations were followed through it: 2 paid, 1 cancelled")
+	f(time.Second, map[fate]int{fateOther: 3}, false, "0 paid")
+	f(0, nil, true, "not tested")
 }
 
 func TestOnlyNodesThatMayBeBehindShowEarlierVersions(t *testing.T) {

@@ -27,6 +27,11 @@
 // together: a debit is granted exactly if the mandate is in force and its limits have room, and a refund exactly if that
 // much is left of a settled original. No period ends and no mandate expires during a run; the journal's tests cover those.
 //
+// For more than half of a run there is a rush (rush.go): the core is slow, and confirmations wait in the queue for several
+// seconds. A crowd of customers follows the queue page, at any node; some cancel, sign out or are blocked meanwhile
+// (load_queue.go). Whoever was told "cancelled" or "nothing was charged" must not be charged. Nor must a customer whose
+// payment was still received after the end of the session was acknowledged. A run fails if nobody has paid from the queue.
+//
 // A violation is told without the operations that it does not need. Only those are left out that forbid and never allow,
 // so that what is left is a violation still. The whole history stays in a file, which --check reads again.
 //

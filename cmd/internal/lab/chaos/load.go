@@ -7,7 +7,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net/http"
-	"net/url"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -45,8 +44,8 @@ type load struct {
 
 	endpoints []endpoint
 	people    chan *person
-	// twice are people who sign in a second time while they confirm. They run no other visits, which would not know
-	// which of their codes are used up.
+	// twice are people who go from page to page by themselves: to sign in a second time while they confirm, or to confirm
+	// in a rush. They run no other visits, which would not know which of their codes are used up.
 	twice   chan *person
 	owners  chan *person // people who pay by passkey; they are few, so that each does so many times
 	visits  sync.WaitGroup
@@ -54,6 +53,7 @@ type load struct {
 	clients atomic.Int64
 
 	cuts                                cuts
+	rushes                              rushes
 	begun, turnedAway, settled, unknown atomic.Int64
 	replaced                            atomic.Int64 // sessions ended by a second sign-in
 	linked                              atomic.Int64
@@ -260,15 +260,7 @@ func refused(err error) bool {
 }
 
 // at returns the payment's link at another node.
-func (e *visit) at(via int) string {
-	u, err := url.Parse(e.link)
-	base, _ := url.Parse(e.load.endpoints[via].node.demo.Customer.URL)
-	if err != nil {
-		return e.link
-	}
-	u.Host = base.Host
-	return u.String()
-}
+func (e *visit) at(via int) string { return e.load.endpoints[via].address(e.link) }
 
 // buy creates a payment and pays. Some payments are then refunded.
 func (e *visit) buy(among chan *person, twice bool) {
@@ -353,8 +345,30 @@ func (e *visit) cancel() {
 // read asks for the status.
 func (e *visit) read() { _, _ = e.readAt(e.anyEndpoint()) }
 
-func (e *visit) readAt(via int) (flow.Status, error) {
+func (e *visit) readAt(via int) (flow.Status, error) { return e.finishRead(e.begin(Read, via)) }
+
+// readFresh returns a status that is no older than the call, or "". A coordinator's copy of the journal may be behind, but
+// not once it shows another payment that was created meanwhile.
+func (e *visit) readFresh() string {
+	via := e.load.rng.IntN(e.load.rig.coordinators)
 	o := e.begin(Read, via)
+	o.Fresh = true
+	marker := e.load.newVisit(e.ctx, fmt.Sprintf("%s-after-%d", e.key, o.Call))
+	if order := marker.order(); !marker.submit(&order, e.anyEndpoint()) {
+		return ""
+	}
+	if s, err := marker.readAt(via); err != nil || s.Version == 0 {
+		return ""
+	}
+	s, err := e.finishRead(o)
+	if err != nil {
+		return ""
+	}
+	return s.Status
+}
+
+func (e *visit) finishRead(o Operation) (flow.Status, error) {
+	via := o.Node - 1
 	s, err := e.load.endpoints[via].partner.Status(e.id)
 	problem := new(flow.Problem)
 	switch {
@@ -366,7 +380,7 @@ func (e *visit) readAt(via int) (flow.Status, error) {
 		return s, err
 	}
 	if e.load.endpoints[via].node.Starts() != o.Life {
-		o.Life = -1 // which of the lives has answered is not known
+		o.Life, o.Fresh = -1, false // which of the lives has answered is not known
 	}
 	e.load.note(o)
 	return s, err

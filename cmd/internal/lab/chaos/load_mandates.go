@@ -210,11 +210,16 @@ func (e *visit) readMandate() {
 // expect records an error answer that is neither a refusal nor a timeout: the load's requests are sound, so the bank has no reason for one.
 func (l *load) expect(err error) {
 	if problem := new(flow.Problem); errors.As(err, &problem) && !problem.Refused() && problem.HTTP != http.StatusRequestTimeout {
-		l.lock.Lock()
-		defer l.lock.Unlock()
-		if len(l.unexpected) < violationsKept {
-			l.unexpected = append(l.unexpected, fmt.Errorf("%w: a sound request failed: %w", ErrFound, err))
-		}
+		l.complain(fmt.Errorf("%w: a sound request failed: %w", ErrFound, err))
+	}
+}
+
+// complain records a broken promise that the history does not show.
+func (l *load) complain(err error) {
+	l.lock.Lock()
+	defer l.lock.Unlock()
+	if len(l.unexpected) < violationsKept {
+		l.unexpected = append(l.unexpected, err)
 	}
 }
 

@@ -30,7 +30,7 @@ type payment struct {
 	status  string // the newest that was shown
 	version uint32 // of it, or a lower bound of it
 	exact   bool   // version is not only a lower bound
-	allowed bool   // a confirmation by a session in force has reached the bank: money may move from now on
+	by      string // sessions in force whose confirmation has reached the bank, each as ",number,": money may move while there is one
 	asked   bool   // a cancellation has reached the bank
 	out     string // sessions that have ended, each as ",number,"
 	shown   string // versions that were shown and their statuses, each as ",version status,"
@@ -42,7 +42,7 @@ func (p payment) reaches(to string) bool {
 	case received:
 		switch to {
 		case authorised, inDoubt, settled:
-			return p.allowed // BoundConsent
+			return p.by != "" // BoundConsent
 		case rejected:
 			return true // it expired, at the least
 		case cancelled:
@@ -152,7 +152,7 @@ func create(p payment, o Operation) (payment, bool) {
 // is answered like a read.
 func express(rules Rules, p payment, o Operation) (payment, bool) {
 	if !p.exists {
-		p.exists, p.status, p.allowed = true, received, true
+		p.exists, p.status, p.by = true, received, ",0,"
 	}
 	if o.Status == "" {
 		return p, true
@@ -173,8 +173,8 @@ func confirm(p payment, o Operation) (payment, bool) {
 		return p.show(cancelled, 0)
 	case Refused: // RefusedMeansNotCharged: it allows nothing
 	default:
-		if o.Session == 0 || !strings.Contains(p.out, fmt.Sprintf(",%d,", o.Session)) { // OutMeansOut
-			p.allowed = true
+		if session := fmt.Sprintf(",%d,", o.Session); !strings.Contains(p.out+p.by, session) { // OutMeansOut
+			p.by += session
 		}
 	}
 	return p, true
@@ -188,9 +188,14 @@ func read(rules Rules, p payment, o Operation) (payment, bool) {
 		return p, false
 	}
 	p.id = cmp.Or(p.id, o.Payment)
+	if o.Fresh && o.Status == received { // there was no grant yet, and a session that has ended gets none (OutMeansOut)
+		for session := range strings.FieldsFuncSeq(p.out, func(r rune) bool { return r == ',' }) {
+			p.by = strings.ReplaceAll(p.by, ","+session+",", "")
+		}
+	}
 	// Nobody may have been told the version of a final status; it is then at least p.version.
 	unversioned := !p.exact && p.version > 0 && (o.Status == received || o.Status == authorised || o.Status == inDoubt)
-	if rules.Stale && (o.Version < p.version || unversioned) {
+	if rules.Stale && !o.Fresh && (o.Version < p.version || unversioned) {
 		p.version = max(p.version, o.Version+1)
 		p = p.mark(o.Status, o.Version)
 		return p, strings.Count(p.shown, fmt.Sprintf(",%d ", o.Version)) == 1 // a version means one status

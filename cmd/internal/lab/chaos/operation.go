@@ -19,9 +19,9 @@ type Kind string
 const (
 	Create  Kind = "create"   // by the partner
 	Confirm Kind = "confirm"  // by the customer: from opening the link until the bank's last word of this try
-	Cancel  Kind = "cancel"   // by the partner
+	Cancel  Kind = "cancel"   // by the partner or the customer
 	Read    Kind = "read"     // by the partner: the status
-	SignOut Kind = "sign-out" // a session has ended: by signing out, or because the customer signed in again elsewhere
+	SignOut Kind = "sign-out" // a session has ended: by signing out, a block, or a sign-in elsewhere
 	Debit   Kind = "debit"    // by the partner, under a mandate
 	Refund  Kind = "refund"   // by the partner
 )
@@ -60,6 +60,7 @@ type Operation struct {
 	Payment string `json:"payment,omitempty"` // answer of Create
 	Status  string `json:"status,omitempty"`  // answer of Create and Read: partner's code; of Cancel: CANC; of Confirm: one of the words above
 	Version uint32 `json:"version,omitempty"` // answer of Create and Read
+	Fresh   bool   `json:"fresh,omitempty"`   // of a Read: the node had caught up with all that was acknowledged before the call
 
 	// A Debit or a Refund, and a Read of one, is answered like a Create.
 	Parent string `json:"parent,omitempty"` // the mandate, or the payment to refund
@@ -76,6 +77,9 @@ func (o Operation) String() string {
 		end = fmt.Sprintf("%9.3f s", float64(o.Return)/1e9)
 	}
 	text := fmt.Sprintf("%9.3f s … %s  client %d at node %d.%d: %s", float64(o.Call)/1e9, end, o.Client, o.Node, o.Life, o.Kind)
+	if o.Fresh {
+		text += " afresh"
+	}
 	if o.Session != 0 {
 		text += fmt.Sprintf(" session %d", o.Session)
 	}

@@ -29,6 +29,7 @@ type Command struct {
 	Network   string          `help:"How network faults are made: links (proxies between the nodes) or namespaces (real packet loss; needs Linux, root and iproute2, and netem for delays)." enum:"links,namespaces" default:"links"`
 	Apart     []time.Duration `help:"How far each node is from a point in the middle, one way: 0,0,10ms is two nodes at one site and a third with 20 ms of round trip to them. Workers come last. Needs --network links."`
 	CoreModel string          `help:"How the core behaves under load: ps (slower with each call), servers:K (K calls at once) or fixed:LATENCY." default:"fixed:10ms"`
+	Rush      time.Duration   `help:"How long each rush lasts, in which confirmations queue for a slow core. They come 8 s apart. 0: none." default:"12s"`
 	Faults    string          `help:"Only these faults, separated by commas, or none. Default: all that this machine allows."`
 	DataDir   string          `help:"Directory for all data; it must be new or empty. Default: a temporary directory, deleted if no error was found." type:"path"`
 	Program   string          `help:"netbank-lab program to test. Default: this one." type:"existingfile"`
@@ -45,6 +46,7 @@ const (
 	settleLimit = 90 * time.Second // after the last fault, until nothing is in doubt and everything was told
 	historyName = "history.ndjson"
 	workersMax  = 8
+	rushMax     = time.Minute
 	// enoughVisits is how many a run needs to be sure of some with a mandate.
 	enoughVisits = 200
 )
@@ -65,6 +67,8 @@ func (c *Command) Run() error {
 		err = fmt.Errorf("--workers is %d; it must be 0 to %d", c.Workers, workersMax)
 	case c.Rate <= 0 || c.Rate > 1000:
 		err = fmt.Errorf("--rate is %v; it must be above 0 and at most 1000", c.Rate)
+	case c.Rush < 0 || c.Rush > rushMax:
+		err = fmt.Errorf("--rush is %v; it must be 0 to %v", c.Rush, rushMax)
 	case len(c.Apart) > 0 && (c.Network != byLinks || len(c.Apart) > c.Nodes+c.Workers || slices.Min(c.Apart) < 0):
 		err = fmt.Errorf("--apart is %v; it needs --network links, and at most one time for each node", c.Apart)
 	}
@@ -163,20 +167,23 @@ func (c *Command) run(ctx context.Context, shape Shape) error {
 	}
 	defer receiver.Close()
 
-	began := time.Now()
-	loading, enough := context.WithTimeout(ctx, c.length())
+	loading, enough := context.WithCancel(ctx)
 	defer enough()
-	var both sync.WaitGroup
-	both.Go(func() { l.run(loading, c.Rate) })
-	both.Go(func() { r.inflict(loading, l, began, plan) })
-	both.Wait()
+	l.gather(loading, c.Rush)
+	began := time.Now()
+	defer time.AfterFunc(c.length(), enough).Stop()
+	var all sync.WaitGroup
+	all.Go(func() { l.run(loading, c.Rate) })
+	all.Go(func() { r.inflict(loading, l, began, plan) })
+	all.Go(func() { err = l.rushes.run(loading, r) })
+	all.Wait()
 	if ctx.Err() != nil {
 		return fmt.Errorf("chaos: interrupted after %v", time.Since(began).Round(time.Second))
 	}
 	r.heal()
 	found := c.settle(ctx, r, l, heard)
 	r.close()
-	return errors.Join(found, r.crashes(), l.cuts.judge(h), c.write(h), c.judge(h.Operations()))
+	return errors.Join(err, found, l.rushes.judge(), r.crashes(), l.cuts.judge(h), c.write(h), c.judge(h.Operations()))
 }
 
 // crashes reports processes that ended without a fault that explains it.
@@ -215,6 +222,7 @@ func (c *Command) settle(ctx context.Context, r *rig, l *load, h *heard) error {
 	say("half of the customers had paid after: %s", paces(l.history.Operations(), len(r.nodes)))
 	say("load: %d customers, %d turned away, %d told that they have paid; %d operations without a certain answer; %d sessions ended by a second sign-in while their customer was confirming",
 		l.begun.Load(), l.turnedAway.Load(), l.settled.Load(), l.unknown.Load(), l.replaced.Load())
+	say("%s", &l.rushes)
 	say("passkeys: %d payments settled; %d assertions were sent although the customer signed in elsewhere", l.touched.Load(), l.withheld.Load())
 	say("mandates: %d linked; revoked were %d by the partner, %d by an operator and %d by the customer; %d calls for %d debits and refunds",
 		l.linked.Load(), l.revoked[byPartner].Load(), l.revoked[byOperator].Load(), l.revoked[byCustomer].Load(), len(l.requests), len(l.transfers))

@@ -53,7 +53,7 @@ func (e *visit) confirmWhileReplaced(p *person, session int, send func() bool) {
 		if err != nil {
 			return
 		}
-		if _, err := e.signIn(p, other, e.at(elsewhere)); err == nil {
+		if _, err := e.signIn(p, other, elsewhere); err == nil {
 			e.load.note(o)
 			e.load.replaced.Add(1)
 		}
@@ -75,9 +75,12 @@ func (e *visit) confirmWhileReplaced(p *person, session int, send func() bool) {
 	e.read()
 }
 
-// signIn opens a link in a browser without a session, and signs in.
-func (e *visit) signIn(p *person, browser *flow.Customer, link string) (*flow.Page, error) {
-	page, err := browser.Open(link)
+// signIn opens the link at a node in a browser without a session, waits in the line if there is one, and signs in.
+func (e *visit) signIn(p *person, browser *flow.Customer, via int) (*flow.Page, error) {
+	page, err := browser.Open(e.at(via))
+	for err == nil && leadsTo(page.Again, "wait") && harness.Sleep(e.ctx, page.In) {
+		page, err = browser.Open(e.load.endpoints[via].address(page.Again))
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -98,7 +101,7 @@ func (e *visit) signIn(p *person, browser *flow.Customer, link string) (*flow.Pa
 
 // reachCode signs in and continues to the form that asks for the code.
 func (e *visit) reachCode(p *person) (*flow.Form, *flow.Page, error) {
-	page, err := e.signIn(p, p.browser, e.at(p.home))
+	page, err := e.signIn(p, p.browser, p.home)
 	if err != nil {
 		return nil, nil, err
 	}
