@@ -76,7 +76,7 @@ func (t *tour) scaleOut(ctx context.Context) {
 	fastest := 0.
 	relieved := func(r reading) bool {
 		fastest = max(fastest, r.settled)
-		return r.line == 0 && r.workers == emergencyWorkers
+		return r.line == 0 && r.workers == emergencyWorkers && fastest > before.settled // the line can end before its customers have paid
 	}
 	if t.await(ctx, "the end of the line", stepLimit, relieved) {
 		t.say("%.0f s after the command nobody waits, where %d did. Payments rose from %.0f to as many as %.0f a second.", time.Since(asked).Seconds(), before.line, before.settled, fastest)
