@@ -56,11 +56,12 @@ func takePayments(t *testing.T, bin string) {
 	t.Run("cluster", func(t *testing.T) {
 		t.Parallel()
 		s, commands := newShell(t, bin), guide(t)[3:]
-		if printed := s.steps(commands[0] + firstPort(t)); !slices.Equal(printed, commands[1:]) {
-			t.Errorf("init prints %q, but the guide has %q", printed, commands[1:])
+		printed := s.steps(commands[0] + firstPort(t))
+		if len(printed) != 3 || !slices.Equal(printed[:2], commands[1:]) {
+			t.Fatalf("init prints %q, want the guide's %q and then how to state the core's capacity", printed, commands[1:])
 		}
-		s.expect(append(commands[1:], "netbank-lab core --dir bank/simulated-core/data --audit", ". bank/operator/env", "netbank cluster status"),
-			"imported the test partner and the test customer", settled, `"debits": 1,`, "of 3 coordinators answer")
+		s.expect(append(commands[1:], "netbank-lab core --dir bank/simulated-core/data --audit", printed[2]+" --yes", "netbank cluster status"),
+			"imported the test partner and the test customer", settled, `"debits": 1,`, "capacity is stated as 800", "of 3 coordinators answer")
 	})
 }
 
