@@ -462,7 +462,8 @@ func TestEverythingIsBounded_ARoomInRandomHistories(t *testing.T) {
 				Seats: rapid.IntRange(1, CeilingMax).Draw(t, "seats"),
 				Taken: rapid.IntRange(0, CeilingMax).Draw(t, "taken"), Usage: Usage{Ceiling: rapid.IntRange(0, CeilingMax).Draw(t, "ceiling")},
 				Done: rapid.Float64Range(0, 1e6).Draw(t, "done"), FlowQueue: rapid.Float64Range(0, 1e4).Draw(t, "queue"), Climbs: rapid.Bool().Draw(t, "climbs"),
-				Others: float64(rapid.IntRange(0, 5000).Draw(t, "others")), Halted: rapid.Bool().Draw(t, "halted"), Wanted: rapid.Bool().Draw(t, "wanted"),
+				Others: float64(rapid.IntRange(0, 5000).Draw(t, "others")),
+				Halted: rapid.Bool().Draw(t, "halted"), Wanted: rapid.Bool().Draw(t, "wanted"),
 			}
 			r.Pass(now, load, rapid.IntRange(0, 10).Draw(t, "waiting"), rapid.Float64Range(0, 1000).Draw(t, "sign-ins"))
 			s := r.Snapshot()

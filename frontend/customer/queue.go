@@ -16,7 +16,8 @@ import (
 // The queue after the second factor. The node that took the factor waits for the seat in a goroutine. The pages keep no
 // state about that: each asks the leader.
 const (
-	// QueueAfter is how long the request of a confirmation waits for a seat, before it leads to the queue page.
+	// QueueAfter is how long the request of a confirmation waits for its outcome, before it leads to the result page.
+	// People who see nothing happen for longer click again.
 	QueueAfter = 2 * time.Second
 	// HeldMax is how many queue pages a node holds back at once, each for at most ResultWait, until their payments have
 	// outcomes. Others are answered at once.
@@ -54,16 +55,11 @@ func (c *Pages) confirmOrQueue(q *request, x cluster.Confirmation, started time.
 	}(*s)
 	timer := time.NewTimer(QueueAfter - time.Since(started))
 	defer timer.Stop()
-	for granted := false; ; granted = true {
-		select {
-		case end = <-result:
-			return end, true
-		case <-timer.C:
-		}
-		if p, _, _ := c.Bank.Payment(x.Payment); granted || p.Granted == 0 {
-			return end, false
-		}
-		timer.Reset(ConfirmBudget - time.Since(started)) // it has left the queue, and waits for the core
+	select {
+	case end = <-result:
+		return end, true
+	case <-timer.C:
+		return end, false
 	}
 }
 

@@ -136,7 +136,7 @@ func TestQueue_PageTellsTheWaitAtAnyNodeAndThenTheOutcome(t *testing.T) {
 	})
 }
 
-func TestQueue_RequestWaitsForASlowCoreOnceThePaymentIsGranted(t *testing.T) {
+func TestQueue_ResultPageWaitsForASlowCore(t *testing.T) {
 	withQueue(t, func(t *testing.T, q *fakeQueue) {
 		h := q.start(newFixture(t))
 		h.bank.answers, h.bank.core = nil, func(id journal.PaymentID) {
@@ -145,7 +145,13 @@ func TestQueue_RequestWaitsForASlowCoreOnceThePaymentIsGranted(t *testing.T) {
 		}
 		v := h.browser()
 		_, link := h.pay()
-		v.follow(v.pay(link, "anna")).want(t, 200, h.says("settled-title"))
+		began := time.Now()
+		answer := v.pay(link, "anna")
+		if took := time.Since(began); took != QueueAfter {
+			t.Errorf("the click was answered after %v", took)
+		}
+		time.Sleep(5 * time.Second)
+		v.follow(answer).want(t, 200, h.says("settled-title"))
 	})
 }
 

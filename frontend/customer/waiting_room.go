@@ -30,6 +30,7 @@ const (
 	pollMax   = 60 * time.Second // the longest time between two polls
 	pollPart  = 8                // part of the expected wait, and
 	pollClose = 4                // part of it in the last half a minute
+	guessSlow = 4                // factor by which a line may be faster than was guessed
 	pollLate  = 15 * time.Second
 	// pollsPerSecond is how many polls a second all waiting pages together cause at most, as long as nobody misses a
 	// turn.

@@ -125,7 +125,7 @@ func rounded(from, to time.Duration) (time.Duration, time.Duration) {
 // nobody misses a turn, and random so that pages do not all poll at once.
 func pollInterval(from time.Duration, known bool, waiting int) time.Duration {
 	many := time.Duration(waiting) * time.Second / pollsPerSecond
-	if !known { // the line has just closed and may call anybody at once, or it calls nobody
+	if !known { // the line calls nobody, or may call anybody at once
 		return jittered(min(max(pollNext, many), pollMax))
 	}
 	next := min(max(from/pollPart, pollMin), pollMax)
@@ -167,6 +167,9 @@ func (c *Pages) estimateWait(q *request, now journal.Millis) waitEstimate {
 	o := waitEstimate{
 		known: known, risky: expires(to), late: expires(line.Pace.Expected(q.ahead)),
 		nextPoll: pollInterval(from, known, line.Waiting),
+	}
+	if !known && line.Pace.Guessed && line.Pace.PerSecond > 0 { // that may last for a minute, and those far back are not called meanwhile
+		o.nextPoll = pollInterval(min(line.Pace.Expected(q.ahead)/guessSlow, pollPart*pollMin), true, line.Waiting)
 	}
 	if left := time.Duration(q.payment.Expires-now) * time.Millisecond; q.link != "" && left < o.nextPoll { // the page then says so
 		o.nextPoll = max(left, 0).Truncate(time.Second) + pollNext
