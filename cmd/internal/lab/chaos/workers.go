@@ -27,6 +27,7 @@ func (r *rig) replace(n *node) func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), replaceLimit)
 		defer cancel()
 		if p := n.Process(); p != nil {
+			p.Signal(syscall.SIGKILL) // it was still starting if a late replacement ended just before this one
 			p.Wait()
 		}
 		if err := r.cluster.Invite(ctx, n.member); err != nil {
