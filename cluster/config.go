@@ -106,9 +106,11 @@ const (
 	CallsAwayBytesMax = 4 << 20
 	// GuestsMax is the number of followers, workers included, that a leader serves at once. It rejects further ones.
 	GuestsMax = 128
-	// GuestCallsMax is the number of forwarded calls of one follower that a leader holds at once. A node that sends
-	// more is disconnected.
-	GuestCallsMax = 2*(CallsAwayMax+QueuedMax) + ExecutorsMax
+	// GuestCallsMax is the number of forwarded calls of one follower that a leader holds at once, besides room for its
+	// queued confirmations. A node that sends more is disconnected.
+	GuestCallsMax = 2*CallsAwayMax + ExecutorsMax
+	// guestCallsWithQueueMax is that number with the queued confirmations.
+	guestCallsWithQueueMax = GuestCallsMax + 2*QueuedMax
 	// WithdrawWait is how long a caller whose time is over waits to hear whether its call could be withdrawn from
 	// another node's leader.
 	WithdrawWait = 500 * time.Millisecond

@@ -14,7 +14,7 @@ import (
 var (
 	errNotLeading       = errors.New("cluster: this node does not lead, or is not ready to lead yet")
 	errTooManyFollowers = fmt.Errorf("cluster: %d nodes are connected to this one already, which is the limit", GuestsMax)
-	errTooManyCalls     = fmt.Errorf("%w: one node has more than %d unanswered calls", stream.ErrFrame, GuestCallsMax)
+	errTooManyCalls     = fmt.Errorf("%w: one node has more than %d unanswered calls", stream.ErrFrame, guestCallsWithQueueMax)
 	errNewerStream      = errors.New("cluster: the node has opened a newer stream")
 )
 
@@ -312,7 +312,7 @@ func (l *leader) handleRemoteCall(fs *followerSession, c *call) {
 		l.handleRepeatedCall(fs, first)
 		return
 	}
-	if len(fs.calls) >= GuestCallsMax {
+	if len(fs.calls) >= guestCallsWithQueueMax {
 		fs.link.Close(errTooManyCalls)
 		l.disconnectFollower(fs, errTooManyCalls)
 		return
@@ -440,7 +440,7 @@ func (l *leader) openSeat(fs *followerSession, s *wire.Seat) {
 		}
 		return
 	}
-	if len(fs.calls) >= GuestCallsMax {
+	if len(fs.calls) >= guestCallsWithQueueMax {
 		return // more than the gate can count
 	}
 	l.ticket++

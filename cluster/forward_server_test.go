@@ -117,14 +117,14 @@ func TestEverythingIsBounded_ConnectedNodesAndTheirCalls(t *testing.T) {
 			}
 		}()
 		sent := 0
-		for ; link.Err() == nil && sent < 2*GuestCallsMax; sent++ {
+		for ; link.Err() == nil && sent < 2*guestCallsWithQueueMax; sent++ {
 			link.Send(&wire.Message{Body: &wire.Message_Call{Call: &wire.Call{Id: uint64(sent + 1), Kind: wire.Kind_KIND_COMMAND, Command: raw(), BudgetUs: 1e7}}})
 			if sent%1000 == 0 {
 				time.Sleep(time.Millisecond)
 			}
 		}
 		<-served
-		if sent < GuestCallsMax || sent > GuestCallsMax+5000 {
+		if sent < guestCallsWithQueueMax || sent > GuestCallsMax+5000 {
 			t.Errorf("disconnected after %d calls", sent)
 		}
 		r.members[0].hold(false)

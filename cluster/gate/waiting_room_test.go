@@ -461,7 +461,8 @@ func TestEverythingIsBounded_ARoomInRandomHistories(t *testing.T) {
 			load := Load{
 				Seats: rapid.IntRange(1, CeilingMax).Draw(t, "seats"),
 				Taken: rapid.IntRange(0, CeilingMax).Draw(t, "taken"), Usage: Usage{Ceiling: rapid.IntRange(0, CeilingMax).Draw(t, "ceiling")},
-				Done: rapid.Float64Range(0, 1e6).Draw(t, "done"), FlowQueue: rapid.Float64Range(0, 1e4).Draw(t, "queue"), Climbs: rapid.Bool().Draw(t, "climbs"),
+				Done: rapid.Float64Range(0, 1e6).Draw(t, "done"), FlowQueue: rapid.Float64Range(0, 1e4).Draw(t, "queue"),
+				Climbs: rapid.Bool().Draw(t, "climbs"),
 				Others: float64(rapid.IntRange(0, 5000).Draw(t, "others")),
 				Halted: rapid.Bool().Draw(t, "halted"), Wanted: rapid.Bool().Draw(t, "wanted"),
 			}

@@ -18,6 +18,7 @@ import (
 	"syscall"
 	"time"
 
+	"netbank/cluster"
 	"netbank/cluster/phrase"
 )
 
@@ -25,8 +26,8 @@ import (
 const (
 	// SlotsMax is the largest number of workers on one machine.
 	SlotsMax = 64
-	// EndWithin is how long a worker may take to end before it is killed. It serves its queued confirmations first.
-	EndWithin = 3 * time.Minute
+	// EndWithin is how long a worker may take to end before it is killed, besides the time for its queued confirmations.
+	EndWithin = time.Minute
 	lockEvery = 20 * time.Millisecond
 	logEnd    = 4096 // bytes of a worker's log in which its last line is looked for
 )
@@ -105,7 +106,7 @@ func (l *Local) Status(ctx context.Context) (Standing, error) {
 			continue
 		case one.leaving:
 			s.Leaving++
-			if time.Since(one.since) > EndWithin {
+			if time.Since(one.since) > EndWithin+cluster.QueueWaitMax {
 				l.signal(one.number, syscall.SIGKILL)
 			}
 		default:

@@ -35,7 +35,7 @@ type Command struct {
 	Debits        int           `help:"whole-day: number of debits. 0: 12.61 million."`
 	Generators    int           `help:"Number of processes that generate the load." default:"1"`
 	OpenShare     float64       `help:"Load of the open-loop phase, as a share of the highest throughput. 0: 0.6."`
-	Admission     string        `help:"overload, core-weather, singles-day-2010: run with admission control on, off, or both in turn; neither if only --front is measured. Default: as defined by the scenario." enum:"both,on,off,neither," default:""`
+	Admission     string        `help:"overload, core-weather, singles-day-2010: run with admission control on, off, or both in turn; neither if only --front is measured. At human pace, both means on alone." enum:"both,on,off,neither" default:"both"`
 	Front         []string      `help:"overload, core-weather, singles-day-2010: also measure another limiter, NAME=PROGRAM ARGUMENTS. The program is started with --listen ADDRESS --bank ADDRESS in front of a bank without admission control. Can be repeated." sep:"none"`
 	Multiples     []float64     `help:"overload, core-weather: load as multiples of the core's highest throughput; core-weather takes one."`
 	Habits        string        `help:"overload, core-weather, singles-day-2010: patient or impatient customers." enum:"patient,impatient," default:""`
@@ -210,7 +210,7 @@ func (c *Command) options() (scenario.Options, error) {
 			return o, errors.New("--admission neither leaves nothing to measure; add --front, or choose on, off or both")
 		}
 	default:
-		if c.Admission == "both" || len(c.Front) > 0 {
+		if len(c.Front) > 0 {
 			o.Arms = []string{report.ArmOff, report.ArmOn}
 		}
 	}

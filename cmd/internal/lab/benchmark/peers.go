@@ -25,7 +25,7 @@ import (
 // PeerFlags are the flags of the comparisons with other products.
 type PeerFlags struct {
 	Peers       []string `help:"peers-overload, peers-sign-in: measure only these peers: haproxy, envoy, keycloak; or none. Default: all of the scenario."`
-	Core        string   `help:"overload, peers-overload: the core behind the bank: flat, knee, five-calls, twenty-servers, postgres (must be installed), or simulated (as defined by the scenario and --core-model)." default:"simulated"`
+	Core        string   `help:"overload, peers-overload: the core behind the bank: flat, knee, five-calls, twenty-servers, postgres (must be installed), or simulated (as defined by the scenario and --core-model)." enum:"simulated,postgres,flat,knee,five-calls,twenty-servers" default:"simulated"`
 	Arm         string   `help:"peers-overload: measure only this arm: netbank, haproxy-knee, haproxy-queue, haproxy-high, haproxy-low or envoy."`
 	HistoryRows int      `help:"overload, peers-overload: rows that PostgreSQL reads for each debit, which lowers its peak. 0: a million."`
 	HAProxy     string   `name:"haproxy" help:"peers-overload: the program of HAProxy. Default: haproxy in the PATH." type:"path"`
