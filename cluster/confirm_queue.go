@@ -1,10 +1,12 @@
 package cluster
 
 import (
+	"maps"
 	"time"
 
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
+	"netbank/cluster/journal/command"
 )
 
 // queueAskEvery is how often AwaitQueued asks again for a confirmation that the leader does not have.
@@ -114,4 +116,37 @@ func (l *leader) dropIfSessionEnded(c *call) bool {
 	c.finish()
 	l.unqueue(c)
 	return true
+}
+
+// totpCode identifies a code of an authenticator, which confirms one payment only.
+type totpCode struct {
+	customer uint64
+	step     int64
+}
+
+// dropIfCodeWaits gives a confirmation the verdict FactorUsed if its code already waits with another payment, and reports
+// whether it has. The journal would say so only at its turn, when the customer has long been told that nothing is to be done.
+func (l *leader) dropIfCodeWaits(c *call) bool {
+	x := c.cmd.GetAuthorise()
+	if x.GetFactor() != command.Factor_FACTOR_TOTP || !l.letIn(c.class) {
+		return false
+	}
+	code := totpCode{x.Customer, x.FactorStep}
+	if first := l.codes[code]; first == nil || first.payment == c.payment || !l.underWay(first) {
+		l.codes[code] = c
+		return false
+	}
+	if l.stillUngranted(c) && c.stage.CompareAndSwap(waiting, offered) {
+		c.result = journal.Result{Verdict: journal.FactorUsed, Payment: l.paymentOf(c)}
+		c.finish()
+	}
+	l.abandon(c)
+	return true
+}
+
+func (l *leader) underWay(c *call) bool { return l.confirmations[c.payment.Request()] == c }
+
+// sweepCodes forgets the codes that wait no longer.
+func (l *leader) sweepCodes() {
+	maps.DeleteFunc(l.codes, func(_ totpCode, c *call) bool { return !l.underWay(c) })
 }

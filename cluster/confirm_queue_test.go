@@ -115,6 +115,21 @@ func TestQueue_ServesInOrderForLongerThanOtherCallsWaitAndTellsTheWait(t *testin
 	})
 }
 
+func TestQueue_CodeThatWaitsIsRefusedAtOnceForAnotherPayment(t *testing.T) {
+	withQueue(t, func(t *testing.T, r *queueRig) {
+		all := r.fill(5, 0, 1)
+		second := r.order()
+		second.Customer, second.SessionEpoch, second.Proof = all[4].Customer, all[4].SessionEpoch, all[4].Proof
+		asked := time.Now()
+		c := r.enqueue(3, second, time.Minute)
+		if <-c.done; c.got.Verdict != journal.FactorUsed || c.ended.Sub(asked) > time.Second {
+			t.Errorf("after %v: %v, %v", c.ended.Sub(asked), c.got.Verdict, c.err)
+		}
+		r.settles(all...)
+		r.is(second, journal.StateReceived, 0)
+	})
+}
+
 func TestQueue_SessionCountsAsOfTheClick(t *testing.T) {
 	withQueue(t, func(t *testing.T, r *queueRig) {
 		time.Sleep(time.Second) // the leader learns the versions of the others
@@ -335,6 +350,7 @@ func TestEverythingIsBounded_FullQueueOfAWorkerHoldsUpNoOtherCall(t *testing.T) 
 		for i := range uint32(QueuedMax) { // the journal would refuse them at their turn
 			other := x
 			binary.BigEndian.PutUint32(other.Payment[12:], 1000+i)
+			x.Proof.Step++ // a code waits with one payment only
 			r.enqueue(3, other, time.Minute)
 		}
 		if n := r.length(); n != QueuedMax {

@@ -41,6 +41,7 @@ type leader struct {
 	detached      map[gate.Ticket]*call // possibly inside the core, with nobody waiting for them
 	seatOf        map[journal.PaymentID]gate.Ticket
 	confirmations map[journal.PaymentID]*call // grants that wait for a seat, an entry or an outcome, by PaymentID.Request
+	codes         map[totpCode]*call          // confirmations by authenticator; some have ended
 	arrivals      uint64                      // number of confirmations that were offered to the gate
 	decisions     []gate.Decision
 	quotas        debitQuotas
@@ -92,6 +93,7 @@ func newLeader(n *Node) *leader {
 		detached:      make(map[gate.Ticket]*call),
 		seatOf:        make(map[journal.PaymentID]gate.Ticket),
 		confirmations: make(map[journal.PaymentID]*call),
+		codes:         make(map[totpCode]*call),
 		quotas:        make(debitQuotas),
 		forwarder:     forwarder{calls: make(map[uint64]*call), openSeats: make(map[uint64]*call)},
 		sessions:      make(map[journal.NodeID]*followerSession),
@@ -229,6 +231,7 @@ func (l *leader) forwardOrPark(c *call) {
 func (l *leader) park(c *call) {
 	if len(l.parked) >= 2*CommandsMax {
 		l.sweepParked()
+		l.sweepCodes()
 	}
 	l.parked = append(l.parked, c)
 }

@@ -22,6 +22,9 @@ func (l *leader) offer(c *call) {
 			l.addDuplicate(first, c)
 			return
 		}
+		if l.dropIfCodeWaits(c) {
+			return
+		}
 	}
 	switch {
 	case l.n.clock.stopped.Load() && c.class != gate.Resolve:

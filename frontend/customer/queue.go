@@ -59,6 +59,9 @@ func (c *Pages) confirmOrQueue(q *request, x cluster.Confirmation, started time.
 	case end = <-result:
 		return end, true
 	case <-timer.C:
+		// A right factor must not count towards a lock for a minute, or for good if this node dies. The payment is not
+		// named, because its confirmation still waits here.
+		go func(s session.Session) { c.forgive(&s, journal.PaymentID{}, x.Proof.Factor, reference) }(*s)
 		return end, false
 	}
 }

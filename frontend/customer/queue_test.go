@@ -170,8 +170,25 @@ func TestAtMostOneDebit_EveryWayBackLeadsToTheQueue(t *testing.T) {
 		if e, _, _ := h.pages.Why(id.String()); !e.Uncertain || !slices.Contains(e.Tell["en"], h.says("queued-title")) {
 			t.Errorf("support is told %v", e.Tell)
 		}
-		if len(h.bank.confirms) != 1 || h.codeFailures() != 1 {
+		if len(h.bank.confirms) != 1 || h.codeFailures() != 0 {
 			t.Errorf("%d confirmations, %d attempts", len(h.bank.confirms), h.codeFailures())
+		}
+	})
+}
+
+func TestQueue_RightCodeAfterFourWrongOnesLocksNobodyOut(t *testing.T) {
+	withQueue(t, func(t *testing.T, q *fakeQueue) {
+		h := q.start(newFixture(t))
+		v := h.browser()
+		id, link := h.pay()
+		code := v.toCode(link)
+		for range journal.LockAfter - 1 {
+			code = v.follow(v.submit(code, "code", "code", h.wrongCode()))
+		}
+		v.follow(v.submit(code, "code", "code", h.code(0))).want(t, 200, h.says("queued-title"))
+		synctest.Wait()
+		if p, _, _ := h.bank.Payment(id); h.codeFailures() != 0 || p.Executor == (journal.Executor{}) {
+			t.Errorf("%d attempts are counted, and the confirmation is said to wait at %v", h.codeFailures(), p.Executor)
 		}
 	})
 }
