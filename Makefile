@@ -29,7 +29,7 @@ STRICT = TestNoRequestFails_|TestNobodyNotices|TestScaleOut|TestRule7_
 SMOKE = TestSingleMeasuresARealBank
 # Tests that simulate days or thousands of customers, or only calculate for long. They run without the race detector.
 LONG := TestPrune_|TestFoundLimit_|TestMandate_TheLeaderRecordsItsExpiry|TestFairLine_StandsStillWhileNobodyCanPoll
-LONG := $(LONG)|TestLine_(CustomersWhoReturnAllAtOnce|LeaderLearns|ACrowdThatStays|ThoseWhoLooked)
+LONG := $(LONG)|TestLine_(LeaderLearns|ACrowdThatStays|ThoseWhoLooked)
 LONG := $(LONG)|TestFailedDeliveryIsRepeatedForThreeDays|TestRetryAfterDoesNotEndTheAttempts|TestImport_TakesAsManyLines
 LONG := $(LONG)|TestReplay_GivesTheSameBook|TestAtMostOneDebit_RefundsInWhateverOrder
 HISTORIES = TestInvariants_HoldInRandomHistoriesOfThree

@@ -124,7 +124,7 @@ func TestEverythingIsBounded_ConnectedNodesAndTheirCalls(t *testing.T) {
 			}
 		}
 		<-served
-		if sent < guestCallsWithQueueMax || sent > GuestCallsMax+5000 {
+		if sent < guestCallsWithQueueMax || sent > guestCallsWithQueueMax+5000 {
 			t.Errorf("disconnected after %d calls", sent)
 		}
 		r.members[0].hold(false)
