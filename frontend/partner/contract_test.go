@@ -177,15 +177,21 @@ func (c *contract) payments(h *fixture) {
 func (c *contract) unreadable(h *fixture, template, path string) {
 	c.check(h, "POST", template, path, orderJSON, 415, "Content-Type", "text/plain")
 	c.check(h, "POST", template, path, strings.Repeat(" ", 17<<10), 413)
-	slow := newFixture(c.t, h.bank, nil, edge.Limits{ReadTimeout: 30 * time.Millisecond})
-	late := request(c.t, "POST", path, "")
-	late.Body, late.ContentLength = &neverRead{done: c.t.Context().Done()}, 10
-	if answer, err := slow.client.Do(late); err != nil || answer.StatusCode != 408 {
-		c.t.Fatalf("%v %v", answer, err)
-	} else {
+	for timeout := 30 * time.Millisecond; ; timeout *= 4 {
+		slow := newFixture(c.t, h.bank, nil, edge.Limits{ReadTimeout: timeout})
+		late := request(c.t, "POST", path, "")
+		late.Body, late.ContentLength = &neverRead{done: c.t.Context().Done()}, 10
+		answer, err := slow.client.Do(late)
+		if err != nil && timeout < time.Second {
+			continue // on a busy machine, the time ran out before the client had sent its headers
+		}
+		if err != nil || answer.StatusCode != 408 {
+			c.t.Fatalf("%v %v", answer, err)
+		}
 		answer.Body.Close()
 		// The same document as every other problem. TestSlowRequestIsAnswered408 checks it.
 		c.seen["POST "+template+" 408"] = true
+		return
 	}
 }
 

@@ -106,6 +106,7 @@ func TestProcessThatHasEndedIsReportedAndRestarted(t *testing.T) {
 	}
 	p.mu.Lock()
 	second := p.life
+	p.started = time.Now().Add(time.Hour) // however slow the machine is, the second has not passed
 	p.mu.Unlock()
 	if second == first {
 		t.Fatal("a killed process answered")
