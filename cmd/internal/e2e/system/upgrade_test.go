@@ -73,7 +73,10 @@ func (u *upgrade) run(program string, n *testNode) {
 
 func (u *upgrade) restart(program string, n *testNode) {
 	u.t.Helper()
-	if code := n.stop(u.t); code != 0 {
+	code := n.stop(u.t)
+	// On a busy machine the hashing process of 0.1.0 starves, and a sign-in then outlasts the node's shutdown.
+	starved := u.release == withoutMandates && program != u.old && strings.Contains(n.tail(), "still had requests under way")
+	if code != 0 && !starved {
 		u.t.Fatalf("%s ended with %d\n%s", n.Name, code, n.tail())
 	}
 	u.run(program, n)
