@@ -64,6 +64,23 @@ func TestColdStart_TheCoreFillsAndNobodyIsRefused(t *testing.T) {
 	}
 }
 
+// The search begins above this core's knee, where a call takes seconds.
+func TestColdStart_ASlowCoreWithAKneeIsNotOverrun(t *testing.T) {
+	t.Parallel()
+	s := sale(congestion.Model{Kind: congestion.PS, Sigma: 0.24, Kappa: 0.03456}, 1, 5, 10)
+	s.Length = 3 * time.Minute
+	_, peak := s.Core.Knee()
+	for _, seed := range tuningSeeds(4) {
+		r, used := with(t, s, upTo(64), seed), 0.0
+		for _, w := range r.work[:s.Length/workBin] {
+			used += 100 * w.drawn / s.Length.Seconds() / peak
+		}
+		if r.SignedRefused > 0 || used < 85 {
+			t.Errorf("seed %d: %d met a refusal, and %.0f %% of the core was used; want none, and 85 %%", seed, r.SignedRefused, used)
+		}
+	}
+}
+
 func TestAdmittedStaysAdmitted_WhenTheCoreSlowsToAThird(t *testing.T) {
 	t.Parallel()
 	s := sale(narrow(), 1, 15, 10)

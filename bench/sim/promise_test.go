@@ -252,7 +252,8 @@ func TestShownWaitsAreTrue_AtSteadyStateAndThroughAStepOfCapacity(t *testing.T) 
 				limit = Seek(0)
 			}
 			r := one(t, s.withDefaults(), Lined(limit))
-			if r.Waits == 0 || float64(r.WaitsInside) < 0.9*float64(r.Waits) {
+			// A cold bank tells no range until it knows its core.
+			if r.Waits == 0 || float64(r.WaitsKnown) < 0.85*float64(r.Waits) || float64(r.WaitsInside) < 0.9*float64(r.WaitsKnown) {
 				t.Errorf("of %d waits, %d had a range at the start, and %d were within it", r.Waits, r.WaitsKnown, r.WaitsInside)
 			}
 		})

@@ -15,7 +15,7 @@ const (
 	windowEnough    = 800 * time.Millisecond // after which windowCalls calls are enough
 	windowMax       = 2 * time.Second        // the longest that a probe window goes on to begin windowCalls calls
 	windowFewMax    = 8 * time.Second        // the same to begin callsNeeded calls, if the seats are wanted
-	followMax       = 2 * time.Second        // the longest that a probe window waits for its calls to end
+	followMax       = 5 * time.Second        // the longest that a probe window waits for its calls to end
 
 	fullWanted = 0.5 // part of a probe window's time in which all seats must be wanted for it to count as full
 )

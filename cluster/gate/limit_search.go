@@ -22,7 +22,7 @@ const (
 	// A call is slow if it takes more than this part of its budget, which leaves it less time to wait than it is allowed.
 	slowBudget = 1 - budgetKept - waitPart
 	slowKept   = 200  // answers of which the part of slow calls is remembered
-	slowFewer  = 0.67 // part of the seats that is kept if most calls are slow, and nothing else is known
+	slowFewer  = 0.67 // part of the seats that is kept if most calls are very slow, or slow and not measured
 	slowPrice  = 1.0  // times that part: the % of the work that is lost if calls take 1 % longer
 
 	pollEvery = time.Millisecond // between two polls whether a probe window is over; events in between are only counted
@@ -222,8 +222,8 @@ func (s *limitSearch) end(ceiling int) {
 		return
 	}
 	s.slow += (t.slow - t.answers*s.slow) / (t.answers + slowKept)
-	full := t.used() >= fullWanted
-	if known && t.begun >= callsNeeded {
+	full, measured, was := t.used() >= fullWanted, known && t.begun >= callsNeeded, s.best
+	if measured {
 		// While seats are left over, more calls are inside when they happen to be long, which looks as if the many had
 		// slowed each other down. Many such samples would add up to a wrong posterior, so each counts less than the last.
 		s.idle = (s.idle + 1) * (1 - t.used())
@@ -235,10 +235,13 @@ func (s *limitSearch) end(ceiling int) {
 			s.proved = max(int(math.Exp(r.calls)), s.best)
 		}
 		s.choose(r, full, ceiling)
-	} else {
+	}
+	// Very slow calls give few samples, and the posterior would take minutes to undo a limit that is far too high.
+	tooSlow := full && 2*t.slow > t.answers && (!measured || s.slowness*t.heaviest > float64(letInCallBudget))
+	if tooSlow || !measured {
 		most := s.upperBound(ceiling)
-		if full && 2*t.slow > t.answers { // the calls are too slow to be measured, and too slow for their callers
-			most = min(most, max(int(slowFewer*float64(s.best)), searchMin))
+		if tooSlow {
+			most = min(most, max(int(slowFewer*float64(min(was, s.best))), searchMin))
 		}
 		s.best, s.seats = min(s.best, most), min(s.seats, most)
 		s.nextSeats, s.climbing = s.best, false

@@ -23,7 +23,7 @@ const (
 	rangePart   = 0.4              // its width as a part of its middle, if that is more
 	rangeBefore = 0.3              // part of the range before the expected turn
 	rangeSoon   = 0.05             // part of it before the turn if a slow line recovers now
-	guessOff    = 4.0              // factor by which a guessed pace may be too high
+	guessOff    = 8.0              // factor by which a guessed pace may be too high
 	paceMin     = 1e-3             // below one customer in a quarter of an hour no time is shown
 	// WaitKnownMax is the longest wait that is shown. Beyond it, customers are told only that it is longer.
 	WaitKnownMax = 24 * time.Hour

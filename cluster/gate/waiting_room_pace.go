@@ -14,7 +14,6 @@ const (
 	paceMean   = 3 * time.Minute // memory of the mean; a line that is slow for longer is slow for good
 	paceSlow   = 0.8             // part of the mean below which a line is slow
 	paceLasts  = 1.5             // multiple of the time it has been slow, for which it is expected to stay so
-
 )
 
 // paceMeter tracks the pace that the line will keep, from which customers are told how long they wait. This is not the
@@ -51,8 +50,8 @@ func (r *Room) measure(dt float64) {
 	slow := r.now - m.slowSince
 	// A core that has never been full may be many times faster than believed, and people who are told hours go away.
 	known := r.capacity.proven || r.capacity.stated > 0 || r.signIns || m.windows > 0
-	// The mean keeps the pace from before the line became slow.
-	if known && (!r.closed || m.windows >= paceAfter) && (slow <= length || slow > paceMean) {
+	// The mean keeps the pace from before the line became slow, or closed: a flood of debits may be what closes it.
+	if (!r.closed && r.capacity.known || known && m.windows >= paceAfter) && (slow <= length || slow > paceMean) {
 		m.measured = min(m.measured+1, int(paceMean/paceWindow))
 		m.mean += (pace - m.mean) / float64(m.measured)
 	}
