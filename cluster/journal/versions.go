@@ -27,7 +27,8 @@ const (
 	VersionStatistics = 16 // statistics, contingency plans, campaigns, the core's capacity
 	VersionSignIn     = 17 // sign-in by passkey, hashes from other systems, webhook secrets
 	VersionQueue      = 18 // Authorise.clicked_ms and RecordCoreProfile.typing_ms take effect
-	VersionNewest     = VersionQueue
+	VersionSecurity   = 19 // activation of mandates, recovery of customers, locks of partners, operators and approvals
+	VersionNewest     = VersionSecurity
 )
 
 // VersionOf returns the lowest batch version in which the command takes full effect.
