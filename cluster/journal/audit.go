@@ -39,6 +39,13 @@ const (
 	VerbCampaignCancel = "campaign-cancel"
 	VerbWorkersFloor   = "workers-floor" // plans and campaigns need another number of workers
 
+	VerbOperatorAdd    = "operator-add"
+	VerbOperatorRemove = "operator-remove"
+	VerbApprovalOn     = "approval-on"
+	VerbApprovalOff    = "approval-off"
+	VerbRequestApprove = "request-approve"
+	VerbRequestReject  = "request-reject"
+
 	VerbProposed = "-proposed" // waits for a second operator
 	VerbDropped  = "-dropped"  // no second operator agreed in time
 	VerbLapsed   = "-lapsed"   // its time is over, and the setting went back to its base

@@ -34,7 +34,7 @@ var commandTable = indexByBody(
 	row((*Command).GetRecordAnswer, (*Machine).recordAnswer, VersionCores, needsNothing, ofPayment),
 	row((*Command).GetRecheck, (*Machine).recheck, VersionCores, needsNothing, noSubject),
 	row((*Command).GetResolve, (*Machine).resolve, VersionCores, needsNothing, ofPayment),
-	row((*Command).GetApproveResolution, (*Machine).approveResolution, VersionCores, needsNothing, ofPayment),
+	row((*Command).GetApproveResolution, (*Machine).approveResolution, VersionCores, approvalNeeds, ofPayment),
 	row((*Command).GetContradiction, (*Machine).contradiction, Version, contradictionNeeds, ofPayment),
 	row((*Command).GetCloseContradictions, (*Machine).closeContradictions, VersionRestored, closeContradictionsNeeds, noSubject),
 	row((*Command).GetListDifferences, (*Machine).listDifferences, VersionCores, differencesNeed, noSubject),
@@ -79,7 +79,7 @@ var commandTable = indexByBody(
 	// Contingency plans and campaigns.
 	row((*Command).GetPutPlan, (*Machine).putPlan, VersionStatistics, needsNothing, noSubject),
 	row((*Command).GetActivatePlan, (*Machine).activatePlan, VersionStatistics, needsNothing, noSubject),
-	row((*Command).GetApprovePlan, (*Machine).approvePlan, VersionStatistics, needsNothing, noSubject),
+	row((*Command).GetApprovePlan, (*Machine).approvePlan, VersionStatistics, approvalNeeds, noSubject),
 	row((*Command).GetDeactivatePlan, (*Machine).deactivatePlan, VersionStatistics, needsNothing, noSubject),
 	row((*Command).GetNoticeCampaign, (*Machine).noticeCampaign, VersionStatistics, needsNothing, noSubject),
 	row((*Command).GetDecideCampaign, (*Machine).decideCampaign, VersionStatistics, needsNothing, noSubject),
@@ -104,10 +104,17 @@ var commandTable = indexByBody(
 
 	// Operators' targets, the policy and the audit log.
 	row((*Command).GetPutWish, (*Machine).putWish, Version, needsNothing, noSubject),
-	row((*Command).GetApproveWish, (*Machine).approveWish, Version, needsNothing, noSubject),
+	row((*Command).GetApproveWish, (*Machine).approveWish, Version, approvalNeeds, noSubject),
 	row((*Command).GetLapseWishes, (*Machine).lapseWishes, Version, needsNothing, noSubject),
 	row((*Command).GetPutPolicy, (*Machine).putPolicy, Version, putPolicyNeeds, noSubject),
 	row((*Command).GetNote, (*Machine).note, Version, needsNothing, noSubject),
+
+	// Operators, and their approvals.
+	row((*Command).GetAddOperator, (*Machine).addOperator, VersionSecurity, needsNothing, noSubject),
+	row((*Command).GetRemoveOperator, (*Machine).removeOperator, VersionSecurity, needsNothing, noSubject),
+	row((*Command).GetSetApprovalRule, (*Machine).setApprovalRule, VersionSecurity, needsNothing, noSubject),
+	row((*Command).GetDecideRequest, (*Machine).decideRequest, VersionSecurity, decideRequestNeeds, noSubject),
+	row((*Command).GetSignOutOfConsole, (*Machine).signOutOfConsole, VersionSecurity, needsNothing, noSubject),
 )
 
 // commandRow is all that the journal knows about one kind of command.

@@ -31,11 +31,14 @@ type Machine struct {
 
 	tables
 	touches *touchLog
+	rowOf   func(*Command) *commandRow // for the methods in commandTable, which cannot refer to it
 
 	// State of Apply while it works on one command.
 	version   uint32 // of the command's batch
 	termHolds bool   // the batch was packed in the term of its entry (rule 3)
 	changes   []Change
+	command   *Command
+	approver  string // the second operator, while an approved request is applied
 	found     found
 	text      []byte // of a mandate, or of an original that is refunded
 	key       []byte
@@ -119,7 +122,7 @@ func (f *found) payment() Payment { return f.rec.payment(f.text) }
 // whose store is as it was when the snapshot was taken.
 func New(store Store, limits Limits) *Machine {
 	limits = limits.within(DefaultLimits())
-	m := &Machine{store: store, limits: limits, tables: newTables(limits), touches: new(touchLog)}
+	m := &Machine{store: store, limits: limits, tables: newTables(limits), touches: new(touchLog), rowOf: rowOf}
 	m.load = func(value []byte) { m.value = append(m.value[:0], value...) }
 	return m
 }
@@ -215,7 +218,9 @@ func (m *Machine) applyOnce(c *Command, out *Result) {
 	if kind == nil {
 		out.Verdict = BadCommand
 	} else {
+		m.command = c
 		kind.apply(m, c, out)
+		m.command = nil
 	}
 	switch out.Verdict {
 	case StaleTerm:
@@ -345,6 +350,9 @@ const (
 	keyLastBackup  = 'B' // when the last backup was sent
 	keyMinute      = 'n' // + time: statistics of the whole bank
 	keyNotice      = 'o' // + partner + sequence: a notice
+	keyOperators   = 'O' // the holders of personal tokens, and the approval rule
+	keySignOuts    = 'S' // + token: sessions in the console that were ended
+	keyRequest     = 'W' // + number: a command that waits for a second operator
 	keyPayment     = 'p' // + id, which begins with a time: a finished payment
 	keyRecheck     = 'r' // + time + id: empty value; a reversed payment to ask the core about at that time
 	keyHour        = 's' // + time + partner: statistics

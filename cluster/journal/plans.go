@@ -214,7 +214,7 @@ func (m *Machine) activatePlan(c *command.ActivatePlan, out *Result) {
 	s := m.editSchedule()
 	s.Fence++
 	a := Activation{Number: s.Fence, Plan: plan, Start: start, End: end, At: m.now, Reason: strings.Clone(c.Reason), Operator: strings.Clone(c.Operator)}
-	if c.Approval {
+	if m.needsApproval(c.Approval) {
 		s.Pending = a
 		m.audit(a.event(VerbPlan + VerbProposed))
 	} else {
@@ -259,7 +259,7 @@ func (m *Machine) approvePlan(c *command.ApprovePlan, out *Result) {
 		out.Verdict = BadCommand
 	case c.Number == 0 || a.Number != c.Number:
 		out.Verdict = NotFound
-	case a.Operator == c.Operator:
+	case !m.mayApprove(a.Operator, a.At, c.Operator):
 		out.Verdict = NotAllowed
 	default:
 		s := m.editSchedule()

@@ -56,7 +56,7 @@ func (m *Machine) resolve(c *command.Resolve, out *Result) {
 		return
 	}
 	p := Proposal{m.found.rec.id, c.Paid, min(m.now+m.limits.WishPending, stampMax), strings.Clone(c.Reason), strings.Clone(c.Operator)}
-	if !c.Approval {
+	if !m.needsApproval(c.Approval) {
 		m.decide(&p, "", out)
 		return
 	}
@@ -84,7 +84,7 @@ func (m *Machine) approveResolution(c *command.ApproveResolution, out *Result) {
 	switch i := slices.IndexFunc(waiting, func(p Proposal) bool { return p.Payment == m.found.rec.id && p.Paid == c.Paid }); {
 	case i < 0:
 		m.answer(NotFound, out)
-	case waiting[i].Operator == c.Operator:
+	case !m.mayApprove(waiting[i].Operator, waiting[i].Expires-m.limits.WishPending, c.Operator):
 		m.answer(NotAllowed, out)
 	default:
 		m.decide(&waiting[i], strings.Clone(c.Operator), out)

@@ -153,7 +153,8 @@ func (m *Machine) putWish(c *command.PutWish, out *Result) {
 		next.Base = c.Base
 	}
 	wish := Wish{Number: next.Fence, Value: c.Value, Until: until, At: m.now, Reason: string([]byte(c.Reason)), Operator: string([]byte(c.Operator))}
-	if c.Approval {
+	// Automatic expansion, whose base is the present number, may keep and remove workers by itself.
+	if c.Approval || (c.Operator != NameAutomatic || c.Value > c.Base) && m.needsApproval(false) {
 		next.Pending = wish
 		m.audit(auditEventOf(lever, VerbProposed, next.standing(), &wish))
 		return
@@ -186,7 +187,7 @@ func (m *Machine) approveWish(c *command.ApproveWish, out *Result) {
 		out.Verdict = BadCommand
 	case c.Number == 0 || now.Pending.Number != c.Number || now.Pending.ends(m.limits) <= m.now:
 		out.Verdict = NotFound
-	case now.Pending.Operator == c.Operator:
+	case !m.mayApprove(now.Pending.Operator, now.Pending.At, c.Operator):
 		out.Verdict = NotAllowed
 	default:
 		next := m.editTargets().Of(lever)

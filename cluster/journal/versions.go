@@ -249,6 +249,11 @@ func putKeyNeeds(c *command.PutKey) versions {
 	return firstVersion
 }
 
+func approvalNeeds[B proto.Message](B) versions { return effectiveFrom(VersionSecurity) }
+
+// decideRequestNeeds covers whatever the stored command needs.
+func decideRequestNeeds(*command.DecideRequest) versions { return effectiveFrom(VersionNewest) }
+
 func putPolicyNeeds(c *command.PutPolicy) versions {
 	switch {
 	case c != nil && c.CoreCapacity != nil:

@@ -572,6 +572,11 @@ type Command struct {
 	//	*Command_LapseWishes
 	//	*Command_DrainNode
 	//	*Command_Note
+	//	*Command_AddOperator
+	//	*Command_RemoveOperator
+	//	*Command_SetApprovalRule
+	//	*Command_DecideRequest
+	//	*Command_SignOutOfConsole
 	//	*Command_Arrive
 	//	*Command_Enter
 	//	*Command_RecordCoreProfile
@@ -957,6 +962,51 @@ func (x *Command) GetNote() *Note {
 	if x != nil {
 		if x, ok := x.Body.(*Command_Note); ok {
 			return x.Note
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetAddOperator() *AddOperator {
+	if x != nil {
+		if x, ok := x.Body.(*Command_AddOperator); ok {
+			return x.AddOperator
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetRemoveOperator() *RemoveOperator {
+	if x != nil {
+		if x, ok := x.Body.(*Command_RemoveOperator); ok {
+			return x.RemoveOperator
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetSetApprovalRule() *SetApprovalRule {
+	if x != nil {
+		if x, ok := x.Body.(*Command_SetApprovalRule); ok {
+			return x.SetApprovalRule
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetDecideRequest() *DecideRequest {
+	if x != nil {
+		if x, ok := x.Body.(*Command_DecideRequest); ok {
+			return x.DecideRequest
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetSignOutOfConsole() *SignOutOfConsole {
+	if x != nil {
+		if x, ok := x.Body.(*Command_SignOutOfConsole); ok {
+			return x.SignOutOfConsole
 		}
 	}
 	return nil
@@ -1494,6 +1544,26 @@ type Command_Note struct {
 	Note *Note `protobuf:"bytes,34,opt,name=note,proto3,oneof"`
 }
 
+type Command_AddOperator struct {
+	AddOperator *AddOperator `protobuf:"bytes,160,opt,name=add_operator,json=addOperator,proto3,oneof"`
+}
+
+type Command_RemoveOperator struct {
+	RemoveOperator *RemoveOperator `protobuf:"bytes,161,opt,name=remove_operator,json=removeOperator,proto3,oneof"`
+}
+
+type Command_SetApprovalRule struct {
+	SetApprovalRule *SetApprovalRule `protobuf:"bytes,162,opt,name=set_approval_rule,json=setApprovalRule,proto3,oneof"`
+}
+
+type Command_DecideRequest struct {
+	DecideRequest *DecideRequest `protobuf:"bytes,163,opt,name=decide_request,json=decideRequest,proto3,oneof"`
+}
+
+type Command_SignOutOfConsole struct {
+	SignOutOfConsole *SignOutOfConsole `protobuf:"bytes,164,opt,name=sign_out_of_console,json=signOutOfConsole,proto3,oneof"`
+}
+
 type Command_Arrive struct {
 	Arrive *Arrive `protobuf:"bytes,40,opt,name=arrive,proto3,oneof"`
 }
@@ -1735,6 +1805,16 @@ func (*Command_LapseWishes) isCommand_Body() {}
 func (*Command_DrainNode) isCommand_Body() {}
 
 func (*Command_Note) isCommand_Body() {}
+
+func (*Command_AddOperator) isCommand_Body() {}
+
+func (*Command_RemoveOperator) isCommand_Body() {}
+
+func (*Command_SetApprovalRule) isCommand_Body() {}
+
+func (*Command_DecideRequest) isCommand_Body() {}
+
+func (*Command_SignOutOfConsole) isCommand_Body() {}
 
 func (*Command_Arrive) isCommand_Body() {}
 
@@ -4881,6 +4961,343 @@ func (x *Note) GetDetail() string {
 	return ""
 }
 
+// AddOperator issues a personal token. From Batch.version 19 on, like the four commands below.
+type AddOperator struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Support       bool                   `protobuf:"varint,2,opt,name=support,proto3" json:"support,omitempty"` // the role support instead of operator
+	Digest        []byte                 `protobuf:"bytes,3,opt,name=digest,proto3" json:"digest,omitempty"`    // of the token, 32 bytes
+	Reason        string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	Operator      string                 `protobuf:"bytes,5,opt,name=operator,proto3" json:"operator,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AddOperator) Reset() {
+	*x = AddOperator{}
+	mi := &file_journal_proto_msgTypes[44]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AddOperator) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AddOperator) ProtoMessage() {}
+
+func (x *AddOperator) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[44]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AddOperator.ProtoReflect.Descriptor instead.
+func (*AddOperator) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{44}
+}
+
+func (x *AddOperator) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *AddOperator) GetSupport() bool {
+	if x != nil {
+		return x.Support
+	}
+	return false
+}
+
+func (x *AddOperator) GetDigest() []byte {
+	if x != nil {
+		return x.Digest
+	}
+	return nil
+}
+
+func (x *AddOperator) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *AddOperator) GetOperator() string {
+	if x != nil {
+		return x.Operator
+	}
+	return ""
+}
+
+// RemoveOperator ends a personal token, its sessions and its requests.
+type RemoveOperator struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	Operator      string                 `protobuf:"bytes,3,opt,name=operator,proto3" json:"operator,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RemoveOperator) Reset() {
+	*x = RemoveOperator{}
+	mi := &file_journal_proto_msgTypes[45]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RemoveOperator) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RemoveOperator) ProtoMessage() {}
+
+func (x *RemoveOperator) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[45]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RemoveOperator.ProtoReflect.Descriptor instead.
+func (*RemoveOperator) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{45}
+}
+
+func (x *RemoveOperator) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *RemoveOperator) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *RemoveOperator) GetOperator() string {
+	if x != nil {
+		return x.Operator
+	}
+	return ""
+}
+
+// SetApprovalRule says whether changes need a second operator.
+type SetApprovalRule struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	On            bool                   `protobuf:"varint,1,opt,name=on,proto3" json:"on,omitempty"`
+	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	Operator      string                 `protobuf:"bytes,3,opt,name=operator,proto3" json:"operator,omitempty"` // empty: a node's flag, which only turns on a rule that nobody has decided about
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetApprovalRule) Reset() {
+	*x = SetApprovalRule{}
+	mi := &file_journal_proto_msgTypes[46]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetApprovalRule) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetApprovalRule) ProtoMessage() {}
+
+func (x *SetApprovalRule) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[46]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetApprovalRule.ProtoReflect.Descriptor instead.
+func (*SetApprovalRule) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{46}
+}
+
+func (x *SetApprovalRule) GetOn() bool {
+	if x != nil {
+		return x.On
+	}
+	return false
+}
+
+func (x *SetApprovalRule) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *SetApprovalRule) GetOperator() string {
+	if x != nil {
+		return x.Operator
+	}
+	return ""
+}
+
+// DecideRequest approves or rejects a command that waits for a second operator.
+type DecideRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Number        uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
+	Approve       bool                   `protobuf:"varint,2,opt,name=approve,proto3" json:"approve,omitempty"`
+	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	Operator      string                 `protobuf:"bytes,4,opt,name=operator,proto3" json:"operator,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DecideRequest) Reset() {
+	*x = DecideRequest{}
+	mi := &file_journal_proto_msgTypes[47]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DecideRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DecideRequest) ProtoMessage() {}
+
+func (x *DecideRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[47]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DecideRequest.ProtoReflect.Descriptor instead.
+func (*DecideRequest) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{47}
+}
+
+func (x *DecideRequest) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *DecideRequest) GetApprove() bool {
+	if x != nil {
+		return x.Approve
+	}
+	return false
+}
+
+func (x *DecideRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *DecideRequest) GetOperator() string {
+	if x != nil {
+		return x.Operator
+	}
+	return ""
+}
+
+// SignOutOfConsole ends a session in the operators' console. The times are seconds since 1970 by the time of day, as in its cookie.
+type SignOutOfConsole struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Token         string                 `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"` // "operator", "support", or the digest of a personal token in hexadecimal digits
+	Session       string                 `protobuf:"bytes,2,opt,name=session,proto3" json:"session,omitempty"`
+	ExpiresS      int64                  `protobuf:"varint,3,opt,name=expires_s,json=expiresS,proto3" json:"expires_s,omitempty"`
+	NowS          int64                  `protobuf:"varint,4,opt,name=now_s,json=nowS,proto3" json:"now_s,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SignOutOfConsole) Reset() {
+	*x = SignOutOfConsole{}
+	mi := &file_journal_proto_msgTypes[48]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SignOutOfConsole) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SignOutOfConsole) ProtoMessage() {}
+
+func (x *SignOutOfConsole) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[48]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SignOutOfConsole.ProtoReflect.Descriptor instead.
+func (*SignOutOfConsole) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{48}
+}
+
+func (x *SignOutOfConsole) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+func (x *SignOutOfConsole) GetSession() string {
+	if x != nil {
+		return x.Session
+	}
+	return ""
+}
+
+func (x *SignOutOfConsole) GetExpiresS() int64 {
+	if x != nil {
+		return x.ExpiresS
+	}
+	return 0
+}
+
+func (x *SignOutOfConsole) GetNowS() int64 {
+	if x != nil {
+		return x.NowS
+	}
+	return 0
+}
+
 // NoteBackup records that a coordinator has just sent a complete backup.
 type NoteBackup struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4890,7 +5307,7 @@ type NoteBackup struct {
 
 func (x *NoteBackup) Reset() {
 	*x = NoteBackup{}
-	mi := &file_journal_proto_msgTypes[44]
+	mi := &file_journal_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4902,7 +5319,7 @@ func (x *NoteBackup) String() string {
 func (*NoteBackup) ProtoMessage() {}
 
 func (x *NoteBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[44]
+	mi := &file_journal_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4915,7 +5332,7 @@ func (x *NoteBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteBackup.ProtoReflect.Descriptor instead.
 func (*NoteBackup) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{44}
+	return file_journal_proto_rawDescGZIP(), []int{49}
 }
 
 // Arrive gives a payment its place in the waiting line, if there is a line.
@@ -4928,7 +5345,7 @@ type Arrive struct {
 
 func (x *Arrive) Reset() {
 	*x = Arrive{}
-	mi := &file_journal_proto_msgTypes[45]
+	mi := &file_journal_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4940,7 +5357,7 @@ func (x *Arrive) String() string {
 func (*Arrive) ProtoMessage() {}
 
 func (x *Arrive) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[45]
+	mi := &file_journal_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4953,7 +5370,7 @@ func (x *Arrive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Arrive.ProtoReflect.Descriptor instead.
 func (*Arrive) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{45}
+	return file_journal_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Arrive) GetPaymentId() []byte {
@@ -4975,7 +5392,7 @@ type Enter struct {
 
 func (x *Enter) Reset() {
 	*x = Enter{}
-	mi := &file_journal_proto_msgTypes[46]
+	mi := &file_journal_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4987,7 +5404,7 @@ func (x *Enter) String() string {
 func (*Enter) ProtoMessage() {}
 
 func (x *Enter) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[46]
+	mi := &file_journal_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5000,7 +5417,7 @@ func (x *Enter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enter.ProtoReflect.Descriptor instead.
 func (*Enter) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{46}
+	return file_journal_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Enter) GetPaymentId() []byte {
@@ -5029,7 +5446,7 @@ type MoveLine struct {
 
 func (x *MoveLine) Reset() {
 	*x = MoveLine{}
-	mi := &file_journal_proto_msgTypes[47]
+	mi := &file_journal_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5041,7 +5458,7 @@ func (x *MoveLine) String() string {
 func (*MoveLine) ProtoMessage() {}
 
 func (x *MoveLine) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[47]
+	mi := &file_journal_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5054,7 +5471,7 @@ func (x *MoveLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveLine.ProtoReflect.Descriptor instead.
 func (*MoveLine) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{47}
+	return file_journal_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *MoveLine) GetClosed() bool {
@@ -5082,7 +5499,7 @@ type FindLimit struct {
 
 func (x *FindLimit) Reset() {
 	*x = FindLimit{}
-	mi := &file_journal_proto_msgTypes[48]
+	mi := &file_journal_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5094,7 +5511,7 @@ func (x *FindLimit) String() string {
 func (*FindLimit) ProtoMessage() {}
 
 func (x *FindLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[48]
+	mi := &file_journal_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5107,7 +5524,7 @@ func (x *FindLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindLimit.ProtoReflect.Descriptor instead.
 func (*FindLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{48}
+	return file_journal_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *FindLimit) GetSeats() uint32 {
@@ -5133,7 +5550,7 @@ type RecordCoreProfile struct {
 
 func (x *RecordCoreProfile) Reset() {
 	*x = RecordCoreProfile{}
-	mi := &file_journal_proto_msgTypes[49]
+	mi := &file_journal_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5145,7 +5562,7 @@ func (x *RecordCoreProfile) String() string {
 func (*RecordCoreProfile) ProtoMessage() {}
 
 func (x *RecordCoreProfile) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[49]
+	mi := &file_journal_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5158,7 +5575,7 @@ func (x *RecordCoreProfile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordCoreProfile.ProtoReflect.Descriptor instead.
 func (*RecordCoreProfile) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{49}
+	return file_journal_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *RecordCoreProfile) GetAlone() uint32 {
@@ -5212,7 +5629,7 @@ type PutPolicy struct {
 
 func (x *PutPolicy) Reset() {
 	*x = PutPolicy{}
-	mi := &file_journal_proto_msgTypes[50]
+	mi := &file_journal_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5224,7 +5641,7 @@ func (x *PutPolicy) String() string {
 func (*PutPolicy) ProtoMessage() {}
 
 func (x *PutPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[50]
+	mi := &file_journal_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5237,7 +5654,7 @@ func (x *PutPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPolicy.ProtoReflect.Descriptor instead.
 func (*PutPolicy) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{50}
+	return file_journal_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *PutPolicy) GetFence() uint64 {
@@ -5321,7 +5738,7 @@ type Weight struct {
 
 func (x *Weight) Reset() {
 	*x = Weight{}
-	mi := &file_journal_proto_msgTypes[51]
+	mi := &file_journal_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5333,7 +5750,7 @@ func (x *Weight) String() string {
 func (*Weight) ProtoMessage() {}
 
 func (x *Weight) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[51]
+	mi := &file_journal_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5346,7 +5763,7 @@ func (x *Weight) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Weight.ProtoReflect.Descriptor instead.
 func (*Weight) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{51}
+	return file_journal_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Weight) GetPartner() uint32 {
@@ -5377,7 +5794,7 @@ type SendCode struct {
 
 func (x *SendCode) Reset() {
 	*x = SendCode{}
-	mi := &file_journal_proto_msgTypes[52]
+	mi := &file_journal_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5389,7 +5806,7 @@ func (x *SendCode) String() string {
 func (*SendCode) ProtoMessage() {}
 
 func (x *SendCode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[52]
+	mi := &file_journal_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5402,7 +5819,7 @@ func (x *SendCode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendCode.ProtoReflect.Descriptor instead.
 func (*SendCode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{52}
+	return file_journal_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *SendCode) GetCustomer() uint64 {
@@ -5451,7 +5868,7 @@ type PutPasskey struct {
 
 func (x *PutPasskey) Reset() {
 	*x = PutPasskey{}
-	mi := &file_journal_proto_msgTypes[53]
+	mi := &file_journal_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5463,7 +5880,7 @@ func (x *PutPasskey) String() string {
 func (*PutPasskey) ProtoMessage() {}
 
 func (x *PutPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[53]
+	mi := &file_journal_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5476,7 +5893,7 @@ func (x *PutPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPasskey.ProtoReflect.Descriptor instead.
 func (*PutPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{53}
+	return file_journal_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *PutPasskey) GetCustomer() uint64 {
@@ -5556,7 +5973,7 @@ type SignInByPasskey struct {
 
 func (x *SignInByPasskey) Reset() {
 	*x = SignInByPasskey{}
-	mi := &file_journal_proto_msgTypes[54]
+	mi := &file_journal_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5568,7 +5985,7 @@ func (x *SignInByPasskey) String() string {
 func (*SignInByPasskey) ProtoMessage() {}
 
 func (x *SignInByPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[54]
+	mi := &file_journal_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5581,7 +5998,7 @@ func (x *SignInByPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInByPasskey.ProtoReflect.Descriptor instead.
 func (*SignInByPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{54}
+	return file_journal_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *SignInByPasskey) GetCustomer() uint64 {
@@ -5661,7 +6078,7 @@ type DropPasskey struct {
 
 func (x *DropPasskey) Reset() {
 	*x = DropPasskey{}
-	mi := &file_journal_proto_msgTypes[55]
+	mi := &file_journal_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5673,7 +6090,7 @@ func (x *DropPasskey) String() string {
 func (*DropPasskey) ProtoMessage() {}
 
 func (x *DropPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[55]
+	mi := &file_journal_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5686,7 +6103,7 @@ func (x *DropPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropPasskey.ProtoReflect.Descriptor instead.
 func (*DropPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{55}
+	return file_journal_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *DropPasskey) GetCustomer() uint64 {
@@ -5737,7 +6154,7 @@ type ResetFactors struct {
 
 func (x *ResetFactors) Reset() {
 	*x = ResetFactors{}
-	mi := &file_journal_proto_msgTypes[56]
+	mi := &file_journal_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5749,7 +6166,7 @@ func (x *ResetFactors) String() string {
 func (*ResetFactors) ProtoMessage() {}
 
 func (x *ResetFactors) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[56]
+	mi := &file_journal_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5762,7 +6179,7 @@ func (x *ResetFactors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetFactors.ProtoReflect.Descriptor instead.
 func (*ResetFactors) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{56}
+	return file_journal_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ResetFactors) GetCustomer() uint64 {
@@ -5803,7 +6220,7 @@ type ReplacePassword struct {
 
 func (x *ReplacePassword) Reset() {
 	*x = ReplacePassword{}
-	mi := &file_journal_proto_msgTypes[57]
+	mi := &file_journal_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5815,7 +6232,7 @@ func (x *ReplacePassword) String() string {
 func (*ReplacePassword) ProtoMessage() {}
 
 func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[57]
+	mi := &file_journal_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5828,7 +6245,7 @@ func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplacePassword.ProtoReflect.Descriptor instead.
 func (*ReplacePassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{57}
+	return file_journal_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ReplacePassword) GetCustomer() uint64 {
@@ -5895,7 +6312,7 @@ type CloseContradictions struct {
 
 func (x *CloseContradictions) Reset() {
 	*x = CloseContradictions{}
-	mi := &file_journal_proto_msgTypes[58]
+	mi := &file_journal_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5907,7 +6324,7 @@ func (x *CloseContradictions) String() string {
 func (*CloseContradictions) ProtoMessage() {}
 
 func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[58]
+	mi := &file_journal_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5920,7 +6337,7 @@ func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseContradictions.ProtoReflect.Descriptor instead.
 func (*CloseContradictions) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{58}
+	return file_journal_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *CloseContradictions) GetPaymentId() []byte {
@@ -5962,7 +6379,7 @@ type ListDifferences struct {
 
 func (x *ListDifferences) Reset() {
 	*x = ListDifferences{}
-	mi := &file_journal_proto_msgTypes[59]
+	mi := &file_journal_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5974,7 +6391,7 @@ func (x *ListDifferences) String() string {
 func (*ListDifferences) ProtoMessage() {}
 
 func (x *ListDifferences) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[59]
+	mi := &file_journal_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5987,7 +6404,7 @@ func (x *ListDifferences) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDifferences.ProtoReflect.Descriptor instead.
 func (*ListDifferences) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{59}
+	return file_journal_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ListDifferences) GetDifferences() []*Difference {
@@ -6011,7 +6428,7 @@ type Difference struct {
 
 func (x *Difference) Reset() {
 	*x = Difference{}
-	mi := &file_journal_proto_msgTypes[60]
+	mi := &file_journal_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6023,7 +6440,7 @@ func (x *Difference) String() string {
 func (*Difference) ProtoMessage() {}
 
 func (x *Difference) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[60]
+	mi := &file_journal_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6036,7 +6453,7 @@ func (x *Difference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Difference.ProtoReflect.Descriptor instead.
 func (*Difference) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{60}
+	return file_journal_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Difference) GetPaymentId() []byte {
@@ -6089,7 +6506,7 @@ type Reconciled struct {
 
 func (x *Reconciled) Reset() {
 	*x = Reconciled{}
-	mi := &file_journal_proto_msgTypes[61]
+	mi := &file_journal_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6101,7 +6518,7 @@ func (x *Reconciled) String() string {
 func (*Reconciled) ProtoMessage() {}
 
 func (x *Reconciled) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[61]
+	mi := &file_journal_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6114,7 +6531,7 @@ func (x *Reconciled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reconciled.ProtoReflect.Descriptor instead.
 func (*Reconciled) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{61}
+	return file_journal_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Reconciled) GetUntilMs() int64 {
@@ -6174,7 +6591,7 @@ type Resolve struct {
 
 func (x *Resolve) Reset() {
 	*x = Resolve{}
-	mi := &file_journal_proto_msgTypes[62]
+	mi := &file_journal_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6186,7 +6603,7 @@ func (x *Resolve) String() string {
 func (*Resolve) ProtoMessage() {}
 
 func (x *Resolve) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[62]
+	mi := &file_journal_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6199,7 +6616,7 @@ func (x *Resolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resolve.ProtoReflect.Descriptor instead.
 func (*Resolve) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{62}
+	return file_journal_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Resolve) GetPaymentId() []byte {
@@ -6257,7 +6674,7 @@ type ApproveResolution struct {
 
 func (x *ApproveResolution) Reset() {
 	*x = ApproveResolution{}
-	mi := &file_journal_proto_msgTypes[63]
+	mi := &file_journal_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6269,7 +6686,7 @@ func (x *ApproveResolution) String() string {
 func (*ApproveResolution) ProtoMessage() {}
 
 func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[63]
+	mi := &file_journal_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6282,7 +6699,7 @@ func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveResolution.ProtoReflect.Descriptor instead.
 func (*ApproveResolution) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{63}
+	return file_journal_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *ApproveResolution) GetPaymentId() []byte {
@@ -6327,7 +6744,7 @@ type BlockCustomer struct {
 
 func (x *BlockCustomer) Reset() {
 	*x = BlockCustomer{}
-	mi := &file_journal_proto_msgTypes[64]
+	mi := &file_journal_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6339,7 +6756,7 @@ func (x *BlockCustomer) String() string {
 func (*BlockCustomer) ProtoMessage() {}
 
 func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[64]
+	mi := &file_journal_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6352,7 +6769,7 @@ func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockCustomer.ProtoReflect.Descriptor instead.
 func (*BlockCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{64}
+	return file_journal_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *BlockCustomer) GetCustomer() uint64 {
@@ -6396,7 +6813,7 @@ type Reseal struct {
 
 func (x *Reseal) Reset() {
 	*x = Reseal{}
-	mi := &file_journal_proto_msgTypes[65]
+	mi := &file_journal_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6408,7 +6825,7 @@ func (x *Reseal) String() string {
 func (*Reseal) ProtoMessage() {}
 
 func (x *Reseal) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[65]
+	mi := &file_journal_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6421,7 +6838,7 @@ func (x *Reseal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reseal.ProtoReflect.Descriptor instead.
 func (*Reseal) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{65}
+	return file_journal_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Reseal) GetSecret() Secret {
@@ -6468,7 +6885,7 @@ type CreateMandate struct {
 
 func (x *CreateMandate) Reset() {
 	*x = CreateMandate{}
-	mi := &file_journal_proto_msgTypes[66]
+	mi := &file_journal_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6480,7 +6897,7 @@ func (x *CreateMandate) String() string {
 func (*CreateMandate) ProtoMessage() {}
 
 func (x *CreateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[66]
+	mi := &file_journal_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6493,7 +6910,7 @@ func (x *CreateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateMandate.ProtoReflect.Descriptor instead.
 func (*CreateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{66}
+	return file_journal_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *CreateMandate) GetRequest() *CreatePayment {
@@ -6542,7 +6959,7 @@ type PeriodicLimit struct {
 
 func (x *PeriodicLimit) Reset() {
 	*x = PeriodicLimit{}
-	mi := &file_journal_proto_msgTypes[67]
+	mi := &file_journal_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6554,7 +6971,7 @@ func (x *PeriodicLimit) String() string {
 func (*PeriodicLimit) ProtoMessage() {}
 
 func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[67]
+	mi := &file_journal_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6567,7 +6984,7 @@ func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeriodicLimit.ProtoReflect.Descriptor instead.
 func (*PeriodicLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{67}
+	return file_journal_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *PeriodicLimit) GetPeriod() uint32 {
@@ -6608,7 +7025,7 @@ type ConsentMandate struct {
 
 func (x *ConsentMandate) Reset() {
 	*x = ConsentMandate{}
-	mi := &file_journal_proto_msgTypes[68]
+	mi := &file_journal_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6620,7 +7037,7 @@ func (x *ConsentMandate) String() string {
 func (*ConsentMandate) ProtoMessage() {}
 
 func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[68]
+	mi := &file_journal_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6633,7 +7050,7 @@ func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsentMandate.ProtoReflect.Descriptor instead.
 func (*ConsentMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{68}
+	return file_journal_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *ConsentMandate) GetMandateId() []byte {
@@ -6707,7 +7124,7 @@ type RevokeMandate struct {
 
 func (x *RevokeMandate) Reset() {
 	*x = RevokeMandate{}
-	mi := &file_journal_proto_msgTypes[69]
+	mi := &file_journal_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6719,7 +7136,7 @@ func (x *RevokeMandate) String() string {
 func (*RevokeMandate) ProtoMessage() {}
 
 func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[69]
+	mi := &file_journal_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6732,7 +7149,7 @@ func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeMandate.ProtoReflect.Descriptor instead.
 func (*RevokeMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{69}
+	return file_journal_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *RevokeMandate) GetMandateId() []byte {
@@ -6786,7 +7203,7 @@ type ExpireMandates struct {
 
 func (x *ExpireMandates) Reset() {
 	*x = ExpireMandates{}
-	mi := &file_journal_proto_msgTypes[70]
+	mi := &file_journal_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6798,7 +7215,7 @@ func (x *ExpireMandates) String() string {
 func (*ExpireMandates) ProtoMessage() {}
 
 func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[70]
+	mi := &file_journal_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6811,7 +7228,7 @@ func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireMandates.ProtoReflect.Descriptor instead.
 func (*ExpireMandates) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{70}
+	return file_journal_proto_rawDescGZIP(), []int{75}
 }
 
 // Express creates and grants a payment in one step: a debit under a mandate, or a refund. Like Authorise, it needs a seat.
@@ -6834,7 +7251,7 @@ type Express struct {
 
 func (x *Express) Reset() {
 	*x = Express{}
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6846,7 +7263,7 @@ func (x *Express) String() string {
 func (*Express) ProtoMessage() {}
 
 func (x *Express) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6859,7 +7276,7 @@ func (x *Express) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Express.ProtoReflect.Descriptor instead.
 func (*Express) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{71}
+	return file_journal_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Express) GetPaymentId() []byte {
@@ -6957,7 +7374,7 @@ type SetDailyLimit struct {
 
 func (x *SetDailyLimit) Reset() {
 	*x = SetDailyLimit{}
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6969,7 +7386,7 @@ func (x *SetDailyLimit) String() string {
 func (*SetDailyLimit) ProtoMessage() {}
 
 func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6982,7 +7399,7 @@ func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDailyLimit.ProtoReflect.Descriptor instead.
 func (*SetDailyLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{72}
+	return file_journal_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *SetDailyLimit) GetCustomer() uint64 {
@@ -7055,7 +7472,7 @@ type PutRetention struct {
 
 func (x *PutRetention) Reset() {
 	*x = PutRetention{}
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7067,7 +7484,7 @@ func (x *PutRetention) String() string {
 func (*PutRetention) ProtoMessage() {}
 
 func (x *PutRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7080,7 +7497,7 @@ func (x *PutRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRetention.ProtoReflect.Descriptor instead.
 func (*PutRetention) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{73}
+	return file_journal_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *PutRetention) GetPaymentsMs() int64 {
@@ -7137,7 +7554,7 @@ type Plan struct {
 
 func (x *Plan) Reset() {
 	*x = Plan{}
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7149,7 +7566,7 @@ func (x *Plan) String() string {
 func (*Plan) ProtoMessage() {}
 
 func (x *Plan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7162,7 +7579,7 @@ func (x *Plan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Plan.ProtoReflect.Descriptor instead.
 func (*Plan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{74}
+	return file_journal_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Plan) GetName() string {
@@ -7248,7 +7665,7 @@ type PutPlan struct {
 
 func (x *PutPlan) Reset() {
 	*x = PutPlan{}
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7260,7 +7677,7 @@ func (x *PutPlan) String() string {
 func (*PutPlan) ProtoMessage() {}
 
 func (x *PutPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7273,7 +7690,7 @@ func (x *PutPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPlan.ProtoReflect.Descriptor instead.
 func (*PutPlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{75}
+	return file_journal_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *PutPlan) GetPlan() *Plan {
@@ -7320,7 +7737,7 @@ type ActivatePlan struct {
 
 func (x *ActivatePlan) Reset() {
 	*x = ActivatePlan{}
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7332,7 +7749,7 @@ func (x *ActivatePlan) String() string {
 func (*ActivatePlan) ProtoMessage() {}
 
 func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7345,7 +7762,7 @@ func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivatePlan.ProtoReflect.Descriptor instead.
 func (*ActivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{76}
+	return file_journal_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *ActivatePlan) GetPlan() *Plan {
@@ -7408,7 +7825,7 @@ type ApprovePlan struct {
 
 func (x *ApprovePlan) Reset() {
 	*x = ApprovePlan{}
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7420,7 +7837,7 @@ func (x *ApprovePlan) String() string {
 func (*ApprovePlan) ProtoMessage() {}
 
 func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7433,7 +7850,7 @@ func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApprovePlan.ProtoReflect.Descriptor instead.
 func (*ApprovePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{77}
+	return file_journal_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *ApprovePlan) GetNumber() uint64 {
@@ -7462,7 +7879,7 @@ type DeactivatePlan struct {
 
 func (x *DeactivatePlan) Reset() {
 	*x = DeactivatePlan{}
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7474,7 +7891,7 @@ func (x *DeactivatePlan) String() string {
 func (*DeactivatePlan) ProtoMessage() {}
 
 func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7487,7 +7904,7 @@ func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeactivatePlan.ProtoReflect.Descriptor instead.
 func (*DeactivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{78}
+	return file_journal_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *DeactivatePlan) GetNumber() uint64 {
@@ -7527,7 +7944,7 @@ type NoticeCampaign struct {
 
 func (x *NoticeCampaign) Reset() {
 	*x = NoticeCampaign{}
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7539,7 +7956,7 @@ func (x *NoticeCampaign) String() string {
 func (*NoticeCampaign) ProtoMessage() {}
 
 func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7552,7 +7969,7 @@ func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoticeCampaign.ProtoReflect.Descriptor instead.
 func (*NoticeCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{79}
+	return file_journal_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *NoticeCampaign) GetCampaignId() []byte {
@@ -7614,7 +8031,7 @@ type CampaignStep struct {
 
 func (x *CampaignStep) Reset() {
 	*x = CampaignStep{}
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7626,7 +8043,7 @@ func (x *CampaignStep) String() string {
 func (*CampaignStep) ProtoMessage() {}
 
 func (x *CampaignStep) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7639,7 +8056,7 @@ func (x *CampaignStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CampaignStep.ProtoReflect.Descriptor instead.
 func (*CampaignStep) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{80}
+	return file_journal_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *CampaignStep) GetFromMs() int64 {
@@ -7669,7 +8086,7 @@ type DecideCampaign struct {
 
 func (x *DecideCampaign) Reset() {
 	*x = DecideCampaign{}
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7681,7 +8098,7 @@ func (x *DecideCampaign) String() string {
 func (*DecideCampaign) ProtoMessage() {}
 
 func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7694,7 +8111,7 @@ func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideCampaign.ProtoReflect.Descriptor instead.
 func (*DecideCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{81}
+	return file_journal_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *DecideCampaign) GetCampaignId() []byte {
@@ -7738,7 +8155,7 @@ type CancelCampaign struct {
 
 func (x *CancelCampaign) Reset() {
 	*x = CancelCampaign{}
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7750,7 +8167,7 @@ func (x *CancelCampaign) String() string {
 func (*CancelCampaign) ProtoMessage() {}
 
 func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7763,7 +8180,7 @@ func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelCampaign.ProtoReflect.Descriptor instead.
 func (*CancelCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{82}
+	return file_journal_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *CancelCampaign) GetCampaignId() []byte {
@@ -7807,7 +8224,7 @@ type RecordNodeCapacity struct {
 
 func (x *RecordNodeCapacity) Reset() {
 	*x = RecordNodeCapacity{}
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7819,7 +8236,7 @@ func (x *RecordNodeCapacity) String() string {
 func (*RecordNodeCapacity) ProtoMessage() {}
 
 func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7832,7 +8249,7 @@ func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordNodeCapacity.ProtoReflect.Descriptor instead.
 func (*RecordNodeCapacity) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{83}
+	return file_journal_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *RecordNodeCapacity) GetSignIns() uint32 {
@@ -7873,7 +8290,7 @@ type StartStatistics struct {
 
 func (x *StartStatistics) Reset() {
 	*x = StartStatistics{}
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7885,7 +8302,7 @@ func (x *StartStatistics) String() string {
 func (*StartStatistics) ProtoMessage() {}
 
 func (x *StartStatistics) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7898,7 +8315,7 @@ func (x *StartStatistics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartStatistics.ProtoReflect.Descriptor instead.
 func (*StartStatistics) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{84}
+	return file_journal_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *StartStatistics) GetUtcOffset() int32 {
@@ -7919,7 +8336,7 @@ type CountRefusals struct {
 
 func (x *CountRefusals) Reset() {
 	*x = CountRefusals{}
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7931,7 +8348,7 @@ func (x *CountRefusals) String() string {
 func (*CountRefusals) ProtoMessage() {}
 
 func (x *CountRefusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7944,7 +8361,7 @@ func (x *CountRefusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRefusals.ProtoReflect.Descriptor instead.
 func (*CountRefusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{85}
+	return file_journal_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *CountRefusals) GetCounts() []*Refusals {
@@ -7974,7 +8391,7 @@ type Refusals struct {
 
 func (x *Refusals) Reset() {
 	*x = Refusals{}
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7986,7 +8403,7 @@ func (x *Refusals) String() string {
 func (*Refusals) ProtoMessage() {}
 
 func (x *Refusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7999,7 +8416,7 @@ func (x *Refusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusals.ProtoReflect.Descriptor instead.
 func (*Refusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{86}
+	return file_journal_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Refusals) GetPartner() uint32 {
@@ -8053,7 +8470,7 @@ type RecordMinute struct {
 
 func (x *RecordMinute) Reset() {
 	*x = RecordMinute{}
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8065,7 +8482,7 @@ func (x *RecordMinute) String() string {
 func (*RecordMinute) ProtoMessage() {}
 
 func (x *RecordMinute) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8078,7 +8495,7 @@ func (x *RecordMinute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordMinute.ProtoReflect.Descriptor instead.
 func (*RecordMinute) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{87}
+	return file_journal_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *RecordMinute) GetStartMs() int64 {
@@ -8139,7 +8556,7 @@ const file_journal_proto_rawDesc = "" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x19\n" +
 	"\bstamp_ms\x18\x03 \x01(\x03R\astampMs\x124\n" +
-	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\"\xf4'\n" +
+	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\"\xf5*\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12>\n" +
 	"\vput_partner\x18\x02 \x01(\v2\x1b.netbank.journal.PutPartnerH\x00R\n" +
@@ -8182,7 +8599,12 @@ const file_journal_proto_rawDesc = "" +
 	"\flapse_wishes\x18  \x01(\v2\x1c.netbank.journal.LapseWishesH\x00R\vlapseWishes\x12;\n" +
 	"\n" +
 	"drain_node\x18! \x01(\v2\x1a.netbank.journal.DrainNodeH\x00R\tdrainNode\x12+\n" +
-	"\x04note\x18\" \x01(\v2\x15.netbank.journal.NoteH\x00R\x04note\x121\n" +
+	"\x04note\x18\" \x01(\v2\x15.netbank.journal.NoteH\x00R\x04note\x12B\n" +
+	"\fadd_operator\x18\xa0\x01 \x01(\v2\x1c.netbank.journal.AddOperatorH\x00R\vaddOperator\x12K\n" +
+	"\x0fremove_operator\x18\xa1\x01 \x01(\v2\x1f.netbank.journal.RemoveOperatorH\x00R\x0eremoveOperator\x12O\n" +
+	"\x11set_approval_rule\x18\xa2\x01 \x01(\v2 .netbank.journal.SetApprovalRuleH\x00R\x0fsetApprovalRule\x12H\n" +
+	"\x0edecide_request\x18\xa3\x01 \x01(\v2\x1e.netbank.journal.DecideRequestH\x00R\rdecideRequest\x12S\n" +
+	"\x13sign_out_of_console\x18\xa4\x01 \x01(\v2!.netbank.journal.SignOutOfConsoleH\x00R\x10signOutOfConsole\x121\n" +
 	"\x06arrive\x18( \x01(\v2\x17.netbank.journal.ArriveH\x00R\x06arrive\x12.\n" +
 	"\x05enter\x18) \x01(\v2\x16.netbank.journal.EnterH\x00R\x05enter\x12T\n" +
 	"\x13record_core_profile\x18x \x01(\v2\".netbank.journal.RecordCoreProfileH\x00R\x11recordCoreProfile\x128\n" +
@@ -8495,7 +8917,31 @@ const file_journal_proto_rawDesc = "" +
 	"\x04verb\x18\x01 \x01(\tR\x04verb\x12\x1a\n" +
 	"\boperator\x18\x02 \x01(\tR\boperator\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x16\n" +
-	"\x06detail\x18\x04 \x01(\tR\x06detail\"\f\n" +
+	"\x06detail\x18\x04 \x01(\tR\x06detail\"\x87\x01\n" +
+	"\vAddOperator\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
+	"\asupport\x18\x02 \x01(\bR\asupport\x12\x16\n" +
+	"\x06digest\x18\x03 \x01(\fR\x06digest\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x1a\n" +
+	"\boperator\x18\x05 \x01(\tR\boperator\"X\n" +
+	"\x0eRemoveOperator\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1a\n" +
+	"\boperator\x18\x03 \x01(\tR\boperator\"U\n" +
+	"\x0fSetApprovalRule\x12\x0e\n" +
+	"\x02on\x18\x01 \x01(\bR\x02on\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1a\n" +
+	"\boperator\x18\x03 \x01(\tR\boperator\"u\n" +
+	"\rDecideRequest\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x18\n" +
+	"\aapprove\x18\x02 \x01(\bR\aapprove\x12\x16\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1a\n" +
+	"\boperator\x18\x04 \x01(\tR\boperator\"t\n" +
+	"\x10SignOutOfConsole\x12\x14\n" +
+	"\x05token\x18\x01 \x01(\tR\x05token\x12\x18\n" +
+	"\asession\x18\x02 \x01(\tR\asession\x12\x1b\n" +
+	"\texpires_s\x18\x03 \x01(\x03R\bexpiresS\x12\x13\n" +
+	"\x05now_s\x18\x04 \x01(\x03R\x04nowS\"\f\n" +
 	"\n" +
 	"NoteBackup\"'\n" +
 	"\x06Arrive\x12\x1d\n" +
@@ -8845,7 +9291,7 @@ func file_journal_proto_rawDescGZIP() []byte {
 }
 
 var file_journal_proto_enumTypes = make([]protoimpl.EnumInfo, 8)
-var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 88)
+var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 93)
 var file_journal_proto_goTypes = []any{
 	(Person)(0),                 // 0: netbank.journal.Person
 	(Factor)(0),                 // 1: netbank.journal.Factor
@@ -8899,50 +9345,55 @@ var file_journal_proto_goTypes = []any{
 	(*LapseWishes)(nil),         // 49: netbank.journal.LapseWishes
 	(*DrainNode)(nil),           // 50: netbank.journal.DrainNode
 	(*Note)(nil),                // 51: netbank.journal.Note
-	(*NoteBackup)(nil),          // 52: netbank.journal.NoteBackup
-	(*Arrive)(nil),              // 53: netbank.journal.Arrive
-	(*Enter)(nil),               // 54: netbank.journal.Enter
-	(*MoveLine)(nil),            // 55: netbank.journal.MoveLine
-	(*FindLimit)(nil),           // 56: netbank.journal.FindLimit
-	(*RecordCoreProfile)(nil),   // 57: netbank.journal.RecordCoreProfile
-	(*PutPolicy)(nil),           // 58: netbank.journal.PutPolicy
-	(*Weight)(nil),              // 59: netbank.journal.Weight
-	(*SendCode)(nil),            // 60: netbank.journal.SendCode
-	(*PutPasskey)(nil),          // 61: netbank.journal.PutPasskey
-	(*SignInByPasskey)(nil),     // 62: netbank.journal.SignInByPasskey
-	(*DropPasskey)(nil),         // 63: netbank.journal.DropPasskey
-	(*ResetFactors)(nil),        // 64: netbank.journal.ResetFactors
-	(*ReplacePassword)(nil),     // 65: netbank.journal.ReplacePassword
-	(*CloseContradictions)(nil), // 66: netbank.journal.CloseContradictions
-	(*ListDifferences)(nil),     // 67: netbank.journal.ListDifferences
-	(*Difference)(nil),          // 68: netbank.journal.Difference
-	(*Reconciled)(nil),          // 69: netbank.journal.Reconciled
-	(*Resolve)(nil),             // 70: netbank.journal.Resolve
-	(*ApproveResolution)(nil),   // 71: netbank.journal.ApproveResolution
-	(*BlockCustomer)(nil),       // 72: netbank.journal.BlockCustomer
-	(*Reseal)(nil),              // 73: netbank.journal.Reseal
-	(*CreateMandate)(nil),       // 74: netbank.journal.CreateMandate
-	(*PeriodicLimit)(nil),       // 75: netbank.journal.PeriodicLimit
-	(*ConsentMandate)(nil),      // 76: netbank.journal.ConsentMandate
-	(*RevokeMandate)(nil),       // 77: netbank.journal.RevokeMandate
-	(*ExpireMandates)(nil),      // 78: netbank.journal.ExpireMandates
-	(*Express)(nil),             // 79: netbank.journal.Express
-	(*SetDailyLimit)(nil),       // 80: netbank.journal.SetDailyLimit
-	(*PutRetention)(nil),        // 81: netbank.journal.PutRetention
-	(*Plan)(nil),                // 82: netbank.journal.Plan
-	(*PutPlan)(nil),             // 83: netbank.journal.PutPlan
-	(*ActivatePlan)(nil),        // 84: netbank.journal.ActivatePlan
-	(*ApprovePlan)(nil),         // 85: netbank.journal.ApprovePlan
-	(*DeactivatePlan)(nil),      // 86: netbank.journal.DeactivatePlan
-	(*NoticeCampaign)(nil),      // 87: netbank.journal.NoticeCampaign
-	(*CampaignStep)(nil),        // 88: netbank.journal.CampaignStep
-	(*DecideCampaign)(nil),      // 89: netbank.journal.DecideCampaign
-	(*CancelCampaign)(nil),      // 90: netbank.journal.CancelCampaign
-	(*RecordNodeCapacity)(nil),  // 91: netbank.journal.RecordNodeCapacity
-	(*StartStatistics)(nil),     // 92: netbank.journal.StartStatistics
-	(*CountRefusals)(nil),       // 93: netbank.journal.CountRefusals
-	(*Refusals)(nil),            // 94: netbank.journal.Refusals
-	(*RecordMinute)(nil),        // 95: netbank.journal.RecordMinute
+	(*AddOperator)(nil),         // 52: netbank.journal.AddOperator
+	(*RemoveOperator)(nil),      // 53: netbank.journal.RemoveOperator
+	(*SetApprovalRule)(nil),     // 54: netbank.journal.SetApprovalRule
+	(*DecideRequest)(nil),       // 55: netbank.journal.DecideRequest
+	(*SignOutOfConsole)(nil),    // 56: netbank.journal.SignOutOfConsole
+	(*NoteBackup)(nil),          // 57: netbank.journal.NoteBackup
+	(*Arrive)(nil),              // 58: netbank.journal.Arrive
+	(*Enter)(nil),               // 59: netbank.journal.Enter
+	(*MoveLine)(nil),            // 60: netbank.journal.MoveLine
+	(*FindLimit)(nil),           // 61: netbank.journal.FindLimit
+	(*RecordCoreProfile)(nil),   // 62: netbank.journal.RecordCoreProfile
+	(*PutPolicy)(nil),           // 63: netbank.journal.PutPolicy
+	(*Weight)(nil),              // 64: netbank.journal.Weight
+	(*SendCode)(nil),            // 65: netbank.journal.SendCode
+	(*PutPasskey)(nil),          // 66: netbank.journal.PutPasskey
+	(*SignInByPasskey)(nil),     // 67: netbank.journal.SignInByPasskey
+	(*DropPasskey)(nil),         // 68: netbank.journal.DropPasskey
+	(*ResetFactors)(nil),        // 69: netbank.journal.ResetFactors
+	(*ReplacePassword)(nil),     // 70: netbank.journal.ReplacePassword
+	(*CloseContradictions)(nil), // 71: netbank.journal.CloseContradictions
+	(*ListDifferences)(nil),     // 72: netbank.journal.ListDifferences
+	(*Difference)(nil),          // 73: netbank.journal.Difference
+	(*Reconciled)(nil),          // 74: netbank.journal.Reconciled
+	(*Resolve)(nil),             // 75: netbank.journal.Resolve
+	(*ApproveResolution)(nil),   // 76: netbank.journal.ApproveResolution
+	(*BlockCustomer)(nil),       // 77: netbank.journal.BlockCustomer
+	(*Reseal)(nil),              // 78: netbank.journal.Reseal
+	(*CreateMandate)(nil),       // 79: netbank.journal.CreateMandate
+	(*PeriodicLimit)(nil),       // 80: netbank.journal.PeriodicLimit
+	(*ConsentMandate)(nil),      // 81: netbank.journal.ConsentMandate
+	(*RevokeMandate)(nil),       // 82: netbank.journal.RevokeMandate
+	(*ExpireMandates)(nil),      // 83: netbank.journal.ExpireMandates
+	(*Express)(nil),             // 84: netbank.journal.Express
+	(*SetDailyLimit)(nil),       // 85: netbank.journal.SetDailyLimit
+	(*PutRetention)(nil),        // 86: netbank.journal.PutRetention
+	(*Plan)(nil),                // 87: netbank.journal.Plan
+	(*PutPlan)(nil),             // 88: netbank.journal.PutPlan
+	(*ActivatePlan)(nil),        // 89: netbank.journal.ActivatePlan
+	(*ApprovePlan)(nil),         // 90: netbank.journal.ApprovePlan
+	(*DeactivatePlan)(nil),      // 91: netbank.journal.DeactivatePlan
+	(*NoticeCampaign)(nil),      // 92: netbank.journal.NoticeCampaign
+	(*CampaignStep)(nil),        // 93: netbank.journal.CampaignStep
+	(*DecideCampaign)(nil),      // 94: netbank.journal.DecideCampaign
+	(*CancelCampaign)(nil),      // 95: netbank.journal.CancelCampaign
+	(*RecordNodeCapacity)(nil),  // 96: netbank.journal.RecordNodeCapacity
+	(*StartStatistics)(nil),     // 97: netbank.journal.StartStatistics
+	(*CountRefusals)(nil),       // 98: netbank.journal.CountRefusals
+	(*Refusals)(nil),            // 99: netbank.journal.Refusals
+	(*RecordMinute)(nil),        // 100: netbank.journal.RecordMinute
 }
 var file_journal_proto_depIdxs = []int32{
 	9,   // 0: netbank.journal.Batch.commands:type_name -> netbank.journal.Command
@@ -8979,86 +9430,91 @@ var file_journal_proto_depIdxs = []int32{
 	49,  // 31: netbank.journal.Command.lapse_wishes:type_name -> netbank.journal.LapseWishes
 	50,  // 32: netbank.journal.Command.drain_node:type_name -> netbank.journal.DrainNode
 	51,  // 33: netbank.journal.Command.note:type_name -> netbank.journal.Note
-	53,  // 34: netbank.journal.Command.arrive:type_name -> netbank.journal.Arrive
-	54,  // 35: netbank.journal.Command.enter:type_name -> netbank.journal.Enter
-	57,  // 36: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
-	55,  // 37: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
-	56,  // 38: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
-	60,  // 39: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
-	61,  // 40: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
-	63,  // 41: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
-	64,  // 42: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
-	65,  // 43: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
-	30,  // 44: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
-	58,  // 45: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
-	66,  // 46: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
-	72,  // 47: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
-	73,  // 48: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
-	21,  // 49: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
-	22,  // 50: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
-	67,  // 51: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
-	69,  // 52: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
-	70,  // 53: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
-	71,  // 54: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
-	74,  // 55: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
-	76,  // 56: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
-	77,  // 57: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
-	78,  // 58: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
-	79,  // 59: netbank.journal.Command.express:type_name -> netbank.journal.Express
-	80,  // 60: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
-	81,  // 61: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
-	92,  // 62: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
-	93,  // 63: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
-	95,  // 64: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
-	83,  // 65: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
-	84,  // 66: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
-	85,  // 67: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
-	86,  // 68: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
-	87,  // 69: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
-	89,  // 70: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
-	90,  // 71: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
-	91,  // 72: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
-	52,  // 73: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
-	35,  // 74: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
-	36,  // 75: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
-	31,  // 76: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
-	62,  // 77: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
-	11,  // 78: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
-	13,  // 79: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
-	0,   // 80: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
-	1,   // 81: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
-	1,   // 82: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
-	2,   // 83: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
-	3,   // 84: netbank.journal.Settle.source:type_name -> netbank.journal.Source
-	3,   // 85: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
-	1,   // 86: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
-	1,   // 87: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
-	4,   // 88: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
-	2,   // 89: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
-	5,   // 90: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
-	5,   // 91: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
-	6,   // 92: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
-	6,   // 93: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
-	59,  // 94: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
-	18,  // 95: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
-	18,  // 96: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
-	18,  // 97: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
-	68,  // 98: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
-	7,   // 99: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
-	15,  // 100: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
-	75,  // 101: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
-	18,  // 102: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
-	18,  // 103: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
-	59,  // 104: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
-	82,  // 105: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
-	82,  // 106: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
-	88,  // 107: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
-	94,  // 108: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
-	109, // [109:109] is the sub-list for method output_type
-	109, // [109:109] is the sub-list for method input_type
-	109, // [109:109] is the sub-list for extension type_name
-	109, // [109:109] is the sub-list for extension extendee
-	0,   // [0:109] is the sub-list for field type_name
+	52,  // 34: netbank.journal.Command.add_operator:type_name -> netbank.journal.AddOperator
+	53,  // 35: netbank.journal.Command.remove_operator:type_name -> netbank.journal.RemoveOperator
+	54,  // 36: netbank.journal.Command.set_approval_rule:type_name -> netbank.journal.SetApprovalRule
+	55,  // 37: netbank.journal.Command.decide_request:type_name -> netbank.journal.DecideRequest
+	56,  // 38: netbank.journal.Command.sign_out_of_console:type_name -> netbank.journal.SignOutOfConsole
+	58,  // 39: netbank.journal.Command.arrive:type_name -> netbank.journal.Arrive
+	59,  // 40: netbank.journal.Command.enter:type_name -> netbank.journal.Enter
+	62,  // 41: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
+	60,  // 42: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
+	61,  // 43: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
+	65,  // 44: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
+	66,  // 45: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
+	68,  // 46: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
+	69,  // 47: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
+	70,  // 48: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
+	30,  // 49: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
+	63,  // 50: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
+	71,  // 51: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
+	77,  // 52: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
+	78,  // 53: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
+	21,  // 54: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
+	22,  // 55: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
+	72,  // 56: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
+	74,  // 57: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
+	75,  // 58: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
+	76,  // 59: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
+	79,  // 60: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
+	81,  // 61: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
+	82,  // 62: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
+	83,  // 63: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
+	84,  // 64: netbank.journal.Command.express:type_name -> netbank.journal.Express
+	85,  // 65: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
+	86,  // 66: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
+	97,  // 67: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
+	98,  // 68: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
+	100, // 69: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
+	88,  // 70: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
+	89,  // 71: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
+	90,  // 72: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
+	91,  // 73: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
+	92,  // 74: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
+	94,  // 75: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
+	95,  // 76: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
+	96,  // 77: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
+	57,  // 78: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
+	35,  // 79: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
+	36,  // 80: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
+	31,  // 81: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
+	67,  // 82: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
+	11,  // 83: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
+	13,  // 84: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
+	0,   // 85: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
+	1,   // 86: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
+	1,   // 87: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
+	2,   // 88: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
+	3,   // 89: netbank.journal.Settle.source:type_name -> netbank.journal.Source
+	3,   // 90: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
+	1,   // 91: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
+	1,   // 92: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
+	4,   // 93: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
+	2,   // 94: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
+	5,   // 95: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
+	5,   // 96: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
+	6,   // 97: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
+	6,   // 98: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
+	64,  // 99: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
+	18,  // 100: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
+	18,  // 101: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
+	18,  // 102: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
+	73,  // 103: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
+	7,   // 104: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
+	15,  // 105: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
+	80,  // 106: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
+	18,  // 107: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
+	18,  // 108: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
+	64,  // 109: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
+	87,  // 110: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
+	87,  // 111: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
+	93,  // 112: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
+	99,  // 113: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
+	114, // [114:114] is the sub-list for method output_type
+	114, // [114:114] is the sub-list for method input_type
+	114, // [114:114] is the sub-list for extension type_name
+	114, // [114:114] is the sub-list for extension extendee
+	0,   // [0:114] is the sub-list for field type_name
 }
 
 func init() { file_journal_proto_init() }
@@ -9100,6 +9556,11 @@ func file_journal_proto_init() {
 		(*Command_LapseWishes)(nil),
 		(*Command_DrainNode)(nil),
 		(*Command_Note)(nil),
+		(*Command_AddOperator)(nil),
+		(*Command_RemoveOperator)(nil),
+		(*Command_SetApprovalRule)(nil),
+		(*Command_DecideRequest)(nil),
+		(*Command_SignOutOfConsole)(nil),
 		(*Command_Arrive)(nil),
 		(*Command_Enter)(nil),
 		(*Command_RecordCoreProfile)(nil),
@@ -9145,14 +9606,14 @@ func file_journal_proto_init() {
 		(*Command_RehashPassword)(nil),
 		(*Command_SignInByPasskey)(nil),
 	}
-	file_journal_proto_msgTypes[50].OneofWrappers = []any{}
+	file_journal_proto_msgTypes[55].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_journal_proto_rawDesc), len(file_journal_proto_rawDesc)),
 			NumEnums:      8,
-			NumMessages:   88,
+			NumMessages:   93,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

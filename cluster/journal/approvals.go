@@ -1,0 +1,174 @@
+package journal
+
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"strings"
+
+	"netbank/cluster/journal/command"
+)
+
+// Bounds of requests. Like Limits, they are part of the algorithm.
+const (
+	RequestsMax     = 100      // commands that wait for a second operator
+	requestBytesMax = 32 << 10 // such a command
+)
+
+// ApprovalRule says whether changes need a second operator. The numbers are stored.
+type ApprovalRule uint8
+
+// The states of the rule.
+const (
+	ApprovalUnset ApprovalRule = iota // nobody has decided; a node's flag may turn it on
+	ApprovalOn
+	ApprovalOff // an operator has decided so, and flags no longer count
+)
+
+// Request is a command that waits for a second operator.
+type Request struct {
+	Number      uint64
+	At, Expires Millis
+	// The texts of its audit event. They are all that the second operator is shown.
+	Verb, Detail, Operator, Reason string
+	Command                        *Command
+}
+
+// awaitApproval is for a command that needs a second operator while the rule is on. Its method calls it after all checks and
+// before any change, with the event that it will audit:
+//
+//	if m.awaitApproval(&act, out) {
+//		return
+//	}
+//
+// True means that the command has been stored as a request, or refused: NotAllowed if nobody could approve it, TooMany if
+// there is no room. The approval runs the method again, with all its checks, and then act gets the approver's name.
+func (m *Machine) awaitApproval(act *Act, out *Result) bool {
+	if act.Approver = m.approver; m.approver != "" {
+		return false
+	}
+	o := m.Operators()
+	if o.Rule != ApprovalOn {
+		return false
+	}
+	waiting := m.Requests(m.now)
+	encoded, err := m.command.MarshalVT()
+	switch {
+	case err != nil || len(encoded) > requestBytesMax:
+		out.Verdict = BadCommand
+	case !o.Counts(act.Operator, m.now):
+		out.Verdict = NotAllowed
+	case len(waiting) >= RequestsMax:
+		out.Verdict = TooMany
+	default:
+		o.requests++
+		m.putOperators(o)
+		oldest := o.requests
+		if len(waiting) > 0 {
+			oldest = waiting[0].Number
+		}
+		if err := m.store.DeleteRange(requestKey(0), requestKey(oldest)); err != nil {
+			m.fail(err)
+		}
+		value := binary.AppendUvarint(nil, uint64(m.now))
+		for _, text := range [...]string{act.Verb, act.Detail, act.Operator, act.Reason} {
+			value = appendText(value, text)
+		}
+		m.set(requestKey(o.requests), append(value, encoded...))
+		m.audit(Act{Verb: act.Verb + VerbProposed, Operator: act.Operator, Reason: act.Reason, Detail: requestDetail(o.requests, act.Detail)})
+	}
+	return true
+}
+
+func requestKey(number uint64) []byte {
+	return binary.BigEndian.AppendUint64([]byte{keyRequest}, number)
+}
+
+func requestDetail(number uint64, detail string) string {
+	return strings.TrimSuffix(fmt.Sprintf("request %d: %s", number, detail), ": ")
+}
+
+var errRequest = errors.New("a request for approval is damaged")
+
+// Requests returns those that can be approved at the given time, oldest first.
+func (m *Machine) Requests(now Millis) (all []Request) {
+	o, whole := m.Operators(), true
+	err := m.store.Scan([]byte{keyRequest}, []byte{keyRequest + 1}, func(key, value []byte) bool {
+		p := parser{rest: value}
+		r := Request{At: p.millis(), Verb: p.string(), Detail: p.string(), Operator: p.string(), Reason: p.string(), Command: new(Command)}
+		if whole = !p.bad && len(key) == 1+8 && r.Command.UnmarshalVT(p.rest) == nil; !whole {
+			return false
+		}
+		if r.Number, r.Expires = binary.BigEndian.Uint64(key[1:]), r.At+m.limits.WishPending; now < r.Expires && o.Counts(r.Operator, r.At) {
+			all = append(all, r)
+		}
+		return true
+	})
+	if err == nil && !whole {
+		err = errRequest
+	}
+	if err != nil {
+		m.fail(err)
+	}
+	return all
+}
+
+// decideRequest applies the command of a request, or drops it. If that command is refused now, so is the approval, with
+// the same verdict, and the request stays.
+func (m *Machine) decideRequest(c *command.DecideRequest, out *Result) {
+	var r Request
+	for _, waiting := range m.Requests(m.now) {
+		if waiting.Number == c.GetNumber() {
+			r = waiting
+		}
+	}
+	verb := VerbRequestReject
+	switch {
+	case !m.signed(c.GetReason(), c.GetOperator()):
+		out.Verdict = BadCommand
+	case r.Number == 0:
+		out.Verdict = NotFound
+	case !c.Approve:
+	case !m.Operators().Two(r.Operator, r.At, c.Operator):
+		out.Verdict = NotAllowed
+	default:
+		verb, m.approver = VerbRequestApprove, strings.Clone(c.Operator)
+		m.rowOf(r.Command).apply(m, r.Command, out)
+		m.approver = ""
+	}
+	if out.Verdict == Done {
+		m.delete(requestKey(r.Number))
+		m.audit(Act{Verb: verb, Operator: strings.Clone(c.Operator), Reason: strings.Clone(c.Reason), Detail: requestDetail(r.Number, r.Verb)})
+	}
+}
+
+// setApprovalRule turns the rule on or off. A node's flag counts only while nobody has decided, so that a restart undoes nothing.
+func (m *Machine) setApprovalRule(c *command.SetApprovalRule, out *Result) {
+	if !m.signed(c.GetReason(), cmp.Or(c.GetOperator(), "flag")) || c.Operator == "" && !c.On {
+		out.Verdict = BadCommand
+		return
+	}
+	o, rule := m.Operators(), ApprovalOn
+	act := Act{Verb: VerbApprovalOn, Operator: strings.Clone(c.Operator), Reason: strings.Clone(c.Reason)}
+	if !c.On {
+		rule, act.Verb = ApprovalOff, VerbApprovalOff
+	}
+	if o.Rule == rule || c.Operator == "" && o.Rule != ApprovalUnset || o.Guarded(m.now) && m.awaitApproval(&act, out) {
+		return
+	}
+	o.Rule, o.GuardedUntil, act.Approver = rule, 0, m.approver
+	m.putOperators(o)
+	m.audit(act)
+}
+
+// needsApproval reports whether a target, an activation or a decision waits for a second operator.
+func (m *Machine) needsApproval(asked bool) bool { return asked || m.Operators().Rule == ApprovalOn }
+
+// mayApprove is Operators.Two for targets, activations and decisions, where earlier versions took any two names.
+func (m *Machine) mayApprove(requester string, at Millis, approver string) bool {
+	if m.version < VersionSecurity {
+		return requester != approver
+	}
+	return m.Operators().Two(requester, at, approver)
+}
