@@ -9,7 +9,7 @@ import (
 	"netbank/cluster/journal/command"
 )
 
-// putPartner adds a partner or replaces its record. The partner's open payments and its outbox are kept.
+// putPartner adds a partner or replaces its record. The partner's open payments, its outbox and its lock are kept.
 func (m *Machine) putPartner(c *command.PutPartner, out *Result) {
 	if m.limits.checkPartner(c) != nil {
 		out.Verdict = BadCommand
@@ -20,6 +20,7 @@ func (m *Machine) putPartner(c *command.PutPartner, out *Result) {
 		RedirectURIs: ownStrings(c.RedirectUris), NotificationURIs: ownStrings(c.NotificationUris),
 		OpenPaymentsMax: c.OpenPaymentsMax, CreatesPerSecond: c.CreatesPerSecond, PollsPerSecond: c.PollsPerSecond,
 		WebhooksDisabled: c.WebhooksDisabled, DebitsPerSecond: c.DebitsPerSecond,
+		RequireActivation: c.RequireActivation && m.version >= VersionSecurity,
 	}
 	for _, most := range c.DebitMax {
 		p.DebitMax = append(p.DebitMax, Money{most.Minor, strings.Clone(most.Currency)})
@@ -42,6 +43,12 @@ func (m *Machine) putPartner(c *command.PutPartner, out *Result) {
 	if len(c.WebhookSecretSealed) > 0 && m.version >= VersionSignIn {
 		m.needs(VersionSignIn)
 		p.WebhookSecretSealed = slices.Clone(c.WebhookSecretSealed)
+	}
+	if p.RequireActivation {
+		m.needs(VersionSecurity)
+	}
+	if old := m.partnerIndex[p.ID]; old != nil {
+		p.Lock = old.Lock
 	}
 	m.setPartner(p)
 }

@@ -289,6 +289,9 @@ func (l *Live) appendCounters(to []byte) []byte {
 const (
 	partnerDisabled  = 1 << iota
 	partnerHasSecret // which follows the addresses
+	// Since version 15.
+	partnerRequiresActivation
+	partnerLocked // when, why and by whom follows the secret
 )
 
 func appendPartner(to []byte, p *partnerRecord) []byte {
@@ -298,6 +301,12 @@ func appendPartner(to []byte, p *partnerRecord) []byte {
 	}
 	if len(p.WebhookSecretSealed) > 0 {
 		flags |= partnerHasSecret
+	}
+	if p.RequireActivation {
+		flags |= partnerRequiresActivation
+	}
+	if p.Lock.At != 0 {
+		flags |= partnerLocked
 	}
 	for _, v := range [...]uint64{
 		uint64(p.ID), uint64(p.OpenPaymentsMax), uint64(p.CreatesPerSecond), uint64(p.PollsPerSecond), flags, p.outbox,
@@ -317,6 +326,9 @@ func appendPartner(to []byte, p *partnerRecord) []byte {
 	}
 	if flags&partnerHasSecret != 0 {
 		to = appendText(to, p.WebhookSecretSealed)
+	}
+	if flags&partnerLocked != 0 {
+		to = appendText(appendText(binary.AppendUvarint(to, uint64(p.Lock.At)), p.Lock.Reason), p.Lock.Operator)
 	}
 	if p.hasExpress() {
 		to = binary.AppendUvarint(to, uint64(p.DebitsPerSecond))

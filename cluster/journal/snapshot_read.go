@@ -265,8 +265,8 @@ func (t *tables) readPartner(p *parser) bool {
 	record.ID = PartnerID(p.atMost(math.MaxUint32))
 	record.OpenPaymentsMax, record.CreatesPerSecond = uint32(p.atMost(math.MaxUint32)), uint32(p.atMost(math.MaxUint32))
 	record.PollsPerSecond = uint32(p.atMost(math.MaxUint32))
-	flags := p.atMost(partnerDisabled | partnerHasSecret)
-	record.WebhooksDisabled = flags&partnerDisabled != 0
+	flags := p.atMost(partnerDisabled | partnerHasSecret | partnerRequiresActivation | partnerLocked)
+	record.WebhooksDisabled, record.RequireActivation = flags&partnerDisabled != 0, flags&partnerRequiresActivation != 0
 	outbox := p.atMost(math.MaxInt64)
 	fingerprints, redirects, notifications := p.atMost(snapshotRecord), p.atMost(snapshotRecord), p.atMost(snapshotRecord)
 	record.Name = p.string()
@@ -287,6 +287,10 @@ func (t *tables) readPartner(p *parser) bool {
 	if flags&partnerHasSecret != 0 {
 		record.WebhookSecretSealed = []byte(p.string())
 		p.bad = p.bad || len(record.WebhookSecretSealed) == 0
+	}
+	if flags&partnerLocked != 0 {
+		record.Lock = Block{p.millis(), p.string(), p.string()}
+		p.bad = p.bad || record.Lock.At == 0
 	}
 	if len(p.rest) > 0 {
 		record.DebitsPerSecond = uint32(p.atMost(math.MaxUint32))

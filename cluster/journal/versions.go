@@ -265,6 +265,9 @@ func putPolicyNeeds(c *command.PutPolicy) versions {
 }
 
 func putPartnerNeeds(c *command.PutPartner) versions {
+	if c.GetRequireActivation() {
+		return knownFrom(VersionSecurity)
+	}
 	if len(c.GetWebhookSecretSealed()) > 0 {
 		return knownFrom(VersionSignIn)
 	}

@@ -63,7 +63,7 @@ func (p *port) partnerState(in *journal.Partner) (PartnerState, error) {
 	out := PartnerState{
 		ID: uint32(in.ID), Name: in.Name, Fingerprints: []string{}, RedirectURIs: withoutSecrets(in.RedirectURIs), NotificationURIs: withoutSecrets(in.NotificationURIs),
 		OpenPaymentsMax: cmp.Or(in.OpenPaymentsMax, uint32(journal.DefaultLimits().PartnerOpen)), CreatesPerSecond: in.CreatesPerSecond, PollsPerSecond: in.PollsPerSecond,
-		DebitsPerSecond: cmp.Or(in.DebitsPerSecond, cluster.DebitsPerSecondDefault), OpenPayments: load.Open,
+		DebitsPerSecond: cmp.Or(in.DebitsPerSecond, cluster.DebitsPerSecondDefault), OpenPayments: load.Open, RequireActivation: in.RequireActivation,
 		Webhooks: WebhookState{Waiting: load.Notices, Disabled: in.WebhooksDisabled, Suppressed: p.Webhooks.Suppressed(in.ID), HasSecret: len(in.WebhookSecretSealed) > 0},
 	}
 	for _, sum := range in.Fingerprints {

@@ -15,6 +15,8 @@ type Partner struct {
 	DebitMax         []Amount `json:"debitMax,omitempty"`        // the largest debit under a mandate, by currency; none: no mandates
 	DebitsPerSecond  uint32   `json:"debitsPerSecond,omitempty"` // debits and refunds, for the whole cluster
 	WebhookSecret    string   `json:"webhookSecret,omitempty"`   // for signatures v1: whsec_ and base64
+	// RequireActivation makes each new mandate await the partner's activation, whatever the request says.
+	RequireActivation bool `json:"requireActivation,omitempty"`
 }
 
 // Amount is a sum of money, written as in the partner API.
@@ -41,6 +43,8 @@ type PartnerState struct {
 	PollsPerSecond   uint32   `json:"pollsPerSecond"`   // 0: the node's default
 	DebitsPerSecond  uint32   `json:"debitsPerSecond"`  // the default, if none is set
 	DebitMax         []Amount `json:"debitMax,omitempty"`
+	// RequireActivation says that each new mandate awaits the partner's activation.
+	RequireActivation bool `json:"requireActivation,omitempty"`
 
 	OpenPayments int          `json:"openPayments"`
 	Webhooks     WebhookState `json:"webhooks"`

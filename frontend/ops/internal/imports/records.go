@@ -23,7 +23,7 @@ func (p *Importer) ParsePartner(line []byte, _ bool) (*journal.Command, error) {
 	put := &command.PutPartner{
 		Id: in.ID, Name: in.Name, RedirectUris: in.RedirectURIs, NotificationUris: in.NotificationURIs,
 		OpenPaymentsMax: in.OpenPaymentsMax, CreatesPerSecond: in.CreatesPerSecond, PollsPerSecond: in.PollsPerSecond,
-		DebitsPerSecond: in.DebitsPerSecond,
+		DebitsPerSecond: in.DebitsPerSecond, RequireActivation: in.RequireActivation,
 	}
 	for _, most := range in.DebitMax {
 		currency, err := money.Currency(most.Currency)
