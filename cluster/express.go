@@ -29,7 +29,7 @@ type ExpressResult struct {
 	Refusal *Refusal
 	// Verdict is Done if this call has created the payment, even as rejected, and Exists if an earlier one has. Any other
 	// verdict says why nothing was stored: KeyConflict, NotFound (the parent), ConsentDiffers (the currency), NotAllowed
-	// (too late), TooMany, Full, Held, NotUpgraded or BadCommand.
+	// (too late), TooMany, Full, Held, PartnerLocked, NotUpgraded or BadCommand.
 	Verdict journal.Verdict
 	// Payment is the payment as it stands now: usually final, or authorised or in doubt if the core has not answered in time.
 	Payment journal.Payment

@@ -11,14 +11,14 @@ import (
 // quotaFresh is how long a partner's rate is used before its record is read again.
 const quotaFresh = time.Second
 
-// debitQuotas has token buckets for each partner that has asked for an express payment. Every grant passes the leader, so
+// debitQuotas has a token bucket for each partner that has asked for an express payment. Every grant passes the leader, so
 // the quota holds for the whole cluster. A new leader begins with full buckets.
 type debitQuotas map[journal.PartnerID]*debitQuota
 
 type debitQuota struct {
-	perSecond       float64
-	read            gate.Time
-	usual, campaign tokenBucket
+	perSecond float64
+	read      gate.Time
+	bucket    tokenBucket
 }
 
 // tokenBucket holds one second's worth of tokens, and at least one. The zero value is full.
@@ -37,11 +37,10 @@ func (b *tokenBucket) take(now gate.Time, perSecond float64) bool {
 	return true
 }
 
-// takeQuota counts an express payment against its partner's quota, or a debit against the grant of its partner's campaigns.
+// takeQuota counts an express payment against the larger of its partner's quota and the grant of its campaigns.
 // If that is used up, it returns when to try again.
 func (l *leader) takeQuota(c *call) (wait time.Duration) {
-	x := c.cmd.GetExpress()
-	if x == nil {
+	if c.cmd.GetExpress() == nil {
 		return 0
 	}
 	id := journal.PartnerID(c.partner)
@@ -58,11 +57,7 @@ func (l *leader) takeQuota(c *call) (wait time.Duration) {
 		q.perSecond, q.read = float64(cmp.Or(partner.DebitsPerSecond, DebitsPerSecondDefault)), l.now
 	}
 	r := l.n.Capacity()
-	if g := r.Grant(id); g.Rate > 0 && !x.Refund {
-		if _, allowed := r.Allowance(g); q.campaign.take(l.now, allowed) || !r.LimitsDebits() {
-			return 0
-		}
-	} else if q.usual.take(l.now, q.perSecond) {
+	if _, granted := r.Allowance(r.Grant(id)); q.bucket.take(l.now, max(q.perSecond, granted)) {
 		return 0
 	}
 	return time.Second

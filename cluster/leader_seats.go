@@ -145,8 +145,6 @@ func (l *leader) seatUnusable(c *call) (gate.Reason, time.Duration) {
 		return gate.Breaker, l.breakerOf(c).retryAfter(l.now)
 	case c.class == gate.Inquiry && l.shedsBalances():
 		return gate.Stalled, l.balances.retryAfter(l.now)
-	case l.letIn(c.class) && l.n.LockedOut(journal.PartnerID(c.partner)): // while it was queued
-		return gate.Plan, time.Minute
 	}
 	return gate.Admitted, 0
 }

@@ -266,7 +266,7 @@ func (n *Node) Partner(id journal.PartnerID) (p journal.Partner, ok bool) {
 	return n.reader.partner(id)
 }
 
-// LockedOut reports whether operators have locked a partner out, by taking away its certificates.
+// LockedOut reports whether operators have locked a partner, or taken away its certificates.
 func (n *Node) LockedOut(id journal.PartnerID) (out bool) {
 	return n.reader.lockedOut(id)
 }

@@ -231,7 +231,7 @@ func (r *remoteReader) partnerByFingerprint(fingerprint [32]byte) (p journal.Par
 
 func (r *remoteReader) lockedOut(id journal.PartnerID) bool {
 	p, ok := r.partner(id)
-	return ok && len(p.Fingerprints) == 0
+	return ok && p.LockedOut()
 }
 
 func (r *remoteReader) partners() []journal.Partner { return slices.Clone(r.settings.Load().partners) }

@@ -17,10 +17,14 @@ type Channel struct {
 	Wait   time.Duration // expected; 0 if it is not known
 }
 
-// LimitsDebits reports whether debits above a grant are refused. They are not while they are the way around a bottleneck.
+// LimitsDebits reports whether the core has no room for more debits, or that is not known.
+//
+// Deprecated: a partner is held to the larger of its quota and its grant under any load.
 func (r *Report) LimitsDebits() bool { return r.Stale || r.CoreBusy && !r.DebitsSpare }
 
-// LimitsCreates reports whether new payments above a grant are refused.
+// LimitsCreates reports whether the bank is busy, or that is not known.
+//
+// Deprecated: a partner is held to the larger of its quota and its grant under any load.
 func (r *Report) LimitsCreates() bool { return r.Stale || r.Busy }
 
 // Advice returns what a partner should do. mandates says that it may have mandates.

@@ -38,6 +38,8 @@ func (m *Machine) authorise(c *command.Authorise, out *Result) {
 		m.answer(NotAllowed, out)
 	case !m.termHolds: // rule 3
 		m.answer(StaleTerm, out)
+	case m.partnerIndex[r.partner].locked():
+		m.answer(PartnerLocked, out)
 	case !known:
 		m.answer(NotFound, out)
 	case !m.inForce(slot, c.SessionEpoch, c.SessionExpiresMs, clicked):

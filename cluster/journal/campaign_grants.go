@@ -132,10 +132,7 @@ func (m *Machine) Baseline(except PartnerID, from, to Millis) uint32 {
 // decideGrant sets a campaign's grants, workers and status. It computes the grants unless an operator has given them.
 func (m *Machine) decideGrant(c *Campaign, given []uint32) {
 	if c.Capacity = m.CoreCapacity(); c.Capacity == 0 && len(given) == 0 {
-		for i := max(c.running-1, 0); i < len(c.Steps); i++ {
-			c.Steps[i].Granted, c.Steps[i].Workers = 0, 0
-		}
-		c.Status = CampaignProposed
+		c.propose()
 		return
 	}
 	nodes, booked := &m.schedule.Nodes, m.schedule.bookings(c.ID)
@@ -167,6 +164,14 @@ func (m *Machine) decideGrant(c *Campaign, given []uint32) {
 	default:
 		c.Status = CampaignRejected
 	}
+}
+
+// propose leaves the steps that are not over to an operator.
+func (c *Campaign) propose() {
+	for i := max(c.running-1, 0); i < len(c.Steps); i++ {
+		c.Steps[i].Granted, c.Steps[i].Workers = 0, 0
+	}
+	c.Status = CampaignProposed
 }
 
 // Granted is the rate that a partner has been granted for the present.

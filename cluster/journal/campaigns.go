@@ -29,7 +29,7 @@ type CampaignStatus uint8
 
 // The statuses.
 const (
-	CampaignProposed CampaignStatus = iota // the core's capacity is not known, so an operator must decide
+	CampaignProposed CampaignStatus = iota // an operator must decide: the core's capacity is not known, or it is too long or too large
 	CampaignAccepted
 	CampaignPartial
 	CampaignRejected
@@ -140,6 +140,8 @@ func (m *Machine) noticeCampaign(c *command.NoticeCampaign, out *Result) {
 		out.Verdict = Exists
 	case exists || m.schedule.indexOf(id) >= 0:
 		out.Verdict = KeyConflict
+	case m.partnerIndex[partner].locked():
+		out.Verdict = PartnerLocked
 	case CheckNotice(c, m.now, &m.limits) != nil:
 		out.Verdict = BadCommand
 	case open >= CampaignsOfPartner || len(m.schedule.Campaigns) >= CampaignsMax:
@@ -149,7 +151,9 @@ func (m *Machine) noticeCampaign(c *command.NoticeCampaign, out *Result) {
 		for _, step := range c.Steps {
 			next.Steps = append(next.Steps, Step{From: Millis(step.GetFromMs()), Asked: step.GetTps()})
 		}
-		m.decideGrant(&next, nil)
+		if m.decideGrant(&next, nil); m.needsOperator(&next) {
+			next.propose()
+		}
 		s := m.editSchedule()
 		s.Campaigns = append(slices.Clip(s.Campaigns), next)
 		m.advance(s)

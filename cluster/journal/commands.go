@@ -60,6 +60,7 @@ var commandTable = indexByBody(
 
 	// Partners, keys and housekeeping.
 	row((*Command).GetPutPartner, (*Machine).putPartner, Version, putPartnerNeeds, noSubject),
+	row((*Command).GetLockPartner, (*Machine).lockPartner, VersionSecurity, needsNothing, noSubject),
 	row((*Command).GetPutKey, (*Machine).putKey, Version, putKeyNeeds, noSubject),
 	row((*Command).GetReseal, (*Machine).reseal, VersionReseal, resealNeeds, noSubject),
 	row((*Command).GetOutboxDone, (*Machine).outboxDone, Version, needsNothing, noSubject),
@@ -81,7 +82,7 @@ var commandTable = indexByBody(
 	row((*Command).GetActivatePlan, (*Machine).activatePlan, VersionStatistics, needsNothing, noSubject),
 	row((*Command).GetApprovePlan, (*Machine).approvePlan, VersionStatistics, approvalNeeds, noSubject),
 	row((*Command).GetDeactivatePlan, (*Machine).deactivatePlan, VersionStatistics, needsNothing, noSubject),
-	row((*Command).GetNoticeCampaign, (*Machine).noticeCampaign, VersionStatistics, needsNothing, noSubject),
+	row((*Command).GetNoticeCampaign, (*Machine).noticeCampaign, VersionStatistics, noticeNeeds, noSubject),
 	row((*Command).GetDecideCampaign, (*Machine).decideCampaign, VersionStatistics, needsNothing, noSubject),
 	row((*Command).GetCancelCampaign, (*Machine).cancelCampaign, VersionStatistics, needsNothing, noSubject),
 	row((*Command).GetRecordNodeCapacity, (*Machine).recordNodeCapacity, VersionStatistics, needsNothing, noSubject),

@@ -37,6 +37,8 @@ func (m *Machine) express(c *command.Express, out *Result) {
 		out.Verdict = NotFound
 	case !m.termHolds: // rule 3
 		out.Verdict = StaleTerm
+	case partner.locked():
+		out.Verdict = PartnerLocked
 	case !validID(id, m.now-ExpressDeadline+1, m.now+m.limits.ClockSlack) || m.references >= referenceMax || m.idTaken(id):
 		out.Verdict = NotAllowed
 	case m.reconciliation.restored != 0: // revocations, sums and keys may have been lost

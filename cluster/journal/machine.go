@@ -107,6 +107,9 @@ type partnerRecord struct {
 	open   int
 	outbox uint64
 	counts partnerCounts
+	// withdrawn says that a batch from VersionSecurity on has taken away its last certificate. That counts as a lock in
+	// batches of every version, so payments need no newer one.
+	withdrawn bool
 }
 
 // found is the payment that the current command is about: a copy of its record and texts.

@@ -74,6 +74,8 @@ func (m *Machine) consentMandate(c *command.ConsentMandate, out *Result) {
 		verdict = Attached
 	case r.kind != KindMandate || r.state != StateReceived || r.expires <= m.now || DayOf(m.now, offset) > m.mandates.cells.at(slot).ValidTo:
 		verdict = NotAllowed
+	case m.partnerIndex[r.partner].locked():
+		verdict = PartnerLocked
 	case !known:
 		verdict = NotFound
 	case !m.inForce(access, c.SessionEpoch, c.SessionExpiresMs, m.now):

@@ -44,13 +44,15 @@ func (m *Machine) putPartner(c *command.PutPartner, out *Result) {
 		m.needs(VersionSignIn)
 		p.WebhookSecretSealed = slices.Clone(c.WebhookSecretSealed)
 	}
-	if p.RequireActivation {
-		m.needs(VersionSecurity)
-	}
+	withdrawn := false
 	if old := m.partnerIndex[p.ID]; old != nil {
 		p.Lock = old.Lock
+		withdrawn = len(p.Fingerprints) == 0 && (old.withdrawn || len(old.Fingerprints) > 0 && m.version >= VersionSecurity)
 	}
-	m.setPartner(p)
+	if p.RequireActivation || withdrawn {
+		m.needs(VersionSecurity)
+	}
+	m.setPartner(p).withdrawn = withdrawn
 }
 
 func (p *Partner) hasExpress() bool { return len(p.DebitMax) > 0 || p.DebitsPerSecond != 0 }
@@ -164,12 +166,6 @@ func (m *Machine) Partner(id PartnerID) (Partner, bool) {
 		return Partner{}, false
 	}
 	return copyOf(record.Partner), true
-}
-
-// LockedOut reports whether a partner has no certificate any more.
-func (m *Machine) LockedOut(id PartnerID) bool {
-	record := m.partnerIndex[id]
-	return record != nil && len(record.Fingerprints) == 0
 }
 
 // PartnerByFingerprint returns the partner that a client certificate belongs to, by the certificate's SHA-256.

@@ -33,6 +33,10 @@ func (m *Machine) checkCreate(c *command.CreatePayment, kind Kind, r *paymentRec
 	if m.createdBefore(c, kind, out) {
 		return nil
 	}
+	if partner.locked() {
+		out.Verdict = PartnerLocked
+		return nil
+	}
 	if !m.newRecord(c, r) {
 		out.Verdict = BadCommand
 		return nil

@@ -37,13 +37,14 @@ const (
 	OverLimit              // Authorise: the payment exceeds the customer's own daily limit
 	Held                   // Express: the journal was restored from a backup, and has not been reconciled
 	NotUpgraded            // the cluster has nodes that do not know the command yet; see VerdictBeforeUpgrade
+	PartnerLocked          // operators have locked the partner, or taken away its last certificate
 )
 
 func (v Verdict) String() string {
 	names := [...]string{
 		"done", "repeated", "attached", "exists", "key-conflict", "not-found", "not-allowed", "stale-term",
 		"no-session", "consent-differs", "locked", "factor-used", "too-many", "bad-command", "token-used", "token-expired",
-		"factor-refused", "full", "rejected", "over-limit", "held", "not-upgraded",
+		"factor-refused", "full", "rejected", "over-limit", "held", "not-upgraded", "partner-locked",
 	}
 	if int(v) < len(names) {
 		return names[v]

@@ -292,6 +292,7 @@ const (
 	// Since version 15.
 	partnerRequiresActivation
 	partnerLocked // when, why and by whom follows the secret
+	partnerWithdrawn
 )
 
 func appendPartner(to []byte, p *partnerRecord) []byte {
@@ -307,6 +308,9 @@ func appendPartner(to []byte, p *partnerRecord) []byte {
 	}
 	if p.Lock.At != 0 {
 		flags |= partnerLocked
+	}
+	if p.withdrawn {
+		flags |= partnerWithdrawn
 	}
 	for _, v := range [...]uint64{
 		uint64(p.ID), uint64(p.OpenPaymentsMax), uint64(p.CreatesPerSecond), uint64(p.PollsPerSecond), flags, p.outbox,

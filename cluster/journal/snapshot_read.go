@@ -265,7 +265,7 @@ func (t *tables) readPartner(p *parser) bool {
 	record.ID = PartnerID(p.atMost(math.MaxUint32))
 	record.OpenPaymentsMax, record.CreatesPerSecond = uint32(p.atMost(math.MaxUint32)), uint32(p.atMost(math.MaxUint32))
 	record.PollsPerSecond = uint32(p.atMost(math.MaxUint32))
-	flags := p.atMost(partnerDisabled | partnerHasSecret | partnerRequiresActivation | partnerLocked)
+	flags := p.atMost(partnerDisabled | partnerHasSecret | partnerRequiresActivation | partnerLocked | partnerWithdrawn)
 	record.WebhooksDisabled, record.RequireActivation = flags&partnerDisabled != 0, flags&partnerRequiresActivation != 0
 	outbox := p.atMost(math.MaxInt64)
 	fingerprints, redirects, notifications := p.atMost(snapshotRecord), p.atMost(snapshotRecord), p.atMost(snapshotRecord)
@@ -303,13 +303,14 @@ func (t *tables) readPartner(p *parser) bool {
 	if n := len(t.partners); p.bad || record.ID == 0 || n > 0 && t.partners[n-1].ID >= record.ID {
 		return false
 	}
-	t.setPartner(record).outbox = outbox
+	stored := t.setPartner(record)
+	stored.outbox, stored.withdrawn = outbox, flags&partnerWithdrawn != 0
 	return true
 }
 
 func (t *tables) readDedup(p *parser) bool {
 	id, verdict := p.bytes(len(CommandID{})), Verdict(p.byte())
-	if p.bad || verdict > Held || verdict == Full {
+	if p.bad || verdict > PartnerLocked || verdict == Full || verdict == NotUpgraded {
 		return false
 	}
 	if _, twice := t.dedup.find(CommandID(id)); twice {

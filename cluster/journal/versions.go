@@ -265,17 +265,22 @@ func putPolicyNeeds(c *command.PutPolicy) versions {
 }
 
 func putPartnerNeeds(c *command.PutPartner) versions {
-	if c.GetRequireActivation() {
-		return knownFrom(VersionSecurity)
+	v := firstVersion
+	if len(c.GetFingerprints()) == 0 {
+		v = effectiveFrom(VersionSecurity)
 	}
-	if len(c.GetWebhookSecretSealed()) > 0 {
-		return knownFrom(VersionSignIn)
+	switch {
+	case c.GetRequireActivation():
+		return v.atLeast(VersionSecurity)
+	case len(c.GetWebhookSecretSealed()) > 0:
+		return v.atLeast(VersionSignIn)
+	case len(c.GetDebitMax()) > 0 || c.GetDebitsPerSecond() != 0:
+		return v.atLeast(VersionMandates)
 	}
-	if len(c.GetDebitMax()) > 0 || c.GetDebitsPerSecond() != 0 {
-		return knownFrom(VersionMandates)
-	}
-	return firstVersion
+	return v
 }
+
+func noticeNeeds(*command.NoticeCampaign) versions { return effectiveFrom(VersionSecurity) }
 
 func pruneNeeds(c *command.Prune) versions {
 	if c.GetByRetention() {

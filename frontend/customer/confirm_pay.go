@@ -252,6 +252,8 @@ func (c *Pages) answerConfirmation(q *request, a *challenge, confirmed *cluster.
 	case journal.Locked:
 		until := confirmed.Access.Lanes[journal.LaneOneTimeCode].LastAttempt + journal.LockFor
 		c.answerFactorRefused(q, a, &session.LockedError{Until: until.Time()})
+	case journal.PartnerLocked: // this node may not have heard of the lock yet
+		c.showLockedOut(q)
 	case journal.StaleTerm:
 		c.refuse(q, noLeader(), a.token)
 	default: // usually the payment has moved on: it has expired, was cancelled or belongs to another customer

@@ -108,10 +108,14 @@ func (c *Pages) requireOpenPayment(q *request) bool {
 		return false
 	}
 	if c.Bank.LockedOut(q.payment.Partner) {
-		c.showMessage(q, fasthttp.StatusForbidden, messagePage{tone: "bad", page: "merchant-out", order: true, still: true})
+		c.showLockedOut(q)
 		return false
 	}
 	return !c.redirectIfQueued(q) && !c.refuseDuringMaintenance(q)
+}
+
+func (c *Pages) showLockedOut(q *request) {
+	c.showMessage(q, fasthttp.StatusForbidden, messagePage{tone: "bad", page: "merchant-out", order: true, still: true})
 }
 
 func (c *Pages) signIn(q *request) {

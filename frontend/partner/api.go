@@ -256,7 +256,6 @@ func (a *API) routes() fasthttp.RequestHandler {
 	handle := func(method, path, class string, h fasthttp.RequestHandler) {
 		r.Handle(method, path, a.requests.Route(method+" "+path, class, a.withRequestID(h)))
 	}
-	creates := func(p *partner) *bucket { return p.quotas.creates }
 	polls := func(p *partner) *bucket { return p.quotas.polls }
 	cancels := func(p *partner) *bucket { return p.quotas.cancels }
 
@@ -267,7 +266,7 @@ func (a *API) routes() fasthttp.RequestHandler {
 	handle(fasthttp.MethodDelete, pathPayment, "cancel", a.authenticated(cancels, a.cancel))
 	handle(fasthttp.MethodGet, "/v1/notification-keys", "read", a.authenticated(polls, a.notificationKeys))
 	if a.mandates != nil {
-		handle(fasthttp.MethodPost, pathMandates, "create", a.authenticated(creates, a.createMandate))
+		handle(fasthttp.MethodPost, pathMandates, "create", a.authenticated(nil, a.withinGrant(a.createMandate)))
 		handle(fasthttp.MethodGet, pathMandate, "read", a.authenticated(polls, a.mandateDetails))
 		handle(fasthttp.MethodDelete, pathMandate, "cancel", a.authenticated(cancels, a.revoke))
 		// The leader counts the quota of debits and refunds, for the whole cluster.

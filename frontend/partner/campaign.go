@@ -97,6 +97,8 @@ func (a *API) noticeCampaign(ctx *fasthttp.RequestCtx, p *partner) {
 		writeJSON(ctx, a.appendCampaign(nil, &c))
 	case journal.KeyConflict:
 		a.problem(ctx, problemCampaignKey)
+	case journal.PartnerLocked:
+		a.problem(ctx, problemLocked)
 	case journal.TooMany:
 		a.problem(ctx, problemCampaignsOpen)
 	case journal.NotFound:

@@ -166,6 +166,8 @@ func (a *API) answerOf(id journal.PaymentID, o *order, res journal.Result, err e
 		return answer{problem: problemKeyReused}
 	case journal.TooMany:
 		return answer{problem: problemOpenPayment}
+	case journal.PartnerLocked:
+		return answer{problem: problemLocked}
 	case journal.Full:
 		return answer{problem: problemBankFull}
 	case journal.NotFound:

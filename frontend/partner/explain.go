@@ -15,7 +15,7 @@ const AnswersMax = 65_536
 
 // Answer is what is remembered of an answer that refused a request or reported a fault.
 type Answer struct {
-	Code    string // one of RefusalCodes, or "error"
+	Code    string // one of RefusalCodes, "partner-locked" or "error"
 	At      time.Time
 	Partner journal.PartnerID // 0 if it was not known yet
 }

@@ -81,7 +81,7 @@ func (a *API) express(route *expressRoute) partnerHandler {
 			a.metrics.expressUncertain.Inc()
 			writeExpressCreated(ctx, route, x.Parent, res.ID, journal.Standing{State: journal.StateInDoubt})
 		case res.Refusal != nil:
-			a.refuseAtGate(ctx, p, route, res.Refusal)
+			a.refuseAtGate(ctx, p, res.Refusal)
 		case res.Verdict == journal.Exists:
 			ctx.Response.Header.Set(headerReplayed, "true")
 			fallthrough
@@ -124,10 +124,10 @@ func (a *API) refuseUnseen(ctx *fasthttp.RequestCtx) {
 	a.refuseWith(ctx, "the bank cannot record the request now"+repeatWithKey)
 }
 
-func (a *API) refuseAtGate(ctx *fasthttp.RequestCtx, p *partner, route *expressRoute, r *cluster.Refusal) {
+func (a *API) refuseAtGate(ctx *fasthttp.RequestCtx, p *partner, r *cluster.Refusal) {
 	grant, _ := a.grantOf(p)
 	switch wait := max(r.RetryAfter, time.Second); {
-	case r.Reason == gate.Quota && grant.Rate > 0 && route == debits:
+	case r.Reason == gate.Quota && grant.Rate > p.debitQuota:
 		a.refuse(ctx, problemGrant, grantPolicy(grant), grantName, wait)
 	case r.Reason == gate.Quota:
 		a.refuse(ctx, problemQuota, p.debitsPolicy, "debits", wait)
@@ -151,6 +151,8 @@ func (a *API) refuseByVerdict(ctx *fasthttp.RequestCtx, p *partner, route *expre
 		a.refuse(ctx, problemOpenPayment.withDetail("too many payments are open"+repeatWithKey), p.openPolicy, CodeOpenPayments, edge.Spread(capacityWait))
 	case journal.Full:
 		a.refuse(ctx, problemBankFull.withDetail("the bank can hold no more payments now"+repeatWithKey), bankPolicy, CodeBankFull, edge.Spread(capacityWait))
+	case journal.PartnerLocked:
+		a.problemDetail(ctx, problemLocked, lockedDetail+repeatWithKey+" once the lock has ended")
 	case journal.Held:
 		a.refuseBusy(ctx, problemHeld, operatorWait)
 	case journal.NotUpgraded:

@@ -20,7 +20,7 @@ func (a *API) capacityFeed(ctx *fasthttp.RequestCtx, p *partner) {
 	outage, announced := a.nextOutage(&r, a.bank.TimeOf(now))
 	redirect, redirectKnown := a.redirectChannel(&r)
 	debit := a.channel(true, r.DebitWait, gate.Express)
-	if announced && !outage.Start.After(a.bank.TimeOf(now)) {
+	if p.locked || announced && !outage.Start.After(a.bank.TimeOf(now)) {
 		redirect.Closed, debit.Closed = true, true
 	}
 	advice, grant, rate := r.Advice(redirect, debit, len(p.debitMax) > 0), r.Grant(p.id), r.Rate(p.id)

@@ -13,7 +13,7 @@ import (
 )
 
 // problemGrant is the answer to traffic above a campaign's grant.
-var problemGrant = problemQuota.withDetail("the bank is busy, and the partner sends more than its campaign was granted; nothing was done or charged for this call")
+var problemGrant = problemQuota.withDetail("the partner sends more than its campaign was granted; nothing was done or charged for this call")
 
 // grantName names a campaign's grant in the RateLimit headers.
 const grantName = "grant"
@@ -30,21 +30,21 @@ func (a *API) grantOf(p *partner) (g capacity.Grant, r capacity.Report) {
 	return r.Grant(p.id), r
 }
 
-// withinGrant returns a handler that counts a create against the grant of the partner's campaigns, or against its usual quota
-// if it has none, and calls next.
+// withinGrant returns a handler that counts a create against the larger of the partner's quota and this node's part of the
+// grant of its campaigns, and calls next.
 func (a *API) withinGrant(next partnerHandler) partnerHandler {
 	return func(ctx *fasthttp.RequestCtx, p *partner) {
 		now := a.clock()
 		g, r := a.grantOf(p)
-		if g.Rate == 0 {
+		if g.Rate <= p.quotas.creates.rate {
 			if a.takeQuota(ctx, p.quotas.creates, now) {
 				next(ctx, p)
 			}
 			return
 		}
 		allowed, _ := r.Allowance(g)
-		left, ok := p.quotas.grant.take(now.Sub(a.started), allowed, r.Rate(p.id).Creates, r.Nodes)
-		if !ok && r.LimitsCreates() {
+		left, ok := p.quotas.grant.take(now.Sub(a.started), allowed, r.Rate(p.id).Creates, r.Nodes, p.quotas.creates.rate)
+		if !ok {
 			a.refuse(ctx, problemGrant, grantPolicy(g), grantName, edge.Spread(time.Second))
 			return
 		}
@@ -63,11 +63,12 @@ type grantBucket struct {
 	offered [capacity.RateSeconds + 1]int
 }
 
-// take takes a token, and returns how many are left. allowed and offered are rates of the whole cluster.
+// take takes a token, and returns how many are left. allowed and offered are rates of the whole cluster, and quota
+// is the least that this node takes.
 //
 // Each node has an equal part. A node that gets more than its part of the partner's calls has that much of the grant:
 // connections stay where they are when workers are added, and traffic within the grant must not be refused for that.
-func (b *grantBucket) take(now time.Duration, allowed, offered float64, nodes int) (left int, ok bool) {
+func (b *grantBucket) take(now time.Duration, allowed, offered float64, nodes int, quota uint32) (left int, ok bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	now = max(now, b.filled, 1)
@@ -84,7 +85,7 @@ func (b *grantBucket) take(now time.Duration, allowed, offered float64, nodes in
 	if here > 0 {
 		part = max(part, min(float64(here)/capacity.RateSeconds/max(offered, 0.1), 1))
 	}
-	rate, idle := allowed*part, (now - b.filled).Seconds()
+	rate, idle := max(allowed*part, float64(quota)), (now - b.filled).Seconds()
 	if b.filled == 0 {
 		b.tokens = max(rate, 1)
 	}

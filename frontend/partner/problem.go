@@ -7,6 +7,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"netbank/cluster/gate"
+	"netbank/cluster/journal"
 	"netbank/frontend/edge"
 )
 
@@ -51,6 +52,11 @@ var (
 	problemCapacity    = unavailable(CodeCapacity, "the bank cannot process the request now; nothing was done or charged for this call")
 	problemNoLeader    = unavailable(gate.NoLeader.String(), "the bank cannot record the request now; nothing was done or charged for this call")
 )
+
+const lockedDetail = "the bank has locked this partner, and takes nothing new from it; ask the bank why"
+
+// problemLocked is not among the RefusalCodes, and is not counted against the bank: waiting does not help.
+var problemLocked = &problemKind{403, typeBlank, "Forbidden", "SERVICE_BLOCKED", lockedDetail + "; nothing was done for this call", journal.PartnerLocked.String()}
 
 // The problems of mandates, debits and refunds.
 var (

@@ -20,7 +20,9 @@ type partner struct {
 	quotas        quotas
 	openPolicy    string // RateLimit-Policy of the limit on open payments
 	debitsPolicy  string // RateLimit-Policy of debits and refunds
+	debitQuota    uint32 // debits and refunds a second
 	debitMax      []journal.Money
+	locked        bool      // for advice only: the journal decides about requests
 	read          time.Time // when the record was read
 }
 
@@ -70,10 +72,11 @@ func (r *registry) readLocked(fingerprint [32]byte, before *partner, now time.Ti
 	q.set(record, r.limits)
 	openMax := record.OpenPaymentsMax
 	setDefault(&openMax, uint32(journal.DefaultLimits().PartnerOpen))
+	debitQuota := cmp.Or(record.DebitsPerSecond, cluster.DebitsPerSecondDefault)
 	p := &partner{
-		id: record.ID, quotas: *q, read: now,
+		id: record.ID, quotas: *q, read: now, debitQuota: debitQuota, locked: record.LockedOut(),
 		openPolicy:   `"open-payments";q=` + strconv.FormatUint(uint64(openMax), 10) + `;qu="payments"`,
-		debitsPolicy: `"debits";q=` + strconv.FormatUint(uint64(cmp.Or(record.DebitsPerSecond, cluster.DebitsPerSecondDefault)), 10) + `;w=1`,
+		debitsPolicy: `"debits";q=` + strconv.FormatUint(uint64(debitQuota), 10) + `;w=1`,
 		debitMax:     record.DebitMax,
 	}
 	var errs [2]error
