@@ -36,12 +36,19 @@ func TestCampaigns_SimultaneousNoticesNeverOverbook(t *testing.T) {
 			Shares: make([]uint32, journal.PolicyClasses), CoreCapacity: new(uint32(1000)), Reason: "measured", Operator: "ann", Detail: "capacity",
 		}}})
 		var notices sync.WaitGroup
+		var all []*journal.Command
 		for i, n := range r.nodes {
-			notices.Go(func() { commit(t, n, noticeOf(n, i, 300)) })
+			notice := noticeOf(n, i, 300)
+			notice.GetNoticeCampaign().Partner = uint32(10 + i)
+			commit(t, n, &journal.Command{Body: &command.Command_PutPartner{PutPartner: &command.PutPartner{Id: uint32(10 + i), Name: "Shop"}}})
+			all = append(all, notice)
+		}
+		for i, n := range r.nodes {
+			notices.Go(func() { commit(t, n, all[i]) })
 		}
 		notices.Wait()
 		for i, n := range r.nodes {
-			all, err := n.Campaigns(journal.CampaignQuery{Partner: 1})
+			all, err := n.Campaigns(journal.CampaignQuery{Partner: journal.WholeBank})
 			grants := map[uint32]int{}
 			for _, c := range all {
 				grants[c.PeakGrant()]++
@@ -85,7 +92,7 @@ func TestCampaigns_AWorkerReadsMoreThanFitIntoOneReply(t *testing.T) {
 	})
 }
 
-func TestExpress_DebitsAboveAGrantAreRefusedOnlyWhileTheCoreIsBusy(t *testing.T) {
+func TestExpress_TheLimitIsTheLargerOfQuotaAndGrantUnderAnyLoad(t *testing.T) {
 	withMandate(t, 100, func(t *testing.T, r *testCluster, mandate journal.MandateID) {
 		r.allowMandates(2)
 		calls := 0
@@ -108,8 +115,10 @@ func TestExpress_DebitsAboveAGrantAreRefusedOnlyWhileTheCoreIsBusy(t *testing.T)
 			}
 		}
 		f(0, capacity.Load{}, 2)
-		f(5, capacity.Load{}, 10)
-		f(5, capacity.Load{Busy: true, SignIns: true}, 10)
+		f(1, capacity.Load{}, 2)
+		f(1, capacity.Load{Busy: true, CoreBusy: true}, 2)
+		f(5, capacity.Load{}, 5)
+		f(5, capacity.Load{Busy: true, SignIns: true}, 5)
 		f(5, capacity.Load{Busy: true, CoreBusy: true}, 5)
 		f(5, capacity.Load{Busy: true, CoreBusy: true, Rates: []capacity.Rate{{Partner: 1, Creates: 2}}}, 3)
 	})

@@ -223,25 +223,31 @@ func TestOutMeansOut_QueuedConfirmationOfAnEndedSessionChargesNothing(t *testing
 }
 
 func TestRefusedMeansNotCharged_PartnerIsLockedOutWhileItsPaymentIsQueued(t *testing.T) {
-	withQueue(t, func(t *testing.T, r *queueRig) {
-		put := func(fingerprints ...[]byte) {
-			r.submit(&journal.Command{Body: &command.Command_PutPartner{PutPartner: &command.PutPartner{
-				Id: 1, Name: "Shop", Fingerprints: fingerprints, RedirectUris: []string{"https://shop.example/back"},
-			}}})
-		}
-		x, y := r.order(), r.order()
-		x.Partner, y.Partner = 1, 1
-		put(make([]byte, 32))
-		first := r.enqueue(1, x, time.Minute)
-		time.Sleep(100 * time.Millisecond)
-		second := r.enqueue(1, y, time.Minute)
-		put()
-		r.settles(first)
-		if <-second.done; second.got.Refusal == nil {
-			t.Errorf("%v, %v", second.got.Verdict, second.err)
-		}
-		r.is(y, journal.StateReceived, 0)
-	})
+	put := func(fingerprints ...[]byte) *journal.Command {
+		return &journal.Command{Body: &command.Command_PutPartner{PutPartner: &command.PutPartner{
+			Id: 1, Name: "Shop", Fingerprints: fingerprints, RedirectUris: []string{"https://shop.example/back"},
+		}}}
+	}
+	lock := &journal.Command{Body: &command.Command_LockPartner{LockPartner: &command.LockPartner{Partner: 1, On: true, Reason: "fraud", Operator: "li"}}}
+	for _, lockOut := range []*journal.Command{put(), lock} {
+		withQueue(t, func(t *testing.T, r *queueRig) {
+			x, y := r.order(), r.order()
+			x.Partner, y.Partner = 1, 1
+			r.submit(put(make([]byte, 32)))
+			first := r.enqueue(1, x, time.Minute)
+			time.Sleep(100 * time.Millisecond)
+			second := r.enqueue(3, y, time.Minute)
+			r.submit(lockOut)
+			r.settles(first)
+			if <-second.done; second.got.Verdict != journal.PartnerLocked {
+				t.Errorf("%v, %v", second.got.Verdict, second.err)
+			}
+			r.is(y, journal.StateReceived, 0)
+			if !r.nodes[3].LockedOut(1) {
+				t.Error("the worker has not heard of it")
+			}
+		})
+	}
 }
 
 func TestAtMostOneDebit_QueuedAtThreeNodesTakesOnePlace(t *testing.T) {

@@ -63,9 +63,12 @@ func (b *bank) grants(c *command.NoticeCampaign, status CampaignStatus, want ...
 	return campaign
 }
 
+// answers checks the computed grants of a notice. If they need an operator, one agrees.
 func (b *bank) answers(c *command.NoticeCampaign, status CampaignStatus, want ...uint32) Campaign {
 	b.t.Helper()
-	b.must(Done, c)
+	if b.must(Done, c); b.campaignOf(c).Status == CampaignProposed && status != CampaignProposed {
+		b.must(Done, &command.DecideCampaign{CampaignId: c.CampaignId, Reason: "agreed", Operator: "ann"})
+	}
 	return b.grants(c, status, want...)
 }
 

@@ -97,4 +97,8 @@ func TestVersions_DependOnTheFieldsThatAreSet(t *testing.T) {
 	f(&command.CloseContradictions{}, 1, 4)
 	f(&command.CloseContradictions{Reference: "01000000000A"}, 14, 14)
 	f(&command.Resolve{}, 14, 14)
+	f(&command.PutPartner{Fingerprints: [][]byte{some}}, 1, 1)
+	f(&command.PutPartner{DebitsPerSecond: 1}, 19, 15)
+	f(&command.PutPartner{Fingerprints: [][]byte{some}, RequireActivation: true}, 19, 19)
+	f(&command.NoticeCampaign{}, 19, 16)
 }

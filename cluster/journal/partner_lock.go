@@ -11,6 +11,7 @@ import (
 const (
 	VerbLockPartner   = "lock-partner"
 	VerbUnlockPartner = "unlock-partner"
+	VerbLockOutEnded  = "lock-out-ended" // an import has given a certificate to a partner whose last one was taken away
 )
 
 // lockPartner locks a partner and cancels its campaigns, or ends the lock. Its open payments and its mandates stay as they

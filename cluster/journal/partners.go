@@ -48,6 +48,9 @@ func (m *Machine) putPartner(c *command.PutPartner, out *Result) {
 	if old := m.partnerIndex[p.ID]; old != nil {
 		p.Lock = old.Lock
 		withdrawn = len(p.Fingerprints) == 0 && (old.withdrawn || len(old.Fingerprints) > 0 && m.version >= VersionSecurity)
+		if old.withdrawn && !withdrawn && p.Lock.At == 0 {
+			m.audit(Act{Verb: VerbLockOutEnded, Detail: fmt.Sprintf("partner %d, by an import", p.ID)})
+		}
 	}
 	if p.RequireActivation || withdrawn {
 		m.needs(VersionSecurity)

@@ -27,7 +27,7 @@ func (*campaignCommand) Help() string {
   netbank campaign cancel 6b3b9ae5-7c38-884e-910e-48a919f43b74 --reason "the sale is called off"
 
 A campaign is a partner's notice of a sale. netbank answers it with a granted rate for each step, adds workers ahead of it, and favours the partner while
-it runs. Rates are payments a second.`
+it runs. A long or large one stays PROPOSED until an operator grants it. Rates are payments a second.`
 }
 
 func campaignPath(id string) string {

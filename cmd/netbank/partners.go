@@ -16,6 +16,8 @@ type partners struct {
 	Import   importCommand    `cmd:"" help:"Add or replace partners from a file: CSV, xlsx or JSON."`
 	List     partnersList     `cmd:"" help:"List the partners, with their open payments, waiting webhooks and last day."`
 	Show     partnersShow     `cmd:"" help:"Show a partner's settings and how it is doing."`
+	Lock     partnersLock     `cmd:"" help:"Stop all new payments, debits and refunds of a partner, and cancel its campaigns."`
+	Unlock   partnersUnlock   `cmd:"" help:"End a partner's lock."`
 	Webhooks partnersWebhooks `cmd:"" help:"List the latest attempts to deliver a partner's webhooks."`
 	Resend   partnersResend   `cmd:"" help:"Tell a partner again how a payment or a mandate stands."`
 	Resume   partnersResume   `cmd:"" help:"Send webhooks again to addresses that have answered 410."`
@@ -26,6 +28,7 @@ func (*partners) Help() string {
 	return `Examples:
   netbank partners list
   netbank partners show 1
+  netbank partners lock 1 --reason "debits that nobody ordered, ticket 4711"
   netbank partners webhooks 1 --failed
   netbank partners resend 1 019ab0c4-5b7e-7c3a-9d2f-0123456789ab --reason "the shop lost it, ticket 4711"
 
@@ -66,7 +69,9 @@ func (c *partnersList) Run(t *terminal) error {
 		fmt.Fprintln(w, "ID\tOPEN\tWEBHOOKS\tCREATED IN 24 H\tSETTLED\tBANK'S SUCCESS\tNAME")
 		for i := range list.Partners {
 			p := &list.Partners[i]
-			if len(p.Fingerprints) == 0 {
+			if p.Lock != nil {
+				p.Name += " (locked)"
+			} else if len(p.Fingerprints) == 0 {
 				p.Name += " (locked out)"
 			}
 			fmt.Fprintf(w, "%d\t%d\t%s\t%d\t%d\t%s\t%s\n", p.ID, p.OpenPayments, webhookText(&p.Webhooks), p.LastDay.Created, p.LastDay.Settled, successText(&p.LastDay), p.Name)
@@ -109,6 +114,9 @@ func (c *partnersShow) Run(t *terminal) error {
 			return cmp.Or(strings.TrimPrefix(strconv.FormatUint(uint64(n), 10), "0"), "default")
 		}
 		t.say("Partner %d: %s", p.ID, p.Name)
+		if p.Lock != nil {
+			line("locked", "since %s, by %s: %s", local(p.Lock.Since), p.Lock.Operator, p.Lock.Reason)
+		}
 		line("open payments", "%d of at most %d", p.OpenPayments, p.OpenPaymentsMax)
 		if line("webhooks", "%s", webhookText(&p.Webhooks)); !p.Webhooks.Oldest.IsZero() {
 			line("", "the oldest since %s", local(p.Webhooks.Oldest))
@@ -134,6 +142,36 @@ func (c *partnersShow) Run(t *terminal) error {
 			c.command(t, fmt.Sprintf("netbank partners resume %d --reason REASON", p.ID))
 		}
 	})
+}
+
+type partnersLock struct {
+	changeCommand
+	Partner uint32 `arg:"" help:"Number of the partner."`
+}
+
+// Help is what `netbank partners lock --help` says first.
+func (*partnersLock) Help() string {
+	return `Examples:
+  netbank partners lock 1 --reason "debits that nobody ordered, ticket 4711"
+  netbank partners unlock 1 --reason "cleared, ticket 4711"
+
+When the command returns, nothing new of the partner is created or granted at any node. Payments at the core finish, and its mandates are kept. No import ends
+the lock.`
+}
+
+// Run locks the partner.
+func (c *partnersLock) Run(t *terminal) error {
+	return c.change(t, partnerPath(c.Partner)+"/lock", ops.ReasonRequest{Reason: c.Reason}, nil)
+}
+
+type partnersUnlock struct {
+	changeCommand
+	Partner uint32 `arg:"" help:"Number of the partner."`
+}
+
+// Run ends the lock.
+func (c *partnersUnlock) Run(t *terminal) error {
+	return c.change(t, partnerPath(c.Partner)+"/unlock", ops.ReasonRequest{Reason: c.Reason}, nil)
 }
 
 type partnersWebhooks struct {

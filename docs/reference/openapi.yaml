@@ -52,6 +52,7 @@ paths:
               schema: {$ref: '#/components/schemas/Created'}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
         '408': {$ref: '#/components/responses/Problem'}
         '409': {$ref: '#/components/responses/UnderWay'}
         '413': {$ref: '#/components/responses/Problem'}
@@ -308,6 +309,7 @@ paths:
         '201': {$ref: '#/components/responses/ExpressCreated'}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
         '404': {$ref: '#/components/responses/NotFound'}
         '408': {$ref: '#/components/responses/Problem'}
         '413': {$ref: '#/components/responses/Problem'}
@@ -409,6 +411,7 @@ paths:
               schema: {$ref: '#/components/schemas/Campaign'}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
         '408': {$ref: '#/components/responses/Problem'}
         '409': {$ref: '#/components/responses/Problem'}
         '413': {$ref: '#/components/responses/Problem'}
@@ -801,7 +804,7 @@ components:
       headers: {X-Request-ID: {$ref: '#/components/headers/RequestID'}}
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
     Forbidden:
-      description: This partner may not use mandates in this currency, or the bank's core takes no refunds.
+      description: The bank has locked this partner (SERVICE_BLOCKED). Or it may not use mandates in this currency, or the bank's core takes no refunds (PRODUCT_INVALID).
       headers: {X-Request-ID: {$ref: '#/components/headers/RequestID'}}
       content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
     UnderWay:
@@ -1391,7 +1394,7 @@ components:
         status:
           type: string
           enum: [PROPOSED, ACCEPTED, PARTIAL, REJECTED, CANCELLED]
-          description: PROPOSED waits for an operator of the bank. A campaign that has run to its end keeps its status.
+          description: PROPOSED waits for an operator of the bank, as a long or large campaign does. A campaign that has run to its end keeps its status.
         name: {type: string}
         start: {type: string, format: date-time}
         end: {type: string, format: date-time}
@@ -1425,7 +1428,7 @@ components:
             busy: customers wait, or some are refused. prefer-mandate: so do they, but debits get through. full: send customers to
             another bank.
         adviceUntil: {type: string, format: date-time, description: The end of the contingency plan that gives the advice.}
-        grantedTps: {type: integer, minimum: 0, description: The grants of the partner's running campaigns; 0 if its usual quotas apply.}
+        grantedTps: {type: integer, minimum: 0, description: The grants of the partner's running campaigns; 0 if there are none. The limit is the larger of this and the quota.}
         recentTps: {type: number, minimum: 0, description: 'Payments and debits that the partner has asked for, a second, over the last five.'}
         expectedWaitSeconds:
           type: object
@@ -1464,11 +1467,11 @@ components:
         status: {type: integer, minimum: 400, maximum: 599}
         code:
           type: string
-          enum: [FORMAT_ERROR, PARAMETER_NOT_SUPPORTED, CERTIFICATE_MISSING, CERTIFICATE_INVALID, RESOURCE_UNKNOWN, SERVICE_INVALID, STATUS_INVALID, IDEMPOTENCY_CONFLICT, ACCESS_EXCEEDED, INTERNAL_SERVER_ERROR, SERVICE_UNAVAILABLE, PRODUCT_INVALID, PERIOD_INVALID, REQUESTED_FORMATS_INVALID]
+          enum: [FORMAT_ERROR, PARAMETER_NOT_SUPPORTED, CERTIFICATE_MISSING, CERTIFICATE_INVALID, RESOURCE_UNKNOWN, SERVICE_INVALID, STATUS_INVALID, IDEMPOTENCY_CONFLICT, ACCESS_EXCEEDED, INTERNAL_SERVER_ERROR, SERVICE_UNAVAILABLE, PRODUCT_INVALID, PERIOD_INVALID, REQUESTED_FORMATS_INVALID, SERVICE_BLOCKED]
         reason:
           type: string
-          enum: [quota, no-leader, open-payments, bank-full, capacity, error, queue-full, too-late, stalled, breaker, plan, upgrading, held]
-          description: Only in a 429, 500 or 503. Why nothing was done, or error if something went wrong at the bank.
+          enum: [quota, no-leader, open-payments, bank-full, capacity, error, queue-full, too-late, stalled, breaker, plan, upgrading, held, partner-locked]
+          description: Only in a 429, 500 or 503, and with SERVICE_BLOCKED. Why nothing was done, or error if something went wrong at the bank.
         detail: {type: string}
         requestId: {$ref: '#/components/schemas/RequestID'}
         reference: {type: string, pattern: '^[0-9A-Z]{5}-[0-9A-Z]{5}$', description: 'After a 429, 500 or 503: what the bank explains the answer by.'}

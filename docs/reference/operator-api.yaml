@@ -671,6 +671,36 @@ paths:
         '404': {$ref: '#/components/responses/NotFound'}
         '409': {description: "Nothing was changed: not all nodes are upgraded (code not-allowed).", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
         '503': {$ref: '#/components/responses/Unavailable'}
+  /api/v1/partners/{partner}/lock:
+    parameters: *partner
+    post:
+      operationId: lockPartner
+      summary: Lock a partner, and cancel its campaigns. Nothing new of it is created or granted from then on, and no import ends that. It is idempotent.
+      parameters: [{$ref: '#/components/parameters/DryRun'}]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/ResumeRequest'}}}}
+      responses:
+        '200': {description: "Done; with dryRun, what would happen.", content: {application/json: {schema: {$ref: '#/components/schemas/Change'}}}}
+        '400': {$ref: '#/components/responses/Invalid'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {description: "Nothing was changed: not all nodes are upgraded (code not-allowed).", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
+        '503': {$ref: '#/components/responses/Unavailable'}
+  /api/v1/partners/{partner}/unlock:
+    parameters: *partner
+    post:
+      operationId: unlockPartner
+      summary: End a partner's lock. It is idempotent.
+      parameters: [{$ref: '#/components/parameters/DryRun'}]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/ResumeRequest'}}}}
+      responses:
+        '200': {description: "Done; with dryRun, what would happen.", content: {application/json: {schema: {$ref: '#/components/schemas/Change'}}}}
+        '400': {$ref: '#/components/responses/Invalid'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {description: "Nothing was changed: not all nodes are upgraded (code not-allowed).", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
+        '503': {$ref: '#/components/responses/Unavailable'}
   /api/v1/partners:
     get:
       operationId: partners
@@ -923,6 +953,16 @@ components:
         createsPerSecond: {type: integer, description: "0: the default."}
         pollsPerSecond: {type: integer, description: "0: the default."}
         debitsPerSecond: {type: integer}
+        requireActivation: {type: boolean, description: "Each new mandate awaits the partner's activation."}
+        lock:
+          type: object
+          description: "Missing: operators have not locked the partner."
+          additionalProperties: false
+          required: [since, operator, reason]
+          properties:
+            since: {type: string, format: date-time}
+            operator: {type: string}
+            reason: {type: string}
         debitMax: {type: array, items: {type: object, required: [currency, amount], properties: {currency: {type: string}, amount: {type: string}}}}
         openPayments: {type: integer}
         webhooks:

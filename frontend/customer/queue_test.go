@@ -273,9 +273,8 @@ func TestPartnerLockedOut_QueuedCustomerIsNotAskedToConfirmAgain(t *testing.T) {
 		h := q.start(newFixture(t))
 		v := h.browser()
 		_, _, p, _ := q.queues(v)
-		out := &command.PutPartner{Id: 1, Name: "Shop", RedirectUris: []string{backURI}}
-		h.bank.must(t, &journal.Command{Body: &command.Command_PutPartner{PutPartner: out}})
-		q.end(&cluster.Refusal{Reason: gate.Plan})
+		h.lockPartner(true)
+		q.end(nil)
 		v.refreshed(p).want(t, 403, h.says("merchant-out-title"))
 	})
 }

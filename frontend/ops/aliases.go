@@ -62,6 +62,7 @@ type (
 	Outcomes              = api.Outcomes
 	Partner               = api.Partner
 	PartnerList           = api.PartnerList
+	PartnerLock           = api.PartnerLock
 	PartnerState          = api.PartnerState
 	Payment               = api.Payment
 	PeriodicLimit         = api.PeriodicLimit

@@ -77,6 +77,9 @@ func (p *port) previewGrant(before *journal.Campaign, grants []uint32) (effect s
 	if len(effect) == 1 {
 		effect = append(effect, phrase.New("effect.same-grants"))
 	}
+	if after.End-after.Start() > journal.AutomaticFor {
+		warnings = append(warnings, phrase.Warning(phrase.New("effect.long-campaign", "end", timeOf(after.End))))
+	}
 	if room == nil {
 		warnings = append(warnings, phrase.Warning(phrase.New("effect.may-overbook")))
 	}

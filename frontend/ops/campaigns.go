@@ -126,7 +126,12 @@ func (p *port) campaignAdvice() (all sentences) {
 	waiting := slices.DeleteFunc(slices.Clone(p.Plans.Schedule().Campaigns), func(c journal.Campaign) bool { return c.Status != journal.CampaignProposed })
 	slices.SortStableFunc(waiting, func(a, b journal.Campaign) int { return cmp.Compare(a.Start(), b.Start()) })
 	for _, c := range waiting[:min(len(waiting), campaignsAdvised)] {
-		all = append(all, phrase.New("advice.campaign", "partner", c.Partner, "time", timeOf(c.Start()), "id", c.ID))
+		advice := phrase.New("advice.campaign", "partner", c.Partner, "time", timeOf(c.Start()), "id", c.ID)
+		if c.Capacity > 0 {
+			advice = phrase.New("advice.campaign-limits", "partner", c.Partner, "time", timeOf(c.Start()), "id", c.ID,
+				"percent", journal.AutomaticShare/10, "hours", int(journal.AutomaticFor/3600_000), "days", int(journal.AutomaticWithin/(24*3600_000)))
+		}
+		all = append(all, advice)
 	}
 	if more := len(waiting) - campaignsAdvised; more > 0 {
 		all = append(all, phrase.New("advice.campaigns", "n", more))

@@ -132,9 +132,9 @@ func TestCampaign_AProposedOneIsAdvisedUntilItIsGranted(t *testing.T) {
 	grant("", `,"anew":true`, 200, "is PARTIAL instead of PROPOSED", "800 payments a second are granted instead of 0; 900 were asked", "!Warning")
 	grants(800, 100)
 	advice("!waits for a grant")
-	j.announce(otherID, 70*time.Minute, 500)
-	grant("", `,"tps":[800,301]`, 200, "stays PARTIAL", "there is room for 300 payments", "!room for 800")
-	grants(800, 301)
+	j.announce(otherID, 70*time.Minute, 400)
+	grant("", `,"tps":[800,401]`, 200, "stays PARTIAL", "there is room for 400 payments", "!room for 800")
+	grants(800, 401)
 	if acts := j.m.Acts(1); acts[0].Verb != journal.VerbCampaignGrant || acts[0].Detail != saleID {
 		t.Errorf("%+v", acts)
 	}

@@ -126,6 +126,8 @@ func TestActions_EachShowsBeforeAndAfterInBothLanguagesAndItsCommand(t *testing.
 	doubt = partner.cancelled.String()
 	f(newTab(t, h, "ann"), "resume-webhooks?partner=1", "repaired", "Webhooks switched off switched on", "已关闭 已开启")
 	f(newTab(t, h, "ann"), "resend-webhook?partner=1&id="+doubt, "lost", "one more, about "+doubt, "增加一条")
+	f(newTab(t, h, "ann"), "lock-partner?partner=1", "fraud", "is locked at once", "将立即被锁定")
+	f(newTab(t, h, "ann"), "unlock-partner?partner=1", "cleared", "can debit its mandates again", "可重新凭代扣授权扣款")
 	customers := newTab(t, changedPort(t, io.Discard, &fakeBank{verdict: journal.Done}, nil, func(*Config) {}), "").signIn(token)
 	if !customers.open("/support").hasLink("/actions/block") || customers.open("/scale").hasLink("/actions/block") {
 		t.Error("the button of a form is not on its page alone")

@@ -107,6 +107,8 @@ func (c *contract) checkPartners() {
 		{"GET", one + "/webhooks"},
 		{"POST", one + "/webhooks/resend", resendOf(b.cancelled)},
 		{"POST", one + "/webhooks/resume", `{"reason":"repaired"}`},
+		{"POST", one + "/lock", `{"reason":"fraud"}`},
+		{"POST", one + "/unlock", `{"reason":"cleared"}`},
 	} {
 		f := func(partner string, status int, header ...string) {
 			c.partner = partner

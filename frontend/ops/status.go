@@ -19,7 +19,7 @@ type nodeStatus struct {
 	Status
 	onlyHere       []string       // the failed checks that affect this node alone
 	leaving        *phrase.Phrase // that workers will soon be removed; nil: they will not
-	scheduleAdvice sentences      // on plans and campaigns
+	scheduleAdvice sentences      // on plans, campaigns and locked partners
 	clock          *phrase.Phrase // Clock.Remedy
 	closedByPlan   []string       // the classes that the active plan closes
 	electing       bool           // calls wait for the next leader
@@ -264,7 +264,7 @@ func (p *port) statusOf(s cluster.Status) nodeStatus {
 			out.Proposals = append(out.Proposals, proposalOf(&waiting))
 		}
 	}
-	out.scheduleAdvice, out.closedByPlan = append(p.planAdvice(), p.campaignAdvice()...), p.closedByPlan()
+	out.scheduleAdvice, out.closedByPlan = slices.Concat(p.planAdvice(), p.campaignAdvice(), p.lockAdvice()), p.closedByPlan()
 	out.Line = lineOf(&s, p.Waits)
 	for c := range gate.Class(gate.Classes) {
 		line := ClassStatus{Class: c.String(), Queued: s.Gate.QueuedBy[c], Inside: s.Gate.TakenBy[c], WaitMillis: int(s.Gate.Wait[c].Milliseconds())}

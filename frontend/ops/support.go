@@ -46,7 +46,7 @@ func (p *port) caseOf(reference string) (*Case, bool, error) {
 			ok = true
 		}
 	}
-	c.MeaningPhrase = meaningOf(c)
+	c.MeaningPhrase = p.withLock(c, meaningOf(c))
 	c.Meaning = c.MeaningPhrase.String()
 	return c, ok, nil
 }

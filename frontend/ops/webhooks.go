@@ -13,14 +13,14 @@ import (
 )
 
 func (p *port) partnerRoutes() []route {
-	return []route{
+	return append([]route{
 		{pattern: "POST /api/v1/partners", handle: p.importPartners, token: true, long: true},
 		{pattern: "GET /api/v1/partners", handle: p.listPartners, token: true},
 		{pattern: "GET /api/v1/partners/{partner}", handle: p.showPartner, token: true},
 		{pattern: "GET /api/v1/partners/{partner}/webhooks", handle: p.webhookLog, token: true},
 		{pattern: "POST /api/v1/partners/{partner}/webhooks/resend", handle: p.resendWebhook, token: true},
 		{pattern: "POST /api/v1/partners/{partner}/webhooks/resume", handle: p.resumeWebhooks, token: true},
-	}
+	}, p.partnerLockRoutes()...)
 }
 
 // subjectOfNotice returns what a notice is about, and the status that it tells of.

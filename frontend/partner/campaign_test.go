@@ -16,7 +16,7 @@ import (
 	"netbank/frontend/edge"
 )
 
-const noticeJSON = `{"name":"双11","start":"2027-11-12T12:00:00+08:00","end":"2027-11-12T12:30:00+08:00","expectedTps":[{"tps":600}]}`
+const noticeJSON = `{"name":"双11","start":"2027-11-12T12:00:00+08:00","end":"2027-11-12T12:30:00+08:00","expectedTps":[{"tps":500}]}`
 
 func noticeWith(pairs ...string) string { return strings.NewReplacer(pairs...).Replace(noticeJSON) }
 
@@ -82,8 +82,9 @@ func has(t testing.TB, r reply, status int, texts ...string) reply {
 }
 
 func (c *contract) campaigns() {
+	c.locked()
 	h := newSaleFixture(c.t, 1000)
-	steps := noticeWith(`[{"tps":600}]`, `[{"from":"2027-11-12T04:00:00Z","tps":900},{"from":"2027-11-12T04:10:00Z","tps":0}],"expectedMandateShare":0.25`)
+	steps := noticeWith(`[{"tps":500}]`, `[{"from":"2027-11-12T04:00:00Z","tps":900},{"from":"2027-11-12T04:10:00Z","tps":0}],"expectedMandateShare":0.25`)
 	path := c.check(h.fixture, "POST", pathCampaigns, pathCampaigns, steps, 201).Header.Get("Location")
 	c.check(h.fixture, "POST", pathCampaigns, pathCampaigns, steps, 201)
 	c.check(h.fixture, "POST", pathCampaigns, pathCampaigns, noticeJSON, 422)
@@ -126,10 +127,10 @@ func TestCampaign_WorkedExample(t *testing.T) {
 	h.must(&journal.Command{Body: &command.Command_PutPartner{PutPartner: &command.PutPartner{
 		Id: 3, Name: "Third", Fingerprints: [][]byte{third[:]}, DebitMax: []*command.Money{{Minor: 100, Currency: "CNY"}},
 	}}})
-	has(t, h.call("POST", pathCampaigns, noticeWith("600", "200"), "X-Test-Partner", "other"), 201, `"status":"ACCEPTED"`)
+	has(t, h.call("POST", pathCampaigns, noticeWith("500", "200"), "X-Test-Partner", "other"), 201, `"status":"ACCEPTED"`)
 	for _, c := range []struct{ nodes, grant, workers uint32 }{{64, 450, 5}, {6, 260, 3}} {
 		h.must(&journal.Command{Body: &command.Command_RecordNodeCapacity{RecordNodeCapacity: &command.RecordNodeCapacity{SignIns: 100, Fixed: 3, WorkersMax: c.nodes - 3}}})
-		r := h.call("POST", pathCampaigns, noticeWith("]}", `],"expectedMandateShare":0.5}`), "X-Test-Partner", "third", "Idempotency-Key", fmt.Sprint(c.nodes))
+		r := h.call("POST", pathCampaigns, noticeWith("500", "600", "]}", `],"expectedMandateShare":0.5}`), "X-Test-Partner", "third", "Idempotency-Key", fmt.Sprint(c.nodes))
 		has(t, r, 201, `"status":"PARTIAL"`, fmt.Sprintf(`"grantedTps":[{"from":"2027-11-12T04:00:00.000Z","tps":%d}]`, c.grant))
 		if stored, _ := h.bank.machine.Campaign(3, h.id(r.text(t, "campaignId"))); stored.Steps[0].Workers != c.workers {
 			t.Errorf("%d workers beside three coordinators, want %d", stored.Steps[0].Workers, c.workers)
@@ -141,7 +142,7 @@ func TestCampaign_WorkedExample(t *testing.T) {
 func TestCampaign_ItsLife(t *testing.T) {
 	h := newSaleFixture(t, 1000)
 	path := has(t, h.call("POST", pathCampaigns, noticeJSON), 201, `"status":"ACCEPTED"`, `"name":"双11"`).Header.Get("Location")
-	theirs := has(t, h.call("POST", pathCampaigns, noticeJSON, "X-Test-Partner", "other"), 201, `"status":"PARTIAL"`, `"tps":200`).Header.Get("Location")
+	theirs := has(t, h.call("POST", pathCampaigns, noticeJSON, "X-Test-Partner", "other"), 201, `"status":"PARTIAL"`, `"tps":300`).Header.Get("Location")
 	for _, foreign := range []string{theirs, pathCampaigns + "/" + journal.CampaignID{}.String(), pathCampaigns + "/7"} {
 		has(t, h.call("GET", foreign, ""), 404, "no such campaign")
 		has(t, h.call("DELETE", foreign, ""), 404, "no such campaign")
@@ -176,7 +177,7 @@ func TestCampaign_TimesAreThoseOfDayIfTheJournalsTimeIsWrong(t *testing.T) {
 	h.bank.excused = time.Hour
 	has(t, h.call("POST", pathCampaigns, noticeJSON), 201, `"start":"2027-11-12T04:00:00.000Z"`)
 	h.moveTo("2027-11-12 11:00:00")
-	has(t, h.call("GET", pathCapacity, ""), 200, `"grantedTps":600,"recent`)
+	has(t, h.call("GET", pathCapacity, ""), 200, `"grantedTps":500,"recent`)
 }
 
 func TestCampaign_ABadNoticeNamesFieldAndLimitAndChangesNothing(t *testing.T) {
@@ -185,7 +186,7 @@ func TestCampaign_ABadNoticeNamesFieldAndLimitAndChangesNothing(t *testing.T) {
 		t.Helper()
 		has(t, h.call("POST", pathCampaigns, noticeWith(pairs...)), 400, want)
 	}
-	const step = `{"tps":600}`
+	const step = `{"tps":500}`
 	f("name: is required", `"name"`, `"x"`)
 	f("name: has 71 characters; 1 to 70", "双11", strings.Repeat("双", 71))
 	f("name: contains a control", "双11", `a\u202e`)
@@ -199,13 +200,13 @@ func TestCampaign_ABadNoticeNamesFieldAndLimitAndChangesNothing(t *testing.T) {
 	f("end is more than 31 days after start", "11-12T12:30", "12-14T12:30")
 	f("expectedTps: has no steps; give 1 to 96", step, "")
 	f("expectedTps: has more than 96 steps", step, strings.Repeat(`{"from":"2027-11-12T04:00:00Z","tps":1},`, 96)+step)
-	f("expectedTps: must be an array", "["+step+"]", "600")
-	f("expectedTps[0]: must be an object", step, "600")
+	f("expectedTps: must be an array", "["+step+"]", "500")
+	f("expectedTps[0]: must be an object", step, "500")
 	f("expectedTps[0].tps: is required", step, "{}")
-	f("expectedTps[0].tps: must be a number from 0 to 10000000", "600", `"600"`)
-	f("expectedTps[0].tps: is -1; give a number from 0 to 10000000", "600", "-1")
-	f("expectedTps[0].tps: is 1e999;", "600", "1e999")
-	f("expectedTps[0].tps: is 0.5; give whole payments", "600", "0.5")
+	f("expectedTps[0].tps: must be a number from 0 to 10000000", "500", `"500"`)
+	f("expectedTps[0].tps: is -1; give a number from 0 to 10000000", "500", "-1")
+	f("expectedTps[0].tps: is 1e999;", "500", "1e999")
+	f("expectedTps[0].tps: is 0.5; give whole payments", "500", "0.5")
 	f("expectedTps[0].from: must be the same time as start", step, `{"from":"2027-11-12T04:01:00Z","tps":1}`)
 	f("expectedTps[1].from: is required", step, step+","+step)
 	f("expectedTps[1].from must be after the step before it, and before end", step, step+`,{"from":"2027-11-12T04:30:00Z","tps":1}`)
@@ -240,7 +241,7 @@ func TestCampaign_SaysWhatIsNotKnown(t *testing.T) {
 
 func FuzzReadNotice(f *testing.F) {
 	f.Add([]byte(noticeJSON))
-	f.Add([]byte(noticeWith(`{"tps":600}]`, `{"tps":6e2,"x":[{}]},{"from":"2027-11-12T04:10:00.5Z","tps":0}],"expectedMandateShare":0.3333`)))
+	f.Add([]byte(noticeWith(`{"tps":500}]`, `{"tps":6e2,"x":[{}]},{"from":"2027-11-12T04:10:00.5Z","tps":0}],"expectedMandateShare":0.3333`)))
 	f.Fuzz(func(t *testing.T, body []byte) {
 		notice, err := readNotice(body)
 		if field := new(fieldError); err != nil {

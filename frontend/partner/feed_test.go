@@ -42,12 +42,12 @@ func TestCapacity(t *testing.T) {
 		h.api.bank = lined{h.bank, cluster.Line{Closed: true, Waiting: waiting, Pace: gate.Pace{PerSecond: 10}}}
 	}
 	f("calm", func(*saleFixture) {}, `{"advice":"open","grantedTps":0,"recentTps":0.0,"expectedWaitSeconds":{"redirect":0,"express":0},"stale":false,"ageMs":0,"asOf":"2027-11-11T04:00:00.000Z"}`)
-	f("before a campaign", func(h *saleFixture) { h.post(pathCampaigns, noticeJSON) }, `"grantedTps":0,`, `"nextChange":{"grantedTps":600,"at":"2027-11-12T04:00:00.000Z"}`)
+	f("before a campaign", func(h *saleFixture) { h.post(pathCampaigns, noticeJSON) }, `"grantedTps":0,`, `"nextChange":{"grantedTps":500,"at":"2027-11-12T04:00:00.000Z"}`)
 	f("in a campaign", func(h *saleFixture) {
 		h.post(pathCampaigns, noticeJSON)
 		h.moveTo("2027-11-12 12:00:00")
 		h.bank.load.Rates = []capacity.Rate{{Partner: 1, Creates: 300, Debits: 12.5}, {Partner: 2, Creates: 7}}
-	}, `"grantedTps":600,"recentTps":312.5,`, `"nextChange":{"grantedTps":0,"at":"2027-11-12T04:30:00.000Z"}`)
+	}, `"grantedTps":500,"recentTps":312.5,`, `"nextChange":{"grantedTps":0,"at":"2027-11-12T04:30:00.000Z"}`)
 	f("a line", func(h *saleFixture) { line(h, 900); h.bank.load.DebitWait = 240 }, `"advice":"busy"`, `{"redirect":90,"express":0.2}`)
 	f("a line for sign-ins", func(h *saleFixture) { line(h, 900); h.bank.load.SignIns = true }, `"advice":"prefer-mandate"`)
 	f("a long line", func(h *saleFixture) { line(h, 6000) }, `"advice":"full"`, `"redirect":600,`)
@@ -80,10 +80,10 @@ func TestCapacity(t *testing.T) {
 	has(t, h.call("GET", pathCapacity, "", "X-Test-Partner", "other"), 200, `"advice":"busy"`) // it has no mandates
 }
 
-func TestGrant_TrafficAboveItIsRefusedOnlyWhileTheBankIsBusy(t *testing.T) {
+func TestGrant_TheLimitIsTheLargerOfQuotaAndGrantUnderAnyLoad(t *testing.T) {
 	h := newSaleFixture(t, 1000)
 	h.bank.putRates(t, 1, fingerprintOf("shop"), 0, 2)
-	h.post(pathCampaigns, noticeWith("600", "12"))
+	h.post(pathCampaigns, noticeWith("500", "12"))
 	h.bank.load.Nodes = 3
 	calls := 0
 	f := func(want int) (last reply) {
@@ -107,15 +107,30 @@ func TestGrant_TrafficAboveItIsRefusedOnlyWhileTheBankIsBusy(t *testing.T) {
 	}
 	has(t, f(2), 429, "quota is used up")
 	h.moveTo("2027-11-12 12:00:00")
-	f(20)
-	h.bank.load.Busy = true
+	f(12 / 3)
+	h.bank.load.Nodes = 12
+	f(2)
+	h.bank.load.Nodes, h.bank.load.Busy = 3, true
 	if r := has(t, f(12/3), 429, `"reason":"quota"`, "more than its campaign was granted"); r.Header.Get(headerRateLimitPolicy) != `"grant";q=12;w=1` {
 		t.Errorf("%v", r.Header)
 	}
 	h.bank.answers(cluster.ExpressResult{Refusal: &cluster.Refusal{Reason: gate.Quota}}, nil)
-	has(t, h.call("POST", debitsOf(someUUID), debitJSON("1.00")), 429, "more than its campaign was granted")
+	has(t, h.call("POST", debitsOf(someUUID), debitJSON("1.00")), 429, "quota is used up")
 	h.moveTo("2027-11-12 12:30:00")
 	f(2)
+	for _, tps := range []string{"1", "400"} {
+		h.still.Store(false)
+		has(t, h.post(pathCampaigns, noticeWith("500", tps, "12:30", "13:30", "12:00", "12:30")), 201, `"status":"ACCEPTED"`)
+		f(map[string]int{"1": 2, "400": 20}[tps])
+	}
+}
+
+func TestGrant_ADebitAboveItIsToldSo(t *testing.T) {
+	h := newSaleFixture(t, 10_000)
+	h.post(pathCampaigns, noticeWith("500", "2000"))
+	h.moveTo("2027-11-12 12:00:00")
+	h.bank.answers(cluster.ExpressResult{Refusal: &cluster.Refusal{Reason: gate.Quota}}, nil)
+	has(t, h.call("POST", debitsOf(someUUID), debitJSON("1.00")), 429, "more than its campaign was granted")
 }
 
 func TestGrant_IsDividedAmongTheNodesAsTheCallsAre(t *testing.T) {
@@ -129,7 +144,7 @@ func TestGrant_IsDividedAmongTheNodesAsTheCallsAre(t *testing.T) {
 		for _, rate := range perSecond {
 			var b grantBucket
 			for i := range 2 * seconds * rate {
-				if _, ok := b.take(time.Duration(i)*time.Second/time.Duration(rate), grant, offered, len(perSecond)); ok && i >= seconds*rate {
+				if _, ok := b.take(time.Duration(i)*time.Second/time.Duration(rate), grant, offered, len(perSecond), 1); ok && i >= seconds*rate {
 					taken++
 				}
 			}

@@ -31,6 +31,12 @@ func (c *consoleLab) calendar(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		if in == 0 { // more than half of the core
+			c.inspect(t, "calendar-proposed", "/calendar")
+		}
+		if campaign.Status == "PROPOSED" {
+			c.netbank(t, "campaign", "grant", campaign.CampaignID, "--anew", "--reason", "in the contract", "--yes")
+		}
 		return campaign.CampaignID
 	}
 	c.netbank(t, "policy", "set", "--core-capacity", "1000", "--reason", "load test", "--yes")

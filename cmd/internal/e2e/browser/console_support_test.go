@@ -69,4 +69,26 @@ func (c *consoleLab) resend(t *testing.T, partner, id string) {
 	if audit := c.netbank(t, "audit"); strings.Count(audit, "the shop lost it") != 1 {
 		t.Errorf("the audit log has:\n%s", audit)
 	}
+	c.lockPartner(t, partner)
+}
+
+// lockPartner locks a partner on its page, and unlocks it there in Chinese.
+func (c *consoleLab) lockPartner(t *testing.T, page string) {
+	f := func(language, button, name, words string) {
+		t.Helper()
+		o := c.operator(t, language, true)
+		o.goTo(page)
+		o.click(button)
+		o.reads(words)
+		o.inspect(name)
+		o.fill("#reason", "<b>ticket</b> 4711")
+		o.click("#confirm button")
+		o.sees("#result.good")
+	}
+	f("en", "#lock-partner", "action-lock-partner", "is locked at once")
+	c.inspect(t, "partner-locked", page)
+	if said := c.netbank(t, "partners", "list"); !strings.Contains(said, "Demo partner (locked)") {
+		t.Errorf("netbank partners list:\n%s", said)
+	}
+	f("zh-CN", "#lock a", "action-unlock-partner", "<b>ticket</b> 4711")
 }

@@ -76,6 +76,13 @@ func TestCampaign_NoticesAtAllNodesAndTheFeedAtAWorker(t *testing.T) {
 		})
 	}
 	notices.Wait()
+	c.feedShows(atWorker, "the one grant that needs no operator", func(f flow.Capacity) bool { return f.GrantedTPS == 500 })
+	waiting, _ := atWorker.Campaigns()
+	for _, campaign := range waiting {
+		if campaign.Status == "PROPOSED" {
+			c.change(worker, "/api/v1/campaigns/"+campaign.CampaignID+"/grant", ops.GrantRequest{Anew: true, Reason: "agreed"})
+		}
+	}
 	c.feedShows(atWorker, "the grants", func(f flow.Capacity) bool { return f.GrantedTPS == 800 })
 	all, err := atWorker.Campaigns()
 	byStatus := map[string]flow.Campaign{}

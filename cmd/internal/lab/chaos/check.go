@@ -29,10 +29,13 @@ type Violation struct {
 // String describes the violation in a few lines.
 func (v Violation) String() string {
 	var b strings.Builder
-	if v.Parent != "" {
+	switch {
+	case v.Parent != "":
 		fmt.Fprintf(&b, "payments under %s: %s", v.Parent, v.What)
-	} else {
+	case v.Key != "":
 		fmt.Fprintf(&b, "payment %s: %s", v.Key, v.What)
+	default:
+		b.WriteString(v.What)
 	}
 	for _, o := range v.Operations {
 		fmt.Fprintf(&b, "\n    %s", o)
@@ -93,7 +96,7 @@ func Check(all []Operation, rules Rules) *Verdict {
 			v.add(Violation{Parent: part[0].Parent, What: "no order of these operations explains what was granted", Operations: shrinkLimit(part)})
 		}
 	}
-	for _, one := range backwards(all) {
+	for _, one := range append(backwards(all), despiteLocks(all)...) {
 		v.add(one)
 	}
 	return v

@@ -32,6 +32,9 @@
 // (load_queue.go). Whoever was told "cancelled" or "nothing was charged" must not be charged. Nor must a customer whose
 // payment was still received after the end of the session was acknowledged. A run fails if nobody has paid from the queue.
 //
+// A second partner debits and creates payments without pause, while an operator locks it, imports its record and unlocks it
+// (load_locks.go). Between an acknowledged lock and the next unlock it must get nothing, and a customer cannot pay it.
+//
 // A violation is told without the operations that it does not need. Only those are left out that forbid and never allow,
 // so that what is left is a violation still. The whole history stays in a file, which --check reads again.
 //

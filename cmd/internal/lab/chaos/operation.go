@@ -33,7 +33,7 @@ const (
 	ReadMandate Kind = "read-mandate" // by the partner, unless the answer was marked as last seen
 )
 
-var kinds = []Kind{Create, Confirm, Cancel, Read, SignOut, Debit, Refund, Consent, Revoke, ReadMandate}
+var kinds = []Kind{Lock, Unlock, Ask, Create, Confirm, Cancel, Read, SignOut, Debit, Refund, Consent, Revoke, ReadMandate}
 
 // Certain answers to a confirmation. After any other answer the outcome is unknown.
 const (

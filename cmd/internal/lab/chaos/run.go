@@ -166,6 +166,11 @@ func (c *Command) run(ctx context.Context, shape Shape) error {
 		return err
 	}
 	defer receiver.Close()
+	suspect, err := newSuspect(l, heard)
+	if err != nil {
+		return err
+	}
+	defer suspect.close()
 
 	loading, enough := context.WithCancel(ctx)
 	defer enough()
@@ -175,6 +180,7 @@ func (c *Command) run(ctx context.Context, shape Shape) error {
 	var all sync.WaitGroup
 	all.Go(func() { l.run(loading, c.Rate) })
 	all.Go(func() { r.inflict(loading, l, began, plan) })
+	all.Go(func() { suspect.run(loading) })
 	all.Go(func() { err = l.rushes.run(loading, r) })
 	all.Wait()
 	if ctx.Err() != nil {
@@ -219,6 +225,7 @@ func (c *Command) settle(ctx context.Context, r *rig, l *load, h *heard) error {
 	}
 	l.readAll()
 	say("%s", &l.cuts)
+	say("%s", describeLocks(l.history.Operations()))
 	say("half of the customers had paid after: %s", paces(l.history.Operations(), len(r.nodes)))
 	say("load: %d customers, %d turned away, %d told that they have paid; %d operations without a certain answer; %d sessions ended by a second sign-in while their customer was confirming",
 		l.begun.Load(), l.turnedAway.Load(), l.settled.Load(), l.unknown.Load(), l.replaced.Load())

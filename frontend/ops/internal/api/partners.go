@@ -46,9 +46,17 @@ type PartnerState struct {
 	// RequireActivation says that each new mandate awaits the partner's activation.
 	RequireActivation bool `json:"requireActivation,omitempty"`
 
+	Lock         *PartnerLock `json:"lock,omitempty"` // missing: not locked
 	OpenPayments int          `json:"openPayments"`
 	Webhooks     WebhookState `json:"webhooks"`
 	LastDay      Outcomes     `json:"lastDay"`
+}
+
+// PartnerLock says who has locked a partner, when and why.
+type PartnerLock struct {
+	Since    time.Time `json:"since"`
+	Operator string    `json:"operator"`
+	Reason   string    `json:"reason"`
 }
 
 // WebhookState says whether a partner's webhooks get through.

@@ -190,6 +190,8 @@ func refused(cmd *journal.Command, verdict journal.Verdict) error {
 		return fmt.Errorf("customer %d: this passwordHash needs this version of netbank on all nodes; finish the upgrade and import the line again", put.Id)
 	case verdict == journal.BadCommand && put.GetPerson() == command.Person_PERSON_OTHER:
 		return fmt.Errorf(`customer %d: "samePerson":false needs this version of netbank on all coordinators; finish the upgrade and import the line again`, put.Id)
+	case verdict == journal.BadCommand && cmd.GetPutPartner().GetRequireActivation():
+		return errors.New("requireActivation needs this version of netbank on all coordinators; finish the upgrade and import the line again")
 	case verdict == journal.BadCommand && journal.KindSince(cmd) >= journal.VersionSignIn:
 		return errors.New("iban and webhookSecret need this version of netbank on all coordinators; finish the upgrade and import the line again")
 	}

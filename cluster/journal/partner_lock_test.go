@@ -1,0 +1,148 @@
+package journal
+
+import (
+	"testing"
+
+	"netbank/cluster/journal/command"
+)
+
+func lockOf(partner uint32, on bool) *command.LockPartner {
+	return &command.LockPartner{Partner: partner, On: on, Reason: "fraud", Operator: "ann"}
+}
+
+// mandatePartner is partner 1 as a nightly file has it.
+func mandatePartner() *command.PutPartner {
+	put := partner(1)
+	put.DebitMax = []*command.Money{{Minor: 1000_00, Currency: "CNY"}}
+	return put
+}
+
+func withoutCertificate() *command.PutPartner {
+	put := mandatePartner()
+	put.Fingerprints = nil
+	return put
+}
+
+// restartFromSnapshot replaces the Machine by one that has read its snapshot.
+func (b *bank) restartFromSnapshot() {
+	b.t.Helper()
+	again := New(b.store, b.m.limits)
+	if _, err := again.ReadFrom(snapshotOf(b.t, b.m)); err != nil || again.Digest() != b.m.Digest() {
+		b.t.Fatalf("the snapshot gives another state: %v", err)
+	}
+	b.m = again
+}
+
+func TestPartnerLock_NothingNewIsCreatedOrGranted(t *testing.T) {
+	f := func(lock, nightly, unlock any) {
+		t.Helper()
+		b, mandate := withMandate(t)
+		paid, debit, creation := b.settled(b.debit(mandate, 10, ReasonNone)), b.debiting(mandate, 10), b.creation(9000)
+		atCore, request, notice := b.express(debit, ReasonNone), b.mandateRequest(), b.notice(1, day, 0, 1)
+		b.must(Done, creation)
+		b.must(Done, notice)
+		consent := b.mandateConsent(b.request(request), b.session())
+		confirmation := b.consent(PaymentID(creation.PaymentId), int64(b.now/(30*second)))
+		confirmation.SessionEpoch = consent.SessionEpoch
+		news := []any{b.debiting(mandate, 10), b.refunding(paid, 10), b.creation(9001), b.mandateRequest(), b.notice(1, day, 0, 1), confirmation, consent}
+
+		b.must(Done, lock)
+		for range 2 {
+			for _, body := range news {
+				b.must(PartnerLocked, body)
+			}
+			b.must(Done, nightly)
+			b.restartFromSnapshot()
+		}
+		for _, repeat := range []any{debit, creation, request, notice} {
+			b.must(Exists, repeat)
+		}
+		b.state(b.settled(atCore), StateSettled)
+		b.must(Done, partner(2))
+		b.must(Done, b.notice(2, day, 0, 1))
+
+		b.must(Done, unlock)
+		for _, body := range news {
+			b.must(Done, body)
+		}
+	}
+	f(lockOf(1, true), mandatePartner(), lockOf(1, false))
+	f(withoutCertificate(), withoutCertificate(), mandatePartner())
+}
+
+func TestPartnerLock_OnlyItsOwnCommandEndsItAndEachEndIsAudited(t *testing.T) {
+	b := newBank(t, DefaultLimits())
+	f := func(body any, want Verdict, verb string) {
+		t.Helper()
+		before := len(b.m.Acts(99))
+		b.must(Done, body)
+		if acts := b.m.Acts(99)[before:]; len(acts) != int(bit(verb != "")) || verb != "" && acts[0].Verb != verb {
+			t.Errorf("the audit has %+v, want %q", acts, verb)
+		}
+		if b.must(want, b.creation(b.count)); b.m.LockedOut(1) != (want == PartnerLocked) {
+			t.Errorf("LockedOut is %t", b.m.LockedOut(1))
+		}
+	}
+	b.must(NotFound, lockOf(2, true))
+	b.must(BadCommand, &command.LockPartner{Partner: 1, On: true, Operator: "ann"})
+	f(lockOf(1, false), Done, "")
+	f(lockOf(1, true), PartnerLocked, VerbLockPartner)
+	f(withoutCertificate(), PartnerLocked, "")
+	f(partner(1), PartnerLocked, "")
+	f(withoutCertificate(), PartnerLocked, "")
+	f(lockOf(1, false), PartnerLocked, VerbUnlockPartner)
+	f(partner(1), Done, VerbLockOutEnded)
+}
+
+func TestPartnerLock_CancelsItsCampaignsAndNoOthers(t *testing.T) {
+	b := saleBank(t, 64)
+	running, other, later := b.notice(1, 0, 0, 490), b.notice(2, day, 0, 100), b.notice(1, day, 0, 100)
+	for _, c := range []*command.NoticeCampaign{running, other, later} {
+		b.must(Done, c)
+	}
+	b.pass(minute)
+	b.must(Done, lockOf(1, true))
+	b.must(Done, lockOf(1, false))
+	b.grants(running, CampaignCancelled, 490)
+	b.grants(later, CampaignCancelled, 100)
+	b.grants(other, CampaignAccepted, 100)
+	b.inForce("", 0, LevelNormal)
+}
+
+// Logs of earlier versions have debits that were granted after such an import.
+func TestPartnerLock_AnOlderBatchTakesCertificatesAwayAsItDid(t *testing.T) {
+	b, mandate := withMandate(t)
+	old := &Batch{Version: VersionQueue, Term: 1, Commands: []*Command{wrap(named("command", "old"), withoutCertificate())}}
+	if results, _, err := b.m.Apply(1, old, nil, nil); err != nil || results[0].Verdict != Done || b.m.Needs() >= VersionSecurity {
+		t.Fatal(results, err, b.m.Needs())
+	}
+	b.debit(mandate, 10, ReasonNone)
+}
+
+const fixtureLocks = "testdata/journal-v19-locks"
+
+// As with TestRecordedJournalsReplay: if this fails, do not record again.
+func TestRecordedJournalWithLockedPartners(t *testing.T) {
+	if *record {
+		recordOn(t, fixtureQueue, fixtureLocks, func(b *bank, apply func(body any)) {
+			b.count = 1900
+			put := partner(91)
+			put.RequireActivation = true
+			apply(put)
+			apply(partner(92))
+			apply(b.notice(91, day, 0, 10))
+			apply(b.lasting(b.notice(92, day, 0, 10), 2*day))
+			apply(lockOf(91, true))
+			apply(put)
+			apply(lockOf(92, true))
+			apply(lockOf(92, false))
+			apply(b.lasting(b.notice(92, day, 0, 10), 2*day))
+			apply(&command.PutPartner{Id: 92, Name: "Shop"})
+		})
+	}
+	m := replayed(t, fixtureLocks)
+	open := m.Schedule().Campaigns
+	if p, _ := m.Partner(91); p.Lock.Reason != "fraud" || !p.RequireActivation || !m.partnerIndex[92].locked() || open[len(open)-1].Status != CampaignProposed {
+		t.Errorf("the recorded partner is %+v, and the campaigns are %+v", p, open)
+	}
+}

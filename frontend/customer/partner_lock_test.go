@@ -1,0 +1,34 @@
+package customer
+
+import (
+	"testing"
+
+	"netbank/cluster/journal"
+	"netbank/cluster/journal/command"
+)
+
+func (h *fixture) lockPartner(on bool) {
+	h.t.Helper()
+	h.bank.must(h.t, &journal.Command{Body: &command.Command_LockPartner{LockPartner: &command.LockPartner{Partner: 1, On: on, Reason: "fraud", Operator: "li"}}})
+}
+
+// unawareBank is a node that has not heard of a lock yet.
+type unawareBank struct{ Bank }
+
+func (unawareBank) LockedOut(journal.PartnerID) bool { return false }
+
+func TestPartnerLock_AConfirmationAtANodeThatHasNotHeardOfItIsToldSo(t *testing.T) {
+	h := newFixture(t)
+	h.pages.Bank = unawareBank{h.pages.Bank}
+	v := h.browser()
+	id, link := h.pay()
+	code := v.choose(v.open(link))
+	h.lockPartner(true)
+	p := v.submit(code, "code", "code", h.code(1))
+	p.want(t, 403, h.says("merchant-out-title"))
+	if p.wantNot(t, backURI, nokURI); h.state(id) != journal.StateReceived {
+		t.Errorf("the payment is %v", h.state(id))
+	}
+	h.lockPartner(false)
+	v.follow(v.submit(code, "code", "code", h.code(1))).want(t, 200, h.says("settled-title"))
+}

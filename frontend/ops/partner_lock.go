@@ -1,0 +1,115 @@
+package ops
+
+import (
+	"net/http"
+	"strconv"
+	"strings"
+
+	"netbank/cluster/journal"
+	"netbank/cluster/journal/command"
+	"netbank/cluster/phrase"
+	"netbank/frontend/ops/internal/api"
+	"netbank/frontend/ops/internal/console"
+)
+
+func (p *port) partnerLockRoutes() []route {
+	return []route{
+		{
+			pattern: "POST /api/v1/partners/{partner}/lock", handle: p.lockPartner(true), token: true,
+			form: &console.Form{Name: journal.VerbLockPartner, Page: "/partners", Fields: []string{"partner"}, Command: "partners lock", Danger: true},
+		},
+		{
+			pattern: "POST /api/v1/partners/{partner}/unlock", handle: p.lockPartner(false), token: true,
+			form: &console.Form{Name: journal.VerbUnlockPartner, Page: "/partners", Fields: []string{"partner"}, Command: "partners unlock"},
+		},
+	}
+}
+
+var errUpgradeToLock = api.Refuse("problem.upgrade-to-lock")
+
+// lockPartner returns the handler that locks a partner, or ends its lock.
+func (p *port) lockPartner(on bool) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		var in ReasonRequest
+		if !body(w, r, &in) {
+			return
+		}
+		partner, err := p.partnerIn(r)
+		if err != nil {
+			failWith(w, err)
+			return
+		}
+		name, effect := journal.VerbUnlockPartner, unlockEffect(&partner)
+		if on {
+			name, effect = journal.VerbLockPartner, p.lockEffect(&partner)
+		}
+		lock := &command.LockPartner{Partner: uint32(partner.ID), On: on, Reason: in.Reason, Operator: caller(r)}
+		p.perform(w, r, action{
+			name: name, reason: in.Reason, attributes: []any{"partner", partner.ID}, selfAudited: true, concurrent: true, idempotent: true,
+			preview:  says(effect...),
+			command:  &journal.Command{Body: &command.Command_LockPartner{LockPartner: lock}},
+			refusals: refusals{journal.NotFound: errNoPartner, journal.NotUpgraded: errUpgradeToLock},
+		})
+	}
+}
+
+func (p *port) lockEffect(partner *journal.Partner) sentences {
+	effect := sentences{phrase.New("effect.lock-partner", "partner", partner.ID, "name", strconv.Quote(partner.Name)), phrase.New("effect.lock-keeps")}
+	if partner.Lock.At != 0 {
+		effect = append(effect, lockText(partner), phrase.New("effect.lock-again"))
+	}
+	if p.Plans == nil {
+		return effect
+	}
+	for _, c := range p.Plans.Schedule().Campaigns {
+		if c.Partner == partner.ID {
+			effect = append(effect, phrase.New("effect.cancel-campaign", "campaign", campaignText(&c), "start", timeOf(c.Start()), "end", timeOf(c.End)))
+		}
+	}
+	return effect
+}
+
+func unlockEffect(partner *journal.Partner) sentences {
+	effect := sentences{phrase.New("effect.not-locked", "partner", partner.ID)}
+	if partner.Lock.At != 0 {
+		effect = sentences{lockText(partner), phrase.New("effect.unlock-partner", "name", strconv.Quote(partner.Name))}
+	}
+	if len(partner.Fingerprints) == 0 {
+		effect = append(effect, phrase.Warning(phrase.New("effect.no-certificate")))
+	}
+	return effect
+}
+
+func lockText(partner *journal.Partner) *phrase.Phrase {
+	lock := &partner.Lock
+	return phrase.New("effect.locked-since", "partner", partner.ID, "time", timeOf(lock.At), "operator", lock.Operator, "reason", lock.Reason)
+}
+
+// lockAdvice names the locked partners, but no operator and no reason: the status can be read without signing in.
+func (p *port) lockAdvice() sentences {
+	if p.Partners == nil {
+		return nil
+	}
+	var locked []string
+	for _, partner := range p.Partners.Partners() {
+		if partner.Lock.At != 0 {
+			locked = append(locked, strconv.FormatUint(uint64(partner.ID), 10))
+		}
+	}
+	if locked == nil {
+		return nil
+	}
+	return sentences{phrase.New("advice.locked-partners", "partners", strings.Join(locked, ", "))}
+}
+
+// withLock returns the meaning of a payment that waits or of a mandate that has not ended, and says if its partner is locked.
+func (p *port) withLock(c *Case, meaning *phrase.Phrase) *phrase.Phrase {
+	id, open := c.Partner, c.State == journal.StateReceived.String()
+	if m := c.Mandate; c.Kind == journal.KindMandate.String() {
+		id, open = m.Partner, m.State == journal.MandateAwaiting.String() || m.State == journal.MandateInForce.String()
+	}
+	if partner, _ := p.Bank.Partner(journal.PartnerID(id)); !open || partner.Lock.At == 0 || ofPage(&c.Explained) {
+		return meaning
+	}
+	return phrase.Join("join.sentences", meaning, phrase.New("partner-is-locked", "partner", id))
+}
