@@ -10,27 +10,10 @@ func lockOf(partner uint32, on bool) *command.LockPartner {
 	return &command.LockPartner{Partner: partner, On: on, Reason: "fraud", Operator: "ann"}
 }
 
-// mandatePartner is partner 1 as a nightly file has it.
-func mandatePartner() *command.PutPartner {
-	put := partner(1)
-	put.DebitMax = []*command.Money{{Minor: 1000_00, Currency: "CNY"}}
-	return put
-}
-
 func withoutCertificate() *command.PutPartner {
-	put := mandatePartner()
+	put := partnerWithMandates(1)
 	put.Fingerprints = nil
 	return put
-}
-
-// restartFromSnapshot replaces the Machine by one that has read its snapshot.
-func (b *bank) restartFromSnapshot() {
-	b.t.Helper()
-	again := New(b.store, b.m.limits)
-	if _, err := again.ReadFrom(snapshotOf(b.t, b.m)); err != nil || again.Digest() != b.m.Digest() {
-		b.t.Fatalf("the snapshot gives another state: %v", err)
-	}
-	b.m = again
 }
 
 func TestPartnerLock_NothingNewIsCreatedOrGranted(t *testing.T) {
@@ -52,13 +35,12 @@ func TestPartnerLock_NothingNewIsCreatedOrGranted(t *testing.T) {
 				b.must(PartnerLocked, body)
 			}
 			b.must(Done, nightly)
-			b.restartFromSnapshot()
+			b.restart()
 		}
 		for _, repeat := range []any{debit, creation, request, notice} {
 			b.must(Exists, repeat)
 		}
 		b.state(b.settled(atCore), StateSettled)
-		b.must(Done, partner(2))
 		b.must(Done, b.notice(2, day, 0, 1))
 
 		b.must(Done, unlock)
@@ -66,8 +48,8 @@ func TestPartnerLock_NothingNewIsCreatedOrGranted(t *testing.T) {
 			b.must(Done, body)
 		}
 	}
-	f(lockOf(1, true), mandatePartner(), lockOf(1, false))
-	f(withoutCertificate(), withoutCertificate(), mandatePartner())
+	f(lockOf(1, true), partnerWithMandates(1), lockOf(1, false))
+	f(withoutCertificate(), withoutCertificate(), partnerWithMandates(1))
 }
 
 func TestPartnerLock_OnlyItsOwnCommandEndsItAndEachEndIsAudited(t *testing.T) {

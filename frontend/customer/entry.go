@@ -115,6 +115,7 @@ func (c *Pages) requireOpenPayment(q *request) bool {
 }
 
 func (c *Pages) showLockedOut(q *request) {
+	q.lockedOut = true
 	c.showMessage(q, fasthttp.StatusForbidden, messagePage{tone: "bad", page: "merchant-out", order: true, still: true})
 }
 

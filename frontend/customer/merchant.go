@@ -10,7 +10,7 @@ import (
 // that a payment was not completed only if no confirmation is known to be under way, and if the state that says so is not out
 // of date.
 func (c *Pages) back(q *request) string {
-	if c.Bank.LockedOut(q.payment.Partner) {
+	if q.lockedOut || c.Bank.LockedOut(q.payment.Partner) {
 		return ""
 	}
 	return merchantURL(&q.payment, q.unsure || q.stale || c.paying.any(q.payment.ID) || c.isQueued(&q.payment))

@@ -28,6 +28,7 @@ type request struct {
 	stale         bool              // the payment's state may be out of date
 	rateLimitWait time.Duration     // how long the link's rate limit refuses it
 	lookupFailed  bool              // it cannot be found out at the moment whether the payment exists
+	lockedOut     bool              // the partner is locked out, though this node may not have heard of it yet
 	session       *session.Session
 	token         string         // CSRF token of the page's forms; see csrf
 	ends          time.Time      // when the session ends without activity; zero if the page does not watch this
