@@ -3794,20 +3794,22 @@ func (x *Key) GetPerPartner() bool {
 }
 
 type Partner struct {
-	state            protoimpl.MessageState `protogen:"open.v1"`
-	Id               uint32                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
-	Name             string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Fingerprints     [][]byte               `protobuf:"bytes,3,rep,name=fingerprints,proto3" json:"fingerprints,omitempty"`
-	RedirectUris     []string               `protobuf:"bytes,4,rep,name=redirect_uris,json=redirectUris,proto3" json:"redirect_uris,omitempty"`
-	NotificationUris []string               `protobuf:"bytes,5,rep,name=notification_uris,json=notificationUris,proto3" json:"notification_uris,omitempty"`
-	OpenPaymentsMax  uint32                 `protobuf:"varint,6,opt,name=open_payments_max,json=openPaymentsMax,proto3" json:"open_payments_max,omitempty"`
-	CreatesPerSecond uint32                 `protobuf:"varint,7,opt,name=creates_per_second,json=createsPerSecond,proto3" json:"creates_per_second,omitempty"`
-	PollsPerSecond   uint32                 `protobuf:"varint,8,opt,name=polls_per_second,json=pollsPerSecond,proto3" json:"polls_per_second,omitempty"`
-	WebhooksDisabled bool                   `protobuf:"varint,9,opt,name=webhooks_disabled,json=webhooksDisabled,proto3" json:"webhooks_disabled,omitempty"`
-	DebitMax         []*Money               `protobuf:"bytes,10,rep,name=debit_max,json=debitMax,proto3" json:"debit_max,omitempty"`
-	DebitsPerSecond  uint32                 `protobuf:"varint,11,opt,name=debits_per_second,json=debitsPerSecond,proto3" json:"debits_per_second,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	state             protoimpl.MessageState `protogen:"open.v1"`
+	Id                uint32                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Name              string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Fingerprints      [][]byte               `protobuf:"bytes,3,rep,name=fingerprints,proto3" json:"fingerprints,omitempty"`
+	RedirectUris      []string               `protobuf:"bytes,4,rep,name=redirect_uris,json=redirectUris,proto3" json:"redirect_uris,omitempty"`
+	NotificationUris  []string               `protobuf:"bytes,5,rep,name=notification_uris,json=notificationUris,proto3" json:"notification_uris,omitempty"`
+	OpenPaymentsMax   uint32                 `protobuf:"varint,6,opt,name=open_payments_max,json=openPaymentsMax,proto3" json:"open_payments_max,omitempty"`
+	CreatesPerSecond  uint32                 `protobuf:"varint,7,opt,name=creates_per_second,json=createsPerSecond,proto3" json:"creates_per_second,omitempty"`
+	PollsPerSecond    uint32                 `protobuf:"varint,8,opt,name=polls_per_second,json=pollsPerSecond,proto3" json:"polls_per_second,omitempty"`
+	WebhooksDisabled  bool                   `protobuf:"varint,9,opt,name=webhooks_disabled,json=webhooksDisabled,proto3" json:"webhooks_disabled,omitempty"`
+	DebitMax          []*Money               `protobuf:"bytes,10,rep,name=debit_max,json=debitMax,proto3" json:"debit_max,omitempty"`
+	DebitsPerSecond   uint32                 `protobuf:"varint,11,opt,name=debits_per_second,json=debitsPerSecond,proto3" json:"debits_per_second,omitempty"`
+	RequireActivation bool                   `protobuf:"varint,25,opt,name=require_activation,json=requireActivation,proto3" json:"require_activation,omitempty"`
+	Lock              *Block                 `protobuf:"bytes,26,opt,name=lock,proto3" json:"lock,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *Partner) Reset() {
@@ -3915,6 +3917,20 @@ func (x *Partner) GetDebitsPerSecond() uint32 {
 		return x.DebitsPerSecond
 	}
 	return 0
+}
+
+func (x *Partner) GetRequireActivation() bool {
+	if x != nil {
+		return x.RequireActivation
+	}
+	return false
+}
+
+func (x *Partner) GetLock() *Block {
+	if x != nil {
+		return x.Lock
+	}
+	return nil
 }
 
 type Customer struct {
@@ -4682,7 +4698,7 @@ const file_stream_proto_rawDesc = "" +
 	"\n" +
 	"created_ms\x18\x03 \x01(\x03R\tcreatedMs\x12\x1f\n" +
 	"\vper_partner\x18\x04 \x01(\bR\n" +
-	"perPartner\"\xb4\x03\n" +
+	"perPartner\"\x8e\x04\n" +
 	"\aPartner\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\"\n" +
@@ -4695,7 +4711,9 @@ const file_stream_proto_rawDesc = "" +
 	"\x11webhooks_disabled\x18\t \x01(\bR\x10webhooksDisabled\x122\n" +
 	"\tdebit_max\x18\n" +
 	" \x03(\v2\x15.netbank.stream.MoneyR\bdebitMax\x12*\n" +
-	"\x11debits_per_second\x18\v \x01(\rR\x0fdebitsPerSecond\"\xd7\x04\n" +
+	"\x11debits_per_second\x18\v \x01(\rR\x0fdebitsPerSecond\x12-\n" +
+	"\x12require_activation\x18\x19 \x01(\bR\x11requireActivation\x12)\n" +
+	"\x04lock\x18\x1a \x01(\v2\x15.netbank.stream.BlockR\x04lock\"\xd7\x04\n" +
 	"\bCustomer\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1a\n" +
 	"\busername\x18\x02 \x01(\tR\busername\x12'\n" +
@@ -4884,15 +4902,16 @@ var file_stream_proto_depIdxs = []int32{
 	41, // 48: netbank.stream.Settings.partners:type_name -> netbank.stream.Partner
 	38, // 49: netbank.stream.Settings.draining:type_name -> netbank.stream.Draining
 	44, // 50: netbank.stream.Partner.debit_max:type_name -> netbank.stream.Money
-	46, // 51: netbank.stream.Customer.accounts:type_name -> netbank.stream.Account
-	45, // 52: netbank.stream.Customer.passkeys:type_name -> netbank.stream.Passkey
-	44, // 53: netbank.stream.Customer.by_totp:type_name -> netbank.stream.Money
-	26, // 54: netbank.stream.Customer.daily_limits:type_name -> netbank.stream.DailyLimit
-	55, // [55:55] is the sub-list for method output_type
-	55, // [55:55] is the sub-list for method input_type
-	55, // [55:55] is the sub-list for extension type_name
-	55, // [55:55] is the sub-list for extension extendee
-	0,  // [0:55] is the sub-list for field type_name
+	43, // 51: netbank.stream.Partner.lock:type_name -> netbank.stream.Block
+	46, // 52: netbank.stream.Customer.accounts:type_name -> netbank.stream.Account
+	45, // 53: netbank.stream.Customer.passkeys:type_name -> netbank.stream.Passkey
+	44, // 54: netbank.stream.Customer.by_totp:type_name -> netbank.stream.Money
+	26, // 55: netbank.stream.Customer.daily_limits:type_name -> netbank.stream.DailyLimit
+	56, // [56:56] is the sub-list for method output_type
+	56, // [56:56] is the sub-list for method input_type
+	56, // [56:56] is the sub-list for extension type_name
+	56, // [56:56] is the sub-list for extension extendee
+	0,  // [0:56] is the sub-list for field type_name
 }
 
 func init() { file_stream_proto_init() }
