@@ -78,10 +78,9 @@ func TestPartnerLock_OnlyItsOwnCommandEndsItAndEachEndIsAudited(t *testing.T) {
 
 func TestPartnerLock_CancelsItsCampaignsAndNoOthers(t *testing.T) {
 	b := saleBank(t, 64)
-	running, other, later := b.notice(1, 0, 0, 490), b.notice(2, day, 0, 100), b.notice(1, day, 0, 100)
-	for _, c := range []*command.NoticeCampaign{running, other, later} {
-		b.must(Done, c)
-	}
+	running := b.alone(b.notice(1, 0, 0, 490), CampaignAccepted, 490)
+	other := b.alone(b.notice(2, day, 0, 100), CampaignAccepted, 100)
+	later := b.alone(b.notice(1, day, 0, 100), CampaignAccepted, 100)
 	b.pass(minute)
 	b.must(Done, lockOf(1, true))
 	b.must(Done, lockOf(1, false))

@@ -540,6 +540,7 @@ type Command struct {
 	// Types that are valid to be assigned to Body:
 	//
 	//	*Command_PutPartner
+	//	*Command_LockPartner
 	//	*Command_PutCustomer
 	//	*Command_PutKey
 	//	*Command_CreatePayment
@@ -674,6 +675,15 @@ func (x *Command) GetPutPartner() *PutPartner {
 	if x != nil {
 		if x, ok := x.Body.(*Command_PutPartner); ok {
 			return x.PutPartner
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetLockPartner() *LockPartner {
+	if x != nil {
+		if x, ok := x.Body.(*Command_LockPartner); ok {
+			return x.LockPartner
 		}
 	}
 	return nil
@@ -1416,6 +1426,10 @@ type Command_PutPartner struct {
 	PutPartner *PutPartner `protobuf:"bytes,2,opt,name=put_partner,json=putPartner,proto3,oneof"`
 }
 
+type Command_LockPartner struct {
+	LockPartner *LockPartner `protobuf:"bytes,155,opt,name=lock_partner,json=lockPartner,proto3,oneof"`
+}
+
 type Command_PutCustomer struct {
 	PutCustomer *PutCustomer `protobuf:"bytes,3,opt,name=put_customer,json=putCustomer,proto3,oneof"`
 }
@@ -1742,6 +1756,8 @@ type Command_SignInByPasskey struct {
 
 func (*Command_PutPartner) isCommand_Body() {}
 
+func (*Command_LockPartner) isCommand_Body() {}
+
 func (*Command_PutCustomer) isCommand_Body() {}
 
 func (*Command_PutKey) isCommand_Body() {}
@@ -1922,6 +1938,7 @@ type PutPartner struct {
 	DebitsPerSecond uint32   `protobuf:"varint,11,opt,name=debits_per_second,json=debitsPerSecond,proto3" json:"debits_per_second,omitempty"` // debits and refunds, for the whole cluster
 	// The secret of webhook signatures v1, sealed under the key-encryption key; empty: none. From Batch.version 17 on.
 	WebhookSecretSealed []byte `protobuf:"bytes,12,opt,name=webhook_secret_sealed,json=webhookSecretSealed,proto3" json:"webhook_secret_sealed,omitempty"`
+	RequireActivation   bool   `protobuf:"varint,25,opt,name=require_activation,json=requireActivation,proto3" json:"require_activation,omitempty"` // each new mandate awaits activation. From Batch.version 19 on.
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
 }
@@ -2040,6 +2057,82 @@ func (x *PutPartner) GetWebhookSecretSealed() []byte {
 	return nil
 }
 
+func (x *PutPartner) GetRequireActivation() bool {
+	if x != nil {
+		return x.RequireActivation
+	}
+	return false
+}
+
+// LockPartner locks a partner and cancels its campaigns, or ends the lock.
+type LockPartner struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Partner       uint32                 `protobuf:"varint,1,opt,name=partner,proto3" json:"partner,omitempty"`
+	On            bool                   `protobuf:"varint,2,opt,name=on,proto3" json:"on,omitempty"`
+	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	Operator      string                 `protobuf:"bytes,4,opt,name=operator,proto3" json:"operator,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LockPartner) Reset() {
+	*x = LockPartner{}
+	mi := &file_journal_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LockPartner) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LockPartner) ProtoMessage() {}
+
+func (x *LockPartner) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LockPartner.ProtoReflect.Descriptor instead.
+func (*LockPartner) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *LockPartner) GetPartner() uint32 {
+	if x != nil {
+		return x.Partner
+	}
+	return 0
+}
+
+func (x *LockPartner) GetOn() bool {
+	if x != nil {
+		return x.On
+	}
+	return false
+}
+
+func (x *LockPartner) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *LockPartner) GetOperator() string {
+	if x != nil {
+		return x.Operator
+	}
+	return ""
+}
+
 type Money struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Minor         int64                  `protobuf:"varint,1,opt,name=minor,proto3" json:"minor,omitempty"`
@@ -2050,7 +2143,7 @@ type Money struct {
 
 func (x *Money) Reset() {
 	*x = Money{}
-	mi := &file_journal_proto_msgTypes[3]
+	mi := &file_journal_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2062,7 +2155,7 @@ func (x *Money) String() string {
 func (*Money) ProtoMessage() {}
 
 func (x *Money) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[3]
+	mi := &file_journal_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2075,7 +2168,7 @@ func (x *Money) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Money.ProtoReflect.Descriptor instead.
 func (*Money) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{3}
+	return file_journal_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Money) GetMinor() int64 {
@@ -2116,7 +2209,7 @@ type PutCustomer struct {
 
 func (x *PutCustomer) Reset() {
 	*x = PutCustomer{}
-	mi := &file_journal_proto_msgTypes[4]
+	mi := &file_journal_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2128,7 +2221,7 @@ func (x *PutCustomer) String() string {
 func (*PutCustomer) ProtoMessage() {}
 
 func (x *PutCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[4]
+	mi := &file_journal_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2141,7 +2234,7 @@ func (x *PutCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutCustomer.ProtoReflect.Descriptor instead.
 func (*PutCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{4}
+	return file_journal_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *PutCustomer) GetId() uint64 {
@@ -2247,7 +2340,7 @@ type Account struct {
 
 func (x *Account) Reset() {
 	*x = Account{}
-	mi := &file_journal_proto_msgTypes[5]
+	mi := &file_journal_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2259,7 +2352,7 @@ func (x *Account) String() string {
 func (*Account) ProtoMessage() {}
 
 func (x *Account) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[5]
+	mi := &file_journal_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2272,7 +2365,7 @@ func (x *Account) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Account.ProtoReflect.Descriptor instead.
 func (*Account) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{5}
+	return file_journal_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Account) GetNumber() string {
@@ -2315,7 +2408,7 @@ type PutKey struct {
 
 func (x *PutKey) Reset() {
 	*x = PutKey{}
-	mi := &file_journal_proto_msgTypes[6]
+	mi := &file_journal_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2327,7 +2420,7 @@ func (x *PutKey) String() string {
 func (*PutKey) ProtoMessage() {}
 
 func (x *PutKey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[6]
+	mi := &file_journal_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2340,7 +2433,7 @@ func (x *PutKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutKey.ProtoReflect.Descriptor instead.
 func (*PutKey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{6}
+	return file_journal_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *PutKey) GetId() uint32 {
@@ -2388,7 +2481,7 @@ type CreatePayment struct {
 
 func (x *CreatePayment) Reset() {
 	*x = CreatePayment{}
-	mi := &file_journal_proto_msgTypes[7]
+	mi := &file_journal_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2400,7 +2493,7 @@ func (x *CreatePayment) String() string {
 func (*CreatePayment) ProtoMessage() {}
 
 func (x *CreatePayment) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[7]
+	mi := &file_journal_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2413,7 +2506,7 @@ func (x *CreatePayment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreatePayment.ProtoReflect.Descriptor instead.
 func (*CreatePayment) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{7}
+	return file_journal_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *CreatePayment) GetPaymentId() []byte {
@@ -2540,7 +2633,7 @@ type CancelPayment struct {
 
 func (x *CancelPayment) Reset() {
 	*x = CancelPayment{}
-	mi := &file_journal_proto_msgTypes[8]
+	mi := &file_journal_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2552,7 +2645,7 @@ func (x *CancelPayment) String() string {
 func (*CancelPayment) ProtoMessage() {}
 
 func (x *CancelPayment) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[8]
+	mi := &file_journal_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2565,7 +2658,7 @@ func (x *CancelPayment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelPayment.ProtoReflect.Descriptor instead.
 func (*CancelPayment) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{8}
+	return file_journal_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *CancelPayment) GetPaymentId() []byte {
@@ -2627,7 +2720,7 @@ type Authorise struct {
 
 func (x *Authorise) Reset() {
 	*x = Authorise{}
-	mi := &file_journal_proto_msgTypes[9]
+	mi := &file_journal_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2639,7 +2732,7 @@ func (x *Authorise) String() string {
 func (*Authorise) ProtoMessage() {}
 
 func (x *Authorise) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[9]
+	mi := &file_journal_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2652,7 +2745,7 @@ func (x *Authorise) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Authorise.ProtoReflect.Descriptor instead.
 func (*Authorise) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{9}
+	return file_journal_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Authorise) GetPaymentId() []byte {
@@ -2804,7 +2897,7 @@ type Proof struct {
 
 func (x *Proof) Reset() {
 	*x = Proof{}
-	mi := &file_journal_proto_msgTypes[10]
+	mi := &file_journal_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2816,7 +2909,7 @@ func (x *Proof) String() string {
 func (*Proof) ProtoMessage() {}
 
 func (x *Proof) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[10]
+	mi := &file_journal_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2829,7 +2922,7 @@ func (x *Proof) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Proof.ProtoReflect.Descriptor instead.
 func (*Proof) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{10}
+	return file_journal_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Proof) GetFactor() Factor {
@@ -2880,7 +2973,7 @@ type NotSent struct {
 
 func (x *NotSent) Reset() {
 	*x = NotSent{}
-	mi := &file_journal_proto_msgTypes[11]
+	mi := &file_journal_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2892,7 +2985,7 @@ func (x *NotSent) String() string {
 func (*NotSent) ProtoMessage() {}
 
 func (x *NotSent) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[11]
+	mi := &file_journal_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2905,7 +2998,7 @@ func (x *NotSent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotSent.ProtoReflect.Descriptor instead.
 func (*NotSent) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{11}
+	return file_journal_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *NotSent) GetPaymentId() []byte {
@@ -2948,7 +3041,7 @@ type Settle struct {
 
 func (x *Settle) Reset() {
 	*x = Settle{}
-	mi := &file_journal_proto_msgTypes[12]
+	mi := &file_journal_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2960,7 +3053,7 @@ func (x *Settle) String() string {
 func (*Settle) ProtoMessage() {}
 
 func (x *Settle) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[12]
+	mi := &file_journal_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2973,7 +3066,7 @@ func (x *Settle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settle.ProtoReflect.Descriptor instead.
 func (*Settle) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{12}
+	return file_journal_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Settle) GetPaymentId() []byte {
@@ -3037,7 +3130,7 @@ type RecordAnswer struct {
 
 func (x *RecordAnswer) Reset() {
 	*x = RecordAnswer{}
-	mi := &file_journal_proto_msgTypes[13]
+	mi := &file_journal_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3049,7 +3142,7 @@ func (x *RecordAnswer) String() string {
 func (*RecordAnswer) ProtoMessage() {}
 
 func (x *RecordAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[13]
+	mi := &file_journal_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3062,7 +3155,7 @@ func (x *RecordAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordAnswer.ProtoReflect.Descriptor instead.
 func (*RecordAnswer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{13}
+	return file_journal_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RecordAnswer) GetPaymentId() []byte {
@@ -3098,7 +3191,7 @@ type Recheck struct {
 
 func (x *Recheck) Reset() {
 	*x = Recheck{}
-	mi := &file_journal_proto_msgTypes[14]
+	mi := &file_journal_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3110,7 +3203,7 @@ func (x *Recheck) String() string {
 func (*Recheck) ProtoMessage() {}
 
 func (x *Recheck) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[14]
+	mi := &file_journal_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3123,7 +3216,7 @@ func (x *Recheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recheck.ProtoReflect.Descriptor instead.
 func (*Recheck) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{14}
+	return file_journal_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Recheck) GetPaymentId() []byte {
@@ -3157,7 +3250,7 @@ type MarkInDoubt struct {
 
 func (x *MarkInDoubt) Reset() {
 	*x = MarkInDoubt{}
-	mi := &file_journal_proto_msgTypes[15]
+	mi := &file_journal_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3169,7 +3262,7 @@ func (x *MarkInDoubt) String() string {
 func (*MarkInDoubt) ProtoMessage() {}
 
 func (x *MarkInDoubt) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[15]
+	mi := &file_journal_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3182,7 +3275,7 @@ func (x *MarkInDoubt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkInDoubt.ProtoReflect.Descriptor instead.
 func (*MarkInDoubt) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{15}
+	return file_journal_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *MarkInDoubt) GetPaymentId() []byte {
@@ -3203,7 +3296,7 @@ type BeginReversal struct {
 
 func (x *BeginReversal) Reset() {
 	*x = BeginReversal{}
-	mi := &file_journal_proto_msgTypes[16]
+	mi := &file_journal_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3215,7 +3308,7 @@ func (x *BeginReversal) String() string {
 func (*BeginReversal) ProtoMessage() {}
 
 func (x *BeginReversal) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[16]
+	mi := &file_journal_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3228,7 +3321,7 @@ func (x *BeginReversal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginReversal.ProtoReflect.Descriptor instead.
 func (*BeginReversal) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{16}
+	return file_journal_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *BeginReversal) GetPaymentId() []byte {
@@ -3252,7 +3345,7 @@ type Reversed struct {
 
 func (x *Reversed) Reset() {
 	*x = Reversed{}
-	mi := &file_journal_proto_msgTypes[17]
+	mi := &file_journal_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3264,7 +3357,7 @@ func (x *Reversed) String() string {
 func (*Reversed) ProtoMessage() {}
 
 func (x *Reversed) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[17]
+	mi := &file_journal_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3277,7 +3370,7 @@ func (x *Reversed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reversed.ProtoReflect.Descriptor instead.
 func (*Reversed) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{17}
+	return file_journal_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Reversed) GetPaymentId() []byte {
@@ -3317,7 +3410,7 @@ type Expire struct {
 
 func (x *Expire) Reset() {
 	*x = Expire{}
-	mi := &file_journal_proto_msgTypes[18]
+	mi := &file_journal_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3329,7 +3422,7 @@ func (x *Expire) String() string {
 func (*Expire) ProtoMessage() {}
 
 func (x *Expire) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[18]
+	mi := &file_journal_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3342,7 +3435,7 @@ func (x *Expire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expire.ProtoReflect.Descriptor instead.
 func (*Expire) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{18}
+	return file_journal_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Expire) GetPaymentIds() [][]byte {
@@ -3370,7 +3463,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_journal_proto_msgTypes[19]
+	mi := &file_journal_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3382,7 +3475,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[19]
+	mi := &file_journal_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3395,7 +3488,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{19}
+	return file_journal_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Attempt) GetCustomer() uint64 {
@@ -3463,7 +3556,7 @@ type FactorPassed struct {
 
 func (x *FactorPassed) Reset() {
 	*x = FactorPassed{}
-	mi := &file_journal_proto_msgTypes[20]
+	mi := &file_journal_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3475,7 +3568,7 @@ func (x *FactorPassed) String() string {
 func (*FactorPassed) ProtoMessage() {}
 
 func (x *FactorPassed) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[20]
+	mi := &file_journal_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3488,7 +3581,7 @@ func (x *FactorPassed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FactorPassed.ProtoReflect.Descriptor instead.
 func (*FactorPassed) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{20}
+	return file_journal_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *FactorPassed) GetCustomer() uint64 {
@@ -3554,7 +3647,7 @@ type SignIn struct {
 
 func (x *SignIn) Reset() {
 	*x = SignIn{}
-	mi := &file_journal_proto_msgTypes[21]
+	mi := &file_journal_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3566,7 +3659,7 @@ func (x *SignIn) String() string {
 func (*SignIn) ProtoMessage() {}
 
 func (x *SignIn) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[21]
+	mi := &file_journal_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3579,7 +3672,7 @@ func (x *SignIn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignIn.ProtoReflect.Descriptor instead.
 func (*SignIn) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{21}
+	return file_journal_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SignIn) GetCustomer() uint64 {
@@ -3619,7 +3712,7 @@ type ChangePassword struct {
 
 func (x *ChangePassword) Reset() {
 	*x = ChangePassword{}
-	mi := &file_journal_proto_msgTypes[22]
+	mi := &file_journal_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3631,7 +3724,7 @@ func (x *ChangePassword) String() string {
 func (*ChangePassword) ProtoMessage() {}
 
 func (x *ChangePassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[22]
+	mi := &file_journal_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3644,7 +3737,7 @@ func (x *ChangePassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangePassword.ProtoReflect.Descriptor instead.
 func (*ChangePassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{22}
+	return file_journal_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ChangePassword) GetCustomer() uint64 {
@@ -3694,7 +3787,7 @@ type RehashPassword struct {
 
 func (x *RehashPassword) Reset() {
 	*x = RehashPassword{}
-	mi := &file_journal_proto_msgTypes[23]
+	mi := &file_journal_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3706,7 +3799,7 @@ func (x *RehashPassword) String() string {
 func (*RehashPassword) ProtoMessage() {}
 
 func (x *RehashPassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[23]
+	mi := &file_journal_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3719,7 +3812,7 @@ func (x *RehashPassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RehashPassword.ProtoReflect.Descriptor instead.
 func (*RehashPassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{23}
+	return file_journal_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *RehashPassword) GetCustomer() uint64 {
@@ -3753,7 +3846,7 @@ type EndSession struct {
 
 func (x *EndSession) Reset() {
 	*x = EndSession{}
-	mi := &file_journal_proto_msgTypes[24]
+	mi := &file_journal_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3765,7 +3858,7 @@ func (x *EndSession) String() string {
 func (*EndSession) ProtoMessage() {}
 
 func (x *EndSession) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[24]
+	mi := &file_journal_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3778,7 +3871,7 @@ func (x *EndSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndSession.ProtoReflect.Descriptor instead.
 func (*EndSession) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{24}
+	return file_journal_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *EndSession) GetCustomer() uint64 {
@@ -3804,7 +3897,7 @@ type Unlock struct {
 
 func (x *Unlock) Reset() {
 	*x = Unlock{}
-	mi := &file_journal_proto_msgTypes[25]
+	mi := &file_journal_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3816,7 +3909,7 @@ func (x *Unlock) String() string {
 func (*Unlock) ProtoMessage() {}
 
 func (x *Unlock) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[25]
+	mi := &file_journal_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3829,7 +3922,7 @@ func (x *Unlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unlock.ProtoReflect.Descriptor instead.
 func (*Unlock) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{25}
+	return file_journal_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Unlock) GetCustomer() uint64 {
@@ -3851,7 +3944,7 @@ type OutboxDone struct {
 
 func (x *OutboxDone) Reset() {
 	*x = OutboxDone{}
-	mi := &file_journal_proto_msgTypes[26]
+	mi := &file_journal_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3863,7 +3956,7 @@ func (x *OutboxDone) String() string {
 func (*OutboxDone) ProtoMessage() {}
 
 func (x *OutboxDone) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[26]
+	mi := &file_journal_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3876,7 +3969,7 @@ func (x *OutboxDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxDone.ProtoReflect.Descriptor instead.
 func (*OutboxDone) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{26}
+	return file_journal_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *OutboxDone) GetPartner() uint32 {
@@ -3913,7 +4006,7 @@ type ResendNotice struct {
 
 func (x *ResendNotice) Reset() {
 	*x = ResendNotice{}
-	mi := &file_journal_proto_msgTypes[27]
+	mi := &file_journal_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3925,7 +4018,7 @@ func (x *ResendNotice) String() string {
 func (*ResendNotice) ProtoMessage() {}
 
 func (x *ResendNotice) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[27]
+	mi := &file_journal_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3938,7 +4031,7 @@ func (x *ResendNotice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResendNotice.ProtoReflect.Descriptor instead.
 func (*ResendNotice) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{27}
+	return file_journal_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ResendNotice) GetPartner() uint32 {
@@ -3981,7 +4074,7 @@ type ResumeWebhooks struct {
 
 func (x *ResumeWebhooks) Reset() {
 	*x = ResumeWebhooks{}
-	mi := &file_journal_proto_msgTypes[28]
+	mi := &file_journal_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3993,7 +4086,7 @@ func (x *ResumeWebhooks) String() string {
 func (*ResumeWebhooks) ProtoMessage() {}
 
 func (x *ResumeWebhooks) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[28]
+	mi := &file_journal_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4006,7 +4099,7 @@ func (x *ResumeWebhooks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeWebhooks.ProtoReflect.Descriptor instead.
 func (*ResumeWebhooks) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{28}
+	return file_journal_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ResumeWebhooks) GetPartner() uint32 {
@@ -4046,7 +4139,7 @@ type Prune struct {
 
 func (x *Prune) Reset() {
 	*x = Prune{}
-	mi := &file_journal_proto_msgTypes[29]
+	mi := &file_journal_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4058,7 +4151,7 @@ func (x *Prune) String() string {
 func (*Prune) ProtoMessage() {}
 
 func (x *Prune) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[29]
+	mi := &file_journal_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4071,7 +4164,7 @@ func (x *Prune) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prune.ProtoReflect.Descriptor instead.
 func (*Prune) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{29}
+	return file_journal_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Prune) GetFinishedBeforeMs() int64 {
@@ -4115,7 +4208,7 @@ type Contradiction struct {
 
 func (x *Contradiction) Reset() {
 	*x = Contradiction{}
-	mi := &file_journal_proto_msgTypes[30]
+	mi := &file_journal_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4127,7 +4220,7 @@ func (x *Contradiction) String() string {
 func (*Contradiction) ProtoMessage() {}
 
 func (x *Contradiction) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[30]
+	mi := &file_journal_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4140,7 +4233,7 @@ func (x *Contradiction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Contradiction.ProtoReflect.Descriptor instead.
 func (*Contradiction) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{30}
+	return file_journal_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Contradiction) GetPaymentId() []byte {
@@ -4181,7 +4274,7 @@ type BumpEpoch struct {
 
 func (x *BumpEpoch) Reset() {
 	*x = BumpEpoch{}
-	mi := &file_journal_proto_msgTypes[31]
+	mi := &file_journal_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4193,7 +4286,7 @@ func (x *BumpEpoch) String() string {
 func (*BumpEpoch) ProtoMessage() {}
 
 func (x *BumpEpoch) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[31]
+	mi := &file_journal_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4206,7 +4299,7 @@ func (x *BumpEpoch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BumpEpoch.ProtoReflect.Descriptor instead.
 func (*BumpEpoch) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{31}
+	return file_journal_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *BumpEpoch) GetReferencesAbove() uint64 {
@@ -4236,7 +4329,7 @@ type PutAuthority struct {
 
 func (x *PutAuthority) Reset() {
 	*x = PutAuthority{}
-	mi := &file_journal_proto_msgTypes[32]
+	mi := &file_journal_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4248,7 +4341,7 @@ func (x *PutAuthority) String() string {
 func (*PutAuthority) ProtoMessage() {}
 
 func (x *PutAuthority) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[32]
+	mi := &file_journal_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4261,7 +4354,7 @@ func (x *PutAuthority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAuthority.ProtoReflect.Descriptor instead.
 func (*PutAuthority) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{32}
+	return file_journal_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *PutAuthority) GetId() uint32 {
@@ -4295,7 +4388,7 @@ type IssueFrom struct {
 
 func (x *IssueFrom) Reset() {
 	*x = IssueFrom{}
-	mi := &file_journal_proto_msgTypes[33]
+	mi := &file_journal_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4307,7 +4400,7 @@ func (x *IssueFrom) String() string {
 func (*IssueFrom) ProtoMessage() {}
 
 func (x *IssueFrom) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[33]
+	mi := &file_journal_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4320,7 +4413,7 @@ func (x *IssueFrom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueFrom.ProtoReflect.Descriptor instead.
 func (*IssueFrom) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{33}
+	return file_journal_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *IssueFrom) GetId() uint32 {
@@ -4340,7 +4433,7 @@ type DropAuthority struct {
 
 func (x *DropAuthority) Reset() {
 	*x = DropAuthority{}
-	mi := &file_journal_proto_msgTypes[34]
+	mi := &file_journal_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4352,7 +4445,7 @@ func (x *DropAuthority) String() string {
 func (*DropAuthority) ProtoMessage() {}
 
 func (x *DropAuthority) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[34]
+	mi := &file_journal_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4365,7 +4458,7 @@ func (x *DropAuthority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropAuthority.ProtoReflect.Descriptor instead.
 func (*DropAuthority) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{34}
+	return file_journal_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *DropAuthority) GetId() uint32 {
@@ -4389,7 +4482,7 @@ type PutToken struct {
 
 func (x *PutToken) Reset() {
 	*x = PutToken{}
-	mi := &file_journal_proto_msgTypes[35]
+	mi := &file_journal_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4401,7 +4494,7 @@ func (x *PutToken) String() string {
 func (*PutToken) ProtoMessage() {}
 
 func (x *PutToken) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[35]
+	mi := &file_journal_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4414,7 +4507,7 @@ func (x *PutToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutToken.ProtoReflect.Descriptor instead.
 func (*PutToken) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{35}
+	return file_journal_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *PutToken) GetId() []byte {
@@ -4465,7 +4558,7 @@ type Enrol struct {
 
 func (x *Enrol) Reset() {
 	*x = Enrol{}
-	mi := &file_journal_proto_msgTypes[36]
+	mi := &file_journal_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4477,7 +4570,7 @@ func (x *Enrol) String() string {
 func (*Enrol) ProtoMessage() {}
 
 func (x *Enrol) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[36]
+	mi := &file_journal_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4490,7 +4583,7 @@ func (x *Enrol) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enrol.ProtoReflect.Descriptor instead.
 func (*Enrol) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{36}
+	return file_journal_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Enrol) GetToken() []byte {
@@ -4526,7 +4619,7 @@ type PutNode struct {
 
 func (x *PutNode) Reset() {
 	*x = PutNode{}
-	mi := &file_journal_proto_msgTypes[37]
+	mi := &file_journal_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4538,7 +4631,7 @@ func (x *PutNode) String() string {
 func (*PutNode) ProtoMessage() {}
 
 func (x *PutNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[37]
+	mi := &file_journal_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4551,7 +4644,7 @@ func (x *PutNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutNode.ProtoReflect.Descriptor instead.
 func (*PutNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{37}
+	return file_journal_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *PutNode) GetNode() uint32 {
@@ -4585,7 +4678,7 @@ type RemoveNode struct {
 
 func (x *RemoveNode) Reset() {
 	*x = RemoveNode{}
-	mi := &file_journal_proto_msgTypes[38]
+	mi := &file_journal_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4597,7 +4690,7 @@ func (x *RemoveNode) String() string {
 func (*RemoveNode) ProtoMessage() {}
 
 func (x *RemoveNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[38]
+	mi := &file_journal_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4610,7 +4703,7 @@ func (x *RemoveNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNode.ProtoReflect.Descriptor instead.
 func (*RemoveNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{38}
+	return file_journal_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *RemoveNode) GetNode() uint32 {
@@ -4641,7 +4734,7 @@ type PutWish struct {
 
 func (x *PutWish) Reset() {
 	*x = PutWish{}
-	mi := &file_journal_proto_msgTypes[39]
+	mi := &file_journal_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4653,7 +4746,7 @@ func (x *PutWish) String() string {
 func (*PutWish) ProtoMessage() {}
 
 func (x *PutWish) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[39]
+	mi := &file_journal_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4666,7 +4759,7 @@ func (x *PutWish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutWish.ProtoReflect.Descriptor instead.
 func (*PutWish) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{39}
+	return file_journal_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *PutWish) GetLever() Lever {
@@ -4737,7 +4830,7 @@ type ApproveWish struct {
 
 func (x *ApproveWish) Reset() {
 	*x = ApproveWish{}
-	mi := &file_journal_proto_msgTypes[40]
+	mi := &file_journal_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4749,7 +4842,7 @@ func (x *ApproveWish) String() string {
 func (*ApproveWish) ProtoMessage() {}
 
 func (x *ApproveWish) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[40]
+	mi := &file_journal_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4762,7 +4855,7 @@ func (x *ApproveWish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveWish.ProtoReflect.Descriptor instead.
 func (*ApproveWish) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{40}
+	return file_journal_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ApproveWish) GetLever() Lever {
@@ -4795,7 +4888,7 @@ type LapseWishes struct {
 
 func (x *LapseWishes) Reset() {
 	*x = LapseWishes{}
-	mi := &file_journal_proto_msgTypes[41]
+	mi := &file_journal_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4807,7 +4900,7 @@ func (x *LapseWishes) String() string {
 func (*LapseWishes) ProtoMessage() {}
 
 func (x *LapseWishes) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[41]
+	mi := &file_journal_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4820,7 +4913,7 @@ func (x *LapseWishes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LapseWishes.ProtoReflect.Descriptor instead.
 func (*LapseWishes) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{41}
+	return file_journal_proto_rawDescGZIP(), []int{42}
 }
 
 // DrainNode stops sending customers to a member, or resumes it.
@@ -4836,7 +4929,7 @@ type DrainNode struct {
 
 func (x *DrainNode) Reset() {
 	*x = DrainNode{}
-	mi := &file_journal_proto_msgTypes[42]
+	mi := &file_journal_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4848,7 +4941,7 @@ func (x *DrainNode) String() string {
 func (*DrainNode) ProtoMessage() {}
 
 func (x *DrainNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[42]
+	mi := &file_journal_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4861,7 +4954,7 @@ func (x *DrainNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainNode.ProtoReflect.Descriptor instead.
 func (*DrainNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{42}
+	return file_journal_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *DrainNode) GetNode() uint32 {
@@ -4905,7 +4998,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_journal_proto_msgTypes[43]
+	mi := &file_journal_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4917,7 +5010,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[43]
+	mi := &file_journal_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4930,7 +5023,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{43}
+	return file_journal_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Note) GetVerb() string {
@@ -4975,7 +5068,7 @@ type AddOperator struct {
 
 func (x *AddOperator) Reset() {
 	*x = AddOperator{}
-	mi := &file_journal_proto_msgTypes[44]
+	mi := &file_journal_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4987,7 +5080,7 @@ func (x *AddOperator) String() string {
 func (*AddOperator) ProtoMessage() {}
 
 func (x *AddOperator) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[44]
+	mi := &file_journal_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5000,7 +5093,7 @@ func (x *AddOperator) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddOperator.ProtoReflect.Descriptor instead.
 func (*AddOperator) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{44}
+	return file_journal_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *AddOperator) GetName() string {
@@ -5050,7 +5143,7 @@ type RemoveOperator struct {
 
 func (x *RemoveOperator) Reset() {
 	*x = RemoveOperator{}
-	mi := &file_journal_proto_msgTypes[45]
+	mi := &file_journal_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5062,7 +5155,7 @@ func (x *RemoveOperator) String() string {
 func (*RemoveOperator) ProtoMessage() {}
 
 func (x *RemoveOperator) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[45]
+	mi := &file_journal_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5075,7 +5168,7 @@ func (x *RemoveOperator) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveOperator.ProtoReflect.Descriptor instead.
 func (*RemoveOperator) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{45}
+	return file_journal_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *RemoveOperator) GetName() string {
@@ -5111,7 +5204,7 @@ type SetApprovalRule struct {
 
 func (x *SetApprovalRule) Reset() {
 	*x = SetApprovalRule{}
-	mi := &file_journal_proto_msgTypes[46]
+	mi := &file_journal_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5123,7 +5216,7 @@ func (x *SetApprovalRule) String() string {
 func (*SetApprovalRule) ProtoMessage() {}
 
 func (x *SetApprovalRule) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[46]
+	mi := &file_journal_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5136,7 +5229,7 @@ func (x *SetApprovalRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetApprovalRule.ProtoReflect.Descriptor instead.
 func (*SetApprovalRule) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{46}
+	return file_journal_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *SetApprovalRule) GetOn() bool {
@@ -5173,7 +5266,7 @@ type DecideRequest struct {
 
 func (x *DecideRequest) Reset() {
 	*x = DecideRequest{}
-	mi := &file_journal_proto_msgTypes[47]
+	mi := &file_journal_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5185,7 +5278,7 @@ func (x *DecideRequest) String() string {
 func (*DecideRequest) ProtoMessage() {}
 
 func (x *DecideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[47]
+	mi := &file_journal_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5198,7 +5291,7 @@ func (x *DecideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideRequest.ProtoReflect.Descriptor instead.
 func (*DecideRequest) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{47}
+	return file_journal_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *DecideRequest) GetNumber() uint64 {
@@ -5242,7 +5335,7 @@ type SignOutOfConsole struct {
 
 func (x *SignOutOfConsole) Reset() {
 	*x = SignOutOfConsole{}
-	mi := &file_journal_proto_msgTypes[48]
+	mi := &file_journal_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5254,7 +5347,7 @@ func (x *SignOutOfConsole) String() string {
 func (*SignOutOfConsole) ProtoMessage() {}
 
 func (x *SignOutOfConsole) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[48]
+	mi := &file_journal_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5267,7 +5360,7 @@ func (x *SignOutOfConsole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignOutOfConsole.ProtoReflect.Descriptor instead.
 func (*SignOutOfConsole) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{48}
+	return file_journal_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *SignOutOfConsole) GetToken() string {
@@ -5307,7 +5400,7 @@ type NoteBackup struct {
 
 func (x *NoteBackup) Reset() {
 	*x = NoteBackup{}
-	mi := &file_journal_proto_msgTypes[49]
+	mi := &file_journal_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5319,7 +5412,7 @@ func (x *NoteBackup) String() string {
 func (*NoteBackup) ProtoMessage() {}
 
 func (x *NoteBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[49]
+	mi := &file_journal_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5332,7 +5425,7 @@ func (x *NoteBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteBackup.ProtoReflect.Descriptor instead.
 func (*NoteBackup) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{49}
+	return file_journal_proto_rawDescGZIP(), []int{50}
 }
 
 // Arrive gives a payment its place in the waiting line, if there is a line.
@@ -5345,7 +5438,7 @@ type Arrive struct {
 
 func (x *Arrive) Reset() {
 	*x = Arrive{}
-	mi := &file_journal_proto_msgTypes[50]
+	mi := &file_journal_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5357,7 +5450,7 @@ func (x *Arrive) String() string {
 func (*Arrive) ProtoMessage() {}
 
 func (x *Arrive) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[50]
+	mi := &file_journal_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5370,7 +5463,7 @@ func (x *Arrive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Arrive.ProtoReflect.Descriptor instead.
 func (*Arrive) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{50}
+	return file_journal_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Arrive) GetPaymentId() []byte {
@@ -5392,7 +5485,7 @@ type Enter struct {
 
 func (x *Enter) Reset() {
 	*x = Enter{}
-	mi := &file_journal_proto_msgTypes[51]
+	mi := &file_journal_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5404,7 +5497,7 @@ func (x *Enter) String() string {
 func (*Enter) ProtoMessage() {}
 
 func (x *Enter) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[51]
+	mi := &file_journal_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5417,7 +5510,7 @@ func (x *Enter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enter.ProtoReflect.Descriptor instead.
 func (*Enter) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{51}
+	return file_journal_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Enter) GetPaymentId() []byte {
@@ -5446,7 +5539,7 @@ type MoveLine struct {
 
 func (x *MoveLine) Reset() {
 	*x = MoveLine{}
-	mi := &file_journal_proto_msgTypes[52]
+	mi := &file_journal_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5458,7 +5551,7 @@ func (x *MoveLine) String() string {
 func (*MoveLine) ProtoMessage() {}
 
 func (x *MoveLine) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[52]
+	mi := &file_journal_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5471,7 +5564,7 @@ func (x *MoveLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveLine.ProtoReflect.Descriptor instead.
 func (*MoveLine) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{52}
+	return file_journal_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *MoveLine) GetClosed() bool {
@@ -5499,7 +5592,7 @@ type FindLimit struct {
 
 func (x *FindLimit) Reset() {
 	*x = FindLimit{}
-	mi := &file_journal_proto_msgTypes[53]
+	mi := &file_journal_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5511,7 +5604,7 @@ func (x *FindLimit) String() string {
 func (*FindLimit) ProtoMessage() {}
 
 func (x *FindLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[53]
+	mi := &file_journal_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5524,7 +5617,7 @@ func (x *FindLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindLimit.ProtoReflect.Descriptor instead.
 func (*FindLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{53}
+	return file_journal_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *FindLimit) GetSeats() uint32 {
@@ -5550,7 +5643,7 @@ type RecordCoreProfile struct {
 
 func (x *RecordCoreProfile) Reset() {
 	*x = RecordCoreProfile{}
-	mi := &file_journal_proto_msgTypes[54]
+	mi := &file_journal_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5562,7 +5655,7 @@ func (x *RecordCoreProfile) String() string {
 func (*RecordCoreProfile) ProtoMessage() {}
 
 func (x *RecordCoreProfile) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[54]
+	mi := &file_journal_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5575,7 +5668,7 @@ func (x *RecordCoreProfile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordCoreProfile.ProtoReflect.Descriptor instead.
 func (*RecordCoreProfile) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{54}
+	return file_journal_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *RecordCoreProfile) GetAlone() uint32 {
@@ -5629,7 +5722,7 @@ type PutPolicy struct {
 
 func (x *PutPolicy) Reset() {
 	*x = PutPolicy{}
-	mi := &file_journal_proto_msgTypes[55]
+	mi := &file_journal_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5641,7 +5734,7 @@ func (x *PutPolicy) String() string {
 func (*PutPolicy) ProtoMessage() {}
 
 func (x *PutPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[55]
+	mi := &file_journal_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5654,7 +5747,7 @@ func (x *PutPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPolicy.ProtoReflect.Descriptor instead.
 func (*PutPolicy) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{55}
+	return file_journal_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *PutPolicy) GetFence() uint64 {
@@ -5738,7 +5831,7 @@ type Weight struct {
 
 func (x *Weight) Reset() {
 	*x = Weight{}
-	mi := &file_journal_proto_msgTypes[56]
+	mi := &file_journal_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5750,7 +5843,7 @@ func (x *Weight) String() string {
 func (*Weight) ProtoMessage() {}
 
 func (x *Weight) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[56]
+	mi := &file_journal_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5763,7 +5856,7 @@ func (x *Weight) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Weight.ProtoReflect.Descriptor instead.
 func (*Weight) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{56}
+	return file_journal_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Weight) GetPartner() uint32 {
@@ -5794,7 +5887,7 @@ type SendCode struct {
 
 func (x *SendCode) Reset() {
 	*x = SendCode{}
-	mi := &file_journal_proto_msgTypes[57]
+	mi := &file_journal_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5806,7 +5899,7 @@ func (x *SendCode) String() string {
 func (*SendCode) ProtoMessage() {}
 
 func (x *SendCode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[57]
+	mi := &file_journal_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5819,7 +5912,7 @@ func (x *SendCode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendCode.ProtoReflect.Descriptor instead.
 func (*SendCode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{57}
+	return file_journal_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *SendCode) GetCustomer() uint64 {
@@ -5868,7 +5961,7 @@ type PutPasskey struct {
 
 func (x *PutPasskey) Reset() {
 	*x = PutPasskey{}
-	mi := &file_journal_proto_msgTypes[58]
+	mi := &file_journal_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5880,7 +5973,7 @@ func (x *PutPasskey) String() string {
 func (*PutPasskey) ProtoMessage() {}
 
 func (x *PutPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[58]
+	mi := &file_journal_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5893,7 +5986,7 @@ func (x *PutPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPasskey.ProtoReflect.Descriptor instead.
 func (*PutPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{58}
+	return file_journal_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *PutPasskey) GetCustomer() uint64 {
@@ -5973,7 +6066,7 @@ type SignInByPasskey struct {
 
 func (x *SignInByPasskey) Reset() {
 	*x = SignInByPasskey{}
-	mi := &file_journal_proto_msgTypes[59]
+	mi := &file_journal_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5985,7 +6078,7 @@ func (x *SignInByPasskey) String() string {
 func (*SignInByPasskey) ProtoMessage() {}
 
 func (x *SignInByPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[59]
+	mi := &file_journal_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5998,7 +6091,7 @@ func (x *SignInByPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInByPasskey.ProtoReflect.Descriptor instead.
 func (*SignInByPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{59}
+	return file_journal_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *SignInByPasskey) GetCustomer() uint64 {
@@ -6078,7 +6171,7 @@ type DropPasskey struct {
 
 func (x *DropPasskey) Reset() {
 	*x = DropPasskey{}
-	mi := &file_journal_proto_msgTypes[60]
+	mi := &file_journal_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6090,7 +6183,7 @@ func (x *DropPasskey) String() string {
 func (*DropPasskey) ProtoMessage() {}
 
 func (x *DropPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[60]
+	mi := &file_journal_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6103,7 +6196,7 @@ func (x *DropPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropPasskey.ProtoReflect.Descriptor instead.
 func (*DropPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{60}
+	return file_journal_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *DropPasskey) GetCustomer() uint64 {
@@ -6154,7 +6247,7 @@ type ResetFactors struct {
 
 func (x *ResetFactors) Reset() {
 	*x = ResetFactors{}
-	mi := &file_journal_proto_msgTypes[61]
+	mi := &file_journal_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6166,7 +6259,7 @@ func (x *ResetFactors) String() string {
 func (*ResetFactors) ProtoMessage() {}
 
 func (x *ResetFactors) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[61]
+	mi := &file_journal_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6179,7 +6272,7 @@ func (x *ResetFactors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetFactors.ProtoReflect.Descriptor instead.
 func (*ResetFactors) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{61}
+	return file_journal_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ResetFactors) GetCustomer() uint64 {
@@ -6220,7 +6313,7 @@ type ReplacePassword struct {
 
 func (x *ReplacePassword) Reset() {
 	*x = ReplacePassword{}
-	mi := &file_journal_proto_msgTypes[62]
+	mi := &file_journal_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6232,7 +6325,7 @@ func (x *ReplacePassword) String() string {
 func (*ReplacePassword) ProtoMessage() {}
 
 func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[62]
+	mi := &file_journal_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6245,7 +6338,7 @@ func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplacePassword.ProtoReflect.Descriptor instead.
 func (*ReplacePassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{62}
+	return file_journal_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *ReplacePassword) GetCustomer() uint64 {
@@ -6312,7 +6405,7 @@ type CloseContradictions struct {
 
 func (x *CloseContradictions) Reset() {
 	*x = CloseContradictions{}
-	mi := &file_journal_proto_msgTypes[63]
+	mi := &file_journal_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6324,7 +6417,7 @@ func (x *CloseContradictions) String() string {
 func (*CloseContradictions) ProtoMessage() {}
 
 func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[63]
+	mi := &file_journal_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6337,7 +6430,7 @@ func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseContradictions.ProtoReflect.Descriptor instead.
 func (*CloseContradictions) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{63}
+	return file_journal_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *CloseContradictions) GetPaymentId() []byte {
@@ -6379,7 +6472,7 @@ type ListDifferences struct {
 
 func (x *ListDifferences) Reset() {
 	*x = ListDifferences{}
-	mi := &file_journal_proto_msgTypes[64]
+	mi := &file_journal_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6391,7 +6484,7 @@ func (x *ListDifferences) String() string {
 func (*ListDifferences) ProtoMessage() {}
 
 func (x *ListDifferences) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[64]
+	mi := &file_journal_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6404,7 +6497,7 @@ func (x *ListDifferences) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDifferences.ProtoReflect.Descriptor instead.
 func (*ListDifferences) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{64}
+	return file_journal_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ListDifferences) GetDifferences() []*Difference {
@@ -6428,7 +6521,7 @@ type Difference struct {
 
 func (x *Difference) Reset() {
 	*x = Difference{}
-	mi := &file_journal_proto_msgTypes[65]
+	mi := &file_journal_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6440,7 +6533,7 @@ func (x *Difference) String() string {
 func (*Difference) ProtoMessage() {}
 
 func (x *Difference) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[65]
+	mi := &file_journal_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6453,7 +6546,7 @@ func (x *Difference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Difference.ProtoReflect.Descriptor instead.
 func (*Difference) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{65}
+	return file_journal_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Difference) GetPaymentId() []byte {
@@ -6506,7 +6599,7 @@ type Reconciled struct {
 
 func (x *Reconciled) Reset() {
 	*x = Reconciled{}
-	mi := &file_journal_proto_msgTypes[66]
+	mi := &file_journal_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6518,7 +6611,7 @@ func (x *Reconciled) String() string {
 func (*Reconciled) ProtoMessage() {}
 
 func (x *Reconciled) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[66]
+	mi := &file_journal_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6531,7 +6624,7 @@ func (x *Reconciled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reconciled.ProtoReflect.Descriptor instead.
 func (*Reconciled) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{66}
+	return file_journal_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Reconciled) GetUntilMs() int64 {
@@ -6591,7 +6684,7 @@ type Resolve struct {
 
 func (x *Resolve) Reset() {
 	*x = Resolve{}
-	mi := &file_journal_proto_msgTypes[67]
+	mi := &file_journal_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6603,7 +6696,7 @@ func (x *Resolve) String() string {
 func (*Resolve) ProtoMessage() {}
 
 func (x *Resolve) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[67]
+	mi := &file_journal_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6616,7 +6709,7 @@ func (x *Resolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resolve.ProtoReflect.Descriptor instead.
 func (*Resolve) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{67}
+	return file_journal_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Resolve) GetPaymentId() []byte {
@@ -6674,7 +6767,7 @@ type ApproveResolution struct {
 
 func (x *ApproveResolution) Reset() {
 	*x = ApproveResolution{}
-	mi := &file_journal_proto_msgTypes[68]
+	mi := &file_journal_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6686,7 +6779,7 @@ func (x *ApproveResolution) String() string {
 func (*ApproveResolution) ProtoMessage() {}
 
 func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[68]
+	mi := &file_journal_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6699,7 +6792,7 @@ func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveResolution.ProtoReflect.Descriptor instead.
 func (*ApproveResolution) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{68}
+	return file_journal_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *ApproveResolution) GetPaymentId() []byte {
@@ -6744,7 +6837,7 @@ type BlockCustomer struct {
 
 func (x *BlockCustomer) Reset() {
 	*x = BlockCustomer{}
-	mi := &file_journal_proto_msgTypes[69]
+	mi := &file_journal_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6756,7 +6849,7 @@ func (x *BlockCustomer) String() string {
 func (*BlockCustomer) ProtoMessage() {}
 
 func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[69]
+	mi := &file_journal_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6769,7 +6862,7 @@ func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockCustomer.ProtoReflect.Descriptor instead.
 func (*BlockCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{69}
+	return file_journal_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *BlockCustomer) GetCustomer() uint64 {
@@ -6813,7 +6906,7 @@ type Reseal struct {
 
 func (x *Reseal) Reset() {
 	*x = Reseal{}
-	mi := &file_journal_proto_msgTypes[70]
+	mi := &file_journal_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6825,7 +6918,7 @@ func (x *Reseal) String() string {
 func (*Reseal) ProtoMessage() {}
 
 func (x *Reseal) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[70]
+	mi := &file_journal_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6838,7 +6931,7 @@ func (x *Reseal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reseal.ProtoReflect.Descriptor instead.
 func (*Reseal) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{70}
+	return file_journal_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Reseal) GetSecret() Secret {
@@ -6885,7 +6978,7 @@ type CreateMandate struct {
 
 func (x *CreateMandate) Reset() {
 	*x = CreateMandate{}
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6897,7 +6990,7 @@ func (x *CreateMandate) String() string {
 func (*CreateMandate) ProtoMessage() {}
 
 func (x *CreateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6910,7 +7003,7 @@ func (x *CreateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateMandate.ProtoReflect.Descriptor instead.
 func (*CreateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{71}
+	return file_journal_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *CreateMandate) GetRequest() *CreatePayment {
@@ -6959,7 +7052,7 @@ type PeriodicLimit struct {
 
 func (x *PeriodicLimit) Reset() {
 	*x = PeriodicLimit{}
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6971,7 +7064,7 @@ func (x *PeriodicLimit) String() string {
 func (*PeriodicLimit) ProtoMessage() {}
 
 func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6984,7 +7077,7 @@ func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeriodicLimit.ProtoReflect.Descriptor instead.
 func (*PeriodicLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{72}
+	return file_journal_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *PeriodicLimit) GetPeriod() uint32 {
@@ -7025,7 +7118,7 @@ type ConsentMandate struct {
 
 func (x *ConsentMandate) Reset() {
 	*x = ConsentMandate{}
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7037,7 +7130,7 @@ func (x *ConsentMandate) String() string {
 func (*ConsentMandate) ProtoMessage() {}
 
 func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7050,7 +7143,7 @@ func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsentMandate.ProtoReflect.Descriptor instead.
 func (*ConsentMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{73}
+	return file_journal_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *ConsentMandate) GetMandateId() []byte {
@@ -7124,7 +7217,7 @@ type RevokeMandate struct {
 
 func (x *RevokeMandate) Reset() {
 	*x = RevokeMandate{}
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7136,7 +7229,7 @@ func (x *RevokeMandate) String() string {
 func (*RevokeMandate) ProtoMessage() {}
 
 func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7149,7 +7242,7 @@ func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeMandate.ProtoReflect.Descriptor instead.
 func (*RevokeMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{74}
+	return file_journal_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *RevokeMandate) GetMandateId() []byte {
@@ -7203,7 +7296,7 @@ type ExpireMandates struct {
 
 func (x *ExpireMandates) Reset() {
 	*x = ExpireMandates{}
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7215,7 +7308,7 @@ func (x *ExpireMandates) String() string {
 func (*ExpireMandates) ProtoMessage() {}
 
 func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7228,7 +7321,7 @@ func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireMandates.ProtoReflect.Descriptor instead.
 func (*ExpireMandates) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{75}
+	return file_journal_proto_rawDescGZIP(), []int{76}
 }
 
 // Express creates and grants a payment in one step: a debit under a mandate, or a refund. Like Authorise, it needs a seat.
@@ -7251,7 +7344,7 @@ type Express struct {
 
 func (x *Express) Reset() {
 	*x = Express{}
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7263,7 +7356,7 @@ func (x *Express) String() string {
 func (*Express) ProtoMessage() {}
 
 func (x *Express) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7276,7 +7369,7 @@ func (x *Express) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Express.ProtoReflect.Descriptor instead.
 func (*Express) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{76}
+	return file_journal_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Express) GetPaymentId() []byte {
@@ -7374,7 +7467,7 @@ type SetDailyLimit struct {
 
 func (x *SetDailyLimit) Reset() {
 	*x = SetDailyLimit{}
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7386,7 +7479,7 @@ func (x *SetDailyLimit) String() string {
 func (*SetDailyLimit) ProtoMessage() {}
 
 func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7399,7 +7492,7 @@ func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDailyLimit.ProtoReflect.Descriptor instead.
 func (*SetDailyLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{77}
+	return file_journal_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *SetDailyLimit) GetCustomer() uint64 {
@@ -7472,7 +7565,7 @@ type PutRetention struct {
 
 func (x *PutRetention) Reset() {
 	*x = PutRetention{}
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7484,7 +7577,7 @@ func (x *PutRetention) String() string {
 func (*PutRetention) ProtoMessage() {}
 
 func (x *PutRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7497,7 +7590,7 @@ func (x *PutRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRetention.ProtoReflect.Descriptor instead.
 func (*PutRetention) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{78}
+	return file_journal_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *PutRetention) GetPaymentsMs() int64 {
@@ -7554,7 +7647,7 @@ type Plan struct {
 
 func (x *Plan) Reset() {
 	*x = Plan{}
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7566,7 +7659,7 @@ func (x *Plan) String() string {
 func (*Plan) ProtoMessage() {}
 
 func (x *Plan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7579,7 +7672,7 @@ func (x *Plan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Plan.ProtoReflect.Descriptor instead.
 func (*Plan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{79}
+	return file_journal_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *Plan) GetName() string {
@@ -7665,7 +7758,7 @@ type PutPlan struct {
 
 func (x *PutPlan) Reset() {
 	*x = PutPlan{}
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7677,7 +7770,7 @@ func (x *PutPlan) String() string {
 func (*PutPlan) ProtoMessage() {}
 
 func (x *PutPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7690,7 +7783,7 @@ func (x *PutPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPlan.ProtoReflect.Descriptor instead.
 func (*PutPlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{80}
+	return file_journal_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *PutPlan) GetPlan() *Plan {
@@ -7737,7 +7830,7 @@ type ActivatePlan struct {
 
 func (x *ActivatePlan) Reset() {
 	*x = ActivatePlan{}
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7749,7 +7842,7 @@ func (x *ActivatePlan) String() string {
 func (*ActivatePlan) ProtoMessage() {}
 
 func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7762,7 +7855,7 @@ func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivatePlan.ProtoReflect.Descriptor instead.
 func (*ActivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{81}
+	return file_journal_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *ActivatePlan) GetPlan() *Plan {
@@ -7825,7 +7918,7 @@ type ApprovePlan struct {
 
 func (x *ApprovePlan) Reset() {
 	*x = ApprovePlan{}
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7837,7 +7930,7 @@ func (x *ApprovePlan) String() string {
 func (*ApprovePlan) ProtoMessage() {}
 
 func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7850,7 +7943,7 @@ func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApprovePlan.ProtoReflect.Descriptor instead.
 func (*ApprovePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{82}
+	return file_journal_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *ApprovePlan) GetNumber() uint64 {
@@ -7879,7 +7972,7 @@ type DeactivatePlan struct {
 
 func (x *DeactivatePlan) Reset() {
 	*x = DeactivatePlan{}
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7891,7 +7984,7 @@ func (x *DeactivatePlan) String() string {
 func (*DeactivatePlan) ProtoMessage() {}
 
 func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7904,7 +7997,7 @@ func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeactivatePlan.ProtoReflect.Descriptor instead.
 func (*DeactivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{83}
+	return file_journal_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *DeactivatePlan) GetNumber() uint64 {
@@ -7944,7 +8037,7 @@ type NoticeCampaign struct {
 
 func (x *NoticeCampaign) Reset() {
 	*x = NoticeCampaign{}
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7956,7 +8049,7 @@ func (x *NoticeCampaign) String() string {
 func (*NoticeCampaign) ProtoMessage() {}
 
 func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7969,7 +8062,7 @@ func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoticeCampaign.ProtoReflect.Descriptor instead.
 func (*NoticeCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{84}
+	return file_journal_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *NoticeCampaign) GetCampaignId() []byte {
@@ -8031,7 +8124,7 @@ type CampaignStep struct {
 
 func (x *CampaignStep) Reset() {
 	*x = CampaignStep{}
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8043,7 +8136,7 @@ func (x *CampaignStep) String() string {
 func (*CampaignStep) ProtoMessage() {}
 
 func (x *CampaignStep) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8056,7 +8149,7 @@ func (x *CampaignStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CampaignStep.ProtoReflect.Descriptor instead.
 func (*CampaignStep) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{85}
+	return file_journal_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *CampaignStep) GetFromMs() int64 {
@@ -8086,7 +8179,7 @@ type DecideCampaign struct {
 
 func (x *DecideCampaign) Reset() {
 	*x = DecideCampaign{}
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8098,7 +8191,7 @@ func (x *DecideCampaign) String() string {
 func (*DecideCampaign) ProtoMessage() {}
 
 func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8111,7 +8204,7 @@ func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideCampaign.ProtoReflect.Descriptor instead.
 func (*DecideCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{86}
+	return file_journal_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *DecideCampaign) GetCampaignId() []byte {
@@ -8155,7 +8248,7 @@ type CancelCampaign struct {
 
 func (x *CancelCampaign) Reset() {
 	*x = CancelCampaign{}
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8167,7 +8260,7 @@ func (x *CancelCampaign) String() string {
 func (*CancelCampaign) ProtoMessage() {}
 
 func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8180,7 +8273,7 @@ func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelCampaign.ProtoReflect.Descriptor instead.
 func (*CancelCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{87}
+	return file_journal_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *CancelCampaign) GetCampaignId() []byte {
@@ -8224,7 +8317,7 @@ type RecordNodeCapacity struct {
 
 func (x *RecordNodeCapacity) Reset() {
 	*x = RecordNodeCapacity{}
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8236,7 +8329,7 @@ func (x *RecordNodeCapacity) String() string {
 func (*RecordNodeCapacity) ProtoMessage() {}
 
 func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8249,7 +8342,7 @@ func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordNodeCapacity.ProtoReflect.Descriptor instead.
 func (*RecordNodeCapacity) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{88}
+	return file_journal_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *RecordNodeCapacity) GetSignIns() uint32 {
@@ -8290,7 +8383,7 @@ type StartStatistics struct {
 
 func (x *StartStatistics) Reset() {
 	*x = StartStatistics{}
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8302,7 +8395,7 @@ func (x *StartStatistics) String() string {
 func (*StartStatistics) ProtoMessage() {}
 
 func (x *StartStatistics) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8315,7 +8408,7 @@ func (x *StartStatistics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartStatistics.ProtoReflect.Descriptor instead.
 func (*StartStatistics) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{89}
+	return file_journal_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *StartStatistics) GetUtcOffset() int32 {
@@ -8336,7 +8429,7 @@ type CountRefusals struct {
 
 func (x *CountRefusals) Reset() {
 	*x = CountRefusals{}
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8348,7 +8441,7 @@ func (x *CountRefusals) String() string {
 func (*CountRefusals) ProtoMessage() {}
 
 func (x *CountRefusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8361,7 +8454,7 @@ func (x *CountRefusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRefusals.ProtoReflect.Descriptor instead.
 func (*CountRefusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{90}
+	return file_journal_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *CountRefusals) GetCounts() []*Refusals {
@@ -8391,7 +8484,7 @@ type Refusals struct {
 
 func (x *Refusals) Reset() {
 	*x = Refusals{}
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8403,7 +8496,7 @@ func (x *Refusals) String() string {
 func (*Refusals) ProtoMessage() {}
 
 func (x *Refusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8416,7 +8509,7 @@ func (x *Refusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusals.ProtoReflect.Descriptor instead.
 func (*Refusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{91}
+	return file_journal_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Refusals) GetPartner() uint32 {
@@ -8470,7 +8563,7 @@ type RecordMinute struct {
 
 func (x *RecordMinute) Reset() {
 	*x = RecordMinute{}
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8482,7 +8575,7 @@ func (x *RecordMinute) String() string {
 func (*RecordMinute) ProtoMessage() {}
 
 func (x *RecordMinute) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8495,7 +8588,7 @@ func (x *RecordMinute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordMinute.ProtoReflect.Descriptor instead.
 func (*RecordMinute) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{92}
+	return file_journal_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *RecordMinute) GetStartMs() int64 {
@@ -8556,11 +8649,12 @@ const file_journal_proto_rawDesc = "" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x19\n" +
 	"\bstamp_ms\x18\x03 \x01(\x03R\astampMs\x124\n" +
-	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\"\xf5*\n" +
+	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\"\xb9+\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12>\n" +
 	"\vput_partner\x18\x02 \x01(\v2\x1b.netbank.journal.PutPartnerH\x00R\n" +
-	"putPartner\x12A\n" +
+	"putPartner\x12B\n" +
+	"\flock_partner\x18\x9b\x01 \x01(\v2\x1c.netbank.journal.LockPartnerH\x00R\vlockPartner\x12A\n" +
 	"\fput_customer\x18\x03 \x01(\v2\x1c.netbank.journal.PutCustomerH\x00R\vputCustomer\x122\n" +
 	"\aput_key\x18\x04 \x01(\v2\x17.netbank.journal.PutKeyH\x00R\x06putKey\x12G\n" +
 	"\x0ecreate_payment\x18\x05 \x01(\v2\x1e.netbank.journal.CreatePaymentH\x00R\rcreatePayment\x12G\n" +
@@ -8655,7 +8749,7 @@ const file_journal_proto_rawDesc = "" +
 	"\x0fresume_webhooks\x18| \x01(\v2\x1f.netbank.journal.ResumeWebhooksH\x00R\x0eresumeWebhooks\x12K\n" +
 	"\x0frehash_password\x18\x82\x01 \x01(\v2\x1f.netbank.journal.RehashPasswordH\x00R\x0erehashPassword\x12P\n" +
 	"\x12sign_in_by_passkey\x18\x84\x01 \x01(\v2 .netbank.journal.SignInByPasskeyH\x00R\x0fsignInByPasskeyB\x06\n" +
-	"\x04body\"\xec\x03\n" +
+	"\x04body\"\x9b\x04\n" +
 	"\n" +
 	"PutPartner\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x12\n" +
@@ -8670,7 +8764,13 @@ const file_journal_proto_rawDesc = "" +
 	"\tdebit_max\x18\n" +
 	" \x03(\v2\x16.netbank.journal.MoneyR\bdebitMax\x12*\n" +
 	"\x11debits_per_second\x18\v \x01(\rR\x0fdebitsPerSecond\x122\n" +
-	"\x15webhook_secret_sealed\x18\f \x01(\fR\x13webhookSecretSealed\"9\n" +
+	"\x15webhook_secret_sealed\x18\f \x01(\fR\x13webhookSecretSealed\x12-\n" +
+	"\x12require_activation\x18\x19 \x01(\bR\x11requireActivation\"k\n" +
+	"\vLockPartner\x12\x18\n" +
+	"\apartner\x18\x01 \x01(\rR\apartner\x12\x0e\n" +
+	"\x02on\x18\x02 \x01(\bR\x02on\x12\x16\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1a\n" +
+	"\boperator\x18\x04 \x01(\tR\boperator\"9\n" +
 	"\x05Money\x12\x14\n" +
 	"\x05minor\x18\x01 \x01(\x03R\x05minor\x12\x1a\n" +
 	"\bcurrency\x18\x02 \x01(\tR\bcurrency\"\xba\x03\n" +
@@ -9291,7 +9391,7 @@ func file_journal_proto_rawDescGZIP() []byte {
 }
 
 var file_journal_proto_enumTypes = make([]protoimpl.EnumInfo, 8)
-var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 93)
+var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 94)
 var file_journal_proto_goTypes = []any{
 	(Person)(0),                 // 0: netbank.journal.Person
 	(Factor)(0),                 // 1: netbank.journal.Factor
@@ -9304,217 +9404,219 @@ var file_journal_proto_goTypes = []any{
 	(*Batch)(nil),               // 8: netbank.journal.Batch
 	(*Command)(nil),             // 9: netbank.journal.Command
 	(*PutPartner)(nil),          // 10: netbank.journal.PutPartner
-	(*Money)(nil),               // 11: netbank.journal.Money
-	(*PutCustomer)(nil),         // 12: netbank.journal.PutCustomer
-	(*Account)(nil),             // 13: netbank.journal.Account
-	(*PutKey)(nil),              // 14: netbank.journal.PutKey
-	(*CreatePayment)(nil),       // 15: netbank.journal.CreatePayment
-	(*CancelPayment)(nil),       // 16: netbank.journal.CancelPayment
-	(*Authorise)(nil),           // 17: netbank.journal.Authorise
-	(*Proof)(nil),               // 18: netbank.journal.Proof
-	(*NotSent)(nil),             // 19: netbank.journal.NotSent
-	(*Settle)(nil),              // 20: netbank.journal.Settle
-	(*RecordAnswer)(nil),        // 21: netbank.journal.RecordAnswer
-	(*Recheck)(nil),             // 22: netbank.journal.Recheck
-	(*MarkInDoubt)(nil),         // 23: netbank.journal.MarkInDoubt
-	(*BeginReversal)(nil),       // 24: netbank.journal.BeginReversal
-	(*Reversed)(nil),            // 25: netbank.journal.Reversed
-	(*Expire)(nil),              // 26: netbank.journal.Expire
-	(*Attempt)(nil),             // 27: netbank.journal.Attempt
-	(*FactorPassed)(nil),        // 28: netbank.journal.FactorPassed
-	(*SignIn)(nil),              // 29: netbank.journal.SignIn
-	(*ChangePassword)(nil),      // 30: netbank.journal.ChangePassword
-	(*RehashPassword)(nil),      // 31: netbank.journal.RehashPassword
-	(*EndSession)(nil),          // 32: netbank.journal.EndSession
-	(*Unlock)(nil),              // 33: netbank.journal.Unlock
-	(*OutboxDone)(nil),          // 34: netbank.journal.OutboxDone
-	(*ResendNotice)(nil),        // 35: netbank.journal.ResendNotice
-	(*ResumeWebhooks)(nil),      // 36: netbank.journal.ResumeWebhooks
-	(*Prune)(nil),               // 37: netbank.journal.Prune
-	(*Contradiction)(nil),       // 38: netbank.journal.Contradiction
-	(*BumpEpoch)(nil),           // 39: netbank.journal.BumpEpoch
-	(*PutAuthority)(nil),        // 40: netbank.journal.PutAuthority
-	(*IssueFrom)(nil),           // 41: netbank.journal.IssueFrom
-	(*DropAuthority)(nil),       // 42: netbank.journal.DropAuthority
-	(*PutToken)(nil),            // 43: netbank.journal.PutToken
-	(*Enrol)(nil),               // 44: netbank.journal.Enrol
-	(*PutNode)(nil),             // 45: netbank.journal.PutNode
-	(*RemoveNode)(nil),          // 46: netbank.journal.RemoveNode
-	(*PutWish)(nil),             // 47: netbank.journal.PutWish
-	(*ApproveWish)(nil),         // 48: netbank.journal.ApproveWish
-	(*LapseWishes)(nil),         // 49: netbank.journal.LapseWishes
-	(*DrainNode)(nil),           // 50: netbank.journal.DrainNode
-	(*Note)(nil),                // 51: netbank.journal.Note
-	(*AddOperator)(nil),         // 52: netbank.journal.AddOperator
-	(*RemoveOperator)(nil),      // 53: netbank.journal.RemoveOperator
-	(*SetApprovalRule)(nil),     // 54: netbank.journal.SetApprovalRule
-	(*DecideRequest)(nil),       // 55: netbank.journal.DecideRequest
-	(*SignOutOfConsole)(nil),    // 56: netbank.journal.SignOutOfConsole
-	(*NoteBackup)(nil),          // 57: netbank.journal.NoteBackup
-	(*Arrive)(nil),              // 58: netbank.journal.Arrive
-	(*Enter)(nil),               // 59: netbank.journal.Enter
-	(*MoveLine)(nil),            // 60: netbank.journal.MoveLine
-	(*FindLimit)(nil),           // 61: netbank.journal.FindLimit
-	(*RecordCoreProfile)(nil),   // 62: netbank.journal.RecordCoreProfile
-	(*PutPolicy)(nil),           // 63: netbank.journal.PutPolicy
-	(*Weight)(nil),              // 64: netbank.journal.Weight
-	(*SendCode)(nil),            // 65: netbank.journal.SendCode
-	(*PutPasskey)(nil),          // 66: netbank.journal.PutPasskey
-	(*SignInByPasskey)(nil),     // 67: netbank.journal.SignInByPasskey
-	(*DropPasskey)(nil),         // 68: netbank.journal.DropPasskey
-	(*ResetFactors)(nil),        // 69: netbank.journal.ResetFactors
-	(*ReplacePassword)(nil),     // 70: netbank.journal.ReplacePassword
-	(*CloseContradictions)(nil), // 71: netbank.journal.CloseContradictions
-	(*ListDifferences)(nil),     // 72: netbank.journal.ListDifferences
-	(*Difference)(nil),          // 73: netbank.journal.Difference
-	(*Reconciled)(nil),          // 74: netbank.journal.Reconciled
-	(*Resolve)(nil),             // 75: netbank.journal.Resolve
-	(*ApproveResolution)(nil),   // 76: netbank.journal.ApproveResolution
-	(*BlockCustomer)(nil),       // 77: netbank.journal.BlockCustomer
-	(*Reseal)(nil),              // 78: netbank.journal.Reseal
-	(*CreateMandate)(nil),       // 79: netbank.journal.CreateMandate
-	(*PeriodicLimit)(nil),       // 80: netbank.journal.PeriodicLimit
-	(*ConsentMandate)(nil),      // 81: netbank.journal.ConsentMandate
-	(*RevokeMandate)(nil),       // 82: netbank.journal.RevokeMandate
-	(*ExpireMandates)(nil),      // 83: netbank.journal.ExpireMandates
-	(*Express)(nil),             // 84: netbank.journal.Express
-	(*SetDailyLimit)(nil),       // 85: netbank.journal.SetDailyLimit
-	(*PutRetention)(nil),        // 86: netbank.journal.PutRetention
-	(*Plan)(nil),                // 87: netbank.journal.Plan
-	(*PutPlan)(nil),             // 88: netbank.journal.PutPlan
-	(*ActivatePlan)(nil),        // 89: netbank.journal.ActivatePlan
-	(*ApprovePlan)(nil),         // 90: netbank.journal.ApprovePlan
-	(*DeactivatePlan)(nil),      // 91: netbank.journal.DeactivatePlan
-	(*NoticeCampaign)(nil),      // 92: netbank.journal.NoticeCampaign
-	(*CampaignStep)(nil),        // 93: netbank.journal.CampaignStep
-	(*DecideCampaign)(nil),      // 94: netbank.journal.DecideCampaign
-	(*CancelCampaign)(nil),      // 95: netbank.journal.CancelCampaign
-	(*RecordNodeCapacity)(nil),  // 96: netbank.journal.RecordNodeCapacity
-	(*StartStatistics)(nil),     // 97: netbank.journal.StartStatistics
-	(*CountRefusals)(nil),       // 98: netbank.journal.CountRefusals
-	(*Refusals)(nil),            // 99: netbank.journal.Refusals
-	(*RecordMinute)(nil),        // 100: netbank.journal.RecordMinute
+	(*LockPartner)(nil),         // 11: netbank.journal.LockPartner
+	(*Money)(nil),               // 12: netbank.journal.Money
+	(*PutCustomer)(nil),         // 13: netbank.journal.PutCustomer
+	(*Account)(nil),             // 14: netbank.journal.Account
+	(*PutKey)(nil),              // 15: netbank.journal.PutKey
+	(*CreatePayment)(nil),       // 16: netbank.journal.CreatePayment
+	(*CancelPayment)(nil),       // 17: netbank.journal.CancelPayment
+	(*Authorise)(nil),           // 18: netbank.journal.Authorise
+	(*Proof)(nil),               // 19: netbank.journal.Proof
+	(*NotSent)(nil),             // 20: netbank.journal.NotSent
+	(*Settle)(nil),              // 21: netbank.journal.Settle
+	(*RecordAnswer)(nil),        // 22: netbank.journal.RecordAnswer
+	(*Recheck)(nil),             // 23: netbank.journal.Recheck
+	(*MarkInDoubt)(nil),         // 24: netbank.journal.MarkInDoubt
+	(*BeginReversal)(nil),       // 25: netbank.journal.BeginReversal
+	(*Reversed)(nil),            // 26: netbank.journal.Reversed
+	(*Expire)(nil),              // 27: netbank.journal.Expire
+	(*Attempt)(nil),             // 28: netbank.journal.Attempt
+	(*FactorPassed)(nil),        // 29: netbank.journal.FactorPassed
+	(*SignIn)(nil),              // 30: netbank.journal.SignIn
+	(*ChangePassword)(nil),      // 31: netbank.journal.ChangePassword
+	(*RehashPassword)(nil),      // 32: netbank.journal.RehashPassword
+	(*EndSession)(nil),          // 33: netbank.journal.EndSession
+	(*Unlock)(nil),              // 34: netbank.journal.Unlock
+	(*OutboxDone)(nil),          // 35: netbank.journal.OutboxDone
+	(*ResendNotice)(nil),        // 36: netbank.journal.ResendNotice
+	(*ResumeWebhooks)(nil),      // 37: netbank.journal.ResumeWebhooks
+	(*Prune)(nil),               // 38: netbank.journal.Prune
+	(*Contradiction)(nil),       // 39: netbank.journal.Contradiction
+	(*BumpEpoch)(nil),           // 40: netbank.journal.BumpEpoch
+	(*PutAuthority)(nil),        // 41: netbank.journal.PutAuthority
+	(*IssueFrom)(nil),           // 42: netbank.journal.IssueFrom
+	(*DropAuthority)(nil),       // 43: netbank.journal.DropAuthority
+	(*PutToken)(nil),            // 44: netbank.journal.PutToken
+	(*Enrol)(nil),               // 45: netbank.journal.Enrol
+	(*PutNode)(nil),             // 46: netbank.journal.PutNode
+	(*RemoveNode)(nil),          // 47: netbank.journal.RemoveNode
+	(*PutWish)(nil),             // 48: netbank.journal.PutWish
+	(*ApproveWish)(nil),         // 49: netbank.journal.ApproveWish
+	(*LapseWishes)(nil),         // 50: netbank.journal.LapseWishes
+	(*DrainNode)(nil),           // 51: netbank.journal.DrainNode
+	(*Note)(nil),                // 52: netbank.journal.Note
+	(*AddOperator)(nil),         // 53: netbank.journal.AddOperator
+	(*RemoveOperator)(nil),      // 54: netbank.journal.RemoveOperator
+	(*SetApprovalRule)(nil),     // 55: netbank.journal.SetApprovalRule
+	(*DecideRequest)(nil),       // 56: netbank.journal.DecideRequest
+	(*SignOutOfConsole)(nil),    // 57: netbank.journal.SignOutOfConsole
+	(*NoteBackup)(nil),          // 58: netbank.journal.NoteBackup
+	(*Arrive)(nil),              // 59: netbank.journal.Arrive
+	(*Enter)(nil),               // 60: netbank.journal.Enter
+	(*MoveLine)(nil),            // 61: netbank.journal.MoveLine
+	(*FindLimit)(nil),           // 62: netbank.journal.FindLimit
+	(*RecordCoreProfile)(nil),   // 63: netbank.journal.RecordCoreProfile
+	(*PutPolicy)(nil),           // 64: netbank.journal.PutPolicy
+	(*Weight)(nil),              // 65: netbank.journal.Weight
+	(*SendCode)(nil),            // 66: netbank.journal.SendCode
+	(*PutPasskey)(nil),          // 67: netbank.journal.PutPasskey
+	(*SignInByPasskey)(nil),     // 68: netbank.journal.SignInByPasskey
+	(*DropPasskey)(nil),         // 69: netbank.journal.DropPasskey
+	(*ResetFactors)(nil),        // 70: netbank.journal.ResetFactors
+	(*ReplacePassword)(nil),     // 71: netbank.journal.ReplacePassword
+	(*CloseContradictions)(nil), // 72: netbank.journal.CloseContradictions
+	(*ListDifferences)(nil),     // 73: netbank.journal.ListDifferences
+	(*Difference)(nil),          // 74: netbank.journal.Difference
+	(*Reconciled)(nil),          // 75: netbank.journal.Reconciled
+	(*Resolve)(nil),             // 76: netbank.journal.Resolve
+	(*ApproveResolution)(nil),   // 77: netbank.journal.ApproveResolution
+	(*BlockCustomer)(nil),       // 78: netbank.journal.BlockCustomer
+	(*Reseal)(nil),              // 79: netbank.journal.Reseal
+	(*CreateMandate)(nil),       // 80: netbank.journal.CreateMandate
+	(*PeriodicLimit)(nil),       // 81: netbank.journal.PeriodicLimit
+	(*ConsentMandate)(nil),      // 82: netbank.journal.ConsentMandate
+	(*RevokeMandate)(nil),       // 83: netbank.journal.RevokeMandate
+	(*ExpireMandates)(nil),      // 84: netbank.journal.ExpireMandates
+	(*Express)(nil),             // 85: netbank.journal.Express
+	(*SetDailyLimit)(nil),       // 86: netbank.journal.SetDailyLimit
+	(*PutRetention)(nil),        // 87: netbank.journal.PutRetention
+	(*Plan)(nil),                // 88: netbank.journal.Plan
+	(*PutPlan)(nil),             // 89: netbank.journal.PutPlan
+	(*ActivatePlan)(nil),        // 90: netbank.journal.ActivatePlan
+	(*ApprovePlan)(nil),         // 91: netbank.journal.ApprovePlan
+	(*DeactivatePlan)(nil),      // 92: netbank.journal.DeactivatePlan
+	(*NoticeCampaign)(nil),      // 93: netbank.journal.NoticeCampaign
+	(*CampaignStep)(nil),        // 94: netbank.journal.CampaignStep
+	(*DecideCampaign)(nil),      // 95: netbank.journal.DecideCampaign
+	(*CancelCampaign)(nil),      // 96: netbank.journal.CancelCampaign
+	(*RecordNodeCapacity)(nil),  // 97: netbank.journal.RecordNodeCapacity
+	(*StartStatistics)(nil),     // 98: netbank.journal.StartStatistics
+	(*CountRefusals)(nil),       // 99: netbank.journal.CountRefusals
+	(*Refusals)(nil),            // 100: netbank.journal.Refusals
+	(*RecordMinute)(nil),        // 101: netbank.journal.RecordMinute
 }
 var file_journal_proto_depIdxs = []int32{
 	9,   // 0: netbank.journal.Batch.commands:type_name -> netbank.journal.Command
 	10,  // 1: netbank.journal.Command.put_partner:type_name -> netbank.journal.PutPartner
-	12,  // 2: netbank.journal.Command.put_customer:type_name -> netbank.journal.PutCustomer
-	14,  // 3: netbank.journal.Command.put_key:type_name -> netbank.journal.PutKey
-	15,  // 4: netbank.journal.Command.create_payment:type_name -> netbank.journal.CreatePayment
-	16,  // 5: netbank.journal.Command.cancel_payment:type_name -> netbank.journal.CancelPayment
-	17,  // 6: netbank.journal.Command.authorise:type_name -> netbank.journal.Authorise
-	19,  // 7: netbank.journal.Command.not_sent:type_name -> netbank.journal.NotSent
-	20,  // 8: netbank.journal.Command.settle:type_name -> netbank.journal.Settle
-	23,  // 9: netbank.journal.Command.mark_in_doubt:type_name -> netbank.journal.MarkInDoubt
-	24,  // 10: netbank.journal.Command.begin_reversal:type_name -> netbank.journal.BeginReversal
-	25,  // 11: netbank.journal.Command.reversed:type_name -> netbank.journal.Reversed
-	26,  // 12: netbank.journal.Command.expire:type_name -> netbank.journal.Expire
-	27,  // 13: netbank.journal.Command.attempt:type_name -> netbank.journal.Attempt
-	29,  // 14: netbank.journal.Command.sign_in:type_name -> netbank.journal.SignIn
-	32,  // 15: netbank.journal.Command.end_session:type_name -> netbank.journal.EndSession
-	33,  // 16: netbank.journal.Command.unlock:type_name -> netbank.journal.Unlock
-	34,  // 17: netbank.journal.Command.outbox_done:type_name -> netbank.journal.OutboxDone
-	37,  // 18: netbank.journal.Command.prune:type_name -> netbank.journal.Prune
-	38,  // 19: netbank.journal.Command.contradiction:type_name -> netbank.journal.Contradiction
-	39,  // 20: netbank.journal.Command.bump_epoch:type_name -> netbank.journal.BumpEpoch
-	28,  // 21: netbank.journal.Command.factor_passed:type_name -> netbank.journal.FactorPassed
-	40,  // 22: netbank.journal.Command.put_authority:type_name -> netbank.journal.PutAuthority
-	41,  // 23: netbank.journal.Command.issue_from:type_name -> netbank.journal.IssueFrom
-	42,  // 24: netbank.journal.Command.drop_authority:type_name -> netbank.journal.DropAuthority
-	43,  // 25: netbank.journal.Command.put_token:type_name -> netbank.journal.PutToken
-	44,  // 26: netbank.journal.Command.enrol:type_name -> netbank.journal.Enrol
-	45,  // 27: netbank.journal.Command.put_node:type_name -> netbank.journal.PutNode
-	46,  // 28: netbank.journal.Command.remove_node:type_name -> netbank.journal.RemoveNode
-	47,  // 29: netbank.journal.Command.put_wish:type_name -> netbank.journal.PutWish
-	48,  // 30: netbank.journal.Command.approve_wish:type_name -> netbank.journal.ApproveWish
-	49,  // 31: netbank.journal.Command.lapse_wishes:type_name -> netbank.journal.LapseWishes
-	50,  // 32: netbank.journal.Command.drain_node:type_name -> netbank.journal.DrainNode
-	51,  // 33: netbank.journal.Command.note:type_name -> netbank.journal.Note
-	52,  // 34: netbank.journal.Command.add_operator:type_name -> netbank.journal.AddOperator
-	53,  // 35: netbank.journal.Command.remove_operator:type_name -> netbank.journal.RemoveOperator
-	54,  // 36: netbank.journal.Command.set_approval_rule:type_name -> netbank.journal.SetApprovalRule
-	55,  // 37: netbank.journal.Command.decide_request:type_name -> netbank.journal.DecideRequest
-	56,  // 38: netbank.journal.Command.sign_out_of_console:type_name -> netbank.journal.SignOutOfConsole
-	58,  // 39: netbank.journal.Command.arrive:type_name -> netbank.journal.Arrive
-	59,  // 40: netbank.journal.Command.enter:type_name -> netbank.journal.Enter
-	62,  // 41: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
-	60,  // 42: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
-	61,  // 43: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
-	65,  // 44: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
-	66,  // 45: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
-	68,  // 46: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
-	69,  // 47: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
-	70,  // 48: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
-	30,  // 49: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
-	63,  // 50: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
-	71,  // 51: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
-	77,  // 52: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
-	78,  // 53: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
-	21,  // 54: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
-	22,  // 55: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
-	72,  // 56: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
-	74,  // 57: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
-	75,  // 58: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
-	76,  // 59: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
-	79,  // 60: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
-	81,  // 61: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
-	82,  // 62: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
-	83,  // 63: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
-	84,  // 64: netbank.journal.Command.express:type_name -> netbank.journal.Express
-	85,  // 65: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
-	86,  // 66: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
-	97,  // 67: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
-	98,  // 68: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
-	100, // 69: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
-	88,  // 70: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
-	89,  // 71: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
-	90,  // 72: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
-	91,  // 73: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
-	92,  // 74: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
-	94,  // 75: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
-	95,  // 76: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
-	96,  // 77: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
-	57,  // 78: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
-	35,  // 79: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
-	36,  // 80: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
-	31,  // 81: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
-	67,  // 82: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
-	11,  // 83: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
-	13,  // 84: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
-	0,   // 85: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
-	1,   // 86: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
-	1,   // 87: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
-	2,   // 88: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
-	3,   // 89: netbank.journal.Settle.source:type_name -> netbank.journal.Source
-	3,   // 90: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
-	1,   // 91: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
-	1,   // 92: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
-	4,   // 93: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
-	2,   // 94: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
-	5,   // 95: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
-	5,   // 96: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
-	6,   // 97: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
-	6,   // 98: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
-	64,  // 99: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
-	18,  // 100: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
-	18,  // 101: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
-	18,  // 102: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
-	73,  // 103: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
-	7,   // 104: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
-	15,  // 105: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
-	80,  // 106: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
-	18,  // 107: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
-	18,  // 108: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
-	64,  // 109: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
-	87,  // 110: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
-	87,  // 111: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
-	93,  // 112: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
-	99,  // 113: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
-	114, // [114:114] is the sub-list for method output_type
-	114, // [114:114] is the sub-list for method input_type
-	114, // [114:114] is the sub-list for extension type_name
-	114, // [114:114] is the sub-list for extension extendee
-	0,   // [0:114] is the sub-list for field type_name
+	11,  // 2: netbank.journal.Command.lock_partner:type_name -> netbank.journal.LockPartner
+	13,  // 3: netbank.journal.Command.put_customer:type_name -> netbank.journal.PutCustomer
+	15,  // 4: netbank.journal.Command.put_key:type_name -> netbank.journal.PutKey
+	16,  // 5: netbank.journal.Command.create_payment:type_name -> netbank.journal.CreatePayment
+	17,  // 6: netbank.journal.Command.cancel_payment:type_name -> netbank.journal.CancelPayment
+	18,  // 7: netbank.journal.Command.authorise:type_name -> netbank.journal.Authorise
+	20,  // 8: netbank.journal.Command.not_sent:type_name -> netbank.journal.NotSent
+	21,  // 9: netbank.journal.Command.settle:type_name -> netbank.journal.Settle
+	24,  // 10: netbank.journal.Command.mark_in_doubt:type_name -> netbank.journal.MarkInDoubt
+	25,  // 11: netbank.journal.Command.begin_reversal:type_name -> netbank.journal.BeginReversal
+	26,  // 12: netbank.journal.Command.reversed:type_name -> netbank.journal.Reversed
+	27,  // 13: netbank.journal.Command.expire:type_name -> netbank.journal.Expire
+	28,  // 14: netbank.journal.Command.attempt:type_name -> netbank.journal.Attempt
+	30,  // 15: netbank.journal.Command.sign_in:type_name -> netbank.journal.SignIn
+	33,  // 16: netbank.journal.Command.end_session:type_name -> netbank.journal.EndSession
+	34,  // 17: netbank.journal.Command.unlock:type_name -> netbank.journal.Unlock
+	35,  // 18: netbank.journal.Command.outbox_done:type_name -> netbank.journal.OutboxDone
+	38,  // 19: netbank.journal.Command.prune:type_name -> netbank.journal.Prune
+	39,  // 20: netbank.journal.Command.contradiction:type_name -> netbank.journal.Contradiction
+	40,  // 21: netbank.journal.Command.bump_epoch:type_name -> netbank.journal.BumpEpoch
+	29,  // 22: netbank.journal.Command.factor_passed:type_name -> netbank.journal.FactorPassed
+	41,  // 23: netbank.journal.Command.put_authority:type_name -> netbank.journal.PutAuthority
+	42,  // 24: netbank.journal.Command.issue_from:type_name -> netbank.journal.IssueFrom
+	43,  // 25: netbank.journal.Command.drop_authority:type_name -> netbank.journal.DropAuthority
+	44,  // 26: netbank.journal.Command.put_token:type_name -> netbank.journal.PutToken
+	45,  // 27: netbank.journal.Command.enrol:type_name -> netbank.journal.Enrol
+	46,  // 28: netbank.journal.Command.put_node:type_name -> netbank.journal.PutNode
+	47,  // 29: netbank.journal.Command.remove_node:type_name -> netbank.journal.RemoveNode
+	48,  // 30: netbank.journal.Command.put_wish:type_name -> netbank.journal.PutWish
+	49,  // 31: netbank.journal.Command.approve_wish:type_name -> netbank.journal.ApproveWish
+	50,  // 32: netbank.journal.Command.lapse_wishes:type_name -> netbank.journal.LapseWishes
+	51,  // 33: netbank.journal.Command.drain_node:type_name -> netbank.journal.DrainNode
+	52,  // 34: netbank.journal.Command.note:type_name -> netbank.journal.Note
+	53,  // 35: netbank.journal.Command.add_operator:type_name -> netbank.journal.AddOperator
+	54,  // 36: netbank.journal.Command.remove_operator:type_name -> netbank.journal.RemoveOperator
+	55,  // 37: netbank.journal.Command.set_approval_rule:type_name -> netbank.journal.SetApprovalRule
+	56,  // 38: netbank.journal.Command.decide_request:type_name -> netbank.journal.DecideRequest
+	57,  // 39: netbank.journal.Command.sign_out_of_console:type_name -> netbank.journal.SignOutOfConsole
+	59,  // 40: netbank.journal.Command.arrive:type_name -> netbank.journal.Arrive
+	60,  // 41: netbank.journal.Command.enter:type_name -> netbank.journal.Enter
+	63,  // 42: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
+	61,  // 43: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
+	62,  // 44: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
+	66,  // 45: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
+	67,  // 46: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
+	69,  // 47: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
+	70,  // 48: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
+	71,  // 49: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
+	31,  // 50: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
+	64,  // 51: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
+	72,  // 52: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
+	78,  // 53: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
+	79,  // 54: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
+	22,  // 55: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
+	23,  // 56: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
+	73,  // 57: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
+	75,  // 58: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
+	76,  // 59: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
+	77,  // 60: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
+	80,  // 61: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
+	82,  // 62: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
+	83,  // 63: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
+	84,  // 64: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
+	85,  // 65: netbank.journal.Command.express:type_name -> netbank.journal.Express
+	86,  // 66: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
+	87,  // 67: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
+	98,  // 68: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
+	99,  // 69: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
+	101, // 70: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
+	89,  // 71: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
+	90,  // 72: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
+	91,  // 73: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
+	92,  // 74: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
+	93,  // 75: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
+	95,  // 76: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
+	96,  // 77: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
+	97,  // 78: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
+	58,  // 79: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
+	36,  // 80: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
+	37,  // 81: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
+	32,  // 82: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
+	68,  // 83: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
+	12,  // 84: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
+	14,  // 85: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
+	0,   // 86: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
+	1,   // 87: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
+	1,   // 88: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
+	2,   // 89: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
+	3,   // 90: netbank.journal.Settle.source:type_name -> netbank.journal.Source
+	3,   // 91: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
+	1,   // 92: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
+	1,   // 93: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
+	4,   // 94: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
+	2,   // 95: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
+	5,   // 96: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
+	5,   // 97: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
+	6,   // 98: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
+	6,   // 99: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
+	65,  // 100: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
+	19,  // 101: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
+	19,  // 102: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
+	19,  // 103: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
+	74,  // 104: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
+	7,   // 105: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
+	16,  // 106: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
+	81,  // 107: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
+	19,  // 108: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
+	19,  // 109: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
+	65,  // 110: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
+	88,  // 111: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
+	88,  // 112: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
+	94,  // 113: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
+	100, // 114: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
+	115, // [115:115] is the sub-list for method output_type
+	115, // [115:115] is the sub-list for method input_type
+	115, // [115:115] is the sub-list for extension type_name
+	115, // [115:115] is the sub-list for extension extendee
+	0,   // [0:115] is the sub-list for field type_name
 }
 
 func init() { file_journal_proto_init() }
@@ -9524,6 +9626,7 @@ func file_journal_proto_init() {
 	}
 	file_journal_proto_msgTypes[1].OneofWrappers = []any{
 		(*Command_PutPartner)(nil),
+		(*Command_LockPartner)(nil),
 		(*Command_PutCustomer)(nil),
 		(*Command_PutKey)(nil),
 		(*Command_CreatePayment)(nil),
@@ -9606,14 +9709,14 @@ func file_journal_proto_init() {
 		(*Command_RehashPassword)(nil),
 		(*Command_SignInByPasskey)(nil),
 	}
-	file_journal_proto_msgTypes[55].OneofWrappers = []any{}
+	file_journal_proto_msgTypes[56].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_journal_proto_rawDesc), len(file_journal_proto_rawDesc)),
 			NumEnums:      8,
-			NumMessages:   93,
+			NumMessages:   94,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
