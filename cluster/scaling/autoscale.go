@@ -33,7 +33,7 @@ type Report struct {
 type AutoscalerConfig struct {
 	Node       *cluster.Node // a coordinator
 	Policy     expansion.Config
-	Approval   bool        // a change of the target needs an operator's approval
+	Approval   bool        // a change of the target needs an operator's approval, while the journal has no rule
 	Reconciler *Reconciler // nil: nothing runs workers
 	// Pressure returns this node's load; nil: not known, or the node has no customers.
 	Pressure func() *expansion.Pressure
@@ -130,7 +130,8 @@ func (as *Autoscaler) Run(ctx context.Context) {
 func (as *Autoscaler) sample() expansion.Sample {
 	n := as.config.Node
 	status := n.Status()
-	s := expansion.Sample{At: time.Since(as.began), Now: n.Now(), Wish: WantedWorkers(n, as.workersMax()), Approval: as.config.Approval, Core: as.gate.coreState(&status, n.Refused)}
+	s := expansion.Sample{At: time.Since(as.began), Now: n.Now(), Wish: WantedWorkers(n, as.workersMax()), Core: as.gate.coreState(&status, n.Refused)}
+	s.Approval = n.NeedsApproval(as.config.Approval)
 	switch {
 	case !status.Line.Room.Closed:
 	case status.Line.Room.SignIns:

@@ -224,7 +224,13 @@ func (c *changeCommand) change(t *terminal, path string, body any, after func(*o
 		}
 	}
 	if !c.Yes && !c.JSON {
-		done.Effect = nil // shown before the question
+		if done.Request == 0 {
+			done.Effect = nil // shown before the question
+		}
+		done.Effect = done.Effect[max(len(done.Effect)-1, 0):] // the last sentence of a request has its number
+	}
+	if done.Waits {
+		return said.printChange(c.JSON, &done, "Nothing has changed yet: it waits for a second operator.")
 	}
 	return said.printChange(c.JSON, &done, "Done.")
 }
@@ -275,21 +281,26 @@ func (c *clusterToken) Run(t *terminal) error {
 	if c.For < time.Second || c.For%time.Second != 0 || c.For > ops.TokenLifetimeMax {
 		return usage("--for is %v; use whole seconds, up to 168h (a week)", c.For)
 	}
-	if c.Out == "-" && c.JSON {
+	return c.changeForToken(t, "/api/v1/cluster/tokens", c.body(), c.Out, "It was not used and will expire. Repeat the command with another --out")
+}
+
+// changeForToken is change for an answer with a token, which it writes to the file out. remedy is for a token that cannot be written.
+func (c *changeCommand) changeForToken(t *terminal, path string, body any, out, remedy string) error {
+	if out == "-" && c.JSON {
 		return usage("--out - and --json both write to standard output; name a file for the token")
 	}
-	c.silent = c.Out == "-"
+	c.silent = out == "-"
 	if c.DryRun {
-		return c.change(t, "/api/v1/cluster/tokens", c.body(), nil)
+		return c.change(t, path, body, nil)
 	}
 	// The file is created before the token, so that no token is made that cannot be saved, but after the question: who
 	// ends the program there leaves no file behind.
 	file, kept := t.out, true
-	if c.Out != "-" {
+	if out != "-" {
 		c.ready = func() error {
-			f, err := os.OpenFile(c.Out, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+			f, err := os.OpenFile(out, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 			if errors.Is(err, fs.ErrExist) {
-				return usage("--out %s exists; name another file, or delete it if its token is not needed any more", c.Out)
+				return usage("--out %s exists; name another file, or delete it if its token is not needed any more", out)
 			} else if err != nil {
 				return usage("--out: %w", err)
 			}
@@ -297,21 +308,21 @@ func (c *clusterToken) Run(t *terminal) error {
 			return nil
 		}
 	}
-	err := c.change(t, "/api/v1/cluster/tokens", c.body(), func(done *ops.Change) error {
+	err := c.change(t, path, body, func(done *ops.Change) error {
 		if done.Token == "" {
 			return errors.New("the node's answer contains no token; use the netbank version that the node runs")
 		}
 		if _, err := fmt.Fprintln(file, done.Token); err != nil {
-			return fmt.Errorf("the token cannot be written; it was not used and will expire. Repeat the command with another --out: %w", err)
+			return fmt.Errorf("the token cannot be written. %s: %w", remedy, err)
 		}
 		kept, done.Token = true, ""
 		return nil
 	})
-	if f, ok := file.(*os.File); ok && c.Out != "-" {
+	if f, ok := file.(*os.File); ok && out != "-" {
 		_ = f.Close()
 	}
 	if !kept {
-		_ = os.Remove(c.Out)
+		_ = os.Remove(out)
 	}
 	return err
 }

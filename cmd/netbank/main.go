@@ -60,6 +60,8 @@ type program struct {
 	Policy        policyCommand    `cmd:"" help:"Show or change the admission policy: guaranteed shares, partner weights, seats, closed classes."`
 	Plan          planCommand      `cmd:"" help:"List, store, preview, activate and end contingency plans."`
 	Campaign      campaignCommand  `cmd:"" help:"List the sales that partners have announced; change or cancel their grants."`
+	Operators     operatorsCommand `cmd:"" help:"List, issue and end personal tokens."`
+	Approvals     approvalsCommand `cmd:"" help:"List, approve and reject changes that wait for a second operator; turn that rule on or off."`
 	Audit         auditCommand     `cmd:"" help:"List what operators have done, with time and reason."`
 	Report        reportCommand    `cmd:"" help:"Print a month's report: success rates, refusals, latency, availability."`
 	Payments      payments         `cmd:"" help:"List payments, debits and refunds as JSON, and end those that stay in doubt."`

@@ -34,7 +34,7 @@ const (
 // operator has the flags with which a command reaches a node.
 type operator struct {
 	Operator          string `help:"URL of any node's operator port. Of several, separated by commas, the first that answers is used." group:"Connection to the node:" default:"http://127.0.0.1:9090" env:"NETBANK_OPERATOR"`
-	OperatorTokenFile string `help:"File with the operator token. Over https it is needed only if the node also asks for a token." group:"Connection to the node:" type:"path" env:"NETBANK_OPERATOR_TOKEN_FILE"`
+	OperatorTokenFile string `help:"File with your personal token, or the shared operator token. Over https it is needed only if the node also asks for a token." group:"Connection to the node:" type:"path" env:"NETBANK_OPERATOR_TOKEN_FILE"`
 	OperatorCA        string `name:"operator-ca" help:"For https: certificate authority that signed the node's certificate (PEM file)." group:"Connection to the node:" type:"path" env:"NETBANK_OPERATOR_CA"`
 	OperatorCert      string `help:"For https: your client certificate (PEM file)." group:"Connection to the node:" type:"path" env:"NETBANK_OPERATOR_CERT"`
 	OperatorKey       string `help:"For https: private key of --operator-cert (PEM file)." group:"Connection to the node:" type:"path" env:"NETBANK_OPERATOR_KEY"`

@@ -306,7 +306,7 @@ paths:
     post:
       operationId: activatePlan
       summary: Put a plan in force for at most 24 hours, at once or later. Activations cannot overlap.
-      description: With `approval`, and always if the node requires approval, it waits for a second operator for an hour.
+      description: With `approval`, and always while approval is on, it waits for a second operator for an hour.
       parameters: [{$ref: '#/components/parameters/DryRun'}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/ActivateRequest'}}}}
       responses: *planChanged
@@ -397,6 +397,75 @@ paths:
         '404': {$ref: '#/components/responses/NoJournal'}
         '409': {description: "Nothing was changed: the bound would refuse every new payment, or a node is still to be upgraded (code not-allowed).", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
         '503': {$ref: '#/components/responses/Unavailable'}
+  /api/v1/operators:
+    get:
+      operationId: operators
+      summary: Who has a personal token.
+      responses:
+        '200': {description: "The list.", content: {application/json: {schema: {$ref: '#/components/schemas/Operators'}}}}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/NoJournal'}
+    post:
+      operationId: addOperator
+      summary: Issue a personal token, which the answer has in `token`. With approval on and two operators, it works only once approved.
+      parameters: [{$ref: '#/components/parameters/DryRun'}]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/OperatorRequest'}}}}
+      responses: &operatorsChanged
+        '200': {description: "Done, or waiting for a second operator; with dryRun, what would happen.", content: {application/json: {schema: {$ref: '#/components/schemas/Change'}}}}
+        '400': {$ref: '#/components/responses/Invalid'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {description: "There is no such operator or request (code not-found), or no journal can be asked (no-journal).", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
+        '409': {$ref: '#/components/responses/Refused'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+  /api/v1/operators/{name}/remove:
+    parameters: [{name: name, in: path, required: true, schema: {type: string, maxLength: 64}}]
+    post:
+      operationId: removeOperator
+      summary: End a personal token, its sessions and its requests. It needs no approval.
+      parameters: [{$ref: '#/components/parameters/DryRun'}]
+      requestBody: *planReason
+      responses: *operatorsChanged
+  /api/v1/approvals:
+    get:
+      operationId: approvals
+      summary: The approval rule, and the numbered requests that wait. Targets, activations and decisions about payments are listed with their subjects.
+      responses:
+        '200': {description: "The list.", content: {application/json: {schema: {$ref: '#/components/schemas/Approvals'}}}}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/NoJournal'}
+  /api/v1/approvals/on:
+    post:
+      operationId: approvalOn
+      summary: Require a second operator from now on.
+      parameters: [{$ref: '#/components/parameters/DryRun'}]
+      requestBody: *planReason
+      responses: *operatorsChanged
+  /api/v1/approvals/off:
+    post:
+      operationId: approvalOff
+      summary: End the rule. With two operators, this needs approval.
+      parameters: [{$ref: '#/components/parameters/DryRun'}]
+      requestBody: *planReason
+      responses: *operatorsChanged
+  /api/v1/approvals/{request}/approve:
+    parameters: &request [{name: request, in: path, required: true, description: "The request's number.", schema: {type: integer, minimum: 1}}]
+    post:
+      operationId: approveRequest
+      summary: Check another operator's request again, and carry it out. Both need personal tokens, or both personal certificates.
+      parameters: [{$ref: '#/components/parameters/DryRun'}]
+      requestBody: *planReason
+      responses: *operatorsChanged
+  /api/v1/approvals/{request}/reject:
+    parameters: *request
+    post:
+      operationId: rejectRequest
+      summary: Drop a request, also one's own.
+      parameters: [{$ref: '#/components/parameters/DryRun'}]
+      requestBody: *planReason
+      responses: *operatorsChanged
   /api/v1/audit:
     get:
       operationId: audit
@@ -427,7 +496,7 @@ paths:
     post:
       operationId: resolvePayment
       summary: End a payment that is in doubt or being reversed, by an operator's decision. Partner and customer are told. No money is moved.
-      description: With `approval`, and always if the node requires approval, the decision waits for a second operator for an hour, in the place of an earlier one about the payment. Sentences of the effect that begin with "Warning" name a risk of a wrong outcome.
+      description: With `approval`, and always while approval is on, the decision waits for a second operator for an hour, in the place of an earlier one about the payment. Sentences of the effect that begin with "Warning" name a risk of a wrong outcome.
       parameters: [{$ref: '#/components/parameters/DryRun'}]
       requestBody: &decision {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/ResolveRequest'}}}}
       responses: &decided
@@ -867,7 +936,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 components:
   securitySchemes:
-    token: {type: http, scheme: bearer, description: "The token in the node's --operator-token-file."}
+    token: {type: http, scheme: bearer, description: "The token in the node's --operator-token-file, or a personal one. With the role support, that opens only what the support token does, a customer's state, and block. A node that cannot check a personal token answers 503."}
     supportToken: {type: http, scheme: bearer, description: "The token in the node's --support-token-file, for the support look-up and search only."}
     supportPassword: {type: http, scheme: basic, description: "Any user name, with the support token or the operator token as the password, for the Support page only."}
     clientCertificate: {type: mutualTLS, description: "A certificate signed by the node's --operator-ca. It is enough if the node has no token file."}
@@ -1128,12 +1197,59 @@ components:
       additionalProperties: false
       required: [verb, dryRun, effect]
       properties:
-        verb: {type: string, enum: [token, remove, promote, drain, undrain, lead, rotate-authority, scale-workers, scale-level, scale-approve, policy, reset-factors, close-disagreement, block, unblock, resolve, resolve-approve, revoke-mandate, retention, plan-put, plan-delete, plan-activate, plan-approve, plan-deactivate, campaign-grant, campaign-cancel, resend-webhook, resume-webhooks]}
+        verb: {type: string, enum: [operator-add, operator-remove, approval-on, approval-off, request-approve, request-reject, token, remove, promote, drain, undrain, lead, rotate-authority, scale-workers, scale-level, scale-approve, policy, reset-factors, close-disagreement, block, unblock, resolve, resolve-approve, revoke-mandate, retention, plan-put, plan-delete, plan-activate, plan-approve, plan-deactivate, campaign-grant, campaign-cancel, resend-webhook, resume-webhooks]}
         dryRun: {type: boolean}
         effect: {type: array, items: {type: string}, description: "What happens, in sentences."}
         effectPhrases: {$ref: "#/components/schemas/Phrases"}
-        token: {type: string, description: "The join token, a secret; one line."}
+        token: {type: string, description: "The join token or the personal token, a secret; one line."}
+        waits: {type: boolean, description: "The effect comes only when a second operator approves."}
+        request: {type: integer, minimum: 1, description: "The number of the request that waits."}
         expires: {type: string, format: date-time}
+    OperatorRequest:
+      type: object
+      additionalProperties: false
+      required: [name, role, reason]
+      properties:
+        name: {type: string, minLength: 1, maxLength: 64, description: "Up to 64 bytes of letters, digits and . - _ @"}
+        role: &role {type: string, enum: [operator, support]}
+        reason: {$ref: '#/components/schemas/Reason'}
+    Operators:
+      type: object
+      additionalProperties: false
+      required: [operators]
+      properties:
+        operators:
+          type: array
+          items:
+            type: object
+            additionalProperties: false
+            required: [name, role, added, addedBy]
+            properties:
+              name: {type: string}
+              role: *role
+              added: {type: string, format: date-time}
+              addedBy: {type: string}
+    Approvals:
+      type: object
+      additionalProperties: false
+      required: [approval, guarded, requests]
+      properties:
+        approval: {type: boolean, description: "The rule is on."}
+        guarded: {type: boolean, description: "Adding an operator and ending the rule need approval too."}
+        requests:
+          type: array
+          items:
+            type: object
+            additionalProperties: false
+            required: [number, verb, operator, reason, expires, mayApprove]
+            properties:
+              number: {type: integer, minimum: 1}
+              verb: {type: string, description: "As in the audit log."}
+              detail: {type: string}
+              operator: {type: string}
+              reason: {type: string}
+              expires: {type: string, format: date-time}
+              mayApprove: {type: boolean, description: "The caller counts as its second operator."}
     TargetRequest:
       type: object
       additionalProperties: false

@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,6 +44,10 @@ type action struct {
 	concurrent bool
 	// idempotent means that a command which fails without a refusal is answered with 503 and the advice to repeat it.
 	idempotent bool
+	// approval means that the method of command calls awaitApproval: while the rule is on, the command waits for a second
+	// operator, and the Change says so in Waits and Request.
+	approval bool
+	token    string // a secret for Change.Token, which a dry run leaves out
 
 	results  func() []any       // further attributes, which are known only after success; may be nil
 	response func(dry bool) any // the JSON answer after success; nil: a Change
@@ -66,6 +71,9 @@ func (p *port) perform(w http.ResponseWriter, r *http.Request, a action) {
 	}
 	attributes := append(slices.Clip(a.attributes), "reason", a.reason)
 	done, err := p.plan(&a, dry)
+	if err == nil && a.approval {
+		err = p.planApproval(r, done)
+	}
 	if err == nil && !dry {
 		err = p.execute(r, &a, done, attributes)
 	}
@@ -78,9 +86,12 @@ func (p *port) perform(w http.ResponseWriter, r *http.Request, a action) {
 	if a.results != nil {
 		attributes = append(attributes, a.results()...)
 	}
-	outcome := "done"
-	if dry {
-		outcome = "dry-run"
+	outcome := "dry-run"
+	if !dry {
+		outcome, done.Token = "done", cmp.Or(done.Token, a.token)
+	}
+	if done.Request != 0 {
+		attributes = append(attributes, "request", done.Request)
 	}
 	p.audit(r, a.name, outcome, attributes...)
 	if !dry && !a.selfAudited {
@@ -132,6 +143,9 @@ func (p *port) execute(r *http.Request, a *action, done *Change, attributes []an
 		_, err := p.submit(a.command, a.refusals)
 		if err != nil && a.idempotent && !errors.As(err, new(*problem)) {
 			return unavailable(err, phrase.New("remedy.repeat"))
+		}
+		if err == nil && a.approval {
+			p.findRequest(a.command, done)
 		}
 		return err
 	case a.do != nil:

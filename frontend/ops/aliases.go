@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"netbank/cluster/journal"
 	"netbank/frontend/ops/internal/api"
 	"netbank/frontend/ops/internal/console"
 	"netbank/frontend/ops/internal/imports"
@@ -15,6 +16,11 @@ type (
 	Advice                = api.Advice
 	Amount                = api.Amount
 	ApproveRequest        = api.ApproveRequest
+	ApprovalRequest       = api.ApprovalRequest
+	Approvals             = api.Approvals
+	Operator              = api.Operator
+	OperatorRequest       = api.OperatorRequest
+	Operators             = api.Operators
 	Authority             = api.Authority
 	Auto                  = api.Auto
 	Block                 = api.Block
@@ -147,7 +153,7 @@ const (
 	FormBytesMax        = console.FormBytesMax
 	PollEvery           = console.PollEvery
 	SessionLifetime     = console.SessionLifetime
-	SignOutsMax         = console.SignOutsMax
+	SignOutsMax         = journal.SignOutsMax
 	StreamsMax          = console.StreamsMax
 	UpdateEvery         = console.UpdateEvery
 	UpdateTimeout       = console.UpdateTimeout

@@ -12,6 +12,7 @@ import (
 func (p *port) consoleRoutes(mux http.Handler) (all []route) {
 	c := console.Config{
 		API: mux, Authenticate: p.authenticate, Refused: p.refused, ShuttingDown: shuttingDown, Monitor: p.Monitor, Logger: p.Logger,
+		HolderOf: p.holderOf, SignOut: p.signOut,
 		OwnStatus: func() (Status, bool) { return p.statusWith(nil) }, FollowsAnother: p.followsAnother,
 		Tokens:   func() (operator, support string) { now := p.Tokens(); return now.Operator, now.Support },
 		BankName: p.BankName, ChineseBankName: p.ChineseBankName, Version: p.Version, Location: p.Location, Extra: slices.Sorted(maps.Keys(p.Extra)),
@@ -22,7 +23,7 @@ func (p *port) consoleRoutes(mux http.Handler) (all []route) {
 	pages := console.New(c)
 	for _, r := range p.routes() {
 		if r.form != nil {
-			pages.Offer(r.pattern, r.form)
+			pages.Offer(r.pattern, r.form, r.staff)
 		}
 	}
 	for _, r := range pages.Routes() {

@@ -4,6 +4,9 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
 	"errors"
 	"fmt"
 	"io"
@@ -78,8 +81,8 @@ type contract struct {
 	spec *openapi3.T
 	seen map[string]bool
 
-	partner   string // in the path; empty: 1
-	reference string // that support asks for, or the mandate; empty: a reference that is known
+	partner     string // in the path; empty: 1
+	reference   string // that support asks for, or the mandate; empty: a reference that is known
 }
 
 var parameter = regexp.MustCompile(`\{(\w+)\}`)
@@ -87,6 +90,7 @@ var parameter = regexp.MustCompile(`\{(\w+)\}`)
 func (c *contract) check(h http.Handler, method, template, query, body string, status int, header ...string) string {
 	c.t.Helper()
 	path := strings.NewReplacer("{node}", "2", "{partner}", cmp.Or(c.partner, "1"), "{name}", "wang", "{lever}", "workers", "{plan}", cmp.Or(c.reference, "spare-core"), "{activation}", cmp.Or(c.reference, "2"), "{month}", "2026-11", "{campaign}", cmp.Or(c.reference, saleID), "{reference}", cmp.Or(c.reference, "known"), "{payment}", disputed, "{mandate}", cmp.Or(c.reference, disputed)).Replace(template) + query
+	path = strings.Replace(path, "{request}", cmp.Or(c.reference, "2"), 1)
 	if strings.Contains(template, "{name}") && status == http.StatusNotFound {
 		path = strings.Replace(template, "{name}", "nobody", 1) + query
 	}
@@ -96,6 +100,9 @@ func (c *contract) check(h http.Handler, method, template, query, body string, s
 	item := c.spec.Paths.Value(template)
 	r := httptest.NewRequest(method, "http://127.0.0.1:9090"+path, strings.NewReader(body))
 	r.Header.Set("Authorization", "Bearer "+token)
+	if strings.HasSuffix(template, "/approve") { // the shared token alone approves nothing
+		r.TLS = &tls.ConnectionState{PeerCertificates: []*x509.Certificate{{Subject: pkix.Name{CommonName: "carol"}}}}
+	}
 	if body != "" {
 		r.Header.Set("Content-Type", "application/json")
 		if strings.HasSuffix(template, "ers") {
@@ -209,6 +216,7 @@ func TestPortKeepsTheDocumentedContract(t *testing.T) {
 	checkRetentionContract(c)
 	checkReportContract(c)
 	checkPlanContract(c)
+	checkOperatorContract(c)
 	checkCampaignContract(c)
 	c.check(h, "GET", "/api/v1/payments", "?kind=debit&kind=refund&since=2026-11-11T00:00:00Z&earlierOpen=1", "", 200)
 	c.check(h, "GET", "/api/v1/payments", "?kind=mandate", "", 400)

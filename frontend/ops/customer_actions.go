@@ -14,12 +14,12 @@ func (p *port) customerRoutes() []route {
 	return []route{
 		{pattern: "POST /api/v1/customers", handle: p.importCustomers, token: true, long: true},
 		{pattern: "GET /api/v1/blocks", handle: p.blocks, token: true},
-		{pattern: "GET /api/v1/customers/{name}", handle: p.customer, token: true},
+		{pattern: "GET /api/v1/customers/{name}", handle: p.customer, token: true, staff: true},
 		{pattern: "GET /api/v1/customers/{name}/mandates", handle: p.customerMandates, token: true},
 		{pattern: "POST /api/v1/customers/{name}/unlock", handle: p.unlock, token: true},
 		{pattern: "POST /api/v1/customers/{name}/reset-factors", handle: p.resetFactors, token: true},
 		{
-			pattern: "POST /api/v1/customers/{name}/block", handle: p.block, token: true,
+			pattern: "POST /api/v1/customers/{name}/block", handle: p.block, token: true, staff: true,
 			form: &console.Form{Name: "block", Page: "/support", Fields: []string{"username"}, Command: "customers block", Danger: true},
 		},
 		{

@@ -247,6 +247,13 @@ func (p *port) serveForwarded(mux http.Handler, from journal.NodeID, conn net.Co
 				failWith(w, api.Invalid("problem.not-forwarded"))
 				return
 			}
+			if r.URL.Path == holderPath {
+				p.tellHolder(w, r)
+				return
+			}
+			if digest := by.Identity.Digest; digest != "" && p.ownOperators().Holding(digest) == nil { // that node may have missed the removal
+				by.Identity = api.Identity{}
+			}
 			r = r.WithContext(context.WithValue(api.WithIdentity(r.Context(), by.Identity), forwardedKey{}, from))
 			r.TLS, r.RemoteAddr = nil, fmt.Sprintf("%s through node %d", by.Addr, from)
 			mux.ServeHTTP(w, r)

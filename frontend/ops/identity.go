@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"netbank/cluster/journal"
 	"netbank/frontend/ops/internal/api"
 )
 
@@ -21,11 +22,14 @@ func (p *port) identify(r *http.Request) api.Identity {
 
 // authenticate checks a request's certificate and bearer token.
 func (p *port) authenticate(r *http.Request) api.Identity {
-	who := api.Identity{Name: "token"}
+	who := api.Identity{Name: journal.NameSharedToken}
 	if r.TLS != nil && len(r.TLS.PeerCertificates) > 0 {
-		who.Name = fmt.Sprintf("certificate %.64q", r.TLS.PeerCertificates[0].Subject.CommonName)
+		who.Name = fmt.Sprintf("%s%.64q", journal.NameCertificate, r.TLS.PeerCertificates[0].Subject.CommonName)
 	}
+	given, bearer := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
 	switch {
+	case bearer && strings.HasPrefix(given, api.PersonalPrefix) && !hasBearer(r, p.Tokens().Operator) && !p.isSupport(r):
+		return p.holderOf(r.Context(), journal.ConsoleSession{Token: api.DigestOf(given)})
 	case p.isOperator(r):
 		who.Permission = api.PermissionOperator
 	case p.isSupport(r):
@@ -34,7 +38,8 @@ func (p *port) authenticate(r *http.Request) api.Identity {
 	return who
 }
 
-// caller names the operator of an authenticated request for the audit log: the certificate's common name, or "token".
+// caller names the operator of an authenticated request for the audit log: the personal token's name, else the certificate's,
+// else "token".
 func caller(r *http.Request) string {
 	who, _ := api.IdentityIn(r.Context())
 	return who.Name
@@ -45,11 +50,17 @@ func caller(r *http.Request) string {
 func (p *port) authenticated(asked route, next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		who := p.identify(r)
-		if !who.Opens(asked.support) {
+		if who.Unchecked {
+			failWith(w, api.NewProblem(http.StatusServiceUnavailable, "unavailable", "problem.token-unchecked"))
+			return
+		}
+		if !who.Opens(asked.support) && !(asked.staff && who.Staff()) {
 			p.refused(r)
 			w.Header().Set("WWW-Authenticate", `Bearer realm="netbank operator"`)
 			t := api.NewProblem(http.StatusUnauthorized, "unauthorized", "problem.no-token")
-			if r.Header.Get("Authorization") != "" {
+			if who.Staff() {
+				t = api.NewProblem(t.Status, t.Code, "problem.support-role", "name", who.Name)
+			} else if r.Header.Get("Authorization") != "" {
 				t = api.NewProblem(t.Status, t.Code, "problem.wrong-token")
 			}
 			fail(w, t)

@@ -86,6 +86,7 @@ type Config struct {
 	Partners           PartnerReader    // nil: partners can only be imported here
 	Webhooks           *webhook.History // of this node's dispatcher; nil: it has none
 	Search             Searcher         // nil: payments cannot be searched for here
+	Operators          OperatorReader   // nil: a worker, or there are no personal tokens
 	BankName           string
 	ChineseBankName    string         // empty: BankName
 	Location           *time.Location // the bank's time zone, for the times that pages show; nil means UTC
@@ -96,6 +97,8 @@ type Config struct {
 	Reports *report.Source
 	// Backup begins a backup of this node; nil: the node has no journal.
 	Backup func() (Backup, error)
+	// Started reports whether the node has caught up with the journal since its start; nil: it has.
+	Started func() bool
 	// Checked is called for each request for /readyz; nil: they are not counted.
 	Checked func()
 	// Advice returns what else needs the attention of this node's operators; nil: nothing.
@@ -136,6 +139,7 @@ type port struct {
 	nodes    probe[nodesAnswer]
 	opened   time.Time
 	changing chan struct{} // capacity 1: changes of the cluster are made one at a time
+	lookUps  chan struct{} // one element for each look-up of a token or a session that is running
 	metrics  *metrics
 	searches atomic.Int32 // that are running
 	importer imports.Importer
@@ -155,6 +159,7 @@ type route struct {
 	handle  http.HandlerFunc
 	token   bool // needs the operator token
 	support bool // the support token is enough
+	staff   bool // a personal token with the role support is enough
 	long    bool // may take long to receive, and to answer as long as the client reads
 	local   bool // is about the node that is asked; all other routes under /api/ that need a token are forwarded to the leader
 
@@ -165,7 +170,7 @@ type route struct {
 // A test compares the list with docs/reference/operator-api.yaml.
 func (p *port) routes() []route {
 	return slices.Concat(p.clusterRoutes(), p.scaleRoutes(), p.planRoutes(), p.campaignRoutes(),
-		p.paymentRoutes(), p.partnerRoutes(), p.customerRoutes(), []route{
+		p.paymentRoutes(), p.partnerRoutes(), p.customerRoutes(), p.operatorRoutes(), p.approvalRoutes(), []route{
 			{pattern: "GET /livez", handle: live},
 			{pattern: "GET /readyz", handle: p.ready},
 			{pattern: "GET /metrics", handle: scrape(p.Gatherer)},
@@ -205,7 +210,7 @@ func New(c Config) (http.Handler, error) {
 	if err := tokens.Check(); err != nil {
 		return nil, err
 	}
-	p := &port{Config: c, opened: time.Now(), changing: make(chan struct{}, 1), checkers: newCheckers(c.Checks)}
+	p := &port{Config: c, opened: time.Now(), changing: make(chan struct{}, 1), lookUps: make(chan struct{}, ConnectionsMax), checkers: newCheckers(c.Checks)}
 	p.importer = imports.Importer{Bank: c.Bank, Credentials: c.Credentials, Partners: c.Partners}
 	var err error
 	if p.metrics, err = newMetrics(c.Registerer); err != nil {

@@ -166,6 +166,7 @@ func (p *port) previewActivation(plan *journal.Plan, put *command.ActivatePlan) 
 	}
 	if put.Approval {
 		effect = append(effect, phrase.New("effect.plan-needs-approval"))
+		effect = append(effect, p.unapprovable(put.Operator)...)
 	}
 	return effect, nil
 }
@@ -198,11 +199,11 @@ func (p *port) approvePlan(w http.ResponseWriter, r *http.Request) {
 	p.perform(w, r, action{
 		name: "plan-approve", reason: reason, attributes: []any{"plan", a.Plan.Name, "number", a.Number}, selfAudited: true, concurrent: true,
 		preview: func(*Members) (sentences, error) {
-			switch {
-			case p.Plans.Schedule().Pending.Number != a.Number:
+			if p.Plans.Schedule().Pending.Number != a.Number {
 				return nil, api.Refuse("problem.activation-not-waiting", "number", a.Number)
-			case a.Operator == caller(r):
-				return nil, errOwnRequest
+			}
+			if err := p.checkApprover(r, a.Operator, a.At); err != nil {
+				return nil, err
 			}
 			asked := phrase.New("effect.approved", "operator", a.Operator, "reason", a.Reason)
 			return append(sentences{asked, activeText(&a.Plan, max(a.Start, p.Bank.Now()), a.End)}, p.effectOf(&a.Plan)...), nil

@@ -71,7 +71,7 @@ func checkPlanContract(c *contract) {
 	}
 	is := func(body string) func() string { return func() string { return body } }
 	f(plans, "", is(put), func() {})
-	f(activate, "", func() string { return activating(j, `,"approval":true`) }, func() { j.m.Schedule().Pending.Operator = "another" })
+	f(activate, "", func() string { return activating(j, `,"approval":true`) }, func() { j.m.Schedule().Pending.Operator = `certificate "bob"` })
 	f(approve, "2", is(reason), func() { c.check(h, "POST", approve, "", reason, 409) })
 	f(deactivate, "2", is(reason), func() { c.check(h, "POST", deactivate, "", reason, 404) })
 	f(remove, "", is(reason), func() { c.check(h, "POST", remove, "", reason, 409) })

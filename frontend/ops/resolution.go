@@ -91,6 +91,7 @@ func (p *port) resolve(w http.ResponseWriter, r *http.Request) {
 			}
 			if d.Approval {
 				effect = append(effect, phrase.New("effect.if-approved", "command", approveCommand(id.String(), d.Outcome)))
+				effect = append(effect, p.unapprovable(caller(r))...)
 			}
 			return effect, err
 		},
@@ -119,13 +120,12 @@ func (p *port) approveResolution(w http.ResponseWriter, r *http.Request) {
 				return nil, err
 			case waiting == nil:
 				return nil, errNoProposal
-			case waiting.Operator == caller(r):
-				return nil, errOwnRequest
 			case waiting.Paid != d.paid():
 				return nil, api.Refuse("problem.other-outcome", "operator", waiting.Operator,
 					"outcome", phrase.Word("word.outcome", waiting.Outcome()), "reason", waiting.Reason)
 			default:
-				return append(sentences{phrase.New("effect.approved", "operator", waiting.Operator, "reason", waiting.Reason)}, effect...), nil
+				err := p.checkApprover(r, waiting.Operator, waiting.Expires-journal.DefaultLimits().WishPending)
+				return append(sentences{phrase.New("effect.approved", "operator", waiting.Operator, "reason", waiting.Reason)}, effect...), err
 			}
 		},
 		do: func(context.Context, *Change) error {

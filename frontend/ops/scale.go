@@ -218,7 +218,7 @@ func (p *port) setTarget(w http.ResponseWriter, r *http.Request) {
 	p.perform(w, r, action{
 		name: "scale-" + lever.String(), reason: in.Reason, standalone: lever == journal.LeverLevel, selfAudited: true,
 		attributes: []any{"lever", lever.String(), "value", in.Value, "for", (time.Duration(in.ForSeconds) * time.Second).String(), "approval", in.Approval},
-		preview:    func(m *Members) (sentences, error) { return p.previewTarget(r.Context(), m, lever, &in) },
+		preview:    func(m *Members) (sentences, error) { return p.previewTarget(r, m, lever, &in) },
 		do:         func(context.Context, *Change) error { return p.commitTarget(lever, &in, caller(r)) },
 	})
 }
@@ -269,8 +269,6 @@ func staleTarget(lever journal.Lever, now *journal.Wanted) error {
 	return api.Refuse("problem.target-changed", "target", target)
 }
 
-var errOwnRequest = api.Refuse("problem.own-request")
-
 func (p *port) approveTarget(w http.ResponseWriter, r *http.Request) {
 	var in ApproveRequest
 	lever, ok := p.readTargetRequest(w, r, &in)
@@ -284,8 +282,8 @@ func (p *port) approveTarget(w http.ResponseWriter, r *http.Request) {
 			if pending.Number == 0 || pending.Number != in.Number {
 				return nil, api.Refuse("problem.no-request", "number", in.Number)
 			}
-			if pending.Operator == caller(r) {
-				return nil, errOwnRequest
+			if err := p.checkApprover(r, pending.Operator, pending.At); err != nil {
+				return nil, err
 			}
 			until := phrase.New("target.for-good")
 			if pending.Until > 0 {
@@ -312,7 +310,7 @@ func (p *port) approveTarget(w http.ResponseWriter, r *http.Request) {
 }
 
 // previewTarget describes the effect of a target, or returns why it is refused.
-func (p *port) previewTarget(ctx context.Context, m *Members, lever journal.Lever, in *WishRequest) (sentences, error) {
+func (p *port) previewTarget(r *http.Request, m *Members, lever journal.Lever, in *WishRequest) (sentences, error) {
 	s, ok := p.scaleNow()
 	if !ok {
 		return nil, phrase.Error("error.silent", "timeout", GlanceTimeout)
@@ -338,7 +336,7 @@ func (p *port) previewTarget(ctx context.Context, m *Members, lever journal.Leve
 		return nil, err
 	}
 	if lever == journal.LeverWorkers && s.Leading {
-		err := p.Levers.Owned(ctx)
+		err := p.Levers.Owned(r.Context())
 		var f *scaling.Fault
 		if errors.As(err, &f) && !f.Passing { // otherwise the operator would wait for workers that never come
 			return nil, api.ProblemOf(http.StatusConflict, "not-allowed", f.WhatPhrase.Or(f.What), f.RemedyPhrase.Or(f.Remedy))
@@ -369,6 +367,7 @@ func (p *port) previewTarget(ctx context.Context, m *Members, lever journal.Leve
 	}
 	if in.Approval {
 		effect = append(effect, phrase.New("effect.target-needs-approval", "setting", lever))
+		effect = append(effect, p.unapprovable(caller(r))...)
 	}
 	return effect, nil
 }

@@ -100,7 +100,7 @@ func checkScaleContract(t *testing.T, c *contract, b *fakeBank) {
 	c.check(h, "GET", "/api/v1/scale", "", "", 200)
 	c.check(h, "POST", lever, "?dryRun=1", `{"fence":0,"value":5,"forSeconds":7200,"reason":"x"}`, 200)
 	c.check(h, "POST", lever, "", `{"fence":0,"value":5,"forSeconds":7200,"reason":"x","approval":true}`, 200)
-	d.m.Wishes().Workers.Pending.Operator = "another" // the port's caller has a token, as everybody here
+	d.m.Wishes().Workers.Pending.Operator = `certificate "bob"`
 	c.check(h, "GET", "/api/v1/scale", "", "", 200)
 	c.check(h, "POST", approve, "?dryRun=1", `{"number":1,"reason":"x"}`, 200)
 	c.check(h, "POST", approve, "", `{"number":1,"reason":"x"}`, 200)
@@ -122,7 +122,7 @@ func checkScaleContract(t *testing.T, c *contract, b *fakeBank) {
 		d := newFakeSettings()
 		h := settingsPort(t, b, three(), d)
 		c.check(h, "POST", lever, "", `{"fence":0,"value":5,"reason":"x","approval":true}`, 200)
-		d.m.Wishes().Workers.Pending.Operator = "another"
+		d.m.Wishes().Workers.Pending.Operator = `certificate "bob"`
 		d.err = err
 		c.check(h, "POST", lever, "", `{"fence":1,"value":5,"reason":"x"}`, status)
 		c.check(h, "POST", approve, "", `{"number":1,"reason":"x"}`, status)
@@ -227,10 +227,9 @@ func TestWhoApprovesSeesWhyAndForHowLong(t *testing.T) {
 	h := settingsPort(t, &fakeBank{}, three(), d)
 	post(t, h, "/api/v1/scale/workers", `{"fence":0,"value":5,"reason":"the 11th","forSeconds":1800,"approval":true}`, 200)
 	pending := &d.m.Wishes().Workers.Pending
-	pending.Operator = "ann" // the port's caller has a token, as everybody here
-	if said := post(t, h, "/api/v1/scale/workers/approve?dryRun=1", `{"number":1,"reason":"x"}`, 200); !strings.Contains(said, "The request of ann takes effect: 5 workers, until "+stamp(timeOf(pending.Until))+" (the 11th).") {
-		t.Error(said)
-	}
+	pending.Operator = `certificate "ann"`
+	sendAs(t, h, "bob", "POST", "/api/v1/scale/workers/approve?dryRun=1", `{"number":1,"reason":"x"}`, 200,
+		`The request of certificate \"ann\" takes effect: 5 workers, until `+stamp(timeOf(pending.Until))+" (the 11th).")
 }
 
 // The nightly rehearsal runs also during the sale. When its ten minutes are over, the workers of the sale must still be there.

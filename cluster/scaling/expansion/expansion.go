@@ -12,7 +12,7 @@ import (
 
 // Operator is the operator's name for automatic targets in the journal and the audit. No person can have this name:
 // operators are called "token" or by the name in a certificate.
-const Operator = "automatic expansion"
+const Operator = journal.NameAutomatic
 
 const (
 	// Lease is how long a target for more workers lasts if it is not renewed.

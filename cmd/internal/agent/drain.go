@@ -99,7 +99,7 @@ func (v *drainState) check(notice time.Duration) error {
 		if v.left() == 0 && time.Since(v.applied) < notice {
 			left = phrase.New("check.balancers-may-send")
 		}
-		what := phrase.New("check.drained", "time", phrase.Time(v.since.Time(), time.RFC3339), "reason", v.reason, "left", left)
+		what := phrase.New("check.drained", "time", phrase.Time(v.since.Time(), time.RFC3339), "left", left)
 		return onlyHere(what, phrase.New("check.do.undrain", "n", v.node))
 	}
 	return nil

@@ -67,7 +67,7 @@ func TestANodeLeavesWhenItIsDrainedOrStopped(t *testing.T) {
 		t.Error("it does not say what is new")
 	}
 	v.open(d)
-	f(true, "drained since 1970-01-01T00:00:00Z (a new kernel), 2 connections are left; after the maintenance, run `netbank node undrain 3 --reason")
+	f(true, "drained since 1970-01-01T00:00:00Z, 2 connections are left; after the maintenance, run `netbank node undrain 3 --reason")
 	d.open = 0
 	f(true, "(a new kernel), balancers may still send connections")
 	v.applied = v.applied.Add(-time.Hour)

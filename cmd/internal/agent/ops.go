@@ -32,6 +32,10 @@ func (a *Agent) openOperator(ctx context.Context) error {
 	if a.member != nil {
 		members, peers = a.opsCluster(), a.member
 	}
+	var operators ops.OperatorReader
+	if !a.node.Worker() {
+		operators = a.node
+	}
 	scaleSettings, err := a.openScaleSettings(ctx)
 	if err != nil {
 		return err
@@ -45,9 +49,10 @@ func (a *Agent) openOperator(ctx context.Context) error {
 		Bank: a.node, Credentials: newCredentials(a.key, params, c.Lab.AllowCheapHash, deriver, a.node, a.signingIn), Gatherer: a.registry, Registerer: a.registry,
 		Why: a.why, Waits: a.waits, Location: time.Local, InDoubt: a.node.InDoubt,
 		Tokens: func() ops.Tokens { return *a.tokens.Load() }, ClientCertificates: c.OperatorCert != "", Checks: a.checks(), Version: c.Version, BankName: c.BankName, ChineseBankName: c.BankNameZH, Logger: a.logger,
-		Search: a.node, Partners: a.node, Webhooks: &a.hookHistory,
+		Search: a.node, Partners: a.node, Webhooks: &a.hookHistory, Operators: operators, Started: func() bool { return a.pages.Load() != nil },
 		Extra: c.Lab.Operator, Backup: a.backup, LeaderAdvicePhrases: a.rekeyAdvice, AdvicePhrases: func() []*phrase.Phrase {
-			return slices.Concat(a.coreAdvice(), a.gatewayAdvice(), a.certificateAdvice(), a.joinTokenAdvice(), a.sheddingAdvice(), a.contentionAdvice(), a.proxyAdvice())
+			return slices.Concat(a.coreAdvice(), a.gatewayAdvice(), a.certificateAdvice(), a.joinTokenAdvice(), a.sheddingAdvice(),
+				a.contentionAdvice(), a.proxyAdvice(), a.approvalAdvice())
 		},
 	})
 	if err != nil {

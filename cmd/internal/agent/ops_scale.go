@@ -57,7 +57,7 @@ func (l *scaleSettings) Watch() (expansion.Config, *expansion.Finding) {
 }
 
 // Approval implements ops.Levers.
-func (l *scaleSettings) Approval() bool { return l.config.ScaleApproval }
+func (l *scaleSettings) Approval() bool { return l.node.NeedsApproval(l.config.ScaleApproval) }
 
 // Workers implements ops.Levers.
 func (l *scaleSettings) Workers() (provider string, s scaling.State) {

@@ -33,7 +33,7 @@ type Scaling struct {
 	Traffic         []string      `name:"traffic" sep:"none" path:"hook" help:"Tell a balancer which workers exist: haproxy=unix:/run/haproxy/admin.sock, or hook=/usr/local/bin/steer for a program that gets the list. Can be repeated. The same on all coordinators. Default: balancers find the workers themselves." group:"More workers on demand:"`
 	ScaleAuto       string        `help:"Add and remove workers automatically, for example max=8. Optional: min, step, out, out-after, out-pause, in, in-after and in-pause, see docs/reference/scaling-providers.md. The same on all coordinators. Default: only operators add and remove workers." group:"More workers on demand:"`
 	CampaignLead    time.Duration `help:"How long before a campaign needs them workers are started, at most 24h. The same on all coordinators." default:"10m" group:"More workers on demand:"`
-	ScaleApproval   bool          `help:"Changes of workers and seats, and decisions about payments in doubt, need the approval of a second operator. Operators are recognised by their certificates." group:"More workers on demand:"`
+	ScaleApproval   bool          `help:"Turn approval on in the journal, unless an operator has turned it off: changes of workers and seats, plans, decisions about payments in doubt and recoveries then need a second operator. Only 'netbank approvals off' ends it." group:"More workers on demand:"`
 }
 
 // TrafficMax is the most balancers and programs in --traffic.
@@ -82,6 +82,9 @@ func (a *Agent) openScaleSettings(ctx context.Context) (ops.Levers, error) {
 		if err := a.openScaling(ctx, l); err != nil {
 			return nil, err
 		}
+	}
+	if a.config.ScaleApproval {
+		a.background.Go(func() { a.commitApprovalFlag(ctx) })
 	}
 	l.policy = auto
 	l.autoscaler, err = scaling.NewAutoscaler(scaling.AutoscalerConfig{

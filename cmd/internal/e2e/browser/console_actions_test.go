@@ -1,6 +1,9 @@
 package browser
 
 import (
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -296,7 +299,10 @@ func (c *consoleLab) approve(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	server := httptest.NewServer(h)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { // the approver needs a certificate too
+		r.TLS = &tls.ConnectionState{PeerCertificates: []*x509.Certificate{{Subject: pkix.Name{CommonName: "bob"}}}}
+		h.ServeHTTP(w, r)
+	}))
 	t.Cleanup(server.Close)
 	o := (&consoleLab{browser: c.browser, axe: c.axe, address: server.URL, token: c.token}).signedIn(t, "zh-CN")
 	o.inspect("scale-pending")

@@ -24,6 +24,7 @@ func TestConsole(t *testing.T) {
 	t.Run("now", c.now)
 	t.Run("events", c.events)
 	t.Run("support and partners", c.support)
+	t.Run("operators", c.operators)
 	t.Run("reports", c.reports)
 	t.Run("plans", c.plans)
 	t.Run("calendar", c.calendar)

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"slices"
 	"time"
 
 	"netbank/cluster/phrase"
@@ -13,9 +14,17 @@ type Change struct {
 	Effect []string `json:"effect"` // what it does, in sentences, as foreseen by the node that was asked
 	// EffectPhrases is parallel to Effect. A warning has the key phrase.KeyWarning.
 	EffectPhrases []*phrase.Phrase `json:"effectPhrases,omitempty"`
-	// Token is the join token: one line, a secret. Expires is when it becomes invalid.
+	// Token is the join token or the personal token: one line, a secret. Expires is when a join token becomes invalid.
 	Token   string     `json:"token,omitempty"`
 	Expires *time.Time `json:"expires,omitempty"`
+	// Waits says that the effect comes only when a second operator approves. Request is the number to approve; 0 in a dry run.
+	Waits   bool   `json:"waits,omitempty"`
+	Request uint64 `json:"request,omitempty"`
+}
+
+// Say adds a sentence to the effect.
+func (c *Change) Say(sentence *phrase.Phrase) {
+	c.Effect, c.EffectPhrases = append(c.Effect, sentence.Text), append(slices.Clip(c.EffectPhrases), sentence)
 }
 
 // ReasonRequest is the body of a request that needs nothing but a reason.

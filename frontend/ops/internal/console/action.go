@@ -30,6 +30,7 @@ type action struct {
 	page   string // the section that has its button
 	danger bool   // it cannot be undone, or refuses customers
 	button bool   // the layout shows its button, and not the page
+	staff  bool   // a personal token with the role support is enough
 	fields []field
 	// plan reads the present state through the API, and describes the change. It changes nothing.
 	plan func(in *actionInput) (*actionPlan, *api.Problem)
@@ -105,6 +106,7 @@ type actionView struct {
 	Name, Title, Lead string
 	Page, PageName    string
 	Danger            bool
+	Operator          bool // the visitor may open Events
 	Problem           *api.Problem
 	Unknown           bool   // whether the change was made, after a Problem
 	Notice            string // why a form or a preview is shown again
@@ -165,7 +167,7 @@ func (v *actionView) describe(l locale, plan *actionPlan, reason string) {
 			v.Effect = append(v.Effect, line)
 		}
 	}
-	if v.Waits, v.Reason = plan.waits, reason; reason == "" {
+	if v.Waits, v.Reason = plan.waits || plan.foreseen.Waits, reason; reason == "" {
 		reason = "…"
 	}
 	v.Command = plan.commandLine(reason)
@@ -184,11 +186,14 @@ type actionRequest struct {
 // acting makes the handler of one step of all actions.
 func (p *Console) acting(step func(*actionRequest)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if !p.visitor(r).MayAct {
+		who := p.visitor(r)
+		i := slices.IndexFunc(p.actions, func(a action) bool { return a.name == r.PathValue("action") })
+		if !who.MayAct && (i < 0 || !who.may(&p.actions[i])) {
+			p.Refused(r)
 			p.askToSignIn(w, r)
 			return
 		}
-		i := slices.IndexFunc(p.actions, func(a action) bool { return a.name == r.PathValue("action") })
+		r = r.WithContext(api.WithIdentity(r.Context(), who.Identity))
 		if i < 0 {
 			p.showNotice(w, r, http.StatusNotFound, "actions.unknown")
 			return
@@ -298,13 +303,16 @@ func (q *actionRequest) submit(id string) bool {
 
 func (q *actionRequest) result() {
 	done := q.submissions.result(q.r.PathValue("id"))
-	if done == nil {
+	if done == nil || !q.visitor(q.r).may(done.action) {
 		q.showNotice(q.w, q.r, http.StatusNotFound, "actions.forgotten")
 		return
 	}
 	v := done.action.view(q.l, done.values)
 	v.describe(q.l, done.plan, done.reason)
-	v.Problem = done.problem
+	if v.Problem = done.problem; done.plan.foreseen.Waits {
+		v.Page, v.PageName = "/approvals", q.l.text("nav.approvals")
+	}
+	v.Operator = q.visitor(q.r).MayAct
 	v.Unknown = v.Problem != nil && slices.Contains([]int{http.StatusInternalServerError, http.StatusGatewayTimeout}, v.Problem.Status)
 	q.render(q.w, q.r, http.StatusOK, "action-result", v)
 }

@@ -16,13 +16,18 @@ type Form struct {
 	Fields  []string // one for each wildcard, in their order; the label is the phrase field.FIELD
 	Command string   // the arguments of netbank that come before the fields
 	Danger  bool     // it cannot be undone, or refuses customers
+	Inline  bool     // the page has its own buttons, which fill in the fields
 }
 
-// Offer adds the form of a route with the method POST. It must not be called once pages are served.
-func (p *Console) Offer(pattern string, f *Form) {
-	a := action{name: f.Name, page: f.Page, danger: f.Danger, button: true}
+// Offer adds the form of a route with the method POST; staff says that the role support is enough. It must not be called once pages are served.
+func (p *Console) Offer(pattern string, f *Form, staff bool) {
+	a := action{name: f.Name, page: f.Page, danger: f.Danger, button: !f.Inline, staff: staff}
+	kind := fieldText
+	if f.Inline {
+		kind = fieldHidden
+	}
 	for _, name := range f.Fields {
-		a.fields = append(a.fields, field{name: name, kind: fieldText})
+		a.fields = append(a.fields, field{name: name, kind: kind})
 	}
 	a.plan = func(in *actionInput) (*actionPlan, *api.Problem) {
 		var values []string

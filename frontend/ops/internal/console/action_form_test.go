@@ -7,7 +7,7 @@ import (
 
 func TestAFormsValuesAreNoFlagsAndNoPaths(t *testing.T) {
 	p := New(Config{})
-	p.Offer("POST /customers/{name}/block", &Form{Fields: []string{"username"}, Command: "customers block"})
+	p.Offer("POST /customers/{name}/block", &Form{Fields: []string{"username"}, Command: "customers block"}, false)
 	f := func(username, path, command string) {
 		t.Helper()
 		plan, _ := p.actions[len(p.actions)-1].plan(&actionInput{Values: url.Values{"username": {username}}})

@@ -19,6 +19,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"netbank/cluster/journal"
 	"netbank/cluster/phrase"
 	"netbank/frontend/ops/internal/api"
 	"netbank/frontend/report"
@@ -33,6 +34,9 @@ type Config struct {
 	Authenticate func(*http.Request) api.Identity // by certificate and bearer token
 	Refused      func(*http.Request)              // counts a request without a valid token
 	Tokens       func() (operator, support string)
+	// HolderOf asks the journal whose a session is; without a permission it has ended. SignOut ends one at all nodes.
+	HolderOf     func(context.Context, journal.ConsoleSession) api.Identity
+	SignOut      func(journal.ConsoleSession) error
 	ShuttingDown func(context.Context) <-chan struct{}
 
 	// Now and Cluster also work without a leader, from what this node knows.
@@ -74,6 +78,7 @@ var sections = []section{
 	{"/plans", "nav.plans"},
 	{"/partners", "nav.partners"},
 	{"/doubts", "nav.doubts"},
+	{"/approvals", "nav.approvals"},
 	{"/reports", "nav.reports"},
 	{"/events", "nav.events"},
 	{"/support", "nav.support"},
@@ -89,7 +94,7 @@ type Route struct {
 // Routes lists what only browsers ask for.
 func (p *Console) Routes() []Route {
 	open := func(pattern string, handle http.HandlerFunc) Route {
-		return Route{Pattern: pattern, Handle: withStaleMark(handle)}
+		return Route{Pattern: pattern, Handle: withStaleMark(p.withVisitor(handle))}
 	}
 	operators := func(pattern string, handle http.HandlerFunc) Route { return open(pattern, p.signedIn(handle, false)) }
 	return []Route{
@@ -103,11 +108,12 @@ func (p *Console) Routes() []Route {
 		open("POST /sign-in", p.signIn),
 		open("POST /sign-out", p.signOut),
 		open("GET /support", p.signedIn(p.supportPage, true)),
-		operators("GET /actions/{action}", p.acting((*actionRequest).form)),
-		operators("GET /actions/{action}/preview", p.acting((*actionRequest).preview)),
-		operators("POST /actions/{action}/preview", p.acting((*actionRequest).confirm)),
-		operators("GET /actions/{action}/results/{id}", p.acting((*actionRequest).result)),
+		open("GET /actions/{action}", p.acting((*actionRequest).form)),
+		open("GET /actions/{action}/preview", p.acting((*actionRequest).preview)),
+		open("POST /actions/{action}/preview", p.acting((*actionRequest).confirm)),
+		open("GET /actions/{action}/results/{id}", p.acting((*actionRequest).result)),
 		operators("GET /doubts", p.doubtsPage),
+		operators("GET /approvals", p.approvalsPage),
 		operators("GET /reports", p.reportsPage),
 		operators("GET /reports/file", p.reportFile),
 		operators("GET /calendar", p.calendarPage),
@@ -190,8 +196,9 @@ func (p *Console) frameOf(w http.ResponseWriter, r *http.Request, l locale, view
 		}
 	}
 	for _, a := range p.actions {
-		if a.button && a.page == r.URL.Path && f.Account.MayAct {
-			f.Buttons = append(f.Buttons, link{Href: "/actions/" + a.name, Text: l.text("action." + a.name)})
+		if a.button && a.page == r.URL.Path && f.Account.may(&a) {
+			href := withParameter(&url.URL{Path: "/actions/" + a.name}, "username", r.URL.Query().Get("username"))
+			f.Buttons = append(f.Buttons, link{Href: href, Text: l.text("action." + a.name)})
 		}
 	}
 	if r.Method != http.MethodPost { // a link cannot repeat a form

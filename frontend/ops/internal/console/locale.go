@@ -112,6 +112,23 @@ func (l locale) phrase(p *phrase.Phrase) template.HTML {
 	return template.HTML(l.translate(p, true))
 }
 
+// withoutNames leaves operators' names and reasons out of a phrase, for the pages that need no sign-in.
+func withoutNames(p *phrase.Phrase) *phrase.Phrase {
+	if p == nil {
+		return nil
+	}
+	out := &phrase.Phrase{Key: p.Key, Text: p.Text, Args: map[string]*phrase.Phrase{}}
+	for name, arg := range p.Args {
+		if out.Args[name] = withoutNames(arg); name == "operator" || name == "reason" {
+			out.Args[name] = phrase.New("withheld." + name)
+		}
+	}
+	for _, part := range p.Parts {
+		out.Parts = append(out.Parts, withoutNames(part))
+	}
+	return out
+}
+
 // plain is phrase as plain text.
 func (l locale) plain(p *phrase.Phrase) string { return l.translate(p, false) }
 
@@ -182,9 +199,10 @@ func (l locale) functions() template.FuncMap {
 		"clock":    func(at time.Time) string { return at.In(l.zone).Format(time.TimeOnly) },
 		"date":     func(at time.Time) string { return at.In(l.zone).Format(time.DateOnly) },
 		"usage":    api.UsageOf, "pace": api.PaceOf, "accuracy": api.AccuracyOf, "limitAdvice": api.LimitAdviceOf,
-		"zone":    l.zoneName,
-		"percent": percentText,
-		"number":  numberText,
+		"withoutNames": withoutNames,
+		"zone":         l.zoneName,
+		"percent":      percentText,
+		"number":       numberText,
 	}
 }
 

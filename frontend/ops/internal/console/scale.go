@@ -29,6 +29,7 @@ type settingView struct {
 	Wish, Pending        *api.Wish
 	Asked                string // the value that waits for approval
 	MayApprove           bool
+	Names                bool // the visitor may see operators' names and reasons
 }
 
 type classView struct {
@@ -65,6 +66,9 @@ func (p *Console) scalePage(w http.ResponseWriter, r *http.Request) {
 
 func (s setting) view(l locale, who visitor) settingView {
 	v := settingView{Name: s.name, Value: s.value(s.lever.Value)(l), Lasting: s.lasting(s.lever.Wish)(l), Wish: s.lever.Wish, Pending: s.lever.Pending}
+	if v.Names = who.Opens(false); !v.Names && v.Wish != nil && v.Wish.Operator != expansion.Operator && v.Wish.Operator != "" {
+		v.Wish = &api.Wish{Until: v.Wish.Until, Operator: l.text("withheld.operator"), Reason: l.text("withheld.reason")}
+	}
 	if v.Pending != nil {
 		v.Asked, v.MayApprove = s.value(v.Pending.Value)(l), who.MayAct && v.Pending.Operator != who.Name
 	}

@@ -1,10 +1,13 @@
 package console
 
 import (
+	"cmp"
+	"crypto/ed25519"
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
+	"encoding/hex"
 	"net"
 	"net/http"
 	"strconv"
@@ -12,50 +15,37 @@ import (
 	"sync"
 	"time"
 
+	"netbank/cluster/journal"
 	"netbank/frontend/ops/internal/api"
 )
 
-// Limits of sessions in the console.
-const (
-	// SessionLifetime is how long a sign-in to the console lasts.
-	SessionLifetime = 8 * time.Hour
-	// SignOutsMax is how many sign-outs a node remembers for each token. With more, it ends the oldest sessions.
-	SignOutsMax = 1024
-)
+// SessionLifetime is how long a sign-in to the console lasts.
+const SessionLifetime = 8 * time.Hour
 
-// browserSession is a browser's sign-in with a token. It is a cookie that is signed with that token, so it is valid at every node
-// that has the token, also after a change of leader or a restart, and ends when the token is replaced.
+// browserSession is a browser's sign-in with a token. It is a cookie that is signed with that token, so it is valid at every node,
+// also after a change of leader or a restart, and ends when the token is replaced or removed.
 type browserSession struct {
-	permission api.Permission
-	expires    int64 // in seconds since 1970
-	id         string
+	journal.ConsoleSession
+	signature string
 }
 
-// sessions starts, checks and ends sessions.
+// sessions starts and checks sessions.
 type sessions struct {
 	tokens func() (operator, support string)
 	now    func() time.Time
 	key    string // for the CSRF tokens of operators whose certificate is enough
 
 	mu sync.Mutex
-	// ended is by permission, so that the support token cannot end operators' sessions by filling it.
-	ended map[api.Permission]*signOuts
-}
-
-// signOuts are the sessions that were ended at this node before they expired.
-type signOuts struct {
-	expiries map[string]int64 // by ID
-	through  int64            // all sessions that expire until then have ended
+	// ended has this node's sign-outs, in case the journal has not taken them. It is by token, so that none can end the sessions of another
+	// by filling it.
+	ended map[string]*journal.SignOuts
 }
 
 func newSessions(tokens func() (operator, support string)) *sessions {
-	return &sessions{
-		tokens: tokens, now: time.Now, key: rand.Text(),
-		ended: map[api.Permission]*signOuts{api.PermissionOperator: {expiries: map[string]int64{}}, api.PermissionSupport: {expiries: map[string]int64{}}},
-	}
+	return &sessions{tokens: tokens, now: time.Now, key: rand.Text(), ended: map[string]*journal.SignOuts{}}
 }
 
-// token returns the token that grants a permission; empty: there is none.
+// token returns the shared token that grants a permission; empty: there is none.
 func (s *sessions) token(of api.Permission) string {
 	switch operator, support := s.tokens(); of {
 	case api.PermissionOperator:
@@ -90,14 +80,28 @@ func sessionCookie(r *http.Request) *http.Cookie {
 }
 
 // start signs a browser in. The cookie has no expiry of its own, so the browser also forgets it when it is closed.
-func (s *sessions) start(w http.ResponseWriter, r *http.Request, as api.Permission, token string) {
-	text := string(as) + "." + strconv.FormatInt(s.now().Add(SessionLifetime).Unix(), 10) + "." + rand.Text()
+func (s *sessions) start(w http.ResponseWriter, r *http.Request, who api.Identity, token string) {
+	text := cmp.Or(who.Digest, string(who.Permission)) + "." + strconv.FormatInt(s.now().Add(SessionLifetime).Unix(), 10) + "." + rand.Text()
+	signature := signed(token, r, "session", text)
+	if who.Digest != "" { // other nodes do not have a personal token
+		signature = hex.EncodeToString(ed25519.Sign(api.KeyOf(token), []byte(signed("", r, "session", text))))
+	}
 	c := sessionCookie(r)
-	c.Value = text + "." + signed(token, r, "session", text)
+	c.Value = text + "." + signature
 	http.SetCookie(w, c)
 }
 
-// of returns the valid session of a request.
+// genuine reports whether the text of a session was signed with its token.
+func (s *sessions) genuine(r *http.Request, in browserSession, text string) bool {
+	if token := s.token(api.Permission(in.Token)); token != "" {
+		return hmac.Equal([]byte(in.signature), []byte(signed(token, r, "session", text)))
+	}
+	key, _ := hex.DecodeString(in.Token)
+	signature, _ := hex.DecodeString(in.signature)
+	return len(key) == ed25519.PublicKeySize && ed25519.Verify(key, []byte(signed("", r, "session", text)), signature)
+}
+
+// of returns the session of a request, as far as this node can check it without the journal.
 func (s *sessions) of(r *http.Request) (browserSession, bool) {
 	c, err := r.Cookie(sessionCookie(r).Name)
 	if err != nil {
@@ -107,46 +111,33 @@ func (s *sessions) of(r *http.Request) (browserSession, bool) {
 	if len(parts) != 4 {
 		return browserSession{}, false
 	}
-	found := browserSession{permission: api.Permission(parts[0]), id: parts[2]}
-	token := s.token(found.permission)
-	if token == "" || !hmac.Equal([]byte(parts[3]), []byte(signed(token, r, "session", strings.Join(parts[:3], ".")))) {
-		return browserSession{}, false
-	}
-	if found.expires, err = strconv.ParseInt(parts[1], 10, 64); err != nil || found.expires <= s.now().Unix() {
+	in := browserSession{journal.ConsoleSession{Token: parts[0], ID: parts[2]}, parts[3]}
+	if in.Expires, err = strconv.ParseInt(parts[1], 10, 64); err != nil || in.Expires <= s.now().Unix() || !s.genuine(r, in, strings.Join(parts[:3], ".")) {
 		return browserSession{}, false
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	ended := s.ended[found.permission]
-	if _, out := ended.expiries[found.id]; out || found.expires <= ended.through {
-		return browserSession{}, false
-	}
-	return found, true
+	ended := s.ended[in.Token]
+	return in, ended == nil || !ended.Has(in.ConsoleSession)
 }
 
 // end makes this node refuse a session from now on.
 func (s *sessions) end(over browserSession) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	ended := s.ended[over.permission]
-	ended.expiries[over.id] = over.expires
-	if len(ended.expiries) <= SignOutsMax {
-		return
-	}
-	oldest := over.id
-	for id, expires := range ended.expiries {
-		if expires < ended.expiries[oldest] {
-			oldest = id
+	if s.ended[over.Token] == nil {
+		if len(s.ended) >= journal.OperatorsMax {
+			return
 		}
+		s.ended[over.Token] = new(journal.SignOuts)
 	}
-	ended.through = max(ended.through, ended.expiries[oldest])
-	delete(ended.expiries, oldest)
+	s.ended[over.Token].Add(over.ConsoleSession, s.now().Unix())
 }
 
 // csrfToken returns what the forms of a request's sender must send back. No page of another site can know it.
 func (s *sessions) csrfToken(r *http.Request) string {
 	if in, ok := s.of(r); ok {
-		return signed(s.token(in.permission), r, "csrf", in.id)
+		return signed(in.signature, r, "csrf")
 	}
 	return signed(s.key, r, "csrf")
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"netbank/cluster/journal"
 	"netbank/frontend/ops/internal/api"
 )
 
@@ -27,21 +28,21 @@ func TestSession_ExpiresAndStaysEndedWhenItsSignOutIsForgotten(t *testing.T) {
 	start := func(as api.Permission) *http.Request {
 		now = now.Add(time.Second)
 		w, r := httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil)
-		s.start(w, r, as, s.token(as))
+		s.start(w, r, api.Identity{Permission: as}, s.token(as))
 		r.AddCookie(w.Result().Cookies()[0])
 		return r
 	}
 	valid := func(r *http.Request) bool { _, ok := s.of(r); return ok }
 	operator, expires := start(api.PermissionOperator), now.Add(SessionLifetime)
 	var ended []*http.Request
-	for range SignOutsMax + 2 {
+	for range journal.SignOutsMax + 2 {
 		r := start(api.PermissionSupport)
 		in, _ := s.of(r)
 		s.end(in)
 		ended = append(ended, r)
 	}
-	if n := len(s.ended[api.PermissionSupport].expiries); n != SignOutsMax || valid(ended[0]) || valid(ended[2]) || !valid(start(api.PermissionSupport)) {
-		t.Errorf("%d sign-outs are kept; the first is valid: %v", n, valid(ended[0]))
+	if valid(ended[0]) || valid(ended[2]) || !valid(start(api.PermissionSupport)) {
+		t.Errorf("the first is valid: %v", valid(ended[0]))
 	}
 	if now = expires.Add(-time.Second); !valid(operator) {
 		t.Error("the operator's session has ended early")

@@ -1,9 +1,12 @@
 package console
 
 import (
+	"cmp"
+	"context"
 	"net/http"
 	"net/url"
 	"strings"
+	"sync"
 
 	"netbank/frontend/ops/internal/api"
 )
@@ -19,17 +22,38 @@ type visitor struct {
 	MayAct bool
 }
 
+// may reports whether the visitor may take an action.
+func (v visitor) may(a *action) bool { return v.MayAct || a.staff && v.Session && v.Staff() }
+
+type visitorKey struct{}
+
+// withVisitor lets a page identify its visitor once, because that may take a call of the leader.
+func (p *Console) withVisitor(next http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		next(w, r.WithContext(context.WithValue(r.Context(), visitorKey{}, sync.OnceValue(func() visitor { return p.visitor(r) }))))
+	}
+}
+
 // visitor identifies the sender of a page's request by its own credentials: a certificate that is enough or a bearer token,
 // a session, or a token as the password of Basic authentication. The API accepts only the first kind.
 func (p *Console) visitor(r *http.Request) visitor {
+	if once, ok := r.Context().Value(visitorKey{}).(func() visitor); ok {
+		return once()
+	}
 	v := visitor{Identity: p.Authenticate(r)}
-	if in, ok := p.sessions.of(r); ok && v.Permission == "" {
-		v.Permission, v.Session = in.permission, true
+	// The session of a personal token also comes before a certificate that is enough.
+	if in, ok := p.sessions.of(r); ok && (v.Permission == "" || p.sessions.token(api.Permission(in.Token)) == "") {
+		if holder := p.HolderOf(r.Context(), in.ConsoleSession); holder.Permission != "" {
+			holder.Name = cmp.Or(holder.Name, v.Name)
+			v = visitor{Identity: holder, Session: true}
+		} else {
+			v.Unchecked = holder.Unchecked
+		}
 	}
 	v.MayAct = v.Permission == api.PermissionOperator
 	// A browser keeps a password until it is closed, and there is no signing out; so it opens only what is read.
 	if _, password, ok := r.BasicAuth(); ok && v.Permission == "" {
-		v.Permission = p.permissionOf(r, password)
+		v.Identity = p.holderOfToken(r, password)
 	}
 	return v
 }
@@ -46,9 +70,9 @@ func (p *Console) signedIn(next http.HandlerFunc, support bool) http.HandlerFunc
 	}
 }
 
-// permissionOf returns what the sender of a request may do with a token; empty: nothing.
-func (p *Console) permissionOf(r *http.Request, token string) api.Permission {
-	return p.Authenticate(&http.Request{TLS: r.TLS, Header: http.Header{"Authorization": {"Bearer " + token}}}).Permission
+// holderOfToken returns who the sender of a request is with a token.
+func (p *Console) holderOfToken(r *http.Request, token string) api.Identity {
+	return p.Authenticate(&http.Request{TLS: r.TLS, Header: http.Header{"Authorization": {"Bearer " + token}}})
 }
 
 // account is what the layout shows about the visitor.
@@ -114,11 +138,15 @@ func (p *Console) askToSignIn(w http.ResponseWriter, r *http.Request) {
 	if _, err := r.Cookie(sessionCookie(r).Name); err == nil {
 		notice = "sign-in.ended"
 	}
-	switch p.visitor(r).Permission {
-	case api.PermissionSupport:
-		notice = "sign-in.not-for-support"
-	case api.PermissionOperator:
+	switch who := p.visitor(r); {
+	case who.Unchecked:
+		notice = "sign-in.unchecked"
+	case who.Permission == api.PermissionOperator:
 		notice = "sign-in.needed"
+	case who.Staff():
+		notice = "sign-in.not-for-staff"
+	case who.Permission == api.PermissionSupport:
+		notice = "sign-in.not-for-support"
 	}
 	w.Header().Set("WWW-Authenticate", challenge)
 	if r.URL.Path == "/support" && !strings.Contains(r.Header.Get("Accept"), "text/html") { // programs have always got text here
@@ -134,11 +162,15 @@ func (p *Console) askToSignIn(w http.ResponseWriter, r *http.Request) {
 
 func (p *Console) signInPage(w http.ResponseWriter, r *http.Request) {
 	next := r.URL.Query().Get("next")
-	if p.sessions.token(api.PermissionOperator) == "" && p.visitor(r).MayAct { // the certificate is enough
+	if next != "" && p.sessions.token(api.PermissionOperator) == "" && p.visitor(r).MayAct { // the certificate is enough
 		http.Redirect(w, r, localAddress(next), http.StatusSeeOther)
 		return
 	}
-	p.showSignIn(w, r, http.StatusOK, next, "")
+	notice := ""
+	if r.URL.Query().Has("here-only") {
+		notice = "sign-in.here-only"
+	}
+	p.showSignIn(w, r, http.StatusOK, next, notice)
 }
 
 // signIn has no CSRF token, because there is no session to bind one to; harden refuses forms of other sites.
@@ -147,36 +179,54 @@ func (p *Console) signIn(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	token, next := strings.TrimSpace(r.PostForm.Get("token")), localAddress(r.PostForm.Get("next"))
-	as := p.permissionOf(r, token)
-	if as == "" || p.sessions.token(as) == "" {
+	who := p.holderOfToken(r, token)
+	if who.Unchecked {
+		p.showSignIn(w, r, http.StatusServiceUnavailable, next, "sign-in.unchecked")
+		return
+	}
+	if who.Digest == "" && p.sessions.token(who.Permission) == "" {
 		p.Refused(r)
 		w.Header().Set("WWW-Authenticate", `Bearer realm="netbank operator"`)
 		p.showSignIn(w, r, http.StatusUnauthorized, next, "sign-in.wrong")
 		return
 	}
-	if before, ok := p.sessions.of(r); ok {
-		p.sessions.end(before)
+	if before, ok := p.sessions.of(r); ok && p.visitor(r).Session {
+		p.endSession(before)
 	}
-	p.sessions.start(w, r, as, token)
-	p.Logger.Info("ops: signed in to the console", "who", p.Authenticate(r).Name, "as", as, "from", r.RemoteAddr)
-	if as == api.PermissionSupport && !strings.HasPrefix(next, "/support") {
+	p.sessions.start(w, r, who, token)
+	p.Logger.Info("ops: signed in to the console", "who", who.Name, "as", who.Permission, "from", r.RemoteAddr)
+	if who.Permission == api.PermissionSupport && !strings.HasPrefix(next, "/support") {
 		next = "/support"
 	}
 	http.Redirect(w, r, next, http.StatusSeeOther)
 }
 
+// endSession reports whether the session has ended at all nodes. Otherwise only this one refuses it, until it restarts.
+func (p *Console) endSession(in browserSession) bool {
+	p.sessions.end(in)
+	err := p.SignOut(in.ConsoleSession)
+	if err != nil {
+		p.Logger.Warn("ops: a sign-out from the console holds at this node only", "error", err)
+	}
+	return err == nil
+}
+
 func (p *Console) signOut(w http.ResponseWriter, r *http.Request) {
+	next := "/sign-in"
 	if in, ok := p.sessions.of(r); ok {
 		if !p.readOwnForm(w, r) {
 			return
 		}
-		p.sessions.end(in)
-		p.Logger.Info("ops: signed out of the console", "who", p.Authenticate(r).Name, "as", in.permission, "from", r.RemoteAddr)
+		who := p.visitor(r)
+		if (who.Session || who.Unchecked) && !p.endSession(in) {
+			next += "?here-only"
+		}
+		p.Logger.Info("ops: signed out of the console", "who", who.Name, "as", who.Permission, "from", r.RemoteAddr)
 	}
 	gone := sessionCookie(r)
 	gone.MaxAge = -1
 	http.SetCookie(w, gone)
-	http.Redirect(w, r, "/sign-in", http.StatusSeeOther)
+	http.Redirect(w, r, next, http.StatusSeeOther)
 }
 
 // readForm parses the body of a form. If it returns false, the request has been answered.

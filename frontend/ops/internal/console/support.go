@@ -17,12 +17,15 @@ type supportView struct {
 	Reference    string
 	By, For, Day string // the search
 	Keys         []string
+	Staff        bool // the visitor may look a customer up
+	Username     string
 
-	Problem *api.Problem
-	Notice  string // the problem in the visitor's language, if it is a usual one
-	Case    *caseView
-	Found   *api.Found
-	Older   string // the address that goes on with the search
+	Problem  *api.Problem
+	Notice   string // the problem in the visitor's language, if it is a usual one
+	Case     *caseView
+	Customer *api.CustomerState
+	Found    *api.Found
+	Older    string // the address that goes on with the search
 }
 
 // caseView is an explanation in the order in which staff read it out.
@@ -52,12 +55,15 @@ type saidView struct {
 	Sentences []string
 }
 
-// supportPage explains a reference, or searches for payments.
+// supportPage explains a reference, searches for payments, or looks a customer up.
 func (p *Console) supportPage(w http.ResponseWriter, r *http.Request) {
 	l, query := p.locale(r), r.URL.Query()
 	v := supportView{Reference: strings.TrimSpace(query.Get("reference")), For: strings.TrimSpace(query.Get("q")), Day: query.Get("day"), Keys: api.SearchKeys}
 	v.By = api.SearchKeys[max(slices.Index(api.SearchKeys, query.Get("by")), 0)]
+	v.Staff, v.Username = p.visitor(r).Staff(), strings.TrimSpace(query.Get("username"))
 	switch {
+	case v.Username != "":
+		v.Problem = p.get(r, "/api/v1/customers/"+segment(v.Username), &v.Customer)
 	case v.Reference != "":
 		var c api.Case
 		if v.Problem = p.get(r, "/api/v1/support/"+segment(v.Reference), &c); v.Problem == nil {

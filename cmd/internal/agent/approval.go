@@ -1,0 +1,33 @@
+package agent
+
+import (
+	"context"
+	"time"
+
+	"netbank/cluster/journal"
+	"netbank/cluster/journal/command"
+	"netbank/cluster/phrase"
+)
+
+// approvalEvery is the time between two attempts to put --scale-approval into the journal.
+const approvalEvery = 200 * time.Millisecond
+
+// commitApprovalFlag puts the rule of --scale-approval into the journal, unless that has one. It waits for a leader, and for
+// the end of an upgrade.
+func (a *Agent) commitApprovalFlag(ctx context.Context) {
+	for range ticks(ctx, approvalEvery) {
+		if a.node.Operators().Rule != journal.ApprovalUnset {
+			return
+		}
+		on := &command.SetApprovalRule{On: true, Reason: "a coordinator was started with --scale-approval"}
+		_, _ = a.node.Submit(&journal.Command{Body: &command.Command_SetApprovalRule{SetApprovalRule: on}}, time.Now().Add(time.Second)) // the rule tells
+	}
+}
+
+// approvalAdvice says that the flag has no effect, which its operator would not expect.
+func (a *Agent) approvalAdvice() []*phrase.Phrase {
+	if a.config.ScaleApproval && a.node.Operators().Rule == journal.ApprovalOff {
+		return []*phrase.Phrase{phrase.New("advice.approval-flag")}
+	}
+	return nil
+}

@@ -1,0 +1,41 @@
+package api
+
+import "time"
+
+// Operators is the answer of GET /api/v1/operators.
+type Operators struct {
+	Operators []Operator `json:"operators"` // by name
+}
+
+// Operator is the holder of a personal token.
+type Operator struct {
+	Name    string    `json:"name"`
+	Role    string    `json:"role"` // operator or support
+	Added   time.Time `json:"added"`
+	AddedBy string    `json:"addedBy"`
+}
+
+// OperatorRequest is the body of POST /api/v1/operators.
+type OperatorRequest struct {
+	Name   string `json:"name"`
+	Role   string `json:"role"`
+	Reason string `json:"reason"`
+}
+
+// Approvals is the answer of GET /api/v1/approvals.
+type Approvals struct {
+	Approval bool              `json:"approval"` // the rule is on
+	Guarded  bool              `json:"guarded"`  // adding an operator and ending the rule need approval too
+	Requests []ApprovalRequest `json:"requests"` // oldest first
+}
+
+// ApprovalRequest is a change that waits for a second operator.
+type ApprovalRequest struct {
+	Number     uint64    `json:"number"`
+	Verb       string    `json:"verb"`
+	Detail     string    `json:"detail,omitempty"`
+	Operator   string    `json:"operator"`
+	Reason     string    `json:"reason"`
+	Expires    time.Time `json:"expires"`
+	MayApprove bool      `json:"mayApprove"` // the caller
+}

@@ -1,0 +1,217 @@
+package ops
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"netbank/cluster"
+	"netbank/cluster/journal"
+)
+
+// staffBank is a fakeBank whose operators are in a real journal.
+type staffBank struct {
+	*fakeBank
+	*fakeSettings
+	t      *testing.T
+	h      http.Handler
+	behind bool // it has no leader
+}
+
+func newStaffBank(t *testing.T) *staffBank {
+	s := &staffBank{fakeBank: &fakeBank{}, fakeSettings: newFakeSettings(), t: t}
+	s.h = s.port(func(*Config) {})
+	return s
+}
+
+func (s *staffBank) port(change func(*Config)) http.Handler {
+	return changedPort(s.t, io.Discard, nil, three(), func(c *Config) { c.Bank, c.Operators, c.Levers = s, s, s.fakeSettings; change(c) })
+}
+
+func (s *staffBank) Submit(c *journal.Command, deadline time.Time) (journal.Result, error) {
+	switch {
+	case s.behind:
+		return journal.Result{}, cluster.ErrNoLeader
+	case c.GetBlockCustomer() != nil:
+		return s.fakeBank.Submit(c, deadline)
+	}
+	c.Id = []byte(rand.Text()[:16])
+	results, _, err := s.m.Apply(1, &journal.Batch{Version: journal.VersionOf(c), Term: 1, StampMs: int64(s.Now()), Commands: []*journal.Command{c}}, nil, nil)
+	return results[0], err
+}
+
+func (s *staffBank) Now() journal.Millis           { return s.now }
+func (s *staffBank) CatchUp(time.Duration) bool    { return !s.behind }
+func (s *staffBank) Operators() *journal.Operators { return s.m.Operators() }
+func (s *staffBank) Requests() []journal.Request   { return s.m.Requests(s.now) }
+
+func (s *staffBank) SignedOut(in journal.ConsoleSession) bool { return s.m.SignOuts(in.Token).Has(in) }
+
+// post makes a change, and expects a status and words.
+func (s *staffBank) post(bearer, path, body string, status int, words ...string) (done Change) {
+	s.t.Helper()
+	w := send(s.h, "POST", "/api/v1"+path, bearer, body)
+	expectAnswer(s.t, w, status, words...)
+	_ = json.Unmarshal(w.Body.Bytes(), &done)
+	return done
+}
+
+func newcomer(name, role string) string {
+	return fmt.Sprintf(`{"name":%q,"role":%q,"reason":"joins"}`, name, role)
+}
+
+func (s *staffBank) add(name, role string) string {
+	s.t.Helper()
+	return s.post(token, "/operators", newcomer(name, role), 200).Token
+}
+
+const because = `{"reason":"because"}`
+
+func checkOperatorContract(c *contract) {
+	const operators, on, off = "/api/v1/operators", "/api/v1/approvals/on", "/api/v1/approvals/off"
+	const remove, approve, reject = "/api/v1/operators/{name}/remove", "/api/v1/approvals/{request}/approve", "/api/v1/approvals/{request}/reject"
+	s, worker := newStaffBank(c.t), clusterPort(c.t, &fakeBank{worker: true}, three())
+	ann, bob := "Bearer "+s.add("ann", "operator"), "Bearer "+s.add("bob", "operator")
+	s.add("wang", "support")
+	for _, path := range []string{on, off, operators, approve, reject, remove} {
+		body, who := because, ann
+		switch path {
+		case operators:
+			body = newcomer("cat", "support")
+		case approve:
+			who = bob
+		case reject:
+			c.reference = "1"
+		}
+		c.check(s.h, "POST", path, "", `{"reason":" "}`, 400, "Authorization", who)
+		c.check(s.h, "POST", path, "", body, 403, "Sec-Fetch-Site", "cross-site")
+		c.check(worker, "POST", path, "", body, 404)
+		old := changedPort(c.t, io.Discard, &fakeBank{verdict: journal.NotUpgraded}, nil, func(c *Config) { c.Operators = s })
+		c.check(old, "POST", path, "", body, 409, "Authorization", who)
+		s.behind = true
+		c.check(s.h, "POST", path, "", body, 503, "Authorization", who)
+		s.behind = false
+		c.check(s.h, "POST", path, "", body, 200, "Authorization", who)
+		for _, list := range []string{operators, "/api/v1/approvals"} {
+			c.check(s.h, "GET", list, "", "", 200)
+			c.check(s.h, "GET", list, "", "", 403, "Host", "rebound.example")
+			c.check(worker, "GET", list, "", "", 404)
+		}
+	}
+	c.reference = ""
+}
+
+func TestPersonalToken_OfSupportOnlyLooksUpAndBlocks(t *testing.T) {
+	s := newStaffBank(t)
+	sue := s.add("sue", "support")
+	open := map[string]bool{
+		"GET /api/v1/support": true, "GET /api/v1/support/{reference}": true, "GET /api/v1/customers/{name}": true, "POST /api/v1/customers/{name}/block": true,
+	}
+	for path, item := range document(t).Paths.Map() {
+		for method := range item.Operations() {
+			w := send(s.h, method, parameter.ReplaceAllString(path, "wang"), sue, because)
+			refused := w.Code == 401 && strings.Contains(w.Body.String(), "sue has the role support")
+			if strings.HasPrefix(path, "/api/") && refused == open[method+" "+path] {
+				t.Errorf("%s %s: %d %s", method, path, w.Code, w.Body)
+			}
+		}
+	}
+	b := newTab(t, s.h, "").signIn(sue).open("/support?username=wang").shows(200, "sue", "not blocked")
+	if !b.hasLink("/actions/block?username=wang") || strings.Count(b.page, `href="/actions/`) != 1 {
+		t.Errorf("the page has other buttons than that to block:\n%s", b.page)
+	}
+	address, fields := b.preview("block?username=wang").filled("stolen")
+	b.post(strings.Replace(address, "/block", "/unblock", 1), fields).shows(401, "The role support does not open this page")
+	b.post(address, fields).shows(200, "Done")
+	if len(s.commands) != 2 || s.commands[1].GetBlockCustomer().GetOperator() != "sue" {
+		t.Errorf("the commands are %v", s.commands)
+	}
+	newTab(t, s.h, "").signIn(supportToken).open("/support?username=wang").shows(401).preview("block?username=wang").shows(401)
+}
+
+func TestApprovals_RefusalsNameTheCause(t *testing.T) {
+	s := newStaffBank(t)
+	s.post(token, "/approvals/on", because, 200, "Until two operators have personal tokens")
+	ann, bob := s.add("ann", "operator"), s.add("bob", "operator")
+	s.post(ann, "/operators", newcomer("ANN", "operator"), 409, "has a token already")
+	s.post(ann, "/operators", newcomer("a b", "operator"), 400, "letters, digits")
+	s.post(ann, "/operators", newcomer("cat", "root"), 400, "choose operator or support")
+	s.post(token, "/approvals/off", because, 409, "token is no person")
+	s.post(token, "/scale/level", `{"value":1,"reason":"r","approval":true}`, 200, "Nobody can approve this request")
+	s.post(ann, "/scale/level/approve", `{"number":1,"reason":"r"}`, 409, "ask again")
+	if dry := s.post(ann, "/operators?dryRun=1", newcomer("cat", "operator"), 200); !dry.Waits || dry.Token != "" || len(s.Requests()) > 0 {
+		t.Errorf("the dry run is %+v", dry)
+	}
+	cat := s.post(ann, "/operators", newcomer("cat", "operator"), 200, `"request":1`, "netbank approvals approve 1").Token
+	s.post(cat, "/approvals/1/approve", because, 401)
+	s.post(ann, "/approvals/1/approve", because, 409, "your own request")
+	s.post(token, "/approvals/1/approve", because, 409, "token is no person")
+	sendAs(t, s.h, "bob", "POST", "/api/v1/approvals/1/approve", because, 409, "approve with your own personal token")
+	s.post(bob, "/operators", newcomer("cat", "support"), 200)
+	s.post(bob, "/approvals/1/approve", because, 200, "add an operator: cat, operator")
+	s.post(cat, "/approvals/2/approve", because, 409, "its subject has changed")
+	s.post(cat, "/operators/bob/remove", because, 200)
+	s.post(cat, "/approvals/2/approve", because, 404, "its operator was removed")
+	s.post(cat, "/operators/ann/remove", because, 200, "One operator is left")
+	s.post(cat, "/approvals/off", because, 200, "This needs approval until", `"waits":true`)
+}
+
+func TestPersonalSession_NeedsItsTokenAndItsCertificate(t *testing.T) {
+	s := newStaffBank(t)
+	ann, bob := newTab(t, s.h, "desk").signIn(s.add("ann", "operator")), newTab(t, s.h, "desk").signIn(s.add("bob", "operator"))
+	const name = "__Host-netbank-console-9090"
+	_, rest, _ := strings.Cut(ann.cookies[name].Value, ".")
+	digest, _, _ := strings.Cut(bob.cookies[name].Value, ".") // which every backup has
+	ann.open("/events").shows(200)
+	ann.cookies[name].Value = digest + "." + rest
+	ann.open("/events").shows(401)
+	bob.certificate = "another"
+	bob.open("/events").shows(401)
+}
+
+func TestPersonalSession_ComesBeforeACertificateThatIsEnough(t *testing.T) {
+	s := newStaffBank(t)
+	ann := s.add("ann", "operator")
+	b := newTab(t, s.port(func(c *Config) { c.Tokens, c.ClientCertificates = nil, true }), "desk")
+	if b.open("/sign-in").shows(200, "Token").signIn(ann); strings.Contains(b.text(), "desk") {
+		t.Errorf("the page names the certificate: %s", b.text())
+	}
+	s.post(token, "/operators/ann/remove", because, 200)
+	b.open("/events").shows(200, `certificate "desk"`)
+}
+
+func TestWithoutALeader_ACoordinatorTrustsItsJournalOnlyIfItHasCaughtUp(t *testing.T) {
+	s, started := newStaffBank(t), true
+	ann := s.add("ann", "operator")
+	h := s.port(func(c *Config) { c.Started = func() bool { return started } })
+	b := newTab(t, h, "").signIn(ann)
+	s.behind, started = true, false
+	b.open("/events").shows(401, "cannot check your sign-in")
+	expectAnswer(t, send(h, "GET", "/api/v1/status", ann, ""), 200)
+	expectAnswer(t, send(h, "GET", "/api/v1/status", ann+"0", ""), 503, "use the shared operator token")
+	started = true
+	copied := b.open("/events").shows(200).cookies["netbank-console-9090"]
+	b.post(b.form("/sign-out")).shows(200, "the other nodes could not be told")
+	b.cookies[copied.Name] = copied
+	b.open("/events").shows(401)
+}
+
+func TestForwarding_TheLeaderRefusesATokenWhoseRemovalAFollowerHasMissed(t *testing.T) {
+	var network fakeNetwork
+	leader, follower := newStaffBank(t), newStaffBank(t)
+	leader.port(func(c *Config) { c.Peers = fakePeers{&network, 1} })
+	ann := follower.add("ann", "operator")
+	expectAnswer(t, send(follower.port(func(c *Config) { c.Peers = fakePeers{&network, 2} }), "GET", "/api/v1/audit", ann, ""), 401)
+}
+
+func TestWorker_TakesSharedSessionsUnderALeaderThatKnowsNoSignOuts(t *testing.T) {
+	network := fakeNetwork{dial: func(context.Context) error { return errors.ErrUnsupported }}
+	newTab(t, network.join(t, 4, 1), "").signIn(token).open("/support").shows(200, "Sign out")
+}
