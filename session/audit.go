@@ -52,14 +52,16 @@ func (f *failureLog) log(now time.Time, text string, attributes ...any) {
 	f.logger.Warn(text, attributes...)
 }
 
-// signInFailed logs a committed attempt at a password that began no session. It does not log the user name, because people
-// type passwords into that field.
-func (s *Store) signInFailed(a *attempt, err error) {
+const signInFailed = "session: a sign-in failed"
+
+// attemptFailed logs a committed attempt that has failed. It does not log the user name, because people type passwords into
+// that field.
+func (s *Store) attemptFailed(text string, a *attempt, err error) {
 	customer := a.customer
 	if customer == nobody {
 		customer = 0
 	}
-	s.failures.log(time.Now(), "session: a sign-in failed", "result", outcomeOf(err), "customer", customer, "from", a.from, "knownDevice", a.known)
+	s.failures.log(time.Now(), text, "result", outcomeOf(err), "customer", customer, "from", a.from, "knownDevice", a.known)
 }
 
 // factorTried counts a try at a second factor, and logs it if the factor was wrong.

@@ -44,6 +44,12 @@
 // was confirmed stays known. When the bank resets it, none does. One-time codes have a third lane, which can be tried only
 // in a session in force.
 //
+// # Forgotten passwords, and freezing
+//
+// A reset code (KeyRing.NewResetCode) or a passkey earns a sealed Reset, with which ResetPassword sets a password. The journal
+// checks either one at both steps, and uses it up at the second. Freeze and its variants block the customer's online access,
+// with a session or any one factor. Whoever gives a user name there is limited, and learns as little, as in signing in.
+//
 // # What an attacker can learn
 //
 // An attacker cannot learn who is a customer. A user name that nobody has is treated like any other: it takes a place in

@@ -56,6 +56,7 @@ const (
 	purposeChange  = "netbank change of factors v1"
 	purposePass    = "netbank pass v1"
 	purposeLink    = "netbank link v1"
+	purposeReset   = "netbank reset code v1"
 )
 
 // generation is one root key with its sub-keys. It never changes.
@@ -68,6 +69,7 @@ type generation struct {
 	change  cipher.AEAD
 	pass    cipher.AEAD
 	link    cipher.Block
+	reset   cipher.Block
 }
 
 func (g *generation) age(now time.Time) time.Duration {
@@ -147,8 +149,10 @@ func newGeneration(key journal.Key, opener Opener) (*generation, error) {
 			return nil, fmt.Errorf("session: root key %d: %w", key.ID, err)
 		}
 	}
-	if g.link, err = subKey(secret, purposeLink); err != nil {
-		return nil, fmt.Errorf("session: root key %d: %w", key.ID, err)
+	for purpose, block := range map[string]*cipher.Block{purposeLink: &g.link, purposeReset: &g.reset} {
+		if *block, err = subKey(secret, purpose); err != nil {
+			return nil, fmt.Errorf("session: root key %d: %w", key.ID, err)
+		}
 	}
 	clear(secret)
 	return g, nil

@@ -52,6 +52,8 @@ type metrics struct {
 	signIns  *prometheus.CounterVec
 	codes    *prometheus.CounterVec
 	changes  *prometheus.CounterVec
+	resets   *prometheus.CounterVec
+	freezes  *prometheus.CounterVec
 	messages *prometheus.CounterVec
 	passkeys *prometheus.CounterVec
 	unasked  prometheus.Counter
@@ -80,6 +82,10 @@ func newMetrics(s *Store) *metrics {
 		passkeys: counter("netbank_signin_passkeys_total", "Passkeys checked, by result: ok, wrong, locked, passkey (removed or unknown), used (a challenge that is no longer valid), malformed, replaced, ended, blocked, unavailable."),
 	}
 	m.changes = counter("netbank_password_changes_total", "Password changes by customers, by result: ok, wrong, locked, unfit, busy, replaced, ended, blocked, unavailable, credential, no-key.")
+	m.resets = counter("netbank_password_resets_total",
+		"Resets of forgotten passwords, by result: ok, wrong, used, passkey, locked, blocked, unfit, malformed, busy, address, unavailable, no-key.")
+	m.freezes = counter("netbank_customer_freezes_total",
+		"Customers' requests to freeze their online access, by result: ok, wrong, locked, ended, malformed, busy, address, unavailable, credential, no-key.")
 	m.unasked = prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "netbank_password_breached_unasked_total", Help: "Passwords that could not be checked against a list of leaked passwords.",
 	})
@@ -96,6 +102,7 @@ func newMetrics(s *Store) *metrics {
 	m.hits, m.misses = m.cache.WithLabelValues("hit"), m.cache.WithLabelValues("miss")
 	m.all = []prometheus.Collector{
 		m.opens, m.cache, m.signIns, m.codes, m.messages, m.passkeys, m.changes, m.unasked, m.listed, m.joined, m.rehashed, s.hasher.waited, s.hasher.hash, s.hasher.refused, s.hasher.fallback,
+		m.resets, m.freezes,
 		gauge("netbank_session_keys", "Session keys in use.", func() float64 { return float64(len(*s.generations.Load())) }),
 		gauge("netbank_signin_hash_queue", "Sign-ins that wait for their password to be checked.", func() float64 { return float64(s.hasher.queued()) }),
 		gauge("netbank_signin_hash_running", "Passwords being checked now.", func() float64 { return float64(s.hasher.running.Load()) }),
@@ -128,3 +135,16 @@ func (m *metrics) opened(err error) {
 
 func (m *metrics) signedIn(err error) { m.signIns.WithLabelValues(outcomeOf(err)).Inc() }
 func (m *metrics) changed(err error)  { m.changes.WithLabelValues(outcomeOf(err)).Inc() }
+
+// resetRefused counts a reset that has failed before a password was chosen.
+func (m *metrics) resetRefused(err error) {
+	if err != nil {
+		m.resets.WithLabelValues(outcomeOf(err)).Inc()
+	}
+}
+
+// frozen counts the answer to a freeze, and returns it.
+func (m *metrics) frozen(f Frozen, err error) (Frozen, error) {
+	m.freezes.WithLabelValues(outcomeOf(err)).Inc()
+	return f, err
+}

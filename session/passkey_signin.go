@@ -20,7 +20,23 @@ const challengeLifetime = time.Duration(journal.ChallengeFor) * time.Millisecond
 // which would tell whether a customer has that name or number.
 const unknownPasskeyAfter = 25 * time.Millisecond
 
-var signInKind = kind{"netbank sign-in by passkey v1", challengeLifetime, func(g *generation) cipher.AEAD { return g.consent }}
+// Purpose is what a passkey is asked for outside a session. An assertion for one purpose serves no other.
+type Purpose uint8
+
+// The purposes.
+const (
+	ToSignIn Purpose = iota
+	ToReset          // a forgotten password
+	ToFreeze
+)
+
+func consentKey(g *generation) cipher.AEAD { return g.consent }
+
+var promptKinds = [...]kind{
+	ToSignIn: {"netbank sign-in by passkey v1", challengeLifetime, consentKey},
+	ToReset:  {"netbank reset by passkey v1", challengeLifetime, consentKey},
+	ToFreeze: {"netbank freeze by passkey v1", challengeLifetime, consentKey},
+}
 
 // Reasons why a passkey has not signed in.
 var (
@@ -55,8 +71,13 @@ type PasskeyPrompt struct {
 // PromptSignIn returns a prompt for a passkey that only signs in. own may be nil. A browser that is known, by own or by its
 // device cookie, is told its customer's passkeys, so that those work which are not discoverable. The only possible error is ErrNoKey.
 func (s *Store) PromptSignIn(own *PasskeyDevice, device []byte) (PasskeyPrompt, error) {
+	return s.Prompt(ToSignIn, own, device)
+}
+
+// Prompt is PromptSignIn for any purpose.
+func (s *Store) Prompt(to Purpose, own *PasskeyDevice, device []byte) (PasskeyPrompt, error) {
 	if own != nil {
-		return s.prompt(own, &Consent{})
+		return s.prompt(to, own, &Consent{})
 	}
 	own = new(PasskeyDevice)
 	if d := s.openDevice(device, s.clock()); d.owner != 0 {
@@ -64,7 +85,7 @@ func (s *Store) PromptSignIn(own *PasskeyDevice, device []byte) (PasskeyPrompt, 
 			own.customer, own.passkeys = c.ID, c.Passkeys
 		}
 	}
-	return s.prompt(own, &Consent{})
+	return s.prompt(to, own, &Consent{})
 }
 
 // PromptPayment returns a prompt for a passkey that signs in and confirms a payment. Its challenge is a hash of the consent, as
@@ -73,11 +94,11 @@ func (s *Store) PromptPayment(own *PasskeyDevice, c Consent) (PasskeyPrompt, err
 	if err := c.check(); err != nil {
 		return PasskeyPrompt{}, err
 	}
-	return s.prompt(own, &c)
+	return s.prompt(ToSignIn, own, &c)
 }
 
 // prompt seals a consent, or only its bond if it is to no payment.
-func (s *Store) prompt(own *PasskeyDevice, c *Consent) (PasskeyPrompt, error) {
+func (s *Store) prompt(to Purpose, own *PasskeyDevice, c *Consent) (PasskeyPrompt, error) {
 	memory := scratches.Get().(*scratch)
 	defer scratches.Put(memory)
 	c.Bond = Bond{Issued: s.clock(), customer: own.customer, epoch: own.epoch}
@@ -86,20 +107,20 @@ func (s *Store) prompt(own *PasskeyDevice, c *Consent) (PasskeyPrompt, error) {
 	if c.Payment != (journal.PaymentID{}) {
 		content = c.encode(memory.plain[:0])
 	}
-	token, err := s.seal(&signInKind, content, memory, c.Issued)
-	return PasskeyPrompt{token, s.site.AssertionOptions(signInChallenge(content), own.passkeys), own.customer != 0}, err
+	token, err := s.seal(&promptKinds[to], content, memory, c.Issued)
+	return PasskeyPrompt{token, s.site.AssertionOptions(to.challenge(content), own.passkeys), own.customer != 0}, err
 }
 
-func signInChallenge(content []byte) [sha256.Size]byte {
-	return sha256.Sum256(append(append(make([]byte, 0, 1024), signInKind.purpose...), content...))
+func (to Purpose) challenge(content []byte) [sha256.Size]byte {
+	return sha256.Sum256(append(append(make([]byte, 0, 1024), promptKinds[to].purpose...), content...))
 }
 
 // openPrompt returns what prompt has sealed, and its challenge.
-func (s *Store) openPrompt(token []byte) (c Consent, challenge [sha256.Size]byte, err error) {
+func (s *Store) openPrompt(to Purpose, token []byte) (c Consent, challenge [sha256.Size]byte, err error) {
 	memory := scratches.Get().(*scratch)
 	defer scratches.Put(memory)
 	now := s.clock()
-	content, err := s.KeyRing.open(&signInKind, token, memory, now)
+	content, err := s.KeyRing.open(&promptKinds[to], token, memory, now)
 	if err != nil {
 		return c, challenge, ErrChallenge
 	}
@@ -109,7 +130,7 @@ func (s *Store) openPrompt(token []byte) (c Consent, challenge [sha256.Size]byte
 	if age := now.Sub(c.Issued); err != nil || age >= challengeLifetime || age < -skewMax {
 		return c, challenge, ErrChallenge
 	}
-	return c, signInChallenge(content), nil
+	return c, to.challenge(content), nil
 }
 
 // Assertion is a passkey's answer to a PasskeyPrompt, with a valid signature. Whether it was used before is for
@@ -129,8 +150,13 @@ type Assertion struct {
 //
 // Errors: ErrMalformed, ErrChallenge, ErrPasskeyName, ErrPasskey, ErrWrong, ErrUnavailable.
 func (s *Store) CheckAssertion(token, assertion []byte, username string) (Assertion, error) {
+	return s.CheckAssertionTo(ToSignIn, token, assertion, username)
+}
+
+// CheckAssertionTo is CheckAssertion for any purpose.
+func (s *Store) CheckAssertionTo(to Purpose, token, assertion []byte, username string) (Assertion, error) {
 	began := time.Now()
-	a, err := s.checkAssertion(token, assertion, username)
+	a, err := s.checkAssertion(to, token, assertion, username)
 	if err != nil {
 		s.passkeyTried(a.Customer, err)
 	}
@@ -140,12 +166,12 @@ func (s *Store) CheckAssertion(token, assertion []byte, username string) (Assert
 	return a, err
 }
 
-func (s *Store) checkAssertion(token, assertion []byte, username string) (Assertion, error) {
+func (s *Store) checkAssertion(to Purpose, token, assertion []byte, username string) (Assertion, error) {
 	given, err := parseAssertion(assertion)
 	if err != nil || !s.site.On() {
 		return Assertion{}, ErrMalformed
 	}
-	consent, challenge, err := s.openPrompt(token)
+	consent, challenge, err := s.openPrompt(to, token)
 	if err != nil {
 		return Assertion{}, err
 	}
@@ -197,7 +223,7 @@ func (s *Store) SignInByPasskey(a *Assertion, device []byte, deadline time.Time)
 	return s.enter(a.Customer, s.openDevice(device, s.clock()).knows(a.Customer, a.password), false, &access)
 }
 
-func (s *Store) commitAssertion(a *Assertion, deadline time.Time) (journal.Access, error) {
+func (a *Assertion) command() *command.SignInByPasskey {
 	in := &command.SignInByPasskey{
 		Customer: uint64(a.Customer), Credential: a.Proof.Credential, SignCount: a.Proof.SignCount, Checked: a.key[:],
 		IssuedMs: a.Consent.Issued.UnixMilli(), AfterEpoch: uint64(a.Consent.epoch),
@@ -205,7 +231,11 @@ func (s *Store) commitAssertion(a *Assertion, deadline time.Time) (journal.Acces
 	if a.Consent.Payment != (journal.PaymentID{}) {
 		in.Subject = a.Consent.Payment[:]
 	}
-	result, err := s.submit(&journal.Command{Id: commandID(), Body: &command.Command_SignInByPasskey{SignInByPasskey: in}}, deadline)
+	return in
+}
+
+func (s *Store) commitAssertion(a *Assertion, deadline time.Time) (journal.Access, error) {
+	result, err := s.submit(&journal.Command{Id: commandID(), Body: &command.Command_SignInByPasskey{SignInByPasskey: a.command()}}, deadline)
 	if err != nil {
 		return journal.Access{}, err
 	}

@@ -87,7 +87,7 @@ func (s *Store) preparePassword(session *Session, present, chosen string, deadli
 	if _, err := s.sealing(s.clock()); err != nil {
 		return Change{}, err
 	}
-	chosen, err := s.checkPolicy(session, chosen)
+	chosen, err := s.checkPolicy(session.Profile, chosen)
 	if err != nil {
 		return Change{}, err
 	}
@@ -225,7 +225,7 @@ func (s *Store) HasEnactedPassword(session *Session, token []byte) bool {
 }
 
 // checkPolicy returns the normal form of a password that the customer may choose, or an *UnfitError.
-func (s *Store) checkPolicy(session *Session, chosen string) (string, error) {
+func (s *Store) checkPolicy(of *Profile, chosen string) (string, error) {
 	switch {
 	case len(chosen) > passwordBytesMax:
 		return "", &UnfitError{UnfitLong}
@@ -238,7 +238,7 @@ func (s *Store) checkPolicy(session *Session, chosen string) (string, error) {
 		return "", &UnfitError{UnfitShort}
 	case n > PasswordMax:
 		return "", &UnfitError{UnfitLong}
-	case utf8.RuneCountInString(without(chosen, session.Username, session.Name, s.bank)) < ChosenMin:
+	case utf8.RuneCountInString(without(chosen, of.Username, of.Name, s.bank)) < ChosenMin:
 		return "", &UnfitError{UnfitOwn}
 	}
 	for _, list := range s.breached {

@@ -100,58 +100,36 @@ func (s *Store) check(from *Client, names, passwords forms, deadline time.Time) 
 }
 
 func (s *Store) signIn(from *Client, names, passwords forms, deadline time.Time) (SignedIn, error) {
-	now := s.clock()
-	if _, err := s.sealing(now); err != nil {
-		return SignedIn{}, err
-	}
-	device := s.openDevice(from.Device, now)
-	place, err := s.hasher.reserve(deadline, func() journal.CustomerID {
-		if own, err := s.isNameOf(names, device); !own || err != nil {
-			return 0
-		}
-		return device.owner
-	})
+	a, password, successor, err := s.tryPassword(from, names, passwords, deadline)
 	if err != nil {
 		return SignedIn{}, err
+	}
+	signedIn, err := s.begin(a, s.isListed(password), deadline)
+	if err != nil {
+		s.attemptFailed(signInFailed, &a, err)
+	} else if successor != "" {
+		s.rehash(&a, successor, deadline)
+	}
+	return signedIn, err
+}
+
+// tryPassword commits an attempt and checks the password. It returns the form that is right and, if its hash is an old one,
+// the hash to replace it with.
+func (s *Store) tryPassword(from *Client, names, passwords forms, deadline time.Time) (a attempt, password, successor string, err error) {
+	a, place, err := s.claim(from, names, deadline)
+	if err != nil {
+		return a, "", "", err
 	}
 	defer place.release()
-
-	if wait := s.byAddress.full(from.Address, journal.MillisOf(now)); wait > 0 {
-		// The name is not looked up. Without a commit and a hash, the time would tell whether a customer has it, and
-		// this answer uses up no attempt.
-		if own, err := s.isNameOf(names, device); err != nil {
-			return SignedIn{}, err
-		} else if !own {
-			return SignedIn{}, &AddressError{wait}
-		}
+	// Rule 9: the attempt is committed before the password is looked at.
+	if err := s.count(&a, deadline); err != nil {
+		return a, "", "", err
 	}
-	customer, against, broken := s.claimed(names)
-	if errors.Is(broken, ErrUnavailable) {
-		return SignedIn{}, broken
-	}
-	who, username := customer.ID, names[len(names)-1] // all spellings of a name share their count
-	a := attempt{from: from.Address, username: username, customer: who, checked: sha256.Sum256(customer.PasswordSealed), known: device.knows(who, tagOfPassword(&customer))}
-	// Rule 9: the attempt is committed before the password is looked at. A customer who waits too long for a turn has
-	// made none.
-	if err := place.await(deadline); err != nil {
-		return SignedIn{}, err
-	}
-	result, err := s.submit(attemptPassword(who, a.known), deadline)
-	if err != nil {
-		return SignedIn{}, err
-	}
-	a.access = result.Access
-	// Repeated means that the node needed two tries to commit the attempt. It is counted once.
-	counted := result.Verdict == journal.Done || result.Verdict == journal.Repeated
-	a.open = who != nobody && broken == nil && counted
-	if !a.known {
-		a.reportedLock = s.byName.count(username, journal.MillisOf(now))
-	}
-	if !a.open {
+	against := a.against
+	if a.open = a.open && a.broken == nil; !a.open {
 		// Whatever the reason, the same work is done. No password matches the dummy.
 		against = s.dummy
 	}
-	var password, successor string
 	var began time.Time
 	place.work(func() {
 		began = time.Now()
@@ -161,21 +139,84 @@ func (s *Store) signIn(from *Client, names, passwords forms, deadline time.Time)
 	})
 	place.release()
 	if password == "" || !a.open {
-		if !a.known {
-			s.byAddress.count(a.from, 1, journal.MillisOf(now))
-		}
-		err := a.refusal(result.Verdict, broken)
-		s.signInFailed(&a, err)
+		err := s.refuse(&a, a.broken)
 		time.Sleep(min(time.Duration(len(passwords))*s.padding.each()-time.Since(began), time.Until(withGrace(deadline))))
-		return SignedIn{}, err
+		return a, "", "", err
 	}
-	signedIn, err := s.begin(a, s.isListed(password), deadline)
+	return a, password, successor, nil
+}
+
+// claim takes a place in the pool for somebody who gives a user name, looks the name up, and waits for the place's turn. A
+// customer who waits too long has made no attempt. Without an error, the caller releases the place.
+func (s *Store) claim(from *Client, names forms, deadline time.Time) (a attempt, place *reservation, err error) {
+	now := s.clock()
+	if _, err := s.sealing(now); err != nil {
+		return a, nil, err
+	}
+	device := s.openDevice(from.Device, now)
+	place, err = s.hasher.reserve(deadline, func() journal.CustomerID {
+		if own, err := s.isNameOf(names, device); !own || err != nil {
+			return 0
+		}
+		return device.owner
+	})
 	if err != nil {
-		s.signInFailed(&a, err)
-	} else if successor != "" {
-		s.rehash(&a, successor, deadline)
+		return a, nil, err
 	}
-	return signedIn, err
+	if a, err = s.lookUp(from.Address, names, device, now); err == nil {
+		err = place.await(deadline)
+	}
+	if err != nil {
+		place.release()
+	}
+	return a, place, err
+}
+
+// lookUp prepares an attempt under a user name, unless its address has made too many wrong ones.
+func (s *Store) lookUp(from netip.Addr, names forms, device knownDevice, now time.Time) (attempt, error) {
+	if wait := s.byAddress.full(from, journal.MillisOf(now)); wait > 0 {
+		// The name is not looked up. Without a commit and a hash, the time would tell whether a customer has it, and
+		// this answer uses up no attempt.
+		if own, err := s.isNameOf(names, device); err != nil {
+			return attempt{}, err
+		} else if !own {
+			return attempt{}, &AddressError{wait}
+		}
+	}
+	customer, against, broken := s.claimed(names)
+	if errors.Is(broken, ErrUnavailable) {
+		return attempt{}, broken
+	}
+	return attempt{
+		from: from, username: names[len(names)-1], // all spellings of a name share their count
+		customer: customer.ID, against: against, broken: broken, totp: customer.TOTPSealed,
+		checked: sha256.Sum256(customer.PasswordSealed), known: device.knows(customer.ID, tagOfPassword(&customer)),
+	}, nil
+}
+
+// count commits an attempt in the lane of its device.
+func (s *Store) count(a *attempt, deadline time.Time) error {
+	result, err := s.submit(attemptPassword(a.customer, a.known), deadline)
+	if err != nil {
+		return err
+	}
+	a.access, a.verdict = result.Access, result.Verdict
+	// Repeated means that the node needed two tries to commit the attempt. It is counted once.
+	a.open = a.customer != nobody && (a.verdict == journal.Done || a.verdict == journal.Repeated)
+	if !a.known {
+		a.reportedLock = s.byName.count(a.username, journal.MillisOf(s.clock()))
+	}
+	return nil
+}
+
+// refuse counts a wrong attempt against its address, logs it, and returns what the caller is told.
+func (s *Store) refuse(a *attempt, broken error) error {
+	if !a.known {
+		s.byAddress.count(a.from, 1, journal.MillisOf(s.clock()))
+	}
+	err := a.refusal(a.verdict, broken)
+	s.attemptFailed(signInFailed, a, err)
+	return err
 }
 
 // match returns the form of a password that has this hash, or "". The caller has a worker.
@@ -239,14 +280,18 @@ func (s *Store) hashOf(customer *journal.Customer) (against Hash, err error) {
 	return against, nil
 }
 
-// attempt is an attempt at a password that has been committed.
+// attempt is an attempt under a user name, by somebody who has no session.
 type attempt struct {
 	from         netip.Addr
 	username     string
 	customer     journal.CustomerID
+	against      Hash              // of the customer's password
+	broken       error             // why that hash is unusable
+	totp         []byte            // the authenticator's seed, sealed
 	checked      [sha256.Size]byte // of the sealed password with which the given one is compared
 	known        bool              // from one of the customer's own devices
 	open         bool              // the journal allows the password to be checked
+	verdict      journal.Verdict
 	access       journal.Access
 	reportedLock journal.Millis // what unknown devices are told: until when the name is locked, or 0
 }

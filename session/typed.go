@@ -91,23 +91,27 @@ func passwordForms(typed string) (passwords forms) {
 // typedCodeMax bounds a code with its separators, in bytes.
 const typedCodeMax = 256
 
-// normalCode returns the digits of a one-time code, and reports whether there are exactly six. Whatever is neither digit
-// nor letter counts as a separator.
+// normalCode returns the digits of a one-time code, and reports whether there are exactly six.
 func normalCode(typed string) (string, bool) {
-	if len(typed) > typedCodeMax {
-		return "", false
-	}
 	if wellFormedCode(typed) {
 		return typed, true
 	}
-	code := strings.Map(func(r rune) rune {
+	code := withoutSeparators(typed)
+	return code, wellFormedCode(code)
+}
+
+// withoutSeparators returns the digits and letters of a code, or "" if it is too long.
+func withoutSeparators(typed string) string {
+	if len(typed) > typedCodeMax {
+		return ""
+	}
+	return strings.Map(func(r rune) rune {
 		// Modifier letters include "ー", which Japanese keyboards write for a hyphen.
 		if invisible(r) || unicode.Is(unicode.Lm, r) || !unicode.In(r, unicode.Letter, unicode.Number) {
 			return -1
 		}
 		return r
 	}, width.Fold.String(typed))
-	return code, wellFormedCode(code)
 }
 
 func wellFormedCode(code string) bool {

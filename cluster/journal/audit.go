@@ -26,6 +26,7 @@ const (
 	VerbClose          = "close-disagreement"
 	VerbBlock          = "block"
 	VerbUnblock        = "unblock"
+	VerbFreeze         = "freeze" // a block by the customer
 	VerbReconcile      = "reconcile"
 	VerbResolve        = "resolve"
 	VerbRevoke         = "revoke-mandate"

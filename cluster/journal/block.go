@@ -9,7 +9,7 @@ import (
 	"netbank/cluster/journal/command"
 )
 
-// Block says when and why operators blocked a customer's online access. The zero Block means that it is not blocked.
+// Block says when and why a customer's online access was blocked. The zero Block means that it is not blocked.
 type Block struct {
 	At       Millis
 	Reason   string
@@ -30,23 +30,28 @@ func (m *Machine) blockCustomer(c *command.BlockCustomer, out *Result) {
 	}
 	blocked := r.flags&flagBlocked != 0
 	act := Act{Verb: VerbUnblock, Operator: string([]byte(c.Operator)), Reason: string([]byte(c.Reason)), Detail: "customer " + strconv.FormatUint(uint64(r.id), 10)}
-	m.key = appendBlockKey(m.key[:0], r.id)
 	switch {
 	case c.On:
 		act.Verb = VerbBlock
-		if r.flags |= flagEnded | flagBlocked; !blocked {
-			m.blocked++
-		}
-		m.value = appendBlock(m.value[:0], &Block{max(m.now, 1), c.Reason, c.Operator})
-		m.set(m.key, m.value)
+		m.putBlock(r, &Block{max(m.now, 1), c.Reason, c.Operator})
 	case blocked:
 		r.flags &^= flagBlocked
 		m.blocked--
-		m.delete(m.key)
+		m.delete(appendBlockKey(nil, r.id))
 	}
 	if out.Access = r.access(); c.On || blocked {
 		m.audit(act)
 	}
+}
+
+// putBlock ends the session, and blocks the customer or replaces the record of the block.
+func (m *Machine) putBlock(r *accessRecord, b *Block) {
+	if r.flags&flagBlocked == 0 {
+		m.blocked++
+	}
+	r.flags |= flagEnded | flagBlocked
+	m.key, m.value = appendBlockKey(m.key[:0], r.id), appendBlock(m.value[:0], b)
+	m.set(m.key, m.value)
 }
 
 var errBlock = errors.New("the record of a customer's block is damaged")

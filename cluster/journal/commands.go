@@ -51,6 +51,8 @@ var commandTable = indexByBody(
 	row((*Command).GetFactorPassed, (*Machine).factorPassed, Version, factorPassedNeeds, ofCustomer),
 	row((*Command).GetChangePassword, (*Machine).changePassword, Version, needsNothing, ofCustomer),
 	row((*Command).GetReplacePassword, (*Machine).replacePassword, Version, proofNeeds, ofCustomer),
+	row((*Command).GetResetPassword, (*Machine).resetPassword, VersionSecurity, needsNothing, ofCustomer),
+	row((*Command).GetFreeze, (*Machine).freeze, VersionSecurity, needsNothing, ofCustomer),
 	row((*Command).GetRehashPassword, (*Machine).rehashPassword, VersionSignIn, needsNothing, noSubject),
 	row((*Command).GetSendCode, (*Machine).sendCode, Version, sendCodeNeeds, ofCustomer),
 	row((*Command).GetPutPasskey, (*Machine).putPasskey, Version, putPasskeyNeeds, ofCustomer),

@@ -344,6 +344,7 @@ const (
 	keyCustomer    = 'c' // + id: a customer
 	keyDay         = 'd' // + day + partner: statistics
 	keyCodes       = 'e' // + customer: the one-time codes sent before the last one, for other payments and changes
+	keyResetCode   = 'P' // + customer: the one-time code for a new password
 	keyFactors     = 'f' // + customer: passkeys, and the one-time code sent last
 	keyCampaign    = 'g' // + partner + id: a campaign that has ended
 	keyHistory     = 'h' // + customer + grant, newest first: the id of a finished payment

@@ -13,14 +13,8 @@ const ChallengeFor = 10 * minute
 // signInByPasskey starts a session for an assertion that a node has verified. No attempt precedes it: a signature cannot be
 // guessed, and counting failures would let anybody lock a customer out. Wrong passwords do not keep a passkey out, but a
 // lock on second factors does.
-//
-// Many authenticators keep no counter, so the time of the challenge makes an assertion valid only once. A challenge must
-// be newer than the customer's last sign-in and sign-out, and than the last challenge that was used, which a node whose
-// clock is ahead may have dated later than its sign-in. A challenge that names the newest session is void after the next
-// sign-in, whatever the clocks say.
 func (m *Machine) signInByPasskey(c *command.SignInByPasskey, out *Result) {
-	issued, pays := Millis(c.GetIssuedMs()), len(c.GetSubject()) > 0
-	if !m.validCredential(c.GetCredential()) || len(c.Checked) != sha256.Size || pays && len(c.Subject) != len(PaymentID{}) {
+	if !m.wellFormedAssertion(c) {
 		out.Verdict = BadCommand
 		return
 	}
@@ -30,26 +24,49 @@ func (m *Machine) signInByPasskey(c *command.SignInByPasskey, out *Result) {
 	}
 	out.Access = r.access()
 	f := m.factorsOf(r.id)
-	k := f.passkey(c.Credential)
-	switch {
+	if out.Verdict = m.acceptsAssertion(r, &f, c); out.Verdict != Done {
+		return
+	}
+	if out.Access.Blocked || out.Access.Lanes[LaneOneTimeCode].LockedUntil(m.now) != 0 {
+		out.Verdict = Locked
+		return
+	}
+	m.useAssertion(r.id, &f, c)
+	m.awaitConfirmation(c.Subject, Executor{NodeID(c.Node), c.Incarnation})
+	r.replaceSession(m.now)
+	out.Access = r.access()
+}
+
+func (m *Machine) wellFormedAssertion(c *command.SignInByPasskey) bool {
+	return m.validCredential(c.GetCredential()) && len(c.Checked) == sha256.Size && (len(c.Subject) == 0 || len(c.Subject) == len(PaymentID{}))
+}
+
+// acceptsAssertion returns Done if an assertion is by one of the customer's passkeys and has not been used.
+//
+// Many authenticators keep no counter, so the time of the challenge makes an assertion valid only once. A challenge must
+// be newer than the customer's last sign-in and sign-out, and than the last challenge that was used, which a node whose
+// clock is ahead may have dated later than its sign-in. A challenge that names the newest session is void after the next
+// sign-in, whatever the clocks say.
+func (m *Machine) acceptsAssertion(r *accessRecord, f *factors, c *command.SignInByPasskey) Verdict {
+	switch k, issued := f.passkey(c.Credential), Millis(c.IssuedMs); {
 	case k == nil || !k.hasKey(c.Checked):
-		out.Verdict = FactorRefused
+		return FactorRefused
 	case issued < max(r.signedIn, f.challengesFrom) || issued <= m.now-ChallengeFor || issued > m.now+m.limits.ClockSlack,
 		c.AfterEpoch != 0 && r.epoch > Epoch(c.AfterEpoch):
-		out.Verdict = FactorUsed
+		return FactorUsed
 	case !counterAdvanced(k.SignCount, c.SignCount):
-		out.Verdict = FactorRefused
-	case out.Access.Blocked || out.Access.Lanes[LaneOneTimeCode].LockedUntil(m.now) != 0:
-		out.Verdict = Locked
-	default:
-		if k.Used = m.now; !pays { // otherwise the grant checks the same counter, and records it
-			k.SignCount = c.SignCount
-		}
-		m.voidChallenges(r.id, &f, issued+1)
-		m.awaitConfirmation(c.Subject, Executor{NodeID(c.Node), c.Incarnation})
-		r.replaceSession(m.now)
-		out.Access = r.access()
+		return FactorRefused
 	}
+	return Done
+}
+
+// useAssertion uses up an assertion that was accepted.
+func (m *Machine) useAssertion(id CustomerID, f *factors, c *command.SignInByPasskey) {
+	k := f.passkey(c.Credential)
+	if k.Used = m.now; len(c.Subject) == 0 { // otherwise the grant checks the same counter, and records it
+		k.SignCount = c.SignCount
+	}
+	m.voidChallenges(id, f, Millis(c.IssuedMs)+1)
 }
 
 func (k *Passkey) hasKey(checked []byte) bool {

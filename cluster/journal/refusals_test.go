@@ -38,6 +38,10 @@ func (was facts) kept(c *Command, v Verdict, is facts) bool {
 		if v == Locked {
 			return true // one attempt too many ends a session; the right password of a blocked customer was no wrong attempt
 		}
+	case *command.Command_ResetPassword:
+		if v == FactorRefused && c.GetResetPassword().Passkey == nil {
+			return is.live == was.live // a guess at the code may be counted
+		}
 	case *command.Command_Prune:
 		return true // TooMany means that there is more to drop
 	case *command.Command_CreatePayment:

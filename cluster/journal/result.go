@@ -5,10 +5,10 @@ import "netbank/cluster/journal/command"
 // Verdict is the outcome of a command. The numbers are not in the log, but they are in snapshots: never reuse one.
 type Verdict uint8
 
-// The verdicts. A command with a verdict other than Done left payments and sessions unchanged, with four intended
+// The verdicts. A command with a verdict other than Done left payments and sessions unchanged, with five intended
 // exceptions: a one-time code tried in a locked lane ends the session (Locked), a blocked customer's SignIn clears the
-// attempts at the password, a Prune answered with TooMany has dropped as many records as one Prune may, and Rejected
-// stores the rejection. A refused
+// attempts at the password, a Prune answered with TooMany has dropped as many records as one Prune may, a wrong reset
+// code may be counted, and Rejected stores the rejection. A refused
 // command is refused again whenever its id is proposed again, except after StaleTerm. After Full, that refusal is
 // TooMany, which is the verdict that earlier versions keep for both: nodes of two versions must keep the same.
 //

@@ -588,6 +588,8 @@ type Command struct {
 	//	*Command_DropPasskey
 	//	*Command_ResetFactors
 	//	*Command_ReplacePassword
+	//	*Command_ResetPassword
+	//	*Command_Freeze
 	//	*Command_ChangePassword
 	//	*Command_PutPolicy
 	//	*Command_CloseContradictions
@@ -1112,6 +1114,24 @@ func (x *Command) GetReplacePassword() *ReplacePassword {
 	return nil
 }
 
+func (x *Command) GetResetPassword() *ResetPassword {
+	if x != nil {
+		if x, ok := x.Body.(*Command_ResetPassword); ok {
+			return x.ResetPassword
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetFreeze() *Freeze {
+	if x != nil {
+		if x, ok := x.Body.(*Command_Freeze); ok {
+			return x.Freeze
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetChangePassword() *ChangePassword {
 	if x != nil {
 		if x, ok := x.Body.(*Command_ChangePassword); ok {
@@ -1618,6 +1638,14 @@ type Command_ReplacePassword struct {
 	ReplacePassword *ReplacePassword `protobuf:"bytes,54,opt,name=replace_password,json=replacePassword,proto3,oneof"`
 }
 
+type Command_ResetPassword struct {
+	ResetPassword *ResetPassword `protobuf:"bytes,150,opt,name=reset_password,json=resetPassword,proto3,oneof"`
+}
+
+type Command_Freeze struct {
+	Freeze *Freeze `protobuf:"bytes,151,opt,name=freeze,proto3,oneof"`
+}
+
 type Command_ChangePassword struct {
 	ChangePassword *ChangePassword `protobuf:"bytes,60,opt,name=change_password,json=changePassword,proto3,oneof"`
 }
@@ -1851,6 +1879,10 @@ func (*Command_DropPasskey) isCommand_Body() {}
 func (*Command_ResetFactors) isCommand_Body() {}
 
 func (*Command_ReplacePassword) isCommand_Body() {}
+
+func (*Command_ResetPassword) isCommand_Body() {}
+
+func (*Command_Freeze) isCommand_Body() {}
 
 func (*Command_ChangePassword) isCommand_Body() {}
 
@@ -3775,6 +3807,161 @@ func (x *ChangePassword) GetKnownDevice() bool {
 	return false
 }
 
+// ResetPassword replaces a forgotten password, for either a reset code or a passkey. It ends the session, and begins none.
+type ResetPassword struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Customer       uint64                 `protobuf:"varint,1,opt,name=customer,proto3" json:"customer,omitempty"`
+	CodeDigests    [][]byte               `protobuf:"bytes,2,rep,name=code_digests,json=codeDigests,proto3" json:"code_digests,omitempty"`          // of the code that was typed, under each root key that may have made it
+	Passkey        *SignInByPasskey       `protobuf:"bytes,3,opt,name=passkey,proto3" json:"passkey,omitempty"`                                     // the assertion; its customer is ignored
+	PasswordSealed []byte                 `protobuf:"bytes,4,opt,name=password_sealed,json=passwordSealed,proto3" json:"password_sealed,omitempty"` // as in ChangePassword; empty: the code or passkey is checked, and not used up
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *ResetPassword) Reset() {
+	*x = ResetPassword{}
+	mi := &file_journal_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResetPassword) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResetPassword) ProtoMessage() {}
+
+func (x *ResetPassword) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResetPassword.ProtoReflect.Descriptor instead.
+func (*ResetPassword) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *ResetPassword) GetCustomer() uint64 {
+	if x != nil {
+		return x.Customer
+	}
+	return 0
+}
+
+func (x *ResetPassword) GetCodeDigests() [][]byte {
+	if x != nil {
+		return x.CodeDigests
+	}
+	return nil
+}
+
+func (x *ResetPassword) GetPasskey() *SignInByPasskey {
+	if x != nil {
+		return x.Passkey
+	}
+	return nil
+}
+
+func (x *ResetPassword) GetPasswordSealed() []byte {
+	if x != nil {
+		return x.PasswordSealed
+	}
+	return nil
+}
+
+// Freeze is the customer's own block. It is asked for in a session, or with one factor that a node has checked: a passkey if
+// there is a credential, an authenticator's code if there is a step, and otherwise the password.
+type Freeze struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Customer      uint64                 `protobuf:"varint,1,opt,name=customer,proto3" json:"customer,omitempty"`
+	SessionEpoch  uint64                 `protobuf:"varint,2,opt,name=session_epoch,json=sessionEpoch,proto3" json:"session_epoch,omitempty"`
+	Credential    []byte                 `protobuf:"bytes,3,opt,name=credential,proto3" json:"credential,omitempty"` // as in Proof
+	TotpStep      int64                  `protobuf:"varint,4,opt,name=totp_step,json=totpStep,proto3" json:"totp_step,omitempty"`
+	Checked       []byte                 `protobuf:"bytes,5,opt,name=checked,proto3" json:"checked,omitempty"`                             // SHA-256 of the public key, the sealed seed or the sealed password; empty in a session
+	KnownDevice   bool                   `protobuf:"varint,6,opt,name=known_device,json=knownDevice,proto3" json:"known_device,omitempty"` // as in the Attempt at the password
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Freeze) Reset() {
+	*x = Freeze{}
+	mi := &file_journal_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Freeze) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Freeze) ProtoMessage() {}
+
+func (x *Freeze) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Freeze.ProtoReflect.Descriptor instead.
+func (*Freeze) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *Freeze) GetCustomer() uint64 {
+	if x != nil {
+		return x.Customer
+	}
+	return 0
+}
+
+func (x *Freeze) GetSessionEpoch() uint64 {
+	if x != nil {
+		return x.SessionEpoch
+	}
+	return 0
+}
+
+func (x *Freeze) GetCredential() []byte {
+	if x != nil {
+		return x.Credential
+	}
+	return nil
+}
+
+func (x *Freeze) GetTotpStep() int64 {
+	if x != nil {
+		return x.TotpStep
+	}
+	return 0
+}
+
+func (x *Freeze) GetChecked() []byte {
+	if x != nil {
+		return x.Checked
+	}
+	return nil
+}
+
+func (x *Freeze) GetKnownDevice() bool {
+	if x != nil {
+		return x.KnownDevice
+	}
+	return false
+}
+
 // RehashPassword replaces a hash by another one of the same password. Nobody is signed in or out.
 type RehashPassword struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
@@ -3787,7 +3974,7 @@ type RehashPassword struct {
 
 func (x *RehashPassword) Reset() {
 	*x = RehashPassword{}
-	mi := &file_journal_proto_msgTypes[24]
+	mi := &file_journal_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3799,7 +3986,7 @@ func (x *RehashPassword) String() string {
 func (*RehashPassword) ProtoMessage() {}
 
 func (x *RehashPassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[24]
+	mi := &file_journal_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3812,7 +3999,7 @@ func (x *RehashPassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RehashPassword.ProtoReflect.Descriptor instead.
 func (*RehashPassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{24}
+	return file_journal_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *RehashPassword) GetCustomer() uint64 {
@@ -3846,7 +4033,7 @@ type EndSession struct {
 
 func (x *EndSession) Reset() {
 	*x = EndSession{}
-	mi := &file_journal_proto_msgTypes[25]
+	mi := &file_journal_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3858,7 +4045,7 @@ func (x *EndSession) String() string {
 func (*EndSession) ProtoMessage() {}
 
 func (x *EndSession) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[25]
+	mi := &file_journal_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3871,7 +4058,7 @@ func (x *EndSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndSession.ProtoReflect.Descriptor instead.
 func (*EndSession) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{25}
+	return file_journal_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *EndSession) GetCustomer() uint64 {
@@ -3897,7 +4084,7 @@ type Unlock struct {
 
 func (x *Unlock) Reset() {
 	*x = Unlock{}
-	mi := &file_journal_proto_msgTypes[26]
+	mi := &file_journal_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3909,7 +4096,7 @@ func (x *Unlock) String() string {
 func (*Unlock) ProtoMessage() {}
 
 func (x *Unlock) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[26]
+	mi := &file_journal_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3922,7 +4109,7 @@ func (x *Unlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unlock.ProtoReflect.Descriptor instead.
 func (*Unlock) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{26}
+	return file_journal_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Unlock) GetCustomer() uint64 {
@@ -3944,7 +4131,7 @@ type OutboxDone struct {
 
 func (x *OutboxDone) Reset() {
 	*x = OutboxDone{}
-	mi := &file_journal_proto_msgTypes[27]
+	mi := &file_journal_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3956,7 +4143,7 @@ func (x *OutboxDone) String() string {
 func (*OutboxDone) ProtoMessage() {}
 
 func (x *OutboxDone) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[27]
+	mi := &file_journal_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3969,7 +4156,7 @@ func (x *OutboxDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxDone.ProtoReflect.Descriptor instead.
 func (*OutboxDone) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{27}
+	return file_journal_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *OutboxDone) GetPartner() uint32 {
@@ -4006,7 +4193,7 @@ type ResendNotice struct {
 
 func (x *ResendNotice) Reset() {
 	*x = ResendNotice{}
-	mi := &file_journal_proto_msgTypes[28]
+	mi := &file_journal_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4018,7 +4205,7 @@ func (x *ResendNotice) String() string {
 func (*ResendNotice) ProtoMessage() {}
 
 func (x *ResendNotice) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[28]
+	mi := &file_journal_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4031,7 +4218,7 @@ func (x *ResendNotice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResendNotice.ProtoReflect.Descriptor instead.
 func (*ResendNotice) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{28}
+	return file_journal_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ResendNotice) GetPartner() uint32 {
@@ -4074,7 +4261,7 @@ type ResumeWebhooks struct {
 
 func (x *ResumeWebhooks) Reset() {
 	*x = ResumeWebhooks{}
-	mi := &file_journal_proto_msgTypes[29]
+	mi := &file_journal_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4086,7 +4273,7 @@ func (x *ResumeWebhooks) String() string {
 func (*ResumeWebhooks) ProtoMessage() {}
 
 func (x *ResumeWebhooks) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[29]
+	mi := &file_journal_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4099,7 +4286,7 @@ func (x *ResumeWebhooks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeWebhooks.ProtoReflect.Descriptor instead.
 func (*ResumeWebhooks) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{29}
+	return file_journal_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ResumeWebhooks) GetPartner() uint32 {
@@ -4139,7 +4326,7 @@ type Prune struct {
 
 func (x *Prune) Reset() {
 	*x = Prune{}
-	mi := &file_journal_proto_msgTypes[30]
+	mi := &file_journal_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4151,7 +4338,7 @@ func (x *Prune) String() string {
 func (*Prune) ProtoMessage() {}
 
 func (x *Prune) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[30]
+	mi := &file_journal_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4164,7 +4351,7 @@ func (x *Prune) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prune.ProtoReflect.Descriptor instead.
 func (*Prune) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{30}
+	return file_journal_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Prune) GetFinishedBeforeMs() int64 {
@@ -4208,7 +4395,7 @@ type Contradiction struct {
 
 func (x *Contradiction) Reset() {
 	*x = Contradiction{}
-	mi := &file_journal_proto_msgTypes[31]
+	mi := &file_journal_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4220,7 +4407,7 @@ func (x *Contradiction) String() string {
 func (*Contradiction) ProtoMessage() {}
 
 func (x *Contradiction) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[31]
+	mi := &file_journal_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4233,7 +4420,7 @@ func (x *Contradiction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Contradiction.ProtoReflect.Descriptor instead.
 func (*Contradiction) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{31}
+	return file_journal_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Contradiction) GetPaymentId() []byte {
@@ -4274,7 +4461,7 @@ type BumpEpoch struct {
 
 func (x *BumpEpoch) Reset() {
 	*x = BumpEpoch{}
-	mi := &file_journal_proto_msgTypes[32]
+	mi := &file_journal_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4286,7 +4473,7 @@ func (x *BumpEpoch) String() string {
 func (*BumpEpoch) ProtoMessage() {}
 
 func (x *BumpEpoch) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[32]
+	mi := &file_journal_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4299,7 +4486,7 @@ func (x *BumpEpoch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BumpEpoch.ProtoReflect.Descriptor instead.
 func (*BumpEpoch) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{32}
+	return file_journal_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *BumpEpoch) GetReferencesAbove() uint64 {
@@ -4329,7 +4516,7 @@ type PutAuthority struct {
 
 func (x *PutAuthority) Reset() {
 	*x = PutAuthority{}
-	mi := &file_journal_proto_msgTypes[33]
+	mi := &file_journal_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4341,7 +4528,7 @@ func (x *PutAuthority) String() string {
 func (*PutAuthority) ProtoMessage() {}
 
 func (x *PutAuthority) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[33]
+	mi := &file_journal_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4354,7 +4541,7 @@ func (x *PutAuthority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAuthority.ProtoReflect.Descriptor instead.
 func (*PutAuthority) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{33}
+	return file_journal_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *PutAuthority) GetId() uint32 {
@@ -4388,7 +4575,7 @@ type IssueFrom struct {
 
 func (x *IssueFrom) Reset() {
 	*x = IssueFrom{}
-	mi := &file_journal_proto_msgTypes[34]
+	mi := &file_journal_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4400,7 +4587,7 @@ func (x *IssueFrom) String() string {
 func (*IssueFrom) ProtoMessage() {}
 
 func (x *IssueFrom) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[34]
+	mi := &file_journal_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4413,7 +4600,7 @@ func (x *IssueFrom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueFrom.ProtoReflect.Descriptor instead.
 func (*IssueFrom) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{34}
+	return file_journal_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *IssueFrom) GetId() uint32 {
@@ -4433,7 +4620,7 @@ type DropAuthority struct {
 
 func (x *DropAuthority) Reset() {
 	*x = DropAuthority{}
-	mi := &file_journal_proto_msgTypes[35]
+	mi := &file_journal_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4445,7 +4632,7 @@ func (x *DropAuthority) String() string {
 func (*DropAuthority) ProtoMessage() {}
 
 func (x *DropAuthority) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[35]
+	mi := &file_journal_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4458,7 +4645,7 @@ func (x *DropAuthority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropAuthority.ProtoReflect.Descriptor instead.
 func (*DropAuthority) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{35}
+	return file_journal_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *DropAuthority) GetId() uint32 {
@@ -4482,7 +4669,7 @@ type PutToken struct {
 
 func (x *PutToken) Reset() {
 	*x = PutToken{}
-	mi := &file_journal_proto_msgTypes[36]
+	mi := &file_journal_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4494,7 +4681,7 @@ func (x *PutToken) String() string {
 func (*PutToken) ProtoMessage() {}
 
 func (x *PutToken) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[36]
+	mi := &file_journal_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4507,7 +4694,7 @@ func (x *PutToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutToken.ProtoReflect.Descriptor instead.
 func (*PutToken) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{36}
+	return file_journal_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *PutToken) GetId() []byte {
@@ -4558,7 +4745,7 @@ type Enrol struct {
 
 func (x *Enrol) Reset() {
 	*x = Enrol{}
-	mi := &file_journal_proto_msgTypes[37]
+	mi := &file_journal_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4570,7 +4757,7 @@ func (x *Enrol) String() string {
 func (*Enrol) ProtoMessage() {}
 
 func (x *Enrol) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[37]
+	mi := &file_journal_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4583,7 +4770,7 @@ func (x *Enrol) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enrol.ProtoReflect.Descriptor instead.
 func (*Enrol) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{37}
+	return file_journal_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Enrol) GetToken() []byte {
@@ -4619,7 +4806,7 @@ type PutNode struct {
 
 func (x *PutNode) Reset() {
 	*x = PutNode{}
-	mi := &file_journal_proto_msgTypes[38]
+	mi := &file_journal_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4631,7 +4818,7 @@ func (x *PutNode) String() string {
 func (*PutNode) ProtoMessage() {}
 
 func (x *PutNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[38]
+	mi := &file_journal_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4644,7 +4831,7 @@ func (x *PutNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutNode.ProtoReflect.Descriptor instead.
 func (*PutNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{38}
+	return file_journal_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *PutNode) GetNode() uint32 {
@@ -4678,7 +4865,7 @@ type RemoveNode struct {
 
 func (x *RemoveNode) Reset() {
 	*x = RemoveNode{}
-	mi := &file_journal_proto_msgTypes[39]
+	mi := &file_journal_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4690,7 +4877,7 @@ func (x *RemoveNode) String() string {
 func (*RemoveNode) ProtoMessage() {}
 
 func (x *RemoveNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[39]
+	mi := &file_journal_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4703,7 +4890,7 @@ func (x *RemoveNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNode.ProtoReflect.Descriptor instead.
 func (*RemoveNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{39}
+	return file_journal_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *RemoveNode) GetNode() uint32 {
@@ -4734,7 +4921,7 @@ type PutWish struct {
 
 func (x *PutWish) Reset() {
 	*x = PutWish{}
-	mi := &file_journal_proto_msgTypes[40]
+	mi := &file_journal_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4746,7 +4933,7 @@ func (x *PutWish) String() string {
 func (*PutWish) ProtoMessage() {}
 
 func (x *PutWish) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[40]
+	mi := &file_journal_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4759,7 +4946,7 @@ func (x *PutWish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutWish.ProtoReflect.Descriptor instead.
 func (*PutWish) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{40}
+	return file_journal_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *PutWish) GetLever() Lever {
@@ -4830,7 +5017,7 @@ type ApproveWish struct {
 
 func (x *ApproveWish) Reset() {
 	*x = ApproveWish{}
-	mi := &file_journal_proto_msgTypes[41]
+	mi := &file_journal_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4842,7 +5029,7 @@ func (x *ApproveWish) String() string {
 func (*ApproveWish) ProtoMessage() {}
 
 func (x *ApproveWish) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[41]
+	mi := &file_journal_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4855,7 +5042,7 @@ func (x *ApproveWish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveWish.ProtoReflect.Descriptor instead.
 func (*ApproveWish) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{41}
+	return file_journal_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ApproveWish) GetLever() Lever {
@@ -4888,7 +5075,7 @@ type LapseWishes struct {
 
 func (x *LapseWishes) Reset() {
 	*x = LapseWishes{}
-	mi := &file_journal_proto_msgTypes[42]
+	mi := &file_journal_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4900,7 +5087,7 @@ func (x *LapseWishes) String() string {
 func (*LapseWishes) ProtoMessage() {}
 
 func (x *LapseWishes) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[42]
+	mi := &file_journal_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4913,7 +5100,7 @@ func (x *LapseWishes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LapseWishes.ProtoReflect.Descriptor instead.
 func (*LapseWishes) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{42}
+	return file_journal_proto_rawDescGZIP(), []int{44}
 }
 
 // DrainNode stops sending customers to a member, or resumes it.
@@ -4929,7 +5116,7 @@ type DrainNode struct {
 
 func (x *DrainNode) Reset() {
 	*x = DrainNode{}
-	mi := &file_journal_proto_msgTypes[43]
+	mi := &file_journal_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4941,7 +5128,7 @@ func (x *DrainNode) String() string {
 func (*DrainNode) ProtoMessage() {}
 
 func (x *DrainNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[43]
+	mi := &file_journal_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4954,7 +5141,7 @@ func (x *DrainNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainNode.ProtoReflect.Descriptor instead.
 func (*DrainNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{43}
+	return file_journal_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *DrainNode) GetNode() uint32 {
@@ -4998,7 +5185,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_journal_proto_msgTypes[44]
+	mi := &file_journal_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5010,7 +5197,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[44]
+	mi := &file_journal_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5023,7 +5210,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{44}
+	return file_journal_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Note) GetVerb() string {
@@ -5068,7 +5255,7 @@ type AddOperator struct {
 
 func (x *AddOperator) Reset() {
 	*x = AddOperator{}
-	mi := &file_journal_proto_msgTypes[45]
+	mi := &file_journal_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5080,7 +5267,7 @@ func (x *AddOperator) String() string {
 func (*AddOperator) ProtoMessage() {}
 
 func (x *AddOperator) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[45]
+	mi := &file_journal_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5093,7 +5280,7 @@ func (x *AddOperator) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddOperator.ProtoReflect.Descriptor instead.
 func (*AddOperator) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{45}
+	return file_journal_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *AddOperator) GetName() string {
@@ -5143,7 +5330,7 @@ type RemoveOperator struct {
 
 func (x *RemoveOperator) Reset() {
 	*x = RemoveOperator{}
-	mi := &file_journal_proto_msgTypes[46]
+	mi := &file_journal_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5155,7 +5342,7 @@ func (x *RemoveOperator) String() string {
 func (*RemoveOperator) ProtoMessage() {}
 
 func (x *RemoveOperator) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[46]
+	mi := &file_journal_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5168,7 +5355,7 @@ func (x *RemoveOperator) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveOperator.ProtoReflect.Descriptor instead.
 func (*RemoveOperator) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{46}
+	return file_journal_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *RemoveOperator) GetName() string {
@@ -5204,7 +5391,7 @@ type SetApprovalRule struct {
 
 func (x *SetApprovalRule) Reset() {
 	*x = SetApprovalRule{}
-	mi := &file_journal_proto_msgTypes[47]
+	mi := &file_journal_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5216,7 +5403,7 @@ func (x *SetApprovalRule) String() string {
 func (*SetApprovalRule) ProtoMessage() {}
 
 func (x *SetApprovalRule) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[47]
+	mi := &file_journal_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5229,7 +5416,7 @@ func (x *SetApprovalRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetApprovalRule.ProtoReflect.Descriptor instead.
 func (*SetApprovalRule) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{47}
+	return file_journal_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *SetApprovalRule) GetOn() bool {
@@ -5266,7 +5453,7 @@ type DecideRequest struct {
 
 func (x *DecideRequest) Reset() {
 	*x = DecideRequest{}
-	mi := &file_journal_proto_msgTypes[48]
+	mi := &file_journal_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5278,7 +5465,7 @@ func (x *DecideRequest) String() string {
 func (*DecideRequest) ProtoMessage() {}
 
 func (x *DecideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[48]
+	mi := &file_journal_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5291,7 +5478,7 @@ func (x *DecideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideRequest.ProtoReflect.Descriptor instead.
 func (*DecideRequest) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{48}
+	return file_journal_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *DecideRequest) GetNumber() uint64 {
@@ -5335,7 +5522,7 @@ type SignOutOfConsole struct {
 
 func (x *SignOutOfConsole) Reset() {
 	*x = SignOutOfConsole{}
-	mi := &file_journal_proto_msgTypes[49]
+	mi := &file_journal_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5347,7 +5534,7 @@ func (x *SignOutOfConsole) String() string {
 func (*SignOutOfConsole) ProtoMessage() {}
 
 func (x *SignOutOfConsole) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[49]
+	mi := &file_journal_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5360,7 +5547,7 @@ func (x *SignOutOfConsole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignOutOfConsole.ProtoReflect.Descriptor instead.
 func (*SignOutOfConsole) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{49}
+	return file_journal_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *SignOutOfConsole) GetToken() string {
@@ -5400,7 +5587,7 @@ type NoteBackup struct {
 
 func (x *NoteBackup) Reset() {
 	*x = NoteBackup{}
-	mi := &file_journal_proto_msgTypes[50]
+	mi := &file_journal_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5412,7 +5599,7 @@ func (x *NoteBackup) String() string {
 func (*NoteBackup) ProtoMessage() {}
 
 func (x *NoteBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[50]
+	mi := &file_journal_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5425,7 +5612,7 @@ func (x *NoteBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteBackup.ProtoReflect.Descriptor instead.
 func (*NoteBackup) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{50}
+	return file_journal_proto_rawDescGZIP(), []int{52}
 }
 
 // Arrive gives a payment its place in the waiting line, if there is a line.
@@ -5438,7 +5625,7 @@ type Arrive struct {
 
 func (x *Arrive) Reset() {
 	*x = Arrive{}
-	mi := &file_journal_proto_msgTypes[51]
+	mi := &file_journal_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5450,7 +5637,7 @@ func (x *Arrive) String() string {
 func (*Arrive) ProtoMessage() {}
 
 func (x *Arrive) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[51]
+	mi := &file_journal_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5463,7 +5650,7 @@ func (x *Arrive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Arrive.ProtoReflect.Descriptor instead.
 func (*Arrive) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{51}
+	return file_journal_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Arrive) GetPaymentId() []byte {
@@ -5485,7 +5672,7 @@ type Enter struct {
 
 func (x *Enter) Reset() {
 	*x = Enter{}
-	mi := &file_journal_proto_msgTypes[52]
+	mi := &file_journal_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5497,7 +5684,7 @@ func (x *Enter) String() string {
 func (*Enter) ProtoMessage() {}
 
 func (x *Enter) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[52]
+	mi := &file_journal_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5510,7 +5697,7 @@ func (x *Enter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enter.ProtoReflect.Descriptor instead.
 func (*Enter) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{52}
+	return file_journal_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Enter) GetPaymentId() []byte {
@@ -5539,7 +5726,7 @@ type MoveLine struct {
 
 func (x *MoveLine) Reset() {
 	*x = MoveLine{}
-	mi := &file_journal_proto_msgTypes[53]
+	mi := &file_journal_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5551,7 +5738,7 @@ func (x *MoveLine) String() string {
 func (*MoveLine) ProtoMessage() {}
 
 func (x *MoveLine) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[53]
+	mi := &file_journal_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5564,7 +5751,7 @@ func (x *MoveLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveLine.ProtoReflect.Descriptor instead.
 func (*MoveLine) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{53}
+	return file_journal_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *MoveLine) GetClosed() bool {
@@ -5592,7 +5779,7 @@ type FindLimit struct {
 
 func (x *FindLimit) Reset() {
 	*x = FindLimit{}
-	mi := &file_journal_proto_msgTypes[54]
+	mi := &file_journal_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5604,7 +5791,7 @@ func (x *FindLimit) String() string {
 func (*FindLimit) ProtoMessage() {}
 
 func (x *FindLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[54]
+	mi := &file_journal_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5617,7 +5804,7 @@ func (x *FindLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindLimit.ProtoReflect.Descriptor instead.
 func (*FindLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{54}
+	return file_journal_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *FindLimit) GetSeats() uint32 {
@@ -5643,7 +5830,7 @@ type RecordCoreProfile struct {
 
 func (x *RecordCoreProfile) Reset() {
 	*x = RecordCoreProfile{}
-	mi := &file_journal_proto_msgTypes[55]
+	mi := &file_journal_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5655,7 +5842,7 @@ func (x *RecordCoreProfile) String() string {
 func (*RecordCoreProfile) ProtoMessage() {}
 
 func (x *RecordCoreProfile) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[55]
+	mi := &file_journal_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5668,7 +5855,7 @@ func (x *RecordCoreProfile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordCoreProfile.ProtoReflect.Descriptor instead.
 func (*RecordCoreProfile) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{55}
+	return file_journal_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *RecordCoreProfile) GetAlone() uint32 {
@@ -5722,7 +5909,7 @@ type PutPolicy struct {
 
 func (x *PutPolicy) Reset() {
 	*x = PutPolicy{}
-	mi := &file_journal_proto_msgTypes[56]
+	mi := &file_journal_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5734,7 +5921,7 @@ func (x *PutPolicy) String() string {
 func (*PutPolicy) ProtoMessage() {}
 
 func (x *PutPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[56]
+	mi := &file_journal_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5747,7 +5934,7 @@ func (x *PutPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPolicy.ProtoReflect.Descriptor instead.
 func (*PutPolicy) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{56}
+	return file_journal_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *PutPolicy) GetFence() uint64 {
@@ -5831,7 +6018,7 @@ type Weight struct {
 
 func (x *Weight) Reset() {
 	*x = Weight{}
-	mi := &file_journal_proto_msgTypes[57]
+	mi := &file_journal_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5843,7 +6030,7 @@ func (x *Weight) String() string {
 func (*Weight) ProtoMessage() {}
 
 func (x *Weight) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[57]
+	mi := &file_journal_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5856,7 +6043,7 @@ func (x *Weight) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Weight.ProtoReflect.Descriptor instead.
 func (*Weight) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{57}
+	return file_journal_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Weight) GetPartner() uint32 {
@@ -5887,7 +6074,7 @@ type SendCode struct {
 
 func (x *SendCode) Reset() {
 	*x = SendCode{}
-	mi := &file_journal_proto_msgTypes[58]
+	mi := &file_journal_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5899,7 +6086,7 @@ func (x *SendCode) String() string {
 func (*SendCode) ProtoMessage() {}
 
 func (x *SendCode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[58]
+	mi := &file_journal_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5912,7 +6099,7 @@ func (x *SendCode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendCode.ProtoReflect.Descriptor instead.
 func (*SendCode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{58}
+	return file_journal_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *SendCode) GetCustomer() uint64 {
@@ -5961,7 +6148,7 @@ type PutPasskey struct {
 
 func (x *PutPasskey) Reset() {
 	*x = PutPasskey{}
-	mi := &file_journal_proto_msgTypes[59]
+	mi := &file_journal_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5973,7 +6160,7 @@ func (x *PutPasskey) String() string {
 func (*PutPasskey) ProtoMessage() {}
 
 func (x *PutPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[59]
+	mi := &file_journal_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5986,7 +6173,7 @@ func (x *PutPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPasskey.ProtoReflect.Descriptor instead.
 func (*PutPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{59}
+	return file_journal_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *PutPasskey) GetCustomer() uint64 {
@@ -6066,7 +6253,7 @@ type SignInByPasskey struct {
 
 func (x *SignInByPasskey) Reset() {
 	*x = SignInByPasskey{}
-	mi := &file_journal_proto_msgTypes[60]
+	mi := &file_journal_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6078,7 +6265,7 @@ func (x *SignInByPasskey) String() string {
 func (*SignInByPasskey) ProtoMessage() {}
 
 func (x *SignInByPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[60]
+	mi := &file_journal_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6091,7 +6278,7 @@ func (x *SignInByPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInByPasskey.ProtoReflect.Descriptor instead.
 func (*SignInByPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{60}
+	return file_journal_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *SignInByPasskey) GetCustomer() uint64 {
@@ -6171,7 +6358,7 @@ type DropPasskey struct {
 
 func (x *DropPasskey) Reset() {
 	*x = DropPasskey{}
-	mi := &file_journal_proto_msgTypes[61]
+	mi := &file_journal_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6183,7 +6370,7 @@ func (x *DropPasskey) String() string {
 func (*DropPasskey) ProtoMessage() {}
 
 func (x *DropPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[61]
+	mi := &file_journal_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6196,7 +6383,7 @@ func (x *DropPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropPasskey.ProtoReflect.Descriptor instead.
 func (*DropPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{61}
+	return file_journal_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *DropPasskey) GetCustomer() uint64 {
@@ -6247,7 +6434,7 @@ type ResetFactors struct {
 
 func (x *ResetFactors) Reset() {
 	*x = ResetFactors{}
-	mi := &file_journal_proto_msgTypes[62]
+	mi := &file_journal_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6259,7 +6446,7 @@ func (x *ResetFactors) String() string {
 func (*ResetFactors) ProtoMessage() {}
 
 func (x *ResetFactors) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[62]
+	mi := &file_journal_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6272,7 +6459,7 @@ func (x *ResetFactors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetFactors.ProtoReflect.Descriptor instead.
 func (*ResetFactors) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{62}
+	return file_journal_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ResetFactors) GetCustomer() uint64 {
@@ -6313,7 +6500,7 @@ type ReplacePassword struct {
 
 func (x *ReplacePassword) Reset() {
 	*x = ReplacePassword{}
-	mi := &file_journal_proto_msgTypes[63]
+	mi := &file_journal_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6325,7 +6512,7 @@ func (x *ReplacePassword) String() string {
 func (*ReplacePassword) ProtoMessage() {}
 
 func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[63]
+	mi := &file_journal_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6338,7 +6525,7 @@ func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplacePassword.ProtoReflect.Descriptor instead.
 func (*ReplacePassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{63}
+	return file_journal_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ReplacePassword) GetCustomer() uint64 {
@@ -6405,7 +6592,7 @@ type CloseContradictions struct {
 
 func (x *CloseContradictions) Reset() {
 	*x = CloseContradictions{}
-	mi := &file_journal_proto_msgTypes[64]
+	mi := &file_journal_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6417,7 +6604,7 @@ func (x *CloseContradictions) String() string {
 func (*CloseContradictions) ProtoMessage() {}
 
 func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[64]
+	mi := &file_journal_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6430,7 +6617,7 @@ func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseContradictions.ProtoReflect.Descriptor instead.
 func (*CloseContradictions) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{64}
+	return file_journal_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *CloseContradictions) GetPaymentId() []byte {
@@ -6472,7 +6659,7 @@ type ListDifferences struct {
 
 func (x *ListDifferences) Reset() {
 	*x = ListDifferences{}
-	mi := &file_journal_proto_msgTypes[65]
+	mi := &file_journal_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6484,7 +6671,7 @@ func (x *ListDifferences) String() string {
 func (*ListDifferences) ProtoMessage() {}
 
 func (x *ListDifferences) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[65]
+	mi := &file_journal_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6497,7 +6684,7 @@ func (x *ListDifferences) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDifferences.ProtoReflect.Descriptor instead.
 func (*ListDifferences) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{65}
+	return file_journal_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ListDifferences) GetDifferences() []*Difference {
@@ -6521,7 +6708,7 @@ type Difference struct {
 
 func (x *Difference) Reset() {
 	*x = Difference{}
-	mi := &file_journal_proto_msgTypes[66]
+	mi := &file_journal_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6533,7 +6720,7 @@ func (x *Difference) String() string {
 func (*Difference) ProtoMessage() {}
 
 func (x *Difference) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[66]
+	mi := &file_journal_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6546,7 +6733,7 @@ func (x *Difference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Difference.ProtoReflect.Descriptor instead.
 func (*Difference) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{66}
+	return file_journal_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Difference) GetPaymentId() []byte {
@@ -6599,7 +6786,7 @@ type Reconciled struct {
 
 func (x *Reconciled) Reset() {
 	*x = Reconciled{}
-	mi := &file_journal_proto_msgTypes[67]
+	mi := &file_journal_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6611,7 +6798,7 @@ func (x *Reconciled) String() string {
 func (*Reconciled) ProtoMessage() {}
 
 func (x *Reconciled) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[67]
+	mi := &file_journal_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6624,7 +6811,7 @@ func (x *Reconciled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reconciled.ProtoReflect.Descriptor instead.
 func (*Reconciled) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{67}
+	return file_journal_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Reconciled) GetUntilMs() int64 {
@@ -6684,7 +6871,7 @@ type Resolve struct {
 
 func (x *Resolve) Reset() {
 	*x = Resolve{}
-	mi := &file_journal_proto_msgTypes[68]
+	mi := &file_journal_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6696,7 +6883,7 @@ func (x *Resolve) String() string {
 func (*Resolve) ProtoMessage() {}
 
 func (x *Resolve) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[68]
+	mi := &file_journal_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6709,7 +6896,7 @@ func (x *Resolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resolve.ProtoReflect.Descriptor instead.
 func (*Resolve) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{68}
+	return file_journal_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Resolve) GetPaymentId() []byte {
@@ -6767,7 +6954,7 @@ type ApproveResolution struct {
 
 func (x *ApproveResolution) Reset() {
 	*x = ApproveResolution{}
-	mi := &file_journal_proto_msgTypes[69]
+	mi := &file_journal_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6779,7 +6966,7 @@ func (x *ApproveResolution) String() string {
 func (*ApproveResolution) ProtoMessage() {}
 
 func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[69]
+	mi := &file_journal_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6792,7 +6979,7 @@ func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveResolution.ProtoReflect.Descriptor instead.
 func (*ApproveResolution) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{69}
+	return file_journal_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *ApproveResolution) GetPaymentId() []byte {
@@ -6837,7 +7024,7 @@ type BlockCustomer struct {
 
 func (x *BlockCustomer) Reset() {
 	*x = BlockCustomer{}
-	mi := &file_journal_proto_msgTypes[70]
+	mi := &file_journal_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6849,7 +7036,7 @@ func (x *BlockCustomer) String() string {
 func (*BlockCustomer) ProtoMessage() {}
 
 func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[70]
+	mi := &file_journal_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6862,7 +7049,7 @@ func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockCustomer.ProtoReflect.Descriptor instead.
 func (*BlockCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{70}
+	return file_journal_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *BlockCustomer) GetCustomer() uint64 {
@@ -6906,7 +7093,7 @@ type Reseal struct {
 
 func (x *Reseal) Reset() {
 	*x = Reseal{}
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6918,7 +7105,7 @@ func (x *Reseal) String() string {
 func (*Reseal) ProtoMessage() {}
 
 func (x *Reseal) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6931,7 +7118,7 @@ func (x *Reseal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reseal.ProtoReflect.Descriptor instead.
 func (*Reseal) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{71}
+	return file_journal_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Reseal) GetSecret() Secret {
@@ -6978,7 +7165,7 @@ type CreateMandate struct {
 
 func (x *CreateMandate) Reset() {
 	*x = CreateMandate{}
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6990,7 +7177,7 @@ func (x *CreateMandate) String() string {
 func (*CreateMandate) ProtoMessage() {}
 
 func (x *CreateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7003,7 +7190,7 @@ func (x *CreateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateMandate.ProtoReflect.Descriptor instead.
 func (*CreateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{72}
+	return file_journal_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *CreateMandate) GetRequest() *CreatePayment {
@@ -7052,7 +7239,7 @@ type PeriodicLimit struct {
 
 func (x *PeriodicLimit) Reset() {
 	*x = PeriodicLimit{}
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7064,7 +7251,7 @@ func (x *PeriodicLimit) String() string {
 func (*PeriodicLimit) ProtoMessage() {}
 
 func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7077,7 +7264,7 @@ func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeriodicLimit.ProtoReflect.Descriptor instead.
 func (*PeriodicLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{73}
+	return file_journal_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *PeriodicLimit) GetPeriod() uint32 {
@@ -7118,7 +7305,7 @@ type ConsentMandate struct {
 
 func (x *ConsentMandate) Reset() {
 	*x = ConsentMandate{}
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7130,7 +7317,7 @@ func (x *ConsentMandate) String() string {
 func (*ConsentMandate) ProtoMessage() {}
 
 func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7143,7 +7330,7 @@ func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsentMandate.ProtoReflect.Descriptor instead.
 func (*ConsentMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{74}
+	return file_journal_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *ConsentMandate) GetMandateId() []byte {
@@ -7217,7 +7404,7 @@ type RevokeMandate struct {
 
 func (x *RevokeMandate) Reset() {
 	*x = RevokeMandate{}
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7229,7 +7416,7 @@ func (x *RevokeMandate) String() string {
 func (*RevokeMandate) ProtoMessage() {}
 
 func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7242,7 +7429,7 @@ func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeMandate.ProtoReflect.Descriptor instead.
 func (*RevokeMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{75}
+	return file_journal_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *RevokeMandate) GetMandateId() []byte {
@@ -7296,7 +7483,7 @@ type ExpireMandates struct {
 
 func (x *ExpireMandates) Reset() {
 	*x = ExpireMandates{}
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7308,7 +7495,7 @@ func (x *ExpireMandates) String() string {
 func (*ExpireMandates) ProtoMessage() {}
 
 func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7321,7 +7508,7 @@ func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireMandates.ProtoReflect.Descriptor instead.
 func (*ExpireMandates) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{76}
+	return file_journal_proto_rawDescGZIP(), []int{78}
 }
 
 // Express creates and grants a payment in one step: a debit under a mandate, or a refund. Like Authorise, it needs a seat.
@@ -7344,7 +7531,7 @@ type Express struct {
 
 func (x *Express) Reset() {
 	*x = Express{}
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7356,7 +7543,7 @@ func (x *Express) String() string {
 func (*Express) ProtoMessage() {}
 
 func (x *Express) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7369,7 +7556,7 @@ func (x *Express) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Express.ProtoReflect.Descriptor instead.
 func (*Express) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{77}
+	return file_journal_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Express) GetPaymentId() []byte {
@@ -7467,7 +7654,7 @@ type SetDailyLimit struct {
 
 func (x *SetDailyLimit) Reset() {
 	*x = SetDailyLimit{}
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7479,7 +7666,7 @@ func (x *SetDailyLimit) String() string {
 func (*SetDailyLimit) ProtoMessage() {}
 
 func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7492,7 +7679,7 @@ func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDailyLimit.ProtoReflect.Descriptor instead.
 func (*SetDailyLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{78}
+	return file_journal_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *SetDailyLimit) GetCustomer() uint64 {
@@ -7565,7 +7752,7 @@ type PutRetention struct {
 
 func (x *PutRetention) Reset() {
 	*x = PutRetention{}
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7577,7 +7764,7 @@ func (x *PutRetention) String() string {
 func (*PutRetention) ProtoMessage() {}
 
 func (x *PutRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7590,7 +7777,7 @@ func (x *PutRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRetention.ProtoReflect.Descriptor instead.
 func (*PutRetention) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{79}
+	return file_journal_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *PutRetention) GetPaymentsMs() int64 {
@@ -7647,7 +7834,7 @@ type Plan struct {
 
 func (x *Plan) Reset() {
 	*x = Plan{}
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7659,7 +7846,7 @@ func (x *Plan) String() string {
 func (*Plan) ProtoMessage() {}
 
 func (x *Plan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7672,7 +7859,7 @@ func (x *Plan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Plan.ProtoReflect.Descriptor instead.
 func (*Plan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{80}
+	return file_journal_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Plan) GetName() string {
@@ -7758,7 +7945,7 @@ type PutPlan struct {
 
 func (x *PutPlan) Reset() {
 	*x = PutPlan{}
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7770,7 +7957,7 @@ func (x *PutPlan) String() string {
 func (*PutPlan) ProtoMessage() {}
 
 func (x *PutPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7783,7 +7970,7 @@ func (x *PutPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPlan.ProtoReflect.Descriptor instead.
 func (*PutPlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{81}
+	return file_journal_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *PutPlan) GetPlan() *Plan {
@@ -7830,7 +8017,7 @@ type ActivatePlan struct {
 
 func (x *ActivatePlan) Reset() {
 	*x = ActivatePlan{}
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7842,7 +8029,7 @@ func (x *ActivatePlan) String() string {
 func (*ActivatePlan) ProtoMessage() {}
 
 func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7855,7 +8042,7 @@ func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivatePlan.ProtoReflect.Descriptor instead.
 func (*ActivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{82}
+	return file_journal_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *ActivatePlan) GetPlan() *Plan {
@@ -7918,7 +8105,7 @@ type ApprovePlan struct {
 
 func (x *ApprovePlan) Reset() {
 	*x = ApprovePlan{}
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7930,7 +8117,7 @@ func (x *ApprovePlan) String() string {
 func (*ApprovePlan) ProtoMessage() {}
 
 func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7943,7 +8130,7 @@ func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApprovePlan.ProtoReflect.Descriptor instead.
 func (*ApprovePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{83}
+	return file_journal_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *ApprovePlan) GetNumber() uint64 {
@@ -7972,7 +8159,7 @@ type DeactivatePlan struct {
 
 func (x *DeactivatePlan) Reset() {
 	*x = DeactivatePlan{}
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7984,7 +8171,7 @@ func (x *DeactivatePlan) String() string {
 func (*DeactivatePlan) ProtoMessage() {}
 
 func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7997,7 +8184,7 @@ func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeactivatePlan.ProtoReflect.Descriptor instead.
 func (*DeactivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{84}
+	return file_journal_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *DeactivatePlan) GetNumber() uint64 {
@@ -8037,7 +8224,7 @@ type NoticeCampaign struct {
 
 func (x *NoticeCampaign) Reset() {
 	*x = NoticeCampaign{}
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8049,7 +8236,7 @@ func (x *NoticeCampaign) String() string {
 func (*NoticeCampaign) ProtoMessage() {}
 
 func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8062,7 +8249,7 @@ func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoticeCampaign.ProtoReflect.Descriptor instead.
 func (*NoticeCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{85}
+	return file_journal_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *NoticeCampaign) GetCampaignId() []byte {
@@ -8124,7 +8311,7 @@ type CampaignStep struct {
 
 func (x *CampaignStep) Reset() {
 	*x = CampaignStep{}
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8136,7 +8323,7 @@ func (x *CampaignStep) String() string {
 func (*CampaignStep) ProtoMessage() {}
 
 func (x *CampaignStep) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8149,7 +8336,7 @@ func (x *CampaignStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CampaignStep.ProtoReflect.Descriptor instead.
 func (*CampaignStep) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{86}
+	return file_journal_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *CampaignStep) GetFromMs() int64 {
@@ -8179,7 +8366,7 @@ type DecideCampaign struct {
 
 func (x *DecideCampaign) Reset() {
 	*x = DecideCampaign{}
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8191,7 +8378,7 @@ func (x *DecideCampaign) String() string {
 func (*DecideCampaign) ProtoMessage() {}
 
 func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8204,7 +8391,7 @@ func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideCampaign.ProtoReflect.Descriptor instead.
 func (*DecideCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{87}
+	return file_journal_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *DecideCampaign) GetCampaignId() []byte {
@@ -8248,7 +8435,7 @@ type CancelCampaign struct {
 
 func (x *CancelCampaign) Reset() {
 	*x = CancelCampaign{}
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8260,7 +8447,7 @@ func (x *CancelCampaign) String() string {
 func (*CancelCampaign) ProtoMessage() {}
 
 func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8273,7 +8460,7 @@ func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelCampaign.ProtoReflect.Descriptor instead.
 func (*CancelCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{88}
+	return file_journal_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *CancelCampaign) GetCampaignId() []byte {
@@ -8317,7 +8504,7 @@ type RecordNodeCapacity struct {
 
 func (x *RecordNodeCapacity) Reset() {
 	*x = RecordNodeCapacity{}
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8329,7 +8516,7 @@ func (x *RecordNodeCapacity) String() string {
 func (*RecordNodeCapacity) ProtoMessage() {}
 
 func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8342,7 +8529,7 @@ func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordNodeCapacity.ProtoReflect.Descriptor instead.
 func (*RecordNodeCapacity) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{89}
+	return file_journal_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *RecordNodeCapacity) GetSignIns() uint32 {
@@ -8383,7 +8570,7 @@ type StartStatistics struct {
 
 func (x *StartStatistics) Reset() {
 	*x = StartStatistics{}
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8395,7 +8582,7 @@ func (x *StartStatistics) String() string {
 func (*StartStatistics) ProtoMessage() {}
 
 func (x *StartStatistics) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8408,7 +8595,7 @@ func (x *StartStatistics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartStatistics.ProtoReflect.Descriptor instead.
 func (*StartStatistics) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{90}
+	return file_journal_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *StartStatistics) GetUtcOffset() int32 {
@@ -8429,7 +8616,7 @@ type CountRefusals struct {
 
 func (x *CountRefusals) Reset() {
 	*x = CountRefusals{}
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8441,7 +8628,7 @@ func (x *CountRefusals) String() string {
 func (*CountRefusals) ProtoMessage() {}
 
 func (x *CountRefusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8454,7 +8641,7 @@ func (x *CountRefusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRefusals.ProtoReflect.Descriptor instead.
 func (*CountRefusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{91}
+	return file_journal_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *CountRefusals) GetCounts() []*Refusals {
@@ -8484,7 +8671,7 @@ type Refusals struct {
 
 func (x *Refusals) Reset() {
 	*x = Refusals{}
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8496,7 +8683,7 @@ func (x *Refusals) String() string {
 func (*Refusals) ProtoMessage() {}
 
 func (x *Refusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8509,7 +8696,7 @@ func (x *Refusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusals.ProtoReflect.Descriptor instead.
 func (*Refusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{92}
+	return file_journal_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Refusals) GetPartner() uint32 {
@@ -8563,7 +8750,7 @@ type RecordMinute struct {
 
 func (x *RecordMinute) Reset() {
 	*x = RecordMinute{}
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8575,7 +8762,7 @@ func (x *RecordMinute) String() string {
 func (*RecordMinute) ProtoMessage() {}
 
 func (x *RecordMinute) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8588,7 +8775,7 @@ func (x *RecordMinute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordMinute.ProtoReflect.Descriptor instead.
 func (*RecordMinute) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{93}
+	return file_journal_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *RecordMinute) GetStartMs() int64 {
@@ -8649,7 +8836,7 @@ const file_journal_proto_rawDesc = "" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x19\n" +
 	"\bstamp_ms\x18\x03 \x01(\x03R\astampMs\x124\n" +
-	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\"\xb9+\n" +
+	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\"\xb7,\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12>\n" +
 	"\vput_partner\x18\x02 \x01(\v2\x1b.netbank.journal.PutPartnerH\x00R\n" +
@@ -8710,7 +8897,9 @@ const file_journal_proto_rawDesc = "" +
 	"putPasskey\x12A\n" +
 	"\fdrop_passkey\x184 \x01(\v2\x1c.netbank.journal.DropPasskeyH\x00R\vdropPasskey\x12D\n" +
 	"\rreset_factors\x185 \x01(\v2\x1d.netbank.journal.ResetFactorsH\x00R\fresetFactors\x12M\n" +
-	"\x10replace_password\x186 \x01(\v2 .netbank.journal.ReplacePasswordH\x00R\x0freplacePassword\x12J\n" +
+	"\x10replace_password\x186 \x01(\v2 .netbank.journal.ReplacePasswordH\x00R\x0freplacePassword\x12H\n" +
+	"\x0ereset_password\x18\x96\x01 \x01(\v2\x1e.netbank.journal.ResetPasswordH\x00R\rresetPassword\x122\n" +
+	"\x06freeze\x18\x97\x01 \x01(\v2\x17.netbank.journal.FreezeH\x00R\x06freeze\x12J\n" +
 	"\x0fchange_password\x18< \x01(\v2\x1f.netbank.journal.ChangePasswordH\x00R\x0echangePassword\x12;\n" +
 	"\n" +
 	"put_policy\x18F \x01(\v2\x1a.netbank.journal.PutPolicyH\x00R\tputPolicy\x12Y\n" +
@@ -8929,7 +9118,21 @@ const file_journal_proto_rawDesc = "" +
 	"\rsession_epoch\x18\x02 \x01(\x04R\fsessionEpoch\x12\x1a\n" +
 	"\breplaces\x18\x03 \x01(\fR\breplaces\x12'\n" +
 	"\x0fpassword_sealed\x18\x04 \x01(\fR\x0epasswordSealed\x12!\n" +
-	"\fknown_device\x18\x05 \x01(\bR\vknownDevice\"q\n" +
+	"\fknown_device\x18\x05 \x01(\bR\vknownDevice\"\xb3\x01\n" +
+	"\rResetPassword\x12\x1a\n" +
+	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12!\n" +
+	"\fcode_digests\x18\x02 \x03(\fR\vcodeDigests\x12:\n" +
+	"\apasskey\x18\x03 \x01(\v2 .netbank.journal.SignInByPasskeyR\apasskey\x12'\n" +
+	"\x0fpassword_sealed\x18\x04 \x01(\fR\x0epasswordSealed\"\xc3\x01\n" +
+	"\x06Freeze\x12\x1a\n" +
+	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12#\n" +
+	"\rsession_epoch\x18\x02 \x01(\x04R\fsessionEpoch\x12\x1e\n" +
+	"\n" +
+	"credential\x18\x03 \x01(\fR\n" +
+	"credential\x12\x1b\n" +
+	"\ttotp_step\x18\x04 \x01(\x03R\btotpStep\x12\x18\n" +
+	"\achecked\x18\x05 \x01(\fR\achecked\x12!\n" +
+	"\fknown_device\x18\x06 \x01(\bR\vknownDevice\"q\n" +
 	"\x0eRehashPassword\x12\x1a\n" +
 	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12\x1a\n" +
 	"\breplaces\x18\x02 \x01(\fR\breplaces\x12'\n" +
@@ -9391,7 +9594,7 @@ func file_journal_proto_rawDescGZIP() []byte {
 }
 
 var file_journal_proto_enumTypes = make([]protoimpl.EnumInfo, 8)
-var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 94)
+var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 96)
 var file_journal_proto_goTypes = []any{
 	(Person)(0),                 // 0: netbank.journal.Person
 	(Factor)(0),                 // 1: netbank.journal.Factor
@@ -9425,76 +9628,78 @@ var file_journal_proto_goTypes = []any{
 	(*FactorPassed)(nil),        // 29: netbank.journal.FactorPassed
 	(*SignIn)(nil),              // 30: netbank.journal.SignIn
 	(*ChangePassword)(nil),      // 31: netbank.journal.ChangePassword
-	(*RehashPassword)(nil),      // 32: netbank.journal.RehashPassword
-	(*EndSession)(nil),          // 33: netbank.journal.EndSession
-	(*Unlock)(nil),              // 34: netbank.journal.Unlock
-	(*OutboxDone)(nil),          // 35: netbank.journal.OutboxDone
-	(*ResendNotice)(nil),        // 36: netbank.journal.ResendNotice
-	(*ResumeWebhooks)(nil),      // 37: netbank.journal.ResumeWebhooks
-	(*Prune)(nil),               // 38: netbank.journal.Prune
-	(*Contradiction)(nil),       // 39: netbank.journal.Contradiction
-	(*BumpEpoch)(nil),           // 40: netbank.journal.BumpEpoch
-	(*PutAuthority)(nil),        // 41: netbank.journal.PutAuthority
-	(*IssueFrom)(nil),           // 42: netbank.journal.IssueFrom
-	(*DropAuthority)(nil),       // 43: netbank.journal.DropAuthority
-	(*PutToken)(nil),            // 44: netbank.journal.PutToken
-	(*Enrol)(nil),               // 45: netbank.journal.Enrol
-	(*PutNode)(nil),             // 46: netbank.journal.PutNode
-	(*RemoveNode)(nil),          // 47: netbank.journal.RemoveNode
-	(*PutWish)(nil),             // 48: netbank.journal.PutWish
-	(*ApproveWish)(nil),         // 49: netbank.journal.ApproveWish
-	(*LapseWishes)(nil),         // 50: netbank.journal.LapseWishes
-	(*DrainNode)(nil),           // 51: netbank.journal.DrainNode
-	(*Note)(nil),                // 52: netbank.journal.Note
-	(*AddOperator)(nil),         // 53: netbank.journal.AddOperator
-	(*RemoveOperator)(nil),      // 54: netbank.journal.RemoveOperator
-	(*SetApprovalRule)(nil),     // 55: netbank.journal.SetApprovalRule
-	(*DecideRequest)(nil),       // 56: netbank.journal.DecideRequest
-	(*SignOutOfConsole)(nil),    // 57: netbank.journal.SignOutOfConsole
-	(*NoteBackup)(nil),          // 58: netbank.journal.NoteBackup
-	(*Arrive)(nil),              // 59: netbank.journal.Arrive
-	(*Enter)(nil),               // 60: netbank.journal.Enter
-	(*MoveLine)(nil),            // 61: netbank.journal.MoveLine
-	(*FindLimit)(nil),           // 62: netbank.journal.FindLimit
-	(*RecordCoreProfile)(nil),   // 63: netbank.journal.RecordCoreProfile
-	(*PutPolicy)(nil),           // 64: netbank.journal.PutPolicy
-	(*Weight)(nil),              // 65: netbank.journal.Weight
-	(*SendCode)(nil),            // 66: netbank.journal.SendCode
-	(*PutPasskey)(nil),          // 67: netbank.journal.PutPasskey
-	(*SignInByPasskey)(nil),     // 68: netbank.journal.SignInByPasskey
-	(*DropPasskey)(nil),         // 69: netbank.journal.DropPasskey
-	(*ResetFactors)(nil),        // 70: netbank.journal.ResetFactors
-	(*ReplacePassword)(nil),     // 71: netbank.journal.ReplacePassword
-	(*CloseContradictions)(nil), // 72: netbank.journal.CloseContradictions
-	(*ListDifferences)(nil),     // 73: netbank.journal.ListDifferences
-	(*Difference)(nil),          // 74: netbank.journal.Difference
-	(*Reconciled)(nil),          // 75: netbank.journal.Reconciled
-	(*Resolve)(nil),             // 76: netbank.journal.Resolve
-	(*ApproveResolution)(nil),   // 77: netbank.journal.ApproveResolution
-	(*BlockCustomer)(nil),       // 78: netbank.journal.BlockCustomer
-	(*Reseal)(nil),              // 79: netbank.journal.Reseal
-	(*CreateMandate)(nil),       // 80: netbank.journal.CreateMandate
-	(*PeriodicLimit)(nil),       // 81: netbank.journal.PeriodicLimit
-	(*ConsentMandate)(nil),      // 82: netbank.journal.ConsentMandate
-	(*RevokeMandate)(nil),       // 83: netbank.journal.RevokeMandate
-	(*ExpireMandates)(nil),      // 84: netbank.journal.ExpireMandates
-	(*Express)(nil),             // 85: netbank.journal.Express
-	(*SetDailyLimit)(nil),       // 86: netbank.journal.SetDailyLimit
-	(*PutRetention)(nil),        // 87: netbank.journal.PutRetention
-	(*Plan)(nil),                // 88: netbank.journal.Plan
-	(*PutPlan)(nil),             // 89: netbank.journal.PutPlan
-	(*ActivatePlan)(nil),        // 90: netbank.journal.ActivatePlan
-	(*ApprovePlan)(nil),         // 91: netbank.journal.ApprovePlan
-	(*DeactivatePlan)(nil),      // 92: netbank.journal.DeactivatePlan
-	(*NoticeCampaign)(nil),      // 93: netbank.journal.NoticeCampaign
-	(*CampaignStep)(nil),        // 94: netbank.journal.CampaignStep
-	(*DecideCampaign)(nil),      // 95: netbank.journal.DecideCampaign
-	(*CancelCampaign)(nil),      // 96: netbank.journal.CancelCampaign
-	(*RecordNodeCapacity)(nil),  // 97: netbank.journal.RecordNodeCapacity
-	(*StartStatistics)(nil),     // 98: netbank.journal.StartStatistics
-	(*CountRefusals)(nil),       // 99: netbank.journal.CountRefusals
-	(*Refusals)(nil),            // 100: netbank.journal.Refusals
-	(*RecordMinute)(nil),        // 101: netbank.journal.RecordMinute
+	(*ResetPassword)(nil),       // 32: netbank.journal.ResetPassword
+	(*Freeze)(nil),              // 33: netbank.journal.Freeze
+	(*RehashPassword)(nil),      // 34: netbank.journal.RehashPassword
+	(*EndSession)(nil),          // 35: netbank.journal.EndSession
+	(*Unlock)(nil),              // 36: netbank.journal.Unlock
+	(*OutboxDone)(nil),          // 37: netbank.journal.OutboxDone
+	(*ResendNotice)(nil),        // 38: netbank.journal.ResendNotice
+	(*ResumeWebhooks)(nil),      // 39: netbank.journal.ResumeWebhooks
+	(*Prune)(nil),               // 40: netbank.journal.Prune
+	(*Contradiction)(nil),       // 41: netbank.journal.Contradiction
+	(*BumpEpoch)(nil),           // 42: netbank.journal.BumpEpoch
+	(*PutAuthority)(nil),        // 43: netbank.journal.PutAuthority
+	(*IssueFrom)(nil),           // 44: netbank.journal.IssueFrom
+	(*DropAuthority)(nil),       // 45: netbank.journal.DropAuthority
+	(*PutToken)(nil),            // 46: netbank.journal.PutToken
+	(*Enrol)(nil),               // 47: netbank.journal.Enrol
+	(*PutNode)(nil),             // 48: netbank.journal.PutNode
+	(*RemoveNode)(nil),          // 49: netbank.journal.RemoveNode
+	(*PutWish)(nil),             // 50: netbank.journal.PutWish
+	(*ApproveWish)(nil),         // 51: netbank.journal.ApproveWish
+	(*LapseWishes)(nil),         // 52: netbank.journal.LapseWishes
+	(*DrainNode)(nil),           // 53: netbank.journal.DrainNode
+	(*Note)(nil),                // 54: netbank.journal.Note
+	(*AddOperator)(nil),         // 55: netbank.journal.AddOperator
+	(*RemoveOperator)(nil),      // 56: netbank.journal.RemoveOperator
+	(*SetApprovalRule)(nil),     // 57: netbank.journal.SetApprovalRule
+	(*DecideRequest)(nil),       // 58: netbank.journal.DecideRequest
+	(*SignOutOfConsole)(nil),    // 59: netbank.journal.SignOutOfConsole
+	(*NoteBackup)(nil),          // 60: netbank.journal.NoteBackup
+	(*Arrive)(nil),              // 61: netbank.journal.Arrive
+	(*Enter)(nil),               // 62: netbank.journal.Enter
+	(*MoveLine)(nil),            // 63: netbank.journal.MoveLine
+	(*FindLimit)(nil),           // 64: netbank.journal.FindLimit
+	(*RecordCoreProfile)(nil),   // 65: netbank.journal.RecordCoreProfile
+	(*PutPolicy)(nil),           // 66: netbank.journal.PutPolicy
+	(*Weight)(nil),              // 67: netbank.journal.Weight
+	(*SendCode)(nil),            // 68: netbank.journal.SendCode
+	(*PutPasskey)(nil),          // 69: netbank.journal.PutPasskey
+	(*SignInByPasskey)(nil),     // 70: netbank.journal.SignInByPasskey
+	(*DropPasskey)(nil),         // 71: netbank.journal.DropPasskey
+	(*ResetFactors)(nil),        // 72: netbank.journal.ResetFactors
+	(*ReplacePassword)(nil),     // 73: netbank.journal.ReplacePassword
+	(*CloseContradictions)(nil), // 74: netbank.journal.CloseContradictions
+	(*ListDifferences)(nil),     // 75: netbank.journal.ListDifferences
+	(*Difference)(nil),          // 76: netbank.journal.Difference
+	(*Reconciled)(nil),          // 77: netbank.journal.Reconciled
+	(*Resolve)(nil),             // 78: netbank.journal.Resolve
+	(*ApproveResolution)(nil),   // 79: netbank.journal.ApproveResolution
+	(*BlockCustomer)(nil),       // 80: netbank.journal.BlockCustomer
+	(*Reseal)(nil),              // 81: netbank.journal.Reseal
+	(*CreateMandate)(nil),       // 82: netbank.journal.CreateMandate
+	(*PeriodicLimit)(nil),       // 83: netbank.journal.PeriodicLimit
+	(*ConsentMandate)(nil),      // 84: netbank.journal.ConsentMandate
+	(*RevokeMandate)(nil),       // 85: netbank.journal.RevokeMandate
+	(*ExpireMandates)(nil),      // 86: netbank.journal.ExpireMandates
+	(*Express)(nil),             // 87: netbank.journal.Express
+	(*SetDailyLimit)(nil),       // 88: netbank.journal.SetDailyLimit
+	(*PutRetention)(nil),        // 89: netbank.journal.PutRetention
+	(*Plan)(nil),                // 90: netbank.journal.Plan
+	(*PutPlan)(nil),             // 91: netbank.journal.PutPlan
+	(*ActivatePlan)(nil),        // 92: netbank.journal.ActivatePlan
+	(*ApprovePlan)(nil),         // 93: netbank.journal.ApprovePlan
+	(*DeactivatePlan)(nil),      // 94: netbank.journal.DeactivatePlan
+	(*NoticeCampaign)(nil),      // 95: netbank.journal.NoticeCampaign
+	(*CampaignStep)(nil),        // 96: netbank.journal.CampaignStep
+	(*DecideCampaign)(nil),      // 97: netbank.journal.DecideCampaign
+	(*CancelCampaign)(nil),      // 98: netbank.journal.CancelCampaign
+	(*RecordNodeCapacity)(nil),  // 99: netbank.journal.RecordNodeCapacity
+	(*StartStatistics)(nil),     // 100: netbank.journal.StartStatistics
+	(*CountRefusals)(nil),       // 101: netbank.journal.CountRefusals
+	(*Refusals)(nil),            // 102: netbank.journal.Refusals
+	(*RecordMinute)(nil),        // 103: netbank.journal.RecordMinute
 }
 var file_journal_proto_depIdxs = []int32{
 	9,   // 0: netbank.journal.Batch.commands:type_name -> netbank.journal.Command
@@ -9513,110 +9718,113 @@ var file_journal_proto_depIdxs = []int32{
 	27,  // 13: netbank.journal.Command.expire:type_name -> netbank.journal.Expire
 	28,  // 14: netbank.journal.Command.attempt:type_name -> netbank.journal.Attempt
 	30,  // 15: netbank.journal.Command.sign_in:type_name -> netbank.journal.SignIn
-	33,  // 16: netbank.journal.Command.end_session:type_name -> netbank.journal.EndSession
-	34,  // 17: netbank.journal.Command.unlock:type_name -> netbank.journal.Unlock
-	35,  // 18: netbank.journal.Command.outbox_done:type_name -> netbank.journal.OutboxDone
-	38,  // 19: netbank.journal.Command.prune:type_name -> netbank.journal.Prune
-	39,  // 20: netbank.journal.Command.contradiction:type_name -> netbank.journal.Contradiction
-	40,  // 21: netbank.journal.Command.bump_epoch:type_name -> netbank.journal.BumpEpoch
+	35,  // 16: netbank.journal.Command.end_session:type_name -> netbank.journal.EndSession
+	36,  // 17: netbank.journal.Command.unlock:type_name -> netbank.journal.Unlock
+	37,  // 18: netbank.journal.Command.outbox_done:type_name -> netbank.journal.OutboxDone
+	40,  // 19: netbank.journal.Command.prune:type_name -> netbank.journal.Prune
+	41,  // 20: netbank.journal.Command.contradiction:type_name -> netbank.journal.Contradiction
+	42,  // 21: netbank.journal.Command.bump_epoch:type_name -> netbank.journal.BumpEpoch
 	29,  // 22: netbank.journal.Command.factor_passed:type_name -> netbank.journal.FactorPassed
-	41,  // 23: netbank.journal.Command.put_authority:type_name -> netbank.journal.PutAuthority
-	42,  // 24: netbank.journal.Command.issue_from:type_name -> netbank.journal.IssueFrom
-	43,  // 25: netbank.journal.Command.drop_authority:type_name -> netbank.journal.DropAuthority
-	44,  // 26: netbank.journal.Command.put_token:type_name -> netbank.journal.PutToken
-	45,  // 27: netbank.journal.Command.enrol:type_name -> netbank.journal.Enrol
-	46,  // 28: netbank.journal.Command.put_node:type_name -> netbank.journal.PutNode
-	47,  // 29: netbank.journal.Command.remove_node:type_name -> netbank.journal.RemoveNode
-	48,  // 30: netbank.journal.Command.put_wish:type_name -> netbank.journal.PutWish
-	49,  // 31: netbank.journal.Command.approve_wish:type_name -> netbank.journal.ApproveWish
-	50,  // 32: netbank.journal.Command.lapse_wishes:type_name -> netbank.journal.LapseWishes
-	51,  // 33: netbank.journal.Command.drain_node:type_name -> netbank.journal.DrainNode
-	52,  // 34: netbank.journal.Command.note:type_name -> netbank.journal.Note
-	53,  // 35: netbank.journal.Command.add_operator:type_name -> netbank.journal.AddOperator
-	54,  // 36: netbank.journal.Command.remove_operator:type_name -> netbank.journal.RemoveOperator
-	55,  // 37: netbank.journal.Command.set_approval_rule:type_name -> netbank.journal.SetApprovalRule
-	56,  // 38: netbank.journal.Command.decide_request:type_name -> netbank.journal.DecideRequest
-	57,  // 39: netbank.journal.Command.sign_out_of_console:type_name -> netbank.journal.SignOutOfConsole
-	59,  // 40: netbank.journal.Command.arrive:type_name -> netbank.journal.Arrive
-	60,  // 41: netbank.journal.Command.enter:type_name -> netbank.journal.Enter
-	63,  // 42: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
-	61,  // 43: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
-	62,  // 44: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
-	66,  // 45: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
-	67,  // 46: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
-	69,  // 47: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
-	70,  // 48: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
-	71,  // 49: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
-	31,  // 50: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
-	64,  // 51: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
-	72,  // 52: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
-	78,  // 53: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
-	79,  // 54: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
-	22,  // 55: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
-	23,  // 56: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
-	73,  // 57: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
-	75,  // 58: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
-	76,  // 59: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
-	77,  // 60: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
-	80,  // 61: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
-	82,  // 62: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
-	83,  // 63: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
-	84,  // 64: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
-	85,  // 65: netbank.journal.Command.express:type_name -> netbank.journal.Express
-	86,  // 66: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
-	87,  // 67: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
-	98,  // 68: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
-	99,  // 69: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
-	101, // 70: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
-	89,  // 71: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
-	90,  // 72: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
-	91,  // 73: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
-	92,  // 74: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
-	93,  // 75: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
-	95,  // 76: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
-	96,  // 77: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
-	97,  // 78: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
-	58,  // 79: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
-	36,  // 80: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
-	37,  // 81: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
-	32,  // 82: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
-	68,  // 83: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
-	12,  // 84: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
-	14,  // 85: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
-	0,   // 86: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
-	1,   // 87: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
-	1,   // 88: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
-	2,   // 89: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
-	3,   // 90: netbank.journal.Settle.source:type_name -> netbank.journal.Source
-	3,   // 91: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
-	1,   // 92: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
-	1,   // 93: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
-	4,   // 94: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
-	2,   // 95: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
-	5,   // 96: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
-	5,   // 97: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
-	6,   // 98: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
-	6,   // 99: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
-	65,  // 100: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
-	19,  // 101: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
-	19,  // 102: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
-	19,  // 103: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
-	74,  // 104: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
-	7,   // 105: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
-	16,  // 106: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
-	81,  // 107: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
-	19,  // 108: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
-	19,  // 109: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
-	65,  // 110: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
-	88,  // 111: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
-	88,  // 112: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
-	94,  // 113: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
-	100, // 114: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
-	115, // [115:115] is the sub-list for method output_type
-	115, // [115:115] is the sub-list for method input_type
-	115, // [115:115] is the sub-list for extension type_name
-	115, // [115:115] is the sub-list for extension extendee
-	0,   // [0:115] is the sub-list for field type_name
+	43,  // 23: netbank.journal.Command.put_authority:type_name -> netbank.journal.PutAuthority
+	44,  // 24: netbank.journal.Command.issue_from:type_name -> netbank.journal.IssueFrom
+	45,  // 25: netbank.journal.Command.drop_authority:type_name -> netbank.journal.DropAuthority
+	46,  // 26: netbank.journal.Command.put_token:type_name -> netbank.journal.PutToken
+	47,  // 27: netbank.journal.Command.enrol:type_name -> netbank.journal.Enrol
+	48,  // 28: netbank.journal.Command.put_node:type_name -> netbank.journal.PutNode
+	49,  // 29: netbank.journal.Command.remove_node:type_name -> netbank.journal.RemoveNode
+	50,  // 30: netbank.journal.Command.put_wish:type_name -> netbank.journal.PutWish
+	51,  // 31: netbank.journal.Command.approve_wish:type_name -> netbank.journal.ApproveWish
+	52,  // 32: netbank.journal.Command.lapse_wishes:type_name -> netbank.journal.LapseWishes
+	53,  // 33: netbank.journal.Command.drain_node:type_name -> netbank.journal.DrainNode
+	54,  // 34: netbank.journal.Command.note:type_name -> netbank.journal.Note
+	55,  // 35: netbank.journal.Command.add_operator:type_name -> netbank.journal.AddOperator
+	56,  // 36: netbank.journal.Command.remove_operator:type_name -> netbank.journal.RemoveOperator
+	57,  // 37: netbank.journal.Command.set_approval_rule:type_name -> netbank.journal.SetApprovalRule
+	58,  // 38: netbank.journal.Command.decide_request:type_name -> netbank.journal.DecideRequest
+	59,  // 39: netbank.journal.Command.sign_out_of_console:type_name -> netbank.journal.SignOutOfConsole
+	61,  // 40: netbank.journal.Command.arrive:type_name -> netbank.journal.Arrive
+	62,  // 41: netbank.journal.Command.enter:type_name -> netbank.journal.Enter
+	65,  // 42: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
+	63,  // 43: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
+	64,  // 44: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
+	68,  // 45: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
+	69,  // 46: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
+	71,  // 47: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
+	72,  // 48: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
+	73,  // 49: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
+	32,  // 50: netbank.journal.Command.reset_password:type_name -> netbank.journal.ResetPassword
+	33,  // 51: netbank.journal.Command.freeze:type_name -> netbank.journal.Freeze
+	31,  // 52: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
+	66,  // 53: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
+	74,  // 54: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
+	80,  // 55: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
+	81,  // 56: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
+	22,  // 57: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
+	23,  // 58: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
+	75,  // 59: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
+	77,  // 60: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
+	78,  // 61: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
+	79,  // 62: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
+	82,  // 63: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
+	84,  // 64: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
+	85,  // 65: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
+	86,  // 66: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
+	87,  // 67: netbank.journal.Command.express:type_name -> netbank.journal.Express
+	88,  // 68: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
+	89,  // 69: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
+	100, // 70: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
+	101, // 71: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
+	103, // 72: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
+	91,  // 73: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
+	92,  // 74: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
+	93,  // 75: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
+	94,  // 76: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
+	95,  // 77: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
+	97,  // 78: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
+	98,  // 79: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
+	99,  // 80: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
+	60,  // 81: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
+	38,  // 82: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
+	39,  // 83: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
+	34,  // 84: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
+	70,  // 85: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
+	12,  // 86: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
+	14,  // 87: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
+	0,   // 88: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
+	1,   // 89: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
+	1,   // 90: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
+	2,   // 91: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
+	3,   // 92: netbank.journal.Settle.source:type_name -> netbank.journal.Source
+	3,   // 93: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
+	1,   // 94: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
+	1,   // 95: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
+	70,  // 96: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
+	4,   // 97: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
+	2,   // 98: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
+	5,   // 99: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
+	5,   // 100: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
+	6,   // 101: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
+	6,   // 102: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
+	67,  // 103: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
+	19,  // 104: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
+	19,  // 105: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
+	19,  // 106: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
+	76,  // 107: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
+	7,   // 108: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
+	16,  // 109: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
+	83,  // 110: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
+	19,  // 111: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
+	19,  // 112: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
+	67,  // 113: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
+	90,  // 114: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
+	90,  // 115: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
+	96,  // 116: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
+	102, // 117: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
+	118, // [118:118] is the sub-list for method output_type
+	118, // [118:118] is the sub-list for method input_type
+	118, // [118:118] is the sub-list for extension type_name
+	118, // [118:118] is the sub-list for extension extendee
+	0,   // [0:118] is the sub-list for field type_name
 }
 
 func init() { file_journal_proto_init() }
@@ -9674,6 +9882,8 @@ func file_journal_proto_init() {
 		(*Command_DropPasskey)(nil),
 		(*Command_ResetFactors)(nil),
 		(*Command_ReplacePassword)(nil),
+		(*Command_ResetPassword)(nil),
+		(*Command_Freeze)(nil),
 		(*Command_ChangePassword)(nil),
 		(*Command_PutPolicy)(nil),
 		(*Command_CloseContradictions)(nil),
@@ -9709,14 +9919,14 @@ func file_journal_proto_init() {
 		(*Command_RehashPassword)(nil),
 		(*Command_SignInByPasskey)(nil),
 	}
-	file_journal_proto_msgTypes[56].OneofWrappers = []any{}
+	file_journal_proto_msgTypes[58].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_journal_proto_rawDesc), len(file_journal_proto_rawDesc)),
 			NumEnums:      8,
-			NumMessages:   94,
+			NumMessages:   96,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,0 +1,101 @@
+package session
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"time"
+
+	"netbank/cluster/journal"
+	"netbank/cluster/journal/command"
+)
+
+// Frozen is a customer whose online access is blocked now.
+type Frozen struct {
+	Customer journal.CustomerID
+	Epoch    journal.Epoch // of the newest session
+	Before   bool          // it was blocked already
+}
+
+// Freeze blocks the online access of the session's customer, until an operator ends the block. The other methods of this
+// name do so without a session. After ErrUnavailable it may be blocked or not.
+//
+// Errors: ErrEnded, ErrUnavailable.
+func (s *Store) Freeze(session *Session, deadline time.Time) (Frozen, error) {
+	return s.metrics.frozen(s.freeze(commandID(), &command.Freeze{Customer: uint64(session.Customer), SessionEpoch: uint64(session.Epoch)}, deadline))
+}
+
+// FreezeByPasskey takes an assertion that was made ToFreeze.
+//
+// Errors: ErrWrong, ErrUnavailable.
+func (s *Store) FreezeByPasskey(a *Assertion, deadline time.Time) (Frozen, error) {
+	c := &command.Freeze{Customer: uint64(a.Customer), Credential: a.Proof.Credential, Checked: a.key[:]}
+	return s.metrics.frozen(s.freeze(a.Consent.commandID(a.Customer, ""), c, deadline))
+}
+
+// FreezeByPassword checks the password exactly as SignIn does, and has its errors except ErrBlocked.
+func (s *Store) FreezeByPassword(from Client, username, password string, deadline time.Time) (Frozen, error) {
+	names, passwords := usernameForms(username), passwordForms(password)
+	if names == nil || passwords == nil {
+		return s.metrics.frozen(Frozen{}, ErrMalformed)
+	}
+	a, _, _, err := s.tryPassword(&from, names, passwords, deadline)
+	if err != nil {
+		return s.metrics.frozen(Frozen{}, err)
+	}
+	s.byName.forget(a.username)
+	c := &command.Freeze{Customer: uint64(a.customer), Checked: a.checked[:], KnownDevice: a.known}
+	return s.metrics.frozen(s.freeze(commandID(), c, withGrace(deadline)))
+}
+
+// FreezeByCode takes an authenticator's code, and has the errors of FreezeByPassword. The attempt counts as one at the
+// password. In the lane of second factors, a stranger's guesses would stop the customer's payments and end the session.
+func (s *Store) FreezeByCode(from Client, username, code string, deadline time.Time) (Frozen, error) {
+	return s.metrics.frozen(s.freezeByCode(&from, username, code, deadline))
+}
+
+func (s *Store) freezeByCode(from *Client, username, code string, deadline time.Time) (Frozen, error) {
+	names := usernameForms(username)
+	code, ok := normalCode(code)
+	if names == nil || !ok {
+		return Frozen{}, ErrMalformed
+	}
+	a, place, err := s.claim(from, names, deadline)
+	if err != nil {
+		return Frozen{}, err
+	}
+	defer place.release()
+	if err := s.count(&a, deadline); err != nil {
+		return Frozen{}, err
+	}
+	seed, missing := s.seed(a.customer, a.totp)
+	step, right := matchCode(seed, code, s.wall()) // without a seed too, so that it takes as long
+	if missing != nil || !right || !a.open {
+		return Frozen{}, s.refuse(&a, nil)
+	}
+	checked := sha256.Sum256(a.totp)
+	return s.freeze(commandID(), &command.Freeze{Customer: uint64(a.customer), Checked: checked[:], TotpStep: step}, withGrace(deadline))
+}
+
+func (s *Store) freeze(id []byte, c *command.Freeze, deadline time.Time) (Frozen, error) {
+	customer := journal.CustomerID(c.Customer)
+	before, _, _ := s.directory.Access(customer) // without an answer, the customer is merely told twice
+	result, err := s.submit(&journal.Command{Id: id, Body: &command.Command_Freeze{Freeze: c}}, deadline)
+	if err != nil {
+		return Frozen{}, err
+	}
+	switch result.Verdict {
+	case journal.Done, journal.Repeated, journal.NoSession, journal.FactorUsed:
+		// The first half of a double click has used up the session or the code. What counts is the state.
+		if result.Access.Blocked {
+			s.directory.CatchUp(catchUpMax) // so that this node refuses the session at once
+			return Frozen{customer, result.Access.Epoch, before.Blocked || result.Verdict == journal.NoSession || result.Verdict == journal.FactorUsed}, nil
+		}
+		if result.Verdict == journal.NoSession {
+			return Frozen{}, ErrEnded
+		}
+		return Frozen{}, ErrWrong
+	case journal.FactorRefused, journal.NotFound:
+		return Frozen{}, ErrWrong
+	}
+	return Frozen{}, fmt.Errorf("%w: freeze: %s", ErrUnavailable, result.Verdict)
+}
