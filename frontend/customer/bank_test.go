@@ -158,6 +158,9 @@ func (b *fakeBank) Submit(cmd *journal.Command, _ time.Time) (journal.Result, er
 	} else if f != nil {
 		f.Node, f.Incarnation = 1, 1
 	}
+	if b.old && journal.KindSince(cmd) >= journal.VersionSecurity {
+		return journal.Result{Verdict: journal.NotUpgraded}, nil
+	}
 	if in := cmd.GetSignInByPasskey(); in != nil {
 		if in.Node, in.Incarnation = 1, 1; b.old {
 			return journal.Result{Verdict: journal.NotUpgraded}, nil
@@ -579,6 +582,10 @@ func (v *browser) check(p page) {
 
 func (v *browser) get(address string) page { v.h.t.Helper(); return v.send("GET", address, nil) }
 
+// places are the addresses without a number to which a redirect may lead.
+var places = strings.Fields(`/signed-out /sign-in /session /payments /mandates /security /factors /factors/new /factors/code /locked /blocked /wait
+	/reset /new-password /password-set /freeze /frozen`)
+
 // follow follows redirects, and checks that each leads to this site.
 func (v *browser) follow(p page) page {
 	v.h.t.Helper()
@@ -586,7 +593,8 @@ func (v *browser) follow(p page) page {
 		if p.status != fasthttp.StatusSeeOther {
 			return p
 		}
-		if path, _, _ := strings.Cut(p.location, "?"); !strings.HasPrefix(path, "/pay/") && !strings.HasPrefix(path, "/mandates/") && !slices.Contains([]string{"/signed-out", "/sign-in", "/session", "/payments", "/mandates", "/security", "/factors", "/factors/new", "/factors/code", "/locked", "/blocked", "/wait"}, path) {
+		path, _, _ := strings.Cut(p.location, "?")
+		if !strings.HasPrefix(path, "/pay/") && !strings.HasPrefix(path, "/mandates/") && !slices.Contains(places, path) {
 			v.h.t.Fatalf("%s leads to %q", p.address, p.location)
 		}
 		p = v.get(p.location)

@@ -86,6 +86,7 @@ func (c *Pages) showSignedOut(q *request) {
 
 func (c *Pages) home(q *request) {
 	t := messagePage{tone: "info", page: "home", primary: &web.Link{Href: "/sign-in", Text: c.text(q, "enter-title")}}
+	t.also = &web.Link{Href: "/freeze", Text: c.text(q, "freeze-link")}
 	if s, err := c.openSession(q); err == nil {
 		q.session = s
 		t.primary = c.toPayments(q)

@@ -21,6 +21,8 @@
 // A mandate's link takes the same way in other words (web.Site.ForMandates), and ends in mandate_consent.go instead of
 // at the core. mandates.go lists and revokes mandates, and notifier.go reports them and their debits by message.
 //
+// reset_password.go sets a forgotten password, and freeze.go lets customers block their own online access.
+//
 // Every POST is answered with a redirect to a page that can be reloaded. The one exception is a request that does not
 // come from one of our own pages in this session: it is answered in place, with 403. No page needs JavaScript. Every
 // page, refusals included, shows a reference and, if there is a payment, the way back to the merchant.

@@ -2,7 +2,6 @@ package customer
 
 import (
 	"bytes"
-	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -15,8 +14,6 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"netbank/cluster/journal"
-	"netbank/frontend/edge"
-	"netbank/frontend/message"
 	"netbank/frontend/web"
 	"netbank/session"
 )
@@ -317,14 +314,5 @@ func listOf(change *session.Change) string {
 // notify sends the customer a message about a change, if the bank has a telephone number. If somebody else has made the
 // change, that person does not see the message.
 func (c *Pages) notify(q *request, key string, args ...string) {
-	to, err := c.Sessions.Phone(q.session)
-	if err == nil && (to == "" || c.Messages == nil) {
-		return
-	}
-	if err == nil {
-		err = c.Messages.Send(message.Message{ID: "notice-" + strings.ToLower(rand.Text()), To: to, Text: c.composeMessage(q, key, args...)})
-	}
-	if err != nil {
-		c.Logger.Warn("customer: a customer could not be told of a change", "change", key, "reference", edge.Reference(q.RequestCtx), "error", err)
-	}
+	c.tell(q, q.session.Customer, q.session.Epoch, key, args...)
 }

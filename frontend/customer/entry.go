@@ -142,7 +142,16 @@ func (c *Pages) beginSession(q *request, signed *session.SignedIn, next string) 
 		c.storePass(q, session.Pass{In: true, PasskeyOnly: early, Began: c.Bank.Now().Time()})
 	}
 	c.setCookie(q.RequestCtx, c.sessionCookie, signed.Cookie, 0)
-	c.redirect(q, with(next, "in", strconv.FormatInt(time.Now().Unix(), 10)))
+	c.redirect(q, withSignInTime(next))
+}
+
+// client describes the browser of somebody who gives a user name.
+func (c *Pages) client(q *request) session.Client {
+	from := session.Client{Device: q.Request.Header.Cookie(c.deviceCookie), Form: string(q.Path()) + " " + string(q.UserAgent())}
+	if !c.Hidden {
+		from.Address, _ = netip.AddrFromSlice(q.RemoteIP())
+	}
+	return from
 }
 
 // check checks a user name and a password, or a passkey. If they are right, it leads to the step next.
@@ -151,12 +160,7 @@ func (c *Pages) check(q *request, next string) {
 		c.signInByPasskey(q, next)
 		return
 	}
-	// Neither field is trimmed here: package session decides what user names and passwords may be.
-	from := session.Client{Device: q.Request.Header.Cookie(c.deviceCookie), Form: string(q.Path()) + " " + string(q.UserAgent())}
-	if !c.Hidden {
-		from.Address, _ = netip.AddrFromSlice(q.RemoteIP())
-	}
-	signed, err := c.Sessions.SignIn(from, string(q.PostArgs().Peek("username")), string(q.PostArgs().Peek("password")), time.Now().Add(SignInBudget))
+	signed, err := c.Sessions.SignIn(c.client(q), q.field("username"), q.field("password"), time.Now().Add(SignInBudget))
 	var locked *session.LockedError
 	var busy *session.BusyError
 	var crowded *session.AddressError

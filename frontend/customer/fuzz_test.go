@@ -29,6 +29,7 @@ var fuzzed = []string{
 	"forget", "add-passkey", "/forget",
 	"/", "/sign-in", "/sign-out", "/session", "/wait", "/mandates", "/payments", "/payments/{payment}", "/security", passwordAction,
 	"/factors", "/factors/new", "/factors/remove", "/factors/code", "/factors/message", "/mandates/{payment}", limitAction,
+	"reset", "new-password", "password-set", "/reset", "/new-password", "/freeze", "/frozen",
 }
 
 // fuzzSession is a customer who is signed in, with the values that are valid at the moment.
@@ -101,6 +102,11 @@ func FuzzPages(f *testing.F) {
 	seed("session", true, marker, "", "", "en", marker)
 	seed("/sign-in", false, "", "username="+odd+"&password=x", "netbank=x", "en", "")
 	seed("/sign-out", false, "", "csrf={csrf}", "", "en", "")
+	seed("reset", false, "{link}", "username="+odd+"&code=1234+5678+9012", "", "en", "")
+	seed("/reset", false, "", "challenge=x&credential={credential}&username=anna", "", "en", "")
+	seed("/new-password", false, "why="+odd, "chosen=x&again=x", "__Host-netbank-reset="+marker, "en", "")
+	seed("/freeze", false, "", "username=bert&password="+odd+"&code=123456", "", "en", "")
+	seed("/freeze", true, "why="+odd, "", "", "zh-CN", "")
 	seed("/payments", true, "before="+odd, "", "", "en", "")
 	seed("/payments/{payment}", true, "", "", "", "en", "")
 	seed("/mandates", true, "why="+odd, "", "", "zh-CN", "")
@@ -163,7 +169,7 @@ func checkAnswer(t *testing.T, ctx *fasthttp.RequestCtx) {
 		t.Fatalf("status %d: %s", status, body)
 	}
 	to, _, _ := strings.Cut(location, "?")
-	if !strings.HasPrefix(to, "/pay/") && !strings.HasPrefix(to, "/mandates") && !slices.Contains([]string{"", "/signed-out", "/payments", "/sign-in", "/security", "/factors", "/factors/new", "/factors/code", "/locked", "/blocked"}, to) {
+	if !strings.HasPrefix(to, "/pay/") && !strings.HasPrefix(to, "/mandates") && to != "" && !slices.Contains(places, to) {
 		t.Fatalf("leads to %q", location)
 	}
 	scripts := scriptTag.ReplaceAll(body, nil) // except the one with a nonce

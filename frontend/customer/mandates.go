@@ -9,7 +9,6 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"netbank/cluster"
-	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 	"netbank/frontend/edge"
@@ -34,16 +33,12 @@ func (q *request) forMandates() bool {
 // signInToRevoke signs in past the waiting room and the gate: they protect the core, and must not keep a customer from
 // revoking while debits go on. Such a session gets no pass, so its payments still wait for their turn.
 func (c *Pages) signInToRevoke(q *request) {
-	refusal, refused := c.Bank.Refused(gate.SignIn)
-	switch {
-	case refused && refusal.Reason == gate.NoLeader:
-		c.refuse(q, refusal, "")
-	case (refused || c.Line && c.Bank.Line().Closed) && c.revokers.Take([]byte("all")) > 0:
-		c.countRefusal(q, CodeBusy)
-		c.redirect(q, with(with(signInForMandates, "why", "away"), "reason", CodeBusy))
-	default:
-		c.check(q, "mandates")
+	if code := c.urgentRefusal(); code != "" {
+		c.countRefusal(q, code)
+		c.redirect(q, with(with(signInForMandates, "why", "away"), "reason", code))
+		return
 	}
+	c.check(q, "mandates")
 }
 
 func (c *Pages) toRevoke(q *request) *web.Link {

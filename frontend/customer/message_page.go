@@ -300,6 +300,7 @@ func (c *Pages) showLocked(q *request) {
 	}
 	if t.text == "locked-sign-in" {
 		t.sentences = append(t.sentences, c.text(q, "locked-usual"))
+		t.also = &web.Link{Href: q.step("reset"), Text: c.text(q, "reset-title")}
 	}
 	c.showMessage(q, fasthttp.StatusForbidden, t)
 }

@@ -166,7 +166,7 @@ type Pages struct {
 	news             *edge.Rates // how often pages of one payment may wait for news of it
 	flows            *edge.Rates // which payments or customers have been counted as let in
 	codes            *edge.Rates // which codes have been handed to the message gateway
-	revokers         *edge.Rates // how often somebody may sign in for My mandates ahead of everybody else
+	revokers         *edge.Rates // how often somebody may go ahead of everybody else; see urgentRefusal
 	paying           inFlightPayments
 	queued           atomic.Int64 // confirmations that run in goroutines of their own
 	held             atomic.Int64 // queue pages that wait for news
@@ -178,7 +178,7 @@ type Pages struct {
 	origin           string
 	secure           bool // customers use https, so cookies are bound to it
 	// Names of cookies. That of the waiting room is passCookie.
-	sessionCookie, deviceCookie, passkeyCookie, languageCookie, calmCookie string
+	sessionCookie, deviceCookie, passkeyCookie, languageCookie, calmCookie, resetCookie string
 }
 
 // ParsePublicURL reads Config.PublicURL.
@@ -211,6 +211,7 @@ func New(c Config) (*Pages, error) {
 		Config: c, site: site, traces: edge.NewRecent[trace](TracesMax),
 		origin: originOf(u), secure: secure, hardening: securityHeaders(secure),
 		sessionCookie: name, deviceCookie: name + "-device", passkeyCookie: name + "-passkey", languageCookie: name + "-lang", calmCookie: name + "-calm",
+		resetCookie: name + "-reset",
 	}
 	p.mandateBank, _ = c.Bank.(MandateBank)
 	p.caching, _ = c.Bank.(CachingBank)
@@ -293,6 +294,16 @@ func (c *Pages) Handler() (fasthttp.RequestHandler, error) {
 	on("GET", "/signed-out", "read", c.showSignedOut)
 	on("GET", "/sign-out", "read", c.home)
 	on("GET", passwordAction, "read", c.security)
+	for _, place := range []string{"", "/pay/{id}"} {
+		on("GET", place+"/reset", "read", c.showReset)
+		on("POST", place+"/reset", "sign-in", c.beginReset)
+		on("GET", place+"/new-password", "read", c.showNewPassword)
+		on("POST", place+"/new-password", "sign-in", c.setNewPassword)
+		on("GET", place+"/password-set", "read", c.showPasswordSet)
+	}
+	on("GET", "/freeze", "read", c.showFreeze)
+	on("POST", "/freeze", "sign-in", c.freeze)
+	on("GET", "/frozen", "read", c.showFrozen)
 	// If somebody opens the address of a form by hand or from the browser's history, it leads to the step that is due.
 	for _, form := range []string{"sign-in", "cancel", "sign-out", "message", "forget"} {
 		on("GET", "/pay/{id}/"+form, "read", c.entry)
@@ -403,7 +414,7 @@ func (c *Pages) alert(q *request, f *web.Frame, allowed ...string) {
 // faulty returns the field that the customer has to fill in again, or "" if that would not help.
 func faulty(why string) string {
 	switch why {
-	case "wrong", "malformed":
+	case "wrong", "malformed", "reset-wrong", "reset-malformed", "freeze-wrong", "freeze-malformed":
 		return "sign-in"
 	case "code-wrong", "code-used", "code-malformed", "code-old", "message-wrong":
 		return "code"

@@ -91,20 +91,30 @@ func (c *Pages) signInView(q *request, own *session.PasskeyDevice) web.SignIn {
 		order := c.order(q)
 		view = web.SignIn{Frame: c.frame(q, "sign-in-title"), Order: &order, Action: q.step("sign-in"), Cancel: &web.Form{Action: q.step("cancel")}}
 	}
-	if !c.Sessions.PasskeySite().On() {
-		return view
+	view.Reset = q.step("reset")
+	if c.Sessions.PasskeySite().On() {
+		c.alert(q, &view.Frame, passkeyAlerts...)
 	}
-	c.alert(q, &view.Frame, passkeyAlerts...)
-	prompt, err := c.Sessions.PromptSignIn(own, q.Request.Header.Cookie(c.deviceCookie))
-	if err != nil { // there is no key, so nobody can sign in; the form for the password finds that out
-		return view
-	}
-	view.Passkey = &web.PasskeyForm{Action: view.Action, Challenge: prompt.Token, Options: prompt.Options}
-	if prompt.Personal {
-		view.Forget = &web.Form{Action: q.step("forget")}
-	}
-	c.allowScript(q, &view.Frame)
+	view.Passkey, view.Forget = c.askPasskey(q, &view.Frame, session.ToSignIn, own, view.Action)
 	return view
+}
+
+// askPasskey returns a page's form for a passkey, or nil if none is accepted. If only those of the browser's own customer are,
+// it also returns the form that makes the browser forget. own may be nil.
+func (c *Pages) askPasskey(q *request, f *web.Frame, to session.Purpose, own *session.PasskeyDevice, action string) (*web.PasskeyForm, *web.Form) {
+	if !c.Sessions.PasskeySite().On() {
+		return nil, nil
+	}
+	prompt, err := c.Sessions.Prompt(to, own, q.Request.Header.Cookie(c.deviceCookie))
+	if err != nil { // there is no key, so nobody can sign in; the page's other form finds that out
+		return nil, nil
+	}
+	c.allowScript(q, f)
+	form := &web.PasskeyForm{Action: action, Challenge: prompt.Token, Options: prompt.Options}
+	if !prompt.Personal {
+		return form, nil
+	}
+	return form, &web.Form{Action: q.step("forget")}
 }
 
 // passkeysGoEarly reports whether the line is closed, but not to customers who need no password.

@@ -54,8 +54,10 @@ func (o owner) signs(p page, with ...string) func(*browser) page {
 	with = append(with, "credential", signs(o.t, o.key, p))
 	p.body = passkeyForm.FindString(p.body)
 	step := "code"
-	if strings.Contains(p.body, "/sign-in") {
-		step = "sign-in"
+	for _, other := range []string{"sign-in", "reset", "freeze"} {
+		if strings.Contains(p.body, "/"+other) {
+			step = other
+		}
 	}
 	return func(v *browser) page {
 		o.h.wait(time.Second)

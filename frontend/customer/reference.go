@@ -37,6 +37,9 @@ var shownPages = strings.Fields(`/
 	forbidden/forbidden-browser
 	touch/ /alert-passkey-refused /alert-passkey-old /alert-passkey-whose /alert-passkey-later
 	queued/- again/- again/again-unsure
+	reset/ new-password/ password-set/- /alert-reset-wrong /alert-reset-malformed /alert-reset-old /alert-reset-address /alert-reset-later
+	/alert-reset-again /alert-passkey-unknown /alert-password-repeat /alert-password-short /alert-password-long /alert-password-characters
+	/alert-password-own /alert-password-breached
 `)
 
 // shownPositions has the position of each entry of shownPages, by heading and sentence.

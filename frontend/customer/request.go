@@ -202,6 +202,11 @@ func (q *request) justSignedIn() bool {
 	return err == nil && time.Since(time.Unix(at, 0)).Abs() < cookieBack
 }
 
+// withSignInTime returns an address for justSignedIn.
+func withSignInTime(address string) string {
+	return with(address, "in", strconv.FormatInt(time.Now().Unix(), 10))
+}
+
 // step returns the address of a step of this payment. Without a payment it returns the corresponding address.
 func (q *request) step(name string) string {
 	if q.link == "" {
@@ -269,6 +274,7 @@ func (q *request) here() string {
 			return "/"
 		case path == "/locked", path == "/blocked", path == "/security", path == "/payments", path == "/payments/"+q.payment.ID.String():
 		case path == "/signed-out", path == "/sign-in", path == "/session", path == "/mandates", path == "/wait":
+		case path == "/reset", path == "/new-password", path == "/password-set", path == "/freeze", path == "/frozen":
 		case q.mandate != nil:
 		case path == "/factors", path == "/factors/new", path == "/factors/code":
 		default:
@@ -315,6 +321,9 @@ func (c *Pages) setCookieFor(ctx *fasthttp.RequestCtx, path, name, value string,
 	}
 	ctx.Response.Header.SetCookie(k)
 }
+
+// field returns a field of the form as it was typed: package session decides what user names and passwords may be.
+func (q *request) field(name string) string { return string(q.PostArgs().Peek(name)) }
 
 // trimmed returns a field of the form without surrounding white space.
 func trimmed(ctx *fasthttp.RequestCtx, name string) string {

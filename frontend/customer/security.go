@@ -51,8 +51,7 @@ func (c *Pages) changePassword(q *request) {
 	if !c.requireSession(q) || !c.checkCSRF(q) {
 		return
 	}
-	field := func(name string) string { return string(q.PostArgs().Peek(name)) } // not trimmed: package session decides what passwords may be
-	if field("chosen") != field("again") {
+	if q.field("chosen") != q.field("again") {
 		c.redirect(q, "/security?why=password-repeat")
 		return
 	}
@@ -60,7 +59,7 @@ func (c *Pages) changePassword(q *request) {
 		c.answerPasswordBusy(q, refusal.Reason.String())
 		return
 	}
-	change, err := c.Sessions.PreparePassword(q.session, field("present"), field("chosen"), time.Now().Add(SignInBudget))
+	change, err := c.Sessions.PreparePassword(q.session, q.field("present"), q.field("chosen"), time.Now().Add(SignInBudget))
 	if err != nil {
 		c.answerPasswordUnchanged(q, err)
 		return

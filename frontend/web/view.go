@@ -3,6 +3,8 @@ package web
 import (
 	"slices"
 	"unicode/utf8"
+
+	"github.com/a-h/templ"
 )
 
 // Frame is what every page shows around its content. The views embed it.
@@ -82,12 +84,46 @@ type SignIn struct {
 	Order  *Order // nil if the customer came without a payment
 	Action string
 	Cancel *Form
-	Also   *Link // another way on; nil if there is none
+	Also   *Link  // another way on; nil if there is none
+	Reset  string // address of the page for a forgotten password; empty if there is none
 
 	Passkey *PasskeyForm // nil if passkeys are not accepted
 	// ByPassword replaces the form for the password, if only a passkey may sign in now. It is nil otherwise.
 	ByPassword *Link
 	Forget     *Form // makes the browser forget its customer; nil if it knows none
+}
+
+// Reset asks a customer who has forgotten the password for a passkey, or for the code from the bank's hotline.
+type Reset struct {
+	Frame
+	Action  string
+	Passkey *PasskeyForm // as in SignIn
+	Forget  *Form        // the same
+	SignIn  string       // address of the way back
+}
+
+// NewPassword follows Reset.
+type NewPassword struct {
+	Frame
+	Action   string
+	Username string
+	Min      int // as in Security
+}
+
+// Freeze lets a customer block the online access: with a button if signed in, and otherwise with any one factor.
+type Freeze struct {
+	Frame
+	Action  string
+	Passkey *PasskeyForm // as in SignIn
+	Forget  *Form        // the same
+}
+
+// about returns the attributes of a field that goes with a user name: the id of its hint, and what the alert says of it.
+func (f *Frame) about(hint string) templ.Attributes {
+	if f.Faulty != "sign-in" {
+		return templ.Attributes{"aria-describedby": hint}
+	}
+	return templ.Attributes{"aria-describedby": hint + " alert", "aria-invalid": "true"}
 }
 
 // PasskeyForm asks the browser for a passkey that signs in.

@@ -155,7 +155,7 @@ func (s *Site) Text(locale Locale, key string, args ...string) string {
 }
 
 // View is the content of a page: a pointer to a SignIn, OneTouch, Confirm, Code, NewPasskey, Factors, Message, Payments,
-// Mandates, Security or Session.
+// Mandates, Security, Session, Reset, NewPassword or Freeze.
 type View interface {
 	frame() *Frame
 	content(e *edition) templ.Component

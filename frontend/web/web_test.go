@@ -120,10 +120,12 @@ func everyPage(locale Locale, text, address string) []View {
 		Phone: text, Others: []Link{*link}, Cancel: form, Leave: link,
 	}
 	passkey := PasskeyForm{Action: address, CSRF: text, Challenge: text, Options: text}
+	anonymous := frame
+	anonymous.SignOut = nil
 	sent, send := code, code
 	sent.Way, sent.Resend, send.Way, send.Send = "message", form, "message", form
 	return []View{
-		&SignIn{Frame: frame, Order: &order, Action: address, Cancel: form, Also: link},
+		&SignIn{Frame: frame, Order: &order, Action: address, Cancel: form, Also: link, Reset: address},
 		&SignIn{Frame: frame, Passkey: &passkey, ByPassword: link, Forget: form},
 		&OneTouch{Frame: frame, Order: order, Reserved: text, Passkey: passkey, Button: text, Accounts: []Link{*link}, Other: *link, Forget: form, Cancel: form},
 		&Confirm{Frame: frame, Order: order, Meaning: []string{text}, Reserved: text, Action: address, CSRF: text, Accounts: []Account{{Value: text, Label: text, Masked: text, Balance: text}}, Balances: address, Note: text, Cancel: form},
@@ -136,6 +138,9 @@ func everyPage(locale Locale, text, address string) []View {
 		&Payments{Frame: frame, None: text, Later: true},
 		&Security{Frame: frame, Done: text, Action: address, CSRF: text, Username: text, Since: text, Limits: []DailyLimit{{Currency: text, Rows: order.Terms.Rows, Hint: text, Action: address}}},
 		&Mandates{Frame: frame, Note: text, Done: text, Intro: text, Rows: []Mandate{{CreditorName: text, Terms: order.Terms.Rows, Open: link, Revoke: form}}, All: link},
+		&Reset{Frame: frame, Action: address, Passkey: &passkey, Forget: form, SignIn: address},
+		&NewPassword{Frame: frame, Action: address, Username: text},
+		&Freeze{Frame: frame, Action: address}, &Freeze{Frame: anonymous, Action: address, Passkey: &passkey, Forget: form},
 		&Session{Frame: frame, Rows: []Row{{Term: text, Text: text}}, Payment: link},
 	}
 }

@@ -1,0 +1,77 @@
+package customer
+
+import (
+	"errors"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"netbank/frontend/edge"
+	"netbank/frontend/web"
+	"netbank/session"
+)
+
+// showFreeze offers to block the online access: with one button in a session, and otherwise with any one factor. It sends no
+// code and asks for no second factor, because the customer may have lost the telephone.
+func (c *Pages) showFreeze(q *request) {
+	s, _ := c.openSession(q)
+	if s != nil && !c.requireSession(q) {
+		return
+	}
+	view := web.Freeze{Frame: c.frame(q, "freeze-title"), Action: "/freeze"}
+	view.Advice = ""
+	c.alert(q, &view.Frame, "freeze-wrong", "freeze-malformed", "freeze-locked", "freeze-address", "freeze-session", "freeze-later",
+		"passkey-unknown", "passkey-old", "passkey-whose")
+	if s == nil {
+		view.Passkey, view.Forget = c.askPasskey(q, &view.Frame, session.ToFreeze, c.passkeyDevice(q, nil), view.Action)
+	}
+	c.render(q, fasthttp.StatusOK, &view)
+}
+
+func (c *Pages) freeze(q *request) {
+	var frozen session.Frozen
+	var err error
+	deadline := time.Now().Add(SignInBudget)
+	if q.PostArgs().Has("username") {
+		frozen, err = c.freezeByFactor(q, deadline)
+	} else if q.session, err = c.openSession(q); err == nil {
+		if !c.checkCSRF(q) {
+			return
+		}
+		frozen, err = c.Sessions.Freeze(q.session, deadline)
+	}
+	switch {
+	case err == nil && !frozen.Before:
+		c.Logger.Info("customer: a customer has frozen the online access", "customer", frozen.Customer, "reference", edge.Reference(q.RequestCtx))
+		c.tell(q, frozen.Customer, frozen.Epoch, "text-frozen")
+	case err == nil, errors.Is(err, session.ErrBlocked): // as by the first half of a double click
+	case lostSession(err) != "", errors.Is(err, session.ErrNoSession):
+		c.redirectToStep(q, "freeze", "freeze-session")
+		return
+	default:
+		c.answerSelfHelp(q, "freeze", err)
+		return
+	}
+	c.redirect(q, "/frozen")
+}
+
+func (c *Pages) freezeByFactor(q *request, deadline time.Time) (session.Frozen, error) {
+	if q.hasAssertion() {
+		a, err := c.checkAssertionTo(q, session.ToFreeze)
+		if err != nil {
+			return session.Frozen{}, err
+		}
+		return c.Sessions.FreezeByPasskey(&a, deadline)
+	}
+	if err := c.admitUrgent(q); err != nil {
+		return session.Frozen{}, err
+	}
+	if code := trimmed(q.RequestCtx, "code"); code != "" { // before the password, which a browser may have filled in
+		return c.Sessions.FreezeByCode(c.client(q), q.field("username"), code, deadline)
+	}
+	return c.Sessions.FreezeByPassword(c.client(q), q.field("username"), q.field("password"), deadline)
+}
+
+func (c *Pages) showFrozen(q *request) {
+	c.showMessage(q, fasthttp.StatusOK, messagePage{tone: "good", page: "frozen", more: []string{"frozen-next"}})
+}
