@@ -29,7 +29,7 @@ func (n *Node) CurrentMandate(id journal.MandateID) (journal.Mandate, bool, erro
 	return m, false, ErrUnavailable
 }
 
-// MandatesOf returns a customer's mandates whose recorded status is in force, oldest first. Errors are those of PaymentsOf.
+// MandatesOf returns a customer's mandates that are in force or await activation, as recorded, oldest first. Errors are those of PaymentsOf.
 func (n *Node) MandatesOf(customer journal.CustomerID) ([]journal.Mandate, error) {
 	current := n.upToDate()
 	all, err := n.reader.mandatesOf(customer)

@@ -22,7 +22,8 @@ var commandTable = indexByBody(
 
 	// Mandates, their debits, and refunds.
 	row((*Command).GetCreateMandate, (*Machine).createMandate, VersionMandates, createMandateNeeds, ofNewMandate),
-	row((*Command).GetConsentMandate, (*Machine).consentMandate, VersionMandates, needsNothing, ofMandateAndCustomer),
+	row((*Command).GetConsentMandate, (*Machine).consentMandate, VersionMandates, consentNeeds, ofMandateAndCustomer),
+	row((*Command).GetActivateMandate, (*Machine).activateMandate, VersionSecurity, needsNothing, noSubject),
 	row((*Command).GetRevokeMandate, (*Machine).revokeMandate, VersionMandates, needsNothing, noSubject),
 	row((*Command).GetExpireMandates, (*Machine).expireMandates, VersionMandates, needsNothing, noSubject),
 	row((*Command).GetExpress, (*Machine).express, VersionMandates, needsNothing, ofExpress),

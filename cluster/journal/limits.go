@@ -32,8 +32,8 @@ type Limits struct {
 	Passkeys       int // passkeys of one customer
 	Acts           int // audit events; one more drops the oldest
 	Stored         int // payments, and separately idempotency keys, between two prunings; with receipts, see Retention
-	Mandates       int // mandates that are in force or await consent
-	MandatesOfOne  int // mandates in force of one customer
+	Mandates       int // mandates that are in force, or await consent or activation
+	MandatesOfOne  int // mandates of one customer that are in force or await activation
 	Currencies     int // currencies in which a partner may have mandates
 
 	AccountBytes    int // an account number (IBAN: 34, ISO 13616)

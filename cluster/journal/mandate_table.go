@@ -8,12 +8,13 @@ import (
 	"slices"
 )
 
-// mandateTable holds the mandates that await consent or are in force, with all that a debit needs, so that a debit reads
+// mandateTable holds the mandates that have not ended, with all that a debit needs, so that a debit reads
 // nothing from the Store for its mandate. Ended mandates are in the Store.
 type mandateTable struct {
 	mandateState
 	index      map[MandateID]uint32
-	byCustomer map[CustomerID]uint32 // the first of a chain of the customer's mandates in force, in no order
+	byCustomer map[CustomerID]uint32 // the first of a chain of the mandates that the customer has consented to, in no order
+	toActivate int                   // mandates that await activation
 }
 
 // mandateState is the part of the table that a snapshot holds.
@@ -30,6 +31,8 @@ type mandateRecord struct {
 	Terms
 	created, changed    Millis
 	consented, lastUsed Millis
+	activated           Millis
+	codeDigest          Key16
 	customer            CustomerID
 	sessionEpoch        Epoch
 	partner             PartnerID
@@ -41,6 +44,7 @@ type mandateRecord struct {
 	status              MandateStatus
 	endedBy             Party
 	noAccount           bool
+	activation          bool
 	debtor              short[[34]byte]
 }
 
@@ -60,10 +64,13 @@ func (t *mandateState) text(to []byte, r *mandateRecord) []byte {
 	return t.texts.appendTo(to, r.text, int(r.textBytes))
 }
 
-// chain adds a mandate that has come into force to its customer's.
+// chain adds a mandate to those of the customer who has consented to it.
 func (t *mandateTable) chain(slot uint32) {
 	r := t.cells.edit(slot)
 	r.next, t.byCustomer[r.customer] = t.byCustomer[r.customer], slot
+	if r.awaitsActivation() {
+		t.toActivate++
+	}
 }
 
 func (t *mandateTable) remove(slot uint32) {
@@ -84,7 +91,7 @@ func (t *mandateTable) remove(slot uint32) {
 	t.cells.drop(slot)
 }
 
-// of returns the slots of a customer's mandates in force, ordered by id.
+// of returns the slots of a customer's mandates that are in force or await activation, ordered by id.
 func (t *mandateTable) of(customer CustomerID) (slots []uint32) {
 	for at := t.byCustomer[customer]; at != 0; at = t.cells.at(at).next {
 		slots = append(slots, at)
@@ -109,6 +116,7 @@ func (r *mandateRecord) mandate(text []byte) Mandate {
 		Currency: string(r.currency[:]), CreditorAccount: string(account), CreditorName: string(name), NotificationURI: string(uri),
 		Created: r.created, Changed: r.changed, Consented: r.consented, Customer: r.customer, SessionEpoch: r.sessionEpoch,
 		DebtorAccount: string(r.debtor.chars[:r.debtor.length]), NoAccount: r.noAccount, LastUsed: r.lastUsed,
+		Activation: r.activation, Activated: r.activated,
 	}
 }
 
@@ -141,7 +149,11 @@ func appendMandate(to []byte, r *mandateRecord, text []byte) []byte {
 			to = binary.AppendUvarint(to, v)
 		}
 	}
-	return appendText(appendText(to, r.debtor.chars[:r.debtor.length]), text)
+	to = appendText(appendText(to, r.debtor.chars[:r.debtor.length]), text)
+	if r.activation { // since VersionSecurity
+		to = append(binary.AppendUvarint(to, uint64(r.activated)), r.codeDigest[:]...)
+	}
+	return to
 }
 
 func (p *parser) day() Day { return Day(p.atMost(uint64(dayMax))) }
@@ -166,6 +178,10 @@ func decodeMandate(b []byte) (r mandateRecord, text []byte, ok bool) {
 	}
 	r.debtor.length = uint8(copy(r.debtor.chars[:], p.text(len(r.debtor.chars))))
 	text = p.text(textBytesMax)
+	if r.activation = len(p.rest) > 0; r.activation {
+		r.activated = p.millis()
+		copy(r.codeDigest[:], p.bytes(len(r.codeDigest)))
+	}
 	return r, text, ok && !p.bad && len(p.rest) == 0 && r.status != 0
 }
 
@@ -198,7 +214,7 @@ func (m *Machine) Mandate(id MandateID) (found Mandate, ok bool) {
 	return found, ok
 }
 
-// MandatesOf returns a customer's mandates whose recorded status is in force, oldest first.
+// MandatesOf returns a customer's mandates that are in force or await activation, as recorded, oldest first.
 func (m *Machine) MandatesOf(customer CustomerID) (all []Mandate) {
 	for _, slot := range m.mandates.of(customer) {
 		all = append(all, m.mandates.mandate(slot))
@@ -244,13 +260,13 @@ func (t *tables) readMandate(p *parser) bool {
 	_, twice := t.mandates.index[r.id]
 	_, known := t.access.index[r.customer]
 	request, requested := t.open.index[r.id]
-	if !ok || twice || t.newest < VersionMandates || t.partnerIndex[r.partner] == nil {
+	if !ok || twice || t.newest < VersionMandates || r.activation && t.newest < VersionSecurity || t.partnerIndex[r.partner] == nil {
 		return false
 	}
 	switch {
-	case r.status == MandateInForce && known && !requested:
+	case (r.status == MandateInForce || r.awaitsActivation()) && known && !requested:
 		t.mandates.chain(t.mandates.insert(&r, text))
-	case r.status == MandateAwaiting && r.customer == 0 && requested && t.open.cells.at(request).kind == KindMandate:
+	case r.status == MandateAwaiting && r.customer == 0 && r.consented == 0 && requested && t.open.cells.at(request).kind == KindMandate:
 		t.mandates.insert(&r, text)
 	default:
 		return false

@@ -17,11 +17,11 @@ type MandateStatus uint8
 
 // The states of a mandate, each with the code that partners see.
 const (
-	MandateAwaiting MandateStatus = iota + 1 // AWAU: awaits the customer's consent
+	MandateAwaiting MandateStatus = iota + 1 // AWAU: awaits the customer's consent, or after that its activation
 	MandateInForce                           // AUTH
 	MandateDeclined                          // RJCT: the customer declined, or a restore ended the request; final
 	MandateRevoked                           // CANC: final
-	MandateExpired                           // EXPD: nobody consented in time, or the last day is over; final
+	MandateExpired                           // EXPD: not consented to or not activated in time, or the last day is over; final
 )
 
 // Final reports whether the status can never change again.
@@ -130,6 +130,8 @@ type Mandate struct {
 	DebtorAccount string
 	NoAccount     bool   // the customer does not have that account at present
 	LastUsed      Millis // when a debit was last granted; 0 if never
+	Activation    bool   // it comes into force only when the partner sends the consenting browser's code
+	Activated     Millis // when the partner did; 0 until then
 }
 
 // StatusAt returns the status at a moment. A mandate has expired when its last day is over, even before that is recorded.

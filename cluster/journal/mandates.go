@@ -27,13 +27,17 @@ func (m *Machine) createMandate(c *command.CreateMandate, out *Result) {
 		out.Verdict = Full
 	default:
 		m.needs(VersionMandates)
+		activation := c.Activation && m.version >= VersionSecurity || partner.RequireActivation
+		if activation {
+			m.needs(VersionSecurity)
+		}
 		request.expires = min(request.expires, terms.End())
 		m.receive(c.Request, &request, partner, out)
 		m.mandates.requests[StateReceived]++
 		m.text = appendText(appendText(appendText(m.text[:0], c.Request.CreditorAccount), c.Request.CreditorName), c.Request.NotificationUri)
 		m.mandates.insert(&mandateRecord{
 			id: request.id, Terms: terms, partner: partner.ID, status: MandateAwaiting, version: 1, created: m.now, changed: m.now,
-			currency: request.currency, debtor: request.debtor,
+			currency: request.currency, debtor: request.debtor, activation: activation,
 		}, m.text)
 		m.changes = append(m.changes, Change{Payment: request.id, To: StateReceived, Version: 1, Kind: KindMandate, Mandate: MandateAwaiting})
 	}
@@ -53,8 +57,8 @@ func (m *Machine) termsOf(c *command.CreateMandate) (Terms, bool) {
 		today <= t.ValidTo && t.ValidTo <= min(today.AddMonths(MandateMonthsMax), dayMax-2)
 }
 
-// consentMandate puts a mandate into force. It checks what authorise checks of a confirmation, and the Result has the
-// request for consent. An authenticator's code is refused, because the debits would bypass the limit on such codes.
+// consentMandate puts a mandate into force, or lets it await activation. It checks what authorise checks of a confirmation, and
+// the Result has the request for consent. An authenticator's code is refused, because the debits would bypass the limit on such codes.
 func (m *Machine) consentMandate(c *command.ConsentMandate, out *Result) {
 	customer, proof := CustomerID(c.GetCustomer()), proofOf(c.GetProof())
 	access, known := m.access.index[customer]
@@ -76,6 +80,8 @@ func (m *Machine) consentMandate(c *command.ConsentMandate, out *Result) {
 		verdict = NotAllowed
 	case m.partnerIndex[r.partner].locked():
 		verdict = PartnerLocked
+	case m.needsActivation(m.mandates.cells.at(slot)) && len(c.CodeDigest) != len(Key16{}):
+		verdict = BadCommand // the pages of an earlier version would give the browser no code
 	case !known:
 		verdict = NotFound
 	case !m.inForce(access, c.SessionEpoch, c.SessionExpiresMs, m.now):
@@ -94,7 +100,10 @@ func (m *Machine) consentMandate(c *command.ConsentMandate, out *Result) {
 		out.Access = m.access.cells.at(access).access()
 		r.granted, r.customer, r.sessionEpoch = m.now, customer, Epoch(c.SessionEpoch)
 		r.debtor.length = uint8(copy(r.debtor.chars[:], c.DebtorAccount))
-		m.mandates.cells.edit(slot).Offset = offset
+		mandate := m.mandates.cells.edit(slot)
+		if mandate.Offset = offset; m.needsActivation(mandate) {
+			mandate.activation, mandate.codeDigest = true, Key16(c.CodeDigest)
+		}
 		m.move(StateSettled, ReasonNone)
 	}
 	m.answer(verdict, out)
@@ -118,9 +127,13 @@ func (m *Machine) requestEnded(request *paymentRecord) {
 		r := m.mandates.cells.edit(slot)
 		r.consented, r.customer, r.sessionEpoch, r.debtor = m.now, request.customer, request.sessionEpoch, request.debtor
 		r.FirstDay = max(DayOf(m.now, r.Offset), r.ValidFrom)
-		m.set(m.dueKey(r.End(), r.id), nil)
+		m.set(m.dueKey(r.expires(), r.id), nil)
 		m.mandates.chain(slot)
-		m.moveMandate(slot, MandateInForce, ByNobody)
+		if r.activation { // only the request changes: the partner learns nothing
+			m.changes = append(m.changes, Change{Payment: r.id, From: StateReceived, To: StateSettled, Version: request.version, Kind: KindMandate, Mandate: r.status})
+		} else {
+			m.moveMandate(slot, MandateInForce, ByNobody)
+		}
 	case request.state == StateExpired:
 		m.moveMandate(slot, MandateExpired, ByNobody)
 	case request.reason == ReasonByCustomer:
@@ -139,6 +152,10 @@ func (m *Machine) requestEnded(request *paymentRecord) {
 func (m *Machine) moveMandate(slot uint32, to MandateStatus, by Party) {
 	r := m.mandates.cells.edit(slot)
 	change := Change{Payment: r.id, From: r.status.asState(), To: to.asState(), Version: r.version + 1, Kind: KindMandate, Mandate: to}
+	if r.awaitsActivation() {
+		change.From = StateSettled
+		m.mandates.toActivate--
+	}
 	r.status, r.endedBy, r.changed, r.version = to, by, m.now, change.Version
 	m.changes = append(m.changes, change)
 	m.text = m.mandates.text(m.text[:0], r)
@@ -151,7 +168,7 @@ func (m *Machine) moveMandate(slot uint32, to MandateStatus, by Party) {
 	kept := m.Retention().Payments
 	if r.customer != 0 {
 		kept = m.Retention().Receipts
-		m.delete(m.dueKey(r.End(), r.id))
+		m.delete(m.dueKey(r.expires(), r.id))
 	}
 	m.set(m.dueKey(m.now+kept, r.id), nil)
 	m.key, m.value = appendMandateKey(m.key[:0], r.id), appendMandate(m.value[:0], r, m.text)
@@ -189,7 +206,7 @@ func (m *Machine) revokeMandate(c *command.RevokeMandate, out *Result) {
 	case mandate.Status.Final():
 		out.Verdict = NotAllowed
 		return
-	case mandate.Status == MandateInForce:
+	case mandate.Status == MandateInForce, mandate.AwaitsActivation():
 		m.moveMandate(m.mandates.index[mandate.ID], MandateRevoked, by)
 	case !m.find(c.MandateId, out):
 		return

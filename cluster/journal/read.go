@@ -194,6 +194,7 @@ func (m *Machine) Counts() Counts {
 		Restored:              m.reconciliation.restored,
 		Mandates:              len(m.mandates.index),
 		MandatesAwaiting:      int(m.mandates.requests[StateReceived]),
+		MandatesToActivate:    m.mandates.toActivate,
 		Stored:                m.storedTotal(),
 		StoredMax:             m.Retention().StoredMax,
 	}

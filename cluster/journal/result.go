@@ -141,6 +141,8 @@ type Counts struct {
 	// Mandates are those in force, and those that await consent. The latter count in Open, but not in ByState.
 	Mandates         int
 	MandatesAwaiting int
+	// MandatesToActivate are those of Mandates that have the consent, and await activation.
+	MandatesToActivate int
 	// Stored counts payments, receipts and ended mandates. When it reaches StoredMax, new payments are refused.
 	Stored, StoredMax uint64
 }

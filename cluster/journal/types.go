@@ -337,7 +337,7 @@ type Partner struct {
 	DebitsPerSecond  uint32  // debits and refunds, for the whole cluster; 0 means the default
 	// WebhookSecretSealed is the secret of signatures v1; empty if there is none. Workers do not get it.
 	WebhookSecretSealed []byte
-	RequireActivation   bool  // each of its new mandates awaits activation, whatever the request says
+	RequireActivation   bool  // each consent from now on awaits activation, whatever the request says
 	Lock                Block // the zero value unless operators have locked the partner; no import changes it
 }
 

@@ -160,7 +160,19 @@ func createNeeds(c *command.CreatePayment) versions {
 	return firstVersion
 }
 
-func createMandateNeeds(c *command.CreateMandate) versions { return createNeeds(c.GetRequest()) }
+func createMandateNeeds(c *command.CreateMandate) versions {
+	if c.GetActivation() {
+		return knownFrom(VersionSecurity)
+	}
+	return createNeeds(c.GetRequest())
+}
+
+func consentNeeds(c *command.ConsentMandate) versions {
+	if len(c.GetCodeDigest()) > 0 {
+		return effectiveFrom(VersionSecurity)
+	}
+	return firstVersion
+}
 
 func resealNeeds(c *command.Reseal) versions {
 	if c.GetSecret() == command.Secret_SECRET_WEBHOOK {

@@ -243,7 +243,8 @@ func (p *port) statusOf(s cluster.Status) nodeStatus {
 	out.Status = Status{
 		Node: uint32(s.Node), Role: s.Role, Term: s.Replica.Term, Applied: s.Replica.AppliedIndex, Stamp: s.Stamp.Time().UTC(),
 		Seats: s.Gate.Taken, Limit: s.Gate.Limit, Stalled: s.Gate.Stalled, Open: s.Counts.Open - s.Counts.MandatesAwaiting,
-		Storage: storageOf(&s.Counts), Mandates: s.Counts.Mandates - s.Counts.MandatesAwaiting, Upgrade: UpgradeOf(s.Upgrade), OldHashes: s.Counts.OldHashes,
+		Storage: storageOf(&s.Counts), Mandates: s.Counts.Mandates - s.Counts.MandatesAwaiting - s.Counts.MandatesToActivate,
+		Upgrade: UpgradeOf(s.Upgrade), OldHashes: s.Counts.OldHashes,
 		Obstacle: s.Obstacle, InDoubt: s.Counts.ByState[journal.StateInDoubt] + s.Counts.ByState[journal.StateReversing],
 		Outbox: s.Counts.Outbox, Disagreements: s.Counts.Contradictions + int(s.Counts.ContradictionsDropped), Waiting: s.Waiting,
 		Core: CoreStatusOf(s.Core), Disk: DiskStatusOf(&s.Replica), ObstaclePhrase: s.ObstaclePhrase,

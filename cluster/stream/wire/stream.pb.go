@@ -203,7 +203,7 @@ const (
 	What_WHAT_PAYMENTS    What = 6  // a page of a customer's payments, newest first; key: the last id of the previous page, or empty
 	What_WHAT_PLACE       What = 7  // a place in the waiting line; key: the payment's id, or zeros for the place of a visitor at `at_ms`
 	What_WHAT_MANDATE     What = 8  // key: the mandate's id
-	What_WHAT_MANDATES    What = 9  // a customer's mandates in force
+	What_WHAT_MANDATES    What = 9  // a customer's mandates that are in force or await activation
 	What_WHAT_EXPRESS     What = 10 // a debit or refund of `parent`; key: the id of any request for it
 	What_WHAT_STATISTICS  What = 11 // a partner's statistics of `days`
 	What_WHAT_CAMPAIGNS   What = 12 // `campaigns`; not found: the cluster has none before its upgrade
@@ -2405,6 +2405,8 @@ type Mandate struct {
 	SessionEpoch    uint64                 `protobuf:"varint,20,opt,name=session_epoch,json=sessionEpoch,proto3" json:"session_epoch,omitempty"`
 	DebtorAccount   string                 `protobuf:"bytes,21,opt,name=debtor_account,json=debtorAccount,proto3" json:"debtor_account,omitempty"`
 	NoAccount       bool                   `protobuf:"varint,22,opt,name=no_account,json=noAccount,proto3" json:"no_account,omitempty"`
+	Activation      bool                   `protobuf:"varint,24,opt,name=activation,proto3" json:"activation,omitempty"`
+	ActivatedMs     int64                  `protobuf:"varint,25,opt,name=activated_ms,json=activatedMs,proto3" json:"activated_ms,omitempty"`
 	LastUsedMs      int64                  `protobuf:"varint,23,opt,name=last_used_ms,json=lastUsedMs,proto3" json:"last_used_ms,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -2592,6 +2594,20 @@ func (x *Mandate) GetNoAccount() bool {
 		return x.NoAccount
 	}
 	return false
+}
+
+func (x *Mandate) GetActivation() bool {
+	if x != nil {
+		return x.Activation
+	}
+	return false
+}
+
+func (x *Mandate) GetActivatedMs() int64 {
+	if x != nil {
+		return x.ActivatedMs
+	}
+	return 0
 }
 
 func (x *Mandate) GetLastUsedMs() int64 {
@@ -4566,7 +4582,7 @@ const file_stream_proto_rawDesc = "" +
 	"\n" +
 	"parent_rrn\x18$ \x01(\tR\tparentRrn\x12%\n" +
 	"\x0erefunded_minor\x18% \x01(\x03R\rrefundedMinor\x12\x18\n" +
-	"\areceipt\x18& \x01(\bR\areceipt\"\xee\x05\n" +
+	"\areceipt\x18& \x01(\bR\areceipt\"\xb1\x06\n" +
 	"\aMandate\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x18\n" +
 	"\apartner\x18\x02 \x01(\rR\apartner\x12\x16\n" +
@@ -4595,7 +4611,11 @@ const file_stream_proto_rawDesc = "" +
 	"\rsession_epoch\x18\x14 \x01(\x04R\fsessionEpoch\x12%\n" +
 	"\x0edebtor_account\x18\x15 \x01(\tR\rdebtorAccount\x12\x1d\n" +
 	"\n" +
-	"no_account\x18\x16 \x01(\bR\tnoAccount\x12 \n" +
+	"no_account\x18\x16 \x01(\bR\tnoAccount\x12\x1e\n" +
+	"\n" +
+	"activation\x18\x18 \x01(\bR\n" +
+	"activation\x12!\n" +
+	"\factivated_ms\x18\x19 \x01(\x03R\vactivatedMs\x12 \n" +
 	"\flast_used_ms\x18\x17 \x01(\x03R\n" +
 	"lastUsedMs\"k\n" +
 	"\rPeriodicLimit\x12\x14\n" +

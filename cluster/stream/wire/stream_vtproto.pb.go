@@ -1990,6 +1990,25 @@ func (m *Mandate) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.ActivatedMs != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ActivatedMs))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xc8
+	}
+	if m.Activation {
+		i--
+		if m.Activation {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xc0
+	}
 	if m.LastUsedMs != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.LastUsedMs))
 		i--
@@ -4699,6 +4718,12 @@ func (m *Mandate) SizeVT() (n int) {
 	}
 	if m.LastUsedMs != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.LastUsedMs))
+	}
+	if m.Activation {
+		n += 3
+	}
+	if m.ActivatedMs != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.ActivatedMs))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -10790,6 +10815,45 @@ func (m *Mandate) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.LastUsedMs |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 24:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Activation", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Activation = bool(v != 0)
+		case 25:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ActivatedMs", wireType)
+			}
+			m.ActivatedMs = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.ActivatedMs |= int64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
