@@ -68,7 +68,8 @@ func (c *Pages) confirm(q *request) {
 		view.Accounts = append(view.Accounts, web.Account{Value: q.choice(i, a), Label: a.Label, Masked: mask(a.Number), Checked: len(accounts) == 1})
 	}
 	if q.linking() {
-		view.Meaning = []string{c.text(q, "consent-debits", "Payee", q.payment.CreditorName), c.text(q, "consent-no-password"), c.text(q, "consent-revoke")}
+		debits := c.text(q, "consent-debits", "Payee", q.payment.CreditorName, "Partner", view.Order.Partner)
+		view.Meaning = []string{debits, c.text(q, "consent-no-password"), c.text(q, "consent-revoke")}
 	} else if !q.QueryArgs().Has("balances") {
 		view.Balances = q.step("confirm") + "&balances=1"
 	} else if all, refused := c.balances(accounts, view.Accounts); !all {

@@ -72,8 +72,8 @@ func (c *Pages) payments(q *request) {
 		p := &page[i]
 		v := verdictOf(p)
 		row := web.Payment{
-			Href: "/payments/" + p.ID.String(), CreditorName: p.CreditorName, Amount: show(p.Amount), Number: p.ID.String(),
-			When: c.clock(p.Granted), Tone: v.tone, State: c.siteFor(p.Kind).Text(q.locale, v.short),
+			Href: "/payments/" + p.ID.String(), CreditorName: p.CreditorName, Partner: partnerName(c.partners, p.Partner), Amount: show(p.Amount),
+			Number: p.ID.String(), When: c.clock(p.Granted), Tone: v.tone, State: c.siteFor(p.Kind).Text(q.locale, v.short),
 		}
 		switch p.Kind {
 		case journal.KindDebit:

@@ -52,8 +52,8 @@ func (c *Pages) checkMandateLimit(q *request) bool {
 	return false
 }
 
-// consentToMandate checks the second factor and puts the mandate into force. It asks nothing of the core, so it needs no
-// seat.
+// consentToMandate checks the second factor and records the consent. It asks nothing of the core, so it needs no seat. Whether
+// the mandate then awaits activation is for the journal to say.
 func (c *Pages) consentToMandate(q *request, a *challenge) {
 	deadline := time.Now().Add(ConfirmBudget)
 	proof, err := c.verifyFactor(q, a, time.Now().Add(SubmitBudget))
@@ -64,7 +64,7 @@ func (c *Pages) consentToMandate(q *request, a *challenge) {
 	result, err := c.Bank.Submit(&journal.Command{Body: &command.Command_ConsentMandate{ConsentMandate: &command.ConsentMandate{
 		MandateId: a.consent.Payment[:], TermsHash: a.consent.Terms[:], DebtorAccount: a.consent.DebtorAccount, UtcOffsetS: int32(c.offset()),
 		Customer: uint64(q.session.Customer), SessionEpoch: uint64(q.session.Epoch), SessionExpiresMs: int64(q.session.Expires()),
-		Proof: proof.Command(),
+		Proof: proof.Command(), CodeDigest: journal.ActivationDigest(q.session.ActivationCode(a.consent.Payment)),
 	}}}, deadline)
 	switch {
 	case err != nil && !cluster.NothingDone(err):
@@ -83,22 +83,6 @@ func (c *Pages) consentToMandate(q *request, a *challenge) {
 			c.refundAttempt(q, proof.Factor)
 		}
 		c.answerConfirmation(q, a, &cluster.Confirmed{Verdict: result.Verdict, Payment: result.Payment, Access: result.Access})
-	}
-}
-
-// describeLink completes the result page of a consent with the terms, or says that the mandate has ended since.
-func (c *Pages) describeLink(q *request, t *messagePage) {
-	if c.mandateBank == nil {
-		return
-	}
-	m, ok, err := c.mandateBank.CurrentMandate(q.payment.ID)
-	q.stale = q.stale || err != nil
-	switch {
-	case !ok:
-	case m.StatusAt(c.Bank.Now()).Final():
-		t.page, t.tone = "link-ended", "info"
-	default:
-		q.mandate = &m
 	}
 }
 
@@ -135,9 +119,9 @@ func (c *Pages) terms(q *request, m *journal.Mandate) []web.Row {
 }
 
 // termsInShort returns the arguments of a message about a mandate.
-func termsInShort(m *journal.Mandate, account string) []string {
+func termsInShort(m *journal.Mandate, partner, account string) []string {
 	return []string{
-		"Payee", m.CreditorName, "Account", mask(account), "Debit", amountOf(m, m.DebitMax),
+		"Payee", m.CreditorName, "Partner", partner, "Account", mask(account), "Debit", amountOf(m, m.DebitMax),
 		"Daily", amountOf(m, m.Limits[journal.PeriodDay].Minor), "Last", m.ValidTo.String(),
 	}
 }

@@ -71,7 +71,7 @@ func (c *Pages) mandates(q *request) {
 	for _, m := range slices.Backward(all) {
 		view.Rows = append(view.Rows, web.Mandate{
 			CreditorName: m.CreditorName, Terms: c.standing(q, &m, now),
-			Open: &web.Link{Href: mandatePath(m.ID), Text: c.text(q, "mandate-open-name", "Payee", m.CreditorName)},
+			Open: &web.Link{Href: mandatePath(m.ID), Text: c.text(q, "mandate-open-name", "Payee", m.CreditorName, "Partner", partnerName(c.partners, m.Partner))},
 		})
 	}
 	c.render(q, fasthttp.StatusOK, &view)
@@ -88,10 +88,14 @@ func (q *request) owns(m *journal.Mandate) bool {
 	return m.Customer == q.session.Customer && m.SessionEpoch.SamePerson(q.session.Epoch)
 }
 
-// standing returns a mandate's account and limits, what is left of them, and its days.
+// standing returns a mandate's partner, account and limits, what is left of them, and its days.
 func (c *Pages) standing(q *request, m *journal.Mandate, now journal.Millis) []web.Row {
 	var rows []web.Row
 	add := func(term, text string) { rows = append(rows, web.Row{Term: c.text(q, term), Text: text}) }
+	add("partner", partnerName(c.partners, m.Partner))
+	if m.AwaitsActivation() {
+		add("terms-state", c.text(q, "terms-inactive"))
+	}
 	inForce, begun := m.StatusAt(now) == journal.MandateInForce, journal.DayOf(now, m.Offset) >= m.FirstDay
 	account := q.accountOf(m.DebtorAccount, m.Currency)
 	if m.NoAccount && inForce {
@@ -126,7 +130,7 @@ func (c *Pages) standing(q *request, m *journal.Mandate, now journal.Millis) []w
 	if !begun {
 		add("terms-first", m.FirstDay.String())
 	}
-	if m.Status == journal.MandateRevoked {
+	if m.Status == journal.MandateRevoked || m.Status.Final() && m.Changed < m.End() {
 		add("terms-ended", c.clock(m.Changed))
 	} else {
 		add("terms-last", m.ValidTo.String())
@@ -173,7 +177,7 @@ func (c *Pages) mandate(q *request) {
 	row := web.Mandate{CreditorName: m.CreditorName, Terms: append(c.standing(q, &m, now), web.Row{Term: c.text(q, "terms-number"), Text: id.String()})}
 	view := web.Mandates{Frame: c.frame(q, "mandate-title"), Intro: c.text(q, "mandate-ended-text"), All: &web.Link{Href: "/mandates", Text: c.text(q, "mandates-all")}}
 	switch m.StatusAt(now) {
-	case journal.MandateInForce:
+	case journal.MandateInForce, journal.MandateAwaiting: // its activation
 		view.Intro, row.Revoke = c.text(q, "mandate-revoke-text"), &web.Form{Action: mandatePath(id), CSRF: q.csrf()}
 		c.alert(q, &view.Frame, "revoke-later", "revoke-unknown")
 	case journal.MandateRevoked:

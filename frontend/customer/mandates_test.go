@@ -133,7 +133,7 @@ func TestConsent_ByMessageShowsTheTermsAndLeadsBack(t *testing.T) {
 		t.Errorf("the result leads to %q, want %q", got, want)
 	}
 	text, _ := phone.last(t)
-	for _, want := range []string{"link account " + mask(account) + " to Shop 店", "CNY\u00a0200.00 at a time", "CNY\u00a0500.00 a day"} {
+	for _, want := range []string{"link account " + mask(account) + " through Shop to Shop 店", "CNY\u00a0200.00 at a time", "CNY\u00a0500.00 a day"} {
 		if !strings.Contains(text, want) || paying.MatchString(text) {
 			t.Errorf("the message is %q, want %q and no word of paying", text, want)
 		}

@@ -1,6 +1,7 @@
 package customer
 
 import (
+	"strconv"
 	"strings"
 
 	"netbank/cluster/journal"
@@ -13,26 +14,35 @@ func (c *Pages) back(q *request) string {
 	if q.lockedOut || c.Bank.LockedOut(q.payment.Partner) {
 		return ""
 	}
+	if q.consented() {
+		o := c.outcomeOfConsent(q)
+		return returnURL(&q.payment, o.failure, o.code)
+	}
 	return merchantURL(&q.payment, q.unsure || q.stale || c.paying.any(q.payment.ID) || c.isQueued(&q.payment))
 }
 
-// merchantURL returns the way back to the shop: the address that the partner gave for this payment, with its own query,
-// the payment's id and, if the payment failed, an error. It is never proof of payment, and contains nothing else.
-// unsure means that a confirmation may be under way. If the address is not plain, merchantURL returns "", and no page
-// leads there.
+// merchantURL returns the way back to the shop for a payment's state. unsure means that a confirmation may be under way.
 func merchantURL(p *journal.Payment, unsure bool) string {
-	base, failure := p.RedirectURI, ""
+	failure := ""
 	switch {
 	case p.State == journal.StateSettled:
 	case unsure && !p.State.Final(), p.Reason == journal.ReasonRestored:
 		failure = "pending"
 	case p.State.Final() || p.State == journal.StateReceived:
 		failure = failureOf(p)
-		if p.NokRedirectURI != "" {
-			base = p.NokRedirectURI
-		}
 	default:
 		failure = "pending"
+	}
+	return returnURL(p, failure, "")
+}
+
+// returnURL returns the address that the partner gave for this payment, with its own query, the payment's id, and an error or an
+// activation code if there is one. It is never proof of payment. If the address is not plain, returnURL returns "", and no page
+// leads there.
+func returnURL(p *journal.Payment, failure, code string) string {
+	base := p.RedirectURI
+	if failure != "" && failure != "pending" && p.NokRedirectURI != "" {
+		base = p.NokRedirectURI
 	}
 	if !plain(base) {
 		return ""
@@ -45,10 +55,25 @@ func merchantURL(p *journal.Payment, unsure bool) string {
 			separator = ""
 		}
 	}
-	if failure == "" {
-		return base + separator + "paymentId=" + p.ID.String()
+	address := base + separator + "paymentId=" + p.ID.String()
+	switch {
+	case failure != "":
+		return address + "&error=" + failure
+	case code != "":
+		return address + "&code=" + code
 	}
-	return base + separator + "paymentId=" + p.ID.String() + "&error=" + failure
+	return address
+}
+
+// partnerName returns the name under which the bank has registered a partner. The payee's name is whatever the partner has
+// sent, so pages and messages give both.
+func partnerName(bank PartnerBank, id journal.PartnerID) string {
+	if bank != nil {
+		if p, ok := bank.Partner(id); ok {
+			return p.Name
+		}
+	}
+	return "#" + strconv.FormatUint(uint64(id), 10) // a worker may not have a new partner's record yet
 }
 
 // plain reports whether an address is safe in a link and in a header: http or https, with only visible ASCII

@@ -26,7 +26,7 @@ const (
 	NoticesPerSecond = 200
 )
 
-// NotifierBank is the part of a node that the Notifier uses.
+// NotifierBank is the part of a node that the Notifier uses. It should be a PartnerBank too.
 type NotifierBank interface {
 	// Leading reports whether this node leads, and has applied the entries of all earlier leaders.
 	Leading() bool
@@ -182,12 +182,13 @@ var errNoticeGone = errors.New("customer: the journal no longer has what the not
 // compose returns the message for a notice, in the language of the customer's record.
 func (n *Notifier) compose(what notice) (message.Message, error) {
 	bank := n.config.Bank
+	partners, _ := bank.(PartnerBank)
 	if what.status == 0 {
 		p, ok, err := bank.Payment(what.id)
 		if !ok {
 			return message.Message{}, cmp.Or(err, errNoticeGone)
 		}
-		return n.messageTo(p.Customer, p.SessionEpoch, "debit-"+p.ID.String(), "text-debited",
+		return n.messageTo(p.Customer, p.SessionEpoch, "debit-"+p.ID.String(), "text-debited", "Partner", partnerName(partners, p.Partner),
 			"Payee", p.CreditorName, "Account", mask(p.DebtorAccount), "Amount", show(p.Amount), "Time", bank.TimeOf(p.Granted).In(n.config.Location).Format(clockLayout))
 	}
 	m, ok, err := bank.Mandate(what.id)
@@ -198,7 +199,7 @@ func (n *Notifier) compose(what notice) (message.Message, error) {
 	if what.status == journal.MandateRevoked {
 		key = "text-revoked-" + m.EndedBy.String()
 	}
-	return n.messageTo(m.Customer, m.SessionEpoch, what.status.String()+"-"+m.ID.String(), key, termsInShort(&m, m.DebtorAccount)...)
+	return n.messageTo(m.Customer, m.SessionEpoch, what.status.String()+"-"+m.ID.String(), key, termsInShort(&m, partnerName(partners, m.Partner), m.DebtorAccount)...)
 }
 
 func (n *Notifier) messageTo(customer journal.CustomerID, epoch journal.Epoch, id, key string, args ...string) (message.Message, error) {

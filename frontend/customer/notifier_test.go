@@ -51,7 +51,7 @@ func TestNotifier_ReportsConsentsDebitsAndRevocations(t *testing.T) {
 			t.Errorf("the message is %+v", m)
 		}
 		ids = append(ids, m.ID)
-		for _, text := range append(texts, "Shop 店", mask(account), "Example Bank") {
+		for _, text := range append(texts, " Shop ", "Shop 店", mask(account), "Example Bank") {
 			if !strings.Contains(m.Text, text) {
 				t.Errorf("%q does not say %q", m.Text, text)
 			}
@@ -75,7 +75,7 @@ func TestNotifier_ReportsConsentsDebitsAndRevocations(t *testing.T) {
 		Accounts: []*command.Account{{Number: account, Currency: "CNY"}},
 	}}})
 	id, _ = v.links(phone)
-	next("已授权")
+	next("已通过 Shop 授权")
 	h.revoke(id, &command.RevokeMandate{Partner: 1})
 	next("商户已解除")
 }

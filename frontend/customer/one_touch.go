@@ -138,7 +138,7 @@ func (c *Pages) backFromEnrolment(q *request) string {
 		return ""
 	}
 	p, ok, _ := c.Bank.Payment(id)
-	if !ok || !p.ConfirmedBy(q.session.Customer, q.session.Epoch) || c.Bank.LockedOut(p.Partner) {
+	if !ok || p.Kind == journal.KindMandate || !p.ConfirmedBy(q.session.Customer, q.session.Epoch) || c.Bank.LockedOut(p.Partner) {
 		return ""
 	}
 	return merchantURL(&p, false)

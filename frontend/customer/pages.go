@@ -102,8 +102,13 @@ type MandateBank interface {
 	Mandate(id journal.MandateID) (journal.Mandate, bool, error)
 	// CurrentMandate returns it with everything that was committed before the call.
 	CurrentMandate(id journal.MandateID) (journal.Mandate, bool, error)
-	// MandatesOf returns a customer's mandates whose recorded status is in force, oldest first.
+	// MandatesOf returns a customer's mandates that are in force or await activation, as recorded, oldest first.
 	MandatesOf(customer journal.CustomerID) ([]journal.Mandate, error)
+}
+
+// PartnerBank is a Bank that knows the partners' records. Without one, pages and messages name a partner by its number.
+type PartnerBank interface {
+	Partner(id journal.PartnerID) (journal.Partner, bool)
 }
 
 // CachingBank is a Bank that caches the payments that pages show.
@@ -121,6 +126,7 @@ type QueueBank interface {
 var (
 	_ QueueBank       = (*cluster.Node)(nil)
 	_ MandateBank     = (*cluster.Node)(nil)
+	_ PartnerBank     = (*cluster.Node)(nil)
 	_ CachingBank     = (*cluster.Node)(nil)
 	_ session.Revised = (*cluster.Node)(nil)
 )
@@ -156,6 +162,7 @@ type Pages struct {
 	Config
 	site        *web.Site
 	mandateBank MandateBank           // nil if Bank is none
+	partners    PartnerBank           // the same
 	caching     CachingBank           // the same
 	queue       QueueBank             // nil if confirmations are not queued
 	soon        map[web.Locale]string // the announcement of a session's end that most pages contain
@@ -214,6 +221,7 @@ func New(c Config) (*Pages, error) {
 		resetCookie: name + "-reset",
 	}
 	p.mandateBank, _ = c.Bank.(MandateBank)
+	p.partners, _ = c.Bank.(PartnerBank)
 	p.caching, _ = c.Bank.(CachingBank)
 	if c.Line && c.ConfirmWait > 0 {
 		p.queue, _ = c.Bank.(QueueBank)
@@ -495,7 +503,7 @@ func (c *Pages) order(q *request) web.Order {
 	if text == "" {
 		text = p.EndToEndID
 	}
-	order := web.Order{CreditorName: p.CreditorName, Amount: show(p.Amount), OrderText: text}
+	order := web.Order{CreditorName: p.CreditorName, Partner: partnerName(c.partners, p.Partner), Amount: show(p.Amount), OrderText: text}
 	var terms []web.Row
 	if q.linking() {
 		order.OrderText = ""

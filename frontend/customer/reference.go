@@ -40,6 +40,7 @@ var shownPages = strings.Fields(`/
 	reset/ new-password/ password-set/- /alert-reset-wrong /alert-reset-malformed /alert-reset-old /alert-reset-address /alert-reset-later
 	/alert-reset-again /alert-passkey-unknown /alert-password-repeat /alert-password-short /alert-password-long /alert-password-characters
 	/alert-password-own /alert-password-breached
+	link-elsewhere/- link-return/- link-late/-
 `)
 
 // shownPositions has the position of each entry of shownPages, by heading and sentence.

@@ -23,6 +23,7 @@ type request struct {
 	payment       journal.Payment
 	linked        journal.PaymentID // that a genuine link names, whether it was found or not
 	mandate       *journal.Mandate  // that the page is about, if it was looked up
+	outcome       *consentOutcome   // see outcomeOfConsent
 	place         string            // path of the payment's link; the paths of its steps begin with it
 	link          string            // query of the payment's link, which every step carries; empty if no payment was found
 	stale         bool              // the payment's state may be out of date

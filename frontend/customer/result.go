@@ -52,10 +52,10 @@ func (c *Pages) result(q *request) {
 		}
 	case journal.StateSettled:
 		if q.linking() {
-			c.describeLink(q, &t)
-		} else {
-			t.offer = c.passkeyOffer(q)
+			c.showConsented(q)
+			return
 		}
+		t.offer = c.passkeyOffer(q)
 		c.showMessage(q, fasthttp.StatusOK, c.returning(q, t))
 	case journal.StateRejected:
 		t.more = []string{"rejected-next"}

@@ -434,10 +434,11 @@ func (c *Pages) composeMessage(q *request, key string, args ...string) string {
 // there what the customer is to do with the code.
 func (c *Pages) messageText(q *request, a *challenge, code string) string {
 	if q.linking() {
-		return c.composeMessage(q, "text-mandate", append(termsInShort(q.mandate, a.consent.DebtorAccount), "Code", code)...)
+		return c.composeMessage(q, "text-mandate", append(termsInShort(q.mandate, partnerName(c.partners, q.payment.Partner), a.consent.DebtorAccount), "Code", code)...)
 	}
 	if a.consent != nil {
-		return c.composeMessage(q, "text-payment", "Code", code, "Amount", show(a.consent.Amount), "Payee", a.consent.CreditorName, "Account", mask(a.consent.DebtorAccount))
+		return c.composeMessage(q, "text-payment", "Code", code, "Amount", show(a.consent.Amount), "Payee", a.consent.CreditorName,
+			"Partner", partnerName(c.partners, q.payment.Partner), "Account", mask(a.consent.DebtorAccount))
 	}
 	key := "text-add"
 	switch a.change.Kind {

@@ -57,6 +57,7 @@ type SignOut struct {
 // Order is a payment as a customer sees it.
 type Order struct {
 	CreditorName string
+	Partner      string // the registered name of the partner that has asked for it
 	Amount       string // with the currency
 	OrderText    string
 	Account      string // masked; empty until one is chosen
@@ -283,6 +284,7 @@ type Payments struct {
 type Payment struct {
 	Href         string
 	CreditorName string
+	Partner      string // as in Order
 	Amount       string // with the currency
 	When         string // when it was confirmed
 	Tone         string // good, bad or wait
