@@ -11,7 +11,7 @@ import (
 )
 
 type mandatesCommand struct {
-	List   mandatesList   `cmd:"" help:"List a customer's mandates that are in force."`
+	List   mandatesList   `cmd:"" help:"List a customer's mandates that are in force or await activation."`
 	Show   mandatesShow   `cmd:"" help:"Show a mandate's terms, what is left of its limits, and who has ended it."`
 	Revoke mandatesRevoke `cmd:"" help:"End a mandate at once, for good."`
 }
@@ -64,6 +64,9 @@ func (t *terminal) printMandates(all []ops.Mandate) {
 		used := "never"
 		if m.LastUsed != 0 {
 			used = ops.LocalTime(m.LastUsed)
+		}
+		if m.Activation && m.Activated == 0 {
+			used = "awaits activation"
 		}
 		fmt.Fprintf(table, "%s\t%d\t%s\t%s\t%s\t%s\t%s\n", m.ID, m.Partner, m.Amount(m.DebitMaxMinor), m.Amount(m.Left()), m.ValidTo, used, m.Payee)
 	}

@@ -67,8 +67,12 @@ func (c *partnersList) Run(t *terminal) error {
 		}
 		w := tabwriter.NewWriter(t.out, 0, 0, 2, ' ', 0)
 		fmt.Fprintln(w, "ID\tOPEN\tWEBHOOKS\tCREATED IN 24 H\tSETTLED\tBANK'S SUCCESS\tNAME")
+		var unprotected []string
 		for i := range list.Partners {
 			p := &list.Partners[i]
+			if len(p.DebitMax) > 0 && !p.RequireActivation {
+				unprotected = append(unprotected, fmt.Sprint(p.ID))
+			}
 			if p.Lock != nil {
 				p.Name += " (locked)"
 			} else if len(p.Fingerprints) == 0 {
@@ -77,6 +81,10 @@ func (c *partnersList) Run(t *terminal) error {
 			fmt.Fprintf(w, "%d\t%d\t%s\t%d\t%d\t%s\t%s\n", p.ID, p.OpenPayments, webhookText(&p.Webhooks), p.LastDay.Created, p.LastDay.Settled, successText(&p.LastDay), p.Name)
 		}
 		_ = w.Flush()
+		if len(unprotected) > 0 {
+			t.say("Warning: these partners may create mandates without activation: %s. Whoever consents at a link that was passed on is then debited.", strings.Join(unprotected, ", "))
+			t.say(`Once a partner activates its mandates (docs/mandates.md), import its record with "requireActivation":true.`)
+		}
 	})
 }
 
@@ -131,6 +139,11 @@ func (c *partnersShow) Run(t *terminal) error {
 			debitMax = append(debitMax, most.Currency+" "+most.Amount)
 		}
 		list("largest debit", "none: it may have no mandates", debitMax)
+		if p.RequireActivation {
+			line("activation", "required for every mandate")
+		} else if len(debitMax) > 0 {
+			line("activation", "only if the partner asks for it")
+		}
 		list("certificates", "none: it is locked out", p.Fingerprints)
 		list("redirects to", "none", p.RedirectURIs)
 		list("webhooks to", "none", p.NotificationURIs)

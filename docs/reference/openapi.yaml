@@ -290,6 +290,54 @@ paths:
         '431': {$ref: '#/components/responses/Problem'}
         '500': {$ref: '#/components/responses/Problem'}
         '503': {$ref: '#/components/responses/Refused'}
+  /v1/mandates/{id}/activation:
+    parameters:
+      - $ref: '#/components/parameters/MandateID'
+      - $ref: '#/components/parameters/RequestID'
+    post:
+      operationId: activateMandate
+      summary: Put a mandate into force, within 10 minutes of the consent.
+      description: Call it only if the browser that has brought the code has the session in which your user asked for this mandate.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [code]
+              properties:
+                code: {type: string, minLength: 1, maxLength: 128, description: From the query with which the browser came back.}
+      responses:
+        '200':
+          description: Activated with this code, now or before. The status is the present one.
+          headers:
+            X-Request-ID: {$ref: '#/components/headers/RequestID'}
+            Warning: {$ref: '#/components/headers/Stale'}
+            RateLimit: {$ref: '#/components/headers/RateLimit'}
+            RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/MandateState'}
+        '202':
+          description: It is not certain yet whether the code was accepted, and the status is PDNG; repeat the call.
+          headers:
+            X-Request-ID: {$ref: '#/components/headers/RequestID'}
+            Retry-After: {$ref: '#/components/headers/RetryHint'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/MandateState'}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '408': {$ref: '#/components/responses/Problem'}
+        '409': {$ref: '#/components/responses/Problem'}
+        '413': {$ref: '#/components/responses/Problem'}
+        '415': {$ref: '#/components/responses/Problem'}
+        '429': {$ref: '#/components/responses/Refused'}
+        '431': {$ref: '#/components/responses/Problem'}
+        '500': {$ref: '#/components/responses/Problem'}
+        '503': {$ref: '#/components/responses/Refused'}
   /v1/mandates/{id}/debits:
     parameters:
       - $ref: '#/components/parameters/MandateID'
@@ -1015,7 +1063,7 @@ components:
     MandateStatus:
       type: string
       enum: [AWAU, AUTH, RJCT, CANC, EXPD, PDNG]
-      description: AWAU awaits consent, AUTH in force, RJCT declined, CANC revoked, EXPD expired, PDNG it is not certain yet that it was created.
+      description: AWAU awaits consent or activation, AUTH in force, RJCT declined, CANC revoked, EXPD expired, PDNG it is not certain yet that it was created.
     Party: {type: string, enum: [customer, partner, bank], description: Who has declined or revoked the mandate.}
     Period: {type: string, enum: [day, week, month]}
     Alignment:
@@ -1054,6 +1102,7 @@ components:
           type: string
           format: date-time
           description: Until when the customer can consent. Default is in 15 minutes, the most is in 24 hours.
+        activation: {type: string, const: code, description: 'After the consent, the mandate stays AWAU until activateMandate.'}
     MandateLinks:
       type: object
       required: [self]
@@ -1091,6 +1140,7 @@ components:
           minItems: 1
           maxItems: 3
           items: {$ref: '#/components/schemas/LimitState'}
+        activation: {type: string, const: code, description: Only if the request or the bank asks for it.}
         authorisedAt: {$ref: '#/components/schemas/Time'}
         createdAt: {$ref: '#/components/schemas/Time'}
         changedAt: {$ref: '#/components/schemas/Time'}
@@ -1467,7 +1517,7 @@ components:
         status: {type: integer, minimum: 400, maximum: 599}
         code:
           type: string
-          enum: [FORMAT_ERROR, PARAMETER_NOT_SUPPORTED, CERTIFICATE_MISSING, CERTIFICATE_INVALID, RESOURCE_UNKNOWN, SERVICE_INVALID, STATUS_INVALID, IDEMPOTENCY_CONFLICT, ACCESS_EXCEEDED, INTERNAL_SERVER_ERROR, SERVICE_UNAVAILABLE, PRODUCT_INVALID, PERIOD_INVALID, REQUESTED_FORMATS_INVALID, SERVICE_BLOCKED]
+          enum: [FORMAT_ERROR, PARAMETER_NOT_SUPPORTED, CERTIFICATE_MISSING, CERTIFICATE_INVALID, RESOURCE_UNKNOWN, SERVICE_INVALID, STATUS_INVALID, IDEMPOTENCY_CONFLICT, ACCESS_EXCEEDED, INTERNAL_SERVER_ERROR, SERVICE_UNAVAILABLE, PRODUCT_INVALID, CODE_INVALID, PERIOD_INVALID, REQUESTED_FORMATS_INVALID, SERVICE_BLOCKED]
         reason:
           type: string
           enum: [quota, no-leader, open-payments, bank-full, capacity, error, queue-full, too-late, stalled, breaker, plan, upgrading, held, partner-locked]

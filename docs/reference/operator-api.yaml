@@ -1683,7 +1683,7 @@ components:
         mandateId: {type: string, format: uuid}
         partner: {type: integer}
         customer: {type: integer, description: "The customer's number. Missing: nobody has consented."}
-        state: {type: string, enum: [awaiting, in-force, declined, revoked, expired]}
+        state: {type: string, enum: [awaiting, awaiting-activation, in-force, declined, revoked, expired]}
         status: {type: string, enum: [AWAU, AUTH, RJCT, CANC, EXPD], description: "The state as partners see it."}
         version: {type: integer}
         endedBy: {type: string, enum: [customer, partner, bank], description: "Missing: it has not ended, or has expired."}
@@ -1709,6 +1709,8 @@ components:
         utcOffsetSeconds: {type: integer}
         createdMs: {type: integer}
         consentedMs: {type: integer}
+        activation: {type: boolean, description: "It is in force only once the partner has activated it."}
+        activatedMs: {type: integer}
         lastUsedMs: {type: integer, description: "When a debit was last granted."}
         endedMs: {type: integer}
         accountRemoved: {type: boolean, description: "The customer does not have the mandate's account at present, so debits are rejected."}

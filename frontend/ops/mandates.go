@@ -19,6 +19,9 @@ type MandateReader interface {
 	MandatesOf(customer journal.CustomerID) ([]journal.Mandate, error)
 }
 
+// awaitingActivation is the state of a mandate between the consent and its activation. Partners still see AWAU.
+const awaitingActivation = "awaiting-activation"
+
 func mandateOf(m *journal.Mandate, now journal.Millis) Mandate {
 	status := m.StatusAt(now)
 	out := Mandate{
@@ -26,9 +29,12 @@ func mandateOf(m *journal.Mandate, now journal.Millis) Mandate {
 		EndedBy: m.EndedBy.String(), Payee: m.CreditorName, Currency: m.Currency, DebitMaxMinor: m.DebitMax, Limits: []PeriodicLimit{},
 		ValidFrom: dayText(m.ValidFrom), FirstDay: dayText(m.FirstDay), ValidTo: m.ValidTo.String(), UTCOffsetSeconds: int32(m.Offset),
 		Created: int64(m.Created), Consented: int64(m.Consented), LastUsed: int64(m.LastUsed), AccountRemoved: m.NoAccount,
+		Activation: m.Activation, Activated: int64(m.Activated),
 	}
 	switch {
-	case status == journal.MandateExpired && m.Consented != 0: // the expiry is recorded later
+	case m.AwaitsActivation():
+		out.State = awaitingActivation
+	case status == journal.MandateExpired && m.Consented != 0 && (!m.Activation || m.Activated != 0): // the expiry is recorded later
 		out.Ended = int64(m.End())
 	case status.Final():
 		out.Ended = int64(m.Changed)
@@ -100,7 +106,7 @@ func (p *port) mandate(w http.ResponseWriter, r *http.Request) {
 	answer(w, http.StatusOK, m)
 }
 
-// mandatesOf returns a customer's mandates that are in force.
+// mandatesOf returns a customer's mandates that are in force or await activation.
 func (p *port) mandatesOf(customer journal.CustomerID) (Mandates, error) {
 	out := Mandates{Mandates: []Mandate{}}
 	if p.Mandates == nil {
@@ -112,7 +118,7 @@ func (p *port) mandatesOf(customer journal.CustomerID) (Mandates, error) {
 	}
 	now := p.Bank.Now()
 	for i := range all {
-		if all[i].StatusAt(now) == journal.MandateInForce {
+		if !all[i].StatusAt(now).Final() {
 			out.Mandates = append(out.Mandates, mandateOf(&all[i], now))
 		}
 	}
@@ -164,7 +170,7 @@ func previewRevocation(m *Mandate) (sentences, error) {
 	switch m.State {
 	case journal.MandateAwaiting.String():
 		return sentences{phrase.New("effect.cancel-consent", "partner", m.Partner, "payee", m.Payee)}, nil
-	case journal.MandateInForce.String():
+	case journal.MandateInForce.String(), awaitingActivation:
 		return sentences{
 			phrase.New("effect.revoke", "customer", m.Customer, "payee", m.Payee, "partner", m.Partner),
 			phrase.New("effect.revoke-debits"),

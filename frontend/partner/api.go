@@ -240,12 +240,13 @@ func New(cfg Config) (*API, error) {
 
 // Paths of the API.
 const (
-	pathPayments = "/v1/payments/domestic-transfers"
-	pathPayment  = pathPayments + "/{id}"
-	pathMandates = "/v1/mandates"
-	pathMandate  = pathMandates + "/{id}"
-	pathDebits   = pathMandate + "/debits"
-	pathRefunds  = "/v1/payments/{id}/refunds"
+	pathPayments   = "/v1/payments/domestic-transfers"
+	pathPayment    = pathPayments + "/{id}"
+	pathMandates   = "/v1/mandates"
+	pathMandate    = pathMandates + "/{id}"
+	pathDebits     = pathMandate + "/debits"
+	pathActivation = pathMandate + "/activation"
+	pathRefunds    = "/v1/payments/{id}/refunds"
 )
 
 func (a *API) routes() fasthttp.RequestHandler {
@@ -269,6 +270,7 @@ func (a *API) routes() fasthttp.RequestHandler {
 		handle(fasthttp.MethodPost, pathMandates, "create", a.authenticated(nil, a.withinGrant(a.createMandate)))
 		handle(fasthttp.MethodGet, pathMandate, "read", a.authenticated(polls, a.mandateDetails))
 		handle(fasthttp.MethodDelete, pathMandate, "cancel", a.authenticated(cancels, a.revoke))
+		handle(fasthttp.MethodPost, pathActivation, "create", a.authenticated(func(p *partner) *bucket { return p.quotas.creates }, a.activate))
 		// The leader counts the quota of debits and refunds, for the whole cluster.
 		handle(fasthttp.MethodPost, pathDebits, "debit", a.authenticated(nil, a.express(debits)))
 		handle(fasthttp.MethodGet, pathDebits+"/{paymentId}", "read", a.authenticated(polls, a.expressDetails(debits)))

@@ -111,6 +111,7 @@ func TestServerKeepsTheDocumentedContract(t *testing.T) {
 	c.uncertain(newBank(t))
 	c.mandates()
 	c.uncertainMandates()
+	c.activations()
 	c.campaigns()
 	c.reports()
 	for _, o := range []struct{ method, template string }{
@@ -122,6 +123,7 @@ func TestServerKeepsTheDocumentedContract(t *testing.T) {
 		{"POST", pathMandates},
 		{"GET", pathMandate},
 		{"DELETE", pathMandate},
+		{"POST", pathActivation},
 		{"POST", pathDebits},
 		{"GET", pathDebit},
 		{"POST", pathRefunds},

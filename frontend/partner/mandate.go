@@ -191,8 +191,12 @@ func (a *API) appendMandate(b []byte, m *journal.Mandate) []byte {
 		}
 	}
 	b[len(b)-1] = ']' // there is always a daily limit
-	if m.Consented != 0 {
-		b = append(a.appendTime(append(b, `,"authorisedAt":"`...), m.Consented), '"')
+	authorised := m.Consented
+	if m.Activation {
+		b, authorised = append(b, `,"activation":"`+activationByCode+`"`...), m.Activated
+	}
+	if authorised != 0 {
+		b = append(a.appendTime(append(b, `,"authorisedAt":"`...), authorised), '"')
 	}
 	return a.appendMandateLinks(a.appendTimes(b, m.Created, m.Changed), m)
 }

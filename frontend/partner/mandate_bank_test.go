@@ -144,7 +144,7 @@ func (h *fixture) id(text string) journal.PaymentID {
 	return id
 }
 
-// consent lets a new customer consent to a mandate, with a code by message.
+// consent lets a new customer consent to a mandate, with a code by message. The activation code is "right".
 func (h *fixture) consent(mandate string) {
 	h.t.Helper()
 	id, customer := h.id(mandate), uint64(h.bank.commands)
@@ -158,7 +158,7 @@ func (h *fixture) consent(mandate string) {
 	hash := m.TermsHash()
 	h.must(&journal.Command{Body: &command.Command_ConsentMandate{ConsentMandate: &command.ConsentMandate{
 		MandateId: id[:], Customer: customer, SessionEpoch: epoch, SessionExpiresMs: int64(h.bank.Now()) + 60_000, TermsHash: hash[:], DebtorAccount: debtorAccount,
-		Proof: &command.Proof{Factor: command.Factor_FACTOR_MESSAGE, Step: 7}, UtcOffsetS: 8 * 60 * 60,
+		Proof: &command.Proof{Factor: command.Factor_FACTOR_MESSAGE, Step: 7}, UtcOffsetS: 8 * 60 * 60, CodeDigest: journal.ActivationDigest("right"),
 	}}})
 }
 

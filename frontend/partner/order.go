@@ -66,6 +66,8 @@ const (
 	fieldPeriod
 	fieldAlignment
 	fieldExecutionDate
+	fieldActivation
+	fieldCode
 )
 
 // fieldError describes what is wrong with a request, for the problem document.

@@ -14,6 +14,7 @@ type terms struct {
 	validFrom, validTo journal.Day
 	limits             []periodicLimit
 	offset             journal.UTCOffset
+	activation         string
 }
 
 // periodicLimit is an element of periodicLimits.
@@ -53,6 +54,8 @@ func (r *termsReader) member(s *scanner, name []byte) error {
 		return r.order.member(s, name)
 	case "maximumIndividualAmount":
 		return r.amountObject(s, &maximumAmount)
+	case "activation":
+		return r.choice(s, fieldActivation, "activation", []string{activationByCode}, &r.activation)
 	case "validFrom":
 		return r.date(s, fieldValidFrom, "validFrom", &r.validFrom)
 	case "validTo":
@@ -149,6 +152,7 @@ func (r *termsReader) checkLimits() error {
 // command returns the command that creates the mandate with this request for consent.
 func (t *terms) command(request *command.CreatePayment) *command.CreateMandate {
 	c := &command.CreateMandate{Request: request, ValidFrom: int32(t.validFrom), ValidTo: int32(t.validTo), UtcOffsetS: int32(t.offset)}
+	c.Activation = t.activation != ""
 	for i := range t.limits {
 		l := &t.limits[i]
 		c.Limits = append(c.Limits, &command.PeriodicLimit{Period: uint32(slices.Index(periods, l.period)), Calendar: l.alignment == "calendar", Minor: l.minor})

@@ -47,7 +47,8 @@ var (
 			slices.Concat(scheduleFields, amountFields, []string{"instructedAmount", "requestedExecutionDate"})...).
 		refuse("the bank converts nothing; leave this field out", conversionFields...).
 		refuse("the bank would not enforce it; use validFrom, validTo, maximumIndividualAmount and periodicLimits", otherTermsFields...).
-		spell(partyFields...).spell(termsFields...)
+		refuse(`is a setting of the bank; write "activation":"code"`, "requireActivation").
+		spell(partyFields...).spell(termsFields...).spell("activation")
 
 	noticeFields = fieldRules{}.spell("name", "start", "end", "expectedTps", "expectedMandateShare")
 )

@@ -31,9 +31,11 @@ type Mandate struct {
 	// Times are the journal's, in milliseconds since 1970, like those of a Payment.
 	Created   int64 `json:"createdMs"`
 	Consented int64 `json:"consentedMs,omitempty"`
+	Activated int64 `json:"activatedMs,omitempty"`
 	LastUsed  int64 `json:"lastUsedMs,omitempty"`
 	Ended     int64 `json:"endedMs,omitempty"`
 
+	Activation     bool `json:"activation,omitempty"`     // it is in force only once the partner has activated it
 	AccountRemoved bool `json:"accountRemoved,omitempty"` // the customer does not have the account at present
 	Stale          bool `json:"stale,omitempty"`          // as last seen: no leader confirms it
 }
@@ -50,7 +52,7 @@ type PeriodicLimit struct {
 
 // Mandates is the answer of GET /api/v1/customers/{name}/mandates.
 type Mandates struct {
-	Mandates []Mandate `json:"mandates"` // those in force, oldest first
+	Mandates []Mandate `json:"mandates"` // those in force or awaiting activation, oldest first
 	Stale    bool      `json:"stale,omitempty"`
 }
 
@@ -111,7 +113,7 @@ func (m *Mandate) Facts() (all []Fact) {
 	for _, at := range []struct {
 		what string
 		ms   int64
-	}{{"Created", m.Created}, {"Consented", m.Consented}, {"Last used", m.LastUsed}, {"Ended", m.Ended}} {
+	}{{"Created", m.Created}, {"Consented", m.Consented}, {"Activated", m.Activated}, {"Last used", m.LastUsed}, {"Ended", m.Ended}} {
 		if at.ms != 0 {
 			add(at.what, "%s", LocalTime(at.ms))
 		}

@@ -15,8 +15,8 @@ type Partner struct {
 	DebitMax         []Amount `json:"debitMax,omitempty"`        // the largest debit under a mandate, by currency; none: no mandates
 	DebitsPerSecond  uint32   `json:"debitsPerSecond,omitempty"` // debits and refunds, for the whole cluster
 	WebhookSecret    string   `json:"webhookSecret,omitempty"`   // for signatures v1: whsec_ and base64
-	// RequireActivation makes each new mandate await the partner's activation, whatever the request says.
-	RequireActivation bool `json:"requireActivation,omitempty"`
+	// RequireActivation makes each new mandate await the partner's activation, whatever the request says. nil keeps the setting.
+	RequireActivation *bool `json:"requireActivation,omitempty"`
 }
 
 // Amount is a sum of money, written as in the partner API.

@@ -30,7 +30,7 @@ func (p *Importer) warningsOf(cmd *journal.Command) (all []error) {
 		"partner %d has no fingerprints, so it is locked out of the partner API until an import gives it one; `netbank partners lock %[1]d` outlasts imports", put.Id)
 	warn(!locked && known && len(old.Fingerprints) == 0 && len(put.Fingerprints) > 0,
 		"partner %d had no fingerprints, and this line ends its lock-out; to keep it out, run `netbank partners lock %[1]d`", put.Id)
-	warn(old.RequireActivation && !put.RequireActivation, "partner %d loses requireActivation, so its new mandates may come into force without a code", put.Id)
+	warn(old.RequireActivation && put.EndActivation, "partner %d loses requireActivation, so its new mandates may come into force without a code", put.Id)
 	warn(len(put.Fingerprints) > 0 && len(old.Fingerprints) > 0 && !sharesFingerprint(&old, put),
 		"partner %d keeps none of its fingerprints, so it is locked out until it uses a new certificate", put.Id)
 	warn(len(put.RedirectUris) == 0, "partner %d has no redirectURIs, so it cannot send customers to the bank", put.Id)

@@ -23,7 +23,10 @@ func (p *Importer) ParsePartner(line []byte, _ bool) (*journal.Command, error) {
 	put := &command.PutPartner{
 		Id: in.ID, Name: in.Name, RedirectUris: in.RedirectURIs, NotificationUris: in.NotificationURIs,
 		OpenPaymentsMax: in.OpenPaymentsMax, CreatesPerSecond: in.CreatesPerSecond, PollsPerSecond: in.PollsPerSecond,
-		DebitsPerSecond: in.DebitsPerSecond, RequireActivation: in.RequireActivation,
+		DebitsPerSecond: in.DebitsPerSecond,
+	}
+	if required := in.RequireActivation; required != nil {
+		put.RequireActivation, put.EndActivation = *required, !*required
 	}
 	for _, most := range in.DebitMax {
 		currency, err := money.Currency(most.Currency)
