@@ -9,16 +9,18 @@ import (
 // mandate is what the operator's port says about one mandate. The audit has a calendar of its own, so that a mistake in
 // the journal's cannot cancel itself out.
 type mandate struct {
-	ID        string  `json:"mandateId"`
-	Status    string  `json:"status"`
-	Currency  string  `json:"currency"`
-	DebitMax  int64   `json:"debitMaxMinor"`
-	Limits    []limit `json:"limits"`
-	FirstDay  string  `json:"firstDay"` // empty before the consent
-	ValidTo   string  `json:"validTo"`
-	Offset    int64   `json:"utcOffsetSeconds"`
-	Consented int64   `json:"consentedMs"`
-	Ended     int64   `json:"endedMs"`
+	ID         string  `json:"mandateId"`
+	Status     string  `json:"status"`
+	Currency   string  `json:"currency"`
+	DebitMax   int64   `json:"debitMaxMinor"`
+	Limits     []limit `json:"limits"`
+	FirstDay   string  `json:"firstDay"` // empty before the consent
+	ValidTo    string  `json:"validTo"`
+	Offset     int64   `json:"utcOffsetSeconds"`
+	Consented  int64   `json:"consentedMs"`
+	Ended      int64   `json:"endedMs"`
+	Activation bool    `json:"activation"`
+	Activated  int64   `json:"activatedMs"`
 
 	first, last time.Time // the days, as midnight in UTC
 }
@@ -61,8 +63,11 @@ func (m *mandate) dayOf(ms int64) time.Time {
 
 // inForce reports whether debits could be granted at a moment. In the millisecond of the revocation, either may be first.
 func (m *mandate) inForce(ms int64) bool {
-	today := m.dayOf(ms)
-	return m.Consented != 0 && ms >= m.Consented && (m.Ended == 0 || ms <= m.Ended) && !today.Before(m.first) && !today.After(m.last)
+	today, from := m.dayOf(ms), m.Consented
+	if m.Activation {
+		from = m.Activated
+	}
+	return from != 0 && ms >= from && (m.Ended == 0 || ms <= m.Ended) && !today.Before(m.first) && !today.After(m.last)
 }
 
 // allows returns the beginning of the period that contains today, and how much may be debited in it.
@@ -119,8 +124,8 @@ func (r *Report) debits(listed []*payment, mandates map[string]*mandate) {
 		}
 		seen[m] = true
 		if !m.inForce(p.Granted) {
-			r.find(Unconsented, p.ID, "was granted at %d, when its mandate %s was not in force: consent at %d, valid from %s to %s, %s, ended at %d",
-				p.Granted, m.ID, m.Consented, m.FirstDay, m.ValidTo, m.Status, m.Ended)
+			r.find(Unconsented, p.ID, "was granted at %d, when its mandate %s was not in force: consent at %d, activation at %d, valid from %s to %s, %s, ended at %d",
+				p.Granted, m.ID, m.Consented, m.Activated, m.FirstDay, m.ValidTo, m.Status, m.Ended)
 			continue
 		}
 		if p.Minor > m.DebitMax || p.Currency != m.Currency {

@@ -92,6 +92,8 @@ type Customer struct {
 	cookies  []cookie
 	Language string // value of Accept-Language; if empty, the header is not sent
 	Last     string // status and path of the last page shown, such as "503 /pay/…/busy", without the query
+	// ActivationCode is the code in the way back to the merchant where Consent has last ended; empty if there was none.
+	ActivationCode string
 	// Consent needs one of these two. Pay uses the passkey wherever a page asks for one.
 	Inbox   Inbox
 	Passkey PasskeyDevice
@@ -459,6 +461,7 @@ func (c *Customer) told(p *Page) Told {
 		if err != nil || u.Query().Get("paymentId") == "" {
 			continue
 		}
+		c.ActivationCode = u.Query().Get("code")
 		switch failure := u.Query().Get("error"); failure {
 		case "":
 			return ToldSettled

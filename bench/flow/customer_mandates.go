@@ -36,9 +36,10 @@ type PasskeyDevice interface {
 }
 
 // Consent follows a mandate's link and consents, with the customer's passkey if there is one, and otherwise with a code
-// from Inbox. ToldSettled means that the account is linked. Like Pay, it signs in, waits in the line, and may be called
+// from Inbox. ToldSettled means that this session has consented. Like Pay, it signs in, waits in the line, and may be called
 // again after any error. The bank sends a customer at most ten codes in an hour.
 func (c *Customer) Consent(link string) (Told, error) {
+	c.ActivationCode = ""
 	page, err := c.Open(link)
 	signIns, tries := 0, 0
 	for steps := 0; err == nil && steps < stepsMax; steps++ {

@@ -22,6 +22,7 @@ type Terms struct {
 	DebitMax        string
 	Limits          []Limit // one must be for the day
 	State           string  // returned to the partner in the query of the redirect; may be empty
+	Activation      bool    // the mandate comes into force only by Activate
 }
 
 // Limit is a mandate's limit for one period.
@@ -51,7 +52,11 @@ func (t *Terms) body() ([]byte, error) {
 		ValidTo         string       `json:"validTo"`
 		DebitMax        amountJSON   `json:"maximumIndividualAmount"`
 		Limits          []Limit      `json:"periodicLimits"`
-	}{accountOf(t.CreditorAccount), t.CreditorName, accountOf(t.DebtorAccount), t.ValidFrom, t.ValidTo, amountJSON{t.Currency, t.DebitMax}, nil}
+		Activation      string       `json:"activation,omitempty"`
+	}{accountOf(t.CreditorAccount), t.CreditorName, accountOf(t.DebtorAccount), t.ValidFrom, t.ValidTo, amountJSON{t.Currency, t.DebitMax}, nil, ""}
+	if t.Activation {
+		j.Activation = "code"
+	}
 	for _, l := range t.Limits {
 		j.Limits = append(j.Limits, Limit{Period: l.Period, Alignment: cmp.Or(l.Alignment, "calendar"), Currency: cmp.Or(l.Currency, t.Currency), Amount: l.Amount})
 	}
@@ -101,6 +106,16 @@ func (p *Partner) CreateMandate(t *Terms, key string) (Mandate, error) {
 // Mandate returns a mandate, with what is left in each period.
 func (p *Partner) Mandate(id string) (Mandate, error) {
 	return p.mandateCall("GET", mandates+"/"+id, "", nil, nil)
+}
+
+// Activate sends the code with which the consenting browser has come back, and returns the mandate's status. After PDNG, and
+// after any failure, it may be called again.
+func (p *Partner) Activate(id, code string) (Mandate, error) {
+	body, err := json.Marshal(map[string]string{"code": code})
+	if err != nil {
+		return Mandate{}, fmt.Errorf("flow: %w", err)
+	}
+	return p.mandateCall("POST", mandates+"/"+id+"/activation", "", nil, body)
 }
 
 func (p *Partner) mandateCall(method, path, key string, headers [][2]string, body []byte) (Mandate, error) {

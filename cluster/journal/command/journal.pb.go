@@ -603,6 +603,7 @@ type Command struct {
 	//	*Command_ApproveResolution
 	//	*Command_CreateMandate
 	//	*Command_ConsentMandate
+	//	*Command_ActivateMandate
 	//	*Command_RevokeMandate
 	//	*Command_ExpireMandates
 	//	*Command_Express
@@ -1249,6 +1250,15 @@ func (x *Command) GetConsentMandate() *ConsentMandate {
 	return nil
 }
 
+func (x *Command) GetActivateMandate() *ActivateMandate {
+	if x != nil {
+		if x, ok := x.Body.(*Command_ActivateMandate); ok {
+			return x.ActivateMandate
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetRevokeMandate() *RevokeMandate {
 	if x != nil {
 		if x, ok := x.Body.(*Command_RevokeMandate); ok {
@@ -1698,6 +1708,10 @@ type Command_ConsentMandate struct {
 	ConsentMandate *ConsentMandate `protobuf:"bytes,101,opt,name=consent_mandate,json=consentMandate,proto3,oneof"`
 }
 
+type Command_ActivateMandate struct {
+	ActivateMandate *ActivateMandate `protobuf:"bytes,140,opt,name=activate_mandate,json=activateMandate,proto3,oneof"`
+}
+
 type Command_RevokeMandate struct {
 	RevokeMandate *RevokeMandate `protobuf:"bytes,102,opt,name=revoke_mandate,json=revokeMandate,proto3,oneof"`
 }
@@ -1910,6 +1924,8 @@ func (*Command_CreateMandate) isCommand_Body() {}
 
 func (*Command_ConsentMandate) isCommand_Body() {}
 
+func (*Command_ActivateMandate) isCommand_Body() {}
+
 func (*Command_RevokeMandate) isCommand_Body() {}
 
 func (*Command_ExpireMandates) isCommand_Body() {}
@@ -1971,6 +1987,7 @@ type PutPartner struct {
 	// The secret of webhook signatures v1, sealed under the key-encryption key; empty: none. From Batch.version 17 on.
 	WebhookSecretSealed []byte `protobuf:"bytes,12,opt,name=webhook_secret_sealed,json=webhookSecretSealed,proto3" json:"webhook_secret_sealed,omitempty"`
 	RequireActivation   bool   `protobuf:"varint,25,opt,name=require_activation,json=requireActivation,proto3" json:"require_activation,omitempty"` // each new mandate awaits activation. From Batch.version 19 on.
+	EndActivation       bool   `protobuf:"varint,20,opt,name=end_activation,json=endActivation,proto3" json:"end_activation,omitempty"`             // ends that, and is audited. Without either, the partner keeps its setting.
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
 }
@@ -2092,6 +2109,13 @@ func (x *PutPartner) GetWebhookSecretSealed() []byte {
 func (x *PutPartner) GetRequireActivation() bool {
 	if x != nil {
 		return x.RequireActivation
+	}
+	return false
+}
+
+func (x *PutPartner) GetEndActivation() bool {
+	if x != nil {
+		return x.EndActivation
 	}
 	return false
 }
@@ -7159,6 +7183,7 @@ type CreateMandate struct {
 	ValidTo       int32            `protobuf:"varint,3,opt,name=valid_to,json=validTo,proto3" json:"valid_to,omitempty"`
 	Limits        []*PeriodicLimit `protobuf:"bytes,4,rep,name=limits,proto3" json:"limits,omitempty"` // one for the day, and at most one each for week and month
 	UtcOffsetS    int32            `protobuf:"zigzag32,5,opt,name=utc_offset_s,json=utcOffsetS,proto3" json:"utc_offset_s,omitempty"`
+	Activation    bool             `protobuf:"varint,20,opt,name=activation,proto3" json:"activation,omitempty"` // after the consent, it awaits ActivateMandate. From Batch.version 19 on.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7228,6 +7253,13 @@ func (x *CreateMandate) GetUtcOffsetS() int32 {
 	return 0
 }
 
+func (x *CreateMandate) GetActivation() bool {
+	if x != nil {
+		return x.Activation
+	}
+	return false
+}
+
 type PeriodicLimit struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Period        uint32                 `protobuf:"varint,1,opt,name=period,proto3" json:"period,omitempty"`     // 0 day, 1 week, 2 month
@@ -7288,7 +7320,7 @@ func (x *PeriodicLimit) GetMinor() int64 {
 	return 0
 }
 
-// ConsentMandate puts a mandate into force.
+// ConsentMandate puts a mandate into force, or lets it await activation.
 type ConsentMandate struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
 	MandateId        []byte                 `protobuf:"bytes,1,opt,name=mandate_id,json=mandateId,proto3" json:"mandate_id,omitempty"`
@@ -7299,6 +7331,7 @@ type ConsentMandate struct {
 	DebtorAccount    string                 `protobuf:"bytes,6,opt,name=debtor_account,json=debtorAccount,proto3" json:"debtor_account,omitempty"`
 	Proof            *Proof                 `protobuf:"bytes,7,opt,name=proof,proto3" json:"proof,omitempty"` // a passkey, or a code by message whose subject is the mandate's id
 	UtcOffsetS       int32                  `protobuf:"zigzag32,8,opt,name=utc_offset_s,json=utcOffsetS,proto3" json:"utc_offset_s,omitempty"`
+	CodeDigest       []byte                 `protobuf:"bytes,20,opt,name=code_digest,json=codeDigest,proto3" json:"code_digest,omitempty"` // ActivationDigest of the session's code; counts only if the mandate needs activation
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -7389,6 +7422,74 @@ func (x *ConsentMandate) GetUtcOffsetS() int32 {
 	return 0
 }
 
+func (x *ConsentMandate) GetCodeDigest() []byte {
+	if x != nil {
+		return x.CodeDigest
+	}
+	return nil
+}
+
+// ActivateMandate puts a mandate into force whose partner has got the code from the consenting browser.
+type ActivateMandate struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	MandateId     []byte                 `protobuf:"bytes,1,opt,name=mandate_id,json=mandateId,proto3" json:"mandate_id,omitempty"`
+	Partner       uint32                 `protobuf:"varint,2,opt,name=partner,proto3" json:"partner,omitempty"`
+	CodeDigest    []byte                 `protobuf:"bytes,3,opt,name=code_digest,json=codeDigest,proto3" json:"code_digest,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ActivateMandate) Reset() {
+	*x = ActivateMandate{}
+	mi := &file_journal_proto_msgTypes[77]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ActivateMandate) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ActivateMandate) ProtoMessage() {}
+
+func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[77]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ActivateMandate.ProtoReflect.Descriptor instead.
+func (*ActivateMandate) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{77}
+}
+
+func (x *ActivateMandate) GetMandateId() []byte {
+	if x != nil {
+		return x.MandateId
+	}
+	return nil
+}
+
+func (x *ActivateMandate) GetPartner() uint32 {
+	if x != nil {
+		return x.Partner
+	}
+	return 0
+}
+
+func (x *ActivateMandate) GetCodeDigest() []byte {
+	if x != nil {
+		return x.CodeDigest
+	}
+	return nil
+}
+
 // RevokeMandate ends a mandate. Exactly one of partner, customer and operator is set.
 type RevokeMandate struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7404,7 +7505,7 @@ type RevokeMandate struct {
 
 func (x *RevokeMandate) Reset() {
 	*x = RevokeMandate{}
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7416,7 +7517,7 @@ func (x *RevokeMandate) String() string {
 func (*RevokeMandate) ProtoMessage() {}
 
 func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7429,7 +7530,7 @@ func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeMandate.ProtoReflect.Descriptor instead.
 func (*RevokeMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{77}
+	return file_journal_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *RevokeMandate) GetMandateId() []byte {
@@ -7483,7 +7584,7 @@ type ExpireMandates struct {
 
 func (x *ExpireMandates) Reset() {
 	*x = ExpireMandates{}
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7495,7 +7596,7 @@ func (x *ExpireMandates) String() string {
 func (*ExpireMandates) ProtoMessage() {}
 
 func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7508,7 +7609,7 @@ func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireMandates.ProtoReflect.Descriptor instead.
 func (*ExpireMandates) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{78}
+	return file_journal_proto_rawDescGZIP(), []int{79}
 }
 
 // Express creates and grants a payment in one step: a debit under a mandate, or a refund. Like Authorise, it needs a seat.
@@ -7531,7 +7632,7 @@ type Express struct {
 
 func (x *Express) Reset() {
 	*x = Express{}
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7543,7 +7644,7 @@ func (x *Express) String() string {
 func (*Express) ProtoMessage() {}
 
 func (x *Express) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7556,7 +7657,7 @@ func (x *Express) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Express.ProtoReflect.Descriptor instead.
 func (*Express) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{79}
+	return file_journal_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *Express) GetPaymentId() []byte {
@@ -7654,7 +7755,7 @@ type SetDailyLimit struct {
 
 func (x *SetDailyLimit) Reset() {
 	*x = SetDailyLimit{}
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7666,7 +7767,7 @@ func (x *SetDailyLimit) String() string {
 func (*SetDailyLimit) ProtoMessage() {}
 
 func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7679,7 +7780,7 @@ func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDailyLimit.ProtoReflect.Descriptor instead.
 func (*SetDailyLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{80}
+	return file_journal_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *SetDailyLimit) GetCustomer() uint64 {
@@ -7752,7 +7853,7 @@ type PutRetention struct {
 
 func (x *PutRetention) Reset() {
 	*x = PutRetention{}
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7764,7 +7865,7 @@ func (x *PutRetention) String() string {
 func (*PutRetention) ProtoMessage() {}
 
 func (x *PutRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7777,7 +7878,7 @@ func (x *PutRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRetention.ProtoReflect.Descriptor instead.
 func (*PutRetention) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{81}
+	return file_journal_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *PutRetention) GetPaymentsMs() int64 {
@@ -7834,7 +7935,7 @@ type Plan struct {
 
 func (x *Plan) Reset() {
 	*x = Plan{}
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7846,7 +7947,7 @@ func (x *Plan) String() string {
 func (*Plan) ProtoMessage() {}
 
 func (x *Plan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7859,7 +7960,7 @@ func (x *Plan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Plan.ProtoReflect.Descriptor instead.
 func (*Plan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{82}
+	return file_journal_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Plan) GetName() string {
@@ -7945,7 +8046,7 @@ type PutPlan struct {
 
 func (x *PutPlan) Reset() {
 	*x = PutPlan{}
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7957,7 +8058,7 @@ func (x *PutPlan) String() string {
 func (*PutPlan) ProtoMessage() {}
 
 func (x *PutPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7970,7 +8071,7 @@ func (x *PutPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPlan.ProtoReflect.Descriptor instead.
 func (*PutPlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{83}
+	return file_journal_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *PutPlan) GetPlan() *Plan {
@@ -8017,7 +8118,7 @@ type ActivatePlan struct {
 
 func (x *ActivatePlan) Reset() {
 	*x = ActivatePlan{}
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8029,7 +8130,7 @@ func (x *ActivatePlan) String() string {
 func (*ActivatePlan) ProtoMessage() {}
 
 func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8042,7 +8143,7 @@ func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivatePlan.ProtoReflect.Descriptor instead.
 func (*ActivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{84}
+	return file_journal_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *ActivatePlan) GetPlan() *Plan {
@@ -8105,7 +8206,7 @@ type ApprovePlan struct {
 
 func (x *ApprovePlan) Reset() {
 	*x = ApprovePlan{}
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8117,7 +8218,7 @@ func (x *ApprovePlan) String() string {
 func (*ApprovePlan) ProtoMessage() {}
 
 func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8130,7 +8231,7 @@ func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApprovePlan.ProtoReflect.Descriptor instead.
 func (*ApprovePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{85}
+	return file_journal_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *ApprovePlan) GetNumber() uint64 {
@@ -8159,7 +8260,7 @@ type DeactivatePlan struct {
 
 func (x *DeactivatePlan) Reset() {
 	*x = DeactivatePlan{}
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8171,7 +8272,7 @@ func (x *DeactivatePlan) String() string {
 func (*DeactivatePlan) ProtoMessage() {}
 
 func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8184,7 +8285,7 @@ func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeactivatePlan.ProtoReflect.Descriptor instead.
 func (*DeactivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{86}
+	return file_journal_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *DeactivatePlan) GetNumber() uint64 {
@@ -8224,7 +8325,7 @@ type NoticeCampaign struct {
 
 func (x *NoticeCampaign) Reset() {
 	*x = NoticeCampaign{}
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8236,7 +8337,7 @@ func (x *NoticeCampaign) String() string {
 func (*NoticeCampaign) ProtoMessage() {}
 
 func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8249,7 +8350,7 @@ func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoticeCampaign.ProtoReflect.Descriptor instead.
 func (*NoticeCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{87}
+	return file_journal_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *NoticeCampaign) GetCampaignId() []byte {
@@ -8311,7 +8412,7 @@ type CampaignStep struct {
 
 func (x *CampaignStep) Reset() {
 	*x = CampaignStep{}
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8323,7 +8424,7 @@ func (x *CampaignStep) String() string {
 func (*CampaignStep) ProtoMessage() {}
 
 func (x *CampaignStep) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8336,7 +8437,7 @@ func (x *CampaignStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CampaignStep.ProtoReflect.Descriptor instead.
 func (*CampaignStep) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{88}
+	return file_journal_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *CampaignStep) GetFromMs() int64 {
@@ -8366,7 +8467,7 @@ type DecideCampaign struct {
 
 func (x *DecideCampaign) Reset() {
 	*x = DecideCampaign{}
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8378,7 +8479,7 @@ func (x *DecideCampaign) String() string {
 func (*DecideCampaign) ProtoMessage() {}
 
 func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8391,7 +8492,7 @@ func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideCampaign.ProtoReflect.Descriptor instead.
 func (*DecideCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{89}
+	return file_journal_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *DecideCampaign) GetCampaignId() []byte {
@@ -8435,7 +8536,7 @@ type CancelCampaign struct {
 
 func (x *CancelCampaign) Reset() {
 	*x = CancelCampaign{}
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8447,7 +8548,7 @@ func (x *CancelCampaign) String() string {
 func (*CancelCampaign) ProtoMessage() {}
 
 func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8460,7 +8561,7 @@ func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelCampaign.ProtoReflect.Descriptor instead.
 func (*CancelCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{90}
+	return file_journal_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *CancelCampaign) GetCampaignId() []byte {
@@ -8504,7 +8605,7 @@ type RecordNodeCapacity struct {
 
 func (x *RecordNodeCapacity) Reset() {
 	*x = RecordNodeCapacity{}
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8516,7 +8617,7 @@ func (x *RecordNodeCapacity) String() string {
 func (*RecordNodeCapacity) ProtoMessage() {}
 
 func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8529,7 +8630,7 @@ func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordNodeCapacity.ProtoReflect.Descriptor instead.
 func (*RecordNodeCapacity) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{91}
+	return file_journal_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *RecordNodeCapacity) GetSignIns() uint32 {
@@ -8570,7 +8671,7 @@ type StartStatistics struct {
 
 func (x *StartStatistics) Reset() {
 	*x = StartStatistics{}
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8582,7 +8683,7 @@ func (x *StartStatistics) String() string {
 func (*StartStatistics) ProtoMessage() {}
 
 func (x *StartStatistics) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8595,7 +8696,7 @@ func (x *StartStatistics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartStatistics.ProtoReflect.Descriptor instead.
 func (*StartStatistics) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{92}
+	return file_journal_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *StartStatistics) GetUtcOffset() int32 {
@@ -8616,7 +8717,7 @@ type CountRefusals struct {
 
 func (x *CountRefusals) Reset() {
 	*x = CountRefusals{}
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8628,7 +8729,7 @@ func (x *CountRefusals) String() string {
 func (*CountRefusals) ProtoMessage() {}
 
 func (x *CountRefusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8641,7 +8742,7 @@ func (x *CountRefusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRefusals.ProtoReflect.Descriptor instead.
 func (*CountRefusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{93}
+	return file_journal_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *CountRefusals) GetCounts() []*Refusals {
@@ -8671,7 +8772,7 @@ type Refusals struct {
 
 func (x *Refusals) Reset() {
 	*x = Refusals{}
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8683,7 +8784,7 @@ func (x *Refusals) String() string {
 func (*Refusals) ProtoMessage() {}
 
 func (x *Refusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8696,7 +8797,7 @@ func (x *Refusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusals.ProtoReflect.Descriptor instead.
 func (*Refusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{94}
+	return file_journal_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Refusals) GetPartner() uint32 {
@@ -8750,7 +8851,7 @@ type RecordMinute struct {
 
 func (x *RecordMinute) Reset() {
 	*x = RecordMinute{}
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8762,7 +8863,7 @@ func (x *RecordMinute) String() string {
 func (*RecordMinute) ProtoMessage() {}
 
 func (x *RecordMinute) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8775,7 +8876,7 @@ func (x *RecordMinute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordMinute.ProtoReflect.Descriptor instead.
 func (*RecordMinute) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{95}
+	return file_journal_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *RecordMinute) GetStartMs() int64 {
@@ -8836,7 +8937,7 @@ const file_journal_proto_rawDesc = "" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x19\n" +
 	"\bstamp_ms\x18\x03 \x01(\x03R\astampMs\x124\n" +
-	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\"\xb7,\n" +
+	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\"\x87-\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12>\n" +
 	"\vput_partner\x18\x02 \x01(\v2\x1b.netbank.journal.PutPartnerH\x00R\n" +
@@ -8915,7 +9016,8 @@ const file_journal_proto_rawDesc = "" +
 	"\aresolve\x18^ \x01(\v2\x18.netbank.journal.ResolveH\x00R\aresolve\x12S\n" +
 	"\x12approve_resolution\x18_ \x01(\v2\".netbank.journal.ApproveResolutionH\x00R\x11approveResolution\x12G\n" +
 	"\x0ecreate_mandate\x18d \x01(\v2\x1e.netbank.journal.CreateMandateH\x00R\rcreateMandate\x12J\n" +
-	"\x0fconsent_mandate\x18e \x01(\v2\x1f.netbank.journal.ConsentMandateH\x00R\x0econsentMandate\x12G\n" +
+	"\x0fconsent_mandate\x18e \x01(\v2\x1f.netbank.journal.ConsentMandateH\x00R\x0econsentMandate\x12N\n" +
+	"\x10activate_mandate\x18\x8c\x01 \x01(\v2 .netbank.journal.ActivateMandateH\x00R\x0factivateMandate\x12G\n" +
 	"\x0erevoke_mandate\x18f \x01(\v2\x1e.netbank.journal.RevokeMandateH\x00R\rrevokeMandate\x12J\n" +
 	"\x0fexpire_mandates\x18g \x01(\v2\x1f.netbank.journal.ExpireMandatesH\x00R\x0eexpireMandates\x124\n" +
 	"\aexpress\x18h \x01(\v2\x18.netbank.journal.ExpressH\x00R\aexpress\x12H\n" +
@@ -8938,7 +9040,7 @@ const file_journal_proto_rawDesc = "" +
 	"\x0fresume_webhooks\x18| \x01(\v2\x1f.netbank.journal.ResumeWebhooksH\x00R\x0eresumeWebhooks\x12K\n" +
 	"\x0frehash_password\x18\x82\x01 \x01(\v2\x1f.netbank.journal.RehashPasswordH\x00R\x0erehashPassword\x12P\n" +
 	"\x12sign_in_by_passkey\x18\x84\x01 \x01(\v2 .netbank.journal.SignInByPasskeyH\x00R\x0fsignInByPasskeyB\x06\n" +
-	"\x04body\"\x9b\x04\n" +
+	"\x04body\"\xc2\x04\n" +
 	"\n" +
 	"PutPartner\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x12\n" +
@@ -8954,7 +9056,8 @@ const file_journal_proto_rawDesc = "" +
 	" \x03(\v2\x16.netbank.journal.MoneyR\bdebitMax\x12*\n" +
 	"\x11debits_per_second\x18\v \x01(\rR\x0fdebitsPerSecond\x122\n" +
 	"\x15webhook_secret_sealed\x18\f \x01(\fR\x13webhookSecretSealed\x12-\n" +
-	"\x12require_activation\x18\x19 \x01(\bR\x11requireActivation\"k\n" +
+	"\x12require_activation\x18\x19 \x01(\bR\x11requireActivation\x12%\n" +
+	"\x0eend_activation\x18\x14 \x01(\bR\rendActivation\"k\n" +
 	"\vLockPartner\x12\x18\n" +
 	"\apartner\x18\x01 \x01(\rR\apartner\x12\x0e\n" +
 	"\x02on\x18\x02 \x01(\bR\x02on\x12\x16\n" +
@@ -9382,7 +9485,7 @@ const file_journal_proto_rawDesc = "" +
 	"\x06secret\x18\x01 \x01(\x0e2\x17.netbank.journal.SecretR\x06secret\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x04R\x02id\x12\x1a\n" +
 	"\breplaces\x18\x03 \x01(\fR\breplaces\x12\x16\n" +
-	"\x06sealed\x18\x04 \x01(\fR\x06sealed\"\xdd\x01\n" +
+	"\x06sealed\x18\x04 \x01(\fR\x06sealed\"\xfd\x01\n" +
 	"\rCreateMandate\x128\n" +
 	"\arequest\x18\x01 \x01(\v2\x1e.netbank.journal.CreatePaymentR\arequest\x12\x1d\n" +
 	"\n" +
@@ -9390,11 +9493,14 @@ const file_journal_proto_rawDesc = "" +
 	"\bvalid_to\x18\x03 \x01(\x05R\avalidTo\x126\n" +
 	"\x06limits\x18\x04 \x03(\v2\x1e.netbank.journal.PeriodicLimitR\x06limits\x12 \n" +
 	"\futc_offset_s\x18\x05 \x01(\x11R\n" +
-	"utcOffsetS\"Y\n" +
+	"utcOffsetS\x12\x1e\n" +
+	"\n" +
+	"activation\x18\x14 \x01(\bR\n" +
+	"activation\"Y\n" +
 	"\rPeriodicLimit\x12\x16\n" +
 	"\x06period\x18\x01 \x01(\rR\x06period\x12\x1a\n" +
 	"\bcalendar\x18\x02 \x01(\bR\bcalendar\x12\x14\n" +
-	"\x05minor\x18\x03 \x01(\x03R\x05minor\"\xb4\x02\n" +
+	"\x05minor\x18\x03 \x01(\x03R\x05minor\"\xd5\x02\n" +
 	"\x0eConsentMandate\x12\x1d\n" +
 	"\n" +
 	"mandate_id\x18\x01 \x01(\fR\tmandateId\x12\x1a\n" +
@@ -9406,7 +9512,15 @@ const file_journal_proto_rawDesc = "" +
 	"\x0edebtor_account\x18\x06 \x01(\tR\rdebtorAccount\x12,\n" +
 	"\x05proof\x18\a \x01(\v2\x16.netbank.journal.ProofR\x05proof\x12 \n" +
 	"\futc_offset_s\x18\b \x01(\x11R\n" +
-	"utcOffsetS\"\xbd\x01\n" +
+	"utcOffsetS\x12\x1f\n" +
+	"\vcode_digest\x18\x14 \x01(\fR\n" +
+	"codeDigest\"k\n" +
+	"\x0fActivateMandate\x12\x1d\n" +
+	"\n" +
+	"mandate_id\x18\x01 \x01(\fR\tmandateId\x12\x18\n" +
+	"\apartner\x18\x02 \x01(\rR\apartner\x12\x1f\n" +
+	"\vcode_digest\x18\x03 \x01(\fR\n" +
+	"codeDigest\"\xbd\x01\n" +
 	"\rRevokeMandate\x12\x1d\n" +
 	"\n" +
 	"mandate_id\x18\x01 \x01(\fR\tmandateId\x12\x18\n" +
@@ -9594,7 +9708,7 @@ func file_journal_proto_rawDescGZIP() []byte {
 }
 
 var file_journal_proto_enumTypes = make([]protoimpl.EnumInfo, 8)
-var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 96)
+var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 97)
 var file_journal_proto_goTypes = []any{
 	(Person)(0),                 // 0: netbank.journal.Person
 	(Factor)(0),                 // 1: netbank.journal.Factor
@@ -9681,25 +9795,26 @@ var file_journal_proto_goTypes = []any{
 	(*CreateMandate)(nil),       // 82: netbank.journal.CreateMandate
 	(*PeriodicLimit)(nil),       // 83: netbank.journal.PeriodicLimit
 	(*ConsentMandate)(nil),      // 84: netbank.journal.ConsentMandate
-	(*RevokeMandate)(nil),       // 85: netbank.journal.RevokeMandate
-	(*ExpireMandates)(nil),      // 86: netbank.journal.ExpireMandates
-	(*Express)(nil),             // 87: netbank.journal.Express
-	(*SetDailyLimit)(nil),       // 88: netbank.journal.SetDailyLimit
-	(*PutRetention)(nil),        // 89: netbank.journal.PutRetention
-	(*Plan)(nil),                // 90: netbank.journal.Plan
-	(*PutPlan)(nil),             // 91: netbank.journal.PutPlan
-	(*ActivatePlan)(nil),        // 92: netbank.journal.ActivatePlan
-	(*ApprovePlan)(nil),         // 93: netbank.journal.ApprovePlan
-	(*DeactivatePlan)(nil),      // 94: netbank.journal.DeactivatePlan
-	(*NoticeCampaign)(nil),      // 95: netbank.journal.NoticeCampaign
-	(*CampaignStep)(nil),        // 96: netbank.journal.CampaignStep
-	(*DecideCampaign)(nil),      // 97: netbank.journal.DecideCampaign
-	(*CancelCampaign)(nil),      // 98: netbank.journal.CancelCampaign
-	(*RecordNodeCapacity)(nil),  // 99: netbank.journal.RecordNodeCapacity
-	(*StartStatistics)(nil),     // 100: netbank.journal.StartStatistics
-	(*CountRefusals)(nil),       // 101: netbank.journal.CountRefusals
-	(*Refusals)(nil),            // 102: netbank.journal.Refusals
-	(*RecordMinute)(nil),        // 103: netbank.journal.RecordMinute
+	(*ActivateMandate)(nil),     // 85: netbank.journal.ActivateMandate
+	(*RevokeMandate)(nil),       // 86: netbank.journal.RevokeMandate
+	(*ExpireMandates)(nil),      // 87: netbank.journal.ExpireMandates
+	(*Express)(nil),             // 88: netbank.journal.Express
+	(*SetDailyLimit)(nil),       // 89: netbank.journal.SetDailyLimit
+	(*PutRetention)(nil),        // 90: netbank.journal.PutRetention
+	(*Plan)(nil),                // 91: netbank.journal.Plan
+	(*PutPlan)(nil),             // 92: netbank.journal.PutPlan
+	(*ActivatePlan)(nil),        // 93: netbank.journal.ActivatePlan
+	(*ApprovePlan)(nil),         // 94: netbank.journal.ApprovePlan
+	(*DeactivatePlan)(nil),      // 95: netbank.journal.DeactivatePlan
+	(*NoticeCampaign)(nil),      // 96: netbank.journal.NoticeCampaign
+	(*CampaignStep)(nil),        // 97: netbank.journal.CampaignStep
+	(*DecideCampaign)(nil),      // 98: netbank.journal.DecideCampaign
+	(*CancelCampaign)(nil),      // 99: netbank.journal.CancelCampaign
+	(*RecordNodeCapacity)(nil),  // 100: netbank.journal.RecordNodeCapacity
+	(*StartStatistics)(nil),     // 101: netbank.journal.StartStatistics
+	(*CountRefusals)(nil),       // 102: netbank.journal.CountRefusals
+	(*Refusals)(nil),            // 103: netbank.journal.Refusals
+	(*RecordMinute)(nil),        // 104: netbank.journal.RecordMinute
 }
 var file_journal_proto_depIdxs = []int32{
 	9,   // 0: netbank.journal.Batch.commands:type_name -> netbank.journal.Command
@@ -9767,64 +9882,65 @@ var file_journal_proto_depIdxs = []int32{
 	79,  // 62: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
 	82,  // 63: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
 	84,  // 64: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
-	85,  // 65: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
-	86,  // 66: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
-	87,  // 67: netbank.journal.Command.express:type_name -> netbank.journal.Express
-	88,  // 68: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
-	89,  // 69: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
-	100, // 70: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
-	101, // 71: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
-	103, // 72: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
-	91,  // 73: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
-	92,  // 74: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
-	93,  // 75: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
-	94,  // 76: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
-	95,  // 77: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
-	97,  // 78: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
-	98,  // 79: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
-	99,  // 80: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
-	60,  // 81: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
-	38,  // 82: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
-	39,  // 83: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
-	34,  // 84: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
-	70,  // 85: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
-	12,  // 86: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
-	14,  // 87: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
-	0,   // 88: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
-	1,   // 89: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
-	1,   // 90: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
-	2,   // 91: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
-	3,   // 92: netbank.journal.Settle.source:type_name -> netbank.journal.Source
-	3,   // 93: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
-	1,   // 94: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
-	1,   // 95: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
-	70,  // 96: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
-	4,   // 97: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
-	2,   // 98: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
-	5,   // 99: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
-	5,   // 100: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
-	6,   // 101: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
-	6,   // 102: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
-	67,  // 103: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
-	19,  // 104: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
-	19,  // 105: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
-	19,  // 106: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
-	76,  // 107: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
-	7,   // 108: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
-	16,  // 109: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
-	83,  // 110: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
-	19,  // 111: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
-	19,  // 112: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
-	67,  // 113: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
-	90,  // 114: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
-	90,  // 115: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
-	96,  // 116: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
-	102, // 117: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
-	118, // [118:118] is the sub-list for method output_type
-	118, // [118:118] is the sub-list for method input_type
-	118, // [118:118] is the sub-list for extension type_name
-	118, // [118:118] is the sub-list for extension extendee
-	0,   // [0:118] is the sub-list for field type_name
+	85,  // 65: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
+	86,  // 66: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
+	87,  // 67: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
+	88,  // 68: netbank.journal.Command.express:type_name -> netbank.journal.Express
+	89,  // 69: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
+	90,  // 70: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
+	101, // 71: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
+	102, // 72: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
+	104, // 73: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
+	92,  // 74: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
+	93,  // 75: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
+	94,  // 76: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
+	95,  // 77: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
+	96,  // 78: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
+	98,  // 79: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
+	99,  // 80: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
+	100, // 81: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
+	60,  // 82: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
+	38,  // 83: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
+	39,  // 84: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
+	34,  // 85: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
+	70,  // 86: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
+	12,  // 87: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
+	14,  // 88: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
+	0,   // 89: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
+	1,   // 90: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
+	1,   // 91: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
+	2,   // 92: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
+	3,   // 93: netbank.journal.Settle.source:type_name -> netbank.journal.Source
+	3,   // 94: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
+	1,   // 95: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
+	1,   // 96: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
+	70,  // 97: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
+	4,   // 98: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
+	2,   // 99: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
+	5,   // 100: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
+	5,   // 101: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
+	6,   // 102: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
+	6,   // 103: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
+	67,  // 104: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
+	19,  // 105: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
+	19,  // 106: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
+	19,  // 107: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
+	76,  // 108: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
+	7,   // 109: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
+	16,  // 110: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
+	83,  // 111: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
+	19,  // 112: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
+	19,  // 113: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
+	67,  // 114: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
+	91,  // 115: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
+	91,  // 116: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
+	97,  // 117: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
+	103, // 118: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
+	119, // [119:119] is the sub-list for method output_type
+	119, // [119:119] is the sub-list for method input_type
+	119, // [119:119] is the sub-list for extension type_name
+	119, // [119:119] is the sub-list for extension extendee
+	0,   // [0:119] is the sub-list for field type_name
 }
 
 func init() { file_journal_proto_init() }
@@ -9897,6 +10013,7 @@ func file_journal_proto_init() {
 		(*Command_ApproveResolution)(nil),
 		(*Command_CreateMandate)(nil),
 		(*Command_ConsentMandate)(nil),
+		(*Command_ActivateMandate)(nil),
 		(*Command_RevokeMandate)(nil),
 		(*Command_ExpireMandates)(nil),
 		(*Command_Express)(nil),
@@ -9926,7 +10043,7 @@ func file_journal_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_journal_proto_rawDesc), len(file_journal_proto_rawDesc)),
 			NumEnums:      8,
-			NumMessages:   96,
+			NumMessages:   97,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -28,6 +28,7 @@ func (i *inspector) mandates() {
 	lab.ask(t, http.MethodPost, "/v1/mandates", map[string]any{
 		"creditorAccount": map[string]any{"iban": "DE89370400440532013000"}, "creditorName": "Demo Shop 示例商店", "validTo": time.Now().AddDate(1, 0, 0).Format(time.DateOnly),
 		"maximumIndividualAmount": cny("200.00"), "periodicLimits": []any{limit("day", "500.00"), limit("week", "1400.00"), limit("month", "3000.00")},
+		"activation": "code",
 	}, &m)
 	i.who = lab.somebody()
 	i.open(m.Links.Redirect.Href)
@@ -37,8 +38,16 @@ func (i *inspector) mandates() {
 	i.sendCode("CNY\u00a0500.00")
 	i.look("link-code")
 	i.click(`form[action*="/code"] button`)
+	i.sees(`a.go[href*="&code="]`)
+	result := strings.Replace(m.Links.Redirect.Href, "?", "/result?", 1) + "&stay=1"
+	i.at("link-return", result)
+	i.readsEither("Requested by", "发起平台")
+	code := evaluate[string](i.visitor, `new URL(document.querySelector('a.go').href).searchParams.get('code')`)
+	i.at("mandates-inactive", i.host()+"/mandates")
+	i.readsEither("Not in force yet", "尚未生效")
+	lab.ask(t, http.MethodPost, "/v1/mandates/"+m.ID+"/activation", map[string]string{"code": code}, &struct{}{})
+	i.at("link-done", result)
 	i.sees(".state.good")
-	i.at("link-done", strings.Replace(m.Links.Redirect.Href, "?", "/result?", 1)+"&stay=1")
 
 	var debit, refund struct {
 		ID string `json:"paymentId"`
@@ -71,4 +80,6 @@ func (i *inspector) mandates() {
 	i.sees(`a[href="/security#limit"]`)
 	i.click("form.inline button")
 	i.sees(".state.good")
+	i.at("link-elsewhere", result)
+	i.sees(`a.go[href$="error=not-completed"]`)
 }

@@ -94,7 +94,7 @@ func (i *inspector) linksAccount() {
 	i.sendCode("CNY\u00a0300.00")
 	i.look("shop-bank-code")
 	i.click(`form[action*="/code"] button`)
-	i.sees(".state.good")
+	i.readsEither("Go back to the merchant to finish", "请返回商户完成绑定")
 	i.look("shop-bank-linked")
 	i.goesOn()
 	i.sees(`#link[data-status="AUTH"]`)

@@ -28,10 +28,10 @@ func TestTheExamplesOfTheGuideToMandatesRun(t *testing.T) {
 		t.Fatalf("only %d examples were found", len(examples))
 	}
 	quarter := time.Now().Truncate(15 * time.Minute) // in every zone, midnight begins one
-	var mandate, payment string
+	var mandate, code, payment string
 	for _, example := range examples[1:] {
 		cmd := exec.Command("sh", "-ec", examples[0][1]+example[1])
-		cmd.Dir, cmd.Env = r.dev.DataDir, append(os.Environ(), "MANDATE="+mandate, "PAYMENT="+payment, "no_proxy=*")
+		cmd.Dir, cmd.Env = r.dev.DataDir, append(os.Environ(), "MANDATE="+mandate, "CODE="+code, "PAYMENT="+payment, "no_proxy=*")
 		out, err := cmd.CombinedOutput()
 		var answer struct {
 			MandateID, PaymentID string
@@ -45,7 +45,7 @@ func TestTheExamplesOfTheGuideToMandatesRun(t *testing.T) {
 		}
 		if mandate == "" {
 			mandate = answer.MandateID
-			r.consentByMessage(answer.Links.ScaRedirect.Href)
+			code = r.consentByMessage(answer.Links.ScaRedirect.Href)
 		} else if payment == "" {
 			payment = answer.PaymentID
 		}
@@ -80,7 +80,8 @@ func (r *rig) mandateEvents() func() []string {
 	}
 }
 
-func (r *rig) consentByMessage(link string) {
+// consentByMessage returns the activation code.
+func (r *rig) consentByMessage(link string) string {
 	r.t.Helper()
 	c, err := r.site.NewCustomer(r.demo.Customers[0])
 	if err == nil {
@@ -92,6 +93,7 @@ func (r *rig) consentByMessage(link string) {
 	if told, err := c.Consent(link); err != nil || told != flow.ToldSettled {
 		r.t.Fatalf("the consent ended with %q at %s: %v", told, c.Last, err)
 	}
+	return c.ActivationCode
 }
 
 // looksLike compares two JSON values. In shown, "…" stands for any value, and at the end of a string for any rest.

@@ -26,6 +26,7 @@
 // refund is held to the model of a payment. A second model (model_limit.go) takes all of one mandate or original
 // together: a debit is granted exactly if the mandate is in force and its limits have room, and a refund exactly if that
 // much is left of a settled original. No period ends and no mandate expires during a run; the journal's tests cover those.
+// Half of the mandates need activation (load_activation.go), and are in force only from its commit.
 //
 // For more than half of a run there is a rush (rush.go): the core is slow, and confirmations wait in the queue for several
 // seconds. A crowd of customers follows the queue page, at any node; some cancel, sign out or are blocked meanwhile

@@ -56,7 +56,7 @@ type load struct {
 	rushes                              rushes
 	begun, turnedAway, settled, unknown atomic.Int64
 	replaced                            atomic.Int64 // sessions ended by a second sign-in
-	linked                              atomic.Int64
+	linked, activated                   atomic.Int64
 	touched, withheld                   atomic.Int64 // payments settled by passkey; assertions sent although the customer signed in elsewhere
 	revoked                             [revokers]atomic.Int64
 	inboxes                             *lab.Inboxes

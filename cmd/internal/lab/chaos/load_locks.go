@@ -183,7 +183,7 @@ func (s *suspect) importAgain(e *visit) {
 		_ = s.load.rig.operate(n, http.MethodPost, "/api/v1/partners?reason=chaos", ops.Partner{
 			ID: p.ID, Name: p.Name, Fingerprints: p.Fingerprints, RedirectURIs: p.RedirectURIs, NotificationURIs: p.NotificationURIs,
 			OpenPaymentsMax: p.OpenPaymentsMax, CreatesPerSecond: p.CreatesPerSecond, PollsPerSecond: p.PollsPerSecond,
-			DebitMax: p.DebitMax, DebitsPerSecond: p.DebitsPerSecond, RequireActivation: p.RequireActivation,
+			DebitMax: p.DebitMax, DebitsPerSecond: p.DebitsPerSecond,
 		}, nil)
 	}
 }

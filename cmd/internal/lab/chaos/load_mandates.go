@@ -40,7 +40,8 @@ func (e *visit) useMandate() {
 		return
 	}
 	defer func() { e.load.people <- p }()
-	if !e.createMandate() {
+	activation := e.load.rng.IntN(2) == 0
+	if !e.createMandate(activation) {
 		return
 	}
 	var both sync.WaitGroup
@@ -49,6 +50,9 @@ func (e *visit) useMandate() {
 	}
 	linked := e.consent(p)
 	both.Wait()
+	if linked && activation {
+		e.activate(p.browser.ActivationCode)
+	}
 	for round := e.load.rng.IntN(roundsMax); linked && round >= 0; round-- {
 		e.debits(fmt.Sprint(round))
 		if !harness.Sleep(e.ctx, time.Duration(e.load.rng.IntN(roundPauseMs))*time.Millisecond) {
@@ -64,16 +68,22 @@ func (e *visit) useMandate() {
 	e.readMandate()
 }
 
-func (e *visit) createMandate() bool {
+func (e *visit) createMandate(activation bool) bool {
 	terms := &flow.Terms{
 		CreditorAccount: shopAccount, CreditorName: shopName, ValidTo: time.Now().AddDate(0, 1, 0).Format(time.DateOnly), Currency: "CNY",
-		DebitMax: decimal(debitMax),
-		Limits:   []flow.Limit{{Period: "day", Amount: decimal(mandateLimit)}, {Period: "week", Alignment: "consent", Amount: decimal(mandateLimit)}},
+		DebitMax: decimal(debitMax), Activation: activation,
+		Limits: []flow.Limit{{Period: "day", Amount: decimal(mandateLimit)}, {Period: "week", Alignment: "consent", Amount: decimal(mandateLimit)}},
 	}
 	for range patience {
-		m, err := e.load.endpoints[e.anyEndpoint()].partner.CreateMandate(terms, e.key)
+		via := e.anyEndpoint()
+		m, err := e.load.endpoints[via].partner.CreateMandate(terms, e.key)
 		if e.load.expect(err); err == nil && m.Link != "" {
 			e.id, e.link = m.MandateID, m.Link
+			if activation {
+				o := e.beginOnMandate(AskActivation, via)
+				o.Return = 0
+				e.load.note(o)
+			}
 			return true
 		}
 		if !harness.Sleep(e.ctx, retryPause) {
@@ -90,7 +100,7 @@ func (e *visit) beginOnMandate(kind Kind, via int) Operation {
 	return o
 }
 
-// consent reports whether the customer was told that the account is linked.
+// consent reports whether the customer was led back to the merchant as a success.
 func (e *visit) consent(p *person) bool {
 	for range patience {
 		o := e.beginOnMandate(Consent, p.home)
@@ -102,7 +112,9 @@ func (e *visit) consent(p *person) bool {
 			return true
 		}
 		e.load.note(o)
-		p.browser.Forget()
+		if err == nil && told != flow.ToldInDoubt { // after a lost answer, only the same session learns of its consent
+			p.browser.Forget()
+		}
 		if !harness.Sleep(e.ctx, retryPause) {
 			break
 		}
@@ -223,14 +235,19 @@ func (l *load) complain(err error) {
 	}
 }
 
-// untoldMandates returns an error if a consent or a revocation was confirmed, and no webhook has reported it or a later
+// untoldMandates returns an error if a consent, an activation or a revocation was confirmed, and no webhook has reported it or a later
 // change (ToldOnceCommitted).
 func untoldMandates(all []Operation, h *heard) error {
 	h.lock.Lock()
 	defer h.lock.Unlock()
+	inactive := make(map[string]bool) // nobody is told of their consents
 	for _, o := range all {
 		last := h.mandates[o.Parent].MandateStatus
-		if o.Return != Never && (o.Kind == Consent && last == "" || o.Kind == Revoke && last != cancelled) {
+		if o.Kind == AskActivation {
+			inactive[o.Parent] = true
+		}
+		authorised := o.Kind == Activate || o.Kind == Consent && !inactive[o.Parent]
+		if o.Return != Never && (authorised && last == "" || o.Kind == Revoke && last != cancelled) {
 			return fmt.Errorf("%w: no webhook has reported this about the mandate %s: %s", ErrFound, o.Parent, o)
 		}
 	}

@@ -25,6 +25,7 @@ func (o Operation) granted() bool { return o.Version > 1 || o.Version == 1 && o.
 // gives its mandates a weekly limit from the consent, so that no period ends during a run.
 type allowance struct {
 	consented, revoked bool
+	inactive           bool   // the mandate needs activation, and has not had it
 	used               int64  // certainly counted
 	unknown            int64  // may be counted
 	held               uint64 // a bit for each payment that was granted and is yet to be released
@@ -52,12 +53,17 @@ func (a allowance) step(e effect) (allowance, bool) {
 	switch {
 	case e.Kind == Consent:
 		a.consented = true
+	case e.Kind == AskActivation:
+		a.inactive = true
+	case e.Kind == Activate:
+		a.inactive = false
+		return a, e.Return == Never || a.consented && !a.revoked
 	case e.Kind == Revoke:
 		a.revoked = true
 	case e.Kind == ReadMandate && e.Status == cancelled:
 		return a, a.revoked
 	case e.Kind == ReadMandate:
-		return a, !a.revoked && a.consented == (e.Status == inForce)
+		return a, !a.revoked && a.inForce() == (e.Status == inForce)
 	case e.release:
 		held := a.held&e.bit != 0
 		a.used, a.held = a.used-e.Minor, a.held&^e.bit
@@ -71,9 +77,11 @@ func (a allowance) step(e effect) (allowance, bool) {
 	return a, true
 }
 
+func (a allowance) inForce() bool { return a.consented && !a.inactive && !a.revoked }
+
 // decide is the journal's decision on a debit or a refund (BoundConsent).
 func (a allowance) decide(o Operation) (allowance, bool) {
-	open, closed, over := a.consented && !a.revoked, notInForce, periodLimit
+	open, closed, over := a.inForce(), notInForce, periodLimit
 	if o.Kind == Refund {
 		open, closed, over = o.Limit > 0, notRefundable, refundLimit
 	}
@@ -108,7 +116,7 @@ func byParent(all []Operation) [][]Operation {
 }
 
 // effects converts the operations of one parent for porcupine. All calls with one key are one decision, between the
-// first call and the first answer; so are all consents, and all revocations. That keeps the search short.
+// first call and the first answer; so are all consents, activations and revocations. That keeps the search short.
 func effects(part []Operation) []porcupine.Operation {
 	var converted []porcupine.Operation
 	add := func(e effect, call, ret int64) {

@@ -64,6 +64,17 @@ func TestBoundConsent_ADebitNeedsAMandateInForce(t *testing.T) {
 	judgeLimit(t, false, ofMandate(ReadMandate, 61, 62, cancelled))
 }
 
+func TestBoundConsent_ADebitNeedsTheActivation(t *testing.T) {
+	asked, activated := ofMandate(AskActivation, 1, 2, ""), ofMandate(Activate, 50, 60, "")
+	judgeLimit(t, false, asked, paid("a", 1, 30))
+	judgeLimit(t, false, asked, activated, paid("a", 1, 30))
+	judgeLimit(t, false, asked, activated, ofMandate(ReadMandate, 30, 31, inForce))
+	judgeLimit(t, true, asked, activated, turnedDown("a", 1, 30, notInForce), paid("b", 1, 52), turnedDown("c", 1, 52, notInForce), paid("d", 1, 61))
+	judgeLimit(t, false, asked, activated, turnedDown("a", 1, 61, notInForce))
+	judgeLimit(t, false, asked, activated, ofMandate(Revoke, 30, 40, ""))
+	judgeLimit(t, true, asked, ofMandate(Activate, 50, Never, ""), turnedDown("a", 1, 60, notInForce), paid("b", 1, 70))
+}
+
 func TestBoundConsent_LimitsAreExact(t *testing.T) {
 	judgeLimit(t, true, paid("a", 300, 30), paid("b", 200, 30), turnedDown("c", 1, 30, periodLimit), turnedDown("d", 301, 30, singleLimit))
 	judgeLimit(t, false, paid("a", 301, 30))

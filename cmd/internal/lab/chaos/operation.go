@@ -28,12 +28,14 @@ const (
 
 // Kinds of operations that concern a mandate. They have no key.
 const (
-	Consent     Kind = "consent"      // by the customer
-	Revoke      Kind = "revoke"       // by the customer, the partner or an operator
-	ReadMandate Kind = "read-mandate" // by the partner, unless the answer was marked as last seen
+	Consent       Kind = "consent"        // by the customer
+	AskActivation Kind = "ask-activation" // by the partner: it has created a mandate that needs activation
+	Activate      Kind = "activate"       // by the partner, with the right code
+	Revoke        Kind = "revoke"         // by the customer, the partner or an operator
+	ReadMandate   Kind = "read-mandate"   // by the partner, unless the answer was marked as last seen
 )
 
-var kinds = []Kind{Lock, Unlock, Ask, Create, Confirm, Cancel, Read, SignOut, Debit, Refund, Consent, Revoke, ReadMandate}
+var kinds = []Kind{Lock, Unlock, Ask, Create, Confirm, Cancel, Read, SignOut, Debit, Refund, Consent, AskActivation, Activate, Revoke, ReadMandate}
 
 // Certain answers to a confirmation. After any other answer the outcome is unknown.
 const (

@@ -106,6 +106,18 @@ func (b *fakeBank) Mandate(id string) (flow.Mandate, error) {
 	return flow.Mandate{}, errUnknown
 }
 
+// Activate takes the code "right" for the latest mandate.
+func (b *fakeBank) Activate(id, code string) (flow.Mandate, error) {
+	if err := b.fail(); err != nil {
+		return flow.Mandate{}, err
+	}
+	if code != "right" {
+		return flow.Mandate{}, &flow.Problem{HTTP: http.StatusBadRequest}
+	}
+	b.change(inForce, "")
+	return b.Mandate(id)
+}
+
 func (b *fakeBank) Revoke(string) (bool, error) {
 	err := b.fail()
 	if err == nil {

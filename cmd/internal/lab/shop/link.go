@@ -64,12 +64,53 @@ func (s *Shop) link(q *request) {
 
 func (s *Shop) terms() *flow.Terms {
 	return &flow.Terms{
-		CreditorAccount: account, CreditorName: Name, ValidTo: s.now().AddDate(1, 0, 0).Format(time.DateOnly), State: linkState,
+		CreditorAccount: account, CreditorName: Name, ValidTo: s.now().AddDate(1, 0, 0).Format(time.DateOnly), State: linkState, Activation: true,
 		Currency: currency, DebitMax: money.Format(debitMaxMinor, currency),
 		Limits: []flow.Limit{
 			{Period: "day", Alignment: "calendar", Amount: money.Format(dayMaxMinor, currency)},
 			{Period: "month", Alignment: "consent", Amount: money.Format(monthMaxMinor, currency)}, // so the first month is not pro-rated
 		},
+	}
+}
+
+// activate handles the return from consenting. The code proves that this browser has consented. It is sent only if this browser
+// has asked for the mandate, too: otherwise one visitor would pay from the account of another, to whom the link was passed.
+func (s *Shop) activate(q *request) {
+	id, code, l := q.URL.Query().Get("paymentId"), q.URL.Query().Get("code"), q.visitor.link
+	switch {
+	case code == "":
+	case l == nil || l.MandateID != id:
+		s.abandon(id)
+		s.showNotice(q, http.StatusForbidden, "link-foreign")
+		return
+	default:
+		m, err := s.bank.Activate(id, code)
+		problem, answered := errors.AsType[*flow.Problem](err)
+		if answered && (problem.HTTP == http.StatusBadRequest || problem.HTTP == http.StatusConflict) {
+			break // the front page says how the mandate stands
+		}
+		if err != nil || m.Version == 0 {
+			s.logger.Warn("shop: the bank has not confirmed an activation", "error", err)
+			q.w.Header().Set("Refresh", "3")
+			s.showNotice(q, http.StatusServiceUnavailable, "link-unfinished")
+			return
+		}
+	}
+	q.redirect("/")
+}
+
+// abandon revokes a mandate whose code has come with the wrong browser, so that nobody can talk its user out of the code.
+// If that fails, the mandate expires.
+func (s *Shop) abandon(id string) {
+	if s.visitors.owner(id) == nil {
+		return
+	}
+	m, err := s.bank.Mandate(id)
+	if err == nil && m.Status == awaiting && !m.Stale {
+		_, err = s.bank.Revoke(id)
+	}
+	if err != nil {
+		s.logger.Warn("shop: the bank has not revoked a mandate", "error", err)
 	}
 }
 

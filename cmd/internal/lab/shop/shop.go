@@ -28,6 +28,7 @@ type Bank interface {
 	Status(paymentID string) (flow.Status, error)
 	CreateMandate(t *flow.Terms, key string) (flow.Mandate, error)
 	Mandate(id string) (flow.Mandate, error)
+	Activate(id, code string) (flow.Mandate, error)
 	Revoke(mandateID string) (certain bool, err error)
 	Debit(mandateID string, d *flow.Debit, key string) (flow.Express, error)
 	DebitStatus(mandateID, paymentID string) (flow.Express, error)
@@ -92,7 +93,7 @@ func (s *Shop) Handler() http.Handler {
 // back is the page to which the bank returns a visitor. The address only says what to ask the bank about.
 func (s *Shop) back(q *request) {
 	if state := q.URL.Query().Get("state"); state == linkState {
-		q.redirect("/")
+		s.activate(q)
 	} else {
 		s.showOrder(q, state)
 	}

@@ -103,6 +103,27 @@ func TestTheAddressOfTheReturnProvesNothing(t *testing.T) {
 	b.shows(b.get(b.get("/return?state=link&paymentId=mandate-0").to()), "not linked yet", "!/buy/one-click")
 }
 
+func TestActivation_OnlyForTheBrowserThatHasAsked(t *testing.T) {
+	const back = "/return?state=link&paymentId=mandate-0&code="
+	b := newBrowser(t)
+	b.post("/link", b.form())
+	b.shows(b.get(b.get(back+"wrong").to()), "not linked yet")
+	b.bank.failures = []error{errLost}
+	if lost := b.get(back + "right"); lost.Header().Get("Refresh") == "" {
+		t.Errorf("a lost answer is not followed by a repeat: %d", lost.Code)
+	}
+	b.shows(b.get(b.get(back+"right").to()), "Your account is linked")
+	b.shows(b.other().get(back+"right"), "not made in this browser")
+	b.shows(b.get("/"), "Your account is linked")
+
+	b = newBrowser(t)
+	b.post("/link", b.form())
+	b.shows(b.other().get(back+"right"), "not made in this browser")
+	if m := b.bank.mandates[0]; m.Status != revoked || m.Version != 2 {
+		t.Errorf("the mandate of a link that was passed on is %+v", m)
+	}
+}
+
 func TestPaymentCancelledInARestore_MayHaveBeenPaid(t *testing.T) {
 	b := linked(t)
 	b.bank.outcome = flow.Status{Status: cancelled, Reason: "restored", Version: 2}

@@ -203,8 +203,15 @@ var texts = map[string]struct{ english, chinese string }{
 	"bad-form":      {"We did not carry this out", "该操作未执行"},
 	"bad-form-text": {"The page was out of date or came from another site, or your browser keeps no cookies. Start again in the shop.", "页面已过期或来自其他网站，或浏览器未保存 Cookie。请返回商店重新操作。"},
 
-	"link-failed":        {"We cannot link your account just now", "暂时无法绑定账户"},
-	"link-failed-text":   {"The bank did not take our request. Try again in a moment, or pay by net-banking.", "银行未受理本店的请求。请稍后重试，或使用网银支付。"},
-	"unlink-failed":      {"Your account may still be linked", "账户可能仍处于绑定状态"},
-	"unlink-failed-text": {"The bank has not confirmed our request. Try again, or revoke the link under My mandates at your bank.", "银行尚未确认本店的请求。请重试，或在银行的“我的代扣授权”中解除。"},
+	"link-failed":      {"We cannot link your account just now", "暂时无法绑定账户"},
+	"link-failed-text": {"The bank did not take our request. Try again in a moment, or pay by net-banking.", "银行未受理本店的请求。请稍后重试，或使用网银支付。"},
+	"link-foreign":     {"Your account was not linked", "账户未绑定"},
+	"link-foreign-text": {
+		"This request was not made in this browser, so we have not activated it. If somebody sent you the link, they were trying to pay from your account.",
+		"该请求不是在本浏览器中发起的，因此本店未予激活。如果链接是他人发给您的，对方可能想用您的账户付款。",
+	},
+	"link-unfinished":      {"We are linking your account", "正在绑定账户"},
+	"link-unfinished-text": {"The bank has not answered yet. This page tries again by itself.", "银行尚未响应，本页面会自动重试。"},
+	"unlink-failed":        {"Your account may still be linked", "账户可能仍处于绑定状态"},
+	"unlink-failed-text":   {"The bank has not confirmed our request. Try again, or revoke the link under My mandates at your bank.", "银行尚未确认本店的请求。请重试，或在银行的“我的代扣授权”中解除。"},
 }
