@@ -34,9 +34,9 @@ func TestOperatorsHaveNames(t *testing.T) {
 	o.coordinators[0].args = append(o.coordinators[0].args, "--scale-approval")
 	o.open(o.coordinators...)
 	o.says(t, 0, "Wrote", "init", "--dir", o.dir)
-	node, _ := filepath.Glob(filepath.Join(o.dir, "*", "operator-key.pem"))
-	o.secure = o.invite("secure", ops.RoleWorker, 1, ports.ForTest(t, 3).Addrs, "--operator-key", node[0],
-		"--operator-cert", filepath.Join(filepath.Dir(node[0]), "operator.pem"), "--operator-ca", filepath.Join(o.dir, "operator", "operators-ca.pem"))
+	node := filepath.Join(o.dir, "nodes", "localhost")
+	o.secure = o.invite("secure", ops.RoleWorker, 1, ports.ForTest(t, 3).Addrs, "--operator-key", filepath.Join(node, "operator-key.pem"),
+		"--operator-cert", filepath.Join(node, "operator.pem"), "--operator-ca", filepath.Join(node, "operators-ca.pem"))
 	o.launch(o.secure)
 	o.plain = append(slices.Clone(o.coordinators), o.works("worker"))
 	o.await("the rule", func() bool {
