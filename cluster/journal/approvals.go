@@ -13,7 +13,7 @@ import (
 // Bounds of requests. Like Limits, they are part of the algorithm.
 const (
 	RequestsMax     = 100      // commands that wait for a second operator
-	requestBytesMax = 32 << 10 // such a command
+	requestBytesMax = 32 << 10 // a command that waits for a second operator
 )
 
 // ApprovalRule says whether changes need a second operator. The numbers are stored.

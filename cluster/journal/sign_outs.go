@@ -11,7 +11,7 @@ import (
 
 // Bounds of sign-outs from the console. Like Limits, they are part of the algorithm.
 const (
-	// SignOutsMax is how many sign-outs are remembered for each token. With more, its oldest sessions end.
+	// SignOutsMax is how many sign-outs from the console are remembered for each token. With more, its oldest sessions end.
 	SignOutsMax         = 1024
 	consoleSessionBytes = 32 // the id of a session in the console
 )

@@ -19,7 +19,7 @@ import (
 const (
 	// identifyCatchUp is how long a coordinator waits for the leader. Then its own copy of the journal counts.
 	identifyCatchUp = 250 * time.Millisecond
-	// identifyTimeout bounds the whole look-up.
+	// identifyTimeout bounds the look-up of a personal token or a session in the console.
 	identifyTimeout = 2 * time.Second
 )
 

@@ -112,7 +112,8 @@ func TestPersonalToken_OfSupportOnlyLooksUpAndBlocks(t *testing.T) {
 	s := newStaffBank(t)
 	sue := s.add("sue", "support")
 	open := map[string]bool{
-		"GET /api/v1/support": true, "GET /api/v1/support/{reference}": true, "GET /api/v1/customers/{name}": true, "POST /api/v1/customers/{name}/block": true,
+		"GET /api/v1/support": true, "GET /api/v1/support/{reference}": true,
+		"GET /api/v1/customers/{name}": true, "POST /api/v1/customers/{name}/block": true,
 	}
 	for path, item := range document(t).Paths.Map() {
 		for method := range item.Operations() {
