@@ -81,8 +81,8 @@ type contract struct {
 	spec *openapi3.T
 	seen map[string]bool
 
-	partner     string // in the path; empty: 1
-	reference   string // that support asks for, or the mandate; empty: a reference that is known
+	partner   string // in the path; empty: 1
+	reference string // that support asks for, or the mandate; empty: a reference that is known
 }
 
 var parameter = regexp.MustCompile(`\{(\w+)\}`)

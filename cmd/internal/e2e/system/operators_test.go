@@ -85,7 +85,8 @@ func (o *namedOperators) byCertificate(pair string, args ...string) []string {
 	if _, err := os.Stat(key); err != nil {
 		key = cert
 	}
-	return append(args, "--operator", "https://"+strings.Replace(o.secure.Operator, "127.0.0.1", "localhost", 1), "--operator-token-file", o.tokenFile("shared"),
+	return append(args, "--operator", "https://"+strings.Replace(o.secure.Operator, "127.0.0.1", "localhost", 1),
+		"--operator-token-file", o.tokenFile("shared"),
 		"--operator-ca", filepath.Join(o.dir, "operator", "operators-ca.pem"), "--operator-cert", cert, "--operator-key", key)
 }
 
