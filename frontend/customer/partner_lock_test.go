@@ -22,7 +22,7 @@ func TestPartnerLock_AConfirmationAtANodeThatHasNotHeardOfItIsToldSo(t *testing.
 	h.pages.Bank = unawareBank{h.pages.Bank}
 	v := h.browser()
 	id, link := h.pay()
-	code := v.choose(v.open(link))
+	code := v.choose(v.signIn(link, "anna"))
 	h.lockPartner(true)
 	p := v.submit(code, "code", "code", h.code(1))
 	p.want(t, 403, h.says("merchant-out-title"))

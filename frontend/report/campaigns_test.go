@@ -13,13 +13,15 @@ func (b *bank) CampaignsSeen(q journal.CampaignQuery) ([]journal.Campaign, error
 	return all, nil
 }
 
-// announce gives notice of a campaign that asks for 10 payments a second, and for 2 from its second time on.
+// announce gives notice of a campaign that asks for 10 payments a second, and for 2 from its second time on. An operator
+// agrees to what there is room for.
 func (b *bank) announce(partner uint32, name, start, second, end string) []byte {
 	id := []byte(name + strings.Repeat(" ", 16))[:16]
 	b.must(&journal.Command{Body: &command.Command_NoticeCampaign{NoticeCampaign: &command.NoticeCampaign{
 		CampaignId: id, RequestHash: id, Partner: partner, Name: name, EndMs: int64(b.parse(end)),
 		Steps: []*command.CampaignStep{{FromMs: int64(b.parse(start)), Tps: 10}, {FromMs: int64(b.parse(second)), Tps: 2}},
 	}}})
+	b.must(&journal.Command{Body: &command.Command_DecideCampaign{DecideCampaign: &command.DecideCampaign{CampaignId: id, Reason: "agreed", Operator: "ann"}}})
 	return id
 }
 
