@@ -22,7 +22,8 @@ func (m *Machine) tooLarge(c *Campaign) bool {
 	own := Schedule{Campaigns: slices.DeleteFunc(slices.Clone(m.schedule.Campaigns), func(other Campaign) bool { return other.Partner != c.Partner })}
 	booked := own.bookings(c.ID)
 	for i, step := range c.Steps {
-		if sum := mostBooked(booked, step.From, c.StepEnd(i)).payments + int64(step.Granted)*ShareWhole; step.Granted > 0 && sum > int64(c.Capacity)*AutomaticShare {
+		sum := mostBooked(booked, step.From, c.StepEnd(i)).payments + int64(step.Granted)*ShareWhole
+		if step.Granted > 0 && sum > int64(c.Capacity)*AutomaticShare {
 			return true
 		}
 	}

@@ -9,7 +9,8 @@ import (
 
 func (h *fixture) lockPartner(on bool) {
 	h.t.Helper()
-	h.bank.must(h.t, &journal.Command{Body: &command.Command_LockPartner{LockPartner: &command.LockPartner{Partner: 1, On: on, Reason: "fraud", Operator: "li"}}})
+	lock := &command.LockPartner{Partner: 1, On: on, Reason: "fraud", Operator: "li"}
+	h.bank.must(h.t, &journal.Command{Body: &command.Command_LockPartner{LockPartner: lock}})
 }
 
 // unawareBank is a node that has not heard of a lock yet.

@@ -66,5 +66,6 @@ func TestCampaign_ALargeOneIsAdvisedWithTheLimits(t *testing.T) {
 	h, j := campaignPort(t)
 	j.stateCapacity(1000)
 	j.announce(saleID, time.Hour, 900)
-	saysAll(t, send(h, "GET", "/api/v1/status", token, "").Body.String(), "more than 50 % of the core", "24 hours of campaigns within 30 days", "campaign show "+saleID)
+	saysAll(t, send(h, "GET", "/api/v1/status", token, "").Body.String(),
+		"more than 50 % of the core", "24 hours of campaigns within 30 days", "campaign show "+saleID)
 }

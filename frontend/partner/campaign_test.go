@@ -130,7 +130,8 @@ func TestCampaign_WorkedExample(t *testing.T) {
 	has(t, h.call("POST", pathCampaigns, noticeWith("500", "200"), "X-Test-Partner", "other"), 201, `"status":"ACCEPTED"`)
 	for _, c := range []struct{ nodes, grant, workers uint32 }{{64, 450, 5}, {6, 260, 3}} {
 		h.must(&journal.Command{Body: &command.Command_RecordNodeCapacity{RecordNodeCapacity: &command.RecordNodeCapacity{SignIns: 100, Fixed: 3, WorkersMax: c.nodes - 3}}})
-		r := h.call("POST", pathCampaigns, noticeWith("500", "600", "]}", `],"expectedMandateShare":0.5}`), "X-Test-Partner", "third", "Idempotency-Key", fmt.Sprint(c.nodes))
+		notice := noticeWith("500", "600", "]}", `],"expectedMandateShare":0.5}`)
+		r := h.call("POST", pathCampaigns, notice, "X-Test-Partner", "third", "Idempotency-Key", fmt.Sprint(c.nodes))
 		has(t, r, 201, `"status":"PARTIAL"`, fmt.Sprintf(`"grantedTps":[{"from":"2027-11-12T04:00:00.000Z","tps":%d}]`, c.grant))
 		if stored, _ := h.bank.machine.Campaign(3, h.id(r.text(t, "campaignId"))); stored.Steps[0].Workers != c.workers {
 			t.Errorf("%d workers beside three coordinators, want %d", stored.Steps[0].Workers, c.workers)

@@ -42,7 +42,8 @@ func TestCapacity(t *testing.T) {
 		h.api.bank = lined{h.bank, cluster.Line{Closed: true, Waiting: waiting, Pace: gate.Pace{PerSecond: 10}}}
 	}
 	f("calm", func(*saleFixture) {}, `{"advice":"open","grantedTps":0,"recentTps":0.0,"expectedWaitSeconds":{"redirect":0,"express":0},"stale":false,"ageMs":0,"asOf":"2027-11-11T04:00:00.000Z"}`)
-	f("before a campaign", func(h *saleFixture) { h.post(pathCampaigns, noticeJSON) }, `"grantedTps":0,`, `"nextChange":{"grantedTps":500,"at":"2027-11-12T04:00:00.000Z"}`)
+	f("before a campaign", func(h *saleFixture) { h.post(pathCampaigns, noticeJSON) },
+		`"grantedTps":0,`, `"nextChange":{"grantedTps":500,"at":"2027-11-12T04:00:00.000Z"}`)
 	f("in a campaign", func(h *saleFixture) {
 		h.post(pathCampaigns, noticeJSON)
 		h.moveTo("2027-11-12 12:00:00")

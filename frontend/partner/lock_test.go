@@ -9,7 +9,8 @@ import (
 )
 
 func (h *fixture) lockPartner(on bool) {
-	h.must(&journal.Command{Body: &command.Command_LockPartner{LockPartner: &command.LockPartner{Partner: 1, On: on, Reason: "fraud", Operator: "ann"}}})
+	lock := &command.LockPartner{Partner: 1, On: on, Reason: "fraud", Operator: "ann"}
+	h.must(&journal.Command{Body: &command.Command_LockPartner{LockPartner: lock}})
 }
 
 // locked gets the answers for a partner that operators have locked.
@@ -42,7 +43,8 @@ func TestLockedPartner_LearnsTheOutcomeOfEarlierRequestsAndNotTheReason(t *testi
 	has(t, h.call("GET", path, ""), 200, "ACSC")
 	has(t, h.call("GET", pathCapacity, ""), 200, `"advice":"full"`)
 	refused := has(t, debit("after"), 403, "ask the bank why")
-	if answer, ok := h.api.Why(refused.text(t, "reference")); !ok || answer.Code != "partner-locked" || answer.Partner != 1 || strings.Contains(string(refused.body), "fraud") {
+	answer, ok := h.api.Why(refused.text(t, "reference"))
+	if !ok || answer.Code != "partner-locked" || answer.Partner != 1 || strings.Contains(string(refused.body), "fraud") {
 		t.Errorf("%s is explained as %+v", refused.body, answer)
 	}
 	h.lockPartner(false)

@@ -56,7 +56,9 @@ var (
 const lockedDetail = "the bank has locked this partner, and takes nothing new from it; ask the bank why"
 
 // problemLocked is not among the RefusalCodes, and is not counted against the bank: waiting does not help.
-var problemLocked = &problemKind{403, typeBlank, "Forbidden", "SERVICE_BLOCKED", lockedDetail + "; nothing was done for this call", journal.PartnerLocked.String()}
+var problemLocked = &problemKind{
+	403, typeBlank, "Forbidden", "SERVICE_BLOCKED", lockedDetail + "; nothing was done for this call", journal.PartnerLocked.String(),
+}
 
 // The problems of mandates, debits and refunds.
 var (

@@ -69,7 +69,8 @@ func (r *partnerRig) debitAt(n *testNode, key string) (flow.Express, error) {
 }
 
 func (r *partnerRig) createAt(n *testNode) (flow.Created, error) {
-	return r.partners[n].Create(&flow.Order{EndToEndID: "order", Amount: "1.00", Currency: "CNY", CreditorAccount: payeeAccount, CreditorName: payeeName}, r.newKey())
+	order := flow.Order{EndToEndID: "order", Amount: "1.00", Currency: "CNY", CreditorAccount: payeeAccount, CreditorName: payeeName}
+	return r.partners[n].Create(&order, r.newKey())
 }
 
 func (r *partnerRig) announces(in, length time.Duration, tps int, want string) string {

@@ -37,22 +37,34 @@ const (
 // suspect is the lab's shop as a partner that operators lock again and again. The rest of the load is another partner's.
 type suspect struct {
 	load     *load
+	record   ops.Partner
 	partners []*flow.Partner // by endpoint
 	receiver *flow.Receiver
 }
 
 func newSuspect(l *load, h *heard) (_ *suspect, err error) {
-	s, site := &suspect{load: l}, "http://"+l.rig.dev.ShopAddr
+	s, hook := &suspect{load: l}, "http://"+l.rig.suspectAddr+"/webhook"
+	var p ops.PartnerState
+	if err := l.rig.operate(l.endpoints[0].node, http.MethodGet, suspectPath, nil, &p); err != nil {
+		return nil, err
+	}
+	s.record = ops.Partner{
+		ID: p.ID, Name: p.Name, Fingerprints: p.Fingerprints, RedirectURIs: p.RedirectURIs, NotificationURIs: []string{hook},
+		OpenPaymentsMax: p.OpenPaymentsMax, DebitMax: p.DebitMax,
+	}
+	if err := s.importAt(0); err != nil {
+		return nil, err
+	}
 	for _, at := range l.endpoints {
 		d := *at.node.demo
-		d.Partner.Cert, d.Partner.Key, d.Partner.RedirectURI, d.Partner.NotificationURI = "pki/shop.pem", "pki/shop-key.pem", site+"/return", site+"/webhook"
-		p, err := flow.NewPartner(&d, flow.Options{Timeout: callTimeout})
+		d.Partner.Cert, d.Partner.Key, d.Partner.RedirectURI, d.Partner.NotificationURI = "pki/shop.pem", "pki/shop-key.pem", p.RedirectURIs[0], hook
+		client, err := flow.NewPartner(&d, flow.Options{Timeout: callTimeout})
 		if err != nil {
 			return nil, err
 		}
-		s.partners = append(s.partners, p)
+		s.partners = append(s.partners, client)
 	}
-	s.receiver, err = flow.Listen(site+"/webhook", s.partners[0].Keys, h.add)
+	s.receiver, err = flow.Listen(hook, s.partners[0].Keys, h.add)
 	return s, err
 }
 
@@ -81,7 +93,7 @@ func (s *suspect) run(ctx context.Context) {
 	for pause() {
 		link := s.create(e)
 		s.operate(e, Lock)
-		s.importAgain(e)
+		_ = s.importAt(e.anyEndpoint()) // as a nightly file would; the model expects no effect
 		s.create(e)
 		s.pay(e, link)
 		pause()
@@ -176,16 +188,8 @@ func (s *suspect) operate(e *visit, kind Kind) {
 	s.load.note(o)
 }
 
-// importAgain imports the suspect's record unchanged, as a nightly file would. The model expects no effect.
-func (s *suspect) importAgain(e *visit) {
-	var p ops.PartnerState
-	if n := s.load.endpoints[e.anyEndpoint()].node; s.load.rig.operate(n, http.MethodGet, suspectPath, nil, &p) == nil {
-		_ = s.load.rig.operate(n, http.MethodPost, "/api/v1/partners?reason=chaos", ops.Partner{
-			ID: p.ID, Name: p.Name, Fingerprints: p.Fingerprints, RedirectURIs: p.RedirectURIs, NotificationURIs: p.NotificationURIs,
-			OpenPaymentsMax: p.OpenPaymentsMax, CreatesPerSecond: p.CreatesPerSecond, PollsPerSecond: p.PollsPerSecond,
-			DebitMax: p.DebitMax, DebitsPerSecond: p.DebitsPerSecond,
-		}, nil)
-	}
+func (s *suspect) importAt(via int) error {
+	return s.load.rig.operate(s.load.endpoints[via].node, http.MethodPost, "/api/v1/partners?reason=chaos", s.record, nil)
 }
 
 // despiteLocks finds requests that were taken although they came after an acknowledged lock and were answered before the
@@ -228,5 +232,6 @@ func describeLocks(all []Operation) string {
 			answers[o.Status]++
 		}
 	}
-	return fmt.Sprintf("locks: a partner was locked %d times; %d of its requests were taken, and %d refused for that", locks, answers[taken], answers[lockedAway])
+	return fmt.Sprintf("locks: a partner was locked %d times; %d of its requests were taken, and %d refused for that",
+		locks, answers[taken], answers[lockedAway])
 }

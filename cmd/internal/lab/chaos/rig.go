@@ -44,6 +44,7 @@ type rig struct {
 	delays  bool        // the net can make bytes late
 	// coordinators is how many of the nodes have a journal.
 	coordinators int
+	suspectAddr  string // receives the webhooks of the partner that is locked
 
 	services sync.WaitGroup
 	stop     context.CancelFunc // ends the services
@@ -67,7 +68,7 @@ type node struct {
 // newRig prepares a bank and starts nothing.
 func newRig(c *Command) (_ *rig, err error) {
 	dir, coordinators := c.DataDir, c.Nodes
-	reserved, err := ports.Reserve(5 + 5*coordinators + 3*c.Workers)
+	reserved, err := ports.Reserve(6 + 5*coordinators + 3*c.Workers)
 	if err != nil {
 		return nil, err
 	}
@@ -88,6 +89,7 @@ func newRig(c *Command) (_ *rig, err error) {
 		CoreModel: c.CoreModel, CoreSeats: 32, Customers: customers, PasswordHash: "cheap", TOTPMax: lab.TOTPMaxForLoads,
 		CoreLimit: coreLimit, NoPhone: true, // the demo phone would hold every customer in each node's memory
 	}
+	r.suspectAddr = take()
 	r.core = r.newNode("core", r.dev.CoreArgs())
 	r.core.ready = "http://" + r.dev.CoreAdmin + "/status"
 	peers, founders, err := r.lay(c, take)
