@@ -27,6 +27,7 @@ const (
 	VerbBlock          = "block"
 	VerbUnblock        = "unblock"
 	VerbFreeze         = "freeze" // a block by the customer
+	VerbRecover        = "recover"
 	VerbReconcile      = "reconcile"
 	VerbResolve        = "resolve"
 	VerbRevoke         = "revoke-mandate"

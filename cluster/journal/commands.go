@@ -49,6 +49,7 @@ var commandTable = indexByBody(
 	row((*Command).GetEndSession, (*Machine).endSession, Version, endSessionNeeds, ofCustomer),
 	row((*Command).GetUnlock, (*Machine).unlock, Version, needsNothing, ofCustomer),
 	row((*Command).GetBlockCustomer, (*Machine).blockCustomer, VersionBlock, needsNothing, ofCustomer),
+	row((*Command).GetRecoverCustomer, (*Machine).recoverCustomer, VersionSecurity, needsNothing, ofCustomer),
 	row((*Command).GetFactorPassed, (*Machine).factorPassed, Version, factorPassedNeeds, ofCustomer),
 	row((*Command).GetChangePassword, (*Machine).changePassword, Version, needsNothing, ofCustomer),
 	row((*Command).GetReplacePassword, (*Machine).replacePassword, Version, proofNeeds, ofCustomer),

@@ -77,6 +77,8 @@ func TestVersions_DependOnTheFieldsThatAreSet(t *testing.T) {
 	f(&command.PutCustomer{}, 6, 1)
 	f(&command.PutCustomer{Person: command.Person_PERSON_SAME}, 14, 1)
 	f(&command.PutCustomer{Person: command.Person_PERSON_OTHER}, 14, 14)
+	f(&command.PutCustomer{Unchanged: new(uint32)}, 19, 1)
+	f(&command.PutCustomer{Unchanged: new(uint32), OldHash: true}, 19, 17)
 	f(&command.SendCode{}, 7, 1)
 	f(&command.Attempt{Factor: command.Factor_FACTOR_MESSAGE}, 8, 1)
 	f(&command.Attempt{Factor: command.Factor_FACTOR_MESSAGE, Subject: some}, 12, 1)

@@ -194,8 +194,8 @@ func (m *Machine) factorPassed(c *command.FactorPassed, out *Result) {
 	out.Access = r.access()
 }
 
-// putCustomer adds or replaces a customer's record. The session in force, locks, a block and used codes are kept, and so
-// is a password that the customer has chosen, unless the command resets it or is about another person (see inherit).
+// putCustomer adds or replaces a customer's record. Locks, a block and used codes are kept, and so are a chosen password
+// and protected credentials, unless the command resets them or is about another person (see inherit).
 // KeyConflict means that another customer has one of the IBANs for another account number.
 func (m *Machine) putCustomer(c *command.PutCustomer, out *Result) {
 	if m.limits.checkCustomer(c) != nil {
@@ -218,6 +218,7 @@ func (m *Machine) putCustomer(c *command.PutCustomer, out *Result) {
 	}
 	record := customerOf(c, m.version)
 	record.OldHash = c.OldHash && m.version >= VersionSignIn
+	record.Resets = resetsOf(c).only(m.compared(c))
 	var old Customer
 	if known {
 		var ok bool
@@ -249,19 +250,6 @@ func (m *Machine) putCustomer(c *command.PutCustomer, out *Result) {
 	m.key = appendUsernameKey(m.key[:0], c.Username)
 	m.value = binary.BigEndian.AppendUint64(m.value[:0], c.Id)
 	m.set(m.key, m.value)
-}
-
-// choosePassword keeps the password that a customer has chosen when the record is replaced, unless it is to be reset.
-// Banks may import all records every night, so a rehash is kept too if the import has the same password.
-func (m *Machine) choosePassword(record, old *Customer, reset bool, slot uint32) {
-	if reset {
-		m.editAccessAt(slot).flags |= flagEnded
-	} else {
-		record.PasswordChanged = old.PasswordChanged
-	}
-	if sum := sha256.Sum256(record.PasswordSealed); record.PasswordChanged != 0 || len(old.RehashedFrom) > 0 && old.hasPassword(sum[:]) {
-		record.PasswordSealed, record.OldHash, record.RehashedFrom = old.PasswordSealed, old.OldHash, old.RehashedFrom
-	}
 }
 
 // changePassword replaces the password that was checked by the customer's new one, provided that the checked one is still
@@ -404,11 +392,12 @@ var (
 
 // The format is the first byte of every stored customer.
 const (
-	customerFormat       = 1
-	customerFormatChosen = 2 // adds at the end when the customer chose the password
-	customerFormatPhone  = 3 // adds, too, where codes are sent; the time is 0 if the customer never chose the password
-	customerFormatIBAN   = 4 // adds, too, the IBAN of each account
-	customerFormatHash   = 5 // adds, too, RehashedFrom, which is empty for an old hash
+	customerFormat           = 1
+	customerFormatChosen     = 2 // adds at the end when the customer chose the password
+	customerFormatPhone      = 3 // adds, too, where codes are sent; the time is 0 if the customer never chose the password
+	customerFormatIBAN       = 4 // adds, too, the IBAN of each account
+	customerFormatHash       = 5 // adds, too, RehashedFrom, which is empty for an old hash
+	customerFormatProtection = 6 // adds, too, OldHash and the Protection
 )
 
 func customerOf(c *command.PutCustomer, version uint32) Customer {
@@ -430,6 +419,8 @@ func customerOf(c *command.PutCustomer, version uint32) Customer {
 func appendCustomer(to []byte, c *Customer) []byte {
 	format := byte(customerFormat)
 	switch {
+	case c.Protection != Protection{}:
+		format = customerFormatProtection
 	case c.OldHash || len(c.RehashedFrom) > 0:
 		format = customerFormatHash
 	case slices.ContainsFunc(c.Accounts, func(a Account) bool { return a.hasIBAN() }):
@@ -460,8 +451,11 @@ func appendCustomer(to []byte, c *Customer) []byte {
 			to = appendText(to, a.IBAN)
 		}
 	}
-	if format == customerFormatHash {
+	if format >= customerFormatHash {
 		to = appendText(to, c.RehashedFrom)
+	}
+	if format == customerFormatProtection {
+		to = append(to, bit(c.OldHash), byte(c.Protected), byte(c.Resets), byte(c.Stale))
 	}
 	return to
 }
@@ -472,7 +466,7 @@ const storedTextMax = 1 << 16
 func readCustomer(b []byte) (c Customer, ok bool) {
 	p := parser{rest: b}
 	format := p.byte()
-	if format < customerFormat || format > customerFormatHash {
+	if format < customerFormat || format > customerFormatProtection {
 		return c, false
 	}
 	str := func() string { return string(p.text(storedTextMax)) }
@@ -497,9 +491,13 @@ func readCustomer(b []byte) (c Customer, ok bool) {
 			c.Accounts[i].IBAN = str()
 		}
 	}
-	if format == customerFormatHash {
+	if format >= customerFormatHash {
 		c.RehashedFrom = append([]byte(nil), p.text(sha256.Size)...)
 		c.OldHash = len(c.RehashedFrom) == 0
+	}
+	if format == customerFormatProtection {
+		set := func() Credentials { return Credentials(p.atMost(uint64(credentialsAll))) }
+		c.OldHash, c.Protection = p.flag(), Protection{set(), set(), set()}
 	}
 	return c, !p.bad && len(p.rest) == 0
 }
@@ -518,6 +516,9 @@ func (m *Machine) stored(id CustomerID) (Customer, bool) {
 }
 
 func (m *Machine) putRecord(c *Customer) {
+	if c.Protection != (Protection{}) {
+		m.needs(VersionSecurity)
+	}
 	m.touchCustomer(PartRecord, c.ID)
 	m.key = appendCustomerKey(m.key[:0], c.ID)
 	m.value = appendCustomer(m.value[:0], c)

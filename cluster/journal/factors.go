@@ -278,17 +278,23 @@ func (m *Machine) resetFactors(c *command.ResetFactors, out *Result) {
 	if r == nil {
 		return
 	}
+	m.dropFactors(r)
+	out.Access = r.access()
+	m.audit(Act{Verb: VerbReset, Operator: string([]byte(c.Operator)), Reason: string([]byte(c.Reason)), Detail: "customer " + strconv.FormatUint(c.Customer, 10)})
+}
+
+// dropFactors ends the session, clears all locks, voids the codes that were sent, and removes the passkeys, whose number
+// it returns.
+func (m *Machine) dropFactors(r *accessRecord) (passkeys int) {
 	r.flags |= flagEnded
 	for lane := range r.failures {
 		r.clear(lane)
 	}
-	id := r.id
-	f := m.factorsOf(id)
-	f.passkeys, f.sent.number = nil, 0
-	m.keepFactors(id, &f)
-	m.keepOtherCodes(id, nil)
-	out.Access = r.access()
-	m.audit(Act{Verb: VerbReset, Operator: string([]byte(c.Operator)), Reason: string([]byte(c.Reason)), Detail: "customer " + strconv.FormatUint(uint64(id), 10)})
+	f := m.factorsOf(r.id)
+	passkeys, f.passkeys, f.sent.number = len(f.passkeys), nil, 0
+	m.keepFactors(r.id, &f)
+	m.keepOtherCodes(r.id, nil)
+	return passkeys
 }
 
 func appendFactorsKey(to []byte, id CustomerID) []byte {

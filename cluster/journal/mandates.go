@@ -234,11 +234,15 @@ func (m *Machine) revoker(c *command.RevokeMandate) Party {
 	return ByNobody
 }
 
-// revokeAll ends the mandates of a person whose id goes to somebody else.
-func (m *Machine) revokeAll(customer CustomerID) {
+// revokeAll ends a customer's mandates, apart from those with the ids in keep, and returns how many it has ended.
+func (m *Machine) revokeAll(customer CustomerID, keep ...[]byte) (revoked int) {
 	for _, slot := range m.mandates.of(customer) {
-		m.moveMandate(slot, MandateRevoked, ByBank)
+		if id := m.mandates.cells.at(slot).id; !slices.ContainsFunc(keep, func(kept []byte) bool { return MandateID(kept) == id }) {
+			m.moveMandate(slot, MandateRevoked, ByBank)
+			revoked++
+		}
 	}
+	return revoked
 }
 
 // matchAccounts notes in a customer's mandates whether the new record has their accounts, so that a debit need not read it.

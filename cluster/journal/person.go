@@ -20,10 +20,18 @@ func (p *Payment) ConfirmedBy(customer CustomerID, session Epoch) bool {
 	return p.Granted != 0 && p.Customer == customer && p.SessionEpoch.SamePerson(session)
 }
 
-// NeedsPerson reports whether the journal refuses to replace this record by put, because put has another user name and
-// none of the accounts, and does not say whether it is about the same person. The verdict is Exists.
+// NeedsPerson reports whether the journal refuses to replace this record by put, because put has another name or user name
+// and none of the accounts, and does not say whether it is about the same person. The verdict is Exists.
 func (c *Customer) NeedsPerson(put *command.PutCustomer) bool {
-	return put.Person == command.Person_PERSON_UNSTATED && put.Username != c.Username && !c.keepsAccount(put)
+	return c.needsPerson(put, VersionNewest)
+}
+
+func (c *Customer) needsPerson(put *command.PutCustomer, version uint32) bool {
+	renamed, keeps := put.Username != c.Username, c.keepsAccount(put)
+	if version >= VersionSecurity {
+		renamed, keeps = renamed || put.Name != c.Name, keeps && len(c.Accounts) > 0
+	}
+	return put.Person == command.Person_PERSON_UNSTATED && renamed && !keeps
 }
 
 // ReplacedBy reports whether put gives this customer's id to another person. Banks import the same file every night, so a
@@ -42,14 +50,14 @@ func (c *Customer) keepsAccount(put *command.PutCustomer) bool {
 // inherit decides what the record of put takes over from the old one, or returns why it may not replace it.
 func (m *Machine) inherit(record, old *Customer, put *command.PutCustomer, slot uint32) Verdict {
 	if m.version >= VersionCores {
-		if old.NeedsPerson(put) {
+		if old.needsPerson(put, m.version) {
 			return Exists
 		}
 		if old.ReplacedBy(put) {
 			return m.forgetPerson(slot)
 		}
 	}
-	m.choosePassword(record, old, put.ResetPassword, slot)
+	m.keepCredentials(record, old, put, slot)
 	return Done
 }
 

@@ -113,6 +113,9 @@ func TestOutMeansOut_WhatHappensDuringTheWaitCounts(t *testing.T) {
 		f(factor, NoSession, does(&command.EndSession{Customer: 1, SessionEpoch: 1}))
 		f(factor, NoSession, does(&command.SignIn{Customer: 1}))
 		f(factor, NoSession, does(blocking(1, true)))
+		f(factor, NoSession, does(recovery()))
+		f(factor, NoSession, does(imported("sealed", "another seed", "first")))
+		f(factor, Done, does(imported("sealed", "sealed", "first")))
 		f(factor, NoSession, does(&command.ResetFactors{Customer: 1, Reason: "lost", Operator: "li"}))
 		f(factor, NoSession, func(b *bank, _ PaymentID) {
 			for range LockAfter + 1 {

@@ -49,6 +49,7 @@ func (m *Machine) reseal(c *command.Reseal, out *Result) {
 		if sealed := replaced(m.keys[at].Sealed); out.Verdict == Done {
 			m.keys = slices.Clone(m.keys) // a Live may hold the old ones
 			m.keys[at].Sealed = sealed
+			m.dropRecoveries()
 		}
 	case command.Secret_SECRET_AUTHORITY:
 		if c.Id > math.MaxUint32 || m.members.Authority(uint32(c.Id)) == nil {

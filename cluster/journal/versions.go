@@ -182,6 +182,14 @@ func resealNeeds(c *command.Reseal) versions {
 }
 
 func putCustomerNeeds(c *command.PutCustomer) versions {
+	v := putCustomerFieldsNeed(c)
+	if c != nil && c.Unchanged != nil { // until then nothing is protected, so reset_totp and reset_phone may be ignored
+		v.batch = VersionSecurity
+	}
+	return v
+}
+
+func putCustomerFieldsNeed(c *command.PutCustomer) versions {
 	if c.GetOldHash() { // earlier versions cannot check it
 		return knownFrom(VersionSignIn)
 	}

@@ -15,6 +15,7 @@ func PutCustomer(c *journal.Customer) *wire.Customer {
 		PasswordChangedMs: int64(c.PasswordChanged),
 		PhoneSealed:       c.PhoneSealed,
 		OldHash:           c.OldHash, RehashedFrom: c.RehashedFrom,
+		Protected: uint32(c.Protected), Resets: uint32(c.Resets), Stale: uint32(c.Stale),
 	}
 	for i, a := range c.Accounts {
 		w.Accounts[i] = &wire.Account{Number: a.Number, Currency: a.Currency, Label: a.Label, Iban: a.IBAN}
@@ -43,6 +44,7 @@ func TakeCustomer(w *wire.Customer) (c journal.Customer) {
 		PasswordChanged: journal.Millis(w.PasswordChangedMs),
 		PhoneSealed:     w.PhoneSealed,
 		OldHash:         w.OldHash, RehashedFrom: w.RehashedFrom,
+		Protection: journal.Protection{Protected: journal.Credentials(w.Protected), Resets: journal.Credentials(w.Resets), Stale: journal.Credentials(w.Stale)},
 	}
 	for _, a := range w.Accounts {
 		c.Accounts = append(c.Accounts, journal.Account{Number: a.GetNumber(), Currency: a.GetCurrency(), Label: a.GetLabel(), IBAN: a.GetIban()})

@@ -594,6 +594,7 @@ type Command struct {
 	//	*Command_PutPolicy
 	//	*Command_CloseContradictions
 	//	*Command_BlockCustomer
+	//	*Command_RecoverCustomer
 	//	*Command_Reseal
 	//	*Command_RecordAnswer
 	//	*Command_Recheck
@@ -1169,6 +1170,15 @@ func (x *Command) GetBlockCustomer() *BlockCustomer {
 	return nil
 }
 
+func (x *Command) GetRecoverCustomer() *RecoverCustomer {
+	if x != nil {
+		if x, ok := x.Body.(*Command_RecoverCustomer); ok {
+			return x.RecoverCustomer
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetReseal() *Reseal {
 	if x != nil {
 		if x, ok := x.Body.(*Command_Reseal); ok {
@@ -1672,6 +1682,10 @@ type Command_BlockCustomer struct {
 	BlockCustomer *BlockCustomer `protobuf:"bytes,81,opt,name=block_customer,json=blockCustomer,proto3,oneof"`
 }
 
+type Command_RecoverCustomer struct {
+	RecoverCustomer *RecoverCustomer `protobuf:"bytes,145,opt,name=recover_customer,json=recoverCustomer,proto3,oneof"`
+}
+
 type Command_Reseal struct {
 	Reseal *Reseal `protobuf:"bytes,82,opt,name=reseal,proto3,oneof"`
 }
@@ -1905,6 +1919,8 @@ func (*Command_PutPolicy) isCommand_Body() {}
 func (*Command_CloseContradictions) isCommand_Body() {}
 
 func (*Command_BlockCustomer) isCommand_Body() {}
+
+func (*Command_RecoverCustomer) isCommand_Body() {}
 
 func (*Command_Reseal) isCommand_Body() {}
 
@@ -2241,8 +2257,8 @@ func (x *Money) GetCurrency() string {
 	return ""
 }
 
-// PutCustomer adds a customer, or replaces the record of the one with the same id. Locks and the session are kept, and
-// so is a password that the customer has chosen.
+// PutCustomer adds a customer, or replaces the record of the one with the same id. Locks are kept, and so are a
+// password that the customer has chosen and protected credentials.
 type PutCustomer struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	Id              uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -2259,6 +2275,13 @@ type PutCustomer struct {
 	ResetPassword bool   `protobuf:"varint,20,opt,name=reset_password,json=resetPassword,proto3" json:"reset_password,omitempty"`
 	Person        Person `protobuf:"varint,21,opt,name=person,proto3,enum=netbank.journal.Person" json:"person,omitempty"` // ignored before Batch.version 14
 	OldHash       bool   `protobuf:"varint,22,opt,name=old_hash,json=oldHash,proto3" json:"old_hash,omitempty"`            // the password's hash is another system's, and is to be replaced; ignored before Batch.version 17
+	// The rest is from Batch.version 19 on. These two are reset_password for a credential that is protected.
+	ResetTotp  bool `protobuf:"varint,23,opt,name=reset_totp,json=resetTotp,proto3" json:"reset_totp,omitempty"`
+	ResetPhone bool `protobuf:"varint,24,opt,name=reset_phone,json=resetPhone,proto3" json:"reset_phone,omitempty"`
+	// The credentials (journal.Credentials) that the proposer has found to be the stored ones. They stay as they are, even if
+	// they have been sealed anew since. With this field, a replaced credential ends the session, and one that is reset is
+	// protected from then on.
+	Unchanged     *uint32 `protobuf:"varint,25,opt,name=unchanged,proto3,oneof" json:"unchanged,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2382,6 +2405,27 @@ func (x *PutCustomer) GetOldHash() bool {
 		return x.OldHash
 	}
 	return false
+}
+
+func (x *PutCustomer) GetResetTotp() bool {
+	if x != nil {
+		return x.ResetTotp
+	}
+	return false
+}
+
+func (x *PutCustomer) GetResetPhone() bool {
+	if x != nil {
+		return x.ResetPhone
+	}
+	return false
+}
+
+func (x *PutCustomer) GetUnchanged() uint32 {
+	if x != nil && x.Unchanged != nil {
+		return *x.Unchanged
+	}
+	return 0
 }
 
 type Account struct {
@@ -7104,6 +7148,131 @@ func (x *BlockCustomer) GetOperator() string {
 	return ""
 }
 
+// RecoverCustomer ends a customer's session, password, passkeys and mandates, and stores a code for a new password.
+type RecoverCustomer struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Customer       uint64                 `protobuf:"varint,1,opt,name=customer,proto3" json:"customer,omitempty"`
+	SessionEpoch   uint64                 `protobuf:"varint,2,opt,name=session_epoch,json=sessionEpoch,proto3" json:"session_epoch,omitempty"`      // the newest that the operator saw; the id must still be that person's
+	PasswordSealed []byte                 `protobuf:"bytes,3,opt,name=password_sealed,json=passwordSealed,proto3" json:"password_sealed,omitempty"` // of a password that nobody knows
+	CodeDigest     []byte                 `protobuf:"bytes,4,opt,name=code_digest,json=codeDigest,proto3" json:"code_digest,omitempty"`
+	Replaces       uint32                 `protobuf:"varint,5,opt,name=replaces,proto3" json:"replaces,omitempty"` // which of the next two count (journal.Credentials); an empty one is removed
+	TotpSealed     []byte                 `protobuf:"bytes,6,opt,name=totp_sealed,json=totpSealed,proto3" json:"totp_sealed,omitempty"`
+	PhoneSealed    []byte                 `protobuf:"bytes,7,opt,name=phone_sealed,json=phoneSealed,proto3" json:"phone_sealed,omitempty"`
+	KeepMandates   [][]byte               `protobuf:"bytes,8,rep,name=keep_mandates,json=keepMandates,proto3" json:"keep_mandates,omitempty"`
+	UnblockMs      int64                  `protobuf:"varint,9,opt,name=unblock_ms,json=unblockMs,proto3" json:"unblock_ms,omitempty"` // ends the block that began at this time, and no later one
+	Reason         string                 `protobuf:"bytes,10,opt,name=reason,proto3" json:"reason,omitempty"`
+	Operator       string                 `protobuf:"bytes,11,opt,name=operator,proto3" json:"operator,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *RecoverCustomer) Reset() {
+	*x = RecoverCustomer{}
+	mi := &file_journal_proto_msgTypes[73]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecoverCustomer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecoverCustomer) ProtoMessage() {}
+
+func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[73]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecoverCustomer.ProtoReflect.Descriptor instead.
+func (*RecoverCustomer) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{73}
+}
+
+func (x *RecoverCustomer) GetCustomer() uint64 {
+	if x != nil {
+		return x.Customer
+	}
+	return 0
+}
+
+func (x *RecoverCustomer) GetSessionEpoch() uint64 {
+	if x != nil {
+		return x.SessionEpoch
+	}
+	return 0
+}
+
+func (x *RecoverCustomer) GetPasswordSealed() []byte {
+	if x != nil {
+		return x.PasswordSealed
+	}
+	return nil
+}
+
+func (x *RecoverCustomer) GetCodeDigest() []byte {
+	if x != nil {
+		return x.CodeDigest
+	}
+	return nil
+}
+
+func (x *RecoverCustomer) GetReplaces() uint32 {
+	if x != nil {
+		return x.Replaces
+	}
+	return 0
+}
+
+func (x *RecoverCustomer) GetTotpSealed() []byte {
+	if x != nil {
+		return x.TotpSealed
+	}
+	return nil
+}
+
+func (x *RecoverCustomer) GetPhoneSealed() []byte {
+	if x != nil {
+		return x.PhoneSealed
+	}
+	return nil
+}
+
+func (x *RecoverCustomer) GetKeepMandates() [][]byte {
+	if x != nil {
+		return x.KeepMandates
+	}
+	return nil
+}
+
+func (x *RecoverCustomer) GetUnblockMs() int64 {
+	if x != nil {
+		return x.UnblockMs
+	}
+	return 0
+}
+
+func (x *RecoverCustomer) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *RecoverCustomer) GetOperator() string {
+	if x != nil {
+		return x.Operator
+	}
+	return ""
+}
+
 // Reseal replaces a sealed secret by the same secret sealed under another key-encryption key.
 type Reseal struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7117,7 +7286,7 @@ type Reseal struct {
 
 func (x *Reseal) Reset() {
 	*x = Reseal{}
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7129,7 +7298,7 @@ func (x *Reseal) String() string {
 func (*Reseal) ProtoMessage() {}
 
 func (x *Reseal) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7142,7 +7311,7 @@ func (x *Reseal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reseal.ProtoReflect.Descriptor instead.
 func (*Reseal) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{73}
+	return file_journal_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Reseal) GetSecret() Secret {
@@ -7190,7 +7359,7 @@ type CreateMandate struct {
 
 func (x *CreateMandate) Reset() {
 	*x = CreateMandate{}
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7202,7 +7371,7 @@ func (x *CreateMandate) String() string {
 func (*CreateMandate) ProtoMessage() {}
 
 func (x *CreateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7215,7 +7384,7 @@ func (x *CreateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateMandate.ProtoReflect.Descriptor instead.
 func (*CreateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{74}
+	return file_journal_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *CreateMandate) GetRequest() *CreatePayment {
@@ -7271,7 +7440,7 @@ type PeriodicLimit struct {
 
 func (x *PeriodicLimit) Reset() {
 	*x = PeriodicLimit{}
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7283,7 +7452,7 @@ func (x *PeriodicLimit) String() string {
 func (*PeriodicLimit) ProtoMessage() {}
 
 func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7296,7 +7465,7 @@ func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeriodicLimit.ProtoReflect.Descriptor instead.
 func (*PeriodicLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{75}
+	return file_journal_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *PeriodicLimit) GetPeriod() uint32 {
@@ -7338,7 +7507,7 @@ type ConsentMandate struct {
 
 func (x *ConsentMandate) Reset() {
 	*x = ConsentMandate{}
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7350,7 +7519,7 @@ func (x *ConsentMandate) String() string {
 func (*ConsentMandate) ProtoMessage() {}
 
 func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7363,7 +7532,7 @@ func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsentMandate.ProtoReflect.Descriptor instead.
 func (*ConsentMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{76}
+	return file_journal_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *ConsentMandate) GetMandateId() []byte {
@@ -7441,7 +7610,7 @@ type ActivateMandate struct {
 
 func (x *ActivateMandate) Reset() {
 	*x = ActivateMandate{}
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7453,7 +7622,7 @@ func (x *ActivateMandate) String() string {
 func (*ActivateMandate) ProtoMessage() {}
 
 func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7466,7 +7635,7 @@ func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateMandate.ProtoReflect.Descriptor instead.
 func (*ActivateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{77}
+	return file_journal_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *ActivateMandate) GetMandateId() []byte {
@@ -7505,7 +7674,7 @@ type RevokeMandate struct {
 
 func (x *RevokeMandate) Reset() {
 	*x = RevokeMandate{}
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7517,7 +7686,7 @@ func (x *RevokeMandate) String() string {
 func (*RevokeMandate) ProtoMessage() {}
 
 func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7530,7 +7699,7 @@ func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeMandate.ProtoReflect.Descriptor instead.
 func (*RevokeMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{78}
+	return file_journal_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *RevokeMandate) GetMandateId() []byte {
@@ -7584,7 +7753,7 @@ type ExpireMandates struct {
 
 func (x *ExpireMandates) Reset() {
 	*x = ExpireMandates{}
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7596,7 +7765,7 @@ func (x *ExpireMandates) String() string {
 func (*ExpireMandates) ProtoMessage() {}
 
 func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7609,7 +7778,7 @@ func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireMandates.ProtoReflect.Descriptor instead.
 func (*ExpireMandates) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{79}
+	return file_journal_proto_rawDescGZIP(), []int{80}
 }
 
 // Express creates and grants a payment in one step: a debit under a mandate, or a refund. Like Authorise, it needs a seat.
@@ -7632,7 +7801,7 @@ type Express struct {
 
 func (x *Express) Reset() {
 	*x = Express{}
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7644,7 +7813,7 @@ func (x *Express) String() string {
 func (*Express) ProtoMessage() {}
 
 func (x *Express) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7657,7 +7826,7 @@ func (x *Express) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Express.ProtoReflect.Descriptor instead.
 func (*Express) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{80}
+	return file_journal_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Express) GetPaymentId() []byte {
@@ -7755,7 +7924,7 @@ type SetDailyLimit struct {
 
 func (x *SetDailyLimit) Reset() {
 	*x = SetDailyLimit{}
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7767,7 +7936,7 @@ func (x *SetDailyLimit) String() string {
 func (*SetDailyLimit) ProtoMessage() {}
 
 func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7780,7 +7949,7 @@ func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDailyLimit.ProtoReflect.Descriptor instead.
 func (*SetDailyLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{81}
+	return file_journal_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *SetDailyLimit) GetCustomer() uint64 {
@@ -7853,7 +8022,7 @@ type PutRetention struct {
 
 func (x *PutRetention) Reset() {
 	*x = PutRetention{}
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7865,7 +8034,7 @@ func (x *PutRetention) String() string {
 func (*PutRetention) ProtoMessage() {}
 
 func (x *PutRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7878,7 +8047,7 @@ func (x *PutRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRetention.ProtoReflect.Descriptor instead.
 func (*PutRetention) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{82}
+	return file_journal_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *PutRetention) GetPaymentsMs() int64 {
@@ -7935,7 +8104,7 @@ type Plan struct {
 
 func (x *Plan) Reset() {
 	*x = Plan{}
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7947,7 +8116,7 @@ func (x *Plan) String() string {
 func (*Plan) ProtoMessage() {}
 
 func (x *Plan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7960,7 +8129,7 @@ func (x *Plan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Plan.ProtoReflect.Descriptor instead.
 func (*Plan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{83}
+	return file_journal_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Plan) GetName() string {
@@ -8046,7 +8215,7 @@ type PutPlan struct {
 
 func (x *PutPlan) Reset() {
 	*x = PutPlan{}
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8058,7 +8227,7 @@ func (x *PutPlan) String() string {
 func (*PutPlan) ProtoMessage() {}
 
 func (x *PutPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8071,7 +8240,7 @@ func (x *PutPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPlan.ProtoReflect.Descriptor instead.
 func (*PutPlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{84}
+	return file_journal_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *PutPlan) GetPlan() *Plan {
@@ -8118,7 +8287,7 @@ type ActivatePlan struct {
 
 func (x *ActivatePlan) Reset() {
 	*x = ActivatePlan{}
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8130,7 +8299,7 @@ func (x *ActivatePlan) String() string {
 func (*ActivatePlan) ProtoMessage() {}
 
 func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8143,7 +8312,7 @@ func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivatePlan.ProtoReflect.Descriptor instead.
 func (*ActivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{85}
+	return file_journal_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *ActivatePlan) GetPlan() *Plan {
@@ -8206,7 +8375,7 @@ type ApprovePlan struct {
 
 func (x *ApprovePlan) Reset() {
 	*x = ApprovePlan{}
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8218,7 +8387,7 @@ func (x *ApprovePlan) String() string {
 func (*ApprovePlan) ProtoMessage() {}
 
 func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8231,7 +8400,7 @@ func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApprovePlan.ProtoReflect.Descriptor instead.
 func (*ApprovePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{86}
+	return file_journal_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *ApprovePlan) GetNumber() uint64 {
@@ -8260,7 +8429,7 @@ type DeactivatePlan struct {
 
 func (x *DeactivatePlan) Reset() {
 	*x = DeactivatePlan{}
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8272,7 +8441,7 @@ func (x *DeactivatePlan) String() string {
 func (*DeactivatePlan) ProtoMessage() {}
 
 func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8285,7 +8454,7 @@ func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeactivatePlan.ProtoReflect.Descriptor instead.
 func (*DeactivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{87}
+	return file_journal_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *DeactivatePlan) GetNumber() uint64 {
@@ -8325,7 +8494,7 @@ type NoticeCampaign struct {
 
 func (x *NoticeCampaign) Reset() {
 	*x = NoticeCampaign{}
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8337,7 +8506,7 @@ func (x *NoticeCampaign) String() string {
 func (*NoticeCampaign) ProtoMessage() {}
 
 func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8350,7 +8519,7 @@ func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoticeCampaign.ProtoReflect.Descriptor instead.
 func (*NoticeCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{88}
+	return file_journal_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *NoticeCampaign) GetCampaignId() []byte {
@@ -8412,7 +8581,7 @@ type CampaignStep struct {
 
 func (x *CampaignStep) Reset() {
 	*x = CampaignStep{}
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8424,7 +8593,7 @@ func (x *CampaignStep) String() string {
 func (*CampaignStep) ProtoMessage() {}
 
 func (x *CampaignStep) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8437,7 +8606,7 @@ func (x *CampaignStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CampaignStep.ProtoReflect.Descriptor instead.
 func (*CampaignStep) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{89}
+	return file_journal_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *CampaignStep) GetFromMs() int64 {
@@ -8467,7 +8636,7 @@ type DecideCampaign struct {
 
 func (x *DecideCampaign) Reset() {
 	*x = DecideCampaign{}
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8479,7 +8648,7 @@ func (x *DecideCampaign) String() string {
 func (*DecideCampaign) ProtoMessage() {}
 
 func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8492,7 +8661,7 @@ func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideCampaign.ProtoReflect.Descriptor instead.
 func (*DecideCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{90}
+	return file_journal_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *DecideCampaign) GetCampaignId() []byte {
@@ -8536,7 +8705,7 @@ type CancelCampaign struct {
 
 func (x *CancelCampaign) Reset() {
 	*x = CancelCampaign{}
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8548,7 +8717,7 @@ func (x *CancelCampaign) String() string {
 func (*CancelCampaign) ProtoMessage() {}
 
 func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8561,7 +8730,7 @@ func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelCampaign.ProtoReflect.Descriptor instead.
 func (*CancelCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{91}
+	return file_journal_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *CancelCampaign) GetCampaignId() []byte {
@@ -8605,7 +8774,7 @@ type RecordNodeCapacity struct {
 
 func (x *RecordNodeCapacity) Reset() {
 	*x = RecordNodeCapacity{}
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8617,7 +8786,7 @@ func (x *RecordNodeCapacity) String() string {
 func (*RecordNodeCapacity) ProtoMessage() {}
 
 func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8630,7 +8799,7 @@ func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordNodeCapacity.ProtoReflect.Descriptor instead.
 func (*RecordNodeCapacity) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{92}
+	return file_journal_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *RecordNodeCapacity) GetSignIns() uint32 {
@@ -8671,7 +8840,7 @@ type StartStatistics struct {
 
 func (x *StartStatistics) Reset() {
 	*x = StartStatistics{}
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8683,7 +8852,7 @@ func (x *StartStatistics) String() string {
 func (*StartStatistics) ProtoMessage() {}
 
 func (x *StartStatistics) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8696,7 +8865,7 @@ func (x *StartStatistics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartStatistics.ProtoReflect.Descriptor instead.
 func (*StartStatistics) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{93}
+	return file_journal_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *StartStatistics) GetUtcOffset() int32 {
@@ -8717,7 +8886,7 @@ type CountRefusals struct {
 
 func (x *CountRefusals) Reset() {
 	*x = CountRefusals{}
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8729,7 +8898,7 @@ func (x *CountRefusals) String() string {
 func (*CountRefusals) ProtoMessage() {}
 
 func (x *CountRefusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8742,7 +8911,7 @@ func (x *CountRefusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRefusals.ProtoReflect.Descriptor instead.
 func (*CountRefusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{94}
+	return file_journal_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *CountRefusals) GetCounts() []*Refusals {
@@ -8772,7 +8941,7 @@ type Refusals struct {
 
 func (x *Refusals) Reset() {
 	*x = Refusals{}
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8784,7 +8953,7 @@ func (x *Refusals) String() string {
 func (*Refusals) ProtoMessage() {}
 
 func (x *Refusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8797,7 +8966,7 @@ func (x *Refusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusals.ProtoReflect.Descriptor instead.
 func (*Refusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{95}
+	return file_journal_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Refusals) GetPartner() uint32 {
@@ -8851,7 +9020,7 @@ type RecordMinute struct {
 
 func (x *RecordMinute) Reset() {
 	*x = RecordMinute{}
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8863,7 +9032,7 @@ func (x *RecordMinute) String() string {
 func (*RecordMinute) ProtoMessage() {}
 
 func (x *RecordMinute) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8876,7 +9045,7 @@ func (x *RecordMinute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordMinute.ProtoReflect.Descriptor instead.
 func (*RecordMinute) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{96}
+	return file_journal_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *RecordMinute) GetStartMs() int64 {
@@ -8937,7 +9106,7 @@ const file_journal_proto_rawDesc = "" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x19\n" +
 	"\bstamp_ms\x18\x03 \x01(\x03R\astampMs\x124\n" +
-	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\"\x87-\n" +
+	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\"\xd7-\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12>\n" +
 	"\vput_partner\x18\x02 \x01(\v2\x1b.netbank.journal.PutPartnerH\x00R\n" +
@@ -9005,7 +9174,8 @@ const file_journal_proto_rawDesc = "" +
 	"\n" +
 	"put_policy\x18F \x01(\v2\x1a.netbank.journal.PutPolicyH\x00R\tputPolicy\x12Y\n" +
 	"\x14close_contradictions\x18P \x01(\v2$.netbank.journal.CloseContradictionsH\x00R\x13closeContradictions\x12G\n" +
-	"\x0eblock_customer\x18Q \x01(\v2\x1e.netbank.journal.BlockCustomerH\x00R\rblockCustomer\x121\n" +
+	"\x0eblock_customer\x18Q \x01(\v2\x1e.netbank.journal.BlockCustomerH\x00R\rblockCustomer\x12N\n" +
+	"\x10recover_customer\x18\x91\x01 \x01(\v2 .netbank.journal.RecoverCustomerH\x00R\x0frecoverCustomer\x121\n" +
 	"\x06reseal\x18R \x01(\v2\x17.netbank.journal.ResealH\x00R\x06reseal\x12D\n" +
 	"\rrecord_answer\x18Z \x01(\v2\x1d.netbank.journal.RecordAnswerH\x00R\frecordAnswer\x124\n" +
 	"\arecheck\x18[ \x01(\v2\x18.netbank.journal.RecheckH\x00R\arecheck\x12M\n" +
@@ -9065,7 +9235,7 @@ const file_journal_proto_rawDesc = "" +
 	"\boperator\x18\x04 \x01(\tR\boperator\"9\n" +
 	"\x05Money\x12\x14\n" +
 	"\x05minor\x18\x01 \x01(\x03R\x05minor\x12\x1a\n" +
-	"\bcurrency\x18\x02 \x01(\tR\bcurrency\"\xba\x03\n" +
+	"\bcurrency\x18\x02 \x01(\tR\bcurrency\"\xab\x04\n" +
 	"\vPutCustomer\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1a\n" +
 	"\busername\x18\x02 \x01(\tR\busername\x12'\n" +
@@ -9081,7 +9251,14 @@ const file_journal_proto_rawDesc = "" +
 	" \x01(\fR\vphoneSealed\x12%\n" +
 	"\x0ereset_password\x18\x14 \x01(\bR\rresetPassword\x12/\n" +
 	"\x06person\x18\x15 \x01(\x0e2\x17.netbank.journal.PersonR\x06person\x12\x19\n" +
-	"\bold_hash\x18\x16 \x01(\bR\aoldHash\"g\n" +
+	"\bold_hash\x18\x16 \x01(\bR\aoldHash\x12\x1d\n" +
+	"\n" +
+	"reset_totp\x18\x17 \x01(\bR\tresetTotp\x12\x1f\n" +
+	"\vreset_phone\x18\x18 \x01(\bR\n" +
+	"resetPhone\x12!\n" +
+	"\tunchanged\x18\x19 \x01(\rH\x00R\tunchanged\x88\x01\x01B\f\n" +
+	"\n" +
+	"_unchanged\"g\n" +
 	"\aAccount\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x1a\n" +
 	"\bcurrency\x18\x02 \x01(\tR\bcurrency\x12\x14\n" +
@@ -9480,7 +9657,23 @@ const file_journal_proto_rawDesc = "" +
 	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12\x0e\n" +
 	"\x02on\x18\x02 \x01(\bR\x02on\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1a\n" +
-	"\boperator\x18\x04 \x01(\tR\boperator\"}\n" +
+	"\boperator\x18\x04 \x01(\tR\boperator\"\xf4\x02\n" +
+	"\x0fRecoverCustomer\x12\x1a\n" +
+	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12#\n" +
+	"\rsession_epoch\x18\x02 \x01(\x04R\fsessionEpoch\x12'\n" +
+	"\x0fpassword_sealed\x18\x03 \x01(\fR\x0epasswordSealed\x12\x1f\n" +
+	"\vcode_digest\x18\x04 \x01(\fR\n" +
+	"codeDigest\x12\x1a\n" +
+	"\breplaces\x18\x05 \x01(\rR\breplaces\x12\x1f\n" +
+	"\vtotp_sealed\x18\x06 \x01(\fR\n" +
+	"totpSealed\x12!\n" +
+	"\fphone_sealed\x18\a \x01(\fR\vphoneSealed\x12#\n" +
+	"\rkeep_mandates\x18\b \x03(\fR\fkeepMandates\x12\x1d\n" +
+	"\n" +
+	"unblock_ms\x18\t \x01(\x03R\tunblockMs\x12\x16\n" +
+	"\x06reason\x18\n" +
+	" \x01(\tR\x06reason\x12\x1a\n" +
+	"\boperator\x18\v \x01(\tR\boperator\"}\n" +
 	"\x06Reseal\x12/\n" +
 	"\x06secret\x18\x01 \x01(\x0e2\x17.netbank.journal.SecretR\x06secret\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x04R\x02id\x12\x1a\n" +
@@ -9708,7 +9901,7 @@ func file_journal_proto_rawDescGZIP() []byte {
 }
 
 var file_journal_proto_enumTypes = make([]protoimpl.EnumInfo, 8)
-var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 97)
+var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 98)
 var file_journal_proto_goTypes = []any{
 	(Person)(0),                 // 0: netbank.journal.Person
 	(Factor)(0),                 // 1: netbank.journal.Factor
@@ -9791,30 +9984,31 @@ var file_journal_proto_goTypes = []any{
 	(*Resolve)(nil),             // 78: netbank.journal.Resolve
 	(*ApproveResolution)(nil),   // 79: netbank.journal.ApproveResolution
 	(*BlockCustomer)(nil),       // 80: netbank.journal.BlockCustomer
-	(*Reseal)(nil),              // 81: netbank.journal.Reseal
-	(*CreateMandate)(nil),       // 82: netbank.journal.CreateMandate
-	(*PeriodicLimit)(nil),       // 83: netbank.journal.PeriodicLimit
-	(*ConsentMandate)(nil),      // 84: netbank.journal.ConsentMandate
-	(*ActivateMandate)(nil),     // 85: netbank.journal.ActivateMandate
-	(*RevokeMandate)(nil),       // 86: netbank.journal.RevokeMandate
-	(*ExpireMandates)(nil),      // 87: netbank.journal.ExpireMandates
-	(*Express)(nil),             // 88: netbank.journal.Express
-	(*SetDailyLimit)(nil),       // 89: netbank.journal.SetDailyLimit
-	(*PutRetention)(nil),        // 90: netbank.journal.PutRetention
-	(*Plan)(nil),                // 91: netbank.journal.Plan
-	(*PutPlan)(nil),             // 92: netbank.journal.PutPlan
-	(*ActivatePlan)(nil),        // 93: netbank.journal.ActivatePlan
-	(*ApprovePlan)(nil),         // 94: netbank.journal.ApprovePlan
-	(*DeactivatePlan)(nil),      // 95: netbank.journal.DeactivatePlan
-	(*NoticeCampaign)(nil),      // 96: netbank.journal.NoticeCampaign
-	(*CampaignStep)(nil),        // 97: netbank.journal.CampaignStep
-	(*DecideCampaign)(nil),      // 98: netbank.journal.DecideCampaign
-	(*CancelCampaign)(nil),      // 99: netbank.journal.CancelCampaign
-	(*RecordNodeCapacity)(nil),  // 100: netbank.journal.RecordNodeCapacity
-	(*StartStatistics)(nil),     // 101: netbank.journal.StartStatistics
-	(*CountRefusals)(nil),       // 102: netbank.journal.CountRefusals
-	(*Refusals)(nil),            // 103: netbank.journal.Refusals
-	(*RecordMinute)(nil),        // 104: netbank.journal.RecordMinute
+	(*RecoverCustomer)(nil),     // 81: netbank.journal.RecoverCustomer
+	(*Reseal)(nil),              // 82: netbank.journal.Reseal
+	(*CreateMandate)(nil),       // 83: netbank.journal.CreateMandate
+	(*PeriodicLimit)(nil),       // 84: netbank.journal.PeriodicLimit
+	(*ConsentMandate)(nil),      // 85: netbank.journal.ConsentMandate
+	(*ActivateMandate)(nil),     // 86: netbank.journal.ActivateMandate
+	(*RevokeMandate)(nil),       // 87: netbank.journal.RevokeMandate
+	(*ExpireMandates)(nil),      // 88: netbank.journal.ExpireMandates
+	(*Express)(nil),             // 89: netbank.journal.Express
+	(*SetDailyLimit)(nil),       // 90: netbank.journal.SetDailyLimit
+	(*PutRetention)(nil),        // 91: netbank.journal.PutRetention
+	(*Plan)(nil),                // 92: netbank.journal.Plan
+	(*PutPlan)(nil),             // 93: netbank.journal.PutPlan
+	(*ActivatePlan)(nil),        // 94: netbank.journal.ActivatePlan
+	(*ApprovePlan)(nil),         // 95: netbank.journal.ApprovePlan
+	(*DeactivatePlan)(nil),      // 96: netbank.journal.DeactivatePlan
+	(*NoticeCampaign)(nil),      // 97: netbank.journal.NoticeCampaign
+	(*CampaignStep)(nil),        // 98: netbank.journal.CampaignStep
+	(*DecideCampaign)(nil),      // 99: netbank.journal.DecideCampaign
+	(*CancelCampaign)(nil),      // 100: netbank.journal.CancelCampaign
+	(*RecordNodeCapacity)(nil),  // 101: netbank.journal.RecordNodeCapacity
+	(*StartStatistics)(nil),     // 102: netbank.journal.StartStatistics
+	(*CountRefusals)(nil),       // 103: netbank.journal.CountRefusals
+	(*Refusals)(nil),            // 104: netbank.journal.Refusals
+	(*RecordMinute)(nil),        // 105: netbank.journal.RecordMinute
 }
 var file_journal_proto_depIdxs = []int32{
 	9,   // 0: netbank.journal.Batch.commands:type_name -> netbank.journal.Command
@@ -9873,74 +10067,75 @@ var file_journal_proto_depIdxs = []int32{
 	66,  // 53: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
 	74,  // 54: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
 	80,  // 55: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
-	81,  // 56: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
-	22,  // 57: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
-	23,  // 58: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
-	75,  // 59: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
-	77,  // 60: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
-	78,  // 61: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
-	79,  // 62: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
-	82,  // 63: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
-	84,  // 64: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
-	85,  // 65: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
-	86,  // 66: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
-	87,  // 67: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
-	88,  // 68: netbank.journal.Command.express:type_name -> netbank.journal.Express
-	89,  // 69: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
-	90,  // 70: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
-	101, // 71: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
-	102, // 72: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
-	104, // 73: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
-	92,  // 74: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
-	93,  // 75: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
-	94,  // 76: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
-	95,  // 77: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
-	96,  // 78: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
-	98,  // 79: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
-	99,  // 80: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
-	100, // 81: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
-	60,  // 82: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
-	38,  // 83: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
-	39,  // 84: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
-	34,  // 85: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
-	70,  // 86: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
-	12,  // 87: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
-	14,  // 88: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
-	0,   // 89: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
-	1,   // 90: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
-	1,   // 91: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
-	2,   // 92: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
-	3,   // 93: netbank.journal.Settle.source:type_name -> netbank.journal.Source
-	3,   // 94: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
-	1,   // 95: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
-	1,   // 96: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
-	70,  // 97: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
-	4,   // 98: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
-	2,   // 99: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
-	5,   // 100: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
-	5,   // 101: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
-	6,   // 102: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
-	6,   // 103: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
-	67,  // 104: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
-	19,  // 105: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
-	19,  // 106: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
-	19,  // 107: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
-	76,  // 108: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
-	7,   // 109: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
-	16,  // 110: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
-	83,  // 111: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
-	19,  // 112: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
-	19,  // 113: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
-	67,  // 114: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
-	91,  // 115: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
-	91,  // 116: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
-	97,  // 117: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
-	103, // 118: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
-	119, // [119:119] is the sub-list for method output_type
-	119, // [119:119] is the sub-list for method input_type
-	119, // [119:119] is the sub-list for extension type_name
-	119, // [119:119] is the sub-list for extension extendee
-	0,   // [0:119] is the sub-list for field type_name
+	81,  // 56: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
+	82,  // 57: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
+	22,  // 58: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
+	23,  // 59: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
+	75,  // 60: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
+	77,  // 61: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
+	78,  // 62: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
+	79,  // 63: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
+	83,  // 64: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
+	85,  // 65: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
+	86,  // 66: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
+	87,  // 67: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
+	88,  // 68: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
+	89,  // 69: netbank.journal.Command.express:type_name -> netbank.journal.Express
+	90,  // 70: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
+	91,  // 71: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
+	102, // 72: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
+	103, // 73: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
+	105, // 74: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
+	93,  // 75: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
+	94,  // 76: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
+	95,  // 77: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
+	96,  // 78: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
+	97,  // 79: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
+	99,  // 80: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
+	100, // 81: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
+	101, // 82: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
+	60,  // 83: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
+	38,  // 84: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
+	39,  // 85: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
+	34,  // 86: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
+	70,  // 87: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
+	12,  // 88: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
+	14,  // 89: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
+	0,   // 90: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
+	1,   // 91: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
+	1,   // 92: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
+	2,   // 93: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
+	3,   // 94: netbank.journal.Settle.source:type_name -> netbank.journal.Source
+	3,   // 95: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
+	1,   // 96: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
+	1,   // 97: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
+	70,  // 98: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
+	4,   // 99: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
+	2,   // 100: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
+	5,   // 101: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
+	5,   // 102: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
+	6,   // 103: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
+	6,   // 104: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
+	67,  // 105: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
+	19,  // 106: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
+	19,  // 107: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
+	19,  // 108: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
+	76,  // 109: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
+	7,   // 110: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
+	16,  // 111: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
+	84,  // 112: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
+	19,  // 113: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
+	19,  // 114: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
+	67,  // 115: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
+	92,  // 116: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
+	92,  // 117: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
+	98,  // 118: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
+	104, // 119: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
+	120, // [120:120] is the sub-list for method output_type
+	120, // [120:120] is the sub-list for method input_type
+	120, // [120:120] is the sub-list for extension type_name
+	120, // [120:120] is the sub-list for extension extendee
+	0,   // [0:120] is the sub-list for field type_name
 }
 
 func init() { file_journal_proto_init() }
@@ -10004,6 +10199,7 @@ func file_journal_proto_init() {
 		(*Command_PutPolicy)(nil),
 		(*Command_CloseContradictions)(nil),
 		(*Command_BlockCustomer)(nil),
+		(*Command_RecoverCustomer)(nil),
 		(*Command_Reseal)(nil),
 		(*Command_RecordAnswer)(nil),
 		(*Command_Recheck)(nil),
@@ -10036,6 +10232,7 @@ func file_journal_proto_init() {
 		(*Command_RehashPassword)(nil),
 		(*Command_SignInByPasskey)(nil),
 	}
+	file_journal_proto_msgTypes[5].OneofWrappers = []any{}
 	file_journal_proto_msgTypes[58].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -10043,7 +10240,7 @@ func file_journal_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_journal_proto_rawDesc), len(file_journal_proto_rawDesc)),
 			NumEnums:      8,
-			NumMessages:   97,
+			NumMessages:   98,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

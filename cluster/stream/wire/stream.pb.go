@@ -3967,8 +3967,12 @@ type Customer struct {
 	PasswordChangedMs int64                  `protobuf:"varint,20,opt,name=password_changed_ms,json=passwordChangedMs,proto3" json:"password_changed_ms,omitempty"`
 	OldHash           bool                   `protobuf:"varint,21,opt,name=old_hash,json=oldHash,proto3" json:"old_hash,omitempty"`
 	RehashedFrom      []byte                 `protobuf:"bytes,22,opt,name=rehashed_from,json=rehashedFrom,proto3" json:"rehashed_from,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// The three sets of journal.Protection.
+	Protected     uint32 `protobuf:"varint,30,opt,name=protected,proto3" json:"protected,omitempty"`
+	Resets        uint32 `protobuf:"varint,31,opt,name=resets,proto3" json:"resets,omitempty"`
+	Stale         uint32 `protobuf:"varint,32,opt,name=stale,proto3" json:"stale,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Customer) Reset() {
@@ -4111,6 +4115,27 @@ func (x *Customer) GetRehashedFrom() []byte {
 		return x.RehashedFrom
 	}
 	return nil
+}
+
+func (x *Customer) GetProtected() uint32 {
+	if x != nil {
+		return x.Protected
+	}
+	return 0
+}
+
+func (x *Customer) GetResets() uint32 {
+	if x != nil {
+		return x.Resets
+	}
+	return 0
+}
+
+func (x *Customer) GetStale() uint32 {
+	if x != nil {
+		return x.Stale
+	}
+	return 0
 }
 
 // Block says when and why operators blocked a customer's online access.
@@ -4733,7 +4758,7 @@ const file_stream_proto_rawDesc = "" +
 	" \x03(\v2\x15.netbank.stream.MoneyR\bdebitMax\x12*\n" +
 	"\x11debits_per_second\x18\v \x01(\rR\x0fdebitsPerSecond\x12-\n" +
 	"\x12require_activation\x18\x19 \x01(\bR\x11requireActivation\x12)\n" +
-	"\x04lock\x18\x1a \x01(\v2\x15.netbank.stream.BlockR\x04lock\"\xd7\x04\n" +
+	"\x04lock\x18\x1a \x01(\v2\x15.netbank.stream.BlockR\x04lock\"\xa3\x05\n" +
 	"\bCustomer\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1a\n" +
 	"\busername\x18\x02 \x01(\tR\busername\x12'\n" +
@@ -4752,7 +4777,10 @@ const file_stream_proto_rawDesc = "" +
 	"\fdaily_limits\x18\r \x03(\v2\x1a.netbank.stream.DailyLimitR\vdailyLimits\x12.\n" +
 	"\x13password_changed_ms\x18\x14 \x01(\x03R\x11passwordChangedMs\x12\x19\n" +
 	"\bold_hash\x18\x15 \x01(\bR\aoldHash\x12#\n" +
-	"\rrehashed_from\x18\x16 \x01(\fR\frehashedFrom\"P\n" +
+	"\rrehashed_from\x18\x16 \x01(\fR\frehashedFrom\x12\x1c\n" +
+	"\tprotected\x18\x1e \x01(\rR\tprotected\x12\x16\n" +
+	"\x06resets\x18\x1f \x01(\rR\x06resets\x12\x14\n" +
+	"\x05stale\x18  \x01(\rR\x05stale\"P\n" +
 	"\x05Block\x12\x13\n" +
 	"\x05at_ms\x18\x01 \x01(\x03R\x04atMs\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1a\n" +

@@ -3402,6 +3402,27 @@ func (m *Customer) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Stale != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Stale))
+		i--
+		dAtA[i] = 0x2
+		i--
+		dAtA[i] = 0x80
+	}
+	if m.Resets != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Resets))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xf8
+	}
+	if m.Protected != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Protected))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xf0
+	}
 	if len(m.RehashedFrom) > 0 {
 		i -= len(m.RehashedFrom)
 		copy(dAtA[i:], m.RehashedFrom)
@@ -5290,6 +5311,15 @@ func (m *Customer) SizeVT() (n int) {
 	l = len(m.RehashedFrom)
 	if l > 0 {
 		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
+	}
+	if m.Protected != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.Protected))
+	}
+	if m.Resets != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.Resets))
+	}
+	if m.Stale != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.Stale))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -14429,6 +14459,63 @@ func (m *Customer) UnmarshalVT(dAtA []byte) error {
 				m.RehashedFrom = []byte{}
 			}
 			iNdEx = postIndex
+		case 30:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Protected", wireType)
+			}
+			m.Protected = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Protected |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 31:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Resets", wireType)
+			}
+			m.Resets = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Resets |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 32:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Stale", wireType)
+			}
+			m.Stale = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Stale |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -1,0 +1,101 @@
+package journal
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"strings"
+
+	"netbank/cluster/journal/command"
+)
+
+// Credentials is a set of the secrets in a customer's record. The bits are stored: never reuse one.
+type Credentials uint8
+
+// The credentials.
+const (
+	CredentialPassword Credentials = 1 << iota
+	CredentialTOTP
+	CredentialPhone
+
+	credentialsAll = CredentialPassword | CredentialTOTP | CredentialPhone
+)
+
+// Protection keeps a file that is imported every night from undoing a reset or a recovery.
+type Protection struct {
+	// Protected were set by a reset or a recovery. Like a chosen password, they yield only to a line that resets them.
+	Protected Credentials
+	// Resets are those that the customer's last line asked to reset.
+	Resets Credentials
+	// Stale are those of Resets that every line has asked for since before a recovery. Asking again has no effect.
+	Stale Credentials
+}
+
+// String lists the credentials, such as "password phone".
+func (c Credentials) String() string {
+	var names []string
+	for i, name := range [...]string{"password", "authenticator", "phone"} {
+		if c>>i&1 != 0 {
+			names = append(names, name)
+		}
+	}
+	return strings.Join(names, " ")
+}
+
+// only returns the set if the condition holds, and otherwise the empty one.
+func (c Credentials) only(when bool) Credentials { return c * Credentials(bit(when)) }
+
+func resetsOf(put *command.PutCustomer) Credentials {
+	return CredentialPassword.only(put.ResetPassword) | CredentialTOTP.only(put.ResetTotp) | CredentialPhone.only(put.ResetPhone)
+}
+
+// Differs returns the credentials for which put has other sealed bytes than the record.
+func (c *Customer) Differs(put *command.PutCustomer) Credentials {
+	sum := sha256.Sum256(put.PasswordSealed)
+	return CredentialPassword.only(!c.hasPassword(sum[:])) | CredentialTOTP.only(!bytes.Equal(c.TOTPSealed, put.TotpSealed)) |
+		CredentialPhone.only(!bytes.Equal(c.PhoneSealed, put.PhoneSealed))
+}
+
+// Replaces returns the credentials that put replaces, if it is about the same person.
+func (c *Customer) Replaces(put *command.PutCustomer) Credentials {
+	return c.Differs(put) &^ Credentials(put.GetUnchanged()) &^ c.withholds(put)
+}
+
+// withholds returns the credentials that put may not replace.
+func (c *Customer) withholds(put *command.PutCustomer) Credentials {
+	return (c.Protected | CredentialPassword.only(c.PasswordChanged != 0)) &^ (resetsOf(put) &^ c.Stale)
+}
+
+// keepCredentials decides which credentials the record of put takes over from the old one of the same person. A replaced
+// credential ends the session, and with it a confirmation that waits in the queue.
+func (m *Machine) keepCredentials(record, old *Customer, put *command.PutCustomer, slot uint32) {
+	resets, replaced := resetsOf(put)&^old.Stale, old.Differs(put)&^old.withholds(put)
+	ends := resets&CredentialPassword != 0
+	record.Protected, record.Stale = old.Protected, old.Stale&resetsOf(put)
+	if m.compared(put) {
+		record.Protected, replaced = old.Protected|resets, old.Replaces(put)
+		ends = replaced != 0 || resets&^old.Resets != 0
+	}
+	if ends {
+		m.editAccessAt(slot).flags |= flagEnded
+	}
+	if resets&CredentialPassword == 0 {
+		record.PasswordChanged = old.PasswordChanged
+	}
+	// With the same bytes, the import knows best whether the hash is an old one, unless it is the successor of one.
+	imported := record.PasswordChanged == 0 && len(old.RehashedFrom) == 0 && bytes.Equal(record.PasswordSealed, old.PasswordSealed)
+	if replaced&CredentialPassword == 0 && !imported {
+		record.PasswordSealed, record.OldHash, record.RehashedFrom = old.PasswordSealed, old.OldHash, old.RehashedFrom
+	}
+	if replaced&CredentialTOTP == 0 {
+		record.TOTPSealed = old.TOTPSealed
+	}
+	if replaced&CredentialPhone == 0 {
+		record.PhoneSealed = old.PhoneSealed
+	}
+}
+
+// compared reports whether the proposer has compared the credentials of put with the stored ones. Otherwise other sealed
+// bytes need not mean another secret.
+func (m *Machine) compared(put *command.PutCustomer) bool {
+	return m.version >= VersionSecurity && put.Unchanged != nil
+}

@@ -1,0 +1,73 @@
+package journal
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"netbank/cluster/journal/command"
+)
+
+// recoverCustomer takes an account back from a thief in one step, so that nothing of the thief's is granted after it. The
+// command names only what stays: whatever the thief has added since the operator looked is ended too. Payments that were
+// authorised before go on.
+func (m *Machine) recoverCustomer(c *command.RecoverCustomer, out *Result) {
+	if out.Verdict = m.checkRecovery(c); out.Verdict != Done {
+		return
+	}
+	id, replaces := CustomerID(c.Customer), Credentials(c.Replaces)|CredentialPassword
+	act := Act{Verb: VerbRecover, Operator: strings.Clone(c.Operator), Reason: strings.Clone(c.Reason), Detail: fmt.Sprintf("customer %d, replaced %v", id, replaces)}
+	record, ok := m.stored(id)
+	if !ok || m.awaitApproval(&act, out) {
+		return
+	}
+	m.countOldHash(record.OldHash, false)
+	record.PasswordSealed, record.PasswordChanged, record.OldHash, record.RehashedFrom = c.PasswordSealed, 0, false, nil
+	if replaces&CredentialTOTP != 0 {
+		record.TOTPSealed = c.TotpSealed
+	}
+	if replaces&CredentialPhone != 0 {
+		record.PhoneSealed = c.PhoneSealed
+	}
+	record.Protected |= replaces
+	record.Stale |= record.Resets & replaces
+	m.putRecord(&record)
+	m.issueResetCode(id, c.CodeDigest)
+
+	r := m.editAccess(c.Customer, out)
+	passkeys, revoked := m.dropFactors(r), m.revokeAll(id, c.KeepMandates...)
+	act.Detail += fmt.Sprintf(", removed-passkeys %d, revoked-mandates %d, kept-mandates %d", passkeys, revoked, len(m.mandates.of(id)))
+	m.audit(act)
+	if c.UnblockMs != 0 && m.Block(id).At == Millis(c.UnblockMs) {
+		m.blockCustomer(&command.BlockCustomer{Customer: c.Customer, Reason: c.Reason, Operator: c.Operator}, out)
+	}
+	out.Access = r.access()
+}
+
+// checkRecovery returns Done, or why the command is refused. KeyConflict means that the id has gone to another person.
+func (m *Machine) checkRecovery(c *command.RecoverCustomer) Verdict {
+	l := &m.limits
+	if !m.signed(c.GetReason(), c.GetOperator()) || len(c.CodeDigest) != ResetDigestSize || c.Replaces > uint32(credentialsAll) ||
+		len(c.PasswordSealed) == 0 || max(len(c.PasswordSealed), len(c.TotpSealed), len(c.PhoneSealed)) > l.SealedBytes ||
+		len(c.KeepMandates) > l.MandatesOfOne || slices.ContainsFunc(c.KeepMandates, func(id []byte) bool { return len(id) != len(MandateID{}) }) {
+		return BadCommand
+	}
+	switch access, known := m.Access(CustomerID(c.Customer)); {
+	case !known:
+		return NotFound
+	case !access.Epoch.SamePerson(Epoch(c.SessionEpoch)):
+		return KeyConflict
+	}
+	return Done
+}
+
+// dropRecoveries drops those that wait for approval, when the key-encryption key is being replaced: nobody seals their
+// secrets anew.
+func (m *Machine) dropRecoveries() {
+	for _, r := range m.Requests(m.now) {
+		if r.Command.GetRecoverCustomer() != nil {
+			m.delete(requestKey(r.Number))
+			m.audit(Act{Verb: r.Verb + VerbDropped, Reason: "the key-encryption key is being replaced", Detail: requestDetail(r.Number, r.Detail)})
+		}
+	}
+}
