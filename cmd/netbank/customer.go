@@ -3,11 +3,12 @@ package main
 import (
 	"fmt"
 	"net/http"
-	"net/url"
+	"slices"
+	"strings"
 	"text/tabwriter"
 	"time"
 
-	"netbank/cmd/internal/cli"
+	"netbank/cluster/journal"
 	"netbank/frontend/ops"
 )
 
@@ -57,8 +58,8 @@ func (c *customerBlocked) Run(t *terminal) error {
 
 type customerShow struct {
 	operator
-	Username string `arg:"" help:"User name of the customer."`
-	JSON     bool   `name:"json" help:"Print JSON."`
+	customerArg
+	JSON bool `name:"json" help:"Print JSON."`
 }
 
 // Help is what `netbank customers show --help` says first.
@@ -68,7 +69,7 @@ func (*customerShow) Help() string {
   netbank customers show wang --json | jq .locks
 
 Shows whether operators have blocked the customer, what is locked after too many wrong attempts and until when, the last sign-in, the customer's own
-daily limits, and the mandates in force. Any node can be asked, and logs the look-up.`
+daily limits, the passkeys and the mandates. Any node can be asked, and logs the look-up.`
 }
 
 // withZone is for times that a customer may be told.
@@ -83,7 +84,7 @@ var lockText = map[string]string{
 
 // Run shows the customer's state.
 func (c *customerShow) Run(t *terminal) error {
-	text, err := c.call(http.MethodGet, "/api/v1/customers/"+url.PathEscape(c.Username), nil)
+	text, err := c.call(http.MethodGet, c.path(""), nil)
 	if err != nil {
 		return err
 	}
@@ -118,13 +119,34 @@ func (c *customerShow) Run(t *terminal) error {
 		for _, l := range v.DailyLimits {
 			t.say("%-9s %s a day, set by the customer; %s left today", "limit", amountText(l.Minor, l.Currency), amountText(l.LeftMinor, l.Currency))
 		}
-		if len(v.Mandates) > 0 {
-			t.say("%-9s %d in force", "mandates", len(v.Mandates))
-			t.printMandates(v.Mandates)
-		}
+		t.printRemaining(&v)
 		if len(v.Locks) > 0 {
 			t.say("To unlock the customer, once the identity is verified:")
-			c.command(t, fmt.Sprintf(`netbank customers unlock %s --reason "identity verified by call-back"`, cli.Quoted(c.Username)))
+			c.command(t, fmt.Sprintf(`netbank customers unlock %s --reason "identity verified by call-back"`, c.words()))
 		}
 	})
+}
+
+// printRemaining lists what a new password would leave in place.
+func (t *terminal) printRemaining(v *ops.CustomerState) {
+	if len(v.Protected) > 0 {
+		t.say("%-9s %s; an import replaces these only if its line resets them", "protected", strings.Join(v.Protected, ", "))
+	}
+	for _, k := range v.Passkeys {
+		used := "never used"
+		if k.Used != nil {
+			used = "last used " + k.Used.Format(withZone)
+		}
+		t.say("%-9s %q, added %s, %s", "passkey", k.Name, k.Added.Format(withZone), used)
+	}
+	if len(v.Mandates) == 0 {
+		return
+	}
+	inForce := len(slices.DeleteFunc(slices.Clone(v.Mandates), func(m ops.Mandate) bool { return m.State != journal.MandateInForce.String() }))
+	if inForce == len(v.Mandates) {
+		t.say("%-9s %d in force", "mandates", inForce)
+	} else {
+		t.say("%-9s %d in force, %d awaiting activation", "mandates", inForce, len(v.Mandates)-inForce)
+	}
+	t.printMandates(v.Mandates)
 }

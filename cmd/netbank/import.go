@@ -40,8 +40,9 @@ The whole file is read, and searched for duplicates, before anything is changed.
 Importing a file twice has the same effect as importing it once, so an import that was interrupted can simply be repeated. In a table, rows with the
 same id add accounts.
 
-A customer's line that changes the user name and keeps none of the accounts is rejected, unless it has "samePerson":true or "samePerson":false.
-With false, the id goes to another person, who inherits no session, passkey, password or payment.
+A customer's line that changes the name or the user name and keeps none of the accounts is rejected, unless it has "samePerson":true or
+"samePerson":false. With false, the id goes to another person, who inherits no session, passkey, password, mandate or payment. The output counts
+what is revoked, removed and replaced. What a reset or a recovery has set is replaced only with "resetPassword", "resetTotp" or "resetPhone".
 
 Each plain password takes the node a few hundredths of a second of a processor. Progress and remaining time are shown on standard error.
 
@@ -143,11 +144,13 @@ func (i *importCommand) print(t *terminal, result *ops.Imported, dry bool) error
 	if result.Failed > 0 {
 		summary += fmt.Sprintf(", rejected %d", result.Failed)
 	}
+	summary += endedBy(result, dry)
 	if dry {
 		summary += "; nothing was changed"
 	}
 	if dry && !i.DryRun {
-		summary, result.Imported, result.OldHashes = summary+", because of --strict", 0, 0
+		summary += ", because of --strict"
+		*result = ops.Imported{Failed: result.Failed, Errors: result.Errors, Warned: result.Warned, Warnings: result.Warnings}
 	}
 	if i.JSON {
 		if err := json.NewEncoder(t.out).Encode(result); err != nil {
@@ -161,6 +164,28 @@ func (i *importCommand) print(t *terminal, result *ops.Imported, dry bool) error
 		t.say("%s", summary)
 	}
 	return nil
+}
+
+// endedBy continues the summary with what the import takes from customers, if anything.
+func endedBy(result *ops.Imported, dry bool) string {
+	var parts []string
+	count := func(what string, n int) {
+		if n > 0 {
+			parts = append(parts, fmt.Sprintf("%s: %d", what, n))
+		}
+	}
+	count("mandates revoked", result.RevokedMandates)
+	count("passkeys removed", result.RemovedPasskeys)
+	count("passwords replaced", result.ReplacedPasswords)
+	count("authenticators replaced", result.ReplacedAuthenticators)
+	count("phones replaced", result.ReplacedPhones)
+	switch {
+	case len(parts) == 0:
+		return ""
+	case dry:
+		return "; the import would end with " + strings.Join(parts, ", ")
+	}
+	return "; " + strings.Join(parts, ", ")
 }
 
 // withRest ends a list with the number of those that it lacks.

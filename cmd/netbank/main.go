@@ -71,7 +71,7 @@ type program struct {
 	Core          coreCommand      `cmd:"" help:"Test the connection to the core before opening; list, print and check dialects."`
 	Disagreements disagreements    `cmd:"" help:"List payments whose final state the core has contradicted, to be checked by hand, and close them."`
 	Partners      partners         `cmd:"" help:"Import, list and show partners (payment platforms); list their webhooks, and send one again."`
-	Customers     customers        `cmd:"" help:"Import, show, unlock and block customers, and reset their second factors."`
+	Customers     customers        `cmd:"" help:"Import, show, unlock, block and recover customers, and reset their second factors."`
 	Breached      breachedCommand  `cmd:"" help:"Prepare a list of leaked passwords."`
 	Backup        backup           `cmd:"" help:"Back up a running node."`
 	Restore       restore          `cmd:"" help:"Create a data directory from a backup."`

@@ -31,13 +31,13 @@ const lastKnownState = "This is the last known state: there is no leader at the 
 
 type mandatesList struct {
 	operator
-	Username string `arg:"" help:"User name of the customer."`
-	JSON     bool   `name:"json" help:"Print JSON."`
+	customerArg
+	JSON bool `name:"json" help:"Print JSON."`
 }
 
 // Run lists the mandates.
 func (c *mandatesList) Run(t *terminal) error {
-	text, err := c.call(http.MethodGet, "/api/v1/customers/"+url.PathEscape(c.Username)+"/mandates", nil)
+	text, err := c.call(http.MethodGet, c.path("/mandates"), nil)
 	if err != nil {
 		return err
 	}

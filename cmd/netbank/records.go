@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"net/url"
 
-	"netbank/cmd/internal/cli"
 	"netbank/frontend/ops"
 )
 
@@ -13,7 +12,8 @@ type customers struct {
 	Import importCommand `cmd:"" help:"Add or replace customers from a file: CSV, xlsx or JSON."`
 	Unlock unlock        `cmd:"" help:"Unlock a customer who is locked after too many wrong attempts."`
 
-	ResetFactors resetFactors `cmd:"" help:"Remove all passkeys of a customer who has lost a device. Verify the customer's identity first."`
+	Recover      customerRecover `cmd:"" help:"Take an account back from a thief, and issue a code for a new password. Verify the customer's identity first."`
+	ResetFactors resetFactors    `cmd:"" help:"Remove all passkeys of a customer who has lost a device. Verify the customer's identity first."`
 
 	Show    customerShow    `cmd:"" help:"Show whether a customer can sign in and confirm payments, and if not, why and until when."`
 	Blocked customerBlocked `cmd:"" help:"List the customers whose online access is blocked."`
@@ -27,9 +27,9 @@ func reasonQuery(reason string) string { return "?" + url.Values{"reason": {reas
 
 type unlock struct {
 	operator
-	Username string `arg:"" help:"User name of the customer."`
-	Reason   string `help:"Reason, for the audit log. Do not include customer data."`
-	DryRun   bool   `help:"Show what would happen; change nothing."`
+	customerArg
+	Reason string `help:"Reason, for the audit log. Do not include customer data."`
+	DryRun bool   `help:"Show what would happen; change nothing."`
 }
 
 // Help is what `netbank customers unlock --help` says first.
@@ -40,7 +40,7 @@ func (*unlock) Help() string {
 
 // Run unlocks the customer.
 func (u *unlock) Run(t *terminal) error {
-	path := "/api/v1/customers/" + url.PathEscape(u.Username) + "/unlock" + reasonQuery(u.Reason)
+	path := u.path("/unlock") + reasonQuery(u.Reason)
 	if u.DryRun {
 		path += "&dryRun=1"
 	}
@@ -53,20 +53,20 @@ func (u *unlock) Run(t *terminal) error {
 		return err
 	}
 	if u.DryRun {
-		fmt.Fprintf(t.out, "would unlock %s; nothing was changed\n", u.Username)
+		fmt.Fprintf(t.out, "would unlock %s; nothing was changed\n", u.name())
 		return nil
 	}
-	fmt.Fprintf(t.out, "unlocked %s\n", u.Username)
+	fmt.Fprintf(t.out, "unlocked %s\n", u.name())
 	if done.Blocked {
 		t.say("The customer is also blocked, and still cannot sign in. To see why:")
-		u.command(t, fmt.Sprintf("netbank customers show %s", cli.Quoted(u.Username)))
+		u.command(t, fmt.Sprintf("netbank customers show %s", u.words()))
 	}
 	return nil
 }
 
 type resetFactors struct {
 	changeCommand
-	Username string `arg:"" help:"User name of the customer."`
+	customerArg
 }
 
 // Help is what `netbank customers reset-factors --help` says first.
@@ -81,12 +81,12 @@ and the phone number stay; "netbank customers import" changes them. The audit lo
 
 // Run resets the customer's second factors.
 func (f *resetFactors) Run(t *terminal) error {
-	return f.change(t, "/api/v1/customers/"+url.PathEscape(f.Username)+"/reset-factors", ops.CustomerRequest{Reason: f.Reason}, nil)
+	return f.change(t, f.path("/reset-factors"), ops.CustomerRequest{Reason: f.Reason}, nil)
 }
 
 type block struct {
 	changeCommand
-	Username string `arg:"" help:"User name of the customer."`
+	customerArg
 }
 
 // Help is what `netbank customers block --help` says first.
@@ -102,25 +102,25 @@ The block lasts until "netbank customers unblock": neither "unlock" nor an impor
 
 // Run blocks the customer's online access.
 func (b *block) Run(t *terminal) error {
-	return b.change(t, "/api/v1/customers/"+url.PathEscape(b.Username)+"/block", ops.CustomerRequest{Reason: b.Reason}, nil)
+	return b.change(t, b.path("/block"), ops.CustomerRequest{Reason: b.Reason}, nil)
 }
 
 type unblock struct {
 	changeCommand
-	Username string `arg:"" help:"User name of the customer."`
+	customerArg
 }
 
 // Help is what `netbank customers unblock --help` says first.
 func (*unblock) Help() string {
 	return `Examples:
-  netbank customers unblock wang --reason "new password sent, ticket 4711" --dry-run
-  netbank customers unblock wang --reason "new password sent, ticket 4711"
+  netbank customers unblock wang --reason "identity verified, ticket 4711" --dry-run
+  netbank customers unblock wang --reason "identity verified, ticket 4711"
 
-With --dry-run the command says who blocked the customer, when and why. Afterwards the customer can sign in again with the same password. If somebody
-else may know it, first import the customer with a new one and "resetPassword":true.`
+With --dry-run the command says who blocked the customer, when and why, and lists the passkeys and mandates that work again afterwards. If
+somebody else has had the account, use "netbank customers recover".`
 }
 
 // Run ends the block.
 func (u *unblock) Run(t *terminal) error {
-	return u.change(t, "/api/v1/customers/"+url.PathEscape(u.Username)+"/unblock", ops.CustomerRequest{Reason: u.Reason}, nil)
+	return u.change(t, u.path("/unblock"), ops.CustomerRequest{Reason: u.Reason}, nil)
 }

@@ -851,7 +851,7 @@ paths:
         '404': {$ref: '#/components/responses/NoJournal'}
   /api/v1/customers/{name}:
     parameters:
-      - {name: name, in: path, required: true, description: "User name of the customer.", schema: {type: string, maxLength: 512}}
+      - {name: name, in: path, required: true, description: "User name of the customer; or id, a space and the customer's number.", schema: {type: string, maxLength: 512}}
     get:
       operationId: customer
       summary: Whether a customer can sign in and confirm payments, and if not, why and until when. Each call is logged.
@@ -863,10 +863,10 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
   /api/v1/customers/{name}/mandates:
     parameters:
-      - {name: name, in: path, required: true, description: "User name of the customer.", schema: {type: string, maxLength: 512}}
+      - {name: name, in: path, required: true, description: "User name of the customer; or id, a space and the customer's number.", schema: {type: string, maxLength: 512}}
     get:
       operationId: customerMandates
-      summary: A customer's mandates that are in force, oldest first. Each call is logged.
+      summary: A customer's mandates that are in force or await activation, oldest first. Each call is logged.
       responses:
         '200': {description: "The mandates.", content: {application/json: {schema: {$ref: '#/components/schemas/Mandates'}}}}
         '401': {$ref: '#/components/responses/Unauthorized'}
@@ -875,13 +875,14 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
   /api/v1/customers/{name}/unlock:
     parameters:
-      - {name: name, in: path, required: true, description: "User name of the customer.", schema: {type: string, maxLength: 512}}
+      - {name: name, in: path, required: true, description: "User name of the customer; or id, a space and the customer's number.", schema: {type: string, maxLength: 512}}
     post:
       operationId: unlock
       summary: Unlock a customer who is locked after too many wrong attempts. It is idempotent.
+      description: The reason may also be in the body, as for a block.
       parameters: [{$ref: '#/components/parameters/DryRun'}, {$ref: '#/components/parameters/Reason'}]
       responses:
-        '200': {description: "Done; with dryRun there is such a customer.", content: {application/json: {schema: {type: object, required: [result], properties: {result: {type: string, enum: [unlocked, nothing was changed]}, blocked: {type: boolean, description: "Operators have blocked the customer, who still cannot sign in."}}}}}}
+        '200': {description: "Done; with dryRun there is such a customer.", content: {application/json: {schema: {type: object, required: [result], properties: {result: {type: string, enum: [unlocked, nothing was changed]}, blocked: {type: boolean, description: "Operators have blocked the customer, who still cannot sign in."}, effect: {type: array, items: {type: string}}, effectPhrases: {$ref: '#/components/schemas/Phrases'}}}}}}
         '400': {$ref: '#/components/responses/Invalid'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}
@@ -889,7 +890,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
   /api/v1/customers/{name}/reset-factors:
     parameters:
-      - {name: name, in: path, required: true, description: "User name of the customer.", schema: {type: string, maxLength: 512}}
+      - {name: name, in: path, required: true, description: "User name of the customer; or id, a space and the customer's number.", schema: {type: string, maxLength: 512}}
     post:
       operationId: resetFactors
       summary: Remove all passkeys of a customer who has lost a device. The session ends, and the customer is unlocked. It is idempotent.
@@ -902,9 +903,26 @@ paths:
         '403': {$ref: '#/components/responses/Forbidden'}
         '404': {$ref: '#/components/responses/NotFound'}
         '503': {$ref: '#/components/responses/Unavailable'}
+  /api/v1/customers/{name}/recover:
+    parameters:
+      - {name: name, in: path, required: true, description: "User name of the customer; or id, a space and the customer's number.", schema: {type: string, maxLength: 512}}
+    post:
+      operationId: recoverCustomer
+      summary: End a customer's session, password, known devices, passkeys and mandates in one step, and issue a one-time code for a new password.
+      description: It waits for a second operator while approval is on. A repeat issues a new code, and ends the one before.
+      parameters: [{$ref: '#/components/parameters/DryRun'}]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/RecoverRequest'}}}}
+      responses:
+        '200': {description: "Done, or waiting for approval, with recovery; with dryRun, what would happen.", content: {application/json: {schema: {$ref: '#/components/schemas/Change'}}}}
+        '400': {$ref: '#/components/responses/Invalid'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Refused'}
+        '503': {$ref: '#/components/responses/Unavailable'}
   /api/v1/customers/{name}/block:
     parameters:
-      - {name: name, in: path, required: true, description: "User name of the customer.", schema: {type: string, maxLength: 512}}
+      - {name: name, in: path, required: true, description: "User name of the customer; or id, a space and the customer's number.", schema: {type: string, maxLength: 512}}
     post:
       operationId: blockCustomer
       summary: Block a customer's online access. The session ends, no sign-in begins another, and no payment of the customer is authorised. Payments that are already with the core go on. It is idempotent.
@@ -920,7 +938,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
   /api/v1/customers/{name}/unblock:
     parameters:
-      - {name: name, in: path, required: true, description: "User name of the customer.", schema: {type: string, maxLength: 512}}
+      - {name: name, in: path, required: true, description: "User name of the customer; or id, a space and the customer's number.", schema: {type: string, maxLength: 512}}
     post:
       operationId: unblockCustomer
       summary: End the block of a customer's online access. The customer can sign in again. It is idempotent.
@@ -1172,6 +1190,16 @@ components:
       required: [reason]
       properties:
         reason: {$ref: '#/components/schemas/Reason'}
+    RecoverRequest:
+      type: object
+      additionalProperties: false
+      required: [reason]
+      properties:
+        reason: {$ref: '#/components/schemas/Reason'}
+        phone: {type: string, description: "The new number with its country code, or none to remove it. Missing: it stays."}
+        authenticator: {type: string, enum: [new, none], description: "With new, the bank makes a seed. Missing: it stays."}
+        keepMandates: {type: array, items: {type: string, format: uuid}, description: "All others are revoked."}
+        unblock: {type: boolean, description: "Also end the block that is in force now, but no later one."}
     NodeRequest:
       type: object
       additionalProperties: false
@@ -1197,9 +1225,19 @@ components:
       additionalProperties: false
       required: [verb, dryRun, effect]
       properties:
-        verb: {type: string, enum: [operator-add, operator-remove, approval-on, approval-off, request-approve, request-reject, token, remove, promote, drain, undrain, lead, rotate-authority, scale-workers, scale-level, scale-approve, policy, reset-factors, close-disagreement, block, unblock, resolve, resolve-approve, revoke-mandate, retention, plan-put, plan-delete, plan-activate, plan-approve, plan-deactivate, campaign-grant, campaign-cancel, resend-webhook, resume-webhooks]}
+        verb: {type: string, enum: [operator-add, operator-remove, approval-on, approval-off, request-approve, request-reject, token, remove, promote, drain, undrain, lead, rotate-authority, scale-workers, scale-level, scale-approve, policy, reset-factors, close-disagreement, block, unblock, recover, lock-partner, unlock-partner, resolve, resolve-approve, revoke-mandate, retention, plan-put, plan-delete, plan-activate, plan-approve, plan-deactivate, campaign-grant, campaign-cancel, resend-webhook, resume-webhooks]}
         dryRun: {type: boolean}
         effect: {type: array, items: {type: string}, description: "What happens, in sentences."}
+        recovery:
+          type: object
+          description: Secrets for a recovered customer. They are not shown again.
+          additionalProperties: false
+          required: [code, validMinutes]
+          properties:
+            code: {type: string, description: "Sets a new password, once."}
+            validMinutes: {type: integer, description: "Counted from the recovery, or from its approval."}
+            page: {type: string, description: "Where the customer enters the code."}
+            totp: {type: string, description: "The seed of the new authenticator, in base32."}
         effectPhrases: {$ref: "#/components/schemas/Phrases"}
         token: {type: string, description: "The join token or the personal token, a secret; one line."}
         waits: {type: boolean, description: "The effect comes only when a second operator approves."}
@@ -1639,7 +1677,15 @@ components:
               until: {type: string, format: date-time}
         signedIn: {type: string, format: date-time, description: "When the customer last signed in. Missing: never."}
         session: {type: boolean, description: "Whether that session has not been ended."}
-        mandates: {type: array, items: {$ref: '#/components/schemas/Mandate'}, description: "Those in force."}
+        mandates: {type: array, items: {$ref: '#/components/schemas/Mandate'}, description: "Those in force, and those that await activation."}
+        passkeys:
+          type: array
+          items:
+            type: object
+            additionalProperties: false
+            required: [name, added]
+            properties: {name: {type: string}, added: {type: string, format: date-time}, used: {type: string, format: date-time}}
+        protected: {type: array, items: {type: string, enum: [password, authenticator, phone]}, description: "Set by a reset or a recovery. An import replaces them only if its line resets them."}
         oldHash: {type: boolean, description: "The password still has the hash of another system, which the next sign-in replaces."}
         dailyLimits:
           type: array
@@ -1785,6 +1831,11 @@ components:
         failed: {type: integer}
         errors: {type: array, maxItems: 100000, items: {type: string}, description: "The first ones, in the order of their lines."}
         oldHashes: {type: integer, description: "Imported lines with the password hash of another system."}
+        revokedMandates: {type: integer, description: "Of people whose id goes to another person; like the next four, also in a dry run."}
+        removedPasskeys: {type: integer}
+        replacedPasswords: {type: integer, description: "A dry run compares only passwordHash."}
+        replacedAuthenticators: {type: integer}
+        replacedPhones: {type: integer}
         warned: {type: integer}
         warnings: {type: array, maxItems: 100, items: {type: string}, description: "About lines that are imported, but may not work as meant."}
     ReportMonth: {type: string, pattern: '^[0-9]{4}-(0[1-9]|1[0-2])$', description: "A month in the bank's time zone."}

@@ -3,9 +3,11 @@ package customer
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync"
 	"time"
 
@@ -67,10 +69,11 @@ type Notifier struct {
 	senders          sync.WaitGroup
 }
 
-// notice is something to tell a customer: a mandate's new status or, if that is zero, a settled debit.
+// notice is something to tell a customer: a mandate's new status or, if that is zero, a settled debit; or a message as it is.
 type notice struct {
 	id     journal.PaymentID
 	status journal.MandateStatus
+	ready  *message.Message // instead of both
 }
 
 // NewNotifier returns a Notifier and starts its senders. Call Close when it is not needed any more.
@@ -128,12 +131,35 @@ func (n *Notifier) Applied(changes []journal.Change) {
 		default:
 			continue
 		}
-		select {
-		case queue <- notice{c.Payment, c.Mandate}:
-		default:
-			n.dropped.Inc()
+		n.offer(queue, notice{id: c.Payment, status: c.Mandate})
+	}
+}
+
+func (n *Notifier) offer(queue chan<- notice, what notice) {
+	select {
+	case queue <- what:
+	default:
+		n.dropped.Inc()
+	}
+}
+
+// Replaced tells a phone that the bank has replaced credentials, in an import or a recovery. It never waits. An import may
+// change a million records, so its notices share the queue of debits, and cannot hide a consent.
+func (n *Notifier) Replaced(phone, locale string, which journal.Credentials, recovered bool) {
+	queue, language := n.debits, n.site.Match([]byte(locale), []byte(locale))
+	tell := func(when bool, key string) {
+		if when {
+			text := n.site.Text(language, key, "Bank", n.config.Brand.Name(language, n.config.BankName))
+			n.offer(queue, notice{ready: &message.Message{ID: "replaced-" + strings.ToLower(rand.Text()), To: phone, Text: text}})
 		}
 	}
+	if recovered {
+		queue = n.mandates
+	}
+	tell(recovered, "text-recovered")
+	tell(which&journal.CredentialPassword != 0 && !recovered, "text-replaced-password")
+	tell(which&journal.CredentialTOTP != 0, "text-replaced-authenticator")
+	tell(which&journal.CredentialPhone != 0, "text-replaced-phone")
 }
 
 func (n *Notifier) work(ctx context.Context) {
@@ -172,7 +198,7 @@ func (n *Notifier) send(ctx context.Context, what notice) (result string) {
 		return "taken"
 	}
 	if ctx.Err() == nil && n.warnings.Take([]byte("all")) == 0 {
-		n.config.Logger.Warn("customer: a customer could not be told of a mandate or a debit; this is logged once a minute at most", "id", what.id.String(), "error", err)
+		n.config.Logger.Warn("customer: a customer could not be told of a mandate, a debit or a change; this is logged once a minute at most", "id", cmp.Or(m.ID, what.id.String()), "error", err)
 	}
 	return "failed"
 }
@@ -181,6 +207,9 @@ var errNoticeGone = errors.New("customer: the journal no longer has what the not
 
 // compose returns the message for a notice, in the language of the customer's record.
 func (n *Notifier) compose(what notice) (message.Message, error) {
+	if what.ready != nil {
+		return *what.ready, nil
+	}
 	bank := n.config.Bank
 	partners, _ := bank.(PartnerBank)
 	if what.status == 0 {

@@ -34,6 +34,8 @@ type action struct {
 	// command is the change. It implies standalone.
 	command  *journal.Command
 	refusals refusals
+	// completed runs after the change was made, or left waiting for approval, and may add to the answer. It may be nil.
+	completed func(done *Change)
 	// do makes a change that is not one command. With neither command nor do there is nothing to change.
 	do func(ctx context.Context, done *Change) error
 
@@ -96,6 +98,9 @@ func (p *port) perform(w http.ResponseWriter, r *http.Request, a action) {
 	p.audit(r, a.name, outcome, attributes...)
 	if !dry && !a.selfAudited {
 		p.commitAuditEvent(r, a.name, a.reason, a.attributes)
+	}
+	if !dry && a.completed != nil {
+		a.completed(done)
 	}
 	if a.response != nil {
 		answer(w, http.StatusOK, a.response(dry))

@@ -70,6 +70,7 @@ type (
 	PartnerList           = api.PartnerList
 	PartnerLock           = api.PartnerLock
 	PartnerState          = api.PartnerState
+	Passkey               = api.Passkey
 	Payment               = api.Payment
 	PeriodicLimit         = api.PeriodicLimit
 	Plan                  = api.Plan
@@ -84,6 +85,8 @@ type (
 	Reconciled            = api.Reconciled
 	ReconciliationBasis   = api.ReconciliationBasis
 	ReconciliationRequest = api.ReconciliationRequest
+	RecoverRequest        = api.RecoverRequest
+	Recovery              = api.Recovery
 	ResendRequest         = api.ResendRequest
 	ResolveRequest        = api.ResolveRequest
 	ResumeRequest         = api.ResumeRequest

@@ -118,6 +118,7 @@ func (p *port) decideRequest(approve bool) http.HandlerFunc {
 		decide := &command.DecideRequest{Number: number, Approve: approve, Reason: in.Reason, Operator: caller(r)}
 		// The verdict may also be that of the stored command.
 		overtaken := api.Refuse("problem.request-overtaken", "number", number)
+		approved := func() {}
 		p.perform(w, r, action{
 			name: name, reason: in.Reason, attributes: []any{"request", number}, selfAudited: true, concurrent: true,
 			preview: func(*Members) (sentences, error) {
@@ -129,7 +130,12 @@ func (p *port) decideRequest(approve bool) http.HandlerFunc {
 						return nil, err
 					}
 					what := phrase.Join("join.causes", phrase.Word("word.request", q.Verb), phrase.Untranslated(q.Detail))
-					return sentences{phrase.New(effect, "number", number, "what", what, "operator", q.Operator, "reason", q.Reason)}, nil
+					var more sentences
+					var err error
+					if c := q.Command.GetRecoverCustomer(); approve && c != nil {
+						more, approved, err = p.approveRecovery(c)
+					}
+					return append(sentences{phrase.New(effect, "number", number, "what", what, "operator", q.Operator, "reason", q.Reason)}, more...), err
 				}
 				return nil, api.NotFound("problem.request-unknown", "value", api.Quote(r.PathValue("request")))
 			},
@@ -140,6 +146,7 @@ func (p *port) decideRequest(approve bool) http.HandlerFunc {
 				}
 				return err
 			},
+			completed: func(*Change) { approved() },
 		})
 	}
 }

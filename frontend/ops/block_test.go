@@ -95,7 +95,7 @@ func TestBlockingACustomer(t *testing.T) {
 	f("wang/block", 200, `"verb":"block"`, 1)
 	b.block = journal.Block{At: 1, Reason: "he called", Operator: "ann"}
 	f("wang/block?dryRun=1", 200, "Customer 7 was blocked at 1970-01-01 00:00:00 UTC by ann: he called", 1)
-	f("wang/unblock", 200, "resetPassword", 2)
+	f("wang/unblock", 200, "netbank customers recover", 2)
 	for i, on := range []bool{true, false} {
 		if c := b.commands[i].GetBlockCustomer(); c.GetCustomer() != 7 || c.On != on || c.Reason != "password stolen" || c.Operator != "token" {
 			t.Errorf("%+v", c)

@@ -128,12 +128,15 @@ func TestActions_EachShowsBeforeAndAfterInBothLanguagesAndItsCommand(t *testing.
 	f(newTab(t, h, "ann"), "resend-webhook?partner=1&id="+doubt, "lost", "one more, about "+doubt, "增加一条")
 	f(newTab(t, h, "ann"), "lock-partner?partner=1", "fraud", "is locked at once", "将立即被锁定")
 	f(newTab(t, h, "ann"), "unlock-partner?partner=1", "cleared", "can debit its mandates again", "可重新凭代扣授权扣款")
-	customers := newTab(t, changedPort(t, io.Discard, &fakeBank{verdict: journal.Done}, nil, func(*Config) {}), "").signIn(token)
+	customers := newTab(t, changedPort(t, io.Discard, &fakeBank{verdict: journal.Done}, nil, withResetCodes), "").signIn(token)
 	if !customers.open("/support").hasLink("/actions/block") || customers.open("/scale").hasLink("/actions/block") {
 		t.Error("the button of a form is not on its page alone")
 	}
 	f(customers, "block?username=wang", "stolen", "Customer 7 is signed out at once", "客户 7 将立即退出登录")
 	f(customers, "unblock?username=wang", "it is over", "Customer 7 is not blocked", "客户 7 未被冻结")
+	f(customers, "unlock?username=wang", "called back", "wrong attempts of customer 7", "客户 7 的错误尝试记录")
+	f(customers, "recover?username=wang&phone=%2B8613900005678&authenticator=none&unblock=yes", "theft", "The authenticator is removed", "身份验证器将被删除")
+	customers.shows(200, "1234 5678 9012")
 	table, err := os.ReadFile("internal/console/action_table.go")
 	names := regexp.MustCompile(`name: "([\w-]+)", page:`).FindAllStringSubmatch(string(table), -1)
 	if len(names) == 0 {

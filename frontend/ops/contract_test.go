@@ -211,6 +211,7 @@ func TestPortKeepsTheDocumentedContract(t *testing.T) {
 	checkResolutionContract(c)
 	checkInDoubtContract(c)
 	checkBlockContract(c, b)
+	checkRecoveryContract(c)
 	checkCustomerContract(c)
 	checkMandateContract(c)
 	checkRetentionContract(c)

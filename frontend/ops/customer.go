@@ -3,6 +3,7 @@ package ops
 import (
 	"net/http"
 	"strconv"
+	"strings"
 
 	"netbank/cluster/journal"
 	"netbank/frontend/ops/internal/api"
@@ -63,7 +64,10 @@ func (p *port) customer(w http.ResponseWriter, r *http.Request) {
 	}
 	now := p.Bank.Now()
 	out := CustomerState{Customer: uint64(customer.ID), Username: customer.Username, Locks: []Lock{}, Session: access.InForce(access.Epoch, now), Mandates: mandates.Mandates}
-	out.OldHash = customer.OldHash
+	out.OldHash, out.Protected = customer.OldHash, strings.Fields(customer.Protected.String())
+	for _, k := range customer.Passkeys {
+		out.Passkeys = append(out.Passkeys, Passkey{Name: k.Name, Added: timeOf(k.Added), Used: timeOrNil(k.Used)})
+	}
 	for _, limit := range customer.DailyLimits {
 		out.DailyLimits = append(out.DailyLimits, DailyLimit{Currency: limit.Currency, Minor: limit.Minor, LeftMinor: limit.Left(now)})
 	}

@@ -1,7 +1,11 @@
 package ops
 
 import (
+	"cmp"
+	"encoding/json"
 	"net/http"
+	"strconv"
+	"strings"
 
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
@@ -16,7 +20,7 @@ func (p *port) customerRoutes() []route {
 		{pattern: "GET /api/v1/blocks", handle: p.blocks, token: true},
 		{pattern: "GET /api/v1/customers/{name}", handle: p.customer, token: true, staff: true},
 		{pattern: "GET /api/v1/customers/{name}/mandates", handle: p.customerMandates, token: true},
-		{pattern: "POST /api/v1/customers/{name}/unlock", handle: p.unlock, token: true},
+		{pattern: "POST /api/v1/customers/{name}/recover", handle: p.recoverCustomer, token: true},
 		{pattern: "POST /api/v1/customers/{name}/reset-factors", handle: p.resetFactors, token: true},
 		{
 			pattern: "POST /api/v1/customers/{name}/block", handle: p.block, token: true, staff: true,
@@ -25,6 +29,10 @@ func (p *port) customerRoutes() []route {
 		{
 			pattern: "POST /api/v1/customers/{name}/unblock", handle: p.unblock, token: true,
 			form: &console.Form{Name: "unblock", Page: "/support", Fields: []string{"username"}, Command: "customers unblock"},
+		},
+		{
+			pattern: "POST /api/v1/customers/{name}/unlock", handle: p.unlock, token: true,
+			form: &console.Form{Name: "unlock", Page: "/support", Fields: []string{"username"}, Command: "customers unlock"},
 		},
 	}
 }
@@ -38,17 +46,39 @@ var customerRefusals = refusals{
 	journal.BadCommand: unavailable(unexpectedVerdict(journal.BadCommand), phrase.New("remedy.repeat")),
 }
 
-// customerOf looks up the customer in the path, or answers that there is none.
-func (p *port) customerOf(w http.ResponseWriter, r *http.Request) (journal.Customer, bool) {
-	customer, ok, err := p.Bank.Customer(r.PathValue("name"))
+// ByID, followed by a customer's id, may stand wherever the API takes a user name. No user name has a space, so a node of an
+// earlier version finds nobody instead of somebody else.
+const ByID = "id "
+
+// findCustomer looks a customer up by user name, or ByID.
+func (p *port) findCustomer(name string) (customer journal.Customer, err error) {
+	var ok bool
+	missing := errNoCustomer
+	if number, byID := strings.CutPrefix(name, ByID); byID {
+		missing = api.NotFound("problem.no-customer-id", "value", api.Quote(number))
+		id, wrong := strconv.ParseUint(number, 10, 64)
+		if finder, finds := p.Bank.(CustomerFinder); finds && wrong == nil {
+			customer, ok, err = finder.CustomerByID(journal.CustomerID(id))
+		}
+	} else {
+		customer, ok, err = p.Bank.Customer(name)
+	}
 	switch {
 	case err != nil:
-		fail(w, readFailed(err))
-		return customer, false
+		return customer, readFailed(err)
 	case !ok:
-		fail(w, errNoCustomer)
+		return customer, missing
 	}
-	return customer, ok
+	return customer, nil
+}
+
+// customerOf looks up the customer in the path, or answers that there is none.
+func (p *port) customerOf(w http.ResponseWriter, r *http.Request) (journal.Customer, bool) {
+	customer, err := p.findCustomer(r.PathValue("name"))
+	if err != nil {
+		failWith(w, err)
+	}
+	return customer, err == nil
 }
 
 // subjectOf returns the customer whom an action is about. An invalid request is refused first, whether or not the
@@ -91,10 +121,17 @@ func (p *port) resetFactors(w http.ResponseWriter, r *http.Request) {
 
 // unlock clears a customer's failed attempts. Its command carries no operator or reason, so it is not selfAudited.
 func (p *port) unlock(w http.ResponseWriter, r *http.Request) {
-	reason := optionalReason(r)
+	var in CustomerRequest
+	_ = json.NewDecoder(http.MaxBytesReader(w, r.Body, LineBytesMax)).Decode(&in) // the body is optional
+	reason := cmp.Or(in.Reason, optionalReason(r))
 	customer, ok := p.subjectOf(w, r, reason)
 	if !ok {
 		return
+	}
+	block, _ := p.Bank.Block(customer.ID) // only for advice
+	effect := sentences{phrase.New("effect.unlock", "customer", customer.ID)}
+	if block.At != 0 {
+		effect = append(effect, phrase.Warning(blocked(customer.ID, &block)))
 	}
 	p.perform(w, r, action{
 		name: "unlock", reason: reason, attributes: []any{"customer", customer.ID}, concurrent: true, idempotent: true,
@@ -102,11 +139,15 @@ func (p *port) unlock(w http.ResponseWriter, r *http.Request) {
 		command:  &journal.Command{Body: &command.Command_Unlock{Unlock: &command.Unlock{Customer: uint64(customer.ID)}}},
 		refusals: customerRefusals,
 		response: func(dry bool) any {
+			done := Unlocked{Result: "unlocked", Blocked: block.At != 0}
 			if dry {
-				return Unlocked{Result: "nothing was changed"}
+				done = Unlocked{Result: "nothing was changed"}
 			}
-			block, err := p.Bank.Block(customer.ID)
-			return Unlocked{Result: "unlocked", Blocked: err == nil && block.At != 0}
+			return struct {
+				Unlocked
+				Effect        []string  `json:"effect"`
+				EffectPhrases sentences `json:"effectPhrases"`
+			}{done, phrase.Texts(effect), effect}
 		},
 	})
 }
@@ -136,7 +177,11 @@ func (p *port) setBlock(w http.ResponseWriter, r *http.Request, on bool) {
 			if err != nil {
 				return nil, readFailed(err)
 			}
-			return preview(customer.ID, &before), nil
+			var remaining sentences
+			if !on {
+				remaining, err = p.remaining(&customer)
+			}
+			return append(preview(customer.ID, &before), remaining...), err
 		},
 		command:  &journal.Command{Body: &command.Command_BlockCustomer{BlockCustomer: block}},
 		refusals: refusals{journal.NotFound: errNoCustomer, journal.BadCommand: errUpgradeToBlock},

@@ -70,6 +70,7 @@ func (p *port) importLines(w http.ResponseWriter, r *http.Request, parse imports
 		return
 	}
 	job, tell := p.importer.NewJob(parse, dry, allErrors), func() {}
+	job.Committed = p.auditEffects(r, reason)
 	if progress {
 		tell = startProgress(w, job)
 	}
@@ -80,6 +81,9 @@ func (p *port) importLines(w http.ResponseWriter, r *http.Request, parse imports
 		status = http.StatusUnprocessableEntity
 	}
 	attributes, outcome := []any{"imported", out.Imported, "failed", out.Failed}, "done"
+	if replaced := out.ReplacedPasswords + out.ReplacedAuthenticators + out.ReplacedPhones; replaced+out.RevokedMandates+out.RemovedPasskeys > 0 {
+		attributes = append(attributes, "replaced-credentials", replaced, "revoked-mandates", out.RevokedMandates, "removed-passkeys", out.RemovedPasskeys)
+	}
 	if interrupted {
 		attributes = append(attributes, "interrupted", true)
 	}

@@ -23,7 +23,7 @@ func (resealing) ResealPassword(journal.CustomerID, []byte) ([]byte, error) {
 }
 
 func TestImport_AsksWhetherItIsTheSamePerson(t *testing.T) {
-	const asks = `line 1: customer 7: the line changes the user name and keeps none of the accounts`
+	const asks = `line 1: customer 7: the line changes the name or the user name and keeps none of the accounts`
 	post := func(b *fakeBank, query, old, with string) string {
 		h := changedPort(t, io.Discard, b, nil, func(c *Config) { c.Bank, c.Credentials = withSmith{b}, resealing{} })
 		return send(h, "POST", "/api/v1/customers"+query, token, strings.Replace(customerLine, old, with, 1)).Body.String()

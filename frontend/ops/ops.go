@@ -91,6 +91,12 @@ type Config struct {
 	ChineseBankName    string         // empty: BankName
 	Location           *time.Location // the bank's time zone, for the times that pages show; nil means UTC
 	Logger             *slog.Logger
+	// ResetCode makes the one-time code of a recovery, and its digest; nil: customers cannot be recovered here.
+	ResetCode func(journal.CustomerID) (code string, digest []byte, err error)
+	// ResetPage is the address at which customers enter that code.
+	ResetPage string
+	// Notify tells a phone that an import or a recovery has replaced credentials. It must not wait. nil: there is no gateway.
+	Notify func(phone, locale string, replaced journal.Credentials, recovered bool)
 	// InDoubt returns the oldest payments that are in doubt or being reversed; nil: the node has no journal.
 	InDoubt func(max int) ([]journal.Payment, error)
 	// Reports makes monthly reports; nil: nothing is counted.
@@ -211,7 +217,7 @@ func New(c Config) (http.Handler, error) {
 		return nil, err
 	}
 	p := &port{Config: c, opened: time.Now(), changing: make(chan struct{}, 1), lookUps: make(chan struct{}, ConnectionsMax), checkers: newCheckers(c.Checks)}
-	p.importer = imports.Importer{Bank: c.Bank, Credentials: c.Credentials, Partners: c.Partners}
+	p.importer = imports.Importer{Bank: c.Bank, Credentials: c.Credentials, Partners: c.Partners, Mandates: c.Mandates}
 	var err error
 	if p.metrics, err = newMetrics(c.Registerer); err != nil {
 		return nil, err

@@ -149,11 +149,9 @@ func (p *port) searchHistory(s *searchRequest, found *Found) (_ journal.Customer
 			return 0, s.badNext()
 		}
 	}
-	customer, ok, err := p.Bank.Customer(s.value)
+	customer, err := p.findCustomer(s.value)
 	if err != nil {
-		return 0, readFailed(err)
-	} else if !ok {
-		return 0, errNoCustomer
+		return 0, err
 	}
 	for pages := 0; pages < historyPagesMax && len(found.Payments) < cluster.HistoryMax; pages++ {
 		var page []journal.Payment

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"bytes"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -119,7 +120,17 @@ func (c credentials) ResealPassword(id journal.CustomerID, sealed []byte) ([]byt
 }
 
 func (c credentials) TOTP(id journal.CustomerID, seed []byte) []byte {
-	return c.key.Seal(session.TOTPPurpose(id), seed)
+	customer, _, _ := c.customers.CustomerByID(id)
+	return c.sealUnlessSame(session.TOTPPurpose(id), seed, customer.TOTPSealed)
+}
+
+// sealUnlessSame returns the present sealed secret if it is the same. Sealed again it would look like another one, which
+// ends the customer's session.
+func (c credentials) sealUnlessSame(purpose string, secret, present []byte) []byte {
+	if opened, err := c.key.Open(purpose, present); err == nil && bytes.Equal(opened, secret) {
+		return present
+	}
+	return c.key.Seal(purpose, secret)
 }
 
 // WebhookSecret implements ops.WebhookSealer.
@@ -127,15 +138,17 @@ func (c credentials) WebhookSecret(id journal.PartnerID, secret []byte) []byte {
 	return c.key.Seal(webhook.SecretPurpose(id), secret)
 }
 
-// Phone returns the sealed number as it is if it is the same. Sealed again it would look like another number, and a code
-// that the customer has just entered would be void.
 func (c credentials) Phone(id journal.CustomerID, number string) []byte {
-	if customer, ok, err := c.customers.CustomerByID(id); ok && err == nil {
-		if present, err := c.key.Open(session.PhonePurpose(id), customer.PhoneSealed); err == nil && string(present) == number {
-			return customer.PhoneSealed
-		}
-	}
-	return c.key.Seal(session.PhonePurpose(id), []byte(number))
+	customer, _, _ := c.customers.CustomerByID(id)
+	return c.sealUnlessSame(session.PhonePurpose(id), []byte(number), customer.PhoneSealed)
+}
+
+var _ ops.PhoneOpener = credentials{}
+
+// OpenPhone implements ops.PhoneOpener.
+func (c credentials) OpenPhone(id journal.CustomerID, sealed []byte) (string, error) {
+	number, err := c.key.Open(session.PhonePurpose(id), sealed)
+	return string(number), err
 }
 
 // ensureKey commits a new session root key if one is due: the first when the cluster starts, then one a day.

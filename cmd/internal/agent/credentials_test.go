@@ -102,7 +102,7 @@ func (o only) CustomerByID(id journal.CustomerID) (journal.Customer, bool, error
 	return journal.Customer(o), id == o.ID, nil
 }
 
-// The same holds for telephone numbers. Otherwise the codes that customers enter during the import would be void.
+// The same holds for telephone numbers and seeds. Otherwise the import would end every session.
 func TestAnImportLeavesTelephoneNumbersAsTheyAreIfTheyAreTheSame(t *testing.T) {
 	key, err := kek.New(make([]byte, kek.Size))
 	if err != nil {
@@ -120,6 +120,10 @@ func TestAnImportLeavesTelephoneNumbersAsTheyAreIfTheyAreTheSame(t *testing.T) {
 	f(true, 1, "+8613800001234")
 	f(false, 1, "+8613800004321")
 	f(false, 2, "+8613800001234")
+	seed := c.TOTP(1, []byte("seed"))
+	if c.customers = (only{ID: 1, TOTPSealed: seed}); !bytes.Equal(c.TOTP(1, []byte("seed")), seed) || bytes.Equal(c.TOTP(1, []byte("other")), seed) {
+		t.Error("a seed must be sealed as before exactly if it is the same")
+	}
 }
 
 // An import has 256 lines under way; a hash takes 19 MiB. All at once they would take 5 GB, and the sign-ins' cores.

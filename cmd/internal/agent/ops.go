@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"netbank/cluster"
+	"netbank/cluster/journal"
 	"netbank/cluster/phrase"
 	"netbank/frontend/edge"
 	"netbank/frontend/ops"
@@ -49,6 +50,7 @@ func (a *Agent) openOperator(ctx context.Context) error {
 		Bank: a.node, Credentials: newCredentials(a.key, params, c.Lab.AllowCheapHash, deriver, a.node, a.signingIn), Gatherer: a.registry, Registerer: a.registry,
 		Why: a.why, Waits: a.waits, Location: time.Local, InDoubt: a.node.InDoubt,
 		Tokens: func() ops.Tokens { return *a.tokens.Load() }, ClientCertificates: c.OperatorCert != "", Checks: a.checks(), Version: c.Version, BankName: c.BankName, ChineseBankName: c.BankNameZH, Logger: a.logger,
+		ResetCode: a.resetCode, ResetPage: strings.TrimSuffix(c.CustomerURL, "/") + "/reset", Notify: a.notifyOfCredentials(),
 		Search: a.node, Partners: a.node, Webhooks: &a.hookHistory, Operators: operators, Started: func() bool { return a.pages.Load() != nil },
 		Extra: c.Lab.Operator, Backup: a.backup, LeaderAdvicePhrases: a.rekeyAdvice, AdvicePhrases: func() []*phrase.Phrase {
 			return slices.Concat(a.coreAdvice(), a.gatewayAdvice(), a.certificateAdvice(), a.joinTokenAdvice(), a.sheddingAdvice(),
@@ -60,6 +62,15 @@ func (a *Agent) openOperator(ctx context.Context) error {
 	}
 	a.port.Handle(handler)
 	return nil
+}
+
+// resetCode makes the code of a recovery, once the sessions' keys are there.
+func (a *Agent) resetCode(customer journal.CustomerID) (code string, digest []byte, err error) {
+	sessions := a.signing.Load()
+	if sessions == nil {
+		return "", nil, cluster.ErrUnavailable
+	}
+	return sessions.NewResetCode(customer)
 }
 
 // why explains a reference from a customer or a partner, once the pages are open.

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"netbank/cluster/journal"
 	"netbank/cluster/phrase"
 	"netbank/cluster/replica"
 	"netbank/frontend/customer"
@@ -104,6 +105,18 @@ func (a *Agent) startNotifier() (stop func(), err error) {
 func (a *Agent) notify(entry replica.Applied) {
 	if n := a.notifier.Load(); n != nil {
 		n.Applied(entry.Changes)
+	}
+}
+
+// notifyOfCredentials returns ops.Config.Notify.
+func (a *Agent) notifyOfCredentials() func(phone, locale string, replaced journal.Credentials, recovered bool) {
+	if a.config.MessageGateway == "" {
+		return nil
+	}
+	return func(phone, locale string, replaced journal.Credentials, recovered bool) {
+		if n := a.notifier.Load(); n != nil {
+			n.Replaced(phone, locale, replaced, recovered)
+		}
 	}
 }
 

@@ -8,7 +8,9 @@ type Customer struct {
 	Username        string    `json:"username"`
 	Password        string    `json:"password,omitempty"`      // either this
 	PasswordHash    string    `json:"passwordHash,omitempty"`  // or a PHC string
-	ResetPassword   bool      `json:"resetPassword,omitempty"` // also in the place of one that the customer has chosen
+	ResetPassword   bool      `json:"resetPassword,omitempty"` // also in the place of one that is chosen or protected
+	ResetTOTP       bool      `json:"resetTotp,omitempty"`     // also in the place of one that is protected
+	ResetPhone      bool      `json:"resetPhone,omitempty"`    // the same
 	SamePerson      *bool     `json:"samePerson,omitempty"`    // as the one who has the id so far; nil: not said
 	TOTP            string    `json:"totp,omitempty"`          // base32, RFC 4648; empty: no authenticator
 	Phone           string    `json:"phone,omitempty"`         // E.164, where one-time codes are sent; empty: nowhere
@@ -36,6 +38,12 @@ type Imported struct {
 	Warnings []string `json:"warnings,omitempty"` // about lines that are imported, but may not work as meant; as Errors
 	// OldHashes is how many of the imported lines have the password hash of another system.
 	OldHashes int `json:"oldHashes,omitempty"`
+	// What the imported lines have ended, or would in a dry run, which compares no plain password.
+	RevokedMandates        int `json:"revokedMandates,omitempty"`
+	RemovedPasskeys        int `json:"removedPasskeys,omitempty"`
+	ReplacedPasswords      int `json:"replacedPasswords,omitempty"`
+	ReplacedAuthenticators int `json:"replacedAuthenticators,omitempty"`
+	ReplacedPhones         int `json:"replacedPhones,omitempty"`
 }
 
 // Blocks is the answer of GET /api/v1/blocks.
@@ -62,9 +70,18 @@ type CustomerState struct {
 	Locks       []Lock       `json:"locks"`              // after wrong attempts
 	SignedIn    time.Time    `json:"signedIn,omitzero"`  // when the newest session began
 	Session     bool         `json:"session,omitempty"`  // it has not been ended
-	Mandates    []Mandate    `json:"mandates,omitempty"` // those in force
+	Mandates    []Mandate    `json:"mandates,omitempty"` // those in force, and those that await activation
 	DailyLimits []DailyLimit `json:"dailyLimits,omitempty"`
 	OldHash     bool         `json:"oldHash,omitempty"` // the password still has the hash of another system
+	Passkeys    []Passkey    `json:"passkeys,omitempty"`
+	Protected   []string     `json:"protected,omitempty"` // from imports: password, authenticator, phone
+}
+
+// Passkey is one of a customer's passkeys.
+type Passkey struct {
+	Name  string     `json:"name"` // as whoever has added it chose
+	Added time.Time  `json:"added"`
+	Used  *time.Time `json:"used,omitempty"`
 }
 
 // DailyLimit is a customer's own limit on the payments and debits of one day.
@@ -89,4 +106,27 @@ type CustomerRequest struct {
 type Unlocked struct {
 	Result  string `json:"result"`
 	Blocked bool   `json:"blocked,omitempty"` // operators have blocked the customer, who still cannot sign in
+}
+
+// What a recovery may do with a phone or an authenticator, besides keeping it.
+const (
+	FactorNone = "none" // it is removed
+	FactorNew  = "new"  // the bank makes a seed
+)
+
+// RecoverRequest is the body of POST /api/v1/customers/{name}/recover.
+type RecoverRequest struct {
+	Reason        string   `json:"reason"`
+	Phone         string   `json:"phone,omitempty"`         // a number with country code, or FactorNone; empty: it stays
+	Authenticator string   `json:"authenticator,omitempty"` // FactorNew or FactorNone; empty: it stays
+	KeepMandates  []string `json:"keepMandates,omitempty"`
+	Unblock       bool     `json:"unblock,omitempty"` // also ends the present block
+}
+
+// Recovery is what the customer needs after a recovery. The bank shows it once.
+type Recovery struct {
+	Code         string `json:"code"`           // sets a new password, once
+	ValidMinutes int    `json:"validMinutes"`   // from the recovery, which may wait for approval
+	Page         string `json:"page,omitempty"` // where to enter it
+	TOTP         string `json:"totp,omitempty"` // the new authenticator's seed, in base32
 }

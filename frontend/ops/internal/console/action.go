@@ -121,6 +121,7 @@ type actionView struct {
 	Waits    bool
 	Effect   []*phrase.Phrase // as the API says it
 	Command  string
+	Recovery *api.Recovery
 
 	Reason, CSRF, Submission, Digest string
 	ReasonMax                        int
@@ -312,7 +313,7 @@ func (q *actionRequest) result() {
 	if v.Problem = done.problem; done.plan.foreseen.Waits {
 		v.Page, v.PageName = "/approvals", q.l.text("nav.approvals")
 	}
-	v.Operator = q.visitor(q.r).MayAct
+	v.Operator, v.Recovery = q.visitor(q.r).MayAct, done.plan.foreseen.Recovery
 	v.Unknown = v.Problem != nil && slices.Contains([]int{http.StatusInternalServerError, http.StatusGatewayTimeout}, v.Problem.Status)
 	q.render(q.w, q.r, http.StatusOK, "action-result", v)
 }

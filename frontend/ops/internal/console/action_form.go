@@ -35,16 +35,20 @@ func (p *Console) Offer(pattern string, f *Form, staff bool) {
 			values = append(values, in.Get(f.Fields[len(values)]))
 			return segment(values[len(values)-1])
 		})
-		command := strings.Fields(f.Command)
-		if slices.ContainsFunc(values, func(v string) bool { return strings.HasPrefix(v, "-") }) {
-			command = append(command, "--")
-		}
 		return &actionPlan{
-			path: path, command: append(command, values...), subject: verbatim(strings.Join(values, " ")),
+			path: path, command: withArguments(strings.Fields(f.Command), values...), subject: verbatim(strings.Join(values, " ")),
 			body: func(reason string) any { return api.ReasonRequest{Reason: reason} },
 		}, nil
 	}
 	p.actions = append(p.actions, a)
+}
+
+// withArguments ends a command with arguments, none of which is taken for a flag.
+func withArguments(command []string, values ...string) []string {
+	if slices.ContainsFunc(values, func(v string) bool { return strings.HasPrefix(v, "-") }) {
+		command = append(command, "--")
+	}
+	return append(command, values...)
 }
 
 var wildcard = regexp.MustCompile(`\{\w+\}`)

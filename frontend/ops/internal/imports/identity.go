@@ -50,28 +50,38 @@ func personOf(c *api.Customer) command.Person {
 //
 // Known devices are bound to the sealed password. So checkPerson seals another person's anew: banks may give the same
 // first password to everybody.
-func (p *Importer) checkPerson(put *command.PutCustomer, dry bool) error {
-	finder, ok := p.Bank.(CustomerFinder)
-	if !ok {
+func (p *Importer) checkPerson(put *command.PutCustomer, old *journal.Customer, dry bool) (err error) {
+	if old.ID == 0 {
 		return nil
 	}
-	id := journal.CustomerID(put.Id)
-	old, known, err := finder.CustomerByID(id)
-	if err == nil && known {
-		if old.NeedsPerson(put) {
-			return personNeeded(put.Id)
-		}
-		if resealer, ok := p.Credentials.(PasswordResealer); ok && !dry && old.ReplacedBy(put) {
-			put.PasswordSealed, err = resealer.ResealPassword(id, put.PasswordSealed)
-		}
+	if old.NeedsPerson(put) {
+		return personNeeded(put.Id)
 	}
-	if err != nil {
-		return fmt.Errorf("customer %d: %w", id, err)
+	if resealer, ok := p.Credentials.(PasswordResealer); ok && !dry && old.ReplacedBy(put) {
+		if put.PasswordSealed, err = resealer.ResealPassword(old.ID, put.PasswordSealed); err != nil {
+			return fmt.Errorf("customer %d: %w", old.ID, err)
+		}
 	}
 	return nil
 }
 
+// present returns the record that has an id now. Its ID is 0 if there is none, or the Bank cannot tell.
+func (p *Importer) present(id uint64) (journal.Customer, error) {
+	finder, ok := p.Bank.(CustomerFinder)
+	if !ok {
+		return journal.Customer{}, nil
+	}
+	old, known, err := finder.CustomerByID(journal.CustomerID(id))
+	if err != nil {
+		return journal.Customer{}, fmt.Errorf("customer %d: %w", id, err)
+	}
+	if !known {
+		return journal.Customer{}, nil
+	}
+	return old, nil
+}
+
 func personNeeded(id uint64) error {
-	return fmt.Errorf(`customer %d: the line changes the user name and keeps none of the accounts, so it may be about another person; `+
+	return fmt.Errorf(`customer %d: the line changes the name or the user name and keeps none of the accounts, so it may be about another person; `+
 		`correct the id, or add "samePerson":true, or "samePerson":false to give the id to another person, who inherits no passkey, password or payment`, id)
 }

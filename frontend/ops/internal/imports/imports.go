@@ -42,11 +42,17 @@ type Credentials interface {
 	Phone(id journal.CustomerID, number string) []byte
 }
 
+// MandateLister lists a customer's mandates that have not ended.
+type MandateLister interface {
+	MandatesOf(customer journal.CustomerID) ([]journal.Mandate, error)
+}
+
 // Importer imports into one bank.
 type Importer struct {
 	Bank        Bank
 	Credentials Credentials
 	Partners    interface{ Partners() []journal.Partner } // nil: a dry run does not compare fingerprints
+	Mandates    MandateLister                             // nil: there are none
 }
 
 // Parser converts a line to its command. For a dry run it leaves out what takes long.

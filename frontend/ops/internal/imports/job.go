@@ -19,12 +19,14 @@ import (
 // Job is an import under way.
 type Job struct {
 	*Importer
+	// Committed is called, by several goroutines, after a line has replaced a credential or a person. It may be nil.
+	Committed func(*Effect)
+
 	parse Parser
 	dry   bool
 
 	lock             sync.Mutex
-	imported         int
-	oldHashes        int
+	counts           api.Imported
 	errors, warnings record.Faults
 }
 
@@ -41,7 +43,7 @@ func (p *Importer) NewJob(parse Parser, dry, allErrors bool) *Job {
 func (i *Job) Progress() (imported, failed int) {
 	i.lock.Lock()
 	defer i.lock.Unlock()
-	return i.imported, i.errors.Count
+	return i.counts.Imported, i.errors.Count
 }
 
 // reject counts a line that is not imported.
@@ -52,12 +54,13 @@ func (i *Job) reject(line int, err error) {
 }
 
 // accept counts a line that is imported.
-func (i *Job) accept(line int, cmd *journal.Command, warnings []error) {
+func (i *Job) accept(line int, cmd *journal.Command, effect *Effect, warnings []error) {
 	i.lock.Lock()
 	defer i.lock.Unlock()
-	if i.imported++; cmd.GetPutCustomer().GetOldHash() {
-		i.oldHashes++
+	if i.counts.Imported++; cmd.GetPutCustomer().GetOldHash() {
+		i.counts.OldHashes++
 	}
+	effect.addTo(&i.counts)
 	for _, warning := range warnings {
 		i.warnings.Add(record.Place{Line: line}, warning)
 	}
@@ -130,10 +133,9 @@ func (i *Job) Run(ctx context.Context, from io.Reader) (_ api.Imported, interrup
 	case tooMany:
 		i.reject(n+1, fmt.Errorf("ops: the file has more lines than one import may have, %d; put the remaining lines into another file", LinesMax))
 	}
-	return api.Imported{
-		Imported: i.imported, Failed: i.errors.Count, Errors: i.errors.Texts(),
-		Warned: i.warnings.Count, Warnings: i.warnings.Texts(), OldHashes: i.oldHashes,
-	}, interrupted
+	out := i.counts
+	out.Failed, out.Errors, out.Warned, out.Warnings = i.errors.Count, i.errors.Texts(), i.warnings.Count, i.warnings.Texts()
+	return out, interrupted
 }
 
 // idOf returns the id in a line, or 0 if the line has none, and will be rejected.
@@ -149,15 +151,22 @@ func idOf(line []byte) uint64 {
 
 func (i *Job) line(n int, text []byte) {
 	cmd, err := i.parse(text, i.dry)
+	var effect Effect
 	var warnings []error
+	if err == nil { // while the old record is there
+		effect, warnings, err = i.effectOf(cmd.GetPutCustomer())
+	}
 	if err == nil {
-		warnings = i.warningsOf(cmd) // while the old record is there
+		warnings = append(warnings, i.warningsOf(cmd)...)
 		err = i.commit(cmd)
 	}
 	if err != nil {
 		i.reject(n, err)
-	} else {
-		i.accept(n, cmd, warnings)
+		return
+	}
+	i.accept(n, cmd, &effect, warnings)
+	if !i.dry && i.Committed != nil && (effect.OtherPerson || effect.Replaced != 0) {
+		i.Committed(&effect)
 	}
 }
 

@@ -68,7 +68,11 @@ func (p *Importer) ParseCustomer(line []byte, dry bool, region string) (*journal
 	}
 	put := &command.PutCustomer{
 		Id: in.ID, Username: username, Name: in.Name, ReservedMessage: in.ReservedMessage, Tier: in.Tier, Locale: localeOf(in.Locale),
-		ResetPassword: in.ResetPassword, Person: personOf(&in),
+		ResetPassword: in.ResetPassword, ResetTotp: in.ResetTOTP, ResetPhone: in.ResetPhone, Person: personOf(&in),
+	}
+	old, err := p.present(in.ID)
+	if err != nil {
+		return nil, err
 	}
 	switch {
 	case in.Password == "" && in.PasswordHash == "":
@@ -101,7 +105,8 @@ func (p *Importer) ParseCustomer(line []byte, dry bool, region string) (*journal
 		put.Accounts = append(put.Accounts, &command.Account{Number: a.Number, Currency: a.Currency, Label: a.Label, Iban: a.IBAN})
 	}
 	p.markOldHash(put)
-	if err := p.checkPerson(put, dry); err != nil {
+	p.markUnchanged(put, &old)
+	if err := p.checkPerson(put, &old, dry); err != nil {
 		return nil, err
 	}
 	return &journal.Command{Body: &command.Command_PutCustomer{PutCustomer: put}}, nil
@@ -112,7 +117,7 @@ func (p *Importer) ParseCustomer(line []byte, dry bool, region string) (*journal
 func (p *Importer) factorsOf(in *api.Customer, region string) (phone, totp []byte, err error) {
 	id := journal.CustomerID(in.ID)
 	if in.Phone != "" {
-		number, err := phoneOf(in.Phone, region)
+		number, err := PhoneOf(in.Phone, region)
 		if err != nil {
 			return nil, nil, err
 		}

@@ -108,9 +108,9 @@ func seedOf(text string) ([]byte, error) {
 // nationalDigitsMax is the length of the longest common mobile numbers without a leading 0, such as China's.
 const nationalDigitsMax = 11
 
-// phoneOf returns a telephone number in E.164. It guesses no country: 13802345678 is a number in Beijing, and one in Ohio
+// PhoneOf returns a telephone number in E.164. It guesses no country: 13802345678 is a number in Beijing, and one in Ohio
 // whose plus sign a spreadsheet has dropped. No error shows the number.
-func phoneOf(text, region string) (string, error) {
+func PhoneOf(text, region string) (string, error) {
 	text = strings.TrimPrefix(strings.ToLower(ungrouped(text, "()./")), "tel:")
 	if rest, ok := strings.CutPrefix(text, "00"); ok {
 		text = "+" + rest

@@ -33,7 +33,7 @@ func TestImport_ReadsAccountsAsTheyArePrinted(t *testing.T) {
 func TestImport_ReadsTelephoneNumbersAndGuessesNoCountry(t *testing.T) {
 	f := func(text, region, want string) {
 		t.Helper()
-		got, err := phoneOf(text, region)
+		got, err := PhoneOf(text, region)
 		expectValue(t, text, got, err, want)
 	}
 	for _, text := range []string{"+86 138 0000 7001", "(+86)138-0000-7001", "0086 138.0000.7001", "8613800007001", "＋８６１３８００００７００１", "\u202a+86 138‑0000‑7001\u202c"} {

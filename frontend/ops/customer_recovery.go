@@ -1,0 +1,232 @@
+package ops
+
+import (
+	"bytes"
+	"crypto/rand"
+	"encoding/base32"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"netbank/cluster/journal"
+	"netbank/cluster/journal/command"
+	"netbank/cluster/phrase"
+	"netbank/frontend/ops/internal/api"
+	"netbank/frontend/ops/internal/imports"
+)
+
+// seedBytes is the length of a new authenticator's seed, as RFC 4226 recommends.
+const seedBytes = 20
+
+// recoverCustomer takes an account back from a thief. The operator must have verified the customer's identity before.
+func (p *port) recoverCustomer(w http.ResponseWriter, r *http.Request) {
+	var in RecoverRequest
+	if !body(w, r, &in) {
+		return
+	}
+	customer, ok := p.subjectOf(w, r, in.Reason)
+	if !ok {
+		return
+	}
+	c := &command.RecoverCustomer{Customer: uint64(customer.ID), Reason: in.Reason, Operator: caller(r)}
+	secrets := &Recovery{ValidMinutes: int(time.Duration(journal.ResetCodeFor) * time.Millisecond / time.Minute), Page: p.ResetPage}
+	p.perform(w, r, action{
+		name: journal.VerbRecover, reason: in.Reason, attributes: []any{"customer", customer.ID},
+		selfAudited: true, concurrent: true, idempotent: true, approval: true,
+		preview: func(*Members) (sentences, error) {
+			if err := p.prepareRecovery(c, secrets, &customer, &in); err != nil {
+				return nil, err
+			}
+			return p.previewRecovery(c, &customer, true)
+		},
+		command:  &journal.Command{Body: &command.Command_RecoverCustomer{RecoverCustomer: c}},
+		refusals: refusals{journal.NotFound: errNoCustomer, journal.KeyConflict: errOtherPerson},
+		completed: func(done *Change) {
+			if done.Recovery = secrets; !done.Waits {
+				p.tellPhone(&customer, journal.Credentials(c.Replaces), true)
+			}
+		},
+	})
+}
+
+var errOtherPerson = api.Refuse("problem.other-person")
+
+// prepareRecovery completes the command for a request, and makes the secrets for the customer.
+func (p *port) prepareRecovery(c *command.RecoverCustomer, secrets *Recovery, customer *journal.Customer, in *RecoverRequest) (err error) {
+	if err := p.replaceFactors(c, secrets, customer, in); err != nil {
+		return err
+	}
+	if c.KeepMandates, err = p.keptMandates(customer.ID, in.KeepMandates); err != nil {
+		return err
+	}
+	access, _, err := p.Bank.Access(customer.ID)
+	var block journal.Block
+	if err == nil && in.Unblock {
+		block, err = p.Bank.Block(customer.ID)
+	}
+	if err != nil {
+		return readFailed(err)
+	}
+	c.SessionEpoch, c.UnblockMs = uint64(access.Epoch), int64(block.At)
+	if p.ResetCode == nil {
+		return api.Refuse("problem.no-recovery")
+	}
+	if secrets.Code, c.CodeDigest, err = p.ResetCode(customer.ID); err == nil {
+		// A real hash, so that a sign-in fails as it does for any wrong password, and takes as long.
+		c.PasswordSealed, err = p.Credentials.Password(customer.ID, rand.Text())
+	}
+	if err != nil {
+		return unavailable(err, phrase.New("remedy.repeat"))
+	}
+	return nil
+}
+
+func (p *port) replaceFactors(c *command.RecoverCustomer, secrets *Recovery, customer *journal.Customer, in *RecoverRequest) error {
+	switch in.Authenticator {
+	case "":
+	case api.FactorNew:
+		seed := make([]byte, seedBytes)
+		rand.Read(seed)
+		secrets.TOTP, c.TotpSealed = base32.StdEncoding.EncodeToString(seed), p.Credentials.TOTP(customer.ID, seed)
+		fallthrough
+	case api.FactorNone:
+		c.Replaces |= uint32(journal.CredentialTOTP)
+	default:
+		return api.Invalid("problem.authenticator") // without the value, which may be a seed
+	}
+	if in.Phone == "" {
+		return nil
+	}
+	if in.Phone != api.FactorNone {
+		number, err := imports.PhoneOf(in.Phone, "")
+		if err != nil {
+			return api.Invalid("problem.phone")
+		}
+		if c.PhoneSealed = p.Credentials.Phone(customer.ID, number); bytes.Equal(c.PhoneSealed, customer.PhoneSealed) {
+			return api.Refuse("problem.same-phone")
+		}
+	}
+	c.Replaces |= uint32(journal.CredentialPhone)
+	return nil
+}
+
+// keptMandates refuses an id that is not one of the customer's mandates: a typing error would revoke the one that was meant.
+func (p *port) keptMandates(customer journal.CustomerID, texts []string) (ids [][]byte, err error) {
+	present, err := p.mandatesOf(customer)
+	if err != nil {
+		return nil, readFailed(err)
+	}
+	for _, text := range texts {
+		id, err := journal.ParsePaymentID(text)
+		if err != nil || !slices.ContainsFunc(present.Mandates, func(m Mandate) bool { return m.ID == id.String() }) {
+			return nil, api.Invalid("problem.keep-mandate", "value", api.Quote(text), "customer", customer)
+		}
+		if !keeps(ids, id.String()) {
+			ids = append(ids, id[:])
+		}
+	}
+	return ids, nil
+}
+
+func keeps(ids [][]byte, mandate string) bool {
+	return slices.ContainsFunc(ids, func(id []byte) bool { return journal.MandateID(id).String() == mandate })
+}
+
+// approveRecovery tells the second operator what a recovery would do. The caller calls approved after the commit.
+func (p *port) approveRecovery(c *command.RecoverCustomer) (effect sentences, approved func(), err error) {
+	customer, err := p.findCustomer(fmt.Sprint(ByID, c.Customer))
+	if err == nil {
+		// The console asks again if the preview has changed, so it must not list what the thief can add to.
+		effect, err = p.previewRecovery(c, &customer, false)
+	}
+	return effect, func() { p.tellPhone(&customer, journal.Credentials(c.Replaces), true) }, err
+}
+
+// previewRecovery says what the command would do now, with or without a list of the passkeys and mandates that it ends.
+func (p *port) previewRecovery(c *command.RecoverCustomer, customer *journal.Customer, list bool) (sentences, error) {
+	mandates, err := p.mandatesOf(customer.ID)
+	var block journal.Block
+	if err == nil {
+		block, err = p.Bank.Block(customer.ID)
+	}
+	if err != nil {
+		return nil, readFailed(err)
+	}
+	effect := sentences{phrase.New("effect.recover", "customer", customer.ID, "username", customer.Username)}
+	for _, k := range customer.Passkeys {
+		if list {
+			effect = append(effect, phrase.New("effect.passkey-removed", "name", k.Name, "time", timeOf(k.Added)))
+		}
+	}
+	for _, m := range mandates.Mandates {
+		if keeps(c.KeepMandates, m.ID) {
+			effect = append(effect, mandateStays(&m))
+		} else if list {
+			effect = append(effect, phrase.New("effect.mandate-revoked", "mandate", m.ID, "payee", m.Payee, "partner", m.Partner, "time", time.UnixMilli(m.Consented)))
+		}
+	}
+	effect = append(append(effect, phrase.New("effect.recover-later")), p.previewFactors(c, customer)...)
+	switch {
+	case block.At == 0:
+	case block.At == journal.Millis(c.UnblockMs):
+		effect = append(effect, blocked(customer.ID, &block), phrase.New("effect.recover-unblock"))
+	default:
+		effect = append(effect, blocked(customer.ID, &block), phrase.Warning(phrase.New("effect.recover-blocked")))
+	}
+	return effect, nil
+}
+
+func (p *port) previewFactors(c *command.RecoverCustomer, customer *journal.Customer) (effect sentences) {
+	// The last digits are those that the customer's pages show.
+	ending := func(sealed []byte) string {
+		phone := p.phoneOf(customer.ID, sealed)
+		return phone[max(len(phone)-4, 0):]
+	}
+	replaces, phone, totp := journal.Credentials(c.Replaces), customer.PhoneSealed, customer.TOTPSealed
+	switch {
+	case replaces&journal.CredentialPhone != 0 && len(c.PhoneSealed) > 0:
+		phone, effect = c.PhoneSealed, append(effect, phrase.New("effect.phone-new", "digits", ending(c.PhoneSealed)))
+	case replaces&journal.CredentialPhone != 0:
+		phone, effect = nil, append(effect, phrase.New("effect.phone-removed"))
+	case len(phone) > 0:
+		effect = append(effect, phrase.New("effect.phone-stays", "digits", ending(phone)))
+	}
+	switch {
+	case replaces&journal.CredentialTOTP != 0 && len(c.TotpSealed) > 0:
+		totp, effect = c.TotpSealed, append(effect, phrase.New("effect.authenticator-new"))
+	case replaces&journal.CredentialTOTP != 0:
+		totp, effect = nil, append(effect, phrase.New("effect.authenticator-removed"))
+	case len(totp) > 0:
+		effect = append(effect, phrase.New("effect.authenticator-stays"))
+	}
+	if len(phone)+len(totp) == 0 {
+		effect = append(effect, phrase.Warning(phrase.New("effect.no-factor")))
+	}
+	if len(customer.PhoneSealed) > 0 && p.Notify != nil {
+		return append(effect, phrase.New("effect.phone-told", "digits", ending(customer.PhoneSealed)))
+	}
+	return append(effect, phrase.New("effect.nobody-told"))
+}
+
+func mandateStays(m *Mandate) *phrase.Phrase {
+	return phrase.New("effect.mandate-stays", "mandate", m.ID, "payee", m.Payee, "partner", m.Partner, "time", time.UnixMilli(m.Consented))
+}
+
+// remaining lists what can move the customer's money without the password.
+func (p *port) remaining(customer *journal.Customer) (effect sentences, err error) {
+	mandates, err := p.mandatesOf(customer.ID)
+	if err != nil {
+		return nil, readFailed(err)
+	}
+	for _, k := range customer.Passkeys {
+		effect = append(effect, phrase.New("effect.passkey-stays", "name", k.Name, "time", timeOf(k.Added)))
+	}
+	for _, m := range mandates.Mandates {
+		effect = append(effect, mandateStays(&m))
+	}
+	if len(effect) == 0 {
+		effect = sentences{phrase.New("effect.nothing-stays")}
+	}
+	return effect, nil
+}

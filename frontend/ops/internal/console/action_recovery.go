@@ -1,0 +1,46 @@
+package console
+
+import (
+	"strings"
+	"unicode"
+
+	"netbank/frontend/ops/internal/api"
+)
+
+var recoverFields = []field{
+	{name: "username", kind: fieldText},
+	{name: "phone", kind: fieldText, optional: true},
+	{name: "authenticator", kind: fieldRadio, choices: []string{factorKept, api.FactorNew, api.FactorNone}, initial: factorKept},
+	{name: "keep", kind: fieldText, optional: true},
+	{name: "unblock", kind: fieldCheckbox},
+}
+
+const factorKept = "keep"
+
+// planRecover has changes, so that the operator agrees to the form and not to the dry run: a thief who keeps adding passkeys
+// must not be able to put the confirmation off.
+func planRecover(in *actionInput) (*actionPlan, *api.Problem) {
+	name := in.Get("username")
+	request := api.RecoverRequest{
+		Phone: in.Get("phone"), Unblock: in.Has("unblock"),
+		KeepMandates: strings.FieldsFunc(in.Get("keep"), func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(",;，；、", r) }),
+	}
+	command := []string{"customers", "recover"}
+	if request.Phone != "" {
+		command = append(command, "--phone="+request.Phone)
+	}
+	if choice := in.Get("authenticator"); choice != factorKept {
+		request.Authenticator, command = choice, append(command, "--authenticator", choice)
+	}
+	for _, id := range request.KeepMandates {
+		command = append(command, "--keep-mandate", id)
+	}
+	if request.Unblock {
+		command = append(command, "--unblock")
+	}
+	return &actionPlan{
+		path: "/api/v1/customers/" + segment(name) + "/recover", command: withArguments(command, name), subject: verbatim(name),
+		body:    func(reason string) any { request.Reason = reason; return request },
+		changes: []beforeAfter{{localize("recover.password"), localize("recover.password.before"), localize("recover.password.after")}},
+	}, nil
+}
