@@ -36,6 +36,7 @@ func TestConsoleActions(t *testing.T) {
 		"--node-port="+strconv.Itoa(ports.ForTest(t, lab.ClusterPorts).First), "--control-addr="+ports.ForTest(t, 1).Addrs[0])
 	c.address, c.token = c.Operator.URL, c.operatorToken(t)
 	t.Run("sign-in", c.signInAndOut)
+	t.Run("recover and unlock", c.recoverAndUnlock)
 	t.Run("workers", c.scaleAndDrain)
 	t.Run("level and classes", c.levelAndClasses)
 	t.Run("disagreement", c.closeDisagreement)

@@ -28,6 +28,9 @@
 // much is left of a settled original. No period ends and no mandate expires during a run; the journal's tests cover those.
 // Half of the mandates need activation (load_activation.go), and are in force only from its commit.
 //
+// Thieves link accounts and add passkeys, and pay while and after an operator recovers the customer (load_recovery.go). To the
+// models, a recovery is a revocation and the end of all that the thief can confirm with: nothing is granted after it.
+//
 // For more than half of a run there is a rush (rush.go): the core is slow, and confirmations wait in the queue for several
 // seconds. A crowd of customers follows the queue page, at any node; some cancel, sign out or are blocked meanwhile
 // (load_queue.go). Whoever was told "cancelled" or "nothing was charged" must not be charged. Nor must a customer whose

@@ -48,6 +48,7 @@ type load struct {
 	// in a rush. They run no other visits, which would not know which of their codes are used up.
 	twice   chan *person
 	owners  chan *person // people who pay by passkey; they are few, so that each does so many times
+	victims chan *person // people whose accounts are stolen and recovered
 	visits  sync.WaitGroup
 	session atomic.Int64
 	clients atomic.Int64
@@ -57,6 +58,7 @@ type load struct {
 	begun, turnedAway, settled, unknown atomic.Int64
 	replaced                            atomic.Int64 // sessions ended by a second sign-in
 	linked, activated                   atomic.Int64
+	recovered                           atomic.Int64
 	touched, withheld                   atomic.Int64 // payments settled by passkey; assertions sent although the customer signed in elsewhere
 	revoked                             [revokers]atomic.Int64
 	inboxes                             *lab.Inboxes
@@ -106,6 +108,7 @@ func newLoad(r *rig, h *History, seed uint64) (*load, error) {
 	}
 	all := r.nodes[0].demo.Customers
 	l.people, l.twice, l.owners = make(chan *person, len(all)), make(chan *person, len(all)), make(chan *person, ownersMax)
+	l.victims = make(chan *person, victimsMax)
 	for i, who := range all {
 		home := i % len(l.endpoints)
 		browser, err := l.endpoints[home].site.NewCustomer(who)
@@ -116,6 +119,10 @@ func newLoad(r *rig, h *History, seed uint64) (*load, error) {
 		p := &person{who: who, home: home, browser: browser}
 		if i < ownersMax {
 			l.owners <- p
+			continue
+		}
+		if i >= len(all)-victimsMax {
+			l.victims <- p
 			continue
 		}
 		if i%6 != 0 {
@@ -181,6 +188,8 @@ func (l *load) runVisit(ctx context.Context, number int64) {
 		e.withholdAssertion()
 	case kind < 65:
 		e.buy(l.owners, kind < 55)
+	case kind >= 96:
+		e.steal()
 	default:
 		e.buy(l.people, kind < 78)
 	}
