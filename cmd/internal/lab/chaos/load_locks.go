@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"slices"
 	"sync"
@@ -182,7 +183,11 @@ func (s *suspect) pay(e *visit, link string) {
 func (s *suspect) operate(e *visit, kind Kind) {
 	via := e.anyEndpoint()
 	o := s.begin(e, kind, via)
-	if s.load.rig.operate(s.load.endpoints[via].node, http.MethodPost, suspectPath+"/"+string(kind), ops.ReasonRequest{Reason: "chaos"}, nil) != nil {
+	err := s.load.rig.operate(s.load.endpoints[via].node, http.MethodPost, suspectPath+"/"+string(kind), ops.ReasonRequest{Reason: "chaos"}, nil)
+	if dial := new(net.OpError); errors.As(err, &dial) && dial.Op == "dial" {
+		return // it was never sent, so it excuses nothing
+	}
+	if err != nil {
 		o.Return = Never
 	}
 	s.load.note(o)
