@@ -47,6 +47,12 @@ func (s *staffBank) Submit(c *journal.Command, deadline time.Time) (journal.Resu
 	return results[0], err
 }
 
+func (s *staffBank) Customer(username string) (journal.Customer, bool, error) {
+	c, ok, err := s.fakeBank.Customer(username)
+	c.Passkeys = []journal.Passkey{{Name: "<b>phone"}}
+	return c, ok, err
+}
+
 func (s *staffBank) Now() journal.Millis           { return s.now }
 func (s *staffBank) CatchUp(time.Duration) bool    { return !s.behind }
 func (s *staffBank) Operators() *journal.Operators { return s.m.Operators() }
@@ -124,7 +130,7 @@ func TestPersonalToken_OfSupportOnlyLooksUpAndBlocks(t *testing.T) {
 			}
 		}
 	}
-	b := newTab(t, s.h, "").signIn(sue).open("/support?username=wang").shows(200, "sue", "not blocked")
+	b := newTab(t, s.h, "").signIn(sue).open("/support?username=wang").shows(200, "sue", "not blocked", "Passkey <b>phone")
 	if !b.hasLink("/actions/block?username=wang") || strings.Count(b.page, `href="/actions/`) != 1 {
 		t.Errorf("the page has other buttons than that to block:\n%s", b.page)
 	}

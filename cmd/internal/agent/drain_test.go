@@ -69,9 +69,9 @@ func TestANodeLeavesWhenItIsDrainedOrStopped(t *testing.T) {
 	v.open(d)
 	f(true, "drained since 1970-01-01T00:00:00Z, 2 connections are left; after the maintenance, run `netbank node undrain 3 --reason")
 	d.open = 0
-	f(true, "(a new kernel), balancers may still send connections")
+	f(true, "Z, balancers may still send connections")
 	v.applied = v.applied.Add(-time.Hour)
-	f(true, "(a new kernel), no connections are left")
+	f(true, "Z, no connections are left")
 	v.order(0, "")
 	f(false, "")
 	v.stop()
