@@ -26,7 +26,7 @@ type Protection struct {
 	Protected Credentials
 	// Resets are those that the customer's last line asked to reset.
 	Resets Credentials
-	// Stale are those of Resets that every line has asked for since before a recovery. Asking again has no effect.
+	// Stale are those of Resets that every line has asked for since before a recovery or ResetPassword. Asking again has no effect.
 	Stale Credentials
 }
 

@@ -76,6 +76,7 @@ func (m *Machine) resetPassword(c *command.ResetPassword, out *Result) {
 	}
 	m.delete(appendResetCodeKey(nil, r.id))
 	record.PasswordSealed, record.PasswordChanged = c.PasswordSealed, m.now
+	record.Stale |= record.Resets & CredentialPassword
 	m.newPassword(r, &record, false, out)
 	r.clear(LaneKnownDevice)
 	r.flags |= flagEnded

@@ -125,6 +125,16 @@ func TestResetByPasskey_UsesTheAssertionUp(t *testing.T) {
 	reset(Locked, "k", "again")
 }
 
+func TestResetByPasskey_IsNotUndoneByAResetThatWasLeftInTheNightlyFile(t *testing.T) {
+	b := newBankWithPasskey(t)
+	nightly := customer(1, "alice")
+	nightly.ResetPassword, nightly.Unchanged = true, new(uint32)
+	b.must(Done, nightly)
+	b.must(Done, &command.ResetPassword{Customer: 1, Passkey: passkeySignIn("k", 0, b.now), PasswordSealed: []byte("chosen")})
+	b.must(Done, nightly)
+	b.password(1, "chosen", b.now)
+}
+
 // freezing returns customer 1's freeze with what a node has checked: a sealed secret, or a public key.
 func freezing(checked, credential string, step int64) *command.Freeze {
 	sum := sha256.Sum256([]byte(checked))
