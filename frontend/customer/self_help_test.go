@@ -102,7 +102,8 @@ func TestResetByCode_TellsAStrangerNothing_AndCannotBeEndedByOne(t *testing.T) {
 	for range 2 * journal.LockAfter {
 		for _, name := range []string{"anna", "bert", "nobody"} {
 			commits = 0
-			if p := v.submit(v.get("/reset").withoutPasskey(), "reset", "username", name, "code", guess); p.location != "/reset?why=reset-wrong" || commits != 1 {
+			p := v.submit(v.get("/reset").withoutPasskey(), "reset", "username", name, "code", guess)
+			if p.location != "/reset?why=reset-wrong" || commits != 1 {
 				t.Fatalf("%s leads to %s after %d commits", name, p.location, commits)
 			}
 		}
