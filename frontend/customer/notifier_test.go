@@ -112,7 +112,7 @@ func TestNotifier_TellsNobodyWhoHasNoTelephoneOrIsAnotherPerson(t *testing.T) {
 	n.Close()
 	c, _, _ := h.bank.CustomerByID(anna)
 	h.reimport(t, true, false)
-	if got := n.send(t.Context(), notice{id, journal.MandateInForce}); got != "no-phone" {
+	if got := n.send(t.Context(), notice{id: id, status: journal.MandateInForce}); got != "no-phone" {
 		t.Errorf("without a telephone: %s", got)
 	}
 	h.bank.must(t, &journal.Command{Body: &command.Command_PutCustomer{PutCustomer: &command.PutCustomer{
