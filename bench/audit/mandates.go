@@ -124,7 +124,8 @@ func (r *Report) debits(listed []*payment, mandates map[string]*mandate) {
 		}
 		seen[m] = true
 		if !m.inForce(p.Granted) {
-			r.find(Unconsented, p.ID, "was granted at %d, when its mandate %s was not in force: consent at %d, activation at %d, valid from %s to %s, %s, ended at %d",
+			r.find(Unconsented, p.ID,
+				"was granted at %d, when its mandate %s was not in force: consent at %d, activation at %d, valid from %s to %s, %s, ended at %d",
 				p.Granted, m.ID, m.Consented, m.Activated, m.FirstDay, m.ValidTo, m.Status, m.Ended)
 			continue
 		}

@@ -82,7 +82,8 @@ func (c *partnersList) Run(t *terminal) error {
 		}
 		_ = w.Flush()
 		if len(unprotected) > 0 {
-			t.say("Warning: these partners may create mandates without activation: %s. Whoever consents at a link that was passed on is then debited.", strings.Join(unprotected, ", "))
+			t.say("Warning: these partners may create mandates without activation: %s. Whoever consents at a link that was passed on is then debited.",
+				strings.Join(unprotected, ", "))
 			t.say(`Once a partner activates its mandates (docs/mandates.md), import its record with "requireActivation":true.`)
 		}
 	})

@@ -172,7 +172,8 @@ func TestPartner_IsNamedWhereverThePayeeIs(t *testing.T) {
 		id, link := h.mandate(func(c *command.CreateMandate) { c.Request.CreditorName = payee })
 		confirms(link)
 		debit := h.express(id, 100, false)
-		for _, path := range []string{"/payments", "/payments/" + debit.ID.String(), "/payments/" + h.express(debit.ID, 1, true).ID.String(), "/mandates", mandatePath(id)} {
+		refund := h.express(debit.ID, 1, true)
+		for _, path := range []string{"/payments", "/payments/" + debit.ID.String(), "/payments/" + refund.ID.String(), "/mandates", mandatePath(id)} {
 			named(v.open(path))
 		}
 	}
@@ -184,7 +185,8 @@ func TestPartner_IsNamedBeforeThePayeeInEveryMessageAndTheLongestFits(t *testing
 	payee, partner := strings.Repeat("𠮷", 70), strings.Repeat("𠀀", 70)
 	most := &journal.Mandate{CreditorName: payee, Currency: "CNY", Terms: journal.Terms{DebitMax: journal.DefaultLimits().AmountMinorMax}}
 	most.Limits[journal.PeriodDay].Minor = most.DebitMax
-	args := append(termsInShort(most, partner, account), "Code", "123456", "Amount", amountOf(most, most.DebitMax), "Time", clockLayout, "Bank", strings.Repeat("行", 30))
+	args := append(termsInShort(most, partner, account), "Code", "123456", "Amount", amountOf(most, most.DebitMax),
+		"Time", clockLayout, "Bank", strings.Repeat("行", 30))
 	for _, l := range []web.Locale{web.English, web.Chinese} {
 		for _, key := range []string{"payment", "mandate", "linked", "debited", "revoked-customer", "revoked-partner", "revoked-bank"} {
 			text := h.pages.site.Text(l, "text-"+key, args...)

@@ -69,9 +69,10 @@ func (c *Pages) mandates(q *request) {
 		view.Note = c.text(q, "as-last-seen")
 	}
 	for _, m := range slices.Backward(all) {
+		name := c.text(q, "mandate-open-name", "Payee", m.CreditorName, "Partner", partnerName(c.partners, m.Partner))
 		view.Rows = append(view.Rows, web.Mandate{
 			CreditorName: m.CreditorName, Terms: c.standing(q, &m, now),
-			Open: &web.Link{Href: mandatePath(m.ID), Text: c.text(q, "mandate-open-name", "Payee", m.CreditorName, "Partner", partnerName(c.partners, m.Partner))},
+			Open: &web.Link{Href: mandatePath(m.ID), Text: name},
 		})
 	}
 	c.render(q, fasthttp.StatusOK, &view)

@@ -228,7 +228,8 @@ func (n *Notifier) compose(what notice) (message.Message, error) {
 	if what.status == journal.MandateRevoked {
 		key = "text-revoked-" + m.EndedBy.String()
 	}
-	return n.messageTo(m.Customer, m.SessionEpoch, what.status.String()+"-"+m.ID.String(), key, termsInShort(&m, partnerName(partners, m.Partner), m.DebtorAccount)...)
+	terms := termsInShort(&m, partnerName(partners, m.Partner), m.DebtorAccount)
+	return n.messageTo(m.Customer, m.SessionEpoch, what.status.String()+"-"+m.ID.String(), key, terms...)
 }
 
 func (n *Notifier) messageTo(customer journal.CustomerID, epoch journal.Epoch, id, key string, args ...string) (message.Message, error) {

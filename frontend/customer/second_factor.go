@@ -434,7 +434,8 @@ func (c *Pages) composeMessage(q *request, key string, args ...string) string {
 // there what the customer is to do with the code.
 func (c *Pages) messageText(q *request, a *challenge, code string) string {
 	if q.linking() {
-		return c.composeMessage(q, "text-mandate", append(termsInShort(q.mandate, partnerName(c.partners, q.payment.Partner), a.consent.DebtorAccount), "Code", code)...)
+		terms := termsInShort(q.mandate, partnerName(c.partners, q.payment.Partner), a.consent.DebtorAccount)
+		return c.composeMessage(q, "text-mandate", append(terms, "Code", code)...)
 	}
 	if a.consent != nil {
 		return c.composeMessage(q, "text-payment", "Code", code, "Amount", show(a.consent.Amount), "Payee", a.consent.CreditorName,

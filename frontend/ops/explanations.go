@@ -16,8 +16,8 @@ var mandateWords = map[string]map[string][]string{
 	"revoked":  {"en": {"This mandate has been revoked. No new payment can be made under it."}, "zh-CN": {"此项代扣授权已撤销，商户不能再凭此发起扣款。"}},
 	"expired":  {"en": {"This mandate has expired. No new payment can be made under it."}, "zh-CN": {"此项代扣授权已过期，商户不能再凭此发起扣款。"}},
 	awaitingActivation: {
-		"en":    {"You have agreed to this mandate, but the merchant has not activated it. Nothing can be taken under it yet. You can revoke it under My mandates."},
-		"zh-CN": {"您已同意此项代扣授权，但商户尚未激活，目前不能扣款。您可以在网上银行撤销授权。"},
+		"en":    {"The merchant has not activated this mandate, so nothing can be taken under it yet. You can revoke it under My mandates."},
+		"zh-CN": {"商户尚未激活此项代扣授权，目前不能扣款。您可以在网上银行撤销授权。"},
 	},
 }
 

@@ -64,7 +64,7 @@ func (a *API) activate(ctx *fasthttp.RequestCtx, p *partner) {
 	case res.Verdict == journal.NotAllowed && !m.Activation:
 		a.problemDetail(ctx, problemState, `the mandate takes no code, so nothing shows who has consented; revoke it, and create one with "activation":"code"`)
 	case res.Verdict == journal.NotAllowed:
-		a.problemDetail(ctx, problemState, fmt.Sprintf("the mandate was declined or revoked, or not activated within %d minutes of the consent; create a new one",
+		a.problemDetail(ctx, problemState, fmt.Sprintf("the mandate has ended, or was not activated within %d minutes of the consent; create a new one",
 			journal.ActivateWithin/60_000))
 	case res.Verdict == journal.NotFound:
 		a.problem(ctx, problemNoMandate)

@@ -65,8 +65,8 @@ var (
 	problemNoMandate  = &problemKind{404, typeBlank, "Not Found", "RESOURCE_UNKNOWN", "this partner has no such mandate; a mandate that has ended is kept for a limited time", ""}
 	problemNoMandates = &problemKind{403, typeBlank, "Forbidden", "PRODUCT_INVALID", "this partner may not use mandates; ask the bank to register a largest debit for each currency", ""}
 	problemNoRefunds  = &problemKind{403, typeBlank, "Forbidden", "PRODUCT_INVALID", "this bank's core banking system takes no refunds through this API; ask the bank how to return the money", ""}
-	problemWrongCode  = &problemKind{400, typeBlank, "Bad Request", "CODE_INVALID", "code: is not this mandate's; send the one with which the consenting browser came back", ""}
-	problemUpgrading  = unavailable(CodeUpgrading, "the bank is being upgraded, and cannot take this call until all its nodes are new; nothing was done for this call")
+	problemWrongCode  = &problemKind{400, typeBlank, "Bad Request", "CODE_INVALID", "code: is wrong; send the one that the consenting browser brought", ""}
+	problemUpgrading  = unavailable(CodeUpgrading, "the bank is being upgraded, and takes this call once all its nodes are new; nothing was done for it")
 	problemHeld       = unavailable(CodeHeld, "the bank has gone back to a backup, and takes no debits or refunds until it has reconciled"+repeatWithKey)
 	// problemGate has the gate's refusals by their reason. The leader gives them only if no payment has the key.
 	problemGate = func() (all [gate.Reasons]*problemKind) {

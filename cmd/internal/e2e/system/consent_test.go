@@ -124,7 +124,8 @@ func (r *expressRig) partnerIsNamed() {
 	m, consenting := r.passOn(false)
 	r.debitEnds(m.MandateID, "named", "ACSC")
 	for _, address := range []string{m.Link, r.demo.Customer.URL + "/mandates", r.demo.Customer.URL + "/payments"} {
-		if page := r.pageAt(r.worker, address, consenting.Cookie("netbank")); !strings.Contains(page, rigPartnerName) || !strings.Contains(page, "City Water Works") {
+		page := r.pageAt(r.worker, address, consenting.Cookie("netbank"))
+		if !strings.Contains(page, rigPartnerName) || !strings.Contains(page, "City Water Works") {
 			r.t.Errorf("the page does not name both:\n%s", page)
 		}
 	}

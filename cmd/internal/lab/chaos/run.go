@@ -232,8 +232,9 @@ func (c *Command) settle(ctx context.Context, r *rig, l *load, h *heard) error {
 	say("%s", &l.rushes)
 	say("passkeys: %d payments settled; %d assertions were sent although the customer signed in elsewhere", l.touched.Load(), l.withheld.Load())
 	say("recoveries: %d, while a thief was paying and debiting", l.recovered.Load())
-	say("mandates: %d linked, %d of them activated; revoked were %d by the partner, %d by an operator and %d by the customer; %d calls for %d debits and refunds",
-		l.linked.Load(), l.activated.Load(), l.revoked[byPartner].Load(), l.revoked[byOperator].Load(), l.revoked[byCustomer].Load(), len(l.requests), len(l.transfers))
+	say("mandates: %d linked, %d activated; revoked were %d by the partner, %d by an operator and %d by the customer; %d calls for %d debits and refunds",
+		l.linked.Load(), l.activated.Load(), l.revoked[byPartner].Load(), l.revoked[byOperator].Load(), l.revoked[byCustomer].Load(),
+		len(l.requests), len(l.transfers))
 	found = append(append(found, l.unexpected...), untoldMandates(l.history.Operations(), h))
 	months, err := r.reports(leader)
 	if err != nil {
