@@ -13,6 +13,7 @@ import (
 
 	"netbank/bench/demo"
 	"netbank/bench/flow"
+	"netbank/cluster/gate"
 	"netbank/frontend/ops"
 	"netbank/session/passkeytest"
 )
@@ -39,6 +40,8 @@ func TestRecoveryAndImports(t *testing.T) {
 	c := &theft{testCluster: prepareCluster(t, 20), taken: 2}
 	c.inbox = c.openGateway()
 	c.dev.CoreSeats, c.dev.CoreFixed = 1, true
+	c.dev.CustomerAddr = strings.Replace(c.dev.CustomerAddr, "127.0.0.1", "localhost", 1) // passkeys need a name
+	c.demo.Customer.URL = "http://" + c.dev.CustomerAddr
 	c.open(c.addFounders()...)
 	c.worker = c.works("worker")
 	run := func(name string, story func()) {
@@ -78,11 +81,19 @@ func (c *theft) next() *victim {
 	who := c.demo.Customers[c.taken]
 	c.taken++
 	v := &victim{who, ops.Customer{
-		ID: uint64(c.taken), Username: who.Username, Password: who.Password, TOTP: who.TOTP, Phone: who.Phone, Name: "Lin Hai", Locale: "en",
+		ID: uint64(c.taken), Username: who.Username, Password: who.Password, TOTP: who.TOTP, Phone: who.Phone, Name: "Lin Hai", Locale: "en", Tier: 1,
 		Accounts: []ops.Account{{Number: who.Accounts[0], Currency: "CNY"}},
 	}}
-	c.imports(0, v.line, "")
+	c.posts("", v.line)
 	return v
+}
+
+// posts is quicker than a command.
+func (c *theft) posts(path string, body any) {
+	c.t.Helper()
+	if err := c.call(c.worker, http.MethodPost, "/api/v1/customers"+path, body, nil); err != nil {
+		c.t.Fatal(err)
+	}
 }
 
 func (c *theft) browser(who demo.Identity) *flow.Customer {
@@ -202,7 +213,6 @@ func (c *theft) recoversInOneStep() {
 	c.netbank(0, "customers block --reason theft --yes --id "+v.id())
 
 	said := c.netbank(0, command+own+" --yes", "This block ends", c.demo.Customer.URL+"/reset")
-	c.t.Log(said)
 	c.isTold(v.Phone, "has signed you out everywhere")
 	c.isTold(v.Phone, "no longer sends your codes")
 	c.imports(0, v.line, "", "the phone is not replaced", "the authenticator is not replaced")
@@ -217,7 +227,7 @@ func (c *theft) recoversInOneStep() {
 	if !c.setsPassword(v, code, newPassword) || c.setsPassword(v, code, "the-thief-has-overheard") {
 		c.t.Fatal("the code does not work exactly once")
 	}
-	c.imports(0, v.line, "")
+	c.posts("", v.line)
 	c.signsIn(v, v.Password, false)
 	customer := c.browser(demo.Identity{Username: v.Username, Password: newPassword, TOTP: c.printed(said, `authenticator (\w{32})`), Phone: newPhone})
 	c.pays(customer, true)
@@ -267,7 +277,7 @@ func (c *theft) anotherPerson() {
 	c.imports(0, corrected, "--dry-run", "would end with mandates revoked: 1, passkeys removed: 1", "nothing was changed")
 	c.ends("ACSC", debitOf(c.partner, mandate, "1.00", c.key()))
 	other.SamePerson = new(false)
-	c.t.Log(c.imports(0, other, "", "mandates revoked: 1, passkeys removed: 1", "customer "+v.id()+`: "samePerson":false`))
+	c.imports(0, other, "", "mandates revoked: 1, passkeys removed: 1", "customer "+v.id()+`: "samePerson":false`)
 	c.netbank(0, "audit", "customer "+v.id()+", revoked-mandates 1, removed-passkeys 1")
 	c.isTold(v.Phone, "no longer sends your codes")
 	c.pays(first, false)
@@ -292,25 +302,24 @@ func (c *theft) inTheQueue() {
 	}
 	model(1500 * time.Millisecond)
 	var clicks sync.WaitGroup
-	answered := make(chan struct{}, len(all))
-	for i, q := range all {
-		if i == ahead {
-			<-answered // the first has had its turn, so the others wait
+	leader := c.leader()
+	confirm := func(some []*queuer, queued int) {
+		for _, q := range some {
+			clicks.Go(func() { q.submit("/code?", map[string]string{"code": q.code}) })
 		}
-		clicks.Go(func() {
-			q.submit("/code?", map[string]string{"code": q.code})
-			answered <- struct{}{}
+		c.await("the queue", func() bool {
+			var status ops.Status
+			return c.call(leader, http.MethodGet, "/api/v1/status", nil, &status) == nil && status.Classes[gate.Confirm].Queued >= queued
 		})
 	}
-	clicks.Wait()
-	for _, q := range all[ahead:] {
-		q.reads("Your payment is in the queue")
-	}
-	c.netbank(0, "customers recover --reason theft --yes "+recovered.Username)
+	confirm(all[:ahead], ahead-2)
+	confirm(all[ahead:], ahead)
+	c.posts("/"+recovered.Username+"/recover", ops.RecoverRequest{Reason: "theft"})
 	reseeded.line.TOTP = anotherSeed
-	c.imports(0, reseeded.line, "", "authenticators replaced: 1")
-	c.imports(0, unchanged.line, "")
+	c.posts("", reseeded.line)
+	c.posts("", unchanged.line)
 	model(0)
+	clicks.Wait()
 	all[ahead+2].follows(">Paid<")
 	for _, q := range all[ahead : ahead+2] {
 		q.follows("")
@@ -337,7 +346,6 @@ func (c *theft) withApproval() {
 	}
 	as("ann", 0, "approvals on")
 	said := as("ann", 0, "customers recover --phone +8613900002222 "+v.Username)
-	c.t.Log(said)
 	code, request := c.printed(said, printedCode), c.printed(said, `approvals approve (\d+)`)
 	late := c.links(thief)
 	if c.setsPassword(v, code, newPassword) || c.wasTold(v.Phone, "has signed you out") {

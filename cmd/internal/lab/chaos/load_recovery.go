@@ -25,16 +25,23 @@ func (e *visit) steal() {
 		return
 	}
 	racing, late := e.load.newVisit(e.ctx, e.key+"-racing-payment"), e.load.newVisit(e.ctx, e.key+"-late-payment")
-	if !racing.create() || !late.create() || !e.createMandate(false) || !e.consent(p) {
+	awaits := e.load.rng.IntN(3) == 0 // its activation
+	if !racing.create() || !late.create() || !e.createMandate(awaits) || !e.consent(p) {
 		e.load.victims <- p
 		return
 	}
+	activation := p.browser.ActivationCode
 	e.enrol(p)
 	session := int(e.load.session.Add(1))
 	var thief sync.WaitGroup
 	thief.Go(func() { e.burst("racing", e.smallDebit) })
 	thief.Go(func() { racing.payAsThief(p, session) })
 	code := e.recoverCustomer(p, session)
+	if awaits && code != "" {
+		if m, _ := e.load.endpoints[e.anyEndpoint()].partner.Activate(e.id, activation); m.Status == inForce {
+			e.load.complain(fmt.Errorf("%w: the mandate %s was activated after its customer was recovered", ErrFound, e.id))
+		}
+	}
 	e.smallDebit("late")
 	thief.Wait()
 	late.payAsThief(p, session)
