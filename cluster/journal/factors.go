@@ -280,7 +280,8 @@ func (m *Machine) resetFactors(c *command.ResetFactors, out *Result) {
 	}
 	m.dropFactors(r)
 	out.Access = r.access()
-	m.audit(Act{Verb: VerbReset, Operator: string([]byte(c.Operator)), Reason: string([]byte(c.Reason)), Detail: "customer " + strconv.FormatUint(c.Customer, 10)})
+	detail := "customer " + strconv.FormatUint(c.Customer, 10)
+	m.audit(Act{Verb: VerbReset, Operator: string([]byte(c.Operator)), Reason: string([]byte(c.Reason)), Detail: detail})
 }
 
 // dropFactors ends the session, clears all locks, voids the codes that were sent, and removes the passkeys, whose number

@@ -16,7 +16,8 @@ func (m *Machine) recoverCustomer(c *command.RecoverCustomer, out *Result) {
 		return
 	}
 	id, replaces := CustomerID(c.Customer), Credentials(c.Replaces)|CredentialPassword
-	act := Act{Verb: VerbRecover, Operator: strings.Clone(c.Operator), Reason: strings.Clone(c.Reason), Detail: fmt.Sprintf("customer %d, replaced %v", id, replaces)}
+	act := Act{Verb: VerbRecover, Operator: strings.Clone(c.Operator), Reason: strings.Clone(c.Reason)}
+	act.Detail = fmt.Sprintf("customer %d, replaced %v", id, replaces)
 	record, ok := m.stored(id)
 	if !ok || m.awaitApproval(&act, out) {
 		return

@@ -12,7 +12,8 @@ var recoveryDigest = bytes.Repeat([]byte{7}, ResetDigestSize)
 
 // recovery recovers customer 1, and keeps the phone and the authenticator.
 func recovery(keep ...MandateID) *command.RecoverCustomer {
-	c := &command.RecoverCustomer{Customer: 1, SessionEpoch: 1, PasswordSealed: []byte("nobody's"), CodeDigest: recoveryDigest, Reason: "theft", Operator: "ann"}
+	c := &command.RecoverCustomer{Customer: 1, SessionEpoch: 1, PasswordSealed: []byte("nobody's"), CodeDigest: recoveryDigest}
+	c.Reason, c.Operator = "theft", "ann"
 	for _, id := range keep {
 		c.KeepMandates = append(c.KeepMandates, id[:])
 	}
@@ -57,7 +58,8 @@ func TestOutMeansOut_NothingOfTheThiefsIsGrantedAfterARecovery(t *testing.T) {
 	b.now += second
 
 	b.must(Done, c)
-	if act := b.m.Acts(1)[0]; act.Verb != VerbRecover || act.Detail != "customer 1, replaced password, removed-passkeys 2, revoked-mandates 2, kept-mandates 1" {
+	if act := b.m.Acts(1)[0]; act.Verb != VerbRecover ||
+		act.Detail != "customer 1, replaced password, removed-passkeys 2, revoked-mandates 2, kept-mandates 1" {
 		t.Errorf("the audit has %+v", act)
 	}
 	b.m, b.store = restored(t, b.m, b.store, DefaultLimits())

@@ -198,7 +198,8 @@ func (n *Notifier) send(ctx context.Context, what notice) (result string) {
 		return "taken"
 	}
 	if ctx.Err() == nil && n.warnings.Take([]byte("all")) == 0 {
-		n.config.Logger.Warn("customer: a customer could not be told of a mandate, a debit or a change; this is logged once a minute at most", "id", cmp.Or(m.ID, what.id.String()), "error", err)
+		n.config.Logger.Warn("customer: a customer could not be told of a mandate, a debit or a change; this is logged once a minute at most",
+			"id", cmp.Or(m.ID, what.id.String()), "error", err)
 	}
 	return "failed"
 }

@@ -163,7 +163,8 @@ func (p *port) previewRecovery(c *command.RecoverCustomer, customer *journal.Cus
 		if keeps(c.KeepMandates, m.ID) {
 			effect = append(effect, mandateStays(&m))
 		} else if list {
-			effect = append(effect, phrase.New("effect.mandate-revoked", "mandate", m.ID, "payee", m.Payee, "partner", m.Partner, "time", time.UnixMilli(m.Consented)))
+			effect = append(effect, phrase.New("effect.mandate-revoked",
+				"mandate", m.ID, "payee", m.Payee, "partner", m.Partner, "time", time.UnixMilli(m.Consented)))
 		}
 	}
 	effect = append(append(effect, phrase.New("effect.recover-later")), p.previewFactors(c, customer)...)

@@ -13,7 +13,6 @@ import (
 
 	"netbank/cluster"
 	"netbank/cluster/journal"
-	"netbank/cluster/journal/command"
 )
 
 // clearCredentials seals nothing, so that the same secret has the same bytes.
@@ -109,7 +108,7 @@ func checkRecoveryContract(c *contract) {
 func TestRecovery_ShowsItsSecretsOnlyWhenItIsMade(t *testing.T) {
 	b := newCustomerBank(t)
 	b.posts("", lineWithPhone(2, "+8613800001234"), 200)
-	b.must(&journal.Command{Body: &command.Command_BlockCustomer{BlockCustomer: &command.BlockCustomer{Customer: 2, On: true, Reason: "called", Operator: "ann"}}})
+	b.posts("/u2/block", `{"reason":"called"}`, 200)
 	b.posts("/u2/recover", `{"reason":"x","phone":"13900005678"}`, 400, "country code")
 	b.posts("/u2/recover", `{"reason":"x","phone":"+86 138 0000 1234"}`, 409, "the one that the customer has")
 	b.posts("/u2/recover", `{"reason":"x","authenticator":"JBSWY3DP"}`, 400, "new or none")

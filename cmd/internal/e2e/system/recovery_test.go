@@ -135,7 +135,8 @@ func (c *theft) links(browser *flow.Customer) string {
 func (c *theft) pays(browser *flow.Customer, want bool) {
 	c.t.Helper()
 	key := c.key()
-	created, err := c.partner.Create(&flow.Order{EndToEndID: key, Amount: "1.00", Currency: "CNY", CreditorAccount: "6228480000000000017", CreditorName: "Shop"}, key)
+	order := flow.Order{EndToEndID: key, Amount: "1.00", Currency: "CNY", CreditorAccount: "6228480000000000017", CreditorName: "Shop"}
+	created, err := c.partner.Create(&order, key)
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -335,14 +336,16 @@ func (c *theft) withApproval() {
 	files := map[string]string{}
 	for _, name := range []string{"ann", "bob"} {
 		var added ops.Change
-		if err := c.call(c.worker, http.MethodPost, "/api/v1/operators", ops.OperatorRequest{Name: name, Role: "operator", Reason: "test"}, &added); err != nil {
+		request := ops.OperatorRequest{Name: name, Role: "operator", Reason: "test"}
+		if err := c.call(c.worker, http.MethodPost, "/api/v1/operators", request, &added); err != nil {
 			c.t.Fatal(err)
 		}
 		files[name] = c.saved(added.Token)
 	}
 	as := func(name string, code int, command string) string {
 		c.t.Helper()
-		return c.command(code, append(strings.Fields(command), "--reason", "theft", "--yes", "--operator", "http://"+c.worker.Operator, "--operator-token-file", files[name])...)
+		return c.command(code, append(strings.Fields(command), "--reason", "theft", "--yes",
+			"--operator", "http://"+c.worker.Operator, "--operator-token-file", files[name])...)
 	}
 	as("ann", 0, "approvals on")
 	said := as("ann", 0, "customers recover --phone +8613900002222 "+v.Username)

@@ -58,8 +58,8 @@ func (p *Importer) effectOf(put *command.PutCustomer) (e Effect, warnings []erro
 			return e, nil, fmt.Errorf("customer %d: %w", put.Id, err)
 		}
 		if e.Passkeys = len(e.Old.Passkeys); e.Mandates+e.Passkeys > 0 {
-			warnings = append(warnings, fmt.Errorf(`customer %d: "samePerson":false gives the id to another person (mandates revoked: %d, passkeys removed: %d); `+
-				`a line that only corrects the record must not have it`, put.Id, e.Mandates, e.Passkeys))
+			warnings = append(warnings, fmt.Errorf(`customer %d: "samePerson":false gives the id to another person `+
+				`(mandates revoked: %d, passkeys removed: %d); a line that only corrects the record must not have it`, put.Id, e.Mandates, e.Passkeys))
 		}
 		e.Replaced = differs
 	} else {
