@@ -50,6 +50,7 @@ func (m *Machine) awaitApproval(act *Act, out *Result) bool {
 	}
 	o := m.Operators()
 	if o.Rule != ApprovalOn {
+		m.supersede()
 		return false
 	}
 	waiting := m.Requests(m.now)
@@ -62,6 +63,7 @@ func (m *Machine) awaitApproval(act *Act, out *Result) bool {
 	case len(waiting) >= RequestsMax:
 		out.Verdict = TooMany
 	default:
+		m.supersede()
 		o.requests++
 		m.putOperators(o)
 		oldest := o.requests
@@ -79,6 +81,35 @@ func (m *Machine) awaitApproval(act *Act, out *Result) bool {
 		m.audit(Act{Verb: act.Verb + VerbProposed, Operator: act.Operator, Reason: act.Reason, Detail: requestDetail(o.requests, act.Detail)})
 	}
 	return true
+}
+
+// dropRequests drops the waiting requests whose commands match.
+func (m *Machine) dropRequests(reason string, match func(*Command) bool) {
+	for _, r := range m.Requests(m.now) {
+		if match(r.Command) {
+			m.delete(requestKey(r.Number))
+			m.audit(Act{Verb: r.Verb + VerbDropped, Reason: reason, Detail: requestDetail(r.Number, r.Detail)})
+		}
+	}
+}
+
+// supersede drops the request that the present command replaces. Approved later, it would undo the newer decision.
+func (m *Machine) supersede() {
+	subject := subjectOfRequest(m.command)
+	m.dropRequests("a newer command has replaced it", func(c *Command) bool { return subjectOfRequest(c) == subject })
+}
+
+// subjectOfRequest says what a command that needs approval is about.
+func subjectOfRequest(c *Command) string {
+	switch body := c.Body.(type) {
+	case *command.Command_RecoverCustomer:
+		return fmt.Sprint("customer ", body.RecoverCustomer.Customer)
+	case *command.Command_AddOperator:
+		return "operator " + strings.ToLower(body.AddOperator.Name)
+	case *command.Command_SetApprovalRule:
+		return "rule"
+	}
+	return string(c.Id)
 }
 
 func requestKey(number uint64) []byte {

@@ -90,7 +90,7 @@ func TestRequest_TakesEffectOnceWhenASecondOperatorApproves(t *testing.T) {
 	b.must(NotAllowed, adding("eve", NameSharedToken))
 	b.must(Exists, adding("Bob", "ann"))
 	b.must(Done, adding("cat", "ann"))
-	b.must(Done, adding("cat", "bob"))
+	b.must(Done, adding("dan", "bob"))
 	b.m, b.store = restored(t, b.m, b.store, DefaultLimits())
 	if b.must(NotAllowed, approving(1, "ann")); b.m.Operators().Named("cat") != nil {
 		t.Fatal("cat was added without approval")
@@ -100,16 +100,44 @@ func TestRequest_TakesEffectOnceWhenASecondOperatorApproves(t *testing.T) {
 		t.Errorf("after the approval the audit log has %+v", a)
 	}
 	b.must(NotFound, approving(1, "bob"))
-	b.must(Exists, approving(2, "ann")) // the command is checked again
-	b.must(Done, &command.DecideRequest{Number: 2, Reason: "twice", Operator: "bob"})
+	b.must(Done, &command.DecideRequest{Number: 2, Reason: "not needed", Operator: "bob"})
 	b.must(NotFound, approving(2, "ann"))
+
+	b.must(Done, adding("dan", "bob"))
+	copied := adding("dan", "bob")
+	copied.Name = "eve"
+	b.must(Done, copied)
+	b.must(Done, approving(3, "ann"))
+	b.must(Exists, approving(4, "ann")) // the command is checked again
+}
+
+func TestRequest_IsReplacedByANewerOneAboutTheSameSubject(t *testing.T) {
+	f := func(older, other, newer any) {
+		t.Helper()
+		b := newGuardedBank(t)
+		for _, c := range []any{older, other, newer} {
+			b.must(Done, c)
+		}
+		b.must(NotFound, approving(1, "bob"))
+		b.must(Done, approving(2, "bob"))
+		b.must(Done, approving(3, "bob"))
+	}
+	recovering := func(phone string) *command.RecoverCustomer {
+		return &command.RecoverCustomer{
+			Customer: 1, PasswordSealed: []byte("nobody's"), CodeDigest: make([]byte, ResetDigestSize),
+			Replaces: uint32(CredentialPhone), PhoneSealed: []byte(phone), Reason: "theft", Operator: "ann",
+		}
+	}
+	f(recovering("mistyped"), adding("dan", "ann"), recovering("corrected"))
+	f(adding("cat", "ann"), adding("dan", "ann"), adding("Cat", "ann"))
+	f(ruling(false, "ann"), adding("dan", "ann"), ruling(false, "ann"))
 }
 
 func TestRequests_AreBoundedAndExpire(t *testing.T) {
 	b := newGuardedBank(t)
 	before := b.store.Len()
-	for range RequestsMax {
-		b.must(Done, ruling(false, "ann"))
+	for i := range RequestsMax {
+		b.must(Done, adding(fmt.Sprint("operator", i), "ann"))
 	}
 	b.must(TooMany, ruling(false, "ann"))
 	b.now += hour

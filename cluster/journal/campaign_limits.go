@@ -14,7 +14,12 @@ const (
 
 // needsOperator reports whether the grants that were computed for a notice are more than a partner may give itself.
 func (m *Machine) needsOperator(c *Campaign) bool {
-	return m.version >= VersionSecurity && c.PeakGrant() > 0 && (m.tooLarge(c) || m.tooLong(c))
+	return m.version >= VersionSecurity && c.PeakGrant() > 0 && (m.tooLarge(c) || m.tooLong(c) || m.overrules(c))
+}
+
+// overrules reports whether an operator has decided or cancelled another campaign of the partner for the same time.
+func (m *Machine) overrules(c *Campaign) bool {
+	return slices.ContainsFunc(m.Statistics().Campaigns(c.Partner, c.Start(), c.End), func(other Campaign) bool { return other.Operator != "" })
 }
 
 // tooLarge counts operators' grants, too, so that a partner cannot add to what an operator has decided.

@@ -46,8 +46,17 @@ func TestCampaign_ALargeOneWaitsForAnOperator(t *testing.T) {
 	agreed := b.alone(b.notice(1, 2*day, 0, 600), CampaignProposed, 0)
 	b.agree(agreed)
 	b.alone(b.notice(1, 2*day, 0, 1), CampaignProposed, 0)
-	b.alone(b.notice(1, 2*day, 0, 0, 500), CampaignAccepted, 0, 500)
+	b.alone(b.notice(1, 2*day+10*minute, 0, 500), CampaignAccepted, 500)
 	b.alone(b.notice(2, 2*day, 0, 900), CampaignPartial, 200) // what it gets counts, not what it asks for
+}
+
+func TestCampaign_SendingItAgainDoesNotUndoAnOperatorsCancellation(t *testing.T) {
+	b := statedBank(t)
+	first := b.alone(b.notice(1, day, 0, 40), CampaignAccepted, 40)
+	b.must(Done, &command.CancelCampaign{CampaignId: first.CampaignId, Reason: "too much", Operator: "ann"})
+	b.alone(b.notice(1, day, 0, 40), CampaignProposed, 0)
+	b.alone(b.notice(2, day, 0, 40), CampaignAccepted, 40)
+	b.alone(b.notice(1, 2*day, 0, 40), CampaignAccepted, 40)
 }
 
 func TestCampaign_ALongOneWaitsForAnOperator(t *testing.T) {
@@ -57,7 +66,7 @@ func TestCampaign_ALongOneWaitsForAnOperator(t *testing.T) {
 		return b.alone(b.lasting(b.notice(partner, in, 0, 1), length), status, uint32(bit(status == CampaignAccepted)))
 	}
 	b.agree(f(1, 0, AutomaticFor+1, CampaignProposed))
-	f(1, day, 12*hour, CampaignAccepted)
+	f(1, day+1, 12*hour, CampaignAccepted)
 	second := f(1, 20*day, 12*hour, CampaignAccepted)
 	f(1, 10*day, 1, CampaignProposed)
 	f(2, 10*day, AutomaticFor, CampaignAccepted)

@@ -71,7 +71,9 @@ func TestPartnerLock_OnlyItsOwnCommandEndsItAndEachEndIsAudited(t *testing.T) {
 	f(lockOf(1, true), PartnerLocked, VerbLockPartner)
 	f(withoutCertificate(), PartnerLocked, "")
 	f(partner(1), PartnerLocked, "")
-	f(withoutCertificate(), PartnerLocked, "")
+	if p, _ := b.m.Partner(1); len(p.Fingerprints) > 0 {
+		t.Error("an import has given a locked partner its certificate back")
+	}
 	f(lockOf(1, false), PartnerLocked, VerbUnlockPartner)
 	f(partner(1), Done, VerbLockOutEnded)
 }

@@ -46,14 +46,16 @@ func (m *Machine) putPartner(c *command.PutPartner, out *Result) {
 	}
 	withdrawn := false
 	if old := m.partnerIndex[p.ID]; old != nil {
-		p.Lock = old.Lock
+		if p.Lock = old.Lock; p.Lock.At != 0 && len(old.Fingerprints) == 0 {
+			p.Fingerprints = nil // the nightly file would bring a stolen key back
+		}
 		if old.RequireActivation && !p.RequireActivation {
 			if p.RequireActivation = !c.EndActivation; c.EndActivation {
 				m.audit(Act{Verb: VerbActivationOptional, Detail: fmt.Sprintf("partner %d, by an import", p.ID)})
 			}
 		}
 		withdrawn = len(p.Fingerprints) == 0 && (old.withdrawn || len(old.Fingerprints) > 0 && m.version >= VersionSecurity)
-		if old.withdrawn && !withdrawn && p.Lock.At == 0 {
+		if old.withdrawn && !withdrawn {
 			m.audit(Act{Verb: VerbLockOutEnded, Detail: fmt.Sprintf("partner %d, by an import", p.ID)})
 		}
 	}

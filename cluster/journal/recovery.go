@@ -65,10 +65,5 @@ func (m *Machine) checkRecovery(c *command.RecoverCustomer) Verdict {
 // dropRecoveries drops those that wait for approval, when the key-encryption key is being replaced: nobody seals their
 // secrets anew.
 func (m *Machine) dropRecoveries() {
-	for _, r := range m.Requests(m.now) {
-		if r.Command.GetRecoverCustomer() != nil {
-			m.delete(requestKey(r.Number))
-			m.audit(Act{Verb: r.Verb + VerbDropped, Reason: "the key-encryption key is being replaced", Detail: requestDetail(r.Number, r.Detail)})
-		}
-	}
+	m.dropRequests("the key-encryption key is being replaced", func(c *Command) bool { return c.GetRecoverCustomer() != nil })
 }

@@ -93,7 +93,7 @@ func (p *port) perform(w http.ResponseWriter, r *http.Request, a action) {
 		outcome, done.Token = "done", cmp.Or(done.Token, a.token)
 	}
 	if done.Request != 0 {
-		attributes = append(attributes, "request", done.Request)
+		outcome, attributes = "waits", append(attributes, "request", done.Request)
 	}
 	p.audit(r, a.name, outcome, attributes...)
 	if !dry && !a.selfAudited {

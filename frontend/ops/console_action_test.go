@@ -225,6 +225,7 @@ func TestActions_NeedTheVisitorsCSRFTokenAndAPageOfThisPort(t *testing.T) {
 		}
 		b.header.Set("Sec-Fetch-Site", "same-origin")
 		b.post(address, fields).shows(200, "Done")
+		other.open(b.at).shows(404, "Events lists every change") // a result may have a code for a new password
 	}
 }
 

@@ -16,7 +16,7 @@ func newMetrics(registerer prometheus.Registerer) (*metrics, error) {
 	m := &metrics{
 		actions: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "netbank_operator_verbs_total",
-			Help: "Commands of operators by verb and outcome: begun, done, dry-run, refused, unknown or failed.",
+			Help: "Commands of operators by verb and outcome: begun, done, waits (for approval), dry-run, refused, unknown or failed.",
 		}, []string{"verb", "outcome"}),
 		unauthenticated: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "netbank_operator_unauthorised_total",

@@ -296,7 +296,7 @@ func (q *actionRequest) submit(id string) bool {
 		q.showPreview(plan, http.StatusBadRequest, q.l.text("actions.bad-reason", "max", api.ReasonRunesMax), reason)
 	default:
 		var done api.Change
-		result = &actionResult{q.action, q.values, plan, reason, q.call(q.r, http.MethodPost, plan.path, plan.body(reason), &done)}
+		result = &actionResult{q.action, q.values, plan, reason, q.call(q.r, http.MethodPost, plan.path, plan.body(reason), &done), q.sessions.csrfToken(q.r)}
 		plan.foreseen = done // it may have a warning that is newer than the dry run
 	}
 	return result != nil
@@ -304,7 +304,7 @@ func (q *actionRequest) submit(id string) bool {
 
 func (q *actionRequest) result() {
 	done := q.submissions.result(q.r.PathValue("id"))
-	if done == nil || !q.visitor(q.r).may(done.action) {
+	if done == nil || done.owner != q.sessions.csrfToken(q.r) || !q.visitor(q.r).may(done.action) {
 		q.showNotice(q.w, q.r, http.StatusNotFound, "actions.forgotten")
 		return
 	}

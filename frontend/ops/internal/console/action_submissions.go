@@ -22,6 +22,7 @@ type actionResult struct {
 	plan    *actionPlan
 	reason  string
 	problem *api.Problem
+	owner   string // the CSRF token of the session that has asked; no other sees the result, which may have a code
 }
 
 // submissions lets each preview be confirmed once. The zero value is ready.
