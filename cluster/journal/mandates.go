@@ -130,7 +130,8 @@ func (m *Machine) requestEnded(request *paymentRecord) {
 		m.set(m.dueKey(r.expires(), r.id), nil)
 		m.mandates.chain(slot)
 		if r.activation { // only the request changes: the partner learns nothing
-			m.changes = append(m.changes, Change{Payment: r.id, From: StateReceived, To: StateSettled, Version: request.version, Kind: KindMandate, Mandate: r.status})
+			change := Change{Payment: r.id, From: StateReceived, To: StateSettled, Version: request.version, Kind: KindMandate, Mandate: r.status}
+			m.changes = append(m.changes, change)
 		} else {
 			m.moveMandate(slot, MandateInForce, ByNobody)
 		}

@@ -476,7 +476,7 @@ func TestStatusNeverGoesBack_InRandomHistories(t *testing.T) {
 // number of histories would fail by bad luck once in a while.
 func checkUntil(t *testing.T, tried *int, enough int, check func(*rapid.T)) {
 	t.Helper()
-	for round := range 50 {
+	for round := range 200 {
 		rapid.Check(t, func(t *rapid.T) {
 			for range round { // with a fixed seed, each round would otherwise repeat the first
 				rapid.Uint64().Draw(t, "offset")

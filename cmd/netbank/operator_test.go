@@ -25,6 +25,7 @@ import (
 
 	"netbank/cluster"
 	"netbank/cluster/gate"
+	"netbank/cluster/journal"
 	"netbank/frontend/ops"
 )
 
@@ -89,6 +90,8 @@ func (a *authority) ca() string { return filepath.Join(a.dir, "ca.pem") }
 type still struct{ ops.Bank }
 
 func (still) Status() cluster.Status { return cluster.Status{} }
+
+func (still) Partner(journal.PartnerID) (journal.Partner, bool) { return journal.Partner{}, false }
 
 func (still) Refused(gate.Class) (cluster.Refusal, bool) { return cluster.Refusal{}, false }
 

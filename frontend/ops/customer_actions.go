@@ -205,7 +205,7 @@ func previewUnblock(id journal.CustomerID, before *journal.Block) sentences {
 	}
 	return sentences{
 		blocked(id, before),
-		phrase.New("effect.unblock"),
+		phrase.New("effect.unblock", "number", id),
 	}
 }
 

@@ -173,7 +173,7 @@ func (p *port) previewRecovery(c *command.RecoverCustomer, customer *journal.Cus
 	case block.At == journal.Millis(c.UnblockMs):
 		effect = append(effect, blocked(customer.ID, &block), phrase.New("effect.recover-unblock"))
 	default:
-		effect = append(effect, blocked(customer.ID, &block), phrase.Warning(phrase.New("effect.recover-blocked")))
+		effect = append(effect, blocked(customer.ID, &block), phrase.Warning(phrase.New("effect.recover-blocked", "number", customer.ID)))
 	}
 	return effect, nil
 }

@@ -36,7 +36,7 @@ func TestSecret_WebhooksVerifyWithThePublishedLibrary(t *testing.T) {
 	defer stop()
 	secrets := []string{secretOf("a", secretBytesMin), secretOf("b", secretBytesMax)}
 	for _, present := range append(secrets, "") {
-		put := &command.PutPartner{Id: 1, Name: "Shop", NotificationUris: []string{server.URL}}
+		put := &command.PutPartner{Id: 1, Name: "Shop", Fingerprints: [][]byte{make([]byte, 32)}, NotificationUris: []string{server.URL}}
 		if key, err := ParseSecret(present); err == nil {
 			put.WebhookSecretSealed = testKEK.Seal(SecretPurpose(1), key)
 		}
