@@ -33,6 +33,7 @@ func (m *Machine) blockCustomer(c *command.BlockCustomer, out *Result) {
 	switch {
 	case c.On:
 		act.Verb = VerbBlock
+		m.dropResetCode(r.id)
 		m.putBlock(r, &Block{max(m.now, 1), c.Reason, c.Operator})
 	case blocked:
 		r.flags &^= flagBlocked

@@ -24,9 +24,9 @@ const (
 type Protection struct {
 	// Protected were set by a reset or a recovery. Like a chosen password, they yield only to a line that resets them.
 	Protected Credentials
-	// Resets are those that the customer's last line asked to reset.
+	// Resets are those that any line has asked to reset. One file may lack the field while the nightly one still has it.
 	Resets Credentials
-	// Stale are those of Resets that every line has asked for since before a recovery or ResetPassword. Asking again has no effect.
+	// Stale are those of Resets that a recovery or ResetPassword has replaced afterwards. No line resets them again.
 	Stale Credentials
 }
 
@@ -70,7 +70,7 @@ func (c *Customer) withholds(put *command.PutCustomer) Credentials {
 func (m *Machine) keepCredentials(record, old *Customer, put *command.PutCustomer, slot uint32) {
 	resets, replaced := resetsOf(put)&^old.Stale, old.Differs(put)&^old.withholds(put)
 	ends := resets&CredentialPassword != 0
-	record.Protected, record.Stale = old.Protected, old.Stale&resetsOf(put)
+	record.Protection = Protection{old.Protected, old.Resets | record.Resets, old.Stale}
 	if m.compared(put) {
 		record.Protected, replaced = old.Protected|resets, old.Replaces(put)
 		ends = replaced != 0 || resets&^old.Resets != 0

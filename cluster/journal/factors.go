@@ -291,6 +291,7 @@ func (m *Machine) dropFactors(r *accessRecord) (passkeys int) {
 	for lane := range r.failures {
 		r.clear(lane)
 	}
+	m.dropResetCode(r.id)
 	f := m.factorsOf(r.id)
 	passkeys, f.passkeys, f.sent.number = len(f.passkeys), nil, 0
 	m.keepFactors(r.id, &f)

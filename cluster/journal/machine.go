@@ -433,6 +433,7 @@ func (m *Machine) bumpEpoch(c *command.BumpEpoch, out *Result) {
 	}
 	m.epoch++
 	m.references = max(m.references, c.GetReferencesAbove())
+	m.dropRequests("the journal was restored, so it may have been decided already", func(*Command) bool { return true })
 	if m.version >= VersionTokens && len(m.members.Tokens) > 0 {
 		m.editMembership().Tokens = nil
 	}

@@ -21,7 +21,8 @@ func (p *Payment) ConfirmedBy(customer CustomerID, session Epoch) bool {
 }
 
 // NeedsPerson reports whether the journal refuses to replace this record by put, because put has another name or user name
-// and none of the accounts, and does not say whether it is about the same person. The verdict is Exists.
+// and none of the accounts, and does not say whether it is about the same person. The verdict is Exists. If credentials are protected, it
+// also refuses another person who has the name or one of the accounts.
 func (c *Customer) NeedsPerson(put *command.PutCustomer) bool {
 	return c.needsPerson(put, VersionNewest)
 }
@@ -30,6 +31,9 @@ func (c *Customer) needsPerson(put *command.PutCustomer, version uint32) bool {
 	renamed, keeps := put.Username != c.Username, c.keepsAccount(put)
 	if version >= VersionSecurity {
 		renamed, keeps = renamed || put.Name != c.Name, keeps && len(c.Accounts) > 0
+	}
+	if c.Protected != 0 && c.ReplacedBy(put) { // a correction in a line with a leftover field would bring a stolen password back
+		return put.Name == c.Name || keeps
 	}
 	return put.Person == command.Person_PERSON_UNSTATED && renamed && !keeps
 }

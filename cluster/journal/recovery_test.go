@@ -186,8 +186,38 @@ func TestImport_AResetLeftInTheFileDoesNotUndoARecovery(t *testing.T) {
 		b.hasCredentials("chosen, new seed, new phone")
 	}
 	b.must(Done, imported("stolen", "old seed", "old phone"))
-	b.must(Done, resetting(imported("given", "old seed", "old phone"), CredentialPassword))
-	b.hasCredentials("given, new seed, new phone")
+	b.must(Done, nightly) // the line before was a correction from another file
+	b.hasCredentials("chosen, new seed, new phone")
+}
+
+func TestImport_ACorrectionWithAnotherPersonLeftInTheFileDoesNotUndoARecovery(t *testing.T) {
+	b := newBank(t, DefaultLimits())
+	b.must(Done, recoveryOfAll())
+	line := imported("stolen", "old seed", "old phone")
+	line.Person, line.Name = command.Person_PERSON_OTHER, line.Name+"a"
+	b.must(Exists, line)
+	b.hasCredentials("nobody's, new seed, new phone")
+	line.Accounts = []*command.Account{{Number: "99", Currency: "CNY"}}
+	b.must(Done, line)
+	b.hasCredentials("stolen, old seed, old phone")
+}
+
+func TestResetCode_EndsWithABlockOrAResetOfFactors(t *testing.T) {
+	for _, ends := range []any{blocking(1, true), &command.ResetFactors{Customer: 1, Reason: "wrong caller", Operator: "ann"}} {
+		b, try := newBank(t, DefaultLimits()), &command.ResetPassword{Customer: 1, CodeDigests: [][]byte{recoveryDigest}}
+		b.must(Done, recovery())
+		b.must(Done, try)
+		b.must(Done, ends)
+		b.must(Done, blocking(1, false))
+		b.must(FactorRefused, try)
+	}
+}
+
+func TestRequest_EndsWithARestore(t *testing.T) {
+	b := newGuardedBank(t)
+	b.must(Done, recovery())
+	b.must(Done, &command.BumpEpoch{Restored: true})
+	b.must(NotFound, approving(1, "bob"))
 }
 
 func TestImport_EndsTheSessionOnlyIfItReplacesACredential(t *testing.T) {

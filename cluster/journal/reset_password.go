@@ -37,6 +37,9 @@ func (m *Machine) issueResetCode(id CustomerID, digest []byte) {
 	m.keepResetCode(id, &resetCode{digest: [ResetDigestSize]byte(digest), expires: m.now + ResetCodeFor, session: access.Epoch, epoch: m.epoch})
 }
 
+// dropResetCode ends a customer's code, if there is one.
+func (m *Machine) dropResetCode(id CustomerID) { m.delete(appendResetCodeKey(nil, id)) }
+
 // resetPassword sets a password without the present one, for a reset code or a passkey, which it uses up. It ends the
 // session and begins none. Without a password it only checks. A blocked customer's password stays: the block may be the bank's
 // answer to a code that it gave to the wrong caller.
@@ -74,7 +77,7 @@ func (m *Machine) resetPassword(c *command.ResetPassword, out *Result) {
 	if c.Passkey != nil {
 		m.useAssertion(r.id, &f, c.Passkey)
 	}
-	m.delete(appendResetCodeKey(nil, r.id))
+	m.dropResetCode(r.id)
 	record.PasswordSealed, record.PasswordChanged = c.PasswordSealed, m.now
 	record.Stale |= record.Resets & CredentialPassword
 	m.newPassword(r, &record, false, out)

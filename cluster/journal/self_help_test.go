@@ -68,8 +68,8 @@ func TestResetCode_EndsWithWhateverMakesItDoubtful(t *testing.T) {
 	f(FactorRefused, does(&command.SignIn{Customer: 1}))
 	f(FactorRefused, does(other))
 	f(FactorRefused, does(&command.BumpEpoch{Restored: true}))
-	f(Locked, does(blocking(1, true)))
-	f(Done, does(blocking(1, true), blocking(1, false)))
+	f(Locked, func(b *bank) { b.must(Done, blocking(1, true)); b.m.issueResetCode(1, digestOf("123456", "789012")) })
+	f(FactorRefused, does(blocking(1, true), blocking(1, false)))
 	f(Done, does(customer(1, "alice")))
 }
 

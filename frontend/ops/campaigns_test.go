@@ -133,6 +133,9 @@ func TestCampaign_AProposedOneIsAdvisedUntilItIsGranted(t *testing.T) {
 	grants(800, 100)
 	advice("!waits for a grant")
 	j.announce(otherID, 70*time.Minute, 400)
+	if w := send(h, "POST", "/api/v1/campaigns/"+otherID+"/grant", token, `{"reason":"x","anew":true}`); w.Code != 200 {
+		t.Fatal(w.Body)
+	}
 	grant("", `,"tps":[800,401]`, 200, "stays PARTIAL", "there is room for 400 payments", "!room for 800")
 	grants(800, 401)
 	if acts := j.m.Acts(1); acts[0].Verb != journal.VerbCampaignGrant || acts[0].Detail != saleID {

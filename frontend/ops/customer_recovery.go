@@ -1,7 +1,6 @@
 package ops
 
 import (
-	"bytes"
 	"crypto/rand"
 	"encoding/base32"
 	"fmt"
@@ -103,9 +102,7 @@ func (p *port) replaceFactors(c *command.RecoverCustomer, secrets *Recovery, cus
 		if err != nil {
 			return api.Invalid("problem.phone")
 		}
-		if c.PhoneSealed = p.Credentials.Phone(customer.ID, number); bytes.Equal(c.PhoneSealed, customer.PhoneSealed) {
-			return api.Refuse("problem.same-phone")
-		}
+		c.PhoneSealed = p.Credentials.Phone(customer.ID, number) // also the present one, which this protects from imports
 	}
 	c.Replaces |= uint32(journal.CredentialPhone)
 	return nil

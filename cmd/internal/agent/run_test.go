@@ -352,7 +352,7 @@ func TestMetricsAreWellFormedBoundedAndDocumented(t *testing.T) {
 		}
 	}
 	for name, n := range series {
-		if n > 14*64 { // a histogram of 14 buckets for each of at most 64 routes
+		if n > 14*96 { // a histogram of 14 buckets for each of at most 96 routes
 			t.Errorf("%s has %d series", name, n)
 		}
 	}

@@ -57,14 +57,17 @@ func (p *Importer) effectOf(put *command.PutCustomer) (e Effect, warnings []erro
 		if e.Mandates, err = p.countMandates(e.Old.ID); err != nil {
 			return e, nil, fmt.Errorf("customer %d: %w", put.Id, err)
 		}
-		if e.Passkeys = len(e.Old.Passkeys); e.Mandates+e.Passkeys > 0 {
-			warnings = append(warnings, fmt.Errorf(`customer %d: "samePerson":false gives the id to another person `+
-				`(mandates revoked: %d, passkeys removed: %d); a line that only corrects the record must not have it`, put.Id, e.Mandates, e.Passkeys))
-		}
-		e.Replaced = differs
+		e.Passkeys, e.Replaced = len(e.Old.Passkeys), differs
+		warnings = append(warnings, fmt.Errorf(`customer %d: "samePerson":false gives the id to another person `+
+			`(mandates revoked: %d, passkeys removed: %d); a line that only corrects the record must not have it`, put.Id, e.Mandates, e.Passkeys))
 	} else {
 		e.Replaced = differs & e.Old.Replaces(put)
 		warnings = withheld(&e.Old, differs&^e.Replaced)
+		unstated := &command.PutCustomer{Username: put.Username, Name: put.Name, Accounts: put.Accounts, Person: command.Person_PERSON_UNSTATED}
+		if e.Old.NeedsPerson(unstated) {
+			warnings = append(warnings, fmt.Errorf(`customer %d: the line has another name and other accounts, and "samePerson":true keeps `+
+				`the passkeys (%d) and mandates for them; if the field was left in the file, run netbank customers recover`, put.Id, len(e.Old.Passkeys)))
+		}
 	}
 	return e, warnings, nil
 }
@@ -78,8 +81,8 @@ func withheld(old *journal.Customer, kept journal.Credentials) (warnings []error
 		switch {
 		case kept&c.credential == 0:
 		case old.Stale&c.credential != 0:
-			warnings = append(warnings, fmt.Errorf("customer %d: the %v is not replaced, because the line had %s before the customer was recovered; "+
-				"import it once without that field", old.ID, c.credential, c.field))
+			warnings = append(warnings, fmt.Errorf("customer %d: the %v is not replaced, because a line had %s before the customer was recovered; "+
+				"only netbank customers recover can replace it", old.ID, c.credential, c.field))
 		case c.credential != journal.CredentialPassword || old.PasswordChanged == 0:
 			warnings = append(warnings, fmt.Errorf(`customer %d: the %v is not replaced, because a reset or a recovery has set another; `+
 				`correct the line, or add "%s":true once`, old.ID, c.credential, c.field))

@@ -54,6 +54,10 @@ func (p *Importer) checkPerson(put *command.PutCustomer, old *journal.Customer, 
 	if old.ID == 0 {
 		return nil
 	}
+	if old.NeedsPerson(put) && put.Person == command.Person_PERSON_OTHER {
+		return fmt.Errorf(`customer %d: "samePerson":false would undo a reset or a recovery, but the line keeps the name or an account; `+
+			`remove that field, or give the other person a new id`, put.Id)
+	}
 	if old.NeedsPerson(put) {
 		return personNeeded(put.Id)
 	}
