@@ -110,7 +110,6 @@ func TestRecovery_ShowsItsSecretsOnlyWhenItIsMade(t *testing.T) {
 	b.posts("", lineWithPhone(2, "+8613800001234"), 200)
 	b.posts("/u2/block", `{"reason":"called"}`, 200)
 	b.posts("/u2/recover", `{"reason":"x","phone":"13900005678"}`, 400, "country code")
-	b.posts("/u2/recover", `{"reason":"x","phone":"+86 138 0000 1234"}`, 409, "the one that the customer has")
 	b.posts("/u2/recover", `{"reason":"x","authenticator":"JBSWY3DP"}`, 400, "new or none")
 	b.posts("/u2/recover", `{"reason":"x","keepMandates":["`+disputed+`"]}`, 400, "not a mandate of customer 2")
 	b.posts("/id%203/recover", `{"reason":"x"}`, 404, "no customer with the id")

@@ -53,6 +53,7 @@ func TestRecoveryAndImports(t *testing.T) {
 	}
 	run("one step ends all that the thief has, and the nightly file brings nothing back", c.recoversInOneStep)
 	run("a reset password outlasts the nightly file, and unblock lists what remains", c.resetsByImport)
+	run("fields that were left in the nightly file undo no recovery, also after a correction", c.leftInTheFile)
 	run("another person under the same user name must be declared, and the loss is counted", c.anotherPerson)
 	run("a confirmation in the queue outlasts the nightly file, but no recovery and no new seed", c.inTheQueue)
 	run("with approval on, nothing happens before the second operator agrees", c.withApproval)
@@ -262,6 +263,19 @@ func (c *theft) resetsByImport() {
 		c.netbank(0, command+" --id "+v.id())
 	}
 	c.netbank(1, "customers show --id 999", "no customer with the id")
+}
+
+func (c *theft) leftInTheFile() {
+	v := c.next()
+	nightly := v.line
+	nightly.ResetPassword, nightly.ResetPhone, nightly.SamePerson = true, true, new(false)
+	c.posts("", nightly)
+	c.netbank(0, "customers recover --reason theft --yes --id "+v.id()+" --phone "+newPhone)
+	c.posts("", v.line)
+	c.imports(0, nightly, "", "the password is not replaced", "the phone is not replaced")
+	nightly.Name = "Lin Hài"
+	c.imports(1, nightly, "", "would undo a reset or a recovery")
+	c.signsIn(v, v.Password, false)
 }
 
 func (c *theft) anotherPerson() {
