@@ -61,7 +61,7 @@ func (*customerRecover) Help() string {
 
 Shows, and after confirmation ends, the customer's session, password, known devices, passkeys and mandates, also those that are added in between.
 It prints a one-time code with which the customer sets a new password. Whoever gets the code gets the account, so verify the identity first.
-No import brings back what this command has replaced. Where approval is on, nothing happens until a second operator approves; block the
+No nightly file brings back what this command replaces. Where approval is on, nothing happens until a second operator approves; block the
 customer meanwhile.`
 }
 

@@ -33,6 +33,8 @@ type console struct {
 
 func (c *console) Status() cluster.Status { return c.status }
 
+func (c *console) Partner(journal.PartnerID) (journal.Partner, bool) { return journal.Partner{}, false }
+
 func (c *console) Now() journal.Millis {
 	return journal.MillisOf(time.Date(2010, 11, 11, 2, 0, 0, 0, time.UTC))
 }
