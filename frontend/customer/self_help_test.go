@@ -154,7 +154,7 @@ func TestNewPassword_IsRefusedIfSomethingHasHappenedSinceTheCode(t *testing.T) {
 	}
 	f(func(h *fixture) { h.wait(session.ResetLifetime) }, 200, "alert-reset-old")
 	f(func(h *fixture) { h.recovers() }, 200, "alert-reset-old")
-	f(func(h *fixture) { h.block(true) }, 403, "blocked-title")
+	f(func(h *fixture) { h.block(true) }, 200, "alert-reset-old") // a block ends the code
 	f(func(h *fixture) { h.bank.before = func(*journal.Command) error { return cluster.ErrUnknown } }, 200, "alert-reset-again")
 }
 
