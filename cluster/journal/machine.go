@@ -423,7 +423,7 @@ func (m *Machine) Now() Millis { return m.now }
 // from which the journal was restored, and those assigned after an earlier restore of the same backup. It also ends all
 // join tokens: whether one was used up after the backup is not known any more.
 func (m *Machine) bumpEpoch(c *command.BumpEpoch, out *Result) {
-	if c.GetReferencesAbove() > referenceMax {
+	if c.GetReferencesAbove() > referenceMax || c.GetRestoredAtMs() < 0 || Millis(c.GetRestoredAtMs()) >= stampMax {
 		out.Verdict = BadCommand
 		return
 	}
@@ -440,6 +440,10 @@ func (m *Machine) bumpEpoch(c *command.BumpEpoch, out *Result) {
 	if m.version >= VersionCores && c.GetRestored() && m.reconciliation.restored == 0 {
 		m.needs(VersionCores)
 		m.reconciliation.restored = max(m.now, 1)
+	}
+	if m.version >= VersionArchive && c.GetRestoredAtMs() != 0 {
+		m.needs(VersionArchive)
+		m.reconciliation.generation = min(max(Millis(c.RestoredAtMs), m.reconciliation.generation+1), stampMax)
 	}
 }
 

@@ -13,7 +13,13 @@ type reconciliation struct {
 	restored Millis // see Counts.Restored
 	pruned   uint64 // the highest grantNumber of a pruned payment
 	overflow uint64 // the digest of the last reconciliation whose differences did not all fit on the list
+	// generation is when the latest restore was made.
+	generation Millis
 }
+
+// Generation tells apart the histories that restores begin, even from one backup. It is the time of the latest restore,
+// and higher than that of the journal that was restored; 0 if there was none since VersionArchive.
+func (m *Machine) Generation() Millis { return m.reconciliation.generation }
 
 // ValidReference reports whether s has the form of the references that the journal assigns (field 37).
 func ValidReference(s string) bool {
@@ -143,12 +149,19 @@ func (m *Machine) reconciled(c *command.Reconciled, out *Result) {
 
 func (r *reconciliation) write(w *snapshotWriter) {
 	if *r != (reconciliation{}) {
-		w.record(kindReconciliation, binary.AppendUvarint(binary.AppendUvarint(binary.AppendUvarint(nil, uint64(r.restored)), r.pruned), r.overflow))
+		record := binary.AppendUvarint(binary.AppendUvarint(binary.AppendUvarint(nil, uint64(r.restored)), r.pruned), r.overflow)
+		if r.generation != 0 {
+			record = binary.AppendUvarint(record, uint64(r.generation))
+		}
+		w.record(kindReconciliation, record)
 	}
 }
 
 func (t *tables) readReconciliation(p *parser) bool {
 	once := t.reconciliation == reconciliation{}
 	t.reconciliation = reconciliation{restored: p.millis(), pruned: p.atMost(math.MaxInt64), overflow: p.uint()}
+	if t.newest >= VersionArchive && len(p.rest) > 0 {
+		t.reconciliation.generation = p.millis()
+	}
 	return once && t.newest != 0 && t.reconciliation != reconciliation{}
 }

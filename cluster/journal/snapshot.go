@@ -27,8 +27,8 @@ const (
 	// no audit and nothing that comes with it, 3 no waiting line and no found limit, 4 no policy, 5 no sums confirmed
 	// by authenticator codes, 6 no closed contradictions, 7 no blocked customers, 8 no guesses at codes by message, 9
 	// nothing that a batch of VersionCores has written, 10 nothing of VersionMandates, 11 nothing of VersionStatistics,
-	// 12 nothing of VersionSignIn, 13 no typing time, and 14 nothing of VersionSecurity.
-	snapshotVersion = 15
+	// 12 nothing of VersionSignIn, 13 no typing time, 14 nothing of VersionSecurity, and 15 nothing of VersionArchive.
+	snapshotVersion = 16
 	frameMax        = 64 << 10 // the largest contents of a frame
 	snapshotRecord  = 64 << 10 // the longest record
 )

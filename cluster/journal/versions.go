@@ -28,7 +28,8 @@ const (
 	VersionSignIn     = 17 // sign-in by passkey, hashes from other systems, webhook secrets
 	VersionQueue      = 18 // Authorise.clicked_ms and RecordCoreProfile.typing_ms take effect
 	VersionSecurity   = 19 // activation of mandates, recovery of customers, locks of partners, operators and approvals
-	VersionNewest     = VersionSecurity
+	VersionArchive    = 20 // the archive, the hold after a restore, the cursor of notices, marks of disagreements
+	VersionNewest     = VersionArchive
 )
 
 // VersionOf returns the lowest batch version in which the command takes full effect.
@@ -310,6 +311,9 @@ func pruneNeeds(c *command.Prune) versions {
 }
 
 func bumpEpochNeeds(c *command.BumpEpoch) versions {
+	if c.GetRestoredAtMs() != 0 {
+		return effectiveFrom(VersionArchive)
+	}
 	if c.GetRestored() {
 		return effectiveFrom(VersionCores)
 	}

@@ -207,7 +207,9 @@ func (r *restore) entries() ([]*raft.Log, error) {
 		}})
 	}
 	all := slices.AppendSeq([][]*journal.Command{
-		{{Body: &command.Command_BumpEpoch{BumpEpoch: &command.BumpEpoch{ReferencesAbove: r.ReferencesAbove, Restored: true}}}},
+		{{Body: &command.Command_BumpEpoch{BumpEpoch: &command.BumpEpoch{
+			ReferencesAbove: r.ReferencesAbove, Restored: true, RestoredAtMs: r.cfg.Now().UnixMilli(),
+		}}}},
 	}, slices.Chunk(rest, restoredCommandsMax))
 	entries := make([]*raft.Log, 0, len(all))
 	for i, commands := range all {

@@ -4522,7 +4522,9 @@ type BumpEpoch struct {
 	// references continue from the last one.
 	ReferencesAbove uint64 `protobuf:"varint,1,opt,name=references_above,json=referencesAbove,proto3" json:"references_above,omitempty"`
 	// The journal was restored, and is not new. It says so until it is Reconciled. Ignored before Batch.version 14.
-	Restored      bool `protobuf:"varint,2,opt,name=restored,proto3" json:"restored,omitempty"`
+	Restored bool `protobuf:"varint,2,opt,name=restored,proto3" json:"restored,omitempty"`
+	// When the restore was made, by the clock of its machine. It begins a generation. Ignored before Batch.version 20.
+	RestoredAtMs  int64 `protobuf:"varint,3,opt,name=restored_at_ms,json=restoredAtMs,proto3" json:"restored_at_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4569,6 +4571,13 @@ func (x *BumpEpoch) GetRestored() bool {
 		return x.Restored
 	}
 	return false
+}
+
+func (x *BumpEpoch) GetRestoredAtMs() int64 {
+	if x != nil {
+		return x.RestoredAtMs
+	}
+	return 0
 }
 
 // PutAuthority adds a certificate authority of the cluster. The first one issues certificates at once. Further ones are
@@ -9447,10 +9456,11 @@ const file_journal_proto_rawDesc = "" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\x122\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x18.netbank.journal.OutcomeR\aoutcome\x12#\n" +
-	"\rresponse_code\x18\x03 \x01(\tR\fresponseCode\"R\n" +
+	"\rresponse_code\x18\x03 \x01(\tR\fresponseCode\"x\n" +
 	"\tBumpEpoch\x12)\n" +
 	"\x10references_above\x18\x01 \x01(\x04R\x0freferencesAbove\x12\x1a\n" +
-	"\brestored\x18\x02 \x01(\bR\brestored\"X\n" +
+	"\brestored\x18\x02 \x01(\bR\brestored\x12$\n" +
+	"\x0erestored_at_ms\x18\x03 \x01(\x03R\frestoredAtMs\"X\n" +
 	"\fPutAuthority\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12 \n" +
 	"\vfingerprint\x18\x02 \x01(\fR\vfingerprint\x12\x16\n" +

@@ -4141,6 +4141,11 @@ func (m *BumpEpoch) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.RestoredAtMs != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.RestoredAtMs))
+		i--
+		dAtA[i] = 0x18
+	}
 	if m.Restored {
 		i--
 		if m.Restored {
@@ -10045,6 +10050,9 @@ func (m *BumpEpoch) SizeVT() (n int) {
 	}
 	if m.Restored {
 		n += 2
+	}
+	if m.RestoredAtMs != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.RestoredAtMs))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -21393,6 +21401,25 @@ func (m *BumpEpoch) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.Restored = bool(v != 0)
+		case 3:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field RestoredAtMs", wireType)
+			}
+			m.RestoredAtMs = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.RestoredAtMs |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
