@@ -140,6 +140,7 @@ func TestMistakesInTheFileAreNamedWithTheirLine(t *testing.T) {
 	f("core-seats = 3", "line 5", "colon and a blank")
 	f("---\ncore-seats: 3", "line 5", "second document")
 	f("--- {core-seats: 3}", "line 5", "second document")
+	f("proxy-from: "+strings.Repeat("[", 32_000)+strings.Repeat("]", 32_000), "line 5", "more than 8 levels")
 	f(strings.Repeat("#", 70_000), "more than 65536 bytes")
 	for _, name := range []string{"Société Générale", "Crédit Agricole", "Größe Bank"} {
 		text, _ := charmap.Windows1252.NewEncoder().String("bank-name: " + name)

@@ -32,7 +32,7 @@ func TestAWrongFileIsRefusedWithLineAndRemedy(t *testing.T) {
 	f("- 1\n", 1, "not a list of keys")
 	f("recovery: reverse\nrecovery: inquire\n", 2, "each key once")
 	f("framing:\n\tlength-bytes: 2\n", 2, "indent with blanks")
-	f("recovery: reverse\n---\nversion: 1993\n", 3, "second document")
+	f("recovery: reverse\n---\nversion: 1993\n", 2, "second document")
 	f("extends: visa\n", 1, `"visa"`, "unionpay")
 	f("\nframming:\n  header: x\n", 2, "framming: unknown key", "framing")
 	f("framing:\n  length-bytes: 9\n", 2, "framing.length-bytes", "2 to 6")
@@ -72,7 +72,12 @@ func TestAWrongFileIsRefusedWithLineAndRemedy(t *testing.T) {
 	f("match: [11, 41]\n", 1, "the inquiry has no field 41")
 	f("inquiry:\n  type: \"0200\"\n  match: [37]\n", 1, "cannot be told from those to the debit")
 	f("core-requests:\n  types: [0200]\n", 2, "no network message")
-	f("match: &keys [11]\n", 1, "anchors")
+	f("extends: netbank\ncheck:\n  # - 4\n", 2, "check has no value")
+	f("debit:\n  fields:\n    2:   # to be agreed\n", 3, "debit.fields.2 has no value")
+	f("debit:\n  fields:\n    42: SHOP #1\n", 3, "#1 begins a comment")
+	f("debit:\n  fields:\n    22: 1\n    022: 2\n", 4, "already set")
+	f("debit:\n  fields:\n    04: null\n", 2, "{amount}")
+	f("match: "+strings.Repeat("[", 32000), 1, "more than 8 levels")
 	f(strings.Repeat("#", FileBytesMax+1), 1, "more than")
 }
 
@@ -88,6 +93,7 @@ func TestAFileMeansTheSameHoweverItWasSaved(t *testing.T) {
 	f("\ufeff"+clean, nil)
 	f(strings.ReplaceAll(clean, "\n", "\r\n"), nil)
 	f(strings.ReplaceAll(clean, `"`, ""), nil) // 012 is not ten
+	f(strings.Replace(clean, `"012"`, "&entry 012 #22 is the entry mode", 1), nil)
 	f("---\n"+clean+"\n\n", nil)
 	f("debit: {codes: {08: declined}, fields: {22: '012'}}\nextends: UnionPay", nil)
 	f(unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(clean))

@@ -1,7 +1,6 @@
 package dialect
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -9,12 +8,11 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/goccy/go-yaml"
-	"github.com/goccy/go-yaml/ast"
-	"github.com/goccy/go-yaml/parser"
 	"golang.org/x/text/encoding/simplifiedchinese"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
+
+	"netbank/core-adapter/yamlfile"
 )
 
 // Error is a mistake in a dialect file.
@@ -26,24 +24,22 @@ type Error struct {
 
 func (e *Error) Error() string { return fmt.Sprintf("%s, line %d: %s", e.File, e.Line, e.Problem) }
 
-// node is a value of a YAML document. Scalars stay text as written: to YAML, the code 051 is a number.
+// node is a setting, with the file that it comes from.
 type node struct {
 	file    string
 	line    int
 	path    string // such as debit.fields.2
 	key     string
-	kind    nodeKind
+	kind    yamlfile.Kind
 	text    string
 	entries []*node // of a mapping or list
 }
 
-type nodeKind uint8
-
 const (
-	null nodeKind = iota
-	scalar
-	list
-	mapping
+	null    = yamlfile.Null
+	scalar  = yamlfile.Scalar
+	list    = yamlfile.List
+	mapping = yamlfile.Mapping
 )
 
 func (n *node) errorf(format string, args ...any) error {
@@ -72,69 +68,45 @@ func inUTF8(text []byte) []byte {
 	if !utf8.Valid(text) {
 		text, _ = simplifiedchinese.GB18030.NewDecoder().Bytes(text) // it replaces what it cannot decode
 	}
-	return []byte(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text)))
+	return text
 }
 
 func parseDocument(file string, text []byte) (*node, error) {
-	parsed, err := parser.ParseBytes(inUTF8(text), 0)
-	if err != nil {
-		line, problem := 1, err.Error()
-		if syntax := yaml.Error(nil); errors.As(err, &syntax) && syntax.GetToken() != nil {
-			line, problem = syntax.GetToken().Position.Line, syntax.GetMessage()
-		}
-		return nil, &Error{file, line, "this is not YAML (" + problem + `); indent with blanks, write each key once, and put values with { or [ in "quotes"`}
-	}
-	docs := slices.DeleteFunc(parsed.Docs, func(d *ast.DocumentNode) bool { return d.Body == nil })
+	entries, mistakes := yamlfile.Parse(inUTF8(text))
 	switch {
-	case len(docs) == 0:
+	case len(mistakes) > 0:
+		return nil, &Error{file, mistakes[0].Line, mistakes[0].Problem}
+	case len(entries) == 0:
 		return nil, &Error{file, 1, "the file has no settings; `netbank core dialect` prints one to start from"}
-	case len(docs) > 1:
-		return nil, &Error{file, docs[1].Body.GetToken().Position.Line, "a second document begins; remove the line with --- before it"}
 	}
-	root := &node{file: file, line: 1}
-	if err := root.fill(docs[0].Body, 0); err != nil {
-		return nil, err
-	}
-	if root.kind != mapping {
-		return nil, root.errorf("the file is not a list of keys with values; `netbank core dialect` prints one to start from")
-	}
-	return root, nil
+	root := &node{file: file, line: 1, kind: mapping}
+	return root, root.fill(entries)
 }
 
-// depthMax is the nesting of a file; a dialect needs three levels.
-const depthMax = 8
-
-func (n *node) fill(from ast.Node, depth int) error {
-	if depth > depthMax {
-		return n.errorf("more than %d levels; check the indentation", depthMax)
-	}
-	add := func(key string, at, value ast.Node) error {
-		e := &node{file: n.file, line: at.GetToken().Position.Line, path: n.path, key: key}
+func (n *node) fill(entries []yamlfile.Node) error {
+	for _, from := range entries {
+		e := &node{file: n.file, line: from.Line, path: n.path, key: from.Key, kind: from.Kind, text: from.Text}
+		if n.key == "fields" { // 02 must replace or remove the preset's 2
+			if field, err := strconv.Atoi(e.key); err == nil {
+				e.key = strconv.Itoa(field)
+			}
+		}
 		if n.kind == mapping {
-			e.path = join(n.path, key)
+			e.path = join(n.path, e.key)
+			if slices.ContainsFunc(n.entries, func(other *node) bool { return other.key == e.key }) {
+				return e.errorf("the field is already set; write each key once")
+			}
+		}
+		// Only the value of a field in a message is free text.
+		if err := from.CheckText(); err != nil && strings.HasSuffix(n.path, ".fields") && strings.Trim(e.text, "0123456789") != "" {
+			return e.errorf("the value %v", err)
+		}
+		if err := e.fill(from.Entries); err != nil {
+			return err
 		}
 		n.entries = append(n.entries, e)
-		return e.fill(value, depth+1)
 	}
-	var err error
-	switch v := from.(type) {
-	case nil, *ast.NullNode:
-	case *ast.MappingNode:
-		n.kind = mapping
-		for i := 0; i < len(v.Values) && err == nil; i++ {
-			err = add(v.Values[i].Key.GetToken().Value, v.Values[i].Key, v.Values[i].Value)
-		}
-	case *ast.SequenceNode:
-		n.kind = list
-		for i := 0; i < len(v.Values) && err == nil; i++ {
-			err = add("", v.Values[i], v.Values[i])
-		}
-	case *ast.StringNode, *ast.IntegerNode, *ast.FloatNode, *ast.BoolNode:
-		n.kind, n.text = scalar, v.GetToken().Value
-	default:
-		return n.errorf("anchors, tags and blocks of text are not supported; write the value itself, on one line")
-	}
-	return err
+	return nil
 }
 
 // merge returns base with the changes of over. Mappings are merged key by key, and what over says comes last; all else is

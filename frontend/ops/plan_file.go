@@ -7,16 +7,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
-
-	"github.com/goccy/go-yaml"
 
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
+	"netbank/core-adapter/yamlfile"
 	"netbank/frontend/ops/internal/api"
 	"netbank/frontend/record"
 )
@@ -31,20 +32,107 @@ func ReadPlan(text []byte) (p Plan, err error) {
 	if len(text) > PlanBytesMax {
 		return p, fmt.Errorf("the plan has %d bytes; at most %d are possible", len(text), PlanBytesMax)
 	}
-	d := yaml.NewDecoder(bytes.NewReader(text), yaml.Strict(), yaml.CustomUnmarshaler(readWorkers))
-	var mistake yaml.Error
-	switch err := d.Decode(&p); {
-	case errors.Is(err, io.EOF):
+	entries, mistakes := yamlfile.Parse(text)
+	if len(entries) == 0 && len(mistakes) == 0 {
 		return p, errors.New("the file has no settings; `netbank plan show spare-core` prints one to start from")
-	case errors.As(err, &mistake) && mistake.GetToken() != nil:
-		return p, fmt.Errorf("line %d: %.200s; the keys are %s, and lines are indented with blanks", mistake.GetToken().Position.Line, mistake.GetMessage(), planKeys)
-	case err != nil:
-		return p, fmt.Errorf("the plan cannot be read: %.200s", err)
 	}
-	if err := d.Decode(new(Plan)); !errors.Is(err, io.EOF) {
-		return p, errors.New("the file has a second document; write one plan in each file")
+	r := planReader{mistakes}
+	for _, e := range entries {
+		r.set(&p, e)
+	}
+	if len(r.mistakes) > 0 {
+		return Plan{}, fmt.Errorf("line %d: %s", r.mistakes[0].Line, r.mistakes[0].Problem)
 	}
 	return p, nil
+}
+
+// planReader gives the values of a plan their types, and collects the mistakes.
+type planReader struct{ mistakes []yamlfile.Mistake }
+
+func (r *planReader) fail(n yamlfile.Node, format string, args ...any) {
+	r.mistakes = append(r.mistakes, yamlfile.Mistake{Line: n.Line, Problem: fmt.Sprintf(format, args...)})
+}
+
+func (r *planReader) set(p *Plan, e yamlfile.Node) {
+	given := e.Kind != yamlfile.Null // as in JSON, null leaves a setting out
+	switch e.Key {
+	case "name":
+		p.Name = r.text(e)
+	case "description":
+		if err := e.CheckText(); err != nil {
+			r.fail(e, "description %v", err)
+		}
+		p.Description = r.text(e)
+	case "level":
+		p.Level = r.text(e)
+	case "advice":
+		p.Advice = r.text(e)
+	case "shares":
+		p.Shares = r.numbers(e, "{express: 0.4}")
+	case "weights":
+		p.Weights = r.numbers(e, "{7: 3}")
+	case "redirectShare":
+		if given {
+			p.RedirectShare = new(r.number(e))
+		}
+	case "workers":
+		n, ok := decimal(e.Text)
+		if p.Workers = uint32(n); given && (!ok || n < 0 || n > math.MaxUint32 || n != math.Trunc(n)) {
+			r.fail(e, "workers is %.40q; write a whole number, such as 4", e.Text)
+		}
+	case "closed":
+		if given && e.Kind != yamlfile.List || slices.ContainsFunc(e.Entries, func(item yamlfile.Node) bool { return item.Kind != yamlfile.Scalar }) {
+			r.fail(e, "closed takes a list of classes, such as [express, inquiry]")
+		}
+		for _, item := range e.Entries {
+			p.Closed = append(p.Closed, item.Text)
+		}
+	default:
+		r.fail(e, "unknown field %.60q; the keys are %s", e.Key, planKeys)
+	}
+}
+
+func (r *planReader) text(n yamlfile.Node) string {
+	if n.Kind == yamlfile.List || n.Kind == yamlfile.Mapping {
+		r.fail(n, "%s takes one value; if that begins with [ or {, or contains a colon, put it in quotes", n.Key)
+	}
+	return n.Text
+}
+
+func (r *planReader) number(n yamlfile.Node) float64 {
+	value, ok := decimal(n.Text)
+	if !ok {
+		r.fail(n, "%.40s is %.40q; write a number, such as 0.3 or 2", n.Key, n.Text)
+	}
+	return value
+}
+
+// numbers reads shares by class, or weights by partner.
+func (r *planReader) numbers(n yamlfile.Node, example string) map[string]float64 {
+	if n.Kind != yamlfile.Mapping {
+		if n.Kind != yamlfile.Null {
+			r.fail(n, "%s takes keys with numbers, such as %s", n.Key, example)
+		}
+		return nil
+	}
+	all := map[string]float64{}
+	for _, e := range n.Entries {
+		key := e.Key
+		if partner, err := strconv.ParseUint(strings.ReplaceAll(key, "_", ""), 10, 32); err == nil {
+			key = strconv.FormatUint(partner, 10)
+		}
+		if _, repeated := all[key]; repeated {
+			r.fail(e, "partner %s is already set; write each key once", key)
+		}
+		all[key] = r.number(e)
+	}
+	return all
+}
+
+// decimal reads a finite number in base 10, whatever zeros it begins with.
+func decimal(text string) (float64, bool) {
+	n, err := strconv.ParseFloat(strings.ReplaceAll(text, "_", ""), 64)
+	return n, err == nil && strings.Trim(text, "0123456789_.eE+-") == ""
 }
 
 // PlanWorkbookBytesMax bounds a workbook with a contingency plan.
@@ -92,19 +180,6 @@ var (
 	notYAML  = regexp.MustCompile(`(?im)\A\s*\[|(^|[,;|\t]) *"?name"? *($|[,;|\t])`)
 	yamlName = regexp.MustCompile(`(?m)^name *:|\A\s*\{`)
 )
-
-// readWorkers refuses a fraction, which the library would cut off.
-func readWorkers(into *uint32, text []byte) error {
-	var value string
-	if err := yaml.Unmarshal(text, &value); err != nil {
-		return err
-	}
-	n, err := strconv.ParseUint(value, 10, 32)
-	if *into = uint32(n); err != nil {
-		return fmt.Errorf("workers is %.40q; write a whole number, such as 4", value)
-	}
-	return nil
-}
 
 //go:embed plans
 var shippedPlanFiles embed.FS

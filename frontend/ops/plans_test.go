@@ -158,6 +158,10 @@ func TestReadPlan(t *testing.T) {
 	same("---\n# for the night\nworkers: 3 # enough\n\n" + rest)
 	same(rest + "workers: \"3\"\n")
 	same(string(want.YAML()))
+	same(strings.Replace(rest, `"8"`, "008", 1) + "workers: 03\nshares: null\nlevel: ~")
+	if got, err := ReadPlan([]byte("weights: {01000: 010}\nworkers: 010")); err != nil || got.Weights["1000"] != 10 || got.Workers != 10 {
+		t.Errorf("leading zeros give %+v, %v", got, err)
+	}
 	refused := func(text, words string) {
 		t.Helper()
 		if _, err := ReadPlan([]byte(text)); err == nil || !strings.Contains(err.Error(), words) {
@@ -173,6 +177,13 @@ func TestReadPlan(t *testing.T) {
 	refused(rest+"---\nname: day", "a second document")
 	refused("name: a\nshares: {express: 30%}", "line 2")
 	refused("name: a\nclosed: inquiry", "line 2")
+	refused("name: a\nshares:\n  express:   # to be agreed\n", "line 3: shares.express has no value")
+	refused("name: a\nshares: {express: null}", "write a number")
+	refused("name: a\nshares: {express: .nan}", "write a number")
+	refused("name: a\nclosed:\n  # - inquiry\n", "line 2: closed has no value")
+	refused("name: a\nweights: {7: 2, 07: 3}", "partner 7 is already set")
+	refused("name: a\ndescription: Sale #2", "#2 begins a comment")
+	refused("name: a\nclosed: "+strings.Repeat("[", 12000), "more than 8 levels")
 	refused(strings.Repeat("#", PlanBytesMax+1), "at most 12288")
 }
 

@@ -2,6 +2,7 @@
 package configfile
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -13,6 +14,9 @@ import (
 	"strings"
 
 	"github.com/alecthomas/kong"
+
+	"netbank/core-adapter/yamlfile"
+	"netbank/frontend/record"
 )
 
 // BytesMax is the greatest size of a configuration file.
@@ -95,32 +99,44 @@ func (f *File) read() (mistakes []error, err error) {
 	if len(text) > BytesMax {
 		return nil, fmt.Errorf("%s has more than %d bytes; check that it is the configuration file", f.path, BytesMax)
 	}
-	entries, wrong := parse(text)
-	if wrong != nil {
-		return nil, f.at(wrong.line, wrong.problem)
+	text, err = record.Text(bytes.NewReader(text), 2*BytesMax) // UTF-8 may be longer
+	if at := new(record.LineError); errors.As(err, &at) {
+		return nil, f.at(at.Line, at.Err)
+	} else if err != nil {
+		return nil, f.at(1, err)
+	}
+	entries, wrong := yamlfile.Parse(text)
+	for _, m := range wrong {
+		mistakes = append(mistakes, f.at(m.Line, errors.New(m.Problem)))
+	}
+	if entries == nil {
+		return nil, errors.Join(mistakes...)
 	}
 	for _, e := range entries {
 		if err := f.set(e); err != nil {
-			mistakes = append(mistakes, f.at(e.line, err))
+			mistakes = append(mistakes, f.at(e.Line, err))
 		}
 	}
 	return mistakes, nil
 }
 
-func (f *File) set(e entry) error {
-	flag, known := f.flags[e.key]
+func (f *File) set(e yamlfile.Node) error {
+	flag, known := f.flags[e.Key]
 	if !known {
 		return f.unknown(e)
 	}
 	if first, repeated := f.settings[flag.Name]; repeated {
-		return fmt.Errorf("%s is already set in line %d; remove one of the two", e.key, first.line)
+		return fmt.Errorf("%s is already set in line %d; remove one of the two", e.Key, first.line)
+	}
+	f.settings[flag.Name] = setting{line: e.Line}
+	if e.Kind == yamlfile.Invalid { // already reported
+		return nil
 	}
 	value, err := convert(e, flag, filepath.Dir(f.path))
 	if err != nil {
-		f.settings[flag.Name] = setting{line: e.line}
-		return fmt.Errorf("%s %w", e.key, err)
+		return fmt.Errorf("%s %w", e.Key, err)
 	}
-	f.settings[flag.Name] = setting{e.line, value}
+	f.settings[flag.Name] = setting{e.Line, value}
 	return nil
 }
 

@@ -7,17 +7,20 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"netbank/core-adapter/yamlfile"
 )
 
 // unknown is the error of a key that is no flag.
-func (f *File) unknown(e entry) error {
+func (f *File) unknown(e yamlfile.Node) error {
 	switch {
-	case e.key == flagName:
+	case e.Key == flagName:
 		return errors.New("one configuration file cannot include another; write all settings into one")
-	case e.form == mapping:
-		return fmt.Errorf("unknown key %.60q; the file has no sections, so write each key without indentation, such as %s", e.key, f.nearest(e.key+"-"+e.text))
+	case e.Kind == yamlfile.Mapping && len(e.Entries) > 0:
+		return fmt.Errorf("unknown key %.60q; the file has no sections, so write each key without indentation, such as %s",
+			e.Key, f.nearest(e.Key+"-"+e.Entries[0].Key))
 	}
-	return fmt.Errorf("unknown key %.60q; the nearest known key is %s", e.key, f.nearest(e.key))
+	return fmt.Errorf("unknown key %.60q; the nearest known key is %s", e.Key, f.nearest(e.Key))
 }
 
 // nearest returns the known key that was most likely meant. A key of which a word was left out is as near as a typing error.

@@ -13,29 +13,30 @@ import (
 	"github.com/alecthomas/kong"
 
 	"netbank/core-adapter/dialect"
+	"netbank/core-adapter/yamlfile"
 )
 
 // convert returns the value of an entry in the form that kong reads. Its error continues a sentence that begins with the key.
 // dir is the file's directory.
-func convert(e entry, flag *kong.Flag, dir string) (any, error) {
+func convert(e yamlfile.Node, flag *kong.Flag, dir string) (any, error) {
 	if !flag.IsSlice() {
-		return convertScalar(e.value, flag, dir)
+		return convertScalar(e, flag, dir)
 	}
-	items := e.items
-	switch e.form {
-	case mapping:
+	items := e.Entries
+	switch e.Kind {
+	case yamlfile.Mapping:
 		return nil, errors.New("has keys below it; write a list, such as [a, b], with = instead of a colon inside an item")
-	case scalar: // as after the flag
-		for _, text := range kong.SplitEscaped(e.text, flag.Tag.Sep) {
-			items = append(items, value{form: scalar, text: strings.TrimSpace(text)})
+	case yamlfile.Scalar: // as after the flag
+		for _, text := range kong.SplitEscaped(e.Text, flag.Tag.Sep) {
+			items = append(items, yamlfile.Node{Kind: yamlfile.Scalar, Text: strings.TrimSpace(text)})
 		}
-	case null, unsupported:
-		items = []value{e.value}
+	case yamlfile.Null:
+		items = []yamlfile.Node{e}
 	}
 	all := []any{}
 	for i, item := range items {
 		text, err := convertScalar(item, flag, dir)
-		if err != nil && e.form == list {
+		if err != nil && e.Kind == yamlfile.List {
 			return nil, fmt.Errorf("(item %d) %w", i+1, err)
 		} else if err != nil {
 			return nil, err
@@ -47,61 +48,56 @@ func convert(e entry, flag *kong.Flag, dir string) (any, error) {
 
 var (
 	wholeNumber = regexp.MustCompile(`^[+-]?(0|[1-9][0-9]*(_[0-9]+)*)$`)
-	numberSign  = regexp.MustCompile(`^#[0-9]`)
 	variable    = regexp.MustCompile(`^\$[A-Za-z_]|\$\{\w+[^}]*\}`)
 	curlyQuotes = regexp.MustCompile(`^[“”‘’].*[“”‘’]$`)
 )
 
-func convertScalar(v value, flag *kong.Flag, dir string) (string, error) {
+func convertScalar(v yamlfile.Node, flag *kong.Flag, dir string) (string, error) {
 	switch {
-	case v.form == null && v.comment != "":
-		return "", fmt.Errorf("has no value, because # begins a comment; if %.40s is the value, write %.40[1]q", v.comment)
-	case v.form == null:
+	case v.Kind == yamlfile.Null:
 		return "", errors.New("has no value; write one, or remove the line to get the default")
-	case v.form == list:
+	case v.Kind == yamlfile.List:
 		return "", errors.New("is a list, but takes one value; if that begins with [, put it in quotes")
-	case v.form == mapping:
+	case v.Kind == yamlfile.Mapping:
 		return "", errors.New("has keys below it, but takes one value; remove the indentation, or put the value in quotes")
-	case v.form == unsupported:
-		return "", errors.New("has a tag, or an alias without an anchor; if the value begins with ! or *, put it in quotes")
-	case strings.ContainsFunc(v.text, unicode.IsControl):
-		return "", fmt.Errorf(`is %.60q, with a line break or another control character; write it on one line, and in 'single quotes' if it contains \`, v.text)
-	case curlyQuotes.MatchString(v.text):
-		return "", fmt.Errorf(`is %.60s, in typographic quotes, which would be part of the value; use "straight" ones`, v.text)
-	case variable.MatchString(v.text):
-		return "", fmt.Errorf("is %.60q, but environment variables are not replaced in the file; write the value itself, or give it as a flag", v.text)
-	case v.text == "" && flag.Required:
+	case strings.ContainsFunc(v.Text, unicode.IsControl):
+		return "", fmt.Errorf(`is %.60q, with a line break or another control character; write it on one line, and in 'single quotes' if it contains \`, v.Text)
+	case curlyQuotes.MatchString(v.Text):
+		return "", fmt.Errorf(`is %.60s, in typographic quotes, which would be part of the value; use "straight" ones`, v.Text)
+	case variable.MatchString(v.Text):
+		return "", fmt.Errorf("is %.60q, but environment variables are not replaced in the file; write the value itself, or give it as a flag", v.Text)
+	case v.Text == "" && flag.Required:
 		return "", errors.New("is empty, but required; write a value")
 	}
 	switch flag.Target.Interface().(type) {
 	case bool:
-		switch strings.ToLower(v.text) {
+		switch strings.ToLower(v.Text) {
 		case "true", "yes", "on", "1":
 			return "true", nil
 		case "false", "no", "off", "0":
 			return "false", nil
 		}
-		return "", fmt.Errorf("is %.60q; write true or false", v.text)
+		return "", fmt.Errorf("is %.60q; write true or false", v.Text)
 	case time.Duration:
-		if _, err := time.ParseDuration(v.text); err != nil {
-			return "", fmt.Errorf("is %.60q; write a number with the unit ms, s, m or h, such as 10s or 1h30m", v.text)
+		if _, err := time.ParseDuration(v.Text); err != nil {
+			return "", fmt.Errorf("is %.60q; write a number with the unit ms, s, m or h, such as 10s or 1h30m", v.Text)
 		}
-		return v.text, nil
+		return v.Text, nil
 	case int, int64:
-		if !wholeNumber.MatchString(v.text) {
-			return "", fmt.Errorf("is %.60q; write a whole number in digits, without leading zeros or a unit", v.text)
+		if !wholeNumber.MatchString(v.Text) {
+			return "", fmt.Errorf("is %.60q; write a whole number in digits, without leading zeros or a unit", v.Text)
 		}
 	case string:
-		if numberSign.MatchString(v.comment) {
-			return "", fmt.Errorf("is %.60q, because %.40s begins a comment; put the value in quotes, or a blank after the #", v.text, v.comment)
+		if err := v.CheckText(); err != nil {
+			return "", err
 		}
 	}
-	text, err := resolvePath(v.text, flag, dir)
+	text, err := resolvePath(v.Text, flag, dir)
 	if err != nil {
 		return "", err
 	}
 	if err := flag.Mapper.Decode(&kong.DecodeContext{Value: flag.Value, Scan: kong.Scan().PushTyped(text, kong.FlagValueToken)}, reflect.New(flag.Target.Type()).Elem()); err != nil {
-		return "", fmt.Errorf("is %.60q: %w", v.text, err)
+		return "", fmt.Errorf("is %.60q: %w", v.Text, err)
 	}
 	return text, nil
 }

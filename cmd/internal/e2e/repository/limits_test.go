@@ -78,7 +78,8 @@ func limitsDocument(t *testing.T) string {
 	var b strings.Builder
 	b.WriteString(limitsHead)
 	exports := exportFiles(t)
-	for _, p := range list(t, "./cluster/...", "./session/...", "./frontend/...", "./core-adapter/iso8583", "./core-adapter/dialect", "./core-adapter/corelink", "./core-adapter/corehttp", "./core-adapter/guard", "./core-adapter/conformance", "./cmd/internal/agent") {
+	for _, p := range list(t, "./cluster/...", "./session/...", "./frontend/...", "./core-adapter/iso8583", "./core-adapter/dialect",
+		"./core-adapter/corelink", "./core-adapter/corehttp", "./core-adapter/guard", "./core-adapter/conformance", "./core-adapter/yamlfile", "./cmd/internal/agent") {
 		rows := boundsOf(t, p, exports)
 		if len(rows) == 0 {
 			continue

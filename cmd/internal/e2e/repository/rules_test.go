@@ -53,10 +53,13 @@ func list(t *testing.T, args ...string) []listed {
 	}
 }
 
+// yamlReader is a layer of its own, because three others read YAML.
+const yamlReader = "core-adapter/yamlfile"
+
 // layer names the part of the house that a package belongs to.
 func layer(path string) string {
 	path = strings.TrimPrefix(path, "netbank/")
-	for _, l := range []string{"cluster/journal", "cluster/gate", "cluster", "session", "frontend", "core-adapter", "bench", "deploy", "cmd"} {
+	for _, l := range []string{"cluster/journal", "cluster/gate", "cluster", "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "cmd"} {
 		if path == l || strings.HasPrefix(path, l+"/") {
 			return l
 		}
@@ -70,11 +73,12 @@ func TestImportsRunOneWay(t *testing.T) {
 		"cluster/gate":    {},
 		"cluster":         {"cluster/journal", "cluster/gate"},
 		"session":         {"cluster/journal", "cluster/gate"},
-		"frontend":        {"session", "cluster", "cluster/journal", "cluster/gate"},
-		"core-adapter":    {},
+		"frontend":        {"session", "cluster", "cluster/journal", "cluster/gate", yamlReader},
+		yamlReader:        {},
+		"core-adapter":    {yamlReader},
 		"deploy":          {},
 		"bench":           {"core-adapter", "cluster/gate"}, // the congestion models and the gate, for simulations in virtual time
-		"cmd":             {"frontend", "session", "cluster", "cluster/journal", "cluster/gate", "core-adapter", "bench", "deploy"},
+		"cmd":             {"frontend", "session", "cluster", "cluster/journal", "cluster/gate", "core-adapter", "bench", "deploy", yamlReader},
 	}
 	for _, p := range list(t, "./...") {
 		from := layer(p.ImportPath)
