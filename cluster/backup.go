@@ -7,6 +7,7 @@ var (
 	ErrBackupRuns = replica.ErrBackupRuns
 	ErrBackupRoom = replica.ErrBackupRoom
 	ErrNoJournal  = replica.ErrNoJournal
+	ErrNotApplied = replica.ErrNotApplied
 )
 
 // Backup creates a backup of this node's copy of the journal: see replica.Backup. The caller must close it.

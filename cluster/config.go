@@ -88,7 +88,7 @@ const (
 	EntryCommandsMax = 1024
 	// EntriesInFlight is the number of entries that are being committed at once: one is written while the next one
 	// travels. Commands that arrive in the meantime make up the entry after that.
-	EntriesInFlight = 2
+	EntriesInFlight = replica.EntriesInFlight
 	// ResolversMax is the number of payments that the core is asked about at once, not for the first time.
 	ResolversMax = 8
 	// FirstStepsMax is the number of payments whose first inquiry or reversal is under way at once. These wait for no repeats.

@@ -50,6 +50,9 @@ var (
 	ErrBackupRoom = errors.New("replica: this node's own disk has too little room for a backup")
 	// ErrNoJournal means that there is nothing to back up yet.
 	ErrNoJournal = errors.New("replica: the journal is empty")
+	// ErrNotApplied means that the node has had no leader since its start, so its state lacks the entries after its last
+	// snapshot. ReplayDirectory reads those, once the node is stopped.
+	ErrNotApplied = errors.New("replica: this node has not applied its log, because it has had no leader since its start")
 )
 
 // BackupHeader describes the contents of a backup. Nothing in it is secret.

@@ -39,7 +39,7 @@ func (r *restore) make() (err error) {
 	}
 	defer lock.Close()
 	// A node may have been started here since the first check.
-	if err := emptyDirectory(dir); err != nil {
+	if err := CheckEmpty(dir); err != nil {
 		return err
 	}
 	// Without a version file, nothing here is of value: remove what an interrupted restore left, and after an error

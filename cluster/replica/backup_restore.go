@@ -38,8 +38,10 @@ type RestoreConfig struct {
 	DryRun bool           // check everything, write nothing
 	// AcceptClock says that an operator has checked the machine's clock, and accepts it although it is behind the journal.
 	AcceptClock bool
-	Now         func() time.Time // nil: time.Now
-	Logger      *slog.Logger     // nil: slog.Default()
+	// Check is called with the backup's live set before anything is written, and its error ends the restore. It may be nil.
+	Check  func(*journal.Machine) error
+	Now    func() time.Time // nil: time.Now
+	Logger *slog.Logger     // nil: slog.Default()
 }
 
 // Restored describes a backup and the node that a restore creates from it.
@@ -87,10 +89,15 @@ func Restore(cfg RestoreConfig) (Restored, error) {
 	if err := r.inspect(); err != nil {
 		return r.Restored, fmt.Errorf("%s: %w", cfg.Name, err)
 	}
+	if cfg.Check != nil {
+		if err := cfg.Check(r.machine); err != nil {
+			return r.Restored, err
+		}
+	}
 	if err := r.decide(); err != nil {
 		return r.Restored, err
 	}
-	if err := emptyDirectory(cfg.Dir); err != nil || cfg.DryRun {
+	if err := CheckEmpty(cfg.Dir); err != nil || cfg.DryRun {
 		return r.Restored, err
 	}
 	return r.Restored, r.make()
@@ -211,8 +218,9 @@ func (r *restore) decide() error {
 // lostAndFound is a directory that new file systems contain.
 const lostAndFound = "lost+found"
 
-// emptyDirectory checks that a directory contains nothing except what an interrupted restore has left.
-func emptyDirectory(path string) error {
+// CheckEmpty checks that a directory contains nothing except what an interrupted restore has left. The errors are
+// ErrNotEmpty and ErrUnwritable.
+func CheckEmpty(path string) error {
 	entries, err := os.ReadDir(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil

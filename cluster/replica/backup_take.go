@@ -29,8 +29,8 @@ type Backup struct {
 // Backup takes a snapshot and returns it as a backup. It contains everything that was committed and applied on this
 // node before the call. A follower may be behind the leader. writer is the name of the program, and kekID the id of the
 // key-encryption key (kek.Key.ID). A node can make only one backup at a time. Payments are delayed as by any other
-// snapshot (Stats.SnapshotPause). The errors are ErrBackupRuns, ErrBackupRoom, ErrNoJournal, or those of taking a
-// snapshot.
+// snapshot (Stats.SnapshotPause). The errors are ErrBackupRuns, ErrBackupRoom, ErrNoJournal, ErrNotApplied, or those of
+// taking a snapshot.
 func (r *Replica) Backup(writer, kekID string) (*Backup, error) {
 	select {
 	case <-r.stop:
@@ -50,6 +50,10 @@ func (r *Replica) Backup(writer, kekID string) (*Backup, error) {
 func (r *Replica) backup(writer, kekID string) (*Backup, error) {
 	header := BackupHeader{
 		Cluster: r.directory.identity.cluster, Node: r.cfg.Node, Taken: journal.MillisOf(time.Now()), KEK: kekID, Writer: writer,
+	}
+	// Raft does not store its commit index. Until a leader tells it, the state is that of the last snapshot.
+	if applied, last := r.machine.applied.Load(), r.raft.LastIndex(); r.raft.CommitIndex() == 0 && last > applied {
+		return nil, fmt.Errorf("%w: entries %d to %d would be missing", ErrNotApplied, applied+1, last)
 	}
 	r.View(func(m *journal.Machine) { header.Stamp = m.Now() })
 	if header.Stamp == 0 {
@@ -135,16 +139,21 @@ func (b *Backup) Size() int64 { return b.header.Bytes() }
 // WriteTo implements io.WriterTo. The checksums in the backup are those from when the snapshot was taken. So whoever
 // verifies the backup also detects files that the disk has damaged since.
 func (b *Backup) WriteTo(to io.Writer) (int64, error) {
+	return writeBackup(to, b.head, b.dir, b.files, b.replica.stop)
+}
+
+// writeBackup writes the head, the files of the snapshot in dir, and the trailer.
+func writeBackup(to io.Writer, head []byte, dir string, files []file, stop <-chan struct{}) (int64, error) {
 	sum := sha256.New()
 	both := io.MultiWriter(to, sum)
-	n, err := both.Write(b.head)
+	n, err := both.Write(head)
 	written := int64(n)
 	if err != nil {
 		return written, err
 	}
-	stream := newStreamReader(b.dir, b.files)
+	stream := newStreamReader(dir, files)
 	defer stream.Close()
-	streamed, err := io.CopyBuffer(both, untilStopped{stream, b.replica.stop}, make([]byte, 256<<10))
+	streamed, err := io.CopyBuffer(both, untilStopped{stream, stop}, make([]byte, 256<<10))
 	written += streamed
 	if err != nil {
 		return written, err

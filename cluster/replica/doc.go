@@ -21,6 +21,7 @@
 //	LOCK                  held (flock) by the process that has the directory open; holds its pid
 //	version               the format of the directory and the node it belongs to
 //	log/                  the Raft log in segments of 64 MiB, and its term and vote (wal-meta.db)
+//	committed             an entry that is known to be committed; only a hint for ReplayDirectory
 //	snapshots/<name>/     a finished snapshot: manifest, live, pebble/…; the newest two are kept, and those being sent
 //	snapshots/*.tmp       an unfinished snapshot; removed at the next start
 //	snapshots/damaged-*   a snapshot with wrong checksums, set aside for examination; one is kept
@@ -41,6 +42,7 @@
 // new cluster, with a new disk number. That node commits BumpEpoch before anything else, because the core would
 // otherwise receive references that it has already seen. Replica.Backup writes a backup while the node runs
 // (backup.go). Restore creates a data directory from it, with BumpEpoch as the first entry of its log.
+// Replay and ReplayDirectory make a backup too: from an older one and the entries after it, or from a stopped node's directory.
 //
 // Other files of the same node may be in the directory; names other than those above are left alone.
 //

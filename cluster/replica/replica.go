@@ -171,6 +171,7 @@ func (r *Replica) startRaft() error {
 	r.stopped.Go(func() { r.failStop.watch(r.unwatch) })
 	r.stopped.Go(r.runSnapshotter)
 	r.stopped.Go(r.watchDisk)
+	r.stopped.Go(r.noteCommitted)
 	if r.fenced != nil {
 		r.stopped.Go(func() { r.becomeMember(hasJournal) })
 	}

@@ -28,8 +28,10 @@ const (
 
 type backup struct {
 	operator
-	Out  string `help:"File to write; it must not exist. - is standard output." required:"" type:"path" placeholder:"FILE"`
-	JSON bool   `name:"json" help:"Print JSON."`
+	Out         string `help:"File to write; it must not exist. - is standard output." required:"" type:"path" placeholder:"FILE"`
+	FromDataDir string `help:"Read this data directory of a stopped coordinator, and ask no node. Nothing in it is changed." type:"path" placeholder:"DIR"`
+	JSON        bool   `name:"json" help:"Print JSON."`
+	replayFlags
 }
 
 // Help is shown by `netbank backup --help`.
@@ -38,9 +40,13 @@ func (backup) Help() string {
   netbank backup --out /backup/netbank-$(date -u +%Y%m%dT%H%M%SZ).backup --operator-token-file /etc/netbank/operator.token
   netbank backup --out backup.nb --operator-token-file operator.token --json | jq .kekId
   kubectl exec netbank-coordinator-0 -- /netbank backup --out - > netbank.backup
+  netbank backup --from-data-dir /var/lib/netbank/journal --out /backup/last-disk.backup
 
 The node keeps serving. While the backup is written it is called FILE.partial; it gets its name once it is complete, checked and on disk. On standard
 output nothing tells a part from the whole: see that the command ends with 0, and check the file with "netbank restore --dry-run".
+
+--from-data-dir is for the last disk of a cluster that has lost its quorum. The backup has what was certainly committed. Of the rest of the log it
+has only the blocks, locks and revocations, and the output lists the grants. The temporary files need as much room as the data directory.
 
 The key-encryption key is not in the backup, and without it the secrets in the backup cannot be read. Keep a copy of the key file in another place;
 the output says which key is needed.`
@@ -51,6 +57,7 @@ type backupResult struct {
 	File  string `json:"file"`
 	Bytes int64  `json:"bytes"`
 	replica.BackupHeader
+	Replay *replica.Replayed `json:"replay,omitempty"` // with --from-data-dir
 }
 
 // Run fetches a backup.
@@ -61,19 +68,33 @@ func (b *backup) Run(t *terminal) error {
 	switch {
 	case b.Out == "-" && b.JSON:
 		return usage("--out - and --json both write to standard output; name a file for the backup")
+	case b.FromDataDir == "" && b.replayFlags != (replayFlags{}):
+		return usage("--until and --temp-dir are for --from-data-dir; a running node is backed up as it is now")
 	case b.Out == "-":
 		messages.out = t.err
 	}
-	h, err := b.save(ctx, t.out)
+	var replayed *replica.Replayed
+	h, err := b.save(t.out, func(to io.Writer) (replica.BackupHeader, error) {
+		if b.FromDataDir == "" {
+			return b.fetch(ctx, to)
+		}
+		r, err := b.readDirectory(ctx, to)
+		replayed = &r
+		return r.Header, err
+	})
 	if err != nil {
 		return err
 	}
-	text, err := marshal(backupResult{File: b.Out, Bytes: h.Bytes(), BackupHeader: h})
+	text, err := marshal(backupResult{File: b.Out, Bytes: h.Bytes(), BackupHeader: h, Replay: replayed})
 	if err != nil {
 		return err
 	}
 	return messages.print(b.JSON, text, func() {
 		messages.say("%s: %d bytes, from node %d%s, up to journal entry %d at %s", b.Out, h.Bytes(), h.Node, inCluster(h.Cluster), h.Index, clock(h.Stamp))
+		if replayed != nil {
+			describeDirectory(&messages, replayed)
+			return
+		}
 		messages.say("restoring it needs key-encryption key %s, which is not in the backup", h.KEK)
 	})
 }
@@ -92,12 +113,11 @@ func inCluster(id string) string {
 
 func clock(at journal.Millis) string { return at.Time().UTC().Format(time.RFC3339) }
 
-// save writes the backup to a partial file, checks it meanwhile, and renames it once it is on disk. Instead it can write
-// to standard output.
-func (b *backup) save(ctx context.Context, stdout io.Writer) (replica.BackupHeader, error) {
+// save has the backup written to a partial file, and renames that once it is on disk. Instead it can use standard output.
+func (b *backup) save(stdout io.Writer, write func(io.Writer) (replica.BackupHeader, error)) (replica.BackupHeader, error) {
 	var none replica.BackupHeader
 	if b.Out == "-" {
-		return b.fetch(ctx, stdout)
+		return write(stdout)
 	}
 	if _, err := os.Lstat(b.Out); err == nil {
 		return none, usage("--out %s exists already; name another file", b.Out)
@@ -114,7 +134,7 @@ func (b *backup) save(ctx context.Context, stdout io.Writer) (replica.BackupHead
 	// An interrupted backup may have left data, and a file with another mode.
 	header, err := none, errors.Join(file.Truncate(0), file.Chmod(0o600))
 	if err == nil {
-		header, err = b.fetch(ctx, file)
+		header, err = write(file)
 	}
 	if err == nil {
 		err = syncAndRename(file, b.Out)

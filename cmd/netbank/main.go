@@ -73,7 +73,7 @@ type program struct {
 	Partners      partners         `cmd:"" help:"Import, list and show partners (payment platforms); list their webhooks, and send one again."`
 	Customers     customers        `cmd:"" help:"Import, show, unlock, block and recover customers, and reset their second factors."`
 	Breached      breachedCommand  `cmd:"" help:"Prepare a list of leaked passwords."`
-	Backup        backup           `cmd:"" help:"Back up a running node."`
+	Backup        backup           `cmd:"" help:"Back up a running node, or the data directory of a stopped one."`
 	Restore       restore          `cmd:"" help:"Create a data directory from a backup."`
 
 	Completion  cli.CompletionCommand `cmd:"" help:"Print the script for shell completion."`

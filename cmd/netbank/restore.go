@@ -10,10 +10,12 @@ import (
 	"slices"
 	"strings"
 
+	"netbank/cluster/journal"
 	"netbank/cluster/kek"
 	"netbank/cluster/replica"
 	"netbank/cmd/internal/agent"
 	"netbank/cmd/internal/cli"
+	"netbank/session"
 )
 
 type restore struct {
@@ -60,10 +62,11 @@ func (r *restore) Run(t *terminal) error {
 		return err
 	}
 	defer backup.Close()
-	if err := r.checkKey(backup); err != nil {
+	check, err := r.checkKey(backup)
+	if err != nil {
 		return err
 	}
-	cfg := replica.RestoreConfig{From: backup, Name: r.name(), Dir: r.DataDir, DryRun: true, AcceptClock: r.Accept, Logger: cli.Logger(r.Verbose)}
+	cfg := replica.RestoreConfig{From: backup, Name: r.name(), Dir: r.DataDir, DryRun: true, AcceptClock: r.Accept, Check: check, Logger: cli.Logger(r.Verbose)}
 	if !r.DryRun && !r.Yes {
 		if err := r.ask(cfg, t); err != nil {
 			return err
@@ -143,25 +146,37 @@ func (r *restore) keep(in io.Reader) (*os.File, error) {
 	return file, err
 }
 
-// checkKey checks that --kek-file, if given, is the key that the backup needs.
-func (r *restore) checkKey(backup io.Reader) error {
+// checkKey checks that --kek-file, if given, has the keys that the backup names. A backup of a data directory names none, so
+// it returns a check of the secrets themselves.
+func (r *restore) checkKey(backup io.Reader) (func(*journal.Machine) error, error) {
 	if r.KEKFile == "" {
-		return nil
+		return nil, nil
 	}
 	key, err := kek.Load(r.KEKFile)
 	if err != nil {
-		return usage("%w", err)
+		return nil, usage("%w", err)
 	}
 	header, err := replica.ReadBackupHeader(backup)
 	if err != nil {
-		return withExitCode(fmt.Errorf("%s: %w", r.name(), err))
+		return nil, withExitCode(fmt.Errorf("%s: %w", r.name(), err))
+	}
+	wrong := func(needed string) error {
+		return usage("--kek-file %s has key %s, but the backup needs %s; find that key file: without it nobody can sign in",
+			r.KEKFile, strings.Join(key.IDs(), " and "), needed)
 	}
 	for id := range strings.SplitSeq(header.KEK, ",") { // two while the key was being replaced
-		if !slices.Contains(key.IDs(), id) {
-			return usage("--kek-file %s has key %s, but the backup needs key %s; find that key file: without it nobody can sign in", r.KEKFile, strings.Join(key.IDs(), " and "), id)
+		if id != "" && !slices.Contains(key.IDs(), id) {
+			return nil, wrong("key " + id)
 		}
 	}
-	return nil
+	return func(m *journal.Machine) error {
+		if roots := m.Keys(); len(roots) > 0 {
+			if _, err := key.Open(session.RootKeyPurpose, roots[len(roots)-1].Sealed); err != nil {
+				return wrong("another one")
+			}
+		}
+		return nil
+	}, nil
 }
 
 // ask shows what would happen and asks for confirmation.
@@ -180,7 +195,9 @@ func (r *restore) ask(cfg replica.RestoreConfig, t *terminal) error {
 func describe(out io.Writer, r *replica.Restored) {
 	h := &r.Header
 	fmt.Fprintf(out, "backup of node %d%s, up to journal entry %d at %s, written by %s\n", h.Node, inCluster(h.Cluster), h.Index, clock(r.Stamp), h.Writer)
-	fmt.Fprintf(out, "needs key-encryption key %s\n", strings.ReplaceAll(h.KEK, ",", " and "))
+	if h.KEK != "" {
+		fmt.Fprintf(out, "needs key-encryption key %s\n", strings.ReplaceAll(h.KEK, ",", " and "))
+	}
 	fmt.Fprintf(out, "%d partners, %d customers, %d finished payments\n", r.Partners, r.Customers, r.Finished)
 	fmt.Fprintf(out, "%d payments with an unknown outcome: the node will ask the core about them\n", r.Unresolved)
 	fmt.Fprintf(out, "%d unconfirmed payments and requests for mandates: they are cancelled, because they may have been confirmed after the backup\n", r.Cancelled)
@@ -193,6 +210,9 @@ func describe(out io.Writer, r *replica.Restored) {
 
 // withExitCode adds the exit code to an error of a restore.
 func withExitCode(err error) error {
+	if _, has := errors.AsType[*agent.Error](err); has {
+		return err
+	}
 	code := cli.ExitFailure
 	switch {
 	case errors.Is(err, replica.ErrBackupNewer):

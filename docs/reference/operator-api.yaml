@@ -681,7 +681,7 @@ paths:
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}
         '404': {description: "This node is a worker, and the leader's version takes no forwarded calls (code no-journal, with leader and operator of one that does), or has an empty one.", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
-        '409': {description: "Another backup of this node is already running (code backup-runs).", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
+        '409': {description: "Another backup of this node is already running (code backup-runs), or it has not applied its log since it started (code no-leader-yet).", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
         '500': {description: "The backup failed (code backup); the node's log says why.", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
         '507': {description: "The node's disk has too little space for the snapshot that a backup needs (code no-room). Nothing was written.", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
   /api/v1/partners/{partner}:
@@ -1166,7 +1166,7 @@ components:
       required: [status, code, detail]
       properties:
         status: {type: integer}
-        code: {type: string, enum: [invalid, unauthorized, forbidden, not-found, unknown-node, not-leader, not-allowed, alone, no-journal, backup-runs, no-room, backup, failed, starting, silent, unavailable, unknown]}
+        code: {type: string, enum: [invalid, unauthorized, forbidden, not-found, unknown-node, not-leader, not-allowed, alone, no-journal, backup-runs, no-leader-yet, no-room, backup, failed, starting, silent, unavailable, unknown]}
         missing: {$ref: '#/components/schemas/Missing'}
         detail: {type: string, description: "What is wrong."}
         detailPhrase: {$ref: "#/components/schemas/Phrase"}

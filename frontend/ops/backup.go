@@ -83,6 +83,8 @@ func backupProblem(err error) *problem {
 	case errors.Is(err, cluster.ErrBackupRoom):
 		detail, remedy, _ := strings.Cut(explainError(err).Text, "; ")
 		return api.ProblemOf(http.StatusInsufficientStorage, "no-room", phrase.Untranslated(detail), phrase.Untranslated(remedy))
+	case errors.Is(err, cluster.ErrNotApplied):
+		return api.NewProblem(http.StatusConflict, "no-leader-yet", "problem.log-not-applied")
 	case errors.Is(err, cluster.ErrNoJournal):
 		return api.NewProblem(http.StatusNotFound, "no-journal", "problem.journal-empty")
 	}

@@ -109,6 +109,7 @@ func TestABackupThatCannotBeginSaysWhy(t *testing.T) {
 		}
 	}
 	f(cluster.ErrBackupRuns, http.StatusConflict, "backup-runs")
+	f(cluster.ErrNotApplied, http.StatusConflict, "no-leader-yet")
 	f(cluster.ErrNoJournal, http.StatusNotFound, "no-journal")
 	f(errors.New("/var/lib/secret is full"), http.StatusInternalServerError, "check its disk")
 	got, _, body, err := fetch(t, backupPort(t, nil))
