@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"slices"
 	"strconv"
 	"testing"
 
@@ -279,6 +280,49 @@ func TestToldOnceCommitted_OnlyAnExpressPaymentThatEndsAtOnceHasNoNotice(t *test
 }
 
 // The benchmark of Apply shows what it costs; this test, that it stays so.
+func TestToldOnceCommitted_APartnerCanBeToldOfEveryFinalStateAndNoOther(t *testing.T) {
+	b, mandate := withMandate(t)
+	f := func(events command.WebhookEvents, want ...State) {
+		t.Helper()
+		put, before := partner(1), b.m.noticeSequence
+		put.DebitMax, put.WebhookEvents = []*command.Money{{Minor: 100, Currency: "CNY"}}, events
+		b.must(Done, put)
+		b.debit(mandate, 600_00, ReasonSingleLimit)
+		b.settled(b.refund(b.settled(b.debit(mandate, 1, ReasonNone)), 1, ReasonNone))
+		b.reverse(b.doubted(b.debit(mandate, 1, ReasonNone)))
+		var got []State
+		for _, n := range b.m.Notices(1, before, 10) {
+			got = append(got, n.State)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("with %v the partner is told of %v, want %v", events, got, want)
+		}
+	}
+	f(command.WebhookEvents_WEBHOOK_EVENTS_FINAL, StateRejected, StateSettled, StateSettled, StateRejected)
+	f(command.WebhookEvents_WEBHOOK_EVENTS_UNSPECIFIED, StateRejected, StateSettled, StateSettled, StateRejected) // a nightly file without the field
+	f(command.WebhookEvents_WEBHOOK_EVENTS_ALL, StateInDoubt, StateReversing, StateRejected)
+}
+
+const fixtureWebhooks = "testdata/journal-v20-webhooks"
+
+// As with TestRecordedJournalsReplay: if this fails, do not record again.
+func TestRecordedJournalWithFinalWebhooks(t *testing.T) {
+	if *record {
+		recordOn(t, fixtureQueue, fixtureWebhooks, func(b *bank, apply func(body any)) {
+			b.count = 2000
+			put := partner(93)
+			put.WebhookEvents = command.WebhookEvents_WEBHOOK_EVENTS_FINAL
+			apply(put)
+			apply(partner(93))
+			b.now += 5 * day
+			apply(&command.Prune{ByRetention: true})
+		})
+	}
+	if p, _ := replayed(t, fixtureWebhooks).Partner(93); !p.FinalWebhooks {
+		t.Errorf("the recorded partner is %+v", p)
+	}
+}
+
 func TestDebit_ReadsOnlyItsKeyAndItsIDFromTheStore(t *testing.T) {
 	b, mandate := withMandate(t)
 	b.must(Done, b.dailyLimit(100_00))
@@ -331,7 +375,11 @@ func TestRefund_OfARedirectPaymentsReceipt_ForNinetyDays(t *testing.T) {
 	b.settled(paid)
 	b.now += 90*day - 1
 	b.must(Done, &command.Prune{ByRetention: true})
-	b.refund(paid, 1, ReasonNone)
+	before := b.m.noticeSequence
+	refund := b.doubted(b.refund(paid, 1, ReasonNone))
+	if told := b.m.Notices(1, before, 10); !b.state(paid, StateSettled).Receipt || len(told) != 1 || b.state(refund, StateInDoubt).NotificationURI == "" {
+		t.Errorf("the refund of a receipt has the notices %+v", told)
+	}
 	b.now++
 	b.refund(paid, 1, ReasonNotRefundable)
 }
@@ -418,7 +466,7 @@ func TestReceipts_AGrantedPaymentIsFoundFor120Days(t *testing.T) {
 	after(4*day, 5)
 	b.state(rejected, StateRejected)
 	after(4*day+1, 2)
-	whole.Receipt, whole.Executor, whole.Remittance, whole.RedirectURI, whole.NokRedirectURI, whole.NotificationURI = true, Executor{}, "", "", "", ""
+	whole.Receipt, whole.Executor, whole.Remittance, whole.RedirectURI, whole.NokRedirectURI = true, Executor{}, "", "", ""
 	after(120*day, 2)
 	if history := b.m.PaymentsOf(nil, 1, PaymentID{}, 5); len(history) != 2 || history[1] != whole || history[0].ParentWire != wholeRefund.ParentWire {
 		t.Errorf("the receipts are\n%+v, want\n%+v", history, whole)

@@ -10,11 +10,14 @@ import (
 
 // announce adds the notice of a payment's change, if the partner takes notices of it.
 func (m *Machine) announce(r *paymentRecord, from State) {
-	switch {
-	case !r.notify:
-	case r.state == from: // a new reason alone is not announced: the outbox has no room reserved for it (noticesMax)
-	case r.kind.Express() && from <= StateAuthorised && r.state.Final() && m.now < r.id.Made()+AnsweredWithin:
-	default:
+	if !r.notify || r.state == from { // a new reason alone is not announced: the outbox has no room reserved for it (noticesMax)
+		return
+	}
+	wanted := !(r.kind.Express() && from <= StateAuthorised && r.state.Final() && m.now < r.id.Made()+AnsweredWithin)
+	if p := m.partnerIndex[r.partner]; p != nil && p.FinalWebhooks {
+		wanted = r.state.Final()
+	}
+	if wanted {
 		m.addNotice(Notice{Partner: r.partner, Payment: r.id, Version: r.version, State: r.state, Reason: r.reason})
 	}
 }

@@ -21,6 +21,7 @@ func (m *Machine) putPartner(c *command.PutPartner, out *Result) {
 		OpenPaymentsMax: c.OpenPaymentsMax, CreatesPerSecond: c.CreatesPerSecond, PollsPerSecond: c.PollsPerSecond,
 		WebhooksDisabled: c.WebhooksDisabled, DebitsPerSecond: c.DebitsPerSecond,
 		RequireActivation: c.RequireActivation && m.version >= VersionSecurity,
+		FinalWebhooks:     c.WebhookEvents == command.WebhookEvents_WEBHOOK_EVENTS_FINAL && m.version >= VersionArchive,
 	}
 	for _, most := range c.DebitMax {
 		p.DebitMax = append(p.DebitMax, Money{most.Minor, strings.Clone(most.Currency)})
@@ -54,6 +55,9 @@ func (m *Machine) putPartner(c *command.PutPartner, out *Result) {
 				m.audit(Act{Verb: VerbActivationOptional, Detail: fmt.Sprintf("partner %d, by an import", p.ID)})
 			}
 		}
+		if c.WebhookEvents == command.WebhookEvents_WEBHOOK_EVENTS_UNSPECIFIED {
+			p.FinalWebhooks = old.FinalWebhooks
+		}
 		withdrawn = len(p.Fingerprints) == 0 && (old.withdrawn || len(old.Fingerprints) > 0 && m.version >= VersionSecurity)
 		if old.withdrawn && !withdrawn {
 			m.audit(Act{Verb: VerbLockOutEnded, Detail: fmt.Sprintf("partner %d, by an import", p.ID)})
@@ -61,6 +65,9 @@ func (m *Machine) putPartner(c *command.PutPartner, out *Result) {
 	}
 	if p.RequireActivation || withdrawn {
 		m.needs(VersionSecurity)
+	}
+	if p.FinalWebhooks {
+		m.needs(VersionArchive)
 	}
 	m.setPartner(p).withdrawn = withdrawn
 }

@@ -103,7 +103,7 @@ func (m *Machine) reduceToReceipts(before Millis) (more bool) {
 		visited++
 		m.needs(VersionMandates)
 		if m.retention.reduced = r.id; r.changed < before+day+m.limits.ClockSlack {
-			due = append(due, found{rec: *r, text: receiptTexts(r, text)})
+			due = append(due, found{rec: *r, text: m.receiptTexts(r, text)})
 		}
 		return true
 	})
@@ -123,9 +123,13 @@ func (m *Machine) reduceToReceipts(before Millis) (more bool) {
 }
 
 // receiptTexts returns a copy of the texts that a receipt keeps.
-func receiptTexts(r *paymentRecord, text []byte) []byte {
+func (m *Machine) receiptTexts(r *paymentRecord, text []byte) []byte {
 	parts := splitTexts(text)
+	uri := parts[textNotificationURI]
 	clear(parts[textRemittance:])
+	if m.version >= VersionArchive && r.state == StateSettled && r.kind != KindRefund {
+		parts[textNotificationURI] = uri // for the webhooks of its refunds
+	}
 	kept := joinTexts(nil, &parts)
 	if r.kind == KindRefund && r.reference != 0 {
 		kept = append(kept, text[len(text)-parentWireChars:]...)

@@ -293,6 +293,7 @@ const (
 	partnerRequiresActivation
 	partnerLocked // when, why and by whom follows the secret
 	partnerWithdrawn
+	partnerFinalWebhooks // since version 16
 )
 
 func appendPartner(to []byte, p *partnerRecord) []byte {
@@ -311,6 +312,9 @@ func appendPartner(to []byte, p *partnerRecord) []byte {
 	}
 	if p.withdrawn {
 		flags |= partnerWithdrawn
+	}
+	if p.FinalWebhooks {
+		flags |= partnerFinalWebhooks
 	}
 	for _, v := range [...]uint64{
 		uint64(p.ID), uint64(p.OpenPaymentsMax), uint64(p.CreatesPerSecond), uint64(p.PollsPerSecond), flags, p.outbox,

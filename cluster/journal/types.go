@@ -339,6 +339,7 @@ type Partner struct {
 	// WebhookSecretSealed is the secret of signatures v1; empty if there is none. Workers do not get it.
 	WebhookSecretSealed []byte
 	RequireActivation   bool  // each consent from now on awaits activation, whatever the request says
+	FinalWebhooks       bool  // it is told of every final state of its payments, and of no other
 	Lock                Block // the zero value unless operators have locked the partner; no import changes it
 }
 

@@ -291,6 +291,8 @@ func putPartnerNeeds(c *command.PutPartner) versions {
 		v = effectiveFrom(VersionSecurity)
 	}
 	switch {
+	case c.GetWebhookEvents() == command.WebhookEvents_WEBHOOK_EVENTS_FINAL:
+		return v.atLeast(VersionArchive)
 	case c.GetRequireActivation():
 		return v.atLeast(VersionSecurity)
 	case len(c.GetWebhookSecretSealed()) > 0:
@@ -305,7 +307,7 @@ func noticeNeeds(*command.NoticeCampaign) versions { return effectiveFrom(Versio
 
 func pruneNeeds(c *command.Prune) versions {
 	if c.GetByRetention() {
-		return effectiveFrom(VersionMandates)
+		return effectiveFrom(VersionArchive)
 	}
 	return effectiveFrom(VersionCores)
 }

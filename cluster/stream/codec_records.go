@@ -90,7 +90,7 @@ func PutPartner(p *journal.Partner) *wire.Partner {
 		Id: uint32(p.ID), Name: p.Name, RedirectUris: p.RedirectURIs, NotificationUris: p.NotificationURIs,
 		OpenPaymentsMax: p.OpenPaymentsMax, CreatesPerSecond: p.CreatesPerSecond, PollsPerSecond: p.PollsPerSecond,
 		WebhooksDisabled: p.WebhooksDisabled, Fingerprints: make([][]byte, len(p.Fingerprints)), DebitsPerSecond: p.DebitsPerSecond,
-		RequireActivation: p.RequireActivation, Lock: PutBlock(p.Lock),
+		RequireActivation: p.RequireActivation, Lock: PutBlock(p.Lock), FinalWebhooks: p.FinalWebhooks,
 	}
 	for _, most := range p.DebitMax {
 		w.DebitMax = append(w.DebitMax, putMoney(most))
@@ -107,7 +107,7 @@ func TakePartner(w *wire.Partner) (journal.Partner, error) {
 		ID: journal.PartnerID(w.GetId()), Name: w.GetName(), RedirectURIs: w.GetRedirectUris(), NotificationURIs: w.GetNotificationUris(),
 		OpenPaymentsMax: w.GetOpenPaymentsMax(), CreatesPerSecond: w.GetCreatesPerSecond(), PollsPerSecond: w.GetPollsPerSecond(),
 		WebhooksDisabled: w.GetWebhooksDisabled(), DebitsPerSecond: w.GetDebitsPerSecond(),
-		RequireActivation: w.GetRequireActivation(), Lock: TakeBlock(w.GetLock()),
+		RequireActivation: w.GetRequireActivation(), Lock: TakeBlock(w.GetLock()), FinalWebhooks: w.GetFinalWebhooks(),
 	}
 	for _, most := range w.GetDebitMax() {
 		p.DebitMax = append(p.DebitMax, takeMoney(most))

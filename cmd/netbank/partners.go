@@ -148,6 +148,9 @@ func (c *partnersShow) Run(t *terminal) error {
 		list("certificates", "none: it is locked out", p.Fingerprints)
 		list("redirects to", "none", p.RedirectURIs)
 		list("webhooks to", "none", p.NotificationURIs)
+		if p.WebhookEvents != "" {
+			line("", "for every final state, and for no other")
+		}
 		if p.Webhooks.HasSecret {
 			line("", "also signed with the partner's secret (v1)")
 		}

@@ -66,6 +66,9 @@ func (p *port) partnerState(in *journal.Partner) (PartnerState, error) {
 		DebitsPerSecond: cmp.Or(in.DebitsPerSecond, cluster.DebitsPerSecondDefault), OpenPayments: load.Open, RequireActivation: in.RequireActivation,
 		Webhooks: WebhookState{Waiting: load.Notices, Disabled: in.WebhooksDisabled, Suppressed: p.Webhooks.Suppressed(in.ID), HasSecret: len(in.WebhookSecretSealed) > 0},
 	}
+	if in.FinalWebhooks {
+		out.WebhookEvents = "final"
+	}
 	if lock := &in.Lock; lock.At != 0 {
 		out.Lock = &PartnerLock{Since: timeOf(lock.At), Operator: lock.Operator, Reason: lock.Reason}
 	}

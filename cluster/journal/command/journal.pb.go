@@ -30,6 +30,56 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+// WebhookEvents says which changes of its payments a partner is told of.
+type WebhookEvents int32
+
+const (
+	WebhookEvents_WEBHOOK_EVENTS_UNSPECIFIED WebhookEvents = 0 // the partner keeps its setting
+	WebhookEvents_WEBHOOK_EVENTS_ALL         WebhookEvents = 1 // each change, except the end of a debit or refund that its answer has
+	WebhookEvents_WEBHOOK_EVENTS_FINAL       WebhookEvents = 2 // each final state, and no other
+)
+
+// Enum value maps for WebhookEvents.
+var (
+	WebhookEvents_name = map[int32]string{
+		0: "WEBHOOK_EVENTS_UNSPECIFIED",
+		1: "WEBHOOK_EVENTS_ALL",
+		2: "WEBHOOK_EVENTS_FINAL",
+	}
+	WebhookEvents_value = map[string]int32{
+		"WEBHOOK_EVENTS_UNSPECIFIED": 0,
+		"WEBHOOK_EVENTS_ALL":         1,
+		"WEBHOOK_EVENTS_FINAL":       2,
+	}
+)
+
+func (x WebhookEvents) Enum() *WebhookEvents {
+	p := new(WebhookEvents)
+	*p = x
+	return p
+}
+
+func (x WebhookEvents) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (WebhookEvents) Descriptor() protoreflect.EnumDescriptor {
+	return file_journal_proto_enumTypes[0].Descriptor()
+}
+
+func (WebhookEvents) Type() protoreflect.EnumType {
+	return &file_journal_proto_enumTypes[0]
+}
+
+func (x WebhookEvents) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use WebhookEvents.Descriptor instead.
+func (WebhookEvents) EnumDescriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{0}
+}
+
 // Person says whether a customer's record is about the same person as the one that it replaces.
 type Person int32
 
@@ -67,11 +117,11 @@ func (x Person) String() string {
 }
 
 func (Person) Descriptor() protoreflect.EnumDescriptor {
-	return file_journal_proto_enumTypes[0].Descriptor()
+	return file_journal_proto_enumTypes[1].Descriptor()
 }
 
 func (Person) Type() protoreflect.EnumType {
-	return &file_journal_proto_enumTypes[0]
+	return &file_journal_proto_enumTypes[1]
 }
 
 func (x Person) Number() protoreflect.EnumNumber {
@@ -80,7 +130,7 @@ func (x Person) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Person.Descriptor instead.
 func (Person) EnumDescriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{0}
+	return file_journal_proto_rawDescGZIP(), []int{1}
 }
 
 type Factor int32
@@ -122,11 +172,11 @@ func (x Factor) String() string {
 }
 
 func (Factor) Descriptor() protoreflect.EnumDescriptor {
-	return file_journal_proto_enumTypes[1].Descriptor()
+	return file_journal_proto_enumTypes[2].Descriptor()
 }
 
 func (Factor) Type() protoreflect.EnumType {
-	return &file_journal_proto_enumTypes[1]
+	return &file_journal_proto_enumTypes[2]
 }
 
 func (x Factor) Number() protoreflect.EnumNumber {
@@ -135,7 +185,7 @@ func (x Factor) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Factor.Descriptor instead.
 func (Factor) EnumDescriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{1}
+	return file_journal_proto_rawDescGZIP(), []int{2}
 }
 
 type Outcome int32
@@ -177,11 +227,11 @@ func (x Outcome) String() string {
 }
 
 func (Outcome) Descriptor() protoreflect.EnumDescriptor {
-	return file_journal_proto_enumTypes[2].Descriptor()
+	return file_journal_proto_enumTypes[3].Descriptor()
 }
 
 func (Outcome) Type() protoreflect.EnumType {
-	return &file_journal_proto_enumTypes[2]
+	return &file_journal_proto_enumTypes[3]
 }
 
 func (x Outcome) Number() protoreflect.EnumNumber {
@@ -190,7 +240,7 @@ func (x Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Outcome.Descriptor instead.
 func (Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{2}
+	return file_journal_proto_rawDescGZIP(), []int{3}
 }
 
 type Source int32
@@ -229,11 +279,11 @@ func (x Source) String() string {
 }
 
 func (Source) Descriptor() protoreflect.EnumDescriptor {
-	return file_journal_proto_enumTypes[3].Descriptor()
+	return file_journal_proto_enumTypes[4].Descriptor()
 }
 
 func (Source) Type() protoreflect.EnumType {
-	return &file_journal_proto_enumTypes[3]
+	return &file_journal_proto_enumTypes[4]
 }
 
 func (x Source) Number() protoreflect.EnumNumber {
@@ -242,7 +292,7 @@ func (x Source) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Source.Descriptor instead.
 func (Source) EnumDescriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{3}
+	return file_journal_proto_rawDescGZIP(), []int{4}
 }
 
 type Delivery int32
@@ -283,11 +333,11 @@ func (x Delivery) String() string {
 }
 
 func (Delivery) Descriptor() protoreflect.EnumDescriptor {
-	return file_journal_proto_enumTypes[4].Descriptor()
+	return file_journal_proto_enumTypes[5].Descriptor()
 }
 
 func (Delivery) Type() protoreflect.EnumType {
-	return &file_journal_proto_enumTypes[4]
+	return &file_journal_proto_enumTypes[5]
 }
 
 func (x Delivery) Number() protoreflect.EnumNumber {
@@ -296,7 +346,7 @@ func (x Delivery) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Delivery.Descriptor instead.
 func (Delivery) EnumDescriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{4}
+	return file_journal_proto_rawDescGZIP(), []int{5}
 }
 
 type Role int32
@@ -332,11 +382,11 @@ func (x Role) String() string {
 }
 
 func (Role) Descriptor() protoreflect.EnumDescriptor {
-	return file_journal_proto_enumTypes[5].Descriptor()
+	return file_journal_proto_enumTypes[6].Descriptor()
 }
 
 func (Role) Type() protoreflect.EnumType {
-	return &file_journal_proto_enumTypes[5]
+	return &file_journal_proto_enumTypes[6]
 }
 
 func (x Role) Number() protoreflect.EnumNumber {
@@ -345,7 +395,7 @@ func (x Role) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Role.Descriptor instead.
 func (Role) EnumDescriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{5}
+	return file_journal_proto_rawDescGZIP(), []int{6}
 }
 
 // Lever is a setting that operators move and the leader carries out.
@@ -382,11 +432,11 @@ func (x Lever) String() string {
 }
 
 func (Lever) Descriptor() protoreflect.EnumDescriptor {
-	return file_journal_proto_enumTypes[6].Descriptor()
+	return file_journal_proto_enumTypes[7].Descriptor()
 }
 
 func (Lever) Type() protoreflect.EnumType {
-	return &file_journal_proto_enumTypes[6]
+	return &file_journal_proto_enumTypes[7]
 }
 
 func (x Lever) Number() protoreflect.EnumNumber {
@@ -395,7 +445,7 @@ func (x Lever) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Lever.Descriptor instead.
 func (Lever) EnumDescriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{6}
+	return file_journal_proto_rawDescGZIP(), []int{7}
 }
 
 // A secret in the journal that is sealed under the key-encryption key.
@@ -444,11 +494,11 @@ func (x Secret) String() string {
 }
 
 func (Secret) Descriptor() protoreflect.EnumDescriptor {
-	return file_journal_proto_enumTypes[7].Descriptor()
+	return file_journal_proto_enumTypes[8].Descriptor()
 }
 
 func (Secret) Type() protoreflect.EnumType {
-	return &file_journal_proto_enumTypes[7]
+	return &file_journal_proto_enumTypes[8]
 }
 
 func (x Secret) Number() protoreflect.EnumNumber {
@@ -457,7 +507,7 @@ func (x Secret) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Secret.Descriptor instead.
 func (Secret) EnumDescriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{7}
+	return file_journal_proto_rawDescGZIP(), []int{8}
 }
 
 // Batch is one Raft log entry. It contains the commands that the leader collected while earlier entries were being
@@ -2001,9 +2051,10 @@ type PutPartner struct {
 	DebitMax        []*Money `protobuf:"bytes,10,rep,name=debit_max,json=debitMax,proto3" json:"debit_max,omitempty"`                         // the largest debit under a mandate, by currency; none: the partner has no mandates
 	DebitsPerSecond uint32   `protobuf:"varint,11,opt,name=debits_per_second,json=debitsPerSecond,proto3" json:"debits_per_second,omitempty"` // debits and refunds, for the whole cluster
 	// The secret of webhook signatures v1, sealed under the key-encryption key; empty: none. From Batch.version 17 on.
-	WebhookSecretSealed []byte `protobuf:"bytes,12,opt,name=webhook_secret_sealed,json=webhookSecretSealed,proto3" json:"webhook_secret_sealed,omitempty"`
-	RequireActivation   bool   `protobuf:"varint,25,opt,name=require_activation,json=requireActivation,proto3" json:"require_activation,omitempty"` // each new mandate awaits activation. From Batch.version 19 on.
-	EndActivation       bool   `protobuf:"varint,20,opt,name=end_activation,json=endActivation,proto3" json:"end_activation,omitempty"`             // ends that, and is audited. Without either, the partner keeps its setting.
+	WebhookSecretSealed []byte        `protobuf:"bytes,12,opt,name=webhook_secret_sealed,json=webhookSecretSealed,proto3" json:"webhook_secret_sealed,omitempty"`
+	RequireActivation   bool          `protobuf:"varint,25,opt,name=require_activation,json=requireActivation,proto3" json:"require_activation,omitempty"`                        // each new mandate awaits activation. From Batch.version 19 on.
+	EndActivation       bool          `protobuf:"varint,20,opt,name=end_activation,json=endActivation,proto3" json:"end_activation,omitempty"`                                    // ends that, and is audited. Without either, the partner keeps its setting.
+	WebhookEvents       WebhookEvents `protobuf:"varint,21,opt,name=webhook_events,json=webhookEvents,proto3,enum=netbank.journal.WebhookEvents" json:"webhook_events,omitempty"` // from Batch.version 20 on
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
 }
@@ -2134,6 +2185,13 @@ func (x *PutPartner) GetEndActivation() bool {
 		return x.EndActivation
 	}
 	return false
+}
+
+func (x *PutPartner) GetWebhookEvents() WebhookEvents {
+	if x != nil {
+		return x.WebhookEvents
+	}
+	return WebhookEvents_WEBHOOK_EVENTS_UNSPECIFIED
 }
 
 // LockPartner locks a partner and cancels its campaigns, or ends the lock.
@@ -9219,7 +9277,7 @@ const file_journal_proto_rawDesc = "" +
 	"\x0fresume_webhooks\x18| \x01(\v2\x1f.netbank.journal.ResumeWebhooksH\x00R\x0eresumeWebhooks\x12K\n" +
 	"\x0frehash_password\x18\x82\x01 \x01(\v2\x1f.netbank.journal.RehashPasswordH\x00R\x0erehashPassword\x12P\n" +
 	"\x12sign_in_by_passkey\x18\x84\x01 \x01(\v2 .netbank.journal.SignInByPasskeyH\x00R\x0fsignInByPasskeyB\x06\n" +
-	"\x04body\"\xc2\x04\n" +
+	"\x04body\"\x89\x05\n" +
 	"\n" +
 	"PutPartner\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x12\n" +
@@ -9236,7 +9294,8 @@ const file_journal_proto_rawDesc = "" +
 	"\x11debits_per_second\x18\v \x01(\rR\x0fdebitsPerSecond\x122\n" +
 	"\x15webhook_secret_sealed\x18\f \x01(\fR\x13webhookSecretSealed\x12-\n" +
 	"\x12require_activation\x18\x19 \x01(\bR\x11requireActivation\x12%\n" +
-	"\x0eend_activation\x18\x14 \x01(\bR\rendActivation\"k\n" +
+	"\x0eend_activation\x18\x14 \x01(\bR\rendActivation\x12E\n" +
+	"\x0ewebhook_events\x18\x15 \x01(\x0e2\x1e.netbank.journal.WebhookEventsR\rwebhookEvents\"k\n" +
 	"\vLockPartner\x12\x18\n" +
 	"\apartner\x18\x01 \x01(\rR\apartner\x12\x0e\n" +
 	"\x02on\x18\x02 \x01(\bR\x02on\x12\x16\n" +
@@ -9853,7 +9912,11 @@ const file_journal_proto_rawDesc = "" +
 	"\x0fcore_latency_ms\x18\x04 \x01(\rR\rcoreLatencyMs\x12\x14\n" +
 	"\x05limit\x18\x05 \x01(\rR\x05limit\x12\x18\n" +
 	"\awaiting\x18\x06 \x01(\rR\awaiting\x12\x18\n" +
-	"\aworkers\x18\a \x01(\rR\aworkers*X\n" +
+	"\aworkers\x18\a \x01(\rR\aworkers*a\n" +
+	"\rWebhookEvents\x12\x1e\n" +
+	"\x1aWEBHOOK_EVENTS_UNSPECIFIED\x10\x00\x12\x16\n" +
+	"\x12WEBHOOK_EVENTS_ALL\x10\x01\x12\x18\n" +
+	"\x14WEBHOOK_EVENTS_FINAL\x10\x02*X\n" +
 	"\x06Person\x12\x16\n" +
 	"\x12PERSON_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fPERSON_UNSTATED\x10\x01\x12\x0f\n" +
@@ -9910,242 +9973,244 @@ func file_journal_proto_rawDescGZIP() []byte {
 	return file_journal_proto_rawDescData
 }
 
-var file_journal_proto_enumTypes = make([]protoimpl.EnumInfo, 8)
+var file_journal_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
 var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 98)
 var file_journal_proto_goTypes = []any{
-	(Person)(0),                 // 0: netbank.journal.Person
-	(Factor)(0),                 // 1: netbank.journal.Factor
-	(Outcome)(0),                // 2: netbank.journal.Outcome
-	(Source)(0),                 // 3: netbank.journal.Source
-	(Delivery)(0),               // 4: netbank.journal.Delivery
-	(Role)(0),                   // 5: netbank.journal.Role
-	(Lever)(0),                  // 6: netbank.journal.Lever
-	(Secret)(0),                 // 7: netbank.journal.Secret
-	(*Batch)(nil),               // 8: netbank.journal.Batch
-	(*Command)(nil),             // 9: netbank.journal.Command
-	(*PutPartner)(nil),          // 10: netbank.journal.PutPartner
-	(*LockPartner)(nil),         // 11: netbank.journal.LockPartner
-	(*Money)(nil),               // 12: netbank.journal.Money
-	(*PutCustomer)(nil),         // 13: netbank.journal.PutCustomer
-	(*Account)(nil),             // 14: netbank.journal.Account
-	(*PutKey)(nil),              // 15: netbank.journal.PutKey
-	(*CreatePayment)(nil),       // 16: netbank.journal.CreatePayment
-	(*CancelPayment)(nil),       // 17: netbank.journal.CancelPayment
-	(*Authorise)(nil),           // 18: netbank.journal.Authorise
-	(*Proof)(nil),               // 19: netbank.journal.Proof
-	(*NotSent)(nil),             // 20: netbank.journal.NotSent
-	(*Settle)(nil),              // 21: netbank.journal.Settle
-	(*RecordAnswer)(nil),        // 22: netbank.journal.RecordAnswer
-	(*Recheck)(nil),             // 23: netbank.journal.Recheck
-	(*MarkInDoubt)(nil),         // 24: netbank.journal.MarkInDoubt
-	(*BeginReversal)(nil),       // 25: netbank.journal.BeginReversal
-	(*Reversed)(nil),            // 26: netbank.journal.Reversed
-	(*Expire)(nil),              // 27: netbank.journal.Expire
-	(*Attempt)(nil),             // 28: netbank.journal.Attempt
-	(*FactorPassed)(nil),        // 29: netbank.journal.FactorPassed
-	(*SignIn)(nil),              // 30: netbank.journal.SignIn
-	(*ChangePassword)(nil),      // 31: netbank.journal.ChangePassword
-	(*ResetPassword)(nil),       // 32: netbank.journal.ResetPassword
-	(*Freeze)(nil),              // 33: netbank.journal.Freeze
-	(*RehashPassword)(nil),      // 34: netbank.journal.RehashPassword
-	(*EndSession)(nil),          // 35: netbank.journal.EndSession
-	(*Unlock)(nil),              // 36: netbank.journal.Unlock
-	(*OutboxDone)(nil),          // 37: netbank.journal.OutboxDone
-	(*ResendNotice)(nil),        // 38: netbank.journal.ResendNotice
-	(*ResumeWebhooks)(nil),      // 39: netbank.journal.ResumeWebhooks
-	(*Prune)(nil),               // 40: netbank.journal.Prune
-	(*Contradiction)(nil),       // 41: netbank.journal.Contradiction
-	(*BumpEpoch)(nil),           // 42: netbank.journal.BumpEpoch
-	(*PutAuthority)(nil),        // 43: netbank.journal.PutAuthority
-	(*IssueFrom)(nil),           // 44: netbank.journal.IssueFrom
-	(*DropAuthority)(nil),       // 45: netbank.journal.DropAuthority
-	(*PutToken)(nil),            // 46: netbank.journal.PutToken
-	(*Enrol)(nil),               // 47: netbank.journal.Enrol
-	(*PutNode)(nil),             // 48: netbank.journal.PutNode
-	(*RemoveNode)(nil),          // 49: netbank.journal.RemoveNode
-	(*PutWish)(nil),             // 50: netbank.journal.PutWish
-	(*ApproveWish)(nil),         // 51: netbank.journal.ApproveWish
-	(*LapseWishes)(nil),         // 52: netbank.journal.LapseWishes
-	(*DrainNode)(nil),           // 53: netbank.journal.DrainNode
-	(*Note)(nil),                // 54: netbank.journal.Note
-	(*AddOperator)(nil),         // 55: netbank.journal.AddOperator
-	(*RemoveOperator)(nil),      // 56: netbank.journal.RemoveOperator
-	(*SetApprovalRule)(nil),     // 57: netbank.journal.SetApprovalRule
-	(*DecideRequest)(nil),       // 58: netbank.journal.DecideRequest
-	(*SignOutOfConsole)(nil),    // 59: netbank.journal.SignOutOfConsole
-	(*NoteBackup)(nil),          // 60: netbank.journal.NoteBackup
-	(*Arrive)(nil),              // 61: netbank.journal.Arrive
-	(*Enter)(nil),               // 62: netbank.journal.Enter
-	(*MoveLine)(nil),            // 63: netbank.journal.MoveLine
-	(*FindLimit)(nil),           // 64: netbank.journal.FindLimit
-	(*RecordCoreProfile)(nil),   // 65: netbank.journal.RecordCoreProfile
-	(*PutPolicy)(nil),           // 66: netbank.journal.PutPolicy
-	(*Weight)(nil),              // 67: netbank.journal.Weight
-	(*SendCode)(nil),            // 68: netbank.journal.SendCode
-	(*PutPasskey)(nil),          // 69: netbank.journal.PutPasskey
-	(*SignInByPasskey)(nil),     // 70: netbank.journal.SignInByPasskey
-	(*DropPasskey)(nil),         // 71: netbank.journal.DropPasskey
-	(*ResetFactors)(nil),        // 72: netbank.journal.ResetFactors
-	(*ReplacePassword)(nil),     // 73: netbank.journal.ReplacePassword
-	(*CloseContradictions)(nil), // 74: netbank.journal.CloseContradictions
-	(*ListDifferences)(nil),     // 75: netbank.journal.ListDifferences
-	(*Difference)(nil),          // 76: netbank.journal.Difference
-	(*Reconciled)(nil),          // 77: netbank.journal.Reconciled
-	(*Resolve)(nil),             // 78: netbank.journal.Resolve
-	(*ApproveResolution)(nil),   // 79: netbank.journal.ApproveResolution
-	(*BlockCustomer)(nil),       // 80: netbank.journal.BlockCustomer
-	(*RecoverCustomer)(nil),     // 81: netbank.journal.RecoverCustomer
-	(*Reseal)(nil),              // 82: netbank.journal.Reseal
-	(*CreateMandate)(nil),       // 83: netbank.journal.CreateMandate
-	(*PeriodicLimit)(nil),       // 84: netbank.journal.PeriodicLimit
-	(*ConsentMandate)(nil),      // 85: netbank.journal.ConsentMandate
-	(*ActivateMandate)(nil),     // 86: netbank.journal.ActivateMandate
-	(*RevokeMandate)(nil),       // 87: netbank.journal.RevokeMandate
-	(*ExpireMandates)(nil),      // 88: netbank.journal.ExpireMandates
-	(*Express)(nil),             // 89: netbank.journal.Express
-	(*SetDailyLimit)(nil),       // 90: netbank.journal.SetDailyLimit
-	(*PutRetention)(nil),        // 91: netbank.journal.PutRetention
-	(*Plan)(nil),                // 92: netbank.journal.Plan
-	(*PutPlan)(nil),             // 93: netbank.journal.PutPlan
-	(*ActivatePlan)(nil),        // 94: netbank.journal.ActivatePlan
-	(*ApprovePlan)(nil),         // 95: netbank.journal.ApprovePlan
-	(*DeactivatePlan)(nil),      // 96: netbank.journal.DeactivatePlan
-	(*NoticeCampaign)(nil),      // 97: netbank.journal.NoticeCampaign
-	(*CampaignStep)(nil),        // 98: netbank.journal.CampaignStep
-	(*DecideCampaign)(nil),      // 99: netbank.journal.DecideCampaign
-	(*CancelCampaign)(nil),      // 100: netbank.journal.CancelCampaign
-	(*RecordNodeCapacity)(nil),  // 101: netbank.journal.RecordNodeCapacity
-	(*StartStatistics)(nil),     // 102: netbank.journal.StartStatistics
-	(*CountRefusals)(nil),       // 103: netbank.journal.CountRefusals
-	(*Refusals)(nil),            // 104: netbank.journal.Refusals
-	(*RecordMinute)(nil),        // 105: netbank.journal.RecordMinute
+	(WebhookEvents)(0),          // 0: netbank.journal.WebhookEvents
+	(Person)(0),                 // 1: netbank.journal.Person
+	(Factor)(0),                 // 2: netbank.journal.Factor
+	(Outcome)(0),                // 3: netbank.journal.Outcome
+	(Source)(0),                 // 4: netbank.journal.Source
+	(Delivery)(0),               // 5: netbank.journal.Delivery
+	(Role)(0),                   // 6: netbank.journal.Role
+	(Lever)(0),                  // 7: netbank.journal.Lever
+	(Secret)(0),                 // 8: netbank.journal.Secret
+	(*Batch)(nil),               // 9: netbank.journal.Batch
+	(*Command)(nil),             // 10: netbank.journal.Command
+	(*PutPartner)(nil),          // 11: netbank.journal.PutPartner
+	(*LockPartner)(nil),         // 12: netbank.journal.LockPartner
+	(*Money)(nil),               // 13: netbank.journal.Money
+	(*PutCustomer)(nil),         // 14: netbank.journal.PutCustomer
+	(*Account)(nil),             // 15: netbank.journal.Account
+	(*PutKey)(nil),              // 16: netbank.journal.PutKey
+	(*CreatePayment)(nil),       // 17: netbank.journal.CreatePayment
+	(*CancelPayment)(nil),       // 18: netbank.journal.CancelPayment
+	(*Authorise)(nil),           // 19: netbank.journal.Authorise
+	(*Proof)(nil),               // 20: netbank.journal.Proof
+	(*NotSent)(nil),             // 21: netbank.journal.NotSent
+	(*Settle)(nil),              // 22: netbank.journal.Settle
+	(*RecordAnswer)(nil),        // 23: netbank.journal.RecordAnswer
+	(*Recheck)(nil),             // 24: netbank.journal.Recheck
+	(*MarkInDoubt)(nil),         // 25: netbank.journal.MarkInDoubt
+	(*BeginReversal)(nil),       // 26: netbank.journal.BeginReversal
+	(*Reversed)(nil),            // 27: netbank.journal.Reversed
+	(*Expire)(nil),              // 28: netbank.journal.Expire
+	(*Attempt)(nil),             // 29: netbank.journal.Attempt
+	(*FactorPassed)(nil),        // 30: netbank.journal.FactorPassed
+	(*SignIn)(nil),              // 31: netbank.journal.SignIn
+	(*ChangePassword)(nil),      // 32: netbank.journal.ChangePassword
+	(*ResetPassword)(nil),       // 33: netbank.journal.ResetPassword
+	(*Freeze)(nil),              // 34: netbank.journal.Freeze
+	(*RehashPassword)(nil),      // 35: netbank.journal.RehashPassword
+	(*EndSession)(nil),          // 36: netbank.journal.EndSession
+	(*Unlock)(nil),              // 37: netbank.journal.Unlock
+	(*OutboxDone)(nil),          // 38: netbank.journal.OutboxDone
+	(*ResendNotice)(nil),        // 39: netbank.journal.ResendNotice
+	(*ResumeWebhooks)(nil),      // 40: netbank.journal.ResumeWebhooks
+	(*Prune)(nil),               // 41: netbank.journal.Prune
+	(*Contradiction)(nil),       // 42: netbank.journal.Contradiction
+	(*BumpEpoch)(nil),           // 43: netbank.journal.BumpEpoch
+	(*PutAuthority)(nil),        // 44: netbank.journal.PutAuthority
+	(*IssueFrom)(nil),           // 45: netbank.journal.IssueFrom
+	(*DropAuthority)(nil),       // 46: netbank.journal.DropAuthority
+	(*PutToken)(nil),            // 47: netbank.journal.PutToken
+	(*Enrol)(nil),               // 48: netbank.journal.Enrol
+	(*PutNode)(nil),             // 49: netbank.journal.PutNode
+	(*RemoveNode)(nil),          // 50: netbank.journal.RemoveNode
+	(*PutWish)(nil),             // 51: netbank.journal.PutWish
+	(*ApproveWish)(nil),         // 52: netbank.journal.ApproveWish
+	(*LapseWishes)(nil),         // 53: netbank.journal.LapseWishes
+	(*DrainNode)(nil),           // 54: netbank.journal.DrainNode
+	(*Note)(nil),                // 55: netbank.journal.Note
+	(*AddOperator)(nil),         // 56: netbank.journal.AddOperator
+	(*RemoveOperator)(nil),      // 57: netbank.journal.RemoveOperator
+	(*SetApprovalRule)(nil),     // 58: netbank.journal.SetApprovalRule
+	(*DecideRequest)(nil),       // 59: netbank.journal.DecideRequest
+	(*SignOutOfConsole)(nil),    // 60: netbank.journal.SignOutOfConsole
+	(*NoteBackup)(nil),          // 61: netbank.journal.NoteBackup
+	(*Arrive)(nil),              // 62: netbank.journal.Arrive
+	(*Enter)(nil),               // 63: netbank.journal.Enter
+	(*MoveLine)(nil),            // 64: netbank.journal.MoveLine
+	(*FindLimit)(nil),           // 65: netbank.journal.FindLimit
+	(*RecordCoreProfile)(nil),   // 66: netbank.journal.RecordCoreProfile
+	(*PutPolicy)(nil),           // 67: netbank.journal.PutPolicy
+	(*Weight)(nil),              // 68: netbank.journal.Weight
+	(*SendCode)(nil),            // 69: netbank.journal.SendCode
+	(*PutPasskey)(nil),          // 70: netbank.journal.PutPasskey
+	(*SignInByPasskey)(nil),     // 71: netbank.journal.SignInByPasskey
+	(*DropPasskey)(nil),         // 72: netbank.journal.DropPasskey
+	(*ResetFactors)(nil),        // 73: netbank.journal.ResetFactors
+	(*ReplacePassword)(nil),     // 74: netbank.journal.ReplacePassword
+	(*CloseContradictions)(nil), // 75: netbank.journal.CloseContradictions
+	(*ListDifferences)(nil),     // 76: netbank.journal.ListDifferences
+	(*Difference)(nil),          // 77: netbank.journal.Difference
+	(*Reconciled)(nil),          // 78: netbank.journal.Reconciled
+	(*Resolve)(nil),             // 79: netbank.journal.Resolve
+	(*ApproveResolution)(nil),   // 80: netbank.journal.ApproveResolution
+	(*BlockCustomer)(nil),       // 81: netbank.journal.BlockCustomer
+	(*RecoverCustomer)(nil),     // 82: netbank.journal.RecoverCustomer
+	(*Reseal)(nil),              // 83: netbank.journal.Reseal
+	(*CreateMandate)(nil),       // 84: netbank.journal.CreateMandate
+	(*PeriodicLimit)(nil),       // 85: netbank.journal.PeriodicLimit
+	(*ConsentMandate)(nil),      // 86: netbank.journal.ConsentMandate
+	(*ActivateMandate)(nil),     // 87: netbank.journal.ActivateMandate
+	(*RevokeMandate)(nil),       // 88: netbank.journal.RevokeMandate
+	(*ExpireMandates)(nil),      // 89: netbank.journal.ExpireMandates
+	(*Express)(nil),             // 90: netbank.journal.Express
+	(*SetDailyLimit)(nil),       // 91: netbank.journal.SetDailyLimit
+	(*PutRetention)(nil),        // 92: netbank.journal.PutRetention
+	(*Plan)(nil),                // 93: netbank.journal.Plan
+	(*PutPlan)(nil),             // 94: netbank.journal.PutPlan
+	(*ActivatePlan)(nil),        // 95: netbank.journal.ActivatePlan
+	(*ApprovePlan)(nil),         // 96: netbank.journal.ApprovePlan
+	(*DeactivatePlan)(nil),      // 97: netbank.journal.DeactivatePlan
+	(*NoticeCampaign)(nil),      // 98: netbank.journal.NoticeCampaign
+	(*CampaignStep)(nil),        // 99: netbank.journal.CampaignStep
+	(*DecideCampaign)(nil),      // 100: netbank.journal.DecideCampaign
+	(*CancelCampaign)(nil),      // 101: netbank.journal.CancelCampaign
+	(*RecordNodeCapacity)(nil),  // 102: netbank.journal.RecordNodeCapacity
+	(*StartStatistics)(nil),     // 103: netbank.journal.StartStatistics
+	(*CountRefusals)(nil),       // 104: netbank.journal.CountRefusals
+	(*Refusals)(nil),            // 105: netbank.journal.Refusals
+	(*RecordMinute)(nil),        // 106: netbank.journal.RecordMinute
 }
 var file_journal_proto_depIdxs = []int32{
-	9,   // 0: netbank.journal.Batch.commands:type_name -> netbank.journal.Command
-	10,  // 1: netbank.journal.Command.put_partner:type_name -> netbank.journal.PutPartner
-	11,  // 2: netbank.journal.Command.lock_partner:type_name -> netbank.journal.LockPartner
-	13,  // 3: netbank.journal.Command.put_customer:type_name -> netbank.journal.PutCustomer
-	15,  // 4: netbank.journal.Command.put_key:type_name -> netbank.journal.PutKey
-	16,  // 5: netbank.journal.Command.create_payment:type_name -> netbank.journal.CreatePayment
-	17,  // 6: netbank.journal.Command.cancel_payment:type_name -> netbank.journal.CancelPayment
-	18,  // 7: netbank.journal.Command.authorise:type_name -> netbank.journal.Authorise
-	20,  // 8: netbank.journal.Command.not_sent:type_name -> netbank.journal.NotSent
-	21,  // 9: netbank.journal.Command.settle:type_name -> netbank.journal.Settle
-	24,  // 10: netbank.journal.Command.mark_in_doubt:type_name -> netbank.journal.MarkInDoubt
-	25,  // 11: netbank.journal.Command.begin_reversal:type_name -> netbank.journal.BeginReversal
-	26,  // 12: netbank.journal.Command.reversed:type_name -> netbank.journal.Reversed
-	27,  // 13: netbank.journal.Command.expire:type_name -> netbank.journal.Expire
-	28,  // 14: netbank.journal.Command.attempt:type_name -> netbank.journal.Attempt
-	30,  // 15: netbank.journal.Command.sign_in:type_name -> netbank.journal.SignIn
-	35,  // 16: netbank.journal.Command.end_session:type_name -> netbank.journal.EndSession
-	36,  // 17: netbank.journal.Command.unlock:type_name -> netbank.journal.Unlock
-	37,  // 18: netbank.journal.Command.outbox_done:type_name -> netbank.journal.OutboxDone
-	40,  // 19: netbank.journal.Command.prune:type_name -> netbank.journal.Prune
-	41,  // 20: netbank.journal.Command.contradiction:type_name -> netbank.journal.Contradiction
-	42,  // 21: netbank.journal.Command.bump_epoch:type_name -> netbank.journal.BumpEpoch
-	29,  // 22: netbank.journal.Command.factor_passed:type_name -> netbank.journal.FactorPassed
-	43,  // 23: netbank.journal.Command.put_authority:type_name -> netbank.journal.PutAuthority
-	44,  // 24: netbank.journal.Command.issue_from:type_name -> netbank.journal.IssueFrom
-	45,  // 25: netbank.journal.Command.drop_authority:type_name -> netbank.journal.DropAuthority
-	46,  // 26: netbank.journal.Command.put_token:type_name -> netbank.journal.PutToken
-	47,  // 27: netbank.journal.Command.enrol:type_name -> netbank.journal.Enrol
-	48,  // 28: netbank.journal.Command.put_node:type_name -> netbank.journal.PutNode
-	49,  // 29: netbank.journal.Command.remove_node:type_name -> netbank.journal.RemoveNode
-	50,  // 30: netbank.journal.Command.put_wish:type_name -> netbank.journal.PutWish
-	51,  // 31: netbank.journal.Command.approve_wish:type_name -> netbank.journal.ApproveWish
-	52,  // 32: netbank.journal.Command.lapse_wishes:type_name -> netbank.journal.LapseWishes
-	53,  // 33: netbank.journal.Command.drain_node:type_name -> netbank.journal.DrainNode
-	54,  // 34: netbank.journal.Command.note:type_name -> netbank.journal.Note
-	55,  // 35: netbank.journal.Command.add_operator:type_name -> netbank.journal.AddOperator
-	56,  // 36: netbank.journal.Command.remove_operator:type_name -> netbank.journal.RemoveOperator
-	57,  // 37: netbank.journal.Command.set_approval_rule:type_name -> netbank.journal.SetApprovalRule
-	58,  // 38: netbank.journal.Command.decide_request:type_name -> netbank.journal.DecideRequest
-	59,  // 39: netbank.journal.Command.sign_out_of_console:type_name -> netbank.journal.SignOutOfConsole
-	61,  // 40: netbank.journal.Command.arrive:type_name -> netbank.journal.Arrive
-	62,  // 41: netbank.journal.Command.enter:type_name -> netbank.journal.Enter
-	65,  // 42: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
-	63,  // 43: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
-	64,  // 44: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
-	68,  // 45: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
-	69,  // 46: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
-	71,  // 47: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
-	72,  // 48: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
-	73,  // 49: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
-	32,  // 50: netbank.journal.Command.reset_password:type_name -> netbank.journal.ResetPassword
-	33,  // 51: netbank.journal.Command.freeze:type_name -> netbank.journal.Freeze
-	31,  // 52: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
-	66,  // 53: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
-	74,  // 54: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
-	80,  // 55: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
-	81,  // 56: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
-	82,  // 57: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
-	22,  // 58: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
-	23,  // 59: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
-	75,  // 60: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
-	77,  // 61: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
-	78,  // 62: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
-	79,  // 63: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
-	83,  // 64: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
-	85,  // 65: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
-	86,  // 66: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
-	87,  // 67: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
-	88,  // 68: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
-	89,  // 69: netbank.journal.Command.express:type_name -> netbank.journal.Express
-	90,  // 70: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
-	91,  // 71: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
-	102, // 72: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
-	103, // 73: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
-	105, // 74: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
-	93,  // 75: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
-	94,  // 76: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
-	95,  // 77: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
-	96,  // 78: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
-	97,  // 79: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
-	99,  // 80: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
-	100, // 81: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
-	101, // 82: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
-	60,  // 83: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
-	38,  // 84: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
-	39,  // 85: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
-	34,  // 86: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
-	70,  // 87: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
-	12,  // 88: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
-	14,  // 89: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
-	0,   // 90: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
-	1,   // 91: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
-	1,   // 92: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
-	2,   // 93: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
-	3,   // 94: netbank.journal.Settle.source:type_name -> netbank.journal.Source
-	3,   // 95: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
-	1,   // 96: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
-	1,   // 97: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
-	70,  // 98: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
-	4,   // 99: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
-	2,   // 100: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
-	5,   // 101: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
-	5,   // 102: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
-	6,   // 103: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
-	6,   // 104: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
-	67,  // 105: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
-	19,  // 106: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
-	19,  // 107: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
-	19,  // 108: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
-	76,  // 109: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
-	7,   // 110: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
-	16,  // 111: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
-	84,  // 112: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
-	19,  // 113: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
-	19,  // 114: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
-	67,  // 115: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
-	92,  // 116: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
-	92,  // 117: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
-	98,  // 118: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
-	104, // 119: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
-	120, // [120:120] is the sub-list for method output_type
-	120, // [120:120] is the sub-list for method input_type
-	120, // [120:120] is the sub-list for extension type_name
-	120, // [120:120] is the sub-list for extension extendee
-	0,   // [0:120] is the sub-list for field type_name
+	10,  // 0: netbank.journal.Batch.commands:type_name -> netbank.journal.Command
+	11,  // 1: netbank.journal.Command.put_partner:type_name -> netbank.journal.PutPartner
+	12,  // 2: netbank.journal.Command.lock_partner:type_name -> netbank.journal.LockPartner
+	14,  // 3: netbank.journal.Command.put_customer:type_name -> netbank.journal.PutCustomer
+	16,  // 4: netbank.journal.Command.put_key:type_name -> netbank.journal.PutKey
+	17,  // 5: netbank.journal.Command.create_payment:type_name -> netbank.journal.CreatePayment
+	18,  // 6: netbank.journal.Command.cancel_payment:type_name -> netbank.journal.CancelPayment
+	19,  // 7: netbank.journal.Command.authorise:type_name -> netbank.journal.Authorise
+	21,  // 8: netbank.journal.Command.not_sent:type_name -> netbank.journal.NotSent
+	22,  // 9: netbank.journal.Command.settle:type_name -> netbank.journal.Settle
+	25,  // 10: netbank.journal.Command.mark_in_doubt:type_name -> netbank.journal.MarkInDoubt
+	26,  // 11: netbank.journal.Command.begin_reversal:type_name -> netbank.journal.BeginReversal
+	27,  // 12: netbank.journal.Command.reversed:type_name -> netbank.journal.Reversed
+	28,  // 13: netbank.journal.Command.expire:type_name -> netbank.journal.Expire
+	29,  // 14: netbank.journal.Command.attempt:type_name -> netbank.journal.Attempt
+	31,  // 15: netbank.journal.Command.sign_in:type_name -> netbank.journal.SignIn
+	36,  // 16: netbank.journal.Command.end_session:type_name -> netbank.journal.EndSession
+	37,  // 17: netbank.journal.Command.unlock:type_name -> netbank.journal.Unlock
+	38,  // 18: netbank.journal.Command.outbox_done:type_name -> netbank.journal.OutboxDone
+	41,  // 19: netbank.journal.Command.prune:type_name -> netbank.journal.Prune
+	42,  // 20: netbank.journal.Command.contradiction:type_name -> netbank.journal.Contradiction
+	43,  // 21: netbank.journal.Command.bump_epoch:type_name -> netbank.journal.BumpEpoch
+	30,  // 22: netbank.journal.Command.factor_passed:type_name -> netbank.journal.FactorPassed
+	44,  // 23: netbank.journal.Command.put_authority:type_name -> netbank.journal.PutAuthority
+	45,  // 24: netbank.journal.Command.issue_from:type_name -> netbank.journal.IssueFrom
+	46,  // 25: netbank.journal.Command.drop_authority:type_name -> netbank.journal.DropAuthority
+	47,  // 26: netbank.journal.Command.put_token:type_name -> netbank.journal.PutToken
+	48,  // 27: netbank.journal.Command.enrol:type_name -> netbank.journal.Enrol
+	49,  // 28: netbank.journal.Command.put_node:type_name -> netbank.journal.PutNode
+	50,  // 29: netbank.journal.Command.remove_node:type_name -> netbank.journal.RemoveNode
+	51,  // 30: netbank.journal.Command.put_wish:type_name -> netbank.journal.PutWish
+	52,  // 31: netbank.journal.Command.approve_wish:type_name -> netbank.journal.ApproveWish
+	53,  // 32: netbank.journal.Command.lapse_wishes:type_name -> netbank.journal.LapseWishes
+	54,  // 33: netbank.journal.Command.drain_node:type_name -> netbank.journal.DrainNode
+	55,  // 34: netbank.journal.Command.note:type_name -> netbank.journal.Note
+	56,  // 35: netbank.journal.Command.add_operator:type_name -> netbank.journal.AddOperator
+	57,  // 36: netbank.journal.Command.remove_operator:type_name -> netbank.journal.RemoveOperator
+	58,  // 37: netbank.journal.Command.set_approval_rule:type_name -> netbank.journal.SetApprovalRule
+	59,  // 38: netbank.journal.Command.decide_request:type_name -> netbank.journal.DecideRequest
+	60,  // 39: netbank.journal.Command.sign_out_of_console:type_name -> netbank.journal.SignOutOfConsole
+	62,  // 40: netbank.journal.Command.arrive:type_name -> netbank.journal.Arrive
+	63,  // 41: netbank.journal.Command.enter:type_name -> netbank.journal.Enter
+	66,  // 42: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
+	64,  // 43: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
+	65,  // 44: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
+	69,  // 45: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
+	70,  // 46: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
+	72,  // 47: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
+	73,  // 48: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
+	74,  // 49: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
+	33,  // 50: netbank.journal.Command.reset_password:type_name -> netbank.journal.ResetPassword
+	34,  // 51: netbank.journal.Command.freeze:type_name -> netbank.journal.Freeze
+	32,  // 52: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
+	67,  // 53: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
+	75,  // 54: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
+	81,  // 55: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
+	82,  // 56: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
+	83,  // 57: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
+	23,  // 58: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
+	24,  // 59: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
+	76,  // 60: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
+	78,  // 61: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
+	79,  // 62: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
+	80,  // 63: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
+	84,  // 64: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
+	86,  // 65: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
+	87,  // 66: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
+	88,  // 67: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
+	89,  // 68: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
+	90,  // 69: netbank.journal.Command.express:type_name -> netbank.journal.Express
+	91,  // 70: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
+	92,  // 71: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
+	103, // 72: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
+	104, // 73: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
+	106, // 74: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
+	94,  // 75: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
+	95,  // 76: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
+	96,  // 77: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
+	97,  // 78: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
+	98,  // 79: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
+	100, // 80: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
+	101, // 81: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
+	102, // 82: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
+	61,  // 83: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
+	39,  // 84: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
+	40,  // 85: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
+	35,  // 86: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
+	71,  // 87: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
+	13,  // 88: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
+	0,   // 89: netbank.journal.PutPartner.webhook_events:type_name -> netbank.journal.WebhookEvents
+	15,  // 90: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
+	1,   // 91: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
+	2,   // 92: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
+	2,   // 93: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
+	3,   // 94: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
+	4,   // 95: netbank.journal.Settle.source:type_name -> netbank.journal.Source
+	4,   // 96: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
+	2,   // 97: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
+	2,   // 98: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
+	71,  // 99: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
+	5,   // 100: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
+	3,   // 101: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
+	6,   // 102: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
+	6,   // 103: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
+	7,   // 104: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
+	7,   // 105: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
+	68,  // 106: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
+	20,  // 107: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
+	20,  // 108: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
+	20,  // 109: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
+	77,  // 110: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
+	8,   // 111: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
+	17,  // 112: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
+	85,  // 113: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
+	20,  // 114: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
+	20,  // 115: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
+	68,  // 116: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
+	93,  // 117: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
+	93,  // 118: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
+	99,  // 119: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
+	105, // 120: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
+	121, // [121:121] is the sub-list for method output_type
+	121, // [121:121] is the sub-list for method input_type
+	121, // [121:121] is the sub-list for extension type_name
+	121, // [121:121] is the sub-list for extension extendee
+	0,   // [0:121] is the sub-list for field type_name
 }
 
 func init() { file_journal_proto_init() }
@@ -10249,7 +10314,7 @@ func file_journal_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_journal_proto_rawDesc), len(file_journal_proto_rawDesc)),
-			NumEnums:      8,
+			NumEnums:      9,
 			NumMessages:   98,
 			NumExtensions: 0,
 			NumServices:   0,

@@ -1969,6 +1969,13 @@ func (m *PutPartner) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i--
 		dAtA[i] = 0xc8
 	}
+	if m.WebhookEvents != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.WebhookEvents))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xa8
+	}
 	if m.EndActivation {
 		i--
 		if m.EndActivation {
@@ -9194,6 +9201,9 @@ func (m *PutPartner) SizeVT() (n int) {
 	if m.EndActivation {
 		n += 3
 	}
+	if m.WebhookEvents != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.WebhookEvents))
+	}
 	if m.RequireActivation {
 		n += 3
 	}
@@ -15812,6 +15822,25 @@ func (m *PutPartner) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.EndActivation = bool(v != 0)
+		case 21:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field WebhookEvents", wireType)
+			}
+			m.WebhookEvents = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.WebhookEvents |= WebhookEvents(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		case 25:
 			if wireType != 0 {
 				return fmt.Errorf("proto: wrong wireType = %d for field RequireActivation", wireType)

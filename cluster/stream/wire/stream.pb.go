@@ -3824,6 +3824,7 @@ type Partner struct {
 	DebitsPerSecond   uint32                 `protobuf:"varint,11,opt,name=debits_per_second,json=debitsPerSecond,proto3" json:"debits_per_second,omitempty"`
 	RequireActivation bool                   `protobuf:"varint,25,opt,name=require_activation,json=requireActivation,proto3" json:"require_activation,omitempty"`
 	Lock              *Block                 `protobuf:"bytes,26,opt,name=lock,proto3" json:"lock,omitempty"`
+	FinalWebhooks     bool                   `protobuf:"varint,27,opt,name=final_webhooks,json=finalWebhooks,proto3" json:"final_webhooks,omitempty"`
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -3947,6 +3948,13 @@ func (x *Partner) GetLock() *Block {
 		return x.Lock
 	}
 	return nil
+}
+
+func (x *Partner) GetFinalWebhooks() bool {
+	if x != nil {
+		return x.FinalWebhooks
+	}
+	return false
 }
 
 type Customer struct {
@@ -4743,7 +4751,7 @@ const file_stream_proto_rawDesc = "" +
 	"\n" +
 	"created_ms\x18\x03 \x01(\x03R\tcreatedMs\x12\x1f\n" +
 	"\vper_partner\x18\x04 \x01(\bR\n" +
-	"perPartner\"\x8e\x04\n" +
+	"perPartner\"\xb5\x04\n" +
 	"\aPartner\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\"\n" +
@@ -4758,7 +4766,8 @@ const file_stream_proto_rawDesc = "" +
 	" \x03(\v2\x15.netbank.stream.MoneyR\bdebitMax\x12*\n" +
 	"\x11debits_per_second\x18\v \x01(\rR\x0fdebitsPerSecond\x12-\n" +
 	"\x12require_activation\x18\x19 \x01(\bR\x11requireActivation\x12)\n" +
-	"\x04lock\x18\x1a \x01(\v2\x15.netbank.stream.BlockR\x04lock\"\xa3\x05\n" +
+	"\x04lock\x18\x1a \x01(\v2\x15.netbank.stream.BlockR\x04lock\x12%\n" +
+	"\x0efinal_webhooks\x18\x1b \x01(\bR\rfinalWebhooks\"\xa3\x05\n" +
 	"\bCustomer\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1a\n" +
 	"\busername\x18\x02 \x01(\tR\busername\x12'\n" +

@@ -72,7 +72,7 @@ func (q *partnerQueue) buildMessage(r *result) (uri string, message []byte) {
 func (d *Dispatcher) lookUp(n journal.Notice) (uri string, p journal.Payment, ok bool, err error) {
 	if n.Mandate == 0 {
 		p, ok, err = d.outbox.Payment(n.Payment)
-		return p.NotificationURI, p, ok && !p.Receipt, err
+		return p.NotificationURI, p, ok && (!p.Receipt || p.NotificationURI != ""), err
 	}
 	outbox, ok := d.outbox.(MandateOutbox)
 	if !ok {

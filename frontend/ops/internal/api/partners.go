@@ -17,6 +17,8 @@ type Partner struct {
 	WebhookSecret    string   `json:"webhookSecret,omitempty"`   // for signatures v1: whsec_ and base64
 	// RequireActivation makes each new mandate await the partner's activation, whatever the request says. nil keeps the setting.
 	RequireActivation *bool `json:"requireActivation,omitempty"`
+	// WebhookEvents is "all" or "final". Empty keeps the setting.
+	WebhookEvents string `json:"webhookEvents,omitempty"`
 }
 
 // Amount is a sum of money, written as in the partner API.
@@ -45,6 +47,8 @@ type PartnerState struct {
 	DebitMax         []Amount `json:"debitMax,omitempty"`
 	// RequireActivation says that each new mandate awaits the partner's activation.
 	RequireActivation bool `json:"requireActivation,omitempty"`
+	// WebhookEvents is "final" if the partner is told of final states only; otherwise empty.
+	WebhookEvents string `json:"webhookEvents,omitempty"`
 
 	Lock         *PartnerLock `json:"lock,omitempty"` // missing: not locked
 	OpenPayments int          `json:"openPayments"`

@@ -28,6 +28,15 @@ func (p *Importer) ParsePartner(line []byte, _ bool) (*journal.Command, error) {
 	if required := in.RequireActivation; required != nil {
 		put.RequireActivation, put.EndActivation = *required, !*required
 	}
+	switch in.WebhookEvents {
+	case "":
+	case "all":
+		put.WebhookEvents = command.WebhookEvents_WEBHOOK_EVENTS_ALL
+	case "final":
+		put.WebhookEvents = command.WebhookEvents_WEBHOOK_EVENTS_FINAL
+	default:
+		return nil, fmt.Errorf(`webhookEvents is %.40q; write "all" or "final"`, in.WebhookEvents)
+	}
 	for _, most := range in.DebitMax {
 		currency, err := money.Currency(most.Currency)
 		if err != nil {
