@@ -120,7 +120,7 @@ func (mb *Member) lookupToken(id peer.TokenID) (peer.TokenRecord, bool) {
 	if found == nil {
 		select {
 		case mb.lookups <- struct{}{}:
-			n.CatchUp(tokenLookupWait)
+			mb.current.Store(n.CatchUp(tokenLookupWait))
 			<-mb.lookups
 			found = n.Membership().Token(journal.TokenID(id))
 		default:

@@ -64,6 +64,7 @@ type Member struct {
 	encoded  atomic.Pointer[[]byte]        // this node's status report; nil: none yet
 	node     atomic.Pointer[cluster.Node]  // nil until the journal is open
 	lookups  chan struct{}                 // bounds the lookups of unknown join tokens
+	current  atomic.Bool                   // the last of them caught up with the leader
 	removed  atomic.Bool                   // another node has refused this one because it is no longer a member
 	sealedBy atomic.Value                  // ID of the key-encryption key of the stored identity; nil: not known
 	stopping atomic.Bool
@@ -93,7 +94,8 @@ func Open(ctx context.Context, c Config) (*Member, error) {
 		Identity:  mb.id.credentials,
 		Admitted:  func(who peer.Peer) error { return mb.members.Load().admitted(who) },
 		AddressOf: func(node journal.NodeID) (string, error) { return mb.members.Load().addressOf(node) },
-		Stream:    mb.serveStream, Token: mb.lookupToken, Enrol: mb.enrol, Renew: mb.renew, Told: func(coordinators []peer.Member) { mb.setCoordinators(coordinators) },
+		Stream:    mb.serveStream, Token: mb.lookupToken, TokensCurrent: mb.current.Load, Enrol: mb.enrol, Renew: mb.renew,
+		Told:   func(coordinators []peer.Member) { mb.setCoordinators(coordinators) },
 		Addr:   c.PeerAdvertise,
 		Logger: c.Logger, Registerer: c.Registerer,
 	})

@@ -167,6 +167,8 @@ type Config struct {
 	Stream func(Peer, net.Conn)
 	// Token returns the record of a token. nil means that nobody can join here.
 	Token func(TokenID) (TokenRecord, bool)
+	// TokensCurrent reports whether Token knows all tokens. If not, a node with an unknown one is told to try again. nil means yes.
+	TokensCurrent func() bool
 	// Enrol decides about a join. It commits the use of the token, assigns the node's number, and issues the
 	// certificate. If the same token comes again with the same key, it must return the same node, because the first
 	// answer may have been lost. It must return ErrTokenUsed if a single-use token comes with another key, and

@@ -188,6 +188,9 @@ func (p *Port) receiveJoin(s *tls.Conn, g *pendingConn) (handle func(), err erro
 		return no(ErrTokenRefused)
 	}
 	record, ok := p.cfg.Token(*req.Token)
+	if !ok && p.cfg.TokensCurrent != nil && !p.cfg.TokensCurrent() {
+		return no(fmt.Errorf("%w (this coordinator has not caught up with a leader)", ErrUnavailable))
+	}
 	if !ok || record.ID != *req.Token {
 		return no(ErrTokenRefused)
 	}

@@ -13,6 +13,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -100,6 +101,18 @@ func TestRefusedJoinSaysWhy(t *testing.T) {
 	cfg.Enrol = func(context.Context, Enrolment) (Granted, error) { return Granted{}, ErrRefused }
 	full := r.listen(3, cfg)
 	refuse(r.newToken(TokenTerms{Addrs: []string{full.Addr().String()}, Role: Coordinator}), ErrRefused, "node-3")
+	// A coordinator that has just started has not replayed the token yet, and must not turn the new node away for good.
+	cfg = r.config(4, Coordinator)
+	var asked atomic.Int32
+	lookUp := cfg.Token
+	cfg.Token = func(id TokenID) (TokenRecord, bool) {
+		record, _ := lookUp(id)
+		return record, asked.Add(1) > 1
+	}
+	cfg.TokensCurrent = func() bool { return false }
+	if _, _, err := r.join(r.newToken(TokenTerms{Addrs: []string{r.listen(4, cfg).Addr().String()}, Role: Worker})); err != nil {
+		t.Errorf("Join at a coordinator that is behind = %v", err)
+	}
 	refuse(Token{}, ErrToken, "")
 	if _, _, err := Join(t.Context(), JoinConfig{Token: r.newToken(TokenTerms{Addrs: addrs, Role: Coordinator})}); err == nil || !strings.Contains(err.Error(), "where the others can dial it") {
 		t.Fatalf("a coordinator without an address = %v", err)
