@@ -120,6 +120,16 @@ func TestAScaleOutSaysThatNobodyComesToTheNewWorkers(t *testing.T) {
 	}
 }
 
+func TestAScaleOutDoesNotWaitForABalancerThatNobodyTells(t *testing.T) {
+	defer func(before time.Duration) { unusedFor = before }(unusedFor)
+	unusedFor = 0
+	flags := append(scalable(t, 0, "", func(s *ops.Scale) { s.NoTraffic = true }), "--wait=1m")
+	code, out, said := try("", false, append([]string{"scale", "out", "1"}, flags...)...)
+	if code != exitNotNow || !strings.Contains(said, "give all coordinators --traffic") {
+		t.Errorf("%d\n%s\n%s", code, out, said)
+	}
+}
+
 // thinker is a person who takes some time to agree, and looks around meanwhile.
 type thinker func()
 

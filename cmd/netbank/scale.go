@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -16,6 +17,10 @@ import (
 
 // scalePollEvery is the time between two polls of the progress of a command.
 const scalePollEvery = 100 * time.Millisecond
+
+// unusedFor is how long new workers may be ready without a customer before a balancer that nobody tells is taken not to know them.
+// The leader comes as a customer many times a second.
+var unusedFor = 10 * time.Second
 
 type scaleCommand struct {
 	Out     scaleOut     `cmd:"" help:"Add workers."`
@@ -197,12 +202,19 @@ func (f *scaleWatcher) watch(o *operator, wait time.Duration) error {
 	limit := f.began.Add(wait)
 	var last ops.Scale
 	var lost error
+	var unusedSince time.Time
 	for time.Now().Before(limit) {
 		s, _, err := o.fetchScale()
 		if lost = err; err == nil {
 			last = s
 			if f.done(&s) {
 				return nil
+			}
+			if !f.unreached(&s) || unusedSince.IsZero() {
+				unusedSince = time.Now()
+			} else if time.Since(unusedSince) > unusedFor {
+				return &agent.Error{Code: exitNotNow, Err: fmt.Errorf("the workers run, so do not repeat the command, but no balancer sends them customers: %s",
+					cmp.Or(s.Balancers, "give all coordinators --traffic, as docs/scaling.md describes, or tell your balancer of the workers"))}
 			}
 		}
 		time.Sleep(scalePollEvery)
@@ -223,6 +235,12 @@ func (f *scaleWatcher) watch(o *operator, wait time.Duration) error {
 		why = "the new workers are ready, but no customer has reached them. Check that the balancers know them, and read the leader's log"
 	}
 	return &agent.Error{Code: exitNotNow, Err: fmt.Errorf("not finished within %v, but it continues in the background, so do not repeat the command: %s", wait, why)}
+}
+
+// unreached reports whether new workers are ready, no worker has had a customer, and no balancer has been told of them.
+func (f *scaleWatcher) unreached(s *ops.Scale) bool {
+	return (s.NoTraffic || s.Balancers != "") && !slices.ContainsFunc(s.Nodes, func(n ops.Node) bool { return n.Serving }) &&
+		slices.ContainsFunc(s.Nodes, func(n ops.Node) bool { return !f.known[n.Node] && n.Ready })
 }
 
 // done reports what is new, and returns whether the target is reached.

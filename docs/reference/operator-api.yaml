@@ -1041,6 +1041,7 @@ components:
         pollsPerSecond: {type: integer, description: "0: the default."}
         debitsPerSecond: {type: integer}
         requireActivation: {type: boolean, description: "Each new mandate awaits the partner's activation."}
+        webhookEvents: {type: string, enum: [final], description: "The partner is told of every final state, and of no other. Missing: of all changes."}
         lock:
           type: object
           description: "Missing: operators have not locked the partner."
@@ -1482,6 +1483,7 @@ components:
         approval: {type: boolean, description: "Every request needs a second operator."}
         provider: {$ref: '#/components/schemas/Provider'}
         balancers: {type: string, description: "Why a balancer does not have the list of workers. Missing: nothing is known to be wrong."}
+        noTraffic: {type: boolean, description: "Nothing tells a balancer of the workers: it must find them by itself."}
         balancersPhrase: {$ref: "#/components/schemas/Phrase"}
         nodes: {type: array, items: {$ref: '#/components/schemas/Node'}, description: "The workers in the cluster."}
         limit: {$ref: '#/components/schemas/Limit'}

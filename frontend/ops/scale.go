@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"netbank/cluster"
@@ -68,6 +69,9 @@ type Levers interface {
 	// Move commits a new target or a new policy.
 	Move(*journal.Command) (journal.Verdict, error)
 }
+
+// trafficLevers are Levers that know whether any balancer is told of the workers.
+type trafficLevers interface{ NoTraffic() bool }
 
 func limitOf(f *expansion.Finding) *Limit {
 	if f == nil {
@@ -149,6 +153,9 @@ func (p *port) scaleNow() (s Scale, ok bool) {
 	if err := p.Levers.Balancers(); err != nil {
 		s.BalancersPhrase = phrase.New("error.balancers", "error", explainError(err))
 		s.Balancers = s.BalancersPhrase.Text
+	}
+	if l, ok := p.Levers.(trafficLevers); ok {
+		s.NoTraffic = l.NoTraffic()
 	}
 	name, state := p.Levers.Workers()
 	r := &s.Provider
@@ -348,6 +355,9 @@ func (p *port) previewTarget(r *http.Request, m *Members, lever journal.Lever, i
 	if lever == journal.LeverWorkers && s.Leading && in.Value == 0 && p.Levers.Needed() {
 		return nil, api.Refuse("problem.last-workers")
 	}
+	if lever == journal.LeverWorkers && in.Value > now.Value {
+		effect = append(effect, balancerWarnings(&s)...)
+	}
 	effect = append(elsewhere(m), effect...)
 	if w := now.Pending; w != nil {
 		effect = append(effect, phrase.New("effect.target-drops", "operator", w.Operator, "target", targetText(lever, w.Value), "reason", w.Reason))
@@ -370,6 +380,17 @@ func (p *port) previewTarget(r *http.Request, m *Members, lever journal.Lever, i
 		effect = append(effect, p.unapprovable(caller(r))...)
 	}
 	return effect, nil
+}
+
+// balancerWarnings says why new workers may get no customers.
+func balancerWarnings(s *Scale) sentences {
+	switch {
+	case s.Balancers != "":
+		return sentences{phrase.Warning(phrase.New("effect.workers-unknown", "error", s.BalancersPhrase))}
+	case s.NoTraffic && !slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.Serving }):
+		return sentences{phrase.Warning(phrase.New("effect.workers-no-traffic"))}
+	}
+	return nil
 }
 
 // hasTarget reports whether operators have already set this target.

@@ -78,6 +78,11 @@ func (l *scaleSettings) Balancers() error {
 	return l.balancers.Err()
 }
 
+// NoTraffic reports whether nothing tells a balancer of the workers. Kubernetes tells its own.
+func (l *scaleSettings) NoTraffic() bool {
+	return l.reconciler != nil && l.balancers == nil && l.config.Scale != scaleKubernetes
+}
+
 // WorkersMax implements ops.Levers.
 func (l *scaleSettings) WorkersMax() int {
 	if l.reconciler == nil {

@@ -27,6 +27,8 @@ type Scale struct {
 	Provider Runner `json:"provider"`
 	// Balancers says why a balancer does not have the list of workers.
 	Balancers string `json:"balancers,omitempty"`
+	// NoTraffic says that nothing tells a balancer of the workers: it must find them by itself.
+	NoTraffic bool   `json:"noTraffic,omitempty"`
 	Nodes     []Node `json:"nodes"` // the workers that are members, as the cluster page has them
 	// Limit is the present bottleneck; missing on nodes that do not lead.
 	Limit *Limit `json:"limit,omitempty"`
