@@ -8,10 +8,12 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"strconv"
 	"strings"
 	"text/tabwriter"
 	"time"
 
+	"netbank/cluster/peer"
 	"netbank/cmd/internal/agent"
 	"netbank/cmd/internal/cli"
 	"netbank/frontend/ops"
@@ -333,7 +335,7 @@ func (c *clusterToken) body() ops.TokenRequest {
 
 type clusterRemove struct {
 	changeCommand
-	Node  uint32 `arg:"" help:"Number of the node."`
+	Node  string `arg:"" help:"Number of the node, or a coordinator's address for the other nodes (host:port)."`
 	Force bool   `help:"Remove the node even if payments stop."`
 }
 
@@ -351,7 +353,34 @@ The command is refused if the remaining coordinators would have no majority and 
 
 // Run removes a node.
 func (c *clusterRemove) Run(t *terminal) error {
-	return c.change(t, fmt.Sprintf("/api/v1/cluster/nodes/%d/remove", c.Node), ops.NodeRequest{Force: c.Force, Reason: c.Reason}, nil)
+	node, err := c.number()
+	if err != nil {
+		return err
+	}
+	return c.change(t, fmt.Sprintf("/api/v1/cluster/nodes/%d/remove", node), ops.NodeRequest{Force: c.Force, Reason: c.Reason}, nil)
+}
+
+func (c *clusterRemove) number() (uint32, error) {
+	if number, err := strconv.ParseUint(c.Node, 10, 32); err == nil {
+		return uint32(number), nil
+	}
+	if peer.CheckAddr(c.Node) != nil {
+		return 0, usage("%.80q is neither a node's number nor an address like 10.0.0.3:7000; `netbank cluster status` shows both", c.Node)
+	}
+	var members ops.Members
+	text, err := c.call(http.MethodGet, "/api/v1/cluster", nil)
+	if err == nil {
+		err = decodeAnswer(text, &members)
+	}
+	if err != nil {
+		return 0, err
+	}
+	for _, n := range members.Nodes {
+		if n.Address == c.Node {
+			return n.Node, nil
+		}
+	}
+	return 0, fmt.Errorf("no node of the cluster has the address %s; `netbank cluster status` lists them", c.Node)
 }
 
 type clusterPromote struct {

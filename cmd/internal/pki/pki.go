@@ -7,6 +7,7 @@ import (
 	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/sha256"
+	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/hex"
@@ -32,6 +33,29 @@ func NewAuthority(name string, years int) (*Authority, error) {
 	t := template(name, years)
 	t.IsCA, t.BasicConstraintsValid, t.MaxPathLenZero, t.KeyUsage = true, true, true, x509.KeyUsageCertSign
 	return sign(t, nil)
+}
+
+// LoadAuthority returns the authority that NewAuthority has made.
+func LoadAuthority(pair Pair) (*Authority, error) {
+	loaded, err := tls.X509KeyPair(pair.Cert, pair.Key)
+	if err != nil {
+		return nil, fmt.Errorf("pki: %w", err)
+	}
+	key, ok := loaded.PrivateKey.(*ecdsa.PrivateKey)
+	if !ok || !loaded.Leaf.IsCA {
+		return nil, errors.New("pki: not the certificate and the ECDSA key of an authority")
+	}
+	return &Authority{Pair: pair, certificate: loaded.Leaf, key: key}, nil
+}
+
+// Signed reports whether the authority has issued the certificate.
+func (a *Authority) Signed(cert []byte) bool {
+	block, _ := pem.Decode(cert)
+	if block == nil {
+		return false
+	}
+	parsed, err := x509.ParseCertificate(block.Bytes)
+	return err == nil && parsed.CheckSignatureFrom(a.certificate) == nil
 }
 
 // Issue returns a certificate for a server with these names or IP addresses. Without any, it is for a client.

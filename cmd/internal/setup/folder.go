@@ -37,7 +37,7 @@ func openFolder(dir string) (*folder, error) {
 	entries, err := os.ReadDir(dir)
 	switch {
 	case len(entries) > 0:
-		return nil, fmt.Errorf("%s is not empty, and nothing was changed; choose another folder with --dir", dir)
+		return nil, fmt.Errorf("%s is not empty, and nothing was changed; choose another folder with --dir, or change that bank with --add or --replace", dir)
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return nil, fmt.Errorf("%w; choose another folder with --dir", err)
 	}

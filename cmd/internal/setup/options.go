@@ -34,6 +34,9 @@ type Options struct {
 	CorePin     string `help:"Certificate of your core (PEM file). Needed unless the core is on loopback." type:"path" group:"Core banking system:"`
 	TestAccount string `help:"Account of the test customer, in CNY." default:"9999000000000000001" group:"Core banking system:"`
 	TestPayee   string `help:"Account to which test payments go." default:"9999000000000000002" group:"Core banking system:"`
+
+	Replace string `help:"Replace a coordinator of the bank in --dir: OLD=NEW with their machines, or OLD alone for a new node on the same machine." placeholder:"OLD=NEW" group:"Changing a bank:"`
+	Add     string `help:"Add a coordinator on this machine to the bank in --dir." placeholder:"HOST" group:"Changing a bank:"`
 }
 
 const (

@@ -50,6 +50,7 @@ type service struct {
 	Unit    string
 	Program string
 	DataDir string // under systemd
+	Joins   bool   // a running cluster, with a token
 }
 
 // node is a coordinator.
@@ -96,7 +97,9 @@ func newPlan(o *Options) (*plan, error) {
 	}
 	p.placeNodes(hosts)
 	if p.Core = (address{numeric(hosts[0]), p.port(corePort, 4*len(hosts))}); o.CoreAddr == "" {
-		p.Simulated = &service{CoreFolder, hosts[0], "/etc/netbank/simulated-core", "netbank-simulated-core.service", "netbank-lab", "/var/lib/netbank/simulated-core"}
+		p.Simulated = &service{
+			CoreFolder, hosts[0], "/etc/netbank/simulated-core", "netbank-simulated-core.service", "netbank-lab", "/var/lib/netbank/simulated-core", false,
+		}
 	}
 	if err := p.placeEntrance(hosts); err != nil {
 		return nil, err
@@ -112,6 +115,8 @@ func (p *plan) port(usual, offset int) int {
 	return usual
 }
 
+func nodeFolder(host string) string { return "nodes/" + strings.ReplaceAll(host, ":", "_") }
+
 func (p *plan) placeNodes(hosts []string) {
 	seen := map[string]int{}
 	var earlier []int // nodes on the same machine
@@ -123,7 +128,7 @@ func (p *plan) placeNodes(hosts []string) {
 		at := func(usual, offset int) address {
 			return address{numeric(host), p.port(usual+earlier[i], 4*earlier[i]+offset)}
 		}
-		s := service{"nodes/" + strings.ReplaceAll(host, ":", "_"), host, "/etc/netbank", "netbank-coordinator.service", "netbank", "/var/lib/netbank/journal"}
+		s := service{nodeFolder(host), host, "/etc/netbank", "netbank-coordinator.service", "netbank", "/var/lib/netbank/journal", false}
 		number := "-" + strconv.Itoa(i+1)
 		if len(seen) < len(hosts) {
 			s.Folder += number

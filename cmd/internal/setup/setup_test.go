@@ -33,11 +33,16 @@ func written(t *testing.T, o *Options) map[string][]byte {
 	if err := Write(o, io.Discard); err != nil {
 		t.Fatal(err)
 	}
+	return filesOf(t, o.Dir)
+}
+
+func filesOf(t *testing.T, dir string) map[string][]byte {
+	t.Helper()
 	files := map[string][]byte{}
-	err := fs.WalkDir(os.DirFS(o.Dir), ".", func(name string, d fs.DirEntry, _ error) error {
+	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, _ error) error {
 		info, err := d.Info()
 		if err == nil && !d.IsDir() {
-			files[name], err = os.ReadFile(filepath.Join(o.Dir, name))
+			files[name], err = os.ReadFile(filepath.Join(dir, name))
 		}
 		isSecret := d.IsDir() || bytes.Contains(files[name], []byte("PRIVATE KEY")) || slices.Contains([]string{"kek", tokenFile, "customer.ndjson"}, d.Name())
 		if err == nil && isSecret && info.Mode().Perm()&0o077 != 0 {

@@ -50,6 +50,9 @@ type writer struct {
 
 // Write writes the folder of a new bank, and prints what it has and the next steps. After an error nothing is left.
 func Write(o *Options, out io.Writer) error {
+	if o.Replace != "" || o.Add != "" {
+		return changeHosts(o, out)
+	}
 	p, err := newPlan(o)
 	if err != nil {
 		return &agent.Error{Code: agent.ExitUsage, Err: err}
@@ -96,14 +99,17 @@ func (w *writer) issue(by *pki.Authority, name string, hosts ...string) pki.Pair
 func (w *writer) operator() []byte {
 	w.write(OperatorCA, public, w.operators.Cert)
 	w.writePair(strings.TrimSuffix(OperatorCert, ".pem"), w.issue(w.operators, "first operator"))
-	bank := w.plan.bank()
+	w.operatorEnv(w.plan.bank())
+	return w.generate(operatorToken, agent.EnsureToken)
+}
+
+func (w *writer) operatorEnv(bank Bank) {
 	env := "# For a shell, so that netbank's commands reach this bank: . env\n"
-	for _, variable := range bank.OperatorEnv(w.dir) {
+	for _, variable := range bank.OperatorEnv(w.plan.Dir) {
 		name, value, _ := strings.Cut(variable, "=")
 		env += "export " + name + "=" + cli.Quoted(value) + "\n"
 	}
 	w.write(OperatorEnvFile, public, []byte(env))
-	return w.generate(operatorToken, agent.EnsureToken)
 }
 
 // core writes the files of the simulated core, if there is one, and returns the certificate that the nodes pin.
@@ -159,6 +165,10 @@ func (w *writer) service(s service, description string, args ...string) {
 		program = filepath.Join(filepath.Dir(self), s.Program)
 	}
 	w.write(path.Join(s.Folder, s.Unit), public, unit(description, w.plan.TimeZone, program+" "+strings.Join(args, " ")))
+	w.installScript(s, files)
+}
+
+func (w *writer) installScript(s service, files []string) {
 	w.write(path.Join(s.Folder, "install.sh"), script, w.render("install.sh", struct {
 		service
 		Files string

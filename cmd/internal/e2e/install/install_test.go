@@ -94,7 +94,10 @@ func TestFromThePackages(t *testing.T) {
 	}, ".deb: OK", ".tar.gz: OK", "Version: "+version(t), "Architecture: "+runtime.GOARCH, "ExecStart=/usr/bin/netbank serve", "netbank "+version(t)+", ")
 	bin := filepath.Join(s.home, "deb/usr/bin")
 	takePayments(t, bin)
-	for name, test := range map[string]func(*shell){"behind HAProxy with TLS": behindHAProxy, "other machines": otherMachines, "completion": func(c *shell) { completion(c, filepath.Join(s.home, "deb/usr/share")) }} {
+	for name, test := range map[string]func(*shell){
+		"behind HAProxy with TLS": behindHAProxy, "other machines": otherMachines, "a replaced host": replacedHost,
+		"completion": func(c *shell) { completion(c, filepath.Join(s.home, "deb/usr/share")) },
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			test(newShell(t, bin))
@@ -149,4 +152,30 @@ func otherMachines(s *shell) {
 		"promtool check config bank/prometheus/prometheus.yml", "cat bank/prometheus/prometheus.yml",
 	}, "192.0.2.1: systemctl enable --now netbank-simulated-core.service", "2001:db8::3: systemctl enable --now netbank-coordinator.service", "192.0.2.10: systemctl restart haproxy",
 		"exists and differs", "600 machines", "TZ=Asia/Shanghai", "netbank serve --config /etc/netbank/netbank.yaml\n", "['192.0.2.1:9090', '192.0.2.2:9090', '[2001:db8::3]:9090']", "targets: []")
+
+	// A new machine, then the same machine with a new disk, then a fourth.
+	s.expect([]string{
+		"PATH=~/stubs:$PATH", "cp -r second/haproxy bank", "netbank init --replace 192.0.2.2=192.0.2.4",
+		"if sh bank/deploy.sh nodes/192.0.2.4; then exit 1; fi",
+		"echo token > bank/nodes/192.0.2.4/join.token", "sh bank/deploy.sh nodes/192.0.2.4 haproxy", "sh bank/deploy.sh nodes/192.0.2.4",
+		"cat machines/192.0.2.4/etc/systemd/system/*", "cmp bank/ca/kek machines/192.0.2.4/etc/netbank/kek",
+		"netbank init --replace 192.0.2.1", "echo token > bank/nodes/192.0.2.1/join.token", "mkdir -p machines/192.0.2.1/var/lib/netbank/journal/log",
+		"if sh bank/deploy.sh nodes/192.0.2.1; then exit 1; fi", "rm -r machines/192.0.2.1/var", "sh bank/deploy.sh nodes/192.0.2.1",
+		"cat machines/192.0.2.1/etc/netbank/netbank.yaml", "netbank init --add 192.0.2.5", "haproxy -c -f bank/haproxy/haproxy.cfg",
+		"promtool check config bank/prometheus/prometheus.yml",
+	}, "has no join.token", "192.0.2.4: systemctl enable --now", "192.0.2.10: systemctl restart haproxy", "TZ=Asia/Shanghai", "journal is not empty",
+		"192.0.2.1: systemctl stop", "join-token-file: join.token")
+}
+
+// replacedHost follows the steps that init prints for a new machine, and then sends customers to that one alone.
+func replacedHost(s *shell) {
+	need(s.T, "haproxy")
+	first := s.steps("netbank init --hosts 127.0.0.1,127.0.0.2,127.0.0.3 --balancer 127.0.0.1" + firstPort(s.T))
+	s.expect([]string{
+		first[0], first[1], "netbank init --replace 127.0.0.3=127.0.0.4 | sed -n 's/^    //p' > steps", ". bank/operator/env",
+		`netbank cluster lead 1 --reason "a test" --yes`, "grep -v -e ' up ' -e status steps | sed '/--reason/s/$/ --yes/' | sh -e", "kill %1", "wait",
+		first[0], `timeout 60 sh -c "until netbank cluster status | grep '3 of 3 coordinators answer'; do sleep 0.2; done"`,
+		`netbank node drain 1 --reason "a test" --yes --force`, `netbank node drain 2 --reason "a test" --yes --force --wait 20s`,
+		"netbank-lab pay bank", "netbank cluster status",
+	}, "127.0.0.4:", settled)
 }

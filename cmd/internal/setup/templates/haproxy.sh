@@ -10,6 +10,9 @@ sed "s|^\tcrt-base .*|\tcrt-base $home|" haproxy.cfg >"$config"
 put() { cmp -s "$1" "$home/$2" || install --backup=numbered -m 0600 "$1" "$home/$2"; }
 for file in *.http *.pem; do put "$file" "$file"; done
 put "$config" haproxy.cfg
+if grep -s '^NETBANK_' "${DESTDIR:-}/etc/default/haproxy"; then
+	echo "these lines of /etc/default/haproxy win over haproxy.cfg; delete those that are out of date" >&2
+fi
 PATH=$PATH:/usr/sbin haproxy -c -f "$home/haproxy.cfg"
 systemctl enable haproxy
 systemctl restart haproxy

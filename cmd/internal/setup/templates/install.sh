@@ -1,5 +1,6 @@
 #!/bin/sh
-# Installs this folder and starts {{.Unit}}. Run it on {{.Host}}, as root. It can be repeated, and replaces no file.
+# Installs this folder and starts {{.Unit}}. Run it on {{.Host}}, as root. It can be repeated, and replaces no file
+# of a node that has a journal.
 set -eu
 cd "$(dirname "$0")"
 files="{{.Files}}"
@@ -9,6 +10,17 @@ fail() { echo "{{.Host}}: $1" >&2; exit 1; }
 
 program=$(command -v {{.Program}}) || fail "{{.Program}} is not installed; install the package first"
 text=$(sed "s|^ExecStart=[^ ]*|ExecStart=$program|" {{.Unit}})
+{{- if .Joins}}
+[ -s join.token ] || fail "the folder has no join.token; make one with: netbank cluster token --role coordinator --out {{.Folder}}/join.token"
+# The machine may have the files of the node that has lost its journal here. They are kept, as NAME.~1~.
+if ! cmp -s join.token "$home/join.token" && [ -e "$unit" ]; then
+	[ -z "$(ls -A "${DESTDIR:-}{{.DataDir}}" 2>/dev/null)" ] ||
+		fail "{{.DataDir}} is not empty, so nothing was changed; if that node was removed from the cluster, stop {{.Unit}} and move the directory away"
+	systemctl stop {{.Unit}}
+	for file in $files; do cmp -s "$file" "$home/$file" || install -D --backup=numbered -m 0600 "$file" "$home/$file"; done
+	printf '%s\n' "$text" >"$unit"
+fi
+{{- end}}
 for file in $files; do
 	[ ! -e "$home/$file" ] || cmp -s "$file" "$home/$file" || fail "$home/$file exists and differs, so nothing was changed; if that bank is not needed any more, move its files and its journal away"
 done
