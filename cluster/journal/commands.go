@@ -95,6 +95,7 @@ var commandTable = indexByBody(
 	row((*Command).GetStartStatistics, (*Machine).startStatistics, VersionStatistics, needsNothing, noSubject),
 	row((*Command).GetCountRefusals, (*Machine).countRefusals, VersionStatistics, needsNothing, noSubject),
 	row((*Command).GetNoteBackup, (*Machine).noteBackup, VersionStatistics, needsNothing, noSubject),
+	row((*Command).GetNoteArchive, (*Machine).noteArchive, VersionArchive, needsNothing, noSubject),
 	row((*Command).GetRecordMinute, (*Machine).recordMinute, VersionStatistics, needsNothing, noSubject),
 
 	// Membership.

@@ -352,6 +352,7 @@ const (
 	keyExpress     = 'k' // + parent + end of an id: the beginning of the id of the express payment with that key
 	keyMandate     = 'm' // + id: a mandate that has ended
 	keyLastBackup  = 'B' // when the last backup was sent
+	keyArchive     = 'A' // the journal's id, and where its archive is
 	keyMinute      = 'n' // + time: statistics of the whole bank
 	keyNotice      = 'o' // + partner + sequence: a notice
 	keyOperators   = 'O' // the holders of personal tokens, and the approval rule

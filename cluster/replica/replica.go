@@ -24,6 +24,7 @@ type Replica struct {
 	disk      diskLog
 	closeDisk func() error
 	failStop  *failStopLog
+	cache     *raft.LogCache // of failStop
 	fatal     *fatalOnce
 	elections *elections
 	snapshots *snapshots
@@ -143,6 +144,7 @@ func (r *Replica) startRaft() error {
 	if err != nil {
 		return fmt.Errorf("replica: %w", err)
 	}
+	r.cache = cache
 	conf := raftConfig(r.cfg, r.timing)
 	hasJournal, err := r.begin(conf)
 	if err != nil {

@@ -672,6 +672,7 @@ type Command struct {
 	//	*Command_CancelCampaign
 	//	*Command_RecordNodeCapacity
 	//	*Command_NoteBackup
+	//	*Command_NoteArchive
 	//	*Command_ResendNotice
 	//	*Command_ResumeWebhooks
 	//	*Command_RehashPassword
@@ -1472,6 +1473,15 @@ func (x *Command) GetNoteBackup() *NoteBackup {
 	return nil
 }
 
+func (x *Command) GetNoteArchive() *NoteArchive {
+	if x != nil {
+		if x, ok := x.Body.(*Command_NoteArchive); ok {
+			return x.NoteArchive
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetResendNotice() *ResendNotice {
 	if x != nil {
 		if x, ok := x.Body.(*Command_ResendNotice); ok {
@@ -1844,6 +1854,10 @@ type Command_NoteBackup struct {
 	NoteBackup *NoteBackup `protobuf:"bytes,125,opt,name=note_backup,json=noteBackup,proto3,oneof"`
 }
 
+type Command_NoteArchive struct {
+	NoteArchive *NoteArchive `protobuf:"bytes,170,opt,name=note_archive,json=noteArchive,proto3,oneof"`
+}
+
 type Command_ResendNotice struct {
 	ResendNotice *ResendNotice `protobuf:"bytes,123,opt,name=resend_notice,json=resendNotice,proto3,oneof"`
 }
@@ -2025,6 +2039,8 @@ func (*Command_CancelCampaign) isCommand_Body() {}
 func (*Command_RecordNodeCapacity) isCommand_Body() {}
 
 func (*Command_NoteBackup) isCommand_Body() {}
+
+func (*Command_NoteArchive) isCommand_Body() {}
 
 func (*Command_ResendNotice) isCommand_Body() {}
 
@@ -5750,6 +5766,59 @@ func (*NoteBackup) Descriptor() ([]byte, []int) {
 	return file_journal_proto_rawDescGZIP(), []int{52}
 }
 
+// NoteArchive records that the leader has opened an archive.
+type NoteArchive struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	JournalId     uint64                 `protobuf:"fixed64,1,opt,name=journal_id,json=journalId,proto3" json:"journal_id,omitempty"` // random, and not 0; only the first one counts
+	Location      uint64                 `protobuf:"fixed64,2,opt,name=location,proto3" json:"location,omitempty"`                    // a digest of where the archive is; not 0
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NoteArchive) Reset() {
+	*x = NoteArchive{}
+	mi := &file_journal_proto_msgTypes[53]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NoteArchive) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NoteArchive) ProtoMessage() {}
+
+func (x *NoteArchive) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[53]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NoteArchive.ProtoReflect.Descriptor instead.
+func (*NoteArchive) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{53}
+}
+
+func (x *NoteArchive) GetJournalId() uint64 {
+	if x != nil {
+		return x.JournalId
+	}
+	return 0
+}
+
+func (x *NoteArchive) GetLocation() uint64 {
+	if x != nil {
+		return x.Location
+	}
+	return 0
+}
+
 // Arrive gives a payment its place in the waiting line, if there is a line.
 type Arrive struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5760,7 +5829,7 @@ type Arrive struct {
 
 func (x *Arrive) Reset() {
 	*x = Arrive{}
-	mi := &file_journal_proto_msgTypes[53]
+	mi := &file_journal_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5772,7 +5841,7 @@ func (x *Arrive) String() string {
 func (*Arrive) ProtoMessage() {}
 
 func (x *Arrive) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[53]
+	mi := &file_journal_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5785,7 +5854,7 @@ func (x *Arrive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Arrive.ProtoReflect.Descriptor instead.
 func (*Arrive) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{53}
+	return file_journal_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Arrive) GetPaymentId() []byte {
@@ -5807,7 +5876,7 @@ type Enter struct {
 
 func (x *Enter) Reset() {
 	*x = Enter{}
-	mi := &file_journal_proto_msgTypes[54]
+	mi := &file_journal_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5819,7 +5888,7 @@ func (x *Enter) String() string {
 func (*Enter) ProtoMessage() {}
 
 func (x *Enter) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[54]
+	mi := &file_journal_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5832,7 +5901,7 @@ func (x *Enter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enter.ProtoReflect.Descriptor instead.
 func (*Enter) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{54}
+	return file_journal_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Enter) GetPaymentId() []byte {
@@ -5861,7 +5930,7 @@ type MoveLine struct {
 
 func (x *MoveLine) Reset() {
 	*x = MoveLine{}
-	mi := &file_journal_proto_msgTypes[55]
+	mi := &file_journal_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5873,7 +5942,7 @@ func (x *MoveLine) String() string {
 func (*MoveLine) ProtoMessage() {}
 
 func (x *MoveLine) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[55]
+	mi := &file_journal_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5886,7 +5955,7 @@ func (x *MoveLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveLine.ProtoReflect.Descriptor instead.
 func (*MoveLine) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{55}
+	return file_journal_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *MoveLine) GetClosed() bool {
@@ -5914,7 +5983,7 @@ type FindLimit struct {
 
 func (x *FindLimit) Reset() {
 	*x = FindLimit{}
-	mi := &file_journal_proto_msgTypes[56]
+	mi := &file_journal_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5926,7 +5995,7 @@ func (x *FindLimit) String() string {
 func (*FindLimit) ProtoMessage() {}
 
 func (x *FindLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[56]
+	mi := &file_journal_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5939,7 +6008,7 @@ func (x *FindLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindLimit.ProtoReflect.Descriptor instead.
 func (*FindLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{56}
+	return file_journal_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *FindLimit) GetSeats() uint32 {
@@ -5965,7 +6034,7 @@ type RecordCoreProfile struct {
 
 func (x *RecordCoreProfile) Reset() {
 	*x = RecordCoreProfile{}
-	mi := &file_journal_proto_msgTypes[57]
+	mi := &file_journal_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5977,7 +6046,7 @@ func (x *RecordCoreProfile) String() string {
 func (*RecordCoreProfile) ProtoMessage() {}
 
 func (x *RecordCoreProfile) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[57]
+	mi := &file_journal_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5990,7 +6059,7 @@ func (x *RecordCoreProfile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordCoreProfile.ProtoReflect.Descriptor instead.
 func (*RecordCoreProfile) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{57}
+	return file_journal_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *RecordCoreProfile) GetAlone() uint32 {
@@ -6044,7 +6113,7 @@ type PutPolicy struct {
 
 func (x *PutPolicy) Reset() {
 	*x = PutPolicy{}
-	mi := &file_journal_proto_msgTypes[58]
+	mi := &file_journal_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6056,7 +6125,7 @@ func (x *PutPolicy) String() string {
 func (*PutPolicy) ProtoMessage() {}
 
 func (x *PutPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[58]
+	mi := &file_journal_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6069,7 +6138,7 @@ func (x *PutPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPolicy.ProtoReflect.Descriptor instead.
 func (*PutPolicy) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{58}
+	return file_journal_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *PutPolicy) GetFence() uint64 {
@@ -6153,7 +6222,7 @@ type Weight struct {
 
 func (x *Weight) Reset() {
 	*x = Weight{}
-	mi := &file_journal_proto_msgTypes[59]
+	mi := &file_journal_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6165,7 +6234,7 @@ func (x *Weight) String() string {
 func (*Weight) ProtoMessage() {}
 
 func (x *Weight) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[59]
+	mi := &file_journal_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6178,7 +6247,7 @@ func (x *Weight) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Weight.ProtoReflect.Descriptor instead.
 func (*Weight) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{59}
+	return file_journal_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Weight) GetPartner() uint32 {
@@ -6209,7 +6278,7 @@ type SendCode struct {
 
 func (x *SendCode) Reset() {
 	*x = SendCode{}
-	mi := &file_journal_proto_msgTypes[60]
+	mi := &file_journal_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6221,7 +6290,7 @@ func (x *SendCode) String() string {
 func (*SendCode) ProtoMessage() {}
 
 func (x *SendCode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[60]
+	mi := &file_journal_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6234,7 +6303,7 @@ func (x *SendCode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendCode.ProtoReflect.Descriptor instead.
 func (*SendCode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{60}
+	return file_journal_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *SendCode) GetCustomer() uint64 {
@@ -6283,7 +6352,7 @@ type PutPasskey struct {
 
 func (x *PutPasskey) Reset() {
 	*x = PutPasskey{}
-	mi := &file_journal_proto_msgTypes[61]
+	mi := &file_journal_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6295,7 +6364,7 @@ func (x *PutPasskey) String() string {
 func (*PutPasskey) ProtoMessage() {}
 
 func (x *PutPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[61]
+	mi := &file_journal_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6308,7 +6377,7 @@ func (x *PutPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPasskey.ProtoReflect.Descriptor instead.
 func (*PutPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{61}
+	return file_journal_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *PutPasskey) GetCustomer() uint64 {
@@ -6388,7 +6457,7 @@ type SignInByPasskey struct {
 
 func (x *SignInByPasskey) Reset() {
 	*x = SignInByPasskey{}
-	mi := &file_journal_proto_msgTypes[62]
+	mi := &file_journal_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6400,7 +6469,7 @@ func (x *SignInByPasskey) String() string {
 func (*SignInByPasskey) ProtoMessage() {}
 
 func (x *SignInByPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[62]
+	mi := &file_journal_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6413,7 +6482,7 @@ func (x *SignInByPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInByPasskey.ProtoReflect.Descriptor instead.
 func (*SignInByPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{62}
+	return file_journal_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *SignInByPasskey) GetCustomer() uint64 {
@@ -6493,7 +6562,7 @@ type DropPasskey struct {
 
 func (x *DropPasskey) Reset() {
 	*x = DropPasskey{}
-	mi := &file_journal_proto_msgTypes[63]
+	mi := &file_journal_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6505,7 +6574,7 @@ func (x *DropPasskey) String() string {
 func (*DropPasskey) ProtoMessage() {}
 
 func (x *DropPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[63]
+	mi := &file_journal_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6518,7 +6587,7 @@ func (x *DropPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropPasskey.ProtoReflect.Descriptor instead.
 func (*DropPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{63}
+	return file_journal_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *DropPasskey) GetCustomer() uint64 {
@@ -6569,7 +6638,7 @@ type ResetFactors struct {
 
 func (x *ResetFactors) Reset() {
 	*x = ResetFactors{}
-	mi := &file_journal_proto_msgTypes[64]
+	mi := &file_journal_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6581,7 +6650,7 @@ func (x *ResetFactors) String() string {
 func (*ResetFactors) ProtoMessage() {}
 
 func (x *ResetFactors) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[64]
+	mi := &file_journal_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6594,7 +6663,7 @@ func (x *ResetFactors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetFactors.ProtoReflect.Descriptor instead.
 func (*ResetFactors) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{64}
+	return file_journal_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ResetFactors) GetCustomer() uint64 {
@@ -6635,7 +6704,7 @@ type ReplacePassword struct {
 
 func (x *ReplacePassword) Reset() {
 	*x = ReplacePassword{}
-	mi := &file_journal_proto_msgTypes[65]
+	mi := &file_journal_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6647,7 +6716,7 @@ func (x *ReplacePassword) String() string {
 func (*ReplacePassword) ProtoMessage() {}
 
 func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[65]
+	mi := &file_journal_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6660,7 +6729,7 @@ func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplacePassword.ProtoReflect.Descriptor instead.
 func (*ReplacePassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{65}
+	return file_journal_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ReplacePassword) GetCustomer() uint64 {
@@ -6727,7 +6796,7 @@ type CloseContradictions struct {
 
 func (x *CloseContradictions) Reset() {
 	*x = CloseContradictions{}
-	mi := &file_journal_proto_msgTypes[66]
+	mi := &file_journal_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6739,7 +6808,7 @@ func (x *CloseContradictions) String() string {
 func (*CloseContradictions) ProtoMessage() {}
 
 func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[66]
+	mi := &file_journal_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6752,7 +6821,7 @@ func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseContradictions.ProtoReflect.Descriptor instead.
 func (*CloseContradictions) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{66}
+	return file_journal_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *CloseContradictions) GetPaymentId() []byte {
@@ -6794,7 +6863,7 @@ type ListDifferences struct {
 
 func (x *ListDifferences) Reset() {
 	*x = ListDifferences{}
-	mi := &file_journal_proto_msgTypes[67]
+	mi := &file_journal_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6806,7 +6875,7 @@ func (x *ListDifferences) String() string {
 func (*ListDifferences) ProtoMessage() {}
 
 func (x *ListDifferences) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[67]
+	mi := &file_journal_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6819,7 +6888,7 @@ func (x *ListDifferences) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDifferences.ProtoReflect.Descriptor instead.
 func (*ListDifferences) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{67}
+	return file_journal_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *ListDifferences) GetDifferences() []*Difference {
@@ -6843,7 +6912,7 @@ type Difference struct {
 
 func (x *Difference) Reset() {
 	*x = Difference{}
-	mi := &file_journal_proto_msgTypes[68]
+	mi := &file_journal_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6855,7 +6924,7 @@ func (x *Difference) String() string {
 func (*Difference) ProtoMessage() {}
 
 func (x *Difference) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[68]
+	mi := &file_journal_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6868,7 +6937,7 @@ func (x *Difference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Difference.ProtoReflect.Descriptor instead.
 func (*Difference) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{68}
+	return file_journal_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Difference) GetPaymentId() []byte {
@@ -6921,7 +6990,7 @@ type Reconciled struct {
 
 func (x *Reconciled) Reset() {
 	*x = Reconciled{}
-	mi := &file_journal_proto_msgTypes[69]
+	mi := &file_journal_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6933,7 +7002,7 @@ func (x *Reconciled) String() string {
 func (*Reconciled) ProtoMessage() {}
 
 func (x *Reconciled) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[69]
+	mi := &file_journal_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6946,7 +7015,7 @@ func (x *Reconciled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reconciled.ProtoReflect.Descriptor instead.
 func (*Reconciled) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{69}
+	return file_journal_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Reconciled) GetUntilMs() int64 {
@@ -7006,7 +7075,7 @@ type Resolve struct {
 
 func (x *Resolve) Reset() {
 	*x = Resolve{}
-	mi := &file_journal_proto_msgTypes[70]
+	mi := &file_journal_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7018,7 +7087,7 @@ func (x *Resolve) String() string {
 func (*Resolve) ProtoMessage() {}
 
 func (x *Resolve) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[70]
+	mi := &file_journal_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7031,7 +7100,7 @@ func (x *Resolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resolve.ProtoReflect.Descriptor instead.
 func (*Resolve) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{70}
+	return file_journal_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Resolve) GetPaymentId() []byte {
@@ -7089,7 +7158,7 @@ type ApproveResolution struct {
 
 func (x *ApproveResolution) Reset() {
 	*x = ApproveResolution{}
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7101,7 +7170,7 @@ func (x *ApproveResolution) String() string {
 func (*ApproveResolution) ProtoMessage() {}
 
 func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7114,7 +7183,7 @@ func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveResolution.ProtoReflect.Descriptor instead.
 func (*ApproveResolution) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{71}
+	return file_journal_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ApproveResolution) GetPaymentId() []byte {
@@ -7159,7 +7228,7 @@ type BlockCustomer struct {
 
 func (x *BlockCustomer) Reset() {
 	*x = BlockCustomer{}
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7171,7 +7240,7 @@ func (x *BlockCustomer) String() string {
 func (*BlockCustomer) ProtoMessage() {}
 
 func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7184,7 +7253,7 @@ func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockCustomer.ProtoReflect.Descriptor instead.
 func (*BlockCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{72}
+	return file_journal_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *BlockCustomer) GetCustomer() uint64 {
@@ -7235,7 +7304,7 @@ type RecoverCustomer struct {
 
 func (x *RecoverCustomer) Reset() {
 	*x = RecoverCustomer{}
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7247,7 +7316,7 @@ func (x *RecoverCustomer) String() string {
 func (*RecoverCustomer) ProtoMessage() {}
 
 func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7260,7 +7329,7 @@ func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverCustomer.ProtoReflect.Descriptor instead.
 func (*RecoverCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{73}
+	return file_journal_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *RecoverCustomer) GetCustomer() uint64 {
@@ -7353,7 +7422,7 @@ type Reseal struct {
 
 func (x *Reseal) Reset() {
 	*x = Reseal{}
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7365,7 +7434,7 @@ func (x *Reseal) String() string {
 func (*Reseal) ProtoMessage() {}
 
 func (x *Reseal) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7378,7 +7447,7 @@ func (x *Reseal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reseal.ProtoReflect.Descriptor instead.
 func (*Reseal) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{74}
+	return file_journal_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Reseal) GetSecret() Secret {
@@ -7426,7 +7495,7 @@ type CreateMandate struct {
 
 func (x *CreateMandate) Reset() {
 	*x = CreateMandate{}
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7438,7 +7507,7 @@ func (x *CreateMandate) String() string {
 func (*CreateMandate) ProtoMessage() {}
 
 func (x *CreateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7451,7 +7520,7 @@ func (x *CreateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateMandate.ProtoReflect.Descriptor instead.
 func (*CreateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{75}
+	return file_journal_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *CreateMandate) GetRequest() *CreatePayment {
@@ -7507,7 +7576,7 @@ type PeriodicLimit struct {
 
 func (x *PeriodicLimit) Reset() {
 	*x = PeriodicLimit{}
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7519,7 +7588,7 @@ func (x *PeriodicLimit) String() string {
 func (*PeriodicLimit) ProtoMessage() {}
 
 func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7532,7 +7601,7 @@ func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeriodicLimit.ProtoReflect.Descriptor instead.
 func (*PeriodicLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{76}
+	return file_journal_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *PeriodicLimit) GetPeriod() uint32 {
@@ -7574,7 +7643,7 @@ type ConsentMandate struct {
 
 func (x *ConsentMandate) Reset() {
 	*x = ConsentMandate{}
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7586,7 +7655,7 @@ func (x *ConsentMandate) String() string {
 func (*ConsentMandate) ProtoMessage() {}
 
 func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7599,7 +7668,7 @@ func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsentMandate.ProtoReflect.Descriptor instead.
 func (*ConsentMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{77}
+	return file_journal_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *ConsentMandate) GetMandateId() []byte {
@@ -7677,7 +7746,7 @@ type ActivateMandate struct {
 
 func (x *ActivateMandate) Reset() {
 	*x = ActivateMandate{}
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7689,7 +7758,7 @@ func (x *ActivateMandate) String() string {
 func (*ActivateMandate) ProtoMessage() {}
 
 func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7702,7 +7771,7 @@ func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateMandate.ProtoReflect.Descriptor instead.
 func (*ActivateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{78}
+	return file_journal_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *ActivateMandate) GetMandateId() []byte {
@@ -7741,7 +7810,7 @@ type RevokeMandate struct {
 
 func (x *RevokeMandate) Reset() {
 	*x = RevokeMandate{}
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7753,7 +7822,7 @@ func (x *RevokeMandate) String() string {
 func (*RevokeMandate) ProtoMessage() {}
 
 func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7766,7 +7835,7 @@ func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeMandate.ProtoReflect.Descriptor instead.
 func (*RevokeMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{79}
+	return file_journal_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *RevokeMandate) GetMandateId() []byte {
@@ -7820,7 +7889,7 @@ type ExpireMandates struct {
 
 func (x *ExpireMandates) Reset() {
 	*x = ExpireMandates{}
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7832,7 +7901,7 @@ func (x *ExpireMandates) String() string {
 func (*ExpireMandates) ProtoMessage() {}
 
 func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7845,7 +7914,7 @@ func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireMandates.ProtoReflect.Descriptor instead.
 func (*ExpireMandates) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{80}
+	return file_journal_proto_rawDescGZIP(), []int{81}
 }
 
 // Express creates and grants a payment in one step: a debit under a mandate, or a refund. Like Authorise, it needs a seat.
@@ -7868,7 +7937,7 @@ type Express struct {
 
 func (x *Express) Reset() {
 	*x = Express{}
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7880,7 +7949,7 @@ func (x *Express) String() string {
 func (*Express) ProtoMessage() {}
 
 func (x *Express) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7893,7 +7962,7 @@ func (x *Express) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Express.ProtoReflect.Descriptor instead.
 func (*Express) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{81}
+	return file_journal_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Express) GetPaymentId() []byte {
@@ -7991,7 +8060,7 @@ type SetDailyLimit struct {
 
 func (x *SetDailyLimit) Reset() {
 	*x = SetDailyLimit{}
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8003,7 +8072,7 @@ func (x *SetDailyLimit) String() string {
 func (*SetDailyLimit) ProtoMessage() {}
 
 func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8016,7 +8085,7 @@ func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDailyLimit.ProtoReflect.Descriptor instead.
 func (*SetDailyLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{82}
+	return file_journal_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *SetDailyLimit) GetCustomer() uint64 {
@@ -8089,7 +8158,7 @@ type PutRetention struct {
 
 func (x *PutRetention) Reset() {
 	*x = PutRetention{}
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8101,7 +8170,7 @@ func (x *PutRetention) String() string {
 func (*PutRetention) ProtoMessage() {}
 
 func (x *PutRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8114,7 +8183,7 @@ func (x *PutRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRetention.ProtoReflect.Descriptor instead.
 func (*PutRetention) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{83}
+	return file_journal_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *PutRetention) GetPaymentsMs() int64 {
@@ -8171,7 +8240,7 @@ type Plan struct {
 
 func (x *Plan) Reset() {
 	*x = Plan{}
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8183,7 +8252,7 @@ func (x *Plan) String() string {
 func (*Plan) ProtoMessage() {}
 
 func (x *Plan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8196,7 +8265,7 @@ func (x *Plan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Plan.ProtoReflect.Descriptor instead.
 func (*Plan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{84}
+	return file_journal_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Plan) GetName() string {
@@ -8282,7 +8351,7 @@ type PutPlan struct {
 
 func (x *PutPlan) Reset() {
 	*x = PutPlan{}
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8294,7 +8363,7 @@ func (x *PutPlan) String() string {
 func (*PutPlan) ProtoMessage() {}
 
 func (x *PutPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8307,7 +8376,7 @@ func (x *PutPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPlan.ProtoReflect.Descriptor instead.
 func (*PutPlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{85}
+	return file_journal_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *PutPlan) GetPlan() *Plan {
@@ -8354,7 +8423,7 @@ type ActivatePlan struct {
 
 func (x *ActivatePlan) Reset() {
 	*x = ActivatePlan{}
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8366,7 +8435,7 @@ func (x *ActivatePlan) String() string {
 func (*ActivatePlan) ProtoMessage() {}
 
 func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8379,7 +8448,7 @@ func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivatePlan.ProtoReflect.Descriptor instead.
 func (*ActivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{86}
+	return file_journal_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *ActivatePlan) GetPlan() *Plan {
@@ -8442,7 +8511,7 @@ type ApprovePlan struct {
 
 func (x *ApprovePlan) Reset() {
 	*x = ApprovePlan{}
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8454,7 +8523,7 @@ func (x *ApprovePlan) String() string {
 func (*ApprovePlan) ProtoMessage() {}
 
 func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8467,7 +8536,7 @@ func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApprovePlan.ProtoReflect.Descriptor instead.
 func (*ApprovePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{87}
+	return file_journal_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *ApprovePlan) GetNumber() uint64 {
@@ -8496,7 +8565,7 @@ type DeactivatePlan struct {
 
 func (x *DeactivatePlan) Reset() {
 	*x = DeactivatePlan{}
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8508,7 +8577,7 @@ func (x *DeactivatePlan) String() string {
 func (*DeactivatePlan) ProtoMessage() {}
 
 func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8521,7 +8590,7 @@ func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeactivatePlan.ProtoReflect.Descriptor instead.
 func (*DeactivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{88}
+	return file_journal_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *DeactivatePlan) GetNumber() uint64 {
@@ -8561,7 +8630,7 @@ type NoticeCampaign struct {
 
 func (x *NoticeCampaign) Reset() {
 	*x = NoticeCampaign{}
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8573,7 +8642,7 @@ func (x *NoticeCampaign) String() string {
 func (*NoticeCampaign) ProtoMessage() {}
 
 func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8586,7 +8655,7 @@ func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoticeCampaign.ProtoReflect.Descriptor instead.
 func (*NoticeCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{89}
+	return file_journal_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *NoticeCampaign) GetCampaignId() []byte {
@@ -8648,7 +8717,7 @@ type CampaignStep struct {
 
 func (x *CampaignStep) Reset() {
 	*x = CampaignStep{}
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8660,7 +8729,7 @@ func (x *CampaignStep) String() string {
 func (*CampaignStep) ProtoMessage() {}
 
 func (x *CampaignStep) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8673,7 +8742,7 @@ func (x *CampaignStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CampaignStep.ProtoReflect.Descriptor instead.
 func (*CampaignStep) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{90}
+	return file_journal_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *CampaignStep) GetFromMs() int64 {
@@ -8703,7 +8772,7 @@ type DecideCampaign struct {
 
 func (x *DecideCampaign) Reset() {
 	*x = DecideCampaign{}
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8715,7 +8784,7 @@ func (x *DecideCampaign) String() string {
 func (*DecideCampaign) ProtoMessage() {}
 
 func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8728,7 +8797,7 @@ func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideCampaign.ProtoReflect.Descriptor instead.
 func (*DecideCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{91}
+	return file_journal_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *DecideCampaign) GetCampaignId() []byte {
@@ -8772,7 +8841,7 @@ type CancelCampaign struct {
 
 func (x *CancelCampaign) Reset() {
 	*x = CancelCampaign{}
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8784,7 +8853,7 @@ func (x *CancelCampaign) String() string {
 func (*CancelCampaign) ProtoMessage() {}
 
 func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8797,7 +8866,7 @@ func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelCampaign.ProtoReflect.Descriptor instead.
 func (*CancelCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{92}
+	return file_journal_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *CancelCampaign) GetCampaignId() []byte {
@@ -8841,7 +8910,7 @@ type RecordNodeCapacity struct {
 
 func (x *RecordNodeCapacity) Reset() {
 	*x = RecordNodeCapacity{}
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8853,7 +8922,7 @@ func (x *RecordNodeCapacity) String() string {
 func (*RecordNodeCapacity) ProtoMessage() {}
 
 func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8866,7 +8935,7 @@ func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordNodeCapacity.ProtoReflect.Descriptor instead.
 func (*RecordNodeCapacity) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{93}
+	return file_journal_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *RecordNodeCapacity) GetSignIns() uint32 {
@@ -8907,7 +8976,7 @@ type StartStatistics struct {
 
 func (x *StartStatistics) Reset() {
 	*x = StartStatistics{}
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8919,7 +8988,7 @@ func (x *StartStatistics) String() string {
 func (*StartStatistics) ProtoMessage() {}
 
 func (x *StartStatistics) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8932,7 +9001,7 @@ func (x *StartStatistics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartStatistics.ProtoReflect.Descriptor instead.
 func (*StartStatistics) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{94}
+	return file_journal_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *StartStatistics) GetUtcOffset() int32 {
@@ -8953,7 +9022,7 @@ type CountRefusals struct {
 
 func (x *CountRefusals) Reset() {
 	*x = CountRefusals{}
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8965,7 +9034,7 @@ func (x *CountRefusals) String() string {
 func (*CountRefusals) ProtoMessage() {}
 
 func (x *CountRefusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8978,7 +9047,7 @@ func (x *CountRefusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRefusals.ProtoReflect.Descriptor instead.
 func (*CountRefusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{95}
+	return file_journal_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *CountRefusals) GetCounts() []*Refusals {
@@ -9008,7 +9077,7 @@ type Refusals struct {
 
 func (x *Refusals) Reset() {
 	*x = Refusals{}
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9020,7 +9089,7 @@ func (x *Refusals) String() string {
 func (*Refusals) ProtoMessage() {}
 
 func (x *Refusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9033,7 +9102,7 @@ func (x *Refusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusals.ProtoReflect.Descriptor instead.
 func (*Refusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{96}
+	return file_journal_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Refusals) GetPartner() uint32 {
@@ -9087,7 +9156,7 @@ type RecordMinute struct {
 
 func (x *RecordMinute) Reset() {
 	*x = RecordMinute{}
-	mi := &file_journal_proto_msgTypes[97]
+	mi := &file_journal_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9099,7 +9168,7 @@ func (x *RecordMinute) String() string {
 func (*RecordMinute) ProtoMessage() {}
 
 func (x *RecordMinute) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[97]
+	mi := &file_journal_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9112,7 +9181,7 @@ func (x *RecordMinute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordMinute.ProtoReflect.Descriptor instead.
 func (*RecordMinute) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{97}
+	return file_journal_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *RecordMinute) GetStartMs() int64 {
@@ -9173,7 +9242,7 @@ const file_journal_proto_rawDesc = "" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x19\n" +
 	"\bstamp_ms\x18\x03 \x01(\x03R\astampMs\x124\n" +
-	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\"\xd7-\n" +
+	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\"\x9b.\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12>\n" +
 	"\vput_partner\x18\x02 \x01(\v2\x1b.netbank.journal.PutPartnerH\x00R\n" +
@@ -9272,7 +9341,8 @@ const file_journal_proto_rawDesc = "" +
 	"\x0fcancel_campaign\x18t \x01(\v2\x1f.netbank.journal.CancelCampaignH\x00R\x0ecancelCampaign\x12W\n" +
 	"\x14record_node_capacity\x18u \x01(\v2#.netbank.journal.RecordNodeCapacityH\x00R\x12recordNodeCapacity\x12>\n" +
 	"\vnote_backup\x18} \x01(\v2\x1b.netbank.journal.NoteBackupH\x00R\n" +
-	"noteBackup\x12D\n" +
+	"noteBackup\x12B\n" +
+	"\fnote_archive\x18\xaa\x01 \x01(\v2\x1c.netbank.journal.NoteArchiveH\x00R\vnoteArchive\x12D\n" +
 	"\rresend_notice\x18{ \x01(\v2\x1d.netbank.journal.ResendNoticeH\x00R\fresendNotice\x12J\n" +
 	"\x0fresume_webhooks\x18| \x01(\v2\x1f.netbank.journal.ResumeWebhooksH\x00R\x0eresumeWebhooks\x12K\n" +
 	"\x0frehash_password\x18\x82\x01 \x01(\v2\x1f.netbank.journal.RehashPasswordH\x00R\x0erehashPassword\x12P\n" +
@@ -9595,7 +9665,11 @@ const file_journal_proto_rawDesc = "" +
 	"\texpires_s\x18\x03 \x01(\x03R\bexpiresS\x12\x13\n" +
 	"\x05now_s\x18\x04 \x01(\x03R\x04nowS\"\f\n" +
 	"\n" +
-	"NoteBackup\"'\n" +
+	"NoteBackup\"H\n" +
+	"\vNoteArchive\x12\x1d\n" +
+	"\n" +
+	"journal_id\x18\x01 \x01(\x06R\tjournalId\x12\x1a\n" +
+	"\blocation\x18\x02 \x01(\x06R\blocation\"'\n" +
 	"\x06Arrive\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\"A\n" +
@@ -9974,7 +10048,7 @@ func file_journal_proto_rawDescGZIP() []byte {
 }
 
 var file_journal_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 98)
+var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 99)
 var file_journal_proto_goTypes = []any{
 	(WebhookEvents)(0),          // 0: netbank.journal.WebhookEvents
 	(Person)(0),                 // 1: netbank.journal.Person
@@ -10038,51 +10112,52 @@ var file_journal_proto_goTypes = []any{
 	(*DecideRequest)(nil),       // 59: netbank.journal.DecideRequest
 	(*SignOutOfConsole)(nil),    // 60: netbank.journal.SignOutOfConsole
 	(*NoteBackup)(nil),          // 61: netbank.journal.NoteBackup
-	(*Arrive)(nil),              // 62: netbank.journal.Arrive
-	(*Enter)(nil),               // 63: netbank.journal.Enter
-	(*MoveLine)(nil),            // 64: netbank.journal.MoveLine
-	(*FindLimit)(nil),           // 65: netbank.journal.FindLimit
-	(*RecordCoreProfile)(nil),   // 66: netbank.journal.RecordCoreProfile
-	(*PutPolicy)(nil),           // 67: netbank.journal.PutPolicy
-	(*Weight)(nil),              // 68: netbank.journal.Weight
-	(*SendCode)(nil),            // 69: netbank.journal.SendCode
-	(*PutPasskey)(nil),          // 70: netbank.journal.PutPasskey
-	(*SignInByPasskey)(nil),     // 71: netbank.journal.SignInByPasskey
-	(*DropPasskey)(nil),         // 72: netbank.journal.DropPasskey
-	(*ResetFactors)(nil),        // 73: netbank.journal.ResetFactors
-	(*ReplacePassword)(nil),     // 74: netbank.journal.ReplacePassword
-	(*CloseContradictions)(nil), // 75: netbank.journal.CloseContradictions
-	(*ListDifferences)(nil),     // 76: netbank.journal.ListDifferences
-	(*Difference)(nil),          // 77: netbank.journal.Difference
-	(*Reconciled)(nil),          // 78: netbank.journal.Reconciled
-	(*Resolve)(nil),             // 79: netbank.journal.Resolve
-	(*ApproveResolution)(nil),   // 80: netbank.journal.ApproveResolution
-	(*BlockCustomer)(nil),       // 81: netbank.journal.BlockCustomer
-	(*RecoverCustomer)(nil),     // 82: netbank.journal.RecoverCustomer
-	(*Reseal)(nil),              // 83: netbank.journal.Reseal
-	(*CreateMandate)(nil),       // 84: netbank.journal.CreateMandate
-	(*PeriodicLimit)(nil),       // 85: netbank.journal.PeriodicLimit
-	(*ConsentMandate)(nil),      // 86: netbank.journal.ConsentMandate
-	(*ActivateMandate)(nil),     // 87: netbank.journal.ActivateMandate
-	(*RevokeMandate)(nil),       // 88: netbank.journal.RevokeMandate
-	(*ExpireMandates)(nil),      // 89: netbank.journal.ExpireMandates
-	(*Express)(nil),             // 90: netbank.journal.Express
-	(*SetDailyLimit)(nil),       // 91: netbank.journal.SetDailyLimit
-	(*PutRetention)(nil),        // 92: netbank.journal.PutRetention
-	(*Plan)(nil),                // 93: netbank.journal.Plan
-	(*PutPlan)(nil),             // 94: netbank.journal.PutPlan
-	(*ActivatePlan)(nil),        // 95: netbank.journal.ActivatePlan
-	(*ApprovePlan)(nil),         // 96: netbank.journal.ApprovePlan
-	(*DeactivatePlan)(nil),      // 97: netbank.journal.DeactivatePlan
-	(*NoticeCampaign)(nil),      // 98: netbank.journal.NoticeCampaign
-	(*CampaignStep)(nil),        // 99: netbank.journal.CampaignStep
-	(*DecideCampaign)(nil),      // 100: netbank.journal.DecideCampaign
-	(*CancelCampaign)(nil),      // 101: netbank.journal.CancelCampaign
-	(*RecordNodeCapacity)(nil),  // 102: netbank.journal.RecordNodeCapacity
-	(*StartStatistics)(nil),     // 103: netbank.journal.StartStatistics
-	(*CountRefusals)(nil),       // 104: netbank.journal.CountRefusals
-	(*Refusals)(nil),            // 105: netbank.journal.Refusals
-	(*RecordMinute)(nil),        // 106: netbank.journal.RecordMinute
+	(*NoteArchive)(nil),         // 62: netbank.journal.NoteArchive
+	(*Arrive)(nil),              // 63: netbank.journal.Arrive
+	(*Enter)(nil),               // 64: netbank.journal.Enter
+	(*MoveLine)(nil),            // 65: netbank.journal.MoveLine
+	(*FindLimit)(nil),           // 66: netbank.journal.FindLimit
+	(*RecordCoreProfile)(nil),   // 67: netbank.journal.RecordCoreProfile
+	(*PutPolicy)(nil),           // 68: netbank.journal.PutPolicy
+	(*Weight)(nil),              // 69: netbank.journal.Weight
+	(*SendCode)(nil),            // 70: netbank.journal.SendCode
+	(*PutPasskey)(nil),          // 71: netbank.journal.PutPasskey
+	(*SignInByPasskey)(nil),     // 72: netbank.journal.SignInByPasskey
+	(*DropPasskey)(nil),         // 73: netbank.journal.DropPasskey
+	(*ResetFactors)(nil),        // 74: netbank.journal.ResetFactors
+	(*ReplacePassword)(nil),     // 75: netbank.journal.ReplacePassword
+	(*CloseContradictions)(nil), // 76: netbank.journal.CloseContradictions
+	(*ListDifferences)(nil),     // 77: netbank.journal.ListDifferences
+	(*Difference)(nil),          // 78: netbank.journal.Difference
+	(*Reconciled)(nil),          // 79: netbank.journal.Reconciled
+	(*Resolve)(nil),             // 80: netbank.journal.Resolve
+	(*ApproveResolution)(nil),   // 81: netbank.journal.ApproveResolution
+	(*BlockCustomer)(nil),       // 82: netbank.journal.BlockCustomer
+	(*RecoverCustomer)(nil),     // 83: netbank.journal.RecoverCustomer
+	(*Reseal)(nil),              // 84: netbank.journal.Reseal
+	(*CreateMandate)(nil),       // 85: netbank.journal.CreateMandate
+	(*PeriodicLimit)(nil),       // 86: netbank.journal.PeriodicLimit
+	(*ConsentMandate)(nil),      // 87: netbank.journal.ConsentMandate
+	(*ActivateMandate)(nil),     // 88: netbank.journal.ActivateMandate
+	(*RevokeMandate)(nil),       // 89: netbank.journal.RevokeMandate
+	(*ExpireMandates)(nil),      // 90: netbank.journal.ExpireMandates
+	(*Express)(nil),             // 91: netbank.journal.Express
+	(*SetDailyLimit)(nil),       // 92: netbank.journal.SetDailyLimit
+	(*PutRetention)(nil),        // 93: netbank.journal.PutRetention
+	(*Plan)(nil),                // 94: netbank.journal.Plan
+	(*PutPlan)(nil),             // 95: netbank.journal.PutPlan
+	(*ActivatePlan)(nil),        // 96: netbank.journal.ActivatePlan
+	(*ApprovePlan)(nil),         // 97: netbank.journal.ApprovePlan
+	(*DeactivatePlan)(nil),      // 98: netbank.journal.DeactivatePlan
+	(*NoticeCampaign)(nil),      // 99: netbank.journal.NoticeCampaign
+	(*CampaignStep)(nil),        // 100: netbank.journal.CampaignStep
+	(*DecideCampaign)(nil),      // 101: netbank.journal.DecideCampaign
+	(*CancelCampaign)(nil),      // 102: netbank.journal.CancelCampaign
+	(*RecordNodeCapacity)(nil),  // 103: netbank.journal.RecordNodeCapacity
+	(*StartStatistics)(nil),     // 104: netbank.journal.StartStatistics
+	(*CountRefusals)(nil),       // 105: netbank.journal.CountRefusals
+	(*Refusals)(nil),            // 106: netbank.journal.Refusals
+	(*RecordMinute)(nil),        // 107: netbank.journal.RecordMinute
 }
 var file_journal_proto_depIdxs = []int32{
 	10,  // 0: netbank.journal.Batch.commands:type_name -> netbank.journal.Command
@@ -10125,92 +10200,93 @@ var file_journal_proto_depIdxs = []int32{
 	58,  // 37: netbank.journal.Command.set_approval_rule:type_name -> netbank.journal.SetApprovalRule
 	59,  // 38: netbank.journal.Command.decide_request:type_name -> netbank.journal.DecideRequest
 	60,  // 39: netbank.journal.Command.sign_out_of_console:type_name -> netbank.journal.SignOutOfConsole
-	62,  // 40: netbank.journal.Command.arrive:type_name -> netbank.journal.Arrive
-	63,  // 41: netbank.journal.Command.enter:type_name -> netbank.journal.Enter
-	66,  // 42: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
-	64,  // 43: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
-	65,  // 44: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
-	69,  // 45: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
-	70,  // 46: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
-	72,  // 47: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
-	73,  // 48: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
-	74,  // 49: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
+	63,  // 40: netbank.journal.Command.arrive:type_name -> netbank.journal.Arrive
+	64,  // 41: netbank.journal.Command.enter:type_name -> netbank.journal.Enter
+	67,  // 42: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
+	65,  // 43: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
+	66,  // 44: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
+	70,  // 45: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
+	71,  // 46: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
+	73,  // 47: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
+	74,  // 48: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
+	75,  // 49: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
 	33,  // 50: netbank.journal.Command.reset_password:type_name -> netbank.journal.ResetPassword
 	34,  // 51: netbank.journal.Command.freeze:type_name -> netbank.journal.Freeze
 	32,  // 52: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
-	67,  // 53: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
-	75,  // 54: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
-	81,  // 55: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
-	82,  // 56: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
-	83,  // 57: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
+	68,  // 53: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
+	76,  // 54: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
+	82,  // 55: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
+	83,  // 56: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
+	84,  // 57: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
 	23,  // 58: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
 	24,  // 59: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
-	76,  // 60: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
-	78,  // 61: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
-	79,  // 62: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
-	80,  // 63: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
-	84,  // 64: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
-	86,  // 65: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
-	87,  // 66: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
-	88,  // 67: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
-	89,  // 68: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
-	90,  // 69: netbank.journal.Command.express:type_name -> netbank.journal.Express
-	91,  // 70: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
-	92,  // 71: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
-	103, // 72: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
-	104, // 73: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
-	106, // 74: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
-	94,  // 75: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
-	95,  // 76: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
-	96,  // 77: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
-	97,  // 78: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
-	98,  // 79: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
-	100, // 80: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
-	101, // 81: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
-	102, // 82: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
+	77,  // 60: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
+	79,  // 61: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
+	80,  // 62: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
+	81,  // 63: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
+	85,  // 64: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
+	87,  // 65: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
+	88,  // 66: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
+	89,  // 67: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
+	90,  // 68: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
+	91,  // 69: netbank.journal.Command.express:type_name -> netbank.journal.Express
+	92,  // 70: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
+	93,  // 71: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
+	104, // 72: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
+	105, // 73: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
+	107, // 74: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
+	95,  // 75: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
+	96,  // 76: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
+	97,  // 77: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
+	98,  // 78: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
+	99,  // 79: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
+	101, // 80: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
+	102, // 81: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
+	103, // 82: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
 	61,  // 83: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
-	39,  // 84: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
-	40,  // 85: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
-	35,  // 86: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
-	71,  // 87: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
-	13,  // 88: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
-	0,   // 89: netbank.journal.PutPartner.webhook_events:type_name -> netbank.journal.WebhookEvents
-	15,  // 90: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
-	1,   // 91: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
-	2,   // 92: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
-	2,   // 93: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
-	3,   // 94: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
-	4,   // 95: netbank.journal.Settle.source:type_name -> netbank.journal.Source
-	4,   // 96: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
-	2,   // 97: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
-	2,   // 98: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
-	71,  // 99: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
-	5,   // 100: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
-	3,   // 101: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
-	6,   // 102: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
-	6,   // 103: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
-	7,   // 104: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
-	7,   // 105: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
-	68,  // 106: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
-	20,  // 107: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
-	20,  // 108: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
-	20,  // 109: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
-	77,  // 110: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
-	8,   // 111: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
-	17,  // 112: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
-	85,  // 113: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
-	20,  // 114: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
-	20,  // 115: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
-	68,  // 116: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
-	93,  // 117: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
-	93,  // 118: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
-	99,  // 119: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
-	105, // 120: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
-	121, // [121:121] is the sub-list for method output_type
-	121, // [121:121] is the sub-list for method input_type
-	121, // [121:121] is the sub-list for extension type_name
-	121, // [121:121] is the sub-list for extension extendee
-	0,   // [0:121] is the sub-list for field type_name
+	62,  // 84: netbank.journal.Command.note_archive:type_name -> netbank.journal.NoteArchive
+	39,  // 85: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
+	40,  // 86: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
+	35,  // 87: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
+	72,  // 88: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
+	13,  // 89: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
+	0,   // 90: netbank.journal.PutPartner.webhook_events:type_name -> netbank.journal.WebhookEvents
+	15,  // 91: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
+	1,   // 92: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
+	2,   // 93: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
+	2,   // 94: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
+	3,   // 95: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
+	4,   // 96: netbank.journal.Settle.source:type_name -> netbank.journal.Source
+	4,   // 97: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
+	2,   // 98: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
+	2,   // 99: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
+	72,  // 100: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
+	5,   // 101: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
+	3,   // 102: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
+	6,   // 103: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
+	6,   // 104: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
+	7,   // 105: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
+	7,   // 106: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
+	69,  // 107: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
+	20,  // 108: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
+	20,  // 109: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
+	20,  // 110: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
+	78,  // 111: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
+	8,   // 112: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
+	17,  // 113: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
+	86,  // 114: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
+	20,  // 115: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
+	20,  // 116: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
+	69,  // 117: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
+	94,  // 118: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
+	94,  // 119: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
+	100, // 120: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
+	106, // 121: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
+	122, // [122:122] is the sub-list for method output_type
+	122, // [122:122] is the sub-list for method input_type
+	122, // [122:122] is the sub-list for extension type_name
+	122, // [122:122] is the sub-list for extension extendee
+	0,   // [0:122] is the sub-list for field type_name
 }
 
 func init() { file_journal_proto_init() }
@@ -10302,20 +10378,21 @@ func file_journal_proto_init() {
 		(*Command_CancelCampaign)(nil),
 		(*Command_RecordNodeCapacity)(nil),
 		(*Command_NoteBackup)(nil),
+		(*Command_NoteArchive)(nil),
 		(*Command_ResendNotice)(nil),
 		(*Command_ResumeWebhooks)(nil),
 		(*Command_RehashPassword)(nil),
 		(*Command_SignInByPasskey)(nil),
 	}
 	file_journal_proto_msgTypes[5].OneofWrappers = []any{}
-	file_journal_proto_msgTypes[58].OneofWrappers = []any{}
+	file_journal_proto_msgTypes[59].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_journal_proto_rawDesc), len(file_journal_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   98,
+			NumMessages:   99,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,0 +1,174 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"netbank/cluster/journal"
+)
+
+// The files and folders of a generation.
+const (
+	headName      = "head"
+	snapshotsName = "snapshots"
+	logName       = "log"
+	eventsName    = "events"
+)
+
+// Each kind of name is parsed loosely and then written again. A name that comes out differently is somebody else's file.
+
+// generation is one history of a journal.
+type generation struct {
+	began   journal.Millis // journal.Machine.Generation
+	journal uint64
+}
+
+func (g generation) String() string          { return fmt.Sprintf("%d-%016x", g.began, g.journal) }
+func (g generation) file(name string) string { return g.String() + "/" + name }
+
+// generations lists the generations, oldest first.
+func (a *Archive) generations(ctx context.Context) (all []generation, err error) {
+	names, err := a.list(ctx, "")
+	for _, name := range names {
+		var g generation
+		if _, err := fmt.Sscanf(name, "%d-%x", &g.began, &g.journal); err == nil && g.String() == name {
+			all = append(all, g)
+		}
+	}
+	slices.SortFunc(all, func(a, b generation) int {
+		return cmp.Or(cmp.Compare(a.began, b.began), cmp.Compare(a.journal, b.journal))
+	})
+	return all, err
+}
+
+// snapshot is the name of a backup.
+type snapshot struct {
+	generation generation
+	index      uint64
+	from, to   journal.Millis // the journal's time in it is between them
+	keys       []string       // the first encrypts it; secrets in it may be sealed under the others
+}
+
+func (s snapshot) name() string {
+	return s.generation.file(fmt.Sprintf("%s/%012d-%d-%d-%s", snapshotsName, s.index, s.from, s.to, strings.Join(s.keys, "-")))
+}
+
+// snapshots lists the snapshots of a generation, oldest first.
+func (a *Archive) snapshots(ctx context.Context, g generation) (all []snapshot, err error) {
+	names, err := a.list(ctx, g.file(snapshotsName))
+	for _, name := range names {
+		s, keys := snapshot{generation: g}, ""
+		_, err := fmt.Sscanf(name, "%d-%d-%d-%s", &s.index, &s.from, &s.to, &keys)
+		if s.keys = strings.Split(keys, "-"); err == nil && areKeyIDs(s.keys...) && s.name() == g.file(snapshotsName+"/"+name) {
+			all = append(all, s)
+		}
+	}
+	slices.SortFunc(all, func(a, b snapshot) int { return cmp.Or(cmp.Compare(a.index, b.index), cmp.Compare(a.to, b.to)) })
+	return all, err
+}
+
+func areKeyIDs(ids ...string) bool {
+	return !slices.ContainsFunc(ids, func(id string) bool { return len(id) != keyIDBytes || strings.Trim(id, "0123456789abcdef") != "" })
+}
+
+// newestUntil returns the position of the newest snapshot that has nothing after a time, or -1.
+func newestUntil(all []snapshot, until journal.Millis) int {
+	for i, s := range slices.Backward(all) {
+		if s.to <= until {
+			return i
+		}
+	}
+	return -1
+}
+
+// folder holds the parts of the log, or of the events, that end in one hour and are encrypted under one key. So no list is long.
+type folder struct {
+	stream string // the generation's folder of the log or of the events
+	hour   journal.Millis
+	key    string
+}
+
+const (
+	hourLayout = "2006-01-02T15Z"
+	hour       = journal.Millis(time.Hour / time.Millisecond)
+)
+
+func (f folder) name() string {
+	return f.stream + "/" + f.hour.Time().UTC().Format(hourLayout) + "-" + f.key
+}
+
+// folders lists the folders of a stream, oldest first.
+func (a *Archive) folders(ctx context.Context, stream string) (all []folder, err error) {
+	names, err := a.list(ctx, stream)
+	slices.Sort(names)
+	for _, name := range names {
+		text, key, _ := strings.Cut(name, "Z-")
+		at, err := time.Parse(hourLayout, text+"Z")
+		if f := (folder{stream, journal.MillisOf(at), key}); err == nil && areKeyIDs(key) && f.name() == stream+"/"+name {
+			all = append(all, f)
+		}
+	}
+	return all, err
+}
+
+// part is the name of a part of the log or of the events, which has those of the entries first to last.
+type part struct {
+	folder
+	first, last uint64
+	stamp       journal.Millis
+}
+
+func (a *Archive) newPart(stream string, first, last uint64, stamp journal.Millis) part {
+	return part{folder{stream, stamp - stamp%hour, a.key.Seals()}, first, last, stamp}
+}
+
+func (p part) name() string {
+	return fmt.Sprintf("%s/%012d-%012d-%d", p.folder.name(), p.first, p.last, p.stamp)
+}
+
+// parts lists the parts in folders, by their first entry.
+func (a *Archive) parts(ctx context.Context, folders ...folder) (all []part, err error) {
+	for _, f := range folders {
+		names, err := a.list(ctx, f.name())
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range names {
+			p := part{folder: f}
+			if _, err := fmt.Sscanf(name, "%d-%d-%d", &p.first, &p.last, &p.stamp); err == nil && p.name() == f.name()+"/"+name {
+				all = append(all, p)
+			}
+		}
+	}
+	slices.SortFunc(all, func(a, b part) int { return cmp.Or(cmp.Compare(a.first, b.first), cmp.Compare(b.last, a.last)) })
+	return all, nil
+}
+
+// keys returns the ids of the key-encryption keys that a generation needs, in order.
+func (a *Archive) keys(ctx context.Context, g generation) (ids []string, err error) {
+	snapshots, err := a.snapshots(ctx, g)
+	if err != nil {
+		return nil, err
+	}
+	for _, s := range snapshots {
+		ids = append(ids, s.keys...)
+	}
+	for _, stream := range []string{logName, eventsName} {
+		folders, err := a.folders(ctx, g.file(stream))
+		if err != nil {
+			return nil, err
+		}
+		for _, f := range folders {
+			ids = append(ids, f.key)
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids), nil
+}
+
+// moment shows a time as --until takes it.
+func moment(at journal.Millis) string { return at.Time().UTC().Format("2006-01-02T15:04:05.000Z") }

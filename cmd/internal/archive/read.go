@@ -1,0 +1,311 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"iter"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"netbank/cluster/journal"
+	"netbank/cluster/replica"
+)
+
+// ReadParallel is how many parts a reader fetches ahead.
+const ReadParallel = 16
+
+// never is later than every time of the journal.
+const never = journal.Millis(math.MaxInt64)
+
+var errNoSnapshot = errors.New("has no snapshot")
+
+// Plan is what a restore reads: a snapshot, and the log after it.
+type Plan struct {
+	Generation string // the name that --generation takes
+	// Reaches is the moment up to which a restore has everything, judged by the names of the parts.
+	Reaches time.Time
+	// Missing is the error with which Entries will end because parts are missing; nil: none are.
+	Missing error
+
+	archive *Archive
+	base    snapshot
+	log     []part // without a gap
+	until   journal.Millis
+}
+
+// Plan chooses the newest snapshot before until; zero: the newest of all. With an empty generation, it chooses the one that
+// the bank was in at that time, and refuses if that is not certain.
+func (a *Archive) Plan(ctx context.Context, generation string, until time.Time) (*Plan, error) {
+	limit := never
+	if !until.IsZero() {
+		limit = journal.MillisOf(until)
+	}
+	g, err := a.choose(ctx, generation, limit)
+	if err != nil {
+		return nil, err
+	}
+	return a.plan(ctx, g, limit)
+}
+
+func (a *Archive) plan(ctx context.Context, g generation, until journal.Millis) (*Plan, error) {
+	h, err := a.getHead(ctx, g) // first, because a writer may be at work
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	snapshots, err := a.snapshots(ctx, g)
+	if err != nil {
+		return nil, err
+	}
+	if len(snapshots) == 0 {
+		return nil, fmt.Errorf("generation %s of %s %w; wait until its cluster has written one, or name another --generation", g, a, errNoSnapshot)
+	}
+	at := newestUntil(snapshots, until)
+	if at < 0 {
+		return nil, fmt.Errorf("generation %s of %s reaches back to %s, not to %s; choose a later --until", g, a, moment(snapshots[0].to), moment(until))
+	}
+	p := &Plan{Generation: g.String(), archive: a, base: snapshots[at], until: until}
+	log, next, err := a.logAfter(ctx, p.base, until)
+	if err != nil {
+		return nil, err
+	}
+	end, reach := p.base.end(log)
+	before := max(reach, p.base.to) // a time that chooses this snapshot, and needs no further part
+	switch p.log = log; {
+	case before >= until:
+	case next != 0:
+		p.Missing = a.missing(g, end, next-1, before)
+	case end < h.Index:
+		p.Missing = a.missing(g, end, h.Index, before)
+	default:
+		reach = max(reach, h.Reach)
+	}
+	p.Reaches = min(reach, until).Time().UTC()
+	return p, nil
+}
+
+// end returns the last entry of the log that follows the snapshot, and the journal's time after it.
+func (s snapshot) end(log []part) (uint64, journal.Millis) {
+	if len(log) == 0 {
+		return s.index, s.from
+	}
+	return log[len(log)-1].last, log[len(log)-1].stamp
+}
+
+func (a *Archive) missing(g generation, after, last uint64, reach journal.Millis) error {
+	return fmt.Errorf("%w: the parts with entries %d to %d are missing under %s; put them back, or restore what came before them with --until %s",
+		ErrDamaged, after+1, last, a.path(g.file(logName)), moment(reach))
+}
+
+// logAfter returns the parts that continue a snapshot without a gap, up to the first that reaches until. next is the first
+// entry after a gap; 0: there is none.
+func (a *Archive) logAfter(ctx context.Context, s snapshot, until journal.Millis) (log []part, next uint64, err error) {
+	for listed := uint64(0); ; listed = next {
+		folders, err := a.folders(ctx, s.generation.file(logName))
+		if err != nil {
+			return nil, 0, err
+		}
+		all, err := a.parts(ctx, slices.DeleteFunc(folders, func(f folder) bool { return f.hour+hour <= s.from })...)
+		if err != nil {
+			return nil, 0, err
+		}
+		log, next = nil, 0
+		for _, p := range all {
+			end, reach := s.end(log)
+			if p.first > end+1 && reach < until {
+				next = p.first
+			}
+			if p.first > end+1 || reach > until {
+				break
+			}
+			if p.last > end {
+				log = append(log, p)
+			}
+		}
+		if next == 0 || next == listed { // a list may skip a file that is written meanwhile, so a gap must be seen twice
+			return log, next, nil
+		}
+	}
+}
+
+// choose returns the generation of a name, or of its number. Without one, it returns the newest that began before until, unless
+// another one was written after that: then one of them is a drill or a forgotten cluster, and only an operator knows which.
+func (a *Archive) choose(ctx context.Context, name string, until journal.Millis) (generation, error) {
+	all, err := a.generations(ctx)
+	if err != nil {
+		return generation{}, err
+	}
+	if len(all) == 0 {
+		return generation{}, a.empty()
+	}
+	var names []string
+	for _, g := range all {
+		names = append(names, g.String())
+	}
+	refuse := func(format string, args ...any) (generation, error) {
+		return generation{}, fmt.Errorf("%s %s; name one of these with --generation: %s (`netbank archive status` describes them)",
+			a, fmt.Sprintf(format, args...), strings.Join(names, ", "))
+	}
+	if name != "" {
+		all = slices.DeleteFunc(all, func(g generation) bool { return name != g.String() && name != fmt.Sprint(int64(g.began)) })
+		if len(all) != 1 {
+			return refuse("has %d generations of the name %q", len(all), name)
+		}
+		return all[0], nil
+	}
+	chosen := all[0]
+	for _, g := range all {
+		if g.journal != chosen.journal {
+			return refuse("holds more than one journal")
+		}
+		if g.began <= until {
+			chosen = g
+		}
+	}
+	for _, g := range all[:slices.Index(all, chosen)] {
+		at, err := a.lastWritten(ctx, g)
+		if err != nil {
+			return generation{}, err
+		}
+		if at > chosen.began {
+			return refuse("has generations that ran at the same time: %s was written until %s, but %s was restored at %s", g, moment(at), chosen, moment(chosen.began))
+		}
+	}
+	return chosen, nil
+}
+
+func (a *Archive) empty() error {
+	return fmt.Errorf("there is no archive at %s; check the name, and that its storage is mounted", a)
+}
+
+// lastWritten returns when a generation's cluster last wrote to it.
+func (a *Archive) lastWritten(ctx context.Context, g generation) (at journal.Millis, err error) {
+	h, err := a.getHead(ctx, g)
+	if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, ErrDamaged) {
+		return h.At, err
+	}
+	last, err := a.lastPart(ctx, g.file(logName))
+	return last.stamp, err
+}
+
+// lastPart returns the part of a stream that reaches furthest; zero: there is none.
+func (a *Archive) lastPart(ctx context.Context, stream string) (last part, err error) {
+	folders, err := a.folders(ctx, stream)
+	for _, f := range slices.Backward(folders) {
+		if f.hour < last.hour {
+			break
+		}
+		parts, err := a.parts(ctx, f)
+		if err != nil {
+			return last, err
+		}
+		for _, p := range parts {
+			if p.last > last.last {
+				last = p
+			}
+		}
+	}
+	return last, err
+}
+
+// Snapshot returns the snapshot, which is an ordinary backup. A failure, such as ErrDamaged, comes from Read.
+func (p *Plan) Snapshot(ctx context.Context) io.ReadCloser {
+	return p.archive.openSnapshot(ctx, p.base)
+}
+
+func (a *Archive) openSnapshot(ctx context.Context, s snapshot) io.ReadCloser {
+	from, to := io.Pipe()
+	go func() {
+		err := a.do(ctx, a.timeout*(SnapshotTimeout/CallTimeout), func(ctx context.Context, progress func()) error {
+			file, err := a.store.get(ctx, s.name())
+			if err != nil {
+				return err
+			}
+			defer file.Close()
+			source := &watched{from: file, progress: progress}
+			if err = a.decrypt(s.name(), to, source); source.err != nil {
+				return fmt.Errorf("read %s: %w", a.path(s.name()), source.err)
+			}
+			return err
+		})
+		if errors.Is(err, ErrDamaged) {
+			err = fmt.Errorf("%w; if there is an earlier snapshot, move this file away, and a restore begins with that one", err)
+		}
+		to.CloseWithError(err)
+	}()
+	return from
+}
+
+// Entries yields the committed entries after the snapshot, up to the time of the plan. Their indexes have no gap; Raft's own
+// entries have no Data. It ends after an error, which names a damaged or missing part.
+func (p *Plan) Entries(ctx context.Context) iter.Seq2[replica.LogEntry, error] {
+	return func(yield func(replica.LogEntry, error) bool) {
+		end, reach := p.base.index, p.base.to
+		for f := range p.archive.fetch(ctx, p.log) {
+			entries, err := p.archive.entriesOf(f)
+			if err != nil && reach >= p.until {
+				return
+			}
+			if errors.Is(err, ErrDamaged) {
+				err = fmt.Errorf("%w; put a good copy there, or restore what came before it with --until %s", err, moment(reach))
+			}
+			if err != nil {
+				yield(replica.LogEntry{}, err)
+				return
+			}
+			for _, e := range entries[end+1-f.first:] {
+				if stampOf(e.Data) > p.until || !yield(e, nil) {
+					return
+				}
+			}
+			end, reach = f.last, max(reach, f.stamp)
+		}
+		if p.Missing != nil {
+			yield(replica.LogEntry{}, p.Missing)
+		}
+	}
+}
+
+func (a *Archive) entriesOf(f fetched) ([]replica.LogEntry, error) {
+	if f.err != nil {
+		return nil, f.err
+	}
+	entries, err := parseEntries(f.body, f.first, f.last)
+	if err != nil {
+		return nil, a.damaged(f.name(), err)
+	}
+	return entries, nil
+}
+
+// fetched is a part with its body, or with the reason why there is none.
+type fetched struct {
+	part
+	body []byte
+	err  error
+}
+
+// fetch yields the parts in order, and reads ahead.
+func (a *Archive) fetch(ctx context.Context, parts []part) iter.Seq[fetched] {
+	return func(yield func(fetched) bool) {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		var ahead []chan fetched
+		for rest := parts; len(rest)+len(ahead) > 0; ahead = ahead[1:] {
+			for ; len(rest) > 0 && len(ahead) < ReadParallel; rest = rest[1:] {
+				p, done := rest[0], make(chan fetched, 1)
+				ahead = append(ahead, done)
+				go func() {
+					body, err := a.getPart(ctx, p)
+					done <- fetched{p, body, err}
+				}()
+			}
+			if !yield(<-ahead[0]) {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,298 @@
+package archive
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"testing"
+	"time"
+
+	"netbank/cluster/kek"
+	"netbank/cluster/replica"
+)
+
+func TestNewLeaderGoesOnWithoutGapOrSnapshot(t *testing.T) {
+	inBoth(t, func(t *testing.T, a *Archive) {
+		b := newBank(t)
+		first, second := b.start(t, a, true), b.start(t, a, false)
+		first.parts(t, 2)
+		second.leads.Store(true) // before the first has noticed
+		b.commit(30)
+		first.leads.Store(false)
+		second.parts(t, 1)
+		second.leads.Store(false)
+		b.commit(5)
+		first.leads.Store(true)
+		first.caughtUp(t)
+		b.commit(3)
+		first.stop() // which writes them
+		b.holds(t, a, "")
+		if r := must(a.Inspect(t.Context(), "", true)).Generations[0]; r.Snapshots != 1 || r.Problems != nil || r.Verified < 5 {
+			t.Errorf("%+v", r)
+		}
+	})
+}
+
+func TestFullOrHangingArchiveCatchesUp(t *testing.T) {
+	t.Parallel()
+	a, b := inDirectory(t), newBank(t)
+	store := &faulty{storage: a.store}
+	a.store, a.timeout = store, time.Second
+	c := b.start(t, a, true)
+	c.parts(t, 1)
+	for text, fault := range map[string]func() error{
+		"no space left":    func() error { return syscall.ENOSPC },
+		"has not answered": func() error { <-t.Context().Done(); return syscall.EIO },
+	} {
+		store.fault.Store(&fault)
+		b.commit(5)
+		c.fails(t, text)
+		b.pass(time.Minute)
+		if s := c.writer.Status(); s.Lag < time.Minute {
+			t.Errorf("%s: the lag is %v", text, s.Lag)
+		}
+		store.fault.Store(nil)
+		c.caughtUp(t)
+		b.holds(t, a, "")
+	}
+	// The log is compacted meanwhile.
+	store.fault.Store(new(func() error { return syscall.ENOSPC }))
+	b.commit(5)
+	c.fails(t, "no space left")
+	b.compacted.Store(b.LogPosition().Applied)
+	store.fault.Store(nil)
+	c.parts(t, 1)
+	b.holds(t, a, "")
+	if base, _, _ := replay(a, "", time.Time{}); base < b.compacted.Load() {
+		t.Errorf("the snapshot has entry %d, the log begins after %d", base, b.compacted.Load())
+	}
+}
+
+func TestLostPartIsReplacedByASnapshot(t *testing.T) {
+	t.Parallel()
+	a, b := inDirectory(t), newBank(t)
+	first := b.start(t, a, true)
+	first.parts(t, 3)
+	first.stop()
+	log := files(a, "log/*/*")
+	os.Remove(log[len(log)-2])
+	b.start(t, a, true)
+	eventually(t, "a second snapshot", func() bool { return len(files(a, "snapshots/*")) == 2 })
+	b.holds(t, a, "")
+	if r := must(a.Inspect(t.Context(), "", true)).Generations[0]; len(r.Problems) != 1 {
+		t.Errorf("verify does not name the gap: %+v", r)
+	}
+}
+
+func TestNewEmptyJournalIsRefused(t *testing.T) {
+	inBoth(t, func(t *testing.T, a *Archive) {
+		b := newBank(t)
+		real := b.start(t, a, true)
+		real.parts(t, 1)
+		real.stop()
+		empty := newBank(t)
+		empty.pass(1000 * time.Hour)
+		empty.start(t, a, true).fails(t, "belongs to another journal")
+		if all := must(a.generations(t.Context())); len(all) != 1 {
+			t.Errorf("the generations are %v", all)
+		}
+		b.holds(t, a, "")
+	})
+}
+
+func TestOlderCopyOfTheDisksIsRefused(t *testing.T) {
+	t.Parallel()
+	a, b := inDirectory(t), newBank(t)
+	c := b.start(t, a, true)
+	c.parts(t, 1)
+	c.stop()
+	b.Close()
+	copied := filepath.Join(t.TempDir(), "copy")
+	if err := os.CopyFS(copied, os.DirFS(b.dir)); err != nil {
+		t.Fatal(err)
+	}
+	b = openBank(t, b.dir)
+	c = b.start(t, a, true)
+	c.parts(t, 2)
+	c.stop()
+	older := openBank(t, copied)
+	c = older.start(t, a, true)
+	c.fails(t, "an older copy")
+	c.stop()
+	older.commit(20) // its log gets as long
+	older.start(t, a, true).fails(t, "an older copy")
+	b.holds(t, a, "")
+}
+
+func TestUnmountedDirectoryIsNotANewArchive(t *testing.T) {
+	t.Parallel()
+	a, b := inDirectory(t), newBank(t)
+	c := b.start(t, a, true)
+	c.parts(t, 1)
+	if !c.writer.Status().SharesDisk {
+		t.Error("the status does not say that the archive is on the node's disk")
+	}
+	os.Rename(a.location, a.location+".away")
+	os.Mkdir(a.location, 0o700)
+	b.commit(1)
+	c.fails(t, "mount the archive's storage")
+	c.stop()
+	c = b.start(t, a, true)
+	c.fails(t, "mount the archive's storage")
+	if left := must(os.ReadDir(a.location)); len(left) > 0 {
+		t.Fatalf("the mount point has %v", left)
+	}
+	os.WriteFile(a.path(markName), nil, 0o600) // it was emptied on purpose
+	c.parts(t, 1)
+	b.holds(t, a, "")
+}
+
+func TestFollowerSaysThatItDoesNotSeeTheArchive(t *testing.T) {
+	t.Parallel()
+	a, b := inDirectory(t), newBank(t)
+	leader := b.start(t, a, true)
+	leader.caughtUp(t)
+	shares, own := b.start(t, a, false), b.start(t, inDirectory(t), false)
+	own.fails(t, "no such file")
+	eventually(t, "the follower sees it", func() bool { s := shares.writer.Status(); return s.Err == nil && !s.Reaches.IsZero() })
+	leader.stop()
+	b.pass(2 * SeenAgeMax)
+	shares.fails(t, "the newest that it sees")
+}
+
+func TestArchiveWaitsForTheUpgrade(t *testing.T) {
+	t.Parallel()
+	a, b := inDirectory(t), newBank(t)
+	b.old.Store(true)
+	c := b.start(t, a, true)
+	c.fails(t, "upgraded")
+	b.old.Store(false)
+	c.parts(t, 1)
+	b.holds(t, a, "")
+}
+
+func TestIdleBankWritesNoPartsAndReachesThePresent(t *testing.T) {
+	t.Parallel()
+	a, b := inDirectory(t), newBank(t)
+	c := b.start(t, a, true)
+	c.parts(t, 1)
+	before := files(a, "log/*/*")
+	b.pass(time.Hour)
+	now := b.Now().Time()
+	eventually(t, "the head follows", func() bool { return !must(a.Plan(t.Context(), "", time.Time{})).Reaches.Before(now) })
+	if after := files(a, "log/*/*"); !slices.Equal(before, after) {
+		t.Errorf("the parts were %v, and are %v", before, after)
+	}
+}
+
+// age lets a day pass, with the snapshot that is then due.
+func (c *coordinator) age(t *testing.T, a *Archive) {
+	t.Helper()
+	c.pass(24 * time.Hour)
+	c.commit(1)
+	at := c.LogPosition()
+	eventually(t, "a snapshot", func() bool {
+		all := must(a.snapshots(t.Context(), generation{at.Generation, at.Journal}))
+		return all[len(all)-1].to+millis(time.Hour) > c.Now()
+	})
+	c.parts(t, 1)
+}
+
+func TestPruningKeepsEveryMomentOfTheRetention(t *testing.T) {
+	inBoth(t, func(t *testing.T, a *Archive) {
+		b := newBank(t)
+		c := b.start(t, a, true, func(c *Config) { c.Keep = 36 * time.Hour })
+		c.parts(t, 1)
+		for range 4 {
+			c.age(t, a)
+		}
+		g := c.writer.generation
+		eventually(t, "pruning", func() bool {
+			snapshots := must(a.snapshots(t.Context(), g))
+			return len(snapshots) == 3 && must(a.stream(t.Context(), g.file(logName)))[0].last > snapshots[0].index
+		})
+		for hours := range 37 {
+			until := b.Now() - millis(time.Duration(hours)*time.Hour)
+			base, got, err := replay(a, "", until.Time())
+			want := slices.DeleteFunc(must(b.Replica.Committed(base, 1<<30)), func(e replica.LogEntry) bool { return stampOf(e.Data) > until })
+			if err != nil || len(got) != len(want) {
+				t.Fatalf("%d hours ago: %d entries, want %d: %v", hours, len(got), len(want), err)
+			}
+		}
+		_, _, err := replay(a, "", b.Now().Time().Add(-60*time.Hour))
+		wantError(t, err, "reaches back to")
+		if r := must(a.Inspect(t.Context(), "", true)).Generations[0]; r.Problems != nil {
+			t.Errorf("%+v", r)
+		}
+	})
+}
+
+func TestRestoredBankBeginsAGeneration(t *testing.T) {
+	t.Parallel()
+	a, b := inDirectory(t), newBank(t)
+	old := b.start(t, a, true)
+	old.parts(t, 1)
+	old.age(t, a)
+	old.stop()
+	before := b.Now().Time()
+	next := b.restored(t)
+	c := next.start(t, a, true, func(c *Config) { c.Keep = time.Hour })
+	c.parts(t, 1)
+	next.holds(t, a, "")
+	if p := must(a.Plan(t.Context(), "", before)); p.Generation != old.writer.Status().Generation {
+		t.Errorf("a moment before the restore is taken from generation %s", p.Generation)
+	}
+	c.age(t, a)
+	eventually(t, "the old generation is pruned", func() bool { return len(must(a.snapshots(t.Context(), old.writer.generation))) == 1 })
+	b.holds(t, a, "0")
+}
+
+func TestDrillBesideProductionNeedsAChoice(t *testing.T) {
+	t.Parallel()
+	a, b := inDirectory(t), newBank(t)
+	production := b.start(t, a, true)
+	production.parts(t, 1)
+	production.age(t, a)
+	drill := b.restored(t).start(t, a, true, func(c *Config) { c.Keep = time.Millisecond })
+	drill.parts(t, 1)
+	drill.stop()
+	b.pass(time.Minute) // production is idle
+	production.caughtUp(t)
+	eventually(t, "production's head", func() bool { _, _, err := replay(a, "", time.Time{}); return err != nil })
+	_, _, err := replay(a, "", time.Time{})
+	wantError(t, err, "--generation", production.writer.Status().Generation, drill.writer.Status().Generation)
+	b.holds(t, a, production.writer.Status().Generation)
+	drill.holds(t, a, drill.writer.Status().Generation)
+	if r := must(a.Inspect(t.Context(), "", false)); r.Chosen != "" || r.Generations[0].Snapshots != 2 {
+		t.Errorf("%+v", r)
+	}
+}
+
+func TestOldKeyIsNeededUntilItsPartsArePruned(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "kek")
+	if err := kek.Generate(file); err != nil {
+		t.Fatal(err)
+	}
+	newID := must(kek.Add(file))
+	key := must(kek.Load(file))
+	oldID := key.Seals()
+	a, b := must(Open(t.TempDir(), S3{}, key)), newBank(t)
+	c := b.start(t, a, true, func(c *Config) { c.Keep = time.Hour })
+	c.parts(t, 1)
+	key.Follow("root", key.SealNewest("root", nil))
+	c.parts(t, 1)
+	if keys := c.writer.Status().Keys; len(keys) != 2 {
+		t.Errorf("the keys are %v", keys)
+	}
+	b.holds(t, a, "")
+	os.WriteFile(file, must(os.ReadFile(file))[2*kek.Size+1:], 0o600)
+	onlyNew := must(Open(a.location, S3{}, must(kek.Load(file))))
+	_, _, err := replay(onlyNew, "", time.Time{})
+	wantError(t, err, oldID, "not in the key file")
+	c.age(t, a)
+	c.age(t, a)
+	eventually(t, "the old key is free", func() bool { return slices.Equal(c.writer.Status().Keys, []string{newID}) })
+	b.holds(t, onlyNew, "")
+}
