@@ -3,19 +3,21 @@ package session
 import (
 	"errors"
 	"log/slog"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"netbank/cluster/journal"
+	"netbank/cluster/journal/command"
 )
 
 // FailuresLoggedMax is how many failed sign-ins and wrong second factors are logged per second. Many log systems drop lines
 // of a service that writes thousands, and would drop others with them.
 const FailuresLoggedMax = 100
 
-// failureLog logs who is guessing, and from where. Successes are not logged: on a busy day there would be too many.
+// failureLog logs who is guessing, and from where. Successes are only in the feed of events: on a busy day there are too many.
 type failureLog struct {
 	logger *slog.Logger
 
@@ -70,5 +72,14 @@ func (s *Store) factorTried(counted *prometheus.CounterVec, factor string, custo
 	counted.WithLabelValues(result).Inc()
 	if errors.Is(err, ErrWrong) || errors.Is(err, ErrLocked) || errors.Is(err, ErrUsed) || errors.Is(err, ErrPasskey) {
 		s.failures.log(time.Now(), "session: a second factor was refused", "result", result, "customer", customer, "factor", factor)
+	}
+	if errors.Is(err, ErrWrong) || errors.Is(err, ErrUsed) || errors.Is(err, ErrPasskey) {
+		s.reportFailure(customer, command.Factor(command.Factor_value["FACTOR_"+strings.ToUpper(factor)]), false)
+	}
+}
+
+func (s *Store) reportFailure(customer journal.CustomerID, factor command.Factor, knownDevice bool) {
+	if s.failed != nil && customer != 0 {
+		s.failed(&command.Attempt{Customer: uint64(customer), Factor: factor, KnownDevice: knownDevice})
 	}
 }

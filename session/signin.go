@@ -139,6 +139,9 @@ func (s *Store) tryPassword(from *Client, names, passwords forms, deadline time.
 	})
 	place.release()
 	if password == "" || !a.open {
+		if a.open {
+			s.reportFailure(a.customer, command.Factor_FACTOR_PASSWORD, a.known)
+		}
 		err := s.refuse(&a, a.broken)
 		time.Sleep(min(time.Duration(len(passwords))*s.padding.each()-time.Since(began), time.Until(withGrace(deadline))))
 		return a, "", "", err

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"netbank/cluster/journal"
+	"netbank/cluster/journal/command"
 	"netbank/session/derive"
 )
 
@@ -65,6 +66,8 @@ type Config struct {
 	Deriver Deriver
 	// Logger logs failed sign-ins and wrong second factors. If nil, nobody does.
 	Logger *slog.Logger
+	// Failed is told of a customer's password or second factor that was checked and is wrong. It must not wait. It may be nil.
+	Failed func(*command.Attempt)
 	Limits Limits // zero fields have their defaults
 }
 
@@ -128,6 +131,7 @@ type Store struct {
 	*KeyRing
 
 	directory Directory
+	failed    func(*command.Attempt) // may be nil
 	opener    Opener
 	sealer    Sealer
 	breached  []Breached
@@ -183,6 +187,7 @@ func New(c Config) (*Store, error) {
 	s := &Store{
 		KeyRing:   ring,
 		directory: c.Directory,
+		failed:    c.Failed,
 		opener:    c.Opener,
 		sealer:    c.Sealer,
 		breached:  c.Breached,

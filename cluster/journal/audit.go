@@ -67,6 +67,7 @@ func (m *Machine) audit(a Act) {
 	if n := len(m.auditLog); n > 0 {
 		a.Number = m.auditLog[n-1].Number + 1
 	}
+	m.emitAct(&a)
 	m.auditLog = append(m.auditLog, a)
 	if most := max(m.limits.Acts, 1); len(m.auditLog) > most {
 		m.auditLog = m.auditLog[len(m.auditLog)-most:]

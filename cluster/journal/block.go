@@ -35,10 +35,12 @@ func (m *Machine) blockCustomer(c *command.BlockCustomer, out *Result) {
 		act.Verb = VerbBlock
 		m.dropResetCode(r.id)
 		m.putBlock(r, &Block{max(m.now, 1), c.Reason, c.Operator})
+		m.emitCustomer(r.id, "blocked")
 	case blocked:
 		r.flags &^= flagBlocked
 		m.blocked--
 		m.delete(appendBlockKey(nil, r.id))
+		m.emitCustomer(r.id, "unblocked")
 	}
 	if out.Access = r.access(); c.On || blocked {
 		m.audit(act)

@@ -44,6 +44,7 @@ var commandTable = indexByBody(
 	// Customers, their sessions and their factors.
 	row((*Command).GetPutCustomer, (*Machine).putCustomer, Version, putCustomerNeeds, ofImportedCustomer),
 	row((*Command).GetAttempt, (*Machine).attempt, Version, attemptNeeds, ofCustomer),
+	row((*Command).GetNoteFailures, (*Machine).noteFailures, VersionArchive, needsNothing, noSubject),
 	row((*Command).GetSignIn, (*Machine).signIn, Version, signInNeeds, ofCustomer),
 	row((*Command).GetSignInByPasskey, (*Machine).signInByPasskey, VersionSignIn, needsNothing, ofCustomer),
 	row((*Command).GetEndSession, (*Machine).endSession, Version, endSessionNeeds, ofCustomer),
@@ -56,6 +57,7 @@ var commandTable = indexByBody(
 	row((*Command).GetResetPassword, (*Machine).resetPassword, VersionSecurity, needsNothing, ofCustomer),
 	row((*Command).GetFreeze, (*Machine).freeze, VersionSecurity, needsNothing, ofCustomer),
 	row((*Command).GetRehashPassword, (*Machine).rehashPassword, VersionSignIn, needsNothing, noSubject),
+	row((*Command).GetNoticesSent, (*Machine).noticesSent, VersionArchive, needsNothing, noSubject),
 	row((*Command).GetSendCode, (*Machine).sendCode, Version, sendCodeNeeds, ofCustomer),
 	row((*Command).GetPutPasskey, (*Machine).putPasskey, Version, putPasskeyNeeds, ofCustomer),
 	row((*Command).GetDropPasskey, (*Machine).dropPasskey, Version, dropPasskeyNeeds, ofCustomer),

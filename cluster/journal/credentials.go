@@ -75,6 +75,7 @@ func (m *Machine) keepCredentials(record, old *Customer, put *command.PutCustome
 		record.Protected, replaced = old.Protected|resets, old.Replaces(put)
 		ends = replaced != 0 || resets&^old.Resets != 0
 	}
+	m.emitCredentials(old.ID, replaced, "import")
 	if ends {
 		m.editAccessAt(slot).flags |= flagEnded
 	}

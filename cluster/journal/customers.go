@@ -38,15 +38,10 @@ func (m *Machine) editAccess(customer uint64, out *Result) *accessRecord {
 // attempt counts a try at a factor before anyone checks it (rule 9). However many nodes try at the same time, the log
 // orders their attempts, and the sixth is refused before its password or code is compared with anything.
 func (m *Machine) attempt(c *command.Attempt, out *Result) {
-	lane := LaneUnknownDevice
-	switch {
-	case c.GetFactor() == command.Factor_FACTOR_TOTP, c.GetFactor() == command.Factor_FACTOR_MESSAGE, c.GetFactor() == command.Factor_FACTOR_PASSKEY:
-		lane = LaneOneTimeCode
-	case c.GetFactor() != command.Factor_FACTOR_PASSWORD:
+	lane := laneOf(c)
+	if lane < 0 {
 		out.Verdict = BadCommand
 		return
-	case c.GetKnownDevice():
-		lane = LaneKnownDevice
 	}
 	r := m.editAccess(c.GetCustomer(), out)
 	if r == nil {
@@ -59,6 +54,7 @@ func (m *Machine) attempt(c *command.Attempt, out *Result) {
 			if lane == LaneOneTimeCode {
 				r.flags |= flagEnded
 			}
+			m.emitTry(r.id, c.Factor, "refused", "locked")
 			out.Verdict, out.Access = Locked, r.access()
 			return
 		}
@@ -66,11 +62,23 @@ func (m *Machine) attempt(c *command.Attempt, out *Result) {
 	}
 	r.failures[lane]++
 	r.last[lane] = m.now
+	m.emitTry(r.id, c.Factor, "attempted", "")
 	if m.version >= VersionGuesses && c.Factor == command.Factor_FACTOR_MESSAGE {
 		r.flags += flagGuess
 	}
 	m.awaitConfirmation(c.Subject, Executor{NodeID(c.Node), c.Incarnation})
 	out.Access = r.access()
+}
+
+// laneOf returns the lane in which an attempt is counted, or -1 if it names no factor.
+func laneOf(c *command.Attempt) int {
+	switch c.GetFactor() {
+	case command.Factor_FACTOR_PASSWORD:
+		return passwordLane(c.KnownDevice)
+	case command.Factor_FACTOR_TOTP, command.Factor_FACTOR_MESSAGE, command.Factor_FACTOR_PASSKEY:
+		return LaneOneTimeCode
+	}
+	return -1
 }
 
 // awaitConfirmation records that a confirmation of the subject may wait at a process, if the subject is a received payment.
@@ -112,16 +120,19 @@ func (m *Machine) signIn(c *command.SignIn, out *Result) {
 			return
 		}
 		if !record.hasPassword(c.Checked) {
+			m.emitSignIn(r.id, "password", "refused", "replaced")
 			out.Verdict, out.Access = NotAllowed, r.access()
 			return
 		}
 	}
 	if r.flags&flagBlocked != 0 {
 		r.clear(passwordLane(c.GetKnownDevice()))
+		m.emitSignIn(r.id, "password", "refused", "blocked")
 		out.Verdict, out.Access = Locked, r.access()
 		return
 	}
 	r.begin(m.now, c.GetKnownDevice())
+	m.emitSignIn(r.id, "password", "succeeded", "")
 	out.Access = r.access()
 }
 
@@ -156,6 +167,7 @@ func (m *Machine) endSession(c *command.EndSession, out *Result) {
 	}
 	r.flags |= flagEnded
 	m.signedOut(r.id)
+	m.emitSignIn(r.id, "", "ended", "")
 	out.Access = r.access()
 }
 
@@ -168,6 +180,7 @@ func (m *Machine) unlock(c *command.Unlock, out *Result) {
 	for lane := range r.failures {
 		r.clear(lane)
 	}
+	m.emitCustomer(r.id, "unlocked")
 	out.Access = r.access()
 }
 
@@ -243,6 +256,7 @@ func (m *Machine) putCustomer(c *command.PutCustomer, out *Result) {
 	} else {
 		m.access.add(&accessRecord{id: id})
 		m.touchCustomer(PartAccess, id)
+		m.emitCustomer(id, "added")
 		m.countOldHash(false, record.OldHash)
 	}
 	m.indexIBANs(record.Accounts, old.Accounts)
@@ -258,7 +272,7 @@ func (m *Machine) putCustomer(c *command.PutCustomer, out *Result) {
 // this command.
 func (m *Machine) changePassword(c *command.ChangePassword, out *Result) {
 	if r, record := m.replaced(c.Customer, c.SessionEpoch, c.Replaces, c.PasswordSealed, out); r != nil {
-		m.newPassword(r, record, c.KnownDevice, out)
+		m.newPassword(r, record, c.KnownDevice, "customer", out)
 	}
 }
 
@@ -287,7 +301,7 @@ func (m *Machine) replacePassword(c *command.ReplacePassword, out *Result) {
 		}
 		m.spend(slot, Subject(c.Subject), &p)
 	}
-	m.newPassword(m.editAccessAt(slot), record, c.KnownDevice, out)
+	m.newPassword(m.editAccessAt(slot), record, c.KnownDevice, "customer", out)
 }
 
 // replaced checks a change of password. It returns the customer's sign-in state and the record with the new password in
@@ -317,7 +331,8 @@ func (m *Machine) replaced(customer, epoch uint64, replaces, sealed []byte, out 
 	return r, &record
 }
 
-func (m *Machine) newPassword(r *accessRecord, record *Customer, knownDevice bool, out *Result) {
+func (m *Machine) newPassword(r *accessRecord, record *Customer, knownDevice bool, reason string, out *Result) {
+	m.emitCredentials(r.id, CredentialPassword, reason)
 	m.countOldHash(record.OldHash, false)
 	record.OldHash, record.RehashedFrom = false, nil
 	m.putRecord(record)

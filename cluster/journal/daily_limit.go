@@ -159,6 +159,11 @@ func (m *Machine) setDailyLimit(c *command.SetDailyLimit, out *Result) {
 	}
 	m.needs(VersionMandates)
 	m.touchCustomer(PartFactors, customer)
+	e := Event{Subject: "limit", Action: "set", Customer: customer, Amount: Money{c.Minor, c.Currency}}
+	if c.Remove {
+		e.Action, e.Amount.Minor = "removed", 0
+	}
+	m.emit(&e)
 	if slot != 0 && !c.Remove && t.cells.at(slot).offset == offset {
 		t.cells.edit(slot).minor = c.Minor
 		return

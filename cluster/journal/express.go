@@ -109,6 +109,7 @@ func (m *Machine) storeExpress(c *command.Express, partner *partnerRecord, reaso
 		m.open.enlist(f.slot, r.customer)
 	}
 	m.changes = append(m.changes, Change{Payment: r.id, To: r.state, Version: 1, Kind: r.kind})
+	m.emitPayment(r)
 	out.Payment = f.payment()
 }
 

@@ -225,6 +225,7 @@ func (m *Machine) putPasskey(c *command.PutPasskey, out *Result) {
 	m.spend(slot, Subject(c.Subject), &p)
 	f = m.factorsOf(id)
 	f.passkeys = append(f.passkeys, Passkey{ID: c.Credential, PublicKey: c.PublicKey, SignCount: c.SignCount, Name: c.Name, Added: m.now})
+	m.emitPasskey(id, "added", "customer")
 	m.keepFactors(id, &f)
 	out.Access = m.access.cells.at(slot).access()
 }
@@ -263,6 +264,7 @@ func (m *Machine) dropPasskey(c *command.DropPasskey, out *Result) {
 		}
 	}
 	f.passkeys = kept
+	m.emitPasskey(id, "removed", "customer")
 	m.keepFactors(id, &f)
 	out.Access = m.access.cells.at(slot).access()
 }
@@ -278,7 +280,7 @@ func (m *Machine) resetFactors(c *command.ResetFactors, out *Result) {
 	if r == nil {
 		return
 	}
-	m.dropFactors(r)
+	m.dropFactors(r, "operator")
 	out.Access = r.access()
 	detail := "customer " + strconv.FormatUint(c.Customer, 10)
 	m.audit(Act{Verb: VerbReset, Operator: string([]byte(c.Operator)), Reason: string([]byte(c.Reason)), Detail: detail})
@@ -286,7 +288,7 @@ func (m *Machine) resetFactors(c *command.ResetFactors, out *Result) {
 
 // dropFactors ends the session, clears all locks, voids the codes that were sent, and removes the passkeys, whose number
 // it returns.
-func (m *Machine) dropFactors(r *accessRecord) (passkeys int) {
+func (m *Machine) dropFactors(r *accessRecord, reason string) (passkeys int) {
 	r.flags |= flagEnded
 	for lane := range r.failures {
 		r.clear(lane)
@@ -296,6 +298,9 @@ func (m *Machine) dropFactors(r *accessRecord) (passkeys int) {
 	passkeys, f.passkeys, f.sent.number = len(f.passkeys), nil, 0
 	m.keepFactors(r.id, &f)
 	m.keepOtherCodes(r.id, nil)
+	for range passkeys {
+		m.emitPasskey(r.id, "removed", reason)
+	}
 	return passkeys
 }
 

@@ -42,6 +42,7 @@ func (m *Machine) freeze(c *command.Freeze, out *Result) {
 		block.Reason, block.Operator = old.Reason+"; "+reason, old.Operator
 	}
 	m.putBlock(r, &block)
+	m.emitCustomer(r.id, "frozen")
 	m.audit(Act{Verb: VerbFreeze, Operator: FrozenBy, Reason: reason, Detail: "customer " + strconv.FormatUint(uint64(r.id), 10)})
 	out.Access = r.access()
 }

@@ -10,6 +10,7 @@ import (
 // actions out of the audit log.
 func (m *Machine) noteBackup(*command.NoteBackup, *Result) {
 	m.needs(VersionStatistics)
+	m.emit(&Event{Subject: "journal", Action: "backed-up"})
 	m.set([]byte{keyLastBackup}, binary.BigEndian.AppendUint64(nil, uint64(m.now)))
 }
 

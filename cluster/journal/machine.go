@@ -37,6 +37,7 @@ type Machine struct {
 	version   uint32 // of the command's batch
 	termHolds bool   // the batch was packed in the term of its entry (rule 3)
 	changes   []Change
+	events    []byte // see Events
 	command   *Command
 	approver  string // the second operator, while an approved request is applied
 	found     found
@@ -161,6 +162,7 @@ func (m *Machine) Apply(entryTerm uint64, b *Batch, results []Result, changes []
 	if err := checkKnown(b); err != nil {
 		return results, changes, err
 	}
+	m.events = m.events[:0]
 	if stamp := Millis(b.StampMs); stamp > m.now && stamp <= stampMax {
 		m.now = stamp
 		m.closeMinute()
@@ -298,6 +300,7 @@ func (m *Machine) move(to State, reason Reason) {
 		m.requestEnded(&f.rec)
 	} else {
 		m.changes = append(m.changes, Change{Payment: f.rec.id, From: from, To: to, Version: f.rec.version, Kind: f.rec.kind})
+		m.emitPayment(&f.rec)
 		m.announce(&f.rec, from)
 	}
 	if !to.Final() {
@@ -344,6 +347,7 @@ const (
 	keyCustomer    = 'c' // + id: a customer
 	keyDay         = 'd' // + day + partner: statistics
 	keyCodes       = 'e' // + customer: the one-time codes sent before the last one, for other payments and changes
+	keyNoticesSent = 'E' // + queue: the cursor of customers' notices
 	keyResetCode   = 'P' // + customer: the one-time code for a new password
 	keyFactors     = 'f' // + customer: passkeys, and the one-time code sent last
 	keyCampaign    = 'g' // + partner + id: a campaign that has ended
@@ -445,6 +449,7 @@ func (m *Machine) bumpEpoch(c *command.BumpEpoch, out *Result) {
 	if m.version >= VersionArchive && c.GetRestoredAtMs() != 0 {
 		m.needs(VersionArchive)
 		m.reconciliation.generation = min(max(Millis(c.RestoredAtMs), m.reconciliation.generation+1), stampMax)
+		m.emit(&Event{Subject: "journal", Action: "restored"})
 	}
 }
 

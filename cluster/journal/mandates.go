@@ -40,6 +40,7 @@ func (m *Machine) createMandate(c *command.CreateMandate, out *Result) {
 			currency: request.currency, debtor: request.debtor, activation: activation,
 		}, m.text)
 		m.changes = append(m.changes, Change{Payment: request.id, To: StateReceived, Version: 1, Kind: KindMandate, Mandate: MandateAwaiting})
+		m.emitMandate(m.mandates.cells.at(m.mandates.index[request.id]), MandateAwaiting.String())
 	}
 }
 
@@ -132,6 +133,7 @@ func (m *Machine) requestEnded(request *paymentRecord) {
 		if r.activation { // only the request changes: the partner learns nothing
 			change := Change{Payment: r.id, From: StateReceived, To: StateSettled, Version: request.version, Kind: KindMandate, Mandate: r.status}
 			m.changes = append(m.changes, change)
+			m.emitMandate(r, "consented")
 		} else {
 			m.moveMandate(slot, MandateInForce, ByNobody)
 		}
@@ -159,6 +161,7 @@ func (m *Machine) moveMandate(slot uint32, to MandateStatus, by Party) {
 	}
 	r.status, r.endedBy, r.changed, r.version = to, by, m.now, change.Version
 	m.changes = append(m.changes, change)
+	m.emitMandate(r, to.String())
 	m.text = m.mandates.text(m.text[:0], r)
 	if _, _, uri := mandateTexts(m.text); len(uri) > 0 {
 		m.addNotice(Notice{Partner: r.partner, Payment: r.id, Version: r.version, Mandate: to})

@@ -25,15 +25,22 @@ func (m *Machine) signInByPasskey(c *command.SignInByPasskey, out *Result) {
 	out.Access = r.access()
 	f := m.factorsOf(r.id)
 	if out.Verdict = m.acceptsAssertion(r, &f, c); out.Verdict != Done {
+		m.emitSignIn(r.id, "passkey", "failed", "")
 		return
 	}
 	if out.Access.Blocked || out.Access.Lanes[LaneOneTimeCode].LockedUntil(m.now) != 0 {
+		reason := "locked"
+		if out.Access.Blocked {
+			reason = "blocked"
+		}
+		m.emitSignIn(r.id, "passkey", "refused", reason)
 		out.Verdict = Locked
 		return
 	}
 	m.useAssertion(r.id, &f, c)
 	m.awaitConfirmation(c.Subject, Executor{NodeID(c.Node), c.Incarnation})
 	r.replaceSession(m.now)
+	m.emitSignIn(r.id, "passkey", "succeeded", "")
 	out.Access = r.access()
 }
 

@@ -15,6 +15,7 @@ func (m *Machine) create(c *command.CreatePayment, out *Result) {
 	if partner := m.checkCreate(c, KindRedirect, &r, out); partner != nil {
 		m.receive(c, &r, partner, out)
 		m.changes = append(m.changes, Change{Payment: r.id, To: StateReceived, Version: 1})
+		m.emitPayment(&r)
 	}
 }
 

@@ -80,6 +80,7 @@ func (m *Machine) forgetPerson(slot uint32) Verdict {
 	m.keepOtherCodes(r.id, nil)
 	m.dailyLimits.dropAll(r.id)
 	m.touchCustomer(PartFactors, r.id)
+	m.emitCustomer(r.id, "replaced")
 	m.revokeAll(r.id)
 	return Done
 }

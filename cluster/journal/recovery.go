@@ -33,9 +33,10 @@ func (m *Machine) recoverCustomer(c *command.RecoverCustomer, out *Result) {
 	record.Protected |= replaces
 	record.Stale |= record.Resets & replaces
 	m.putRecord(&record)
+	m.emitCredentials(id, replaces, "recovery")
 
 	r := m.editAccess(c.Customer, out)
-	passkeys, revoked := m.dropFactors(r), m.revokeAll(id, c.KeepMandates...)
+	passkeys, revoked := m.dropFactors(r, "recovery"), m.revokeAll(id, c.KeepMandates...)
 	m.issueResetCode(id, c.CodeDigest)
 	act.Detail += fmt.Sprintf(", removed-passkeys %d, revoked-mandates %d, kept-mandates %d", passkeys, revoked, len(m.mandates.of(id)))
 	m.audit(act)

@@ -54,7 +54,9 @@ func (m *Machine) resetPassword(c *command.ResetPassword, out *Result) {
 	}
 	var f factors
 	if c.Passkey == nil {
-		out.Verdict = m.tryResetCode(r, c.CodeDigests)
+		if out.Verdict = m.tryResetCode(r, c.CodeDigests); out.Verdict != Done {
+			m.emit(&Event{Subject: "factor", Action: "failed", Factor: "reset-code", Customer: r.id})
+		}
 	} else {
 		f = m.factorsOf(r.id)
 		out.Verdict = m.acceptsAssertion(r, &f, c.Passkey)
@@ -80,7 +82,7 @@ func (m *Machine) resetPassword(c *command.ResetPassword, out *Result) {
 	m.dropResetCode(r.id)
 	record.PasswordSealed, record.PasswordChanged = c.PasswordSealed, m.now
 	record.Stale |= record.Resets & CredentialPassword
-	m.newPassword(r, &record, false, out)
+	m.newPassword(r, &record, false, "reset", out)
 	r.clear(LaneKnownDevice)
 	r.flags |= flagEnded
 	out.Access = r.access()

@@ -17,7 +17,12 @@ func (mb *Member) DialOperator(ctx context.Context, node journal.NodeID) (net.Co
 	if a, _ := mb.leaderReport(); a.Led != nil && !a.Led.Operators && node == mb.Leader() {
 		return nil, errors.ErrUnsupported
 	}
-	conn, err := mb.port.Dial(ctx, node, peer.ALPNOperator)
+	return mb.dialOptional(ctx, node, peer.ALPNOperator)
+}
+
+// dialOptional connects for a protocol that earlier versions lack.
+func (mb *Member) dialOptional(ctx context.Context, node journal.NodeID, alpn string) (net.Conn, error) {
+	conn, err := mb.port.Dial(ctx, node, alpn)
 	switch {
 	case errors.Is(err, peer.ErrALPN):
 		return nil, fmt.Errorf("%w: %w", errors.ErrUnsupported, err)

@@ -20,6 +20,8 @@ const (
 	ALPNRenew  = "netbank-renew/1"
 	// ALPNOperator carries one HTTP/1.1 request of an operator, which a node forwards to the leader.
 	ALPNOperator = "netbank-operator/1"
+	// ALPNEvents carries one request of a coordinator for events that it lacks.
+	ALPNEvents = "netbank-events/1"
 )
 
 // kind is a protocol of the port, for limits and metrics.
@@ -31,14 +33,17 @@ const (
 	kindJoin
 	kindRenew
 	kindOperator
+	kindEvents
 	kinds
 )
 
 func (k kind) alpn() string {
-	return [kinds]string{ALPNRaft, ALPNStream, ALPNJoin, ALPNRenew, ALPNOperator}[k]
+	return [kinds]string{ALPNRaft, ALPNStream, ALPNJoin, ALPNRenew, ALPNOperator, ALPNEvents}[k]
 }
 
-func (k kind) String() string { return [kinds]string{"raft", "stream", "join", "renew", "operator"}[k] }
+func (k kind) String() string {
+	return [kinds]string{"raft", "stream", "join", "renew", "operator", "events"}[k]
+}
 
 func kindOf(alpn string) (kind, bool) {
 	for k := range kinds {

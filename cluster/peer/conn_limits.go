@@ -96,7 +96,7 @@ func (p *connQuota) limitOf(k kind) int {
 		return p.limits.Raft
 	case kindStream:
 		return p.limits.Streams
-	case kindOperator:
+	case kindOperator, kindEvents:
 		return operatorConnsMax
 	}
 	return p.limits.Exchanges
@@ -106,7 +106,7 @@ func (p *connQuota) limitOf(k kind) int {
 func (p *connQuota) acquire(c *Conn) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	side := nodeSide{c.peer.Node, c.accepted, c.kind == kindOperator}
+	side := nodeSide{c.peer.Node, c.accepted, c.kind >= kindOperator}
 	switch {
 	case p.closed:
 		return ErrClosed
@@ -136,7 +136,7 @@ func (p *connQuota) release(c *Conn) {
 	if c.accepted {
 		p.kinds[c.kind]--
 	}
-	side := nodeSide{c.peer.Node, c.accepted, c.kind == kindOperator}
+	side := nodeSide{c.peer.Node, c.accepted, c.kind >= kindOperator}
 	if p.nodes[side]--; p.nodes[side] == 0 {
 		delete(p.nodes, side)
 	}

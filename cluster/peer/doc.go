@@ -6,6 +6,7 @@
 //	TCP ──> pending ───────>│  netbank-stream/1 ─ any member ─────────> Config.Stream(Peer, net.Conn)
 //	        TLS 1.3,        │  netbank-renew/1 ── any member ─────────> Config.Renew: request in, certificate out
 //	        deadline        │  netbank-operator/1 any member ─────────> Port.ServeOperators
+//	                        │  netbank-events/1 ─ coordinators only ──> Port.ServeEvents
 //	                        └─ netbank-join/1 ─── holder of a token ──> Config.Enrol: the same, and a node number
 //
 // # Identity of nodes

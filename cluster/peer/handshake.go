@@ -18,7 +18,7 @@ func (p *Port) newTLSIdentity(id *Identity) *tlsIdentity {
 		SessionTicketsDisabled: true,
 		Time:                   p.cfg.Now,
 		Certificates:           []tls.Certificate{*id.shown},
-		NextProtos:             []string{ALPNRaft, ALPNStream, ALPNRenew, ALPNOperator},
+		NextProtos:             []string{ALPNRaft, ALPNStream, ALPNRenew, ALPNOperator, ALPNEvents},
 		// VerifyConnection reports a missing certificate. With RequireAndVerifyClientCert, that error could not be
 		// distinguished from others.
 		ClientAuth: tls.VerifyClientCertIfGiven,
@@ -149,7 +149,12 @@ func (p *Port) handler(c *Conn) (func(), error) {
 		}
 		return func() { p.serveRenewal(c) }, nil
 	case kindOperator:
-		return p.operatorHandler(c)
+		return p.lateHandler(p.operators.Load(), c)
+	case kindEvents:
+		if c.peer.Role != Coordinator {
+			return nil, ErrRole
+		}
+		return p.lateHandler(p.events.Load(), c)
 	}
 	return nil, ErrALPN
 }

@@ -46,6 +46,7 @@ type Port struct {
 	close    func() error
 
 	operators atomic.Pointer[func(Peer, net.Conn)] // see ServeOperators
+	events    atomic.Pointer[func(Peer, net.Conn)] // see ServeEvents
 
 	changing sync.Mutex // held while shown is replaced
 	shown    atomic.Pointer[tlsIdentity]

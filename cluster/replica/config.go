@@ -79,6 +79,8 @@ type Config struct {
 	// OnInstalled is called after another node's snapshot has replaced this node's state. OnApplied is not called for
 	// the entries in between. The same restrictions apply. nil means that it is not called.
 	OnInstalled func()
+	// Events receives the events of all entries. The replica opens and closes it. nil means that they are dropped.
+	Events EventLog
 	// SnapshotBytes is how much log is written between two snapshots: SnapshotBytesMin or more. 0 means
 	// SnapshotBytesDefault. It is as much as the last snapshot had to copy from memory, if that is more.
 	SnapshotBytes int64
@@ -141,6 +143,9 @@ func (c Config) withDefaults() (Config, error) {
 	}
 	if c.OnApplied == nil {
 		c.OnApplied = func(Applied) {}
+	}
+	if c.Events == nil {
+		c.Events = noEvents{}
 	}
 	if c.OnInstalled == nil {
 		c.OnInstalled = func() {}

@@ -26,6 +26,7 @@
 //	snapshots/*.tmp       an unfinished snapshot; removed at the next start
 //	snapshots/damaged-*   a snapshot with wrong checksums, set aside for examination; one is kept
 //	snapshots/backup.tmp  hard links to the snapshot from which a backup is being made
+//	events/               the files of Config.Events
 //	state/                Pebble's working directory
 //	restoring             a restore is running here or was interrupted; has no meaning if "version" exists
 //

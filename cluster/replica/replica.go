@@ -104,13 +104,16 @@ func (r *Replica) openParts(hooks testHooks) error {
 	if err := r.openSnapshots(); err != nil {
 		return err
 	}
+	if err := r.openEvents(); err != nil {
+		return unwritable(r.directory.path, err)
+	}
 	r.failStop = &failStopLog{disk: r.disk, path: path, logger: r.cfg.Logger, fatal: r.fatal, floor: r.floor, blocks: func() bool { return false }}
 	r.elections = &elections{StableStore: r.failStop, raft: &r.started}
 	r.machine = &stateMachine{
 		dir: filepath.Join(r.directory.path, stateName), limits: r.cfg.Limits, size: r.cfg.storeSize(), logger: r.cfg.Logger,
 		snapshots: r.snapshots, failStop: r.failStop, fatal: r.fatal, onApplied: r.cfg.OnApplied, onInstalled: r.cfg.OnInstalled,
 		decoded: func(entry []byte) (*journal.Batch, bool) { return r.proposer.decoded(entry) },
-		grown:   r.grown,
+		grown:   r.grown, events: r.cfg.Events,
 	}
 	if r.snapshots.newest() == 0 {
 		if err := r.machine.start(); err != nil {
@@ -353,7 +356,7 @@ func (r *Replica) release() error {
 		r.failStop.enter(closing)
 	}
 	if r.machine != nil {
-		errs = append(errs, r.machine.close())
+		errs = append(errs, r.machine.close(), r.cfg.Events.Close())
 	}
 	if r.closeDisk != nil {
 		errs = append(errs, r.closeDisk())

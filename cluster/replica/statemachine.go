@@ -32,6 +32,7 @@ type stateMachine struct {
 	failStop  *failStopLog
 	fatal     *fatalOnce
 	onApplied func(Applied)
+	events    EventLog
 	// onInstalled is called after a state from another node has been installed while this node was running.
 	onInstalled func()
 	// decoded returns the batch of an entry that was proposed on this node. Its results are then needed.
@@ -111,6 +112,7 @@ func (s *stateMachine) Apply(entry *raft.Log) any {
 		s.failEntry(entry, err)
 	}
 	_ = s.failStop.end(slot, true, nil)
+	s.appendEvents(s.applied.Load(), entry.Index, s.journal.Events())
 	s.applied.Store(entry.Index)
 	s.onApplied(Applied{Index: entry.Index, Term: entry.Term, Stamp: stamp, Results: results, Changes: changes, Batch: batch})
 	s.grown(s.bytes.Add(int64(len(entry.Data)) + entryOverhead))
@@ -148,6 +150,7 @@ type configured struct {
 // their entry's index known, and allows a snapshot immediately after a change of the members.
 func (s *stateMachine) StoreConfiguration(index uint64, configuration raft.Configuration) {
 	s.members.Store(&configured{index, configuration.Servers})
+	s.appendEvents(s.applied.Load(), index, nil)
 	s.applied.Store(index)
 }
 
@@ -190,6 +193,10 @@ func (p *pending) Persist(to raft.SnapshotSink) error {
 	s, ok := to.(*sink)
 	if !ok {
 		return fmt.Errorf("replica: a snapshot cannot be written to a %T", to)
+	}
+	// A start from this snapshot does not replay the entries before it, so their events must be on disk first.
+	if err := p.machine.events.Sync(); err != nil {
+		return err
 	}
 	if err := s.adopt(p.live, p.checkpoint); err != nil {
 		return err
@@ -252,6 +259,7 @@ func (s *stateMachine) restore(from io.ReadCloser) error {
 	old := s.store
 	s.journal, s.store = fresh, store
 	s.mu.Unlock()
+	s.appendEvents(opened.manifest.Meta.Index, opened.manifest.Meta.Index, nil)
 	s.applied.Store(opened.manifest.Meta.Index)
 	s.members.Store(&configured{opened.manifest.Meta.ConfigurationIndex, opened.manifest.Meta.Configuration.Servers})
 	s.bytes.Store(0)

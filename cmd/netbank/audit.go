@@ -21,7 +21,7 @@ func (*auditCommand) Help() string {
   netbank audit --json | jq '.acts[] | select(.verb == "unlock")'
 
 Lists the newest 1,000 changes that operators made, with time, operator and reason. The list is kept in the journal, so every coordinator and every
-backup has it. Refused attempts are only in the nodes' logs.`
+backup has it. 'netbank events' has older ones too, without their reasons. Refused attempts are only in the nodes' logs.`
 }
 
 // Run lists the audit.

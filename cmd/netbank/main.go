@@ -63,6 +63,7 @@ type program struct {
 	Operators     operatorsCommand `cmd:"" help:"List, issue and end personal tokens."`
 	Approvals     approvalsCommand `cmd:"" help:"List, approve and reject changes that wait for a second operator; turn that rule on or off."`
 	Audit         auditCommand     `cmd:"" help:"List what operators have done, with time and reason."`
+	Events        eventsCommand    `cmd:"" help:"Print or follow the feed of what was committed, as JSON lines."`
 	Report        reportCommand    `cmd:"" help:"Print a month's report: success rates, refusals, latency, availability."`
 	Payments      payments         `cmd:"" help:"List payments, debits and refunds as JSON, and end those that stay in doubt."`
 	Mandates      mandatesCommand  `cmd:"" help:"List a customer's mandates; show or revoke one."`

@@ -127,6 +127,10 @@ func (o *operator) send(ctx context.Context, method, path string, body io.Reader
 	if err != nil {
 		return nil, err
 	}
+	return o.sendTo(ctx, node, method, path, body)
+}
+
+func (o *operator) sendTo(ctx context.Context, node endpoint, method, path string, body io.Reader) (*http.Response, error) {
 	req, err := http.NewRequestWithContext(ctx, method, node.base.String()+path, body)
 	if err != nil {
 		return nil, usage("--operator %q: %w", o.Operator, err)

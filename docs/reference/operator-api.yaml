@@ -475,6 +475,27 @@ paths:
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}
         '404': {$ref: '#/components/responses/NoJournal'}
+  /api/v1/events:
+    get:
+      operationId: events
+      summary: One page of the feed of what was committed, in order, one JSON object per line.
+      description: Each line follows events.schema.json. A coordinator answers itself, and a worker asks the leader. To follow the feed, ask again with `after` set to `Netbank-Cursor`.
+      parameters:
+        - {name: after, in: query, description: "A cursor. Default: the page begins with the oldest event that is kept.", schema: {type: string, pattern: '^[0-9]+-[0-9]+-[0-9]+$'}}
+        - {name: wait, in: query, description: "How many seconds to wait if there is no event yet.", schema: {type: integer, minimum: 0, maximum: 20, default: 0}}
+      responses:
+        '200':
+          description: Up to about 3,000 events. The page is empty if the node has none after the cursor yet.
+          headers:
+            Netbank-Cursor: {required: true, description: "Where to read on.", schema: {type: string}}
+            Netbank-More: {required: true, description: "Whether the node has further events already.", schema: {type: boolean}}
+          content: {application/x-ndjson: {schema: {type: string}}}
+        '400': {$ref: '#/components/responses/Invalid'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/NoJournal'}
+        '410': {description: "The events after the cursor are not kept (code too-old), or the cursor is from before a restore (code restored). The feed continues after `next`.", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
+        '503': {description: "There are too many readers, or a coordinator that may have the events does not answer. Ask again with the same cursor.", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
   /api/v1/payments:
     get:
       operationId: payments
@@ -1167,7 +1188,8 @@ components:
       required: [status, code, detail]
       properties:
         status: {type: integer}
-        code: {type: string, enum: [invalid, unauthorized, forbidden, not-found, unknown-node, not-leader, not-allowed, alone, no-journal, backup-runs, no-leader-yet, no-room, backup, failed, starting, silent, unavailable, unknown]}
+        code: {type: string, enum: [invalid, unauthorized, forbidden, not-found, unknown-node, not-leader, not-allowed, alone, no-journal, backup-runs, no-leader-yet, no-room, backup, failed, starting, silent, unavailable, unknown, too-old, restored]}
+        next: {type: string, description: "The cursor at which the feed of events continues."}
         missing: {$ref: '#/components/schemas/Missing'}
         detail: {type: string, description: "What is wrong."}
         detailPhrase: {$ref: "#/components/schemas/Phrase"}

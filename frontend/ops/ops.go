@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -99,6 +100,8 @@ type Config struct {
 	Notify func(phone, locale string, replaced journal.Credentials, recovered bool)
 	// InDoubt returns the oldest payments that are in doubt or being reversed; nil: the node has no journal.
 	InDoubt func(max int) ([]journal.Payment, error)
+	// Events returns the feed's next events after a cursor, without waiting for new ones; nil: the node has no journal.
+	Events func(ctx context.Context, after journal.Cursor) (EventPage, error)
 	// Reports makes monthly reports; nil: nothing is counted.
 	Reports *report.Source
 	// Backup begins a backup of this node; nil: the node has no journal.
@@ -150,6 +153,8 @@ type port struct {
 	searches atomic.Int32 // that are running
 	importer imports.Importer
 
+	eventReaders atomic.Int32 // that are being answered
+
 	silence     atomic.Pointer[silence]
 	quorumProbe probe[quorumCheck]
 	lastQuorum  atomic.Pointer[quorumCheck]
@@ -189,6 +194,7 @@ func (p *port) routes() []route {
 			{pattern: "GET /api/v1/retention", handle: p.retention, token: true},
 			{pattern: "POST /api/v1/retention", handle: p.setRetention, token: true},
 			{pattern: "GET /api/v1/audit", handle: p.auditEvents, token: true},
+			{pattern: "GET /api/v1/events", handle: p.events, token: true, local: !p.worker(), long: true},
 			{pattern: "GET /api/v1/reports", handle: p.reportIndex, token: true},
 			{pattern: "GET /api/v1/reports/{month}", handle: p.report, token: true},
 			{pattern: "GET /api/v1/mandates/{mandate}", handle: p.mandate, token: true},

@@ -24,6 +24,7 @@ import (
 	"netbank/cluster/phrase"
 	"netbank/cluster/replica"
 	"netbank/cluster/scaling/expansion"
+	"netbank/cmd/internal/feed"
 	coreadapter "netbank/core-adapter"
 	"netbank/core-adapter/guard"
 	"netbank/frontend/customer"
@@ -58,6 +59,7 @@ type Agent struct {
 	key             *kek.Key
 	link            *guard.Connector
 	node            *cluster.Node
+	feed            *feed.Feed // nil: a worker
 	sessions        *session.Store
 	signing         atomic.Pointer[session.Store] // the same, for the node's goroutines
 	hashing         *derive.Pair                  // nil: passwords are hashed in this process
@@ -232,6 +234,10 @@ func (a *Agent) openJournal(ctx context.Context) (err error) {
 	}
 	if c.MessageGateway != "" {
 		config.Replica.OnApplied = a.notify
+	}
+	if a.member == nil || !a.member.Worker() {
+		a.feed = a.newFeed()
+		config.Replica.Events = a.feed
 	}
 	if config.Excused, err = readClockOffset(c.DataDir); err != nil {
 		return dataDirError(err)

@@ -102,6 +102,8 @@ type Config struct {
 
 	SecondFactors
 
+	EventFlags
+
 	OutboundProxyFlags
 
 	Scaling
@@ -185,7 +187,7 @@ func (c *Config) mistakes() []error {
 	wrong := []error{
 		checkHostPort("--customer-addr", c.CustomerAddr), checkHostPort("--partner-addr", c.PartnerAddr), checkHostPort("--operator-addr", c.OperatorAddr),
 		c.checkOperator(), c.checkCustomerURL(), flagError("--proxy-from", proxies), c.checkCluster(), c.checkAutoscaler(), c.checkFactors(),
-		c.checkPartners(), c.CoreConnection.Check(),
+		c.checkPartners(), c.checkEvents(), c.CoreConnection.Check(),
 	}
 	refuse := func(format string, args ...any) { wrong = append(wrong, Usage(format, args...)) }
 	if c.MetricsAddr != "" {

@@ -20,6 +20,7 @@ type Problem struct {
 	Leader   uint32    `json:"leader,omitempty"`   // the node that can do it
 	Operator string    `json:"operator,omitempty"` // where that is
 	Missing  []Missing `json:"missing,omitempty"`  // while there is no leader
+	Next     string    `json:"next,omitempty"`     // the cursor at which the feed of events continues
 
 	DetailPhrase *phrase.Phrase `json:"detailPhrase,omitempty"`
 	RemedyPhrase *phrase.Phrase `json:"remedyPhrase,omitempty"`

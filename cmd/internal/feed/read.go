@@ -1,0 +1,149 @@
+package feed
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"sort"
+
+	"netbank/cluster/journal"
+)
+
+// PageBytes is the stored size of the events at which a page of the feed ends. That is about 3,000 events.
+const PageBytes = 256 << 10
+
+// Page is a part of the feed.
+type Page struct {
+	Events []journal.Event
+	Next   Cursor // where to read on; it advances without events, too
+}
+
+// GapError means that the events right after a cursor cannot be read.
+type GapError struct {
+	Next     Cursor           // the first cursor after which there are events again
+	Restored bool             // the cursor is from before a restore, and Next is the beginning of the present generation
+	Silent   []journal.NodeID // coordinators that may have the events, but have not answered or are behind
+}
+
+func (e *GapError) Error() string {
+	switch {
+	case e.Restored:
+		return fmt.Sprintf("feed: the journal was restored; its events continue after %v", e.Next)
+	case len(e.Silent) > 0:
+		return fmt.Sprintf("feed: only the nodes %v, which do not answer, may have the events up to %v", e.Silent, e.Next)
+	}
+	return fmt.Sprintf("feed: the events up to %v are not kept", e.Next)
+}
+
+// Read returns the next events after a cursor, or none if this node has applied no more. It gets a range that this node
+// lacks from another coordinator, and otherwise returns a *GapError.
+func (f *Feed) Read(ctx context.Context, after Cursor) (Page, error) {
+	if generation := f.End().Generation; after.Generation < generation {
+		return Page{}, &GapError{Next: Cursor{Generation: generation}, Restored: true}
+	}
+	for ctx.Err() == nil {
+		c, err := f.readOwn(after)
+		if err == nil && c.Missing {
+			c, err = f.readOthers(ctx, after, c.Next)
+		}
+		if err != nil {
+			return Page{}, err
+		}
+		events, err := parse(c.Records, after)
+		if err != nil || len(events) > 0 || c.Next == after {
+			return Page{events, c.Next}, err
+		}
+		after = c.Next
+	}
+	return Page{}, ctx.Err()
+}
+
+// chunk is what one node has after a cursor. It is sent between nodes as JSON.
+type chunk struct {
+	Records []byte `json:"records,omitempty"` // those with events
+	Next    Cursor `json:"next"`
+	Missing bool   `json:"missing,omitempty"` // the node lacks the range up to Next
+}
+
+// readOwn reads from one of this node's segments.
+func (f *Feed) readOwn(after Cursor) (chunk, error) {
+	c := chunk{Next: after}
+	if after.Compare(f.End()) >= 0 {
+		return c, nil
+	}
+	var (
+		s      segment
+		offset int64
+		next   Cursor // where the segment should end
+	)
+	err := f.locked(func() error {
+		err := f.flush()
+		i := sort.Search(len(f.segments), func(i int) bool { return f.segments[i].start.Compare(after) > 0 })
+		if next = f.written; i < len(f.segments) {
+			next = f.segments[i].start
+		} else if m := sort.Search(len(f.marks), func(m int) bool { return f.marks[m].cursor.Compare(after) > 0 }); m > 0 {
+			offset = f.marks[m-1].offset
+		}
+		if i > 0 {
+			s = f.segments[i-1]
+		}
+		return err
+	})
+	if err == nil && s.bytes > 0 {
+		err = c.fill(f.path(s.start), offset, s.bytes-offset)
+	}
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return c, fmt.Errorf("feed: %w", err)
+	}
+	if c.Next == after {
+		c.Next, c.Missing = next, true
+	}
+	return c, nil
+}
+
+// fill adds the records after c.Next in a part of a file.
+func (c *chunk) fill(path string, offset, size int64) error {
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	return scan(io.NewSectionReader(file, offset, size), size, func(r *record) bool {
+		if r.end().Compare(c.Next) > 0 {
+			if c.Next = r.end(); len(r.events()) > 0 {
+				c.Records = append(c.Records, r.raw...)
+			}
+		}
+		return len(c.Records) < PageBytes
+	})
+}
+
+// parse returns the events after a cursor in records.
+func parse(records []byte, after Cursor) (events []journal.Event, err error) {
+	left, ok := len(records), true
+	if left == 0 {
+		return nil, nil
+	}
+	events = make([]journal.Event, 0, left/64) // few events are smaller
+	_ = scan(bytes.NewReader(records), int64(left), func(r *record) bool {
+		first := len(events)
+		events, ok = journal.ParseEvents(events, r.events())
+		for i := range events[first:] {
+			e := &events[first+i]
+			e.Cursor, e.At = Cursor{Generation: r.generation, Index: r.index, Position: uint32(i + 1)}, r.stamp
+		}
+		left -= len(r.raw)
+		return ok
+	})
+	if !ok || left > 0 {
+		return nil, fmt.Errorf("feed: the events after %v are in a form that this version cannot read; upgrade this node", after)
+	}
+	if first := slices.IndexFunc(events, func(e journal.Event) bool { return e.Cursor.Compare(after) > 0 }); first >= 0 {
+		return events[first:], nil
+	}
+	return nil, nil
+}
