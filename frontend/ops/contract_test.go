@@ -261,6 +261,7 @@ func TestPortKeepsTheDocumentedContract(t *testing.T) {
 	}
 
 	c.checkSearch()
+	c.checkEvents()
 	c.checkPartners()
 
 	const support = "/api/v1/support/{reference}"

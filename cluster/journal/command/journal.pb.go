@@ -603,6 +603,8 @@ type Command struct {
 	//	*Command_Reversed
 	//	*Command_Expire
 	//	*Command_Attempt
+	//	*Command_NoteFailures
+	//	*Command_NoticesSent
 	//	*Command_SignIn
 	//	*Command_EndSession
 	//	*Command_Unlock
@@ -847,6 +849,24 @@ func (x *Command) GetAttempt() *Attempt {
 	if x != nil {
 		if x, ok := x.Body.(*Command_Attempt); ok {
 			return x.Attempt
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetNoteFailures() *NoteFailures {
+	if x != nil {
+		if x, ok := x.Body.(*Command_NoteFailures); ok {
+			return x.NoteFailures
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetNoticesSent() *NoticesSent {
+	if x != nil {
+		if x, ok := x.Body.(*Command_NoticesSent); ok {
+			return x.NoticesSent
 		}
 	}
 	return nil
@@ -1578,6 +1598,14 @@ type Command_Attempt struct {
 	Attempt *Attempt `protobuf:"bytes,14,opt,name=attempt,proto3,oneof"`
 }
 
+type Command_NoteFailures struct {
+	NoteFailures *NoteFailures `protobuf:"bytes,184,opt,name=note_failures,json=noteFailures,proto3,oneof"`
+}
+
+type Command_NoticesSent struct {
+	NoticesSent *NoticesSent `protobuf:"bytes,185,opt,name=notices_sent,json=noticesSent,proto3,oneof"`
+}
+
 type Command_SignIn struct {
 	SignIn *SignIn `protobuf:"bytes,15,opt,name=sign_in,json=signIn,proto3,oneof"`
 }
@@ -1901,6 +1929,10 @@ func (*Command_Reversed) isCommand_Body() {}
 func (*Command_Expire) isCommand_Body() {}
 
 func (*Command_Attempt) isCommand_Body() {}
+
+func (*Command_NoteFailures) isCommand_Body() {}
+
+func (*Command_NoticesSent) isCommand_Body() {}
 
 func (*Command_SignIn) isCommand_Body() {}
 
@@ -3707,6 +3739,104 @@ func (x *Attempt) GetIncarnation() uint64 {
 	return 0
 }
 
+// NoteFailures reports factors that a node has found wrong, for the feed of events.
+type NoteFailures struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Failures      []*Attempt             `protobuf:"bytes,1,rep,name=failures,proto3" json:"failures,omitempty"` // only customer, factor and known_device count
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NoteFailures) Reset() {
+	*x = NoteFailures{}
+	mi := &file_journal_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NoteFailures) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NoteFailures) ProtoMessage() {}
+
+func (x *NoteFailures) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NoteFailures.ProtoReflect.Descriptor instead.
+func (*NoteFailures) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *NoteFailures) GetFailures() []*Attempt {
+	if x != nil {
+		return x.Failures
+	}
+	return nil
+}
+
+// NoticesSent says that customers have been told of the events up to a cursor of the feed.
+type NoticesSent struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Queue         uint32                 `protobuf:"varint,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	Cursor        string                 `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NoticesSent) Reset() {
+	*x = NoticesSent{}
+	mi := &file_journal_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NoticesSent) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NoticesSent) ProtoMessage() {}
+
+func (x *NoticesSent) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NoticesSent.ProtoReflect.Descriptor instead.
+func (*NoticesSent) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *NoticesSent) GetQueue() uint32 {
+	if x != nil {
+		return x.Queue
+	}
+	return 0
+}
+
+func (x *NoticesSent) GetCursor() string {
+	if x != nil {
+		return x.Cursor
+	}
+	return ""
+}
+
 // FactorPassed says that a one-time code was right, but the gate refused the payment. It clears the attempts, as the
 // payment's Authorise would have done. Otherwise customers with right codes would be locked out on days when many
 // payments are refused. It does not use up the code's time step, so the same session may send the same code again.
@@ -3730,7 +3860,7 @@ type FactorPassed struct {
 
 func (x *FactorPassed) Reset() {
 	*x = FactorPassed{}
-	mi := &file_journal_proto_msgTypes[21]
+	mi := &file_journal_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3742,7 +3872,7 @@ func (x *FactorPassed) String() string {
 func (*FactorPassed) ProtoMessage() {}
 
 func (x *FactorPassed) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[21]
+	mi := &file_journal_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3755,7 +3885,7 @@ func (x *FactorPassed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FactorPassed.ProtoReflect.Descriptor instead.
 func (*FactorPassed) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{21}
+	return file_journal_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *FactorPassed) GetCustomer() uint64 {
@@ -3821,7 +3951,7 @@ type SignIn struct {
 
 func (x *SignIn) Reset() {
 	*x = SignIn{}
-	mi := &file_journal_proto_msgTypes[22]
+	mi := &file_journal_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3833,7 +3963,7 @@ func (x *SignIn) String() string {
 func (*SignIn) ProtoMessage() {}
 
 func (x *SignIn) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[22]
+	mi := &file_journal_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3846,7 +3976,7 @@ func (x *SignIn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignIn.ProtoReflect.Descriptor instead.
 func (*SignIn) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{22}
+	return file_journal_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SignIn) GetCustomer() uint64 {
@@ -3886,7 +4016,7 @@ type ChangePassword struct {
 
 func (x *ChangePassword) Reset() {
 	*x = ChangePassword{}
-	mi := &file_journal_proto_msgTypes[23]
+	mi := &file_journal_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3898,7 +4028,7 @@ func (x *ChangePassword) String() string {
 func (*ChangePassword) ProtoMessage() {}
 
 func (x *ChangePassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[23]
+	mi := &file_journal_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3911,7 +4041,7 @@ func (x *ChangePassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangePassword.ProtoReflect.Descriptor instead.
 func (*ChangePassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{23}
+	return file_journal_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ChangePassword) GetCustomer() uint64 {
@@ -3962,7 +4092,7 @@ type ResetPassword struct {
 
 func (x *ResetPassword) Reset() {
 	*x = ResetPassword{}
-	mi := &file_journal_proto_msgTypes[24]
+	mi := &file_journal_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3974,7 +4104,7 @@ func (x *ResetPassword) String() string {
 func (*ResetPassword) ProtoMessage() {}
 
 func (x *ResetPassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[24]
+	mi := &file_journal_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3987,7 +4117,7 @@ func (x *ResetPassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetPassword.ProtoReflect.Descriptor instead.
 func (*ResetPassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{24}
+	return file_journal_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ResetPassword) GetCustomer() uint64 {
@@ -4034,7 +4164,7 @@ type Freeze struct {
 
 func (x *Freeze) Reset() {
 	*x = Freeze{}
-	mi := &file_journal_proto_msgTypes[25]
+	mi := &file_journal_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4046,7 +4176,7 @@ func (x *Freeze) String() string {
 func (*Freeze) ProtoMessage() {}
 
 func (x *Freeze) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[25]
+	mi := &file_journal_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4059,7 +4189,7 @@ func (x *Freeze) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Freeze.ProtoReflect.Descriptor instead.
 func (*Freeze) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{25}
+	return file_journal_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Freeze) GetCustomer() uint64 {
@@ -4116,7 +4246,7 @@ type RehashPassword struct {
 
 func (x *RehashPassword) Reset() {
 	*x = RehashPassword{}
-	mi := &file_journal_proto_msgTypes[26]
+	mi := &file_journal_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4128,7 +4258,7 @@ func (x *RehashPassword) String() string {
 func (*RehashPassword) ProtoMessage() {}
 
 func (x *RehashPassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[26]
+	mi := &file_journal_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4141,7 +4271,7 @@ func (x *RehashPassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RehashPassword.ProtoReflect.Descriptor instead.
 func (*RehashPassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{26}
+	return file_journal_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *RehashPassword) GetCustomer() uint64 {
@@ -4175,7 +4305,7 @@ type EndSession struct {
 
 func (x *EndSession) Reset() {
 	*x = EndSession{}
-	mi := &file_journal_proto_msgTypes[27]
+	mi := &file_journal_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4187,7 +4317,7 @@ func (x *EndSession) String() string {
 func (*EndSession) ProtoMessage() {}
 
 func (x *EndSession) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[27]
+	mi := &file_journal_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4200,7 +4330,7 @@ func (x *EndSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndSession.ProtoReflect.Descriptor instead.
 func (*EndSession) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{27}
+	return file_journal_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *EndSession) GetCustomer() uint64 {
@@ -4226,7 +4356,7 @@ type Unlock struct {
 
 func (x *Unlock) Reset() {
 	*x = Unlock{}
-	mi := &file_journal_proto_msgTypes[28]
+	mi := &file_journal_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4238,7 +4368,7 @@ func (x *Unlock) String() string {
 func (*Unlock) ProtoMessage() {}
 
 func (x *Unlock) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[28]
+	mi := &file_journal_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4251,7 +4381,7 @@ func (x *Unlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unlock.ProtoReflect.Descriptor instead.
 func (*Unlock) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{28}
+	return file_journal_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Unlock) GetCustomer() uint64 {
@@ -4273,7 +4403,7 @@ type OutboxDone struct {
 
 func (x *OutboxDone) Reset() {
 	*x = OutboxDone{}
-	mi := &file_journal_proto_msgTypes[29]
+	mi := &file_journal_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4285,7 +4415,7 @@ func (x *OutboxDone) String() string {
 func (*OutboxDone) ProtoMessage() {}
 
 func (x *OutboxDone) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[29]
+	mi := &file_journal_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4298,7 +4428,7 @@ func (x *OutboxDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxDone.ProtoReflect.Descriptor instead.
 func (*OutboxDone) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{29}
+	return file_journal_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *OutboxDone) GetPartner() uint32 {
@@ -4335,7 +4465,7 @@ type ResendNotice struct {
 
 func (x *ResendNotice) Reset() {
 	*x = ResendNotice{}
-	mi := &file_journal_proto_msgTypes[30]
+	mi := &file_journal_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4347,7 +4477,7 @@ func (x *ResendNotice) String() string {
 func (*ResendNotice) ProtoMessage() {}
 
 func (x *ResendNotice) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[30]
+	mi := &file_journal_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4360,7 +4490,7 @@ func (x *ResendNotice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResendNotice.ProtoReflect.Descriptor instead.
 func (*ResendNotice) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{30}
+	return file_journal_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ResendNotice) GetPartner() uint32 {
@@ -4403,7 +4533,7 @@ type ResumeWebhooks struct {
 
 func (x *ResumeWebhooks) Reset() {
 	*x = ResumeWebhooks{}
-	mi := &file_journal_proto_msgTypes[31]
+	mi := &file_journal_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4415,7 +4545,7 @@ func (x *ResumeWebhooks) String() string {
 func (*ResumeWebhooks) ProtoMessage() {}
 
 func (x *ResumeWebhooks) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[31]
+	mi := &file_journal_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4428,7 +4558,7 @@ func (x *ResumeWebhooks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeWebhooks.ProtoReflect.Descriptor instead.
 func (*ResumeWebhooks) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{31}
+	return file_journal_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ResumeWebhooks) GetPartner() uint32 {
@@ -4468,7 +4598,7 @@ type Prune struct {
 
 func (x *Prune) Reset() {
 	*x = Prune{}
-	mi := &file_journal_proto_msgTypes[32]
+	mi := &file_journal_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4480,7 +4610,7 @@ func (x *Prune) String() string {
 func (*Prune) ProtoMessage() {}
 
 func (x *Prune) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[32]
+	mi := &file_journal_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4493,7 +4623,7 @@ func (x *Prune) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prune.ProtoReflect.Descriptor instead.
 func (*Prune) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{32}
+	return file_journal_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Prune) GetFinishedBeforeMs() int64 {
@@ -4537,7 +4667,7 @@ type Contradiction struct {
 
 func (x *Contradiction) Reset() {
 	*x = Contradiction{}
-	mi := &file_journal_proto_msgTypes[33]
+	mi := &file_journal_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4549,7 +4679,7 @@ func (x *Contradiction) String() string {
 func (*Contradiction) ProtoMessage() {}
 
 func (x *Contradiction) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[33]
+	mi := &file_journal_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4562,7 +4692,7 @@ func (x *Contradiction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Contradiction.ProtoReflect.Descriptor instead.
 func (*Contradiction) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{33}
+	return file_journal_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Contradiction) GetPaymentId() []byte {
@@ -4605,7 +4735,7 @@ type BumpEpoch struct {
 
 func (x *BumpEpoch) Reset() {
 	*x = BumpEpoch{}
-	mi := &file_journal_proto_msgTypes[34]
+	mi := &file_journal_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4617,7 +4747,7 @@ func (x *BumpEpoch) String() string {
 func (*BumpEpoch) ProtoMessage() {}
 
 func (x *BumpEpoch) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[34]
+	mi := &file_journal_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4630,7 +4760,7 @@ func (x *BumpEpoch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BumpEpoch.ProtoReflect.Descriptor instead.
 func (*BumpEpoch) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{34}
+	return file_journal_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *BumpEpoch) GetReferencesAbove() uint64 {
@@ -4667,7 +4797,7 @@ type PutAuthority struct {
 
 func (x *PutAuthority) Reset() {
 	*x = PutAuthority{}
-	mi := &file_journal_proto_msgTypes[35]
+	mi := &file_journal_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4679,7 +4809,7 @@ func (x *PutAuthority) String() string {
 func (*PutAuthority) ProtoMessage() {}
 
 func (x *PutAuthority) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[35]
+	mi := &file_journal_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4692,7 +4822,7 @@ func (x *PutAuthority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAuthority.ProtoReflect.Descriptor instead.
 func (*PutAuthority) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{35}
+	return file_journal_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *PutAuthority) GetId() uint32 {
@@ -4726,7 +4856,7 @@ type IssueFrom struct {
 
 func (x *IssueFrom) Reset() {
 	*x = IssueFrom{}
-	mi := &file_journal_proto_msgTypes[36]
+	mi := &file_journal_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4738,7 +4868,7 @@ func (x *IssueFrom) String() string {
 func (*IssueFrom) ProtoMessage() {}
 
 func (x *IssueFrom) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[36]
+	mi := &file_journal_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4751,7 +4881,7 @@ func (x *IssueFrom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueFrom.ProtoReflect.Descriptor instead.
 func (*IssueFrom) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{36}
+	return file_journal_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *IssueFrom) GetId() uint32 {
@@ -4771,7 +4901,7 @@ type DropAuthority struct {
 
 func (x *DropAuthority) Reset() {
 	*x = DropAuthority{}
-	mi := &file_journal_proto_msgTypes[37]
+	mi := &file_journal_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4783,7 +4913,7 @@ func (x *DropAuthority) String() string {
 func (*DropAuthority) ProtoMessage() {}
 
 func (x *DropAuthority) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[37]
+	mi := &file_journal_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4796,7 +4926,7 @@ func (x *DropAuthority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropAuthority.ProtoReflect.Descriptor instead.
 func (*DropAuthority) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{37}
+	return file_journal_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *DropAuthority) GetId() uint32 {
@@ -4820,7 +4950,7 @@ type PutToken struct {
 
 func (x *PutToken) Reset() {
 	*x = PutToken{}
-	mi := &file_journal_proto_msgTypes[38]
+	mi := &file_journal_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4832,7 +4962,7 @@ func (x *PutToken) String() string {
 func (*PutToken) ProtoMessage() {}
 
 func (x *PutToken) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[38]
+	mi := &file_journal_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4845,7 +4975,7 @@ func (x *PutToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutToken.ProtoReflect.Descriptor instead.
 func (*PutToken) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{38}
+	return file_journal_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *PutToken) GetId() []byte {
@@ -4896,7 +5026,7 @@ type Enrol struct {
 
 func (x *Enrol) Reset() {
 	*x = Enrol{}
-	mi := &file_journal_proto_msgTypes[39]
+	mi := &file_journal_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4908,7 +5038,7 @@ func (x *Enrol) String() string {
 func (*Enrol) ProtoMessage() {}
 
 func (x *Enrol) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[39]
+	mi := &file_journal_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4921,7 +5051,7 @@ func (x *Enrol) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enrol.ProtoReflect.Descriptor instead.
 func (*Enrol) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{39}
+	return file_journal_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Enrol) GetToken() []byte {
@@ -4957,7 +5087,7 @@ type PutNode struct {
 
 func (x *PutNode) Reset() {
 	*x = PutNode{}
-	mi := &file_journal_proto_msgTypes[40]
+	mi := &file_journal_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4969,7 +5099,7 @@ func (x *PutNode) String() string {
 func (*PutNode) ProtoMessage() {}
 
 func (x *PutNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[40]
+	mi := &file_journal_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4982,7 +5112,7 @@ func (x *PutNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutNode.ProtoReflect.Descriptor instead.
 func (*PutNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{40}
+	return file_journal_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *PutNode) GetNode() uint32 {
@@ -5016,7 +5146,7 @@ type RemoveNode struct {
 
 func (x *RemoveNode) Reset() {
 	*x = RemoveNode{}
-	mi := &file_journal_proto_msgTypes[41]
+	mi := &file_journal_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5028,7 +5158,7 @@ func (x *RemoveNode) String() string {
 func (*RemoveNode) ProtoMessage() {}
 
 func (x *RemoveNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[41]
+	mi := &file_journal_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5041,7 +5171,7 @@ func (x *RemoveNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNode.ProtoReflect.Descriptor instead.
 func (*RemoveNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{41}
+	return file_journal_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *RemoveNode) GetNode() uint32 {
@@ -5072,7 +5202,7 @@ type PutWish struct {
 
 func (x *PutWish) Reset() {
 	*x = PutWish{}
-	mi := &file_journal_proto_msgTypes[42]
+	mi := &file_journal_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5084,7 +5214,7 @@ func (x *PutWish) String() string {
 func (*PutWish) ProtoMessage() {}
 
 func (x *PutWish) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[42]
+	mi := &file_journal_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5097,7 +5227,7 @@ func (x *PutWish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutWish.ProtoReflect.Descriptor instead.
 func (*PutWish) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{42}
+	return file_journal_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *PutWish) GetLever() Lever {
@@ -5168,7 +5298,7 @@ type ApproveWish struct {
 
 func (x *ApproveWish) Reset() {
 	*x = ApproveWish{}
-	mi := &file_journal_proto_msgTypes[43]
+	mi := &file_journal_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5180,7 +5310,7 @@ func (x *ApproveWish) String() string {
 func (*ApproveWish) ProtoMessage() {}
 
 func (x *ApproveWish) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[43]
+	mi := &file_journal_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5193,7 +5323,7 @@ func (x *ApproveWish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveWish.ProtoReflect.Descriptor instead.
 func (*ApproveWish) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{43}
+	return file_journal_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ApproveWish) GetLever() Lever {
@@ -5226,7 +5356,7 @@ type LapseWishes struct {
 
 func (x *LapseWishes) Reset() {
 	*x = LapseWishes{}
-	mi := &file_journal_proto_msgTypes[44]
+	mi := &file_journal_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5238,7 +5368,7 @@ func (x *LapseWishes) String() string {
 func (*LapseWishes) ProtoMessage() {}
 
 func (x *LapseWishes) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[44]
+	mi := &file_journal_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5251,7 +5381,7 @@ func (x *LapseWishes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LapseWishes.ProtoReflect.Descriptor instead.
 func (*LapseWishes) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{44}
+	return file_journal_proto_rawDescGZIP(), []int{46}
 }
 
 // DrainNode stops sending customers to a member, or resumes it.
@@ -5267,7 +5397,7 @@ type DrainNode struct {
 
 func (x *DrainNode) Reset() {
 	*x = DrainNode{}
-	mi := &file_journal_proto_msgTypes[45]
+	mi := &file_journal_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5279,7 +5409,7 @@ func (x *DrainNode) String() string {
 func (*DrainNode) ProtoMessage() {}
 
 func (x *DrainNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[45]
+	mi := &file_journal_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5292,7 +5422,7 @@ func (x *DrainNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainNode.ProtoReflect.Descriptor instead.
 func (*DrainNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{45}
+	return file_journal_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *DrainNode) GetNode() uint32 {
@@ -5336,7 +5466,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_journal_proto_msgTypes[46]
+	mi := &file_journal_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5348,7 +5478,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[46]
+	mi := &file_journal_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5361,7 +5491,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{46}
+	return file_journal_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Note) GetVerb() string {
@@ -5406,7 +5536,7 @@ type AddOperator struct {
 
 func (x *AddOperator) Reset() {
 	*x = AddOperator{}
-	mi := &file_journal_proto_msgTypes[47]
+	mi := &file_journal_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5418,7 +5548,7 @@ func (x *AddOperator) String() string {
 func (*AddOperator) ProtoMessage() {}
 
 func (x *AddOperator) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[47]
+	mi := &file_journal_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5431,7 +5561,7 @@ func (x *AddOperator) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddOperator.ProtoReflect.Descriptor instead.
 func (*AddOperator) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{47}
+	return file_journal_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *AddOperator) GetName() string {
@@ -5481,7 +5611,7 @@ type RemoveOperator struct {
 
 func (x *RemoveOperator) Reset() {
 	*x = RemoveOperator{}
-	mi := &file_journal_proto_msgTypes[48]
+	mi := &file_journal_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5493,7 +5623,7 @@ func (x *RemoveOperator) String() string {
 func (*RemoveOperator) ProtoMessage() {}
 
 func (x *RemoveOperator) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[48]
+	mi := &file_journal_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5506,7 +5636,7 @@ func (x *RemoveOperator) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveOperator.ProtoReflect.Descriptor instead.
 func (*RemoveOperator) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{48}
+	return file_journal_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *RemoveOperator) GetName() string {
@@ -5542,7 +5672,7 @@ type SetApprovalRule struct {
 
 func (x *SetApprovalRule) Reset() {
 	*x = SetApprovalRule{}
-	mi := &file_journal_proto_msgTypes[49]
+	mi := &file_journal_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5554,7 +5684,7 @@ func (x *SetApprovalRule) String() string {
 func (*SetApprovalRule) ProtoMessage() {}
 
 func (x *SetApprovalRule) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[49]
+	mi := &file_journal_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5567,7 +5697,7 @@ func (x *SetApprovalRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetApprovalRule.ProtoReflect.Descriptor instead.
 func (*SetApprovalRule) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{49}
+	return file_journal_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *SetApprovalRule) GetOn() bool {
@@ -5604,7 +5734,7 @@ type DecideRequest struct {
 
 func (x *DecideRequest) Reset() {
 	*x = DecideRequest{}
-	mi := &file_journal_proto_msgTypes[50]
+	mi := &file_journal_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5616,7 +5746,7 @@ func (x *DecideRequest) String() string {
 func (*DecideRequest) ProtoMessage() {}
 
 func (x *DecideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[50]
+	mi := &file_journal_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5629,7 +5759,7 @@ func (x *DecideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideRequest.ProtoReflect.Descriptor instead.
 func (*DecideRequest) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{50}
+	return file_journal_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *DecideRequest) GetNumber() uint64 {
@@ -5673,7 +5803,7 @@ type SignOutOfConsole struct {
 
 func (x *SignOutOfConsole) Reset() {
 	*x = SignOutOfConsole{}
-	mi := &file_journal_proto_msgTypes[51]
+	mi := &file_journal_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5685,7 +5815,7 @@ func (x *SignOutOfConsole) String() string {
 func (*SignOutOfConsole) ProtoMessage() {}
 
 func (x *SignOutOfConsole) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[51]
+	mi := &file_journal_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5698,7 +5828,7 @@ func (x *SignOutOfConsole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignOutOfConsole.ProtoReflect.Descriptor instead.
 func (*SignOutOfConsole) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{51}
+	return file_journal_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *SignOutOfConsole) GetToken() string {
@@ -5738,7 +5868,7 @@ type NoteBackup struct {
 
 func (x *NoteBackup) Reset() {
 	*x = NoteBackup{}
-	mi := &file_journal_proto_msgTypes[52]
+	mi := &file_journal_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5750,7 +5880,7 @@ func (x *NoteBackup) String() string {
 func (*NoteBackup) ProtoMessage() {}
 
 func (x *NoteBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[52]
+	mi := &file_journal_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5763,7 +5893,7 @@ func (x *NoteBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteBackup.ProtoReflect.Descriptor instead.
 func (*NoteBackup) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{52}
+	return file_journal_proto_rawDescGZIP(), []int{54}
 }
 
 // NoteArchive records that the leader has opened an archive.
@@ -5777,7 +5907,7 @@ type NoteArchive struct {
 
 func (x *NoteArchive) Reset() {
 	*x = NoteArchive{}
-	mi := &file_journal_proto_msgTypes[53]
+	mi := &file_journal_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5789,7 +5919,7 @@ func (x *NoteArchive) String() string {
 func (*NoteArchive) ProtoMessage() {}
 
 func (x *NoteArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[53]
+	mi := &file_journal_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5802,7 +5932,7 @@ func (x *NoteArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteArchive.ProtoReflect.Descriptor instead.
 func (*NoteArchive) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{53}
+	return file_journal_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *NoteArchive) GetJournalId() uint64 {
@@ -5829,7 +5959,7 @@ type Arrive struct {
 
 func (x *Arrive) Reset() {
 	*x = Arrive{}
-	mi := &file_journal_proto_msgTypes[54]
+	mi := &file_journal_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5841,7 +5971,7 @@ func (x *Arrive) String() string {
 func (*Arrive) ProtoMessage() {}
 
 func (x *Arrive) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[54]
+	mi := &file_journal_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5854,7 +5984,7 @@ func (x *Arrive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Arrive.ProtoReflect.Descriptor instead.
 func (*Arrive) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{54}
+	return file_journal_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Arrive) GetPaymentId() []byte {
@@ -5876,7 +6006,7 @@ type Enter struct {
 
 func (x *Enter) Reset() {
 	*x = Enter{}
-	mi := &file_journal_proto_msgTypes[55]
+	mi := &file_journal_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5888,7 +6018,7 @@ func (x *Enter) String() string {
 func (*Enter) ProtoMessage() {}
 
 func (x *Enter) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[55]
+	mi := &file_journal_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5901,7 +6031,7 @@ func (x *Enter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enter.ProtoReflect.Descriptor instead.
 func (*Enter) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{55}
+	return file_journal_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Enter) GetPaymentId() []byte {
@@ -5930,7 +6060,7 @@ type MoveLine struct {
 
 func (x *MoveLine) Reset() {
 	*x = MoveLine{}
-	mi := &file_journal_proto_msgTypes[56]
+	mi := &file_journal_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5942,7 +6072,7 @@ func (x *MoveLine) String() string {
 func (*MoveLine) ProtoMessage() {}
 
 func (x *MoveLine) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[56]
+	mi := &file_journal_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5955,7 +6085,7 @@ func (x *MoveLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveLine.ProtoReflect.Descriptor instead.
 func (*MoveLine) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{56}
+	return file_journal_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *MoveLine) GetClosed() bool {
@@ -5983,7 +6113,7 @@ type FindLimit struct {
 
 func (x *FindLimit) Reset() {
 	*x = FindLimit{}
-	mi := &file_journal_proto_msgTypes[57]
+	mi := &file_journal_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5995,7 +6125,7 @@ func (x *FindLimit) String() string {
 func (*FindLimit) ProtoMessage() {}
 
 func (x *FindLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[57]
+	mi := &file_journal_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6008,7 +6138,7 @@ func (x *FindLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindLimit.ProtoReflect.Descriptor instead.
 func (*FindLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{57}
+	return file_journal_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *FindLimit) GetSeats() uint32 {
@@ -6034,7 +6164,7 @@ type RecordCoreProfile struct {
 
 func (x *RecordCoreProfile) Reset() {
 	*x = RecordCoreProfile{}
-	mi := &file_journal_proto_msgTypes[58]
+	mi := &file_journal_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6046,7 +6176,7 @@ func (x *RecordCoreProfile) String() string {
 func (*RecordCoreProfile) ProtoMessage() {}
 
 func (x *RecordCoreProfile) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[58]
+	mi := &file_journal_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6059,7 +6189,7 @@ func (x *RecordCoreProfile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordCoreProfile.ProtoReflect.Descriptor instead.
 func (*RecordCoreProfile) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{58}
+	return file_journal_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *RecordCoreProfile) GetAlone() uint32 {
@@ -6113,7 +6243,7 @@ type PutPolicy struct {
 
 func (x *PutPolicy) Reset() {
 	*x = PutPolicy{}
-	mi := &file_journal_proto_msgTypes[59]
+	mi := &file_journal_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6125,7 +6255,7 @@ func (x *PutPolicy) String() string {
 func (*PutPolicy) ProtoMessage() {}
 
 func (x *PutPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[59]
+	mi := &file_journal_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6138,7 +6268,7 @@ func (x *PutPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPolicy.ProtoReflect.Descriptor instead.
 func (*PutPolicy) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{59}
+	return file_journal_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *PutPolicy) GetFence() uint64 {
@@ -6222,7 +6352,7 @@ type Weight struct {
 
 func (x *Weight) Reset() {
 	*x = Weight{}
-	mi := &file_journal_proto_msgTypes[60]
+	mi := &file_journal_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6234,7 +6364,7 @@ func (x *Weight) String() string {
 func (*Weight) ProtoMessage() {}
 
 func (x *Weight) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[60]
+	mi := &file_journal_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6247,7 +6377,7 @@ func (x *Weight) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Weight.ProtoReflect.Descriptor instead.
 func (*Weight) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{60}
+	return file_journal_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Weight) GetPartner() uint32 {
@@ -6278,7 +6408,7 @@ type SendCode struct {
 
 func (x *SendCode) Reset() {
 	*x = SendCode{}
-	mi := &file_journal_proto_msgTypes[61]
+	mi := &file_journal_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6290,7 +6420,7 @@ func (x *SendCode) String() string {
 func (*SendCode) ProtoMessage() {}
 
 func (x *SendCode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[61]
+	mi := &file_journal_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6303,7 +6433,7 @@ func (x *SendCode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendCode.ProtoReflect.Descriptor instead.
 func (*SendCode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{61}
+	return file_journal_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *SendCode) GetCustomer() uint64 {
@@ -6352,7 +6482,7 @@ type PutPasskey struct {
 
 func (x *PutPasskey) Reset() {
 	*x = PutPasskey{}
-	mi := &file_journal_proto_msgTypes[62]
+	mi := &file_journal_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6364,7 +6494,7 @@ func (x *PutPasskey) String() string {
 func (*PutPasskey) ProtoMessage() {}
 
 func (x *PutPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[62]
+	mi := &file_journal_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6377,7 +6507,7 @@ func (x *PutPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPasskey.ProtoReflect.Descriptor instead.
 func (*PutPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{62}
+	return file_journal_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *PutPasskey) GetCustomer() uint64 {
@@ -6457,7 +6587,7 @@ type SignInByPasskey struct {
 
 func (x *SignInByPasskey) Reset() {
 	*x = SignInByPasskey{}
-	mi := &file_journal_proto_msgTypes[63]
+	mi := &file_journal_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6469,7 +6599,7 @@ func (x *SignInByPasskey) String() string {
 func (*SignInByPasskey) ProtoMessage() {}
 
 func (x *SignInByPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[63]
+	mi := &file_journal_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6482,7 +6612,7 @@ func (x *SignInByPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInByPasskey.ProtoReflect.Descriptor instead.
 func (*SignInByPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{63}
+	return file_journal_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *SignInByPasskey) GetCustomer() uint64 {
@@ -6562,7 +6692,7 @@ type DropPasskey struct {
 
 func (x *DropPasskey) Reset() {
 	*x = DropPasskey{}
-	mi := &file_journal_proto_msgTypes[64]
+	mi := &file_journal_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6574,7 +6704,7 @@ func (x *DropPasskey) String() string {
 func (*DropPasskey) ProtoMessage() {}
 
 func (x *DropPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[64]
+	mi := &file_journal_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6587,7 +6717,7 @@ func (x *DropPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropPasskey.ProtoReflect.Descriptor instead.
 func (*DropPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{64}
+	return file_journal_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *DropPasskey) GetCustomer() uint64 {
@@ -6638,7 +6768,7 @@ type ResetFactors struct {
 
 func (x *ResetFactors) Reset() {
 	*x = ResetFactors{}
-	mi := &file_journal_proto_msgTypes[65]
+	mi := &file_journal_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6650,7 +6780,7 @@ func (x *ResetFactors) String() string {
 func (*ResetFactors) ProtoMessage() {}
 
 func (x *ResetFactors) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[65]
+	mi := &file_journal_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6663,7 +6793,7 @@ func (x *ResetFactors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetFactors.ProtoReflect.Descriptor instead.
 func (*ResetFactors) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{65}
+	return file_journal_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ResetFactors) GetCustomer() uint64 {
@@ -6704,7 +6834,7 @@ type ReplacePassword struct {
 
 func (x *ReplacePassword) Reset() {
 	*x = ReplacePassword{}
-	mi := &file_journal_proto_msgTypes[66]
+	mi := &file_journal_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6716,7 +6846,7 @@ func (x *ReplacePassword) String() string {
 func (*ReplacePassword) ProtoMessage() {}
 
 func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[66]
+	mi := &file_journal_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6729,7 +6859,7 @@ func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplacePassword.ProtoReflect.Descriptor instead.
 func (*ReplacePassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{66}
+	return file_journal_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *ReplacePassword) GetCustomer() uint64 {
@@ -6796,7 +6926,7 @@ type CloseContradictions struct {
 
 func (x *CloseContradictions) Reset() {
 	*x = CloseContradictions{}
-	mi := &file_journal_proto_msgTypes[67]
+	mi := &file_journal_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6808,7 +6938,7 @@ func (x *CloseContradictions) String() string {
 func (*CloseContradictions) ProtoMessage() {}
 
 func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[67]
+	mi := &file_journal_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6821,7 +6951,7 @@ func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseContradictions.ProtoReflect.Descriptor instead.
 func (*CloseContradictions) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{67}
+	return file_journal_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *CloseContradictions) GetPaymentId() []byte {
@@ -6863,7 +6993,7 @@ type ListDifferences struct {
 
 func (x *ListDifferences) Reset() {
 	*x = ListDifferences{}
-	mi := &file_journal_proto_msgTypes[68]
+	mi := &file_journal_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6875,7 +7005,7 @@ func (x *ListDifferences) String() string {
 func (*ListDifferences) ProtoMessage() {}
 
 func (x *ListDifferences) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[68]
+	mi := &file_journal_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6888,7 +7018,7 @@ func (x *ListDifferences) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDifferences.ProtoReflect.Descriptor instead.
 func (*ListDifferences) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{68}
+	return file_journal_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *ListDifferences) GetDifferences() []*Difference {
@@ -6912,7 +7042,7 @@ type Difference struct {
 
 func (x *Difference) Reset() {
 	*x = Difference{}
-	mi := &file_journal_proto_msgTypes[69]
+	mi := &file_journal_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6924,7 +7054,7 @@ func (x *Difference) String() string {
 func (*Difference) ProtoMessage() {}
 
 func (x *Difference) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[69]
+	mi := &file_journal_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6937,7 +7067,7 @@ func (x *Difference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Difference.ProtoReflect.Descriptor instead.
 func (*Difference) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{69}
+	return file_journal_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Difference) GetPaymentId() []byte {
@@ -6990,7 +7120,7 @@ type Reconciled struct {
 
 func (x *Reconciled) Reset() {
 	*x = Reconciled{}
-	mi := &file_journal_proto_msgTypes[70]
+	mi := &file_journal_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7002,7 +7132,7 @@ func (x *Reconciled) String() string {
 func (*Reconciled) ProtoMessage() {}
 
 func (x *Reconciled) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[70]
+	mi := &file_journal_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7015,7 +7145,7 @@ func (x *Reconciled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reconciled.ProtoReflect.Descriptor instead.
 func (*Reconciled) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{70}
+	return file_journal_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Reconciled) GetUntilMs() int64 {
@@ -7075,7 +7205,7 @@ type Resolve struct {
 
 func (x *Resolve) Reset() {
 	*x = Resolve{}
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7087,7 +7217,7 @@ func (x *Resolve) String() string {
 func (*Resolve) ProtoMessage() {}
 
 func (x *Resolve) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7100,7 +7230,7 @@ func (x *Resolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resolve.ProtoReflect.Descriptor instead.
 func (*Resolve) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{71}
+	return file_journal_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Resolve) GetPaymentId() []byte {
@@ -7158,7 +7288,7 @@ type ApproveResolution struct {
 
 func (x *ApproveResolution) Reset() {
 	*x = ApproveResolution{}
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7170,7 +7300,7 @@ func (x *ApproveResolution) String() string {
 func (*ApproveResolution) ProtoMessage() {}
 
 func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7183,7 +7313,7 @@ func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveResolution.ProtoReflect.Descriptor instead.
 func (*ApproveResolution) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{72}
+	return file_journal_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *ApproveResolution) GetPaymentId() []byte {
@@ -7228,7 +7358,7 @@ type BlockCustomer struct {
 
 func (x *BlockCustomer) Reset() {
 	*x = BlockCustomer{}
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7240,7 +7370,7 @@ func (x *BlockCustomer) String() string {
 func (*BlockCustomer) ProtoMessage() {}
 
 func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7253,7 +7383,7 @@ func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockCustomer.ProtoReflect.Descriptor instead.
 func (*BlockCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{73}
+	return file_journal_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *BlockCustomer) GetCustomer() uint64 {
@@ -7304,7 +7434,7 @@ type RecoverCustomer struct {
 
 func (x *RecoverCustomer) Reset() {
 	*x = RecoverCustomer{}
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7316,7 +7446,7 @@ func (x *RecoverCustomer) String() string {
 func (*RecoverCustomer) ProtoMessage() {}
 
 func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7329,7 +7459,7 @@ func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverCustomer.ProtoReflect.Descriptor instead.
 func (*RecoverCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{74}
+	return file_journal_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *RecoverCustomer) GetCustomer() uint64 {
@@ -7422,7 +7552,7 @@ type Reseal struct {
 
 func (x *Reseal) Reset() {
 	*x = Reseal{}
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7434,7 +7564,7 @@ func (x *Reseal) String() string {
 func (*Reseal) ProtoMessage() {}
 
 func (x *Reseal) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7447,7 +7577,7 @@ func (x *Reseal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reseal.ProtoReflect.Descriptor instead.
 func (*Reseal) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{75}
+	return file_journal_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Reseal) GetSecret() Secret {
@@ -7495,7 +7625,7 @@ type CreateMandate struct {
 
 func (x *CreateMandate) Reset() {
 	*x = CreateMandate{}
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7507,7 +7637,7 @@ func (x *CreateMandate) String() string {
 func (*CreateMandate) ProtoMessage() {}
 
 func (x *CreateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7520,7 +7650,7 @@ func (x *CreateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateMandate.ProtoReflect.Descriptor instead.
 func (*CreateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{76}
+	return file_journal_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *CreateMandate) GetRequest() *CreatePayment {
@@ -7576,7 +7706,7 @@ type PeriodicLimit struct {
 
 func (x *PeriodicLimit) Reset() {
 	*x = PeriodicLimit{}
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7588,7 +7718,7 @@ func (x *PeriodicLimit) String() string {
 func (*PeriodicLimit) ProtoMessage() {}
 
 func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7601,7 +7731,7 @@ func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeriodicLimit.ProtoReflect.Descriptor instead.
 func (*PeriodicLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{77}
+	return file_journal_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *PeriodicLimit) GetPeriod() uint32 {
@@ -7643,7 +7773,7 @@ type ConsentMandate struct {
 
 func (x *ConsentMandate) Reset() {
 	*x = ConsentMandate{}
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7655,7 +7785,7 @@ func (x *ConsentMandate) String() string {
 func (*ConsentMandate) ProtoMessage() {}
 
 func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7668,7 +7798,7 @@ func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsentMandate.ProtoReflect.Descriptor instead.
 func (*ConsentMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{78}
+	return file_journal_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *ConsentMandate) GetMandateId() []byte {
@@ -7746,7 +7876,7 @@ type ActivateMandate struct {
 
 func (x *ActivateMandate) Reset() {
 	*x = ActivateMandate{}
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7758,7 +7888,7 @@ func (x *ActivateMandate) String() string {
 func (*ActivateMandate) ProtoMessage() {}
 
 func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7771,7 +7901,7 @@ func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateMandate.ProtoReflect.Descriptor instead.
 func (*ActivateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{79}
+	return file_journal_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *ActivateMandate) GetMandateId() []byte {
@@ -7810,7 +7940,7 @@ type RevokeMandate struct {
 
 func (x *RevokeMandate) Reset() {
 	*x = RevokeMandate{}
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7822,7 +7952,7 @@ func (x *RevokeMandate) String() string {
 func (*RevokeMandate) ProtoMessage() {}
 
 func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7835,7 +7965,7 @@ func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeMandate.ProtoReflect.Descriptor instead.
 func (*RevokeMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{80}
+	return file_journal_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *RevokeMandate) GetMandateId() []byte {
@@ -7889,7 +8019,7 @@ type ExpireMandates struct {
 
 func (x *ExpireMandates) Reset() {
 	*x = ExpireMandates{}
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7901,7 +8031,7 @@ func (x *ExpireMandates) String() string {
 func (*ExpireMandates) ProtoMessage() {}
 
 func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7914,7 +8044,7 @@ func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireMandates.ProtoReflect.Descriptor instead.
 func (*ExpireMandates) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{81}
+	return file_journal_proto_rawDescGZIP(), []int{83}
 }
 
 // Express creates and grants a payment in one step: a debit under a mandate, or a refund. Like Authorise, it needs a seat.
@@ -7937,7 +8067,7 @@ type Express struct {
 
 func (x *Express) Reset() {
 	*x = Express{}
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7949,7 +8079,7 @@ func (x *Express) String() string {
 func (*Express) ProtoMessage() {}
 
 func (x *Express) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7962,7 +8092,7 @@ func (x *Express) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Express.ProtoReflect.Descriptor instead.
 func (*Express) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{82}
+	return file_journal_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Express) GetPaymentId() []byte {
@@ -8060,7 +8190,7 @@ type SetDailyLimit struct {
 
 func (x *SetDailyLimit) Reset() {
 	*x = SetDailyLimit{}
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8072,7 +8202,7 @@ func (x *SetDailyLimit) String() string {
 func (*SetDailyLimit) ProtoMessage() {}
 
 func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8085,7 +8215,7 @@ func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDailyLimit.ProtoReflect.Descriptor instead.
 func (*SetDailyLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{83}
+	return file_journal_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *SetDailyLimit) GetCustomer() uint64 {
@@ -8158,7 +8288,7 @@ type PutRetention struct {
 
 func (x *PutRetention) Reset() {
 	*x = PutRetention{}
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8170,7 +8300,7 @@ func (x *PutRetention) String() string {
 func (*PutRetention) ProtoMessage() {}
 
 func (x *PutRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8183,7 +8313,7 @@ func (x *PutRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRetention.ProtoReflect.Descriptor instead.
 func (*PutRetention) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{84}
+	return file_journal_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *PutRetention) GetPaymentsMs() int64 {
@@ -8240,7 +8370,7 @@ type Plan struct {
 
 func (x *Plan) Reset() {
 	*x = Plan{}
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8252,7 +8382,7 @@ func (x *Plan) String() string {
 func (*Plan) ProtoMessage() {}
 
 func (x *Plan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8265,7 +8395,7 @@ func (x *Plan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Plan.ProtoReflect.Descriptor instead.
 func (*Plan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{85}
+	return file_journal_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Plan) GetName() string {
@@ -8351,7 +8481,7 @@ type PutPlan struct {
 
 func (x *PutPlan) Reset() {
 	*x = PutPlan{}
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8363,7 +8493,7 @@ func (x *PutPlan) String() string {
 func (*PutPlan) ProtoMessage() {}
 
 func (x *PutPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8376,7 +8506,7 @@ func (x *PutPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPlan.ProtoReflect.Descriptor instead.
 func (*PutPlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{86}
+	return file_journal_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *PutPlan) GetPlan() *Plan {
@@ -8423,7 +8553,7 @@ type ActivatePlan struct {
 
 func (x *ActivatePlan) Reset() {
 	*x = ActivatePlan{}
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8435,7 +8565,7 @@ func (x *ActivatePlan) String() string {
 func (*ActivatePlan) ProtoMessage() {}
 
 func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8448,7 +8578,7 @@ func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivatePlan.ProtoReflect.Descriptor instead.
 func (*ActivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{87}
+	return file_journal_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *ActivatePlan) GetPlan() *Plan {
@@ -8511,7 +8641,7 @@ type ApprovePlan struct {
 
 func (x *ApprovePlan) Reset() {
 	*x = ApprovePlan{}
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8523,7 +8653,7 @@ func (x *ApprovePlan) String() string {
 func (*ApprovePlan) ProtoMessage() {}
 
 func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8536,7 +8666,7 @@ func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApprovePlan.ProtoReflect.Descriptor instead.
 func (*ApprovePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{88}
+	return file_journal_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *ApprovePlan) GetNumber() uint64 {
@@ -8565,7 +8695,7 @@ type DeactivatePlan struct {
 
 func (x *DeactivatePlan) Reset() {
 	*x = DeactivatePlan{}
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8577,7 +8707,7 @@ func (x *DeactivatePlan) String() string {
 func (*DeactivatePlan) ProtoMessage() {}
 
 func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8590,7 +8720,7 @@ func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeactivatePlan.ProtoReflect.Descriptor instead.
 func (*DeactivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{89}
+	return file_journal_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *DeactivatePlan) GetNumber() uint64 {
@@ -8630,7 +8760,7 @@ type NoticeCampaign struct {
 
 func (x *NoticeCampaign) Reset() {
 	*x = NoticeCampaign{}
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8642,7 +8772,7 @@ func (x *NoticeCampaign) String() string {
 func (*NoticeCampaign) ProtoMessage() {}
 
 func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8655,7 +8785,7 @@ func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoticeCampaign.ProtoReflect.Descriptor instead.
 func (*NoticeCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{90}
+	return file_journal_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *NoticeCampaign) GetCampaignId() []byte {
@@ -8717,7 +8847,7 @@ type CampaignStep struct {
 
 func (x *CampaignStep) Reset() {
 	*x = CampaignStep{}
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8729,7 +8859,7 @@ func (x *CampaignStep) String() string {
 func (*CampaignStep) ProtoMessage() {}
 
 func (x *CampaignStep) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8742,7 +8872,7 @@ func (x *CampaignStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CampaignStep.ProtoReflect.Descriptor instead.
 func (*CampaignStep) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{91}
+	return file_journal_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *CampaignStep) GetFromMs() int64 {
@@ -8772,7 +8902,7 @@ type DecideCampaign struct {
 
 func (x *DecideCampaign) Reset() {
 	*x = DecideCampaign{}
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8784,7 +8914,7 @@ func (x *DecideCampaign) String() string {
 func (*DecideCampaign) ProtoMessage() {}
 
 func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8797,7 +8927,7 @@ func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideCampaign.ProtoReflect.Descriptor instead.
 func (*DecideCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{92}
+	return file_journal_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *DecideCampaign) GetCampaignId() []byte {
@@ -8841,7 +8971,7 @@ type CancelCampaign struct {
 
 func (x *CancelCampaign) Reset() {
 	*x = CancelCampaign{}
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8853,7 +8983,7 @@ func (x *CancelCampaign) String() string {
 func (*CancelCampaign) ProtoMessage() {}
 
 func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8866,7 +8996,7 @@ func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelCampaign.ProtoReflect.Descriptor instead.
 func (*CancelCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{93}
+	return file_journal_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *CancelCampaign) GetCampaignId() []byte {
@@ -8910,7 +9040,7 @@ type RecordNodeCapacity struct {
 
 func (x *RecordNodeCapacity) Reset() {
 	*x = RecordNodeCapacity{}
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8922,7 +9052,7 @@ func (x *RecordNodeCapacity) String() string {
 func (*RecordNodeCapacity) ProtoMessage() {}
 
 func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8935,7 +9065,7 @@ func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordNodeCapacity.ProtoReflect.Descriptor instead.
 func (*RecordNodeCapacity) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{94}
+	return file_journal_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *RecordNodeCapacity) GetSignIns() uint32 {
@@ -8976,7 +9106,7 @@ type StartStatistics struct {
 
 func (x *StartStatistics) Reset() {
 	*x = StartStatistics{}
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8988,7 +9118,7 @@ func (x *StartStatistics) String() string {
 func (*StartStatistics) ProtoMessage() {}
 
 func (x *StartStatistics) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9001,7 +9131,7 @@ func (x *StartStatistics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartStatistics.ProtoReflect.Descriptor instead.
 func (*StartStatistics) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{95}
+	return file_journal_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *StartStatistics) GetUtcOffset() int32 {
@@ -9022,7 +9152,7 @@ type CountRefusals struct {
 
 func (x *CountRefusals) Reset() {
 	*x = CountRefusals{}
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9034,7 +9164,7 @@ func (x *CountRefusals) String() string {
 func (*CountRefusals) ProtoMessage() {}
 
 func (x *CountRefusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9047,7 +9177,7 @@ func (x *CountRefusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRefusals.ProtoReflect.Descriptor instead.
 func (*CountRefusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{96}
+	return file_journal_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *CountRefusals) GetCounts() []*Refusals {
@@ -9077,7 +9207,7 @@ type Refusals struct {
 
 func (x *Refusals) Reset() {
 	*x = Refusals{}
-	mi := &file_journal_proto_msgTypes[97]
+	mi := &file_journal_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9089,7 +9219,7 @@ func (x *Refusals) String() string {
 func (*Refusals) ProtoMessage() {}
 
 func (x *Refusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[97]
+	mi := &file_journal_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9102,7 +9232,7 @@ func (x *Refusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusals.ProtoReflect.Descriptor instead.
 func (*Refusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{97}
+	return file_journal_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Refusals) GetPartner() uint32 {
@@ -9156,7 +9286,7 @@ type RecordMinute struct {
 
 func (x *RecordMinute) Reset() {
 	*x = RecordMinute{}
-	mi := &file_journal_proto_msgTypes[98]
+	mi := &file_journal_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9168,7 +9298,7 @@ func (x *RecordMinute) String() string {
 func (*RecordMinute) ProtoMessage() {}
 
 func (x *RecordMinute) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[98]
+	mi := &file_journal_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9181,7 +9311,7 @@ func (x *RecordMinute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordMinute.ProtoReflect.Descriptor instead.
 func (*RecordMinute) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{98}
+	return file_journal_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *RecordMinute) GetStartMs() int64 {
@@ -9242,7 +9372,7 @@ const file_journal_proto_rawDesc = "" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x19\n" +
 	"\bstamp_ms\x18\x03 \x01(\x03R\astampMs\x124\n" +
-	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\"\x9b.\n" +
+	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\"\xa6/\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12>\n" +
 	"\vput_partner\x18\x02 \x01(\v2\x1b.netbank.journal.PutPartnerH\x00R\n" +
@@ -9260,7 +9390,9 @@ const file_journal_proto_rawDesc = "" +
 	"\x0ebegin_reversal\x18\v \x01(\v2\x1e.netbank.journal.BeginReversalH\x00R\rbeginReversal\x127\n" +
 	"\breversed\x18\f \x01(\v2\x19.netbank.journal.ReversedH\x00R\breversed\x121\n" +
 	"\x06expire\x18\r \x01(\v2\x17.netbank.journal.ExpireH\x00R\x06expire\x124\n" +
-	"\aattempt\x18\x0e \x01(\v2\x18.netbank.journal.AttemptH\x00R\aattempt\x122\n" +
+	"\aattempt\x18\x0e \x01(\v2\x18.netbank.journal.AttemptH\x00R\aattempt\x12E\n" +
+	"\rnote_failures\x18\xb8\x01 \x01(\v2\x1d.netbank.journal.NoteFailuresH\x00R\fnoteFailures\x12B\n" +
+	"\fnotices_sent\x18\xb9\x01 \x01(\v2\x1c.netbank.journal.NoticesSentH\x00R\vnoticesSent\x122\n" +
 	"\asign_in\x18\x0f \x01(\v2\x17.netbank.journal.SignInH\x00R\x06signIn\x12>\n" +
 	"\vend_session\x18\x10 \x01(\v2\x1b.netbank.journal.EndSessionH\x00R\n" +
 	"endSession\x121\n" +
@@ -9518,7 +9650,12 @@ const file_journal_proto_rawDesc = "" +
 	"\fknown_device\x18\x03 \x01(\bR\vknownDevice\x12\x18\n" +
 	"\asubject\x18\x04 \x01(\fR\asubject\x12\x12\n" +
 	"\x04node\x18\x05 \x01(\rR\x04node\x12 \n" +
-	"\vincarnation\x18\x06 \x01(\x04R\vincarnation\"\xf3\x01\n" +
+	"\vincarnation\x18\x06 \x01(\x04R\vincarnation\"D\n" +
+	"\fNoteFailures\x124\n" +
+	"\bfailures\x18\x01 \x03(\v2\x18.netbank.journal.AttemptR\bfailures\";\n" +
+	"\vNoticesSent\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\rR\x05queue\x12\x16\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\"\xf3\x01\n" +
 	"\fFactorPassed\x12\x1a\n" +
 	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12#\n" +
 	"\rsession_epoch\x18\x02 \x01(\x04R\fsessionEpoch\x12/\n" +
@@ -10048,7 +10185,7 @@ func file_journal_proto_rawDescGZIP() []byte {
 }
 
 var file_journal_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 99)
+var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 101)
 var file_journal_proto_goTypes = []any{
 	(WebhookEvents)(0),          // 0: netbank.journal.WebhookEvents
 	(Person)(0),                 // 1: netbank.journal.Person
@@ -10080,84 +10217,86 @@ var file_journal_proto_goTypes = []any{
 	(*Reversed)(nil),            // 27: netbank.journal.Reversed
 	(*Expire)(nil),              // 28: netbank.journal.Expire
 	(*Attempt)(nil),             // 29: netbank.journal.Attempt
-	(*FactorPassed)(nil),        // 30: netbank.journal.FactorPassed
-	(*SignIn)(nil),              // 31: netbank.journal.SignIn
-	(*ChangePassword)(nil),      // 32: netbank.journal.ChangePassword
-	(*ResetPassword)(nil),       // 33: netbank.journal.ResetPassword
-	(*Freeze)(nil),              // 34: netbank.journal.Freeze
-	(*RehashPassword)(nil),      // 35: netbank.journal.RehashPassword
-	(*EndSession)(nil),          // 36: netbank.journal.EndSession
-	(*Unlock)(nil),              // 37: netbank.journal.Unlock
-	(*OutboxDone)(nil),          // 38: netbank.journal.OutboxDone
-	(*ResendNotice)(nil),        // 39: netbank.journal.ResendNotice
-	(*ResumeWebhooks)(nil),      // 40: netbank.journal.ResumeWebhooks
-	(*Prune)(nil),               // 41: netbank.journal.Prune
-	(*Contradiction)(nil),       // 42: netbank.journal.Contradiction
-	(*BumpEpoch)(nil),           // 43: netbank.journal.BumpEpoch
-	(*PutAuthority)(nil),        // 44: netbank.journal.PutAuthority
-	(*IssueFrom)(nil),           // 45: netbank.journal.IssueFrom
-	(*DropAuthority)(nil),       // 46: netbank.journal.DropAuthority
-	(*PutToken)(nil),            // 47: netbank.journal.PutToken
-	(*Enrol)(nil),               // 48: netbank.journal.Enrol
-	(*PutNode)(nil),             // 49: netbank.journal.PutNode
-	(*RemoveNode)(nil),          // 50: netbank.journal.RemoveNode
-	(*PutWish)(nil),             // 51: netbank.journal.PutWish
-	(*ApproveWish)(nil),         // 52: netbank.journal.ApproveWish
-	(*LapseWishes)(nil),         // 53: netbank.journal.LapseWishes
-	(*DrainNode)(nil),           // 54: netbank.journal.DrainNode
-	(*Note)(nil),                // 55: netbank.journal.Note
-	(*AddOperator)(nil),         // 56: netbank.journal.AddOperator
-	(*RemoveOperator)(nil),      // 57: netbank.journal.RemoveOperator
-	(*SetApprovalRule)(nil),     // 58: netbank.journal.SetApprovalRule
-	(*DecideRequest)(nil),       // 59: netbank.journal.DecideRequest
-	(*SignOutOfConsole)(nil),    // 60: netbank.journal.SignOutOfConsole
-	(*NoteBackup)(nil),          // 61: netbank.journal.NoteBackup
-	(*NoteArchive)(nil),         // 62: netbank.journal.NoteArchive
-	(*Arrive)(nil),              // 63: netbank.journal.Arrive
-	(*Enter)(nil),               // 64: netbank.journal.Enter
-	(*MoveLine)(nil),            // 65: netbank.journal.MoveLine
-	(*FindLimit)(nil),           // 66: netbank.journal.FindLimit
-	(*RecordCoreProfile)(nil),   // 67: netbank.journal.RecordCoreProfile
-	(*PutPolicy)(nil),           // 68: netbank.journal.PutPolicy
-	(*Weight)(nil),              // 69: netbank.journal.Weight
-	(*SendCode)(nil),            // 70: netbank.journal.SendCode
-	(*PutPasskey)(nil),          // 71: netbank.journal.PutPasskey
-	(*SignInByPasskey)(nil),     // 72: netbank.journal.SignInByPasskey
-	(*DropPasskey)(nil),         // 73: netbank.journal.DropPasskey
-	(*ResetFactors)(nil),        // 74: netbank.journal.ResetFactors
-	(*ReplacePassword)(nil),     // 75: netbank.journal.ReplacePassword
-	(*CloseContradictions)(nil), // 76: netbank.journal.CloseContradictions
-	(*ListDifferences)(nil),     // 77: netbank.journal.ListDifferences
-	(*Difference)(nil),          // 78: netbank.journal.Difference
-	(*Reconciled)(nil),          // 79: netbank.journal.Reconciled
-	(*Resolve)(nil),             // 80: netbank.journal.Resolve
-	(*ApproveResolution)(nil),   // 81: netbank.journal.ApproveResolution
-	(*BlockCustomer)(nil),       // 82: netbank.journal.BlockCustomer
-	(*RecoverCustomer)(nil),     // 83: netbank.journal.RecoverCustomer
-	(*Reseal)(nil),              // 84: netbank.journal.Reseal
-	(*CreateMandate)(nil),       // 85: netbank.journal.CreateMandate
-	(*PeriodicLimit)(nil),       // 86: netbank.journal.PeriodicLimit
-	(*ConsentMandate)(nil),      // 87: netbank.journal.ConsentMandate
-	(*ActivateMandate)(nil),     // 88: netbank.journal.ActivateMandate
-	(*RevokeMandate)(nil),       // 89: netbank.journal.RevokeMandate
-	(*ExpireMandates)(nil),      // 90: netbank.journal.ExpireMandates
-	(*Express)(nil),             // 91: netbank.journal.Express
-	(*SetDailyLimit)(nil),       // 92: netbank.journal.SetDailyLimit
-	(*PutRetention)(nil),        // 93: netbank.journal.PutRetention
-	(*Plan)(nil),                // 94: netbank.journal.Plan
-	(*PutPlan)(nil),             // 95: netbank.journal.PutPlan
-	(*ActivatePlan)(nil),        // 96: netbank.journal.ActivatePlan
-	(*ApprovePlan)(nil),         // 97: netbank.journal.ApprovePlan
-	(*DeactivatePlan)(nil),      // 98: netbank.journal.DeactivatePlan
-	(*NoticeCampaign)(nil),      // 99: netbank.journal.NoticeCampaign
-	(*CampaignStep)(nil),        // 100: netbank.journal.CampaignStep
-	(*DecideCampaign)(nil),      // 101: netbank.journal.DecideCampaign
-	(*CancelCampaign)(nil),      // 102: netbank.journal.CancelCampaign
-	(*RecordNodeCapacity)(nil),  // 103: netbank.journal.RecordNodeCapacity
-	(*StartStatistics)(nil),     // 104: netbank.journal.StartStatistics
-	(*CountRefusals)(nil),       // 105: netbank.journal.CountRefusals
-	(*Refusals)(nil),            // 106: netbank.journal.Refusals
-	(*RecordMinute)(nil),        // 107: netbank.journal.RecordMinute
+	(*NoteFailures)(nil),        // 30: netbank.journal.NoteFailures
+	(*NoticesSent)(nil),         // 31: netbank.journal.NoticesSent
+	(*FactorPassed)(nil),        // 32: netbank.journal.FactorPassed
+	(*SignIn)(nil),              // 33: netbank.journal.SignIn
+	(*ChangePassword)(nil),      // 34: netbank.journal.ChangePassword
+	(*ResetPassword)(nil),       // 35: netbank.journal.ResetPassword
+	(*Freeze)(nil),              // 36: netbank.journal.Freeze
+	(*RehashPassword)(nil),      // 37: netbank.journal.RehashPassword
+	(*EndSession)(nil),          // 38: netbank.journal.EndSession
+	(*Unlock)(nil),              // 39: netbank.journal.Unlock
+	(*OutboxDone)(nil),          // 40: netbank.journal.OutboxDone
+	(*ResendNotice)(nil),        // 41: netbank.journal.ResendNotice
+	(*ResumeWebhooks)(nil),      // 42: netbank.journal.ResumeWebhooks
+	(*Prune)(nil),               // 43: netbank.journal.Prune
+	(*Contradiction)(nil),       // 44: netbank.journal.Contradiction
+	(*BumpEpoch)(nil),           // 45: netbank.journal.BumpEpoch
+	(*PutAuthority)(nil),        // 46: netbank.journal.PutAuthority
+	(*IssueFrom)(nil),           // 47: netbank.journal.IssueFrom
+	(*DropAuthority)(nil),       // 48: netbank.journal.DropAuthority
+	(*PutToken)(nil),            // 49: netbank.journal.PutToken
+	(*Enrol)(nil),               // 50: netbank.journal.Enrol
+	(*PutNode)(nil),             // 51: netbank.journal.PutNode
+	(*RemoveNode)(nil),          // 52: netbank.journal.RemoveNode
+	(*PutWish)(nil),             // 53: netbank.journal.PutWish
+	(*ApproveWish)(nil),         // 54: netbank.journal.ApproveWish
+	(*LapseWishes)(nil),         // 55: netbank.journal.LapseWishes
+	(*DrainNode)(nil),           // 56: netbank.journal.DrainNode
+	(*Note)(nil),                // 57: netbank.journal.Note
+	(*AddOperator)(nil),         // 58: netbank.journal.AddOperator
+	(*RemoveOperator)(nil),      // 59: netbank.journal.RemoveOperator
+	(*SetApprovalRule)(nil),     // 60: netbank.journal.SetApprovalRule
+	(*DecideRequest)(nil),       // 61: netbank.journal.DecideRequest
+	(*SignOutOfConsole)(nil),    // 62: netbank.journal.SignOutOfConsole
+	(*NoteBackup)(nil),          // 63: netbank.journal.NoteBackup
+	(*NoteArchive)(nil),         // 64: netbank.journal.NoteArchive
+	(*Arrive)(nil),              // 65: netbank.journal.Arrive
+	(*Enter)(nil),               // 66: netbank.journal.Enter
+	(*MoveLine)(nil),            // 67: netbank.journal.MoveLine
+	(*FindLimit)(nil),           // 68: netbank.journal.FindLimit
+	(*RecordCoreProfile)(nil),   // 69: netbank.journal.RecordCoreProfile
+	(*PutPolicy)(nil),           // 70: netbank.journal.PutPolicy
+	(*Weight)(nil),              // 71: netbank.journal.Weight
+	(*SendCode)(nil),            // 72: netbank.journal.SendCode
+	(*PutPasskey)(nil),          // 73: netbank.journal.PutPasskey
+	(*SignInByPasskey)(nil),     // 74: netbank.journal.SignInByPasskey
+	(*DropPasskey)(nil),         // 75: netbank.journal.DropPasskey
+	(*ResetFactors)(nil),        // 76: netbank.journal.ResetFactors
+	(*ReplacePassword)(nil),     // 77: netbank.journal.ReplacePassword
+	(*CloseContradictions)(nil), // 78: netbank.journal.CloseContradictions
+	(*ListDifferences)(nil),     // 79: netbank.journal.ListDifferences
+	(*Difference)(nil),          // 80: netbank.journal.Difference
+	(*Reconciled)(nil),          // 81: netbank.journal.Reconciled
+	(*Resolve)(nil),             // 82: netbank.journal.Resolve
+	(*ApproveResolution)(nil),   // 83: netbank.journal.ApproveResolution
+	(*BlockCustomer)(nil),       // 84: netbank.journal.BlockCustomer
+	(*RecoverCustomer)(nil),     // 85: netbank.journal.RecoverCustomer
+	(*Reseal)(nil),              // 86: netbank.journal.Reseal
+	(*CreateMandate)(nil),       // 87: netbank.journal.CreateMandate
+	(*PeriodicLimit)(nil),       // 88: netbank.journal.PeriodicLimit
+	(*ConsentMandate)(nil),      // 89: netbank.journal.ConsentMandate
+	(*ActivateMandate)(nil),     // 90: netbank.journal.ActivateMandate
+	(*RevokeMandate)(nil),       // 91: netbank.journal.RevokeMandate
+	(*ExpireMandates)(nil),      // 92: netbank.journal.ExpireMandates
+	(*Express)(nil),             // 93: netbank.journal.Express
+	(*SetDailyLimit)(nil),       // 94: netbank.journal.SetDailyLimit
+	(*PutRetention)(nil),        // 95: netbank.journal.PutRetention
+	(*Plan)(nil),                // 96: netbank.journal.Plan
+	(*PutPlan)(nil),             // 97: netbank.journal.PutPlan
+	(*ActivatePlan)(nil),        // 98: netbank.journal.ActivatePlan
+	(*ApprovePlan)(nil),         // 99: netbank.journal.ApprovePlan
+	(*DeactivatePlan)(nil),      // 100: netbank.journal.DeactivatePlan
+	(*NoticeCampaign)(nil),      // 101: netbank.journal.NoticeCampaign
+	(*CampaignStep)(nil),        // 102: netbank.journal.CampaignStep
+	(*DecideCampaign)(nil),      // 103: netbank.journal.DecideCampaign
+	(*CancelCampaign)(nil),      // 104: netbank.journal.CancelCampaign
+	(*RecordNodeCapacity)(nil),  // 105: netbank.journal.RecordNodeCapacity
+	(*StartStatistics)(nil),     // 106: netbank.journal.StartStatistics
+	(*CountRefusals)(nil),       // 107: netbank.journal.CountRefusals
+	(*Refusals)(nil),            // 108: netbank.journal.Refusals
+	(*RecordMinute)(nil),        // 109: netbank.journal.RecordMinute
 }
 var file_journal_proto_depIdxs = []int32{
 	10,  // 0: netbank.journal.Batch.commands:type_name -> netbank.journal.Command
@@ -10175,118 +10314,121 @@ var file_journal_proto_depIdxs = []int32{
 	27,  // 12: netbank.journal.Command.reversed:type_name -> netbank.journal.Reversed
 	28,  // 13: netbank.journal.Command.expire:type_name -> netbank.journal.Expire
 	29,  // 14: netbank.journal.Command.attempt:type_name -> netbank.journal.Attempt
-	31,  // 15: netbank.journal.Command.sign_in:type_name -> netbank.journal.SignIn
-	36,  // 16: netbank.journal.Command.end_session:type_name -> netbank.journal.EndSession
-	37,  // 17: netbank.journal.Command.unlock:type_name -> netbank.journal.Unlock
-	38,  // 18: netbank.journal.Command.outbox_done:type_name -> netbank.journal.OutboxDone
-	41,  // 19: netbank.journal.Command.prune:type_name -> netbank.journal.Prune
-	42,  // 20: netbank.journal.Command.contradiction:type_name -> netbank.journal.Contradiction
-	43,  // 21: netbank.journal.Command.bump_epoch:type_name -> netbank.journal.BumpEpoch
-	30,  // 22: netbank.journal.Command.factor_passed:type_name -> netbank.journal.FactorPassed
-	44,  // 23: netbank.journal.Command.put_authority:type_name -> netbank.journal.PutAuthority
-	45,  // 24: netbank.journal.Command.issue_from:type_name -> netbank.journal.IssueFrom
-	46,  // 25: netbank.journal.Command.drop_authority:type_name -> netbank.journal.DropAuthority
-	47,  // 26: netbank.journal.Command.put_token:type_name -> netbank.journal.PutToken
-	48,  // 27: netbank.journal.Command.enrol:type_name -> netbank.journal.Enrol
-	49,  // 28: netbank.journal.Command.put_node:type_name -> netbank.journal.PutNode
-	50,  // 29: netbank.journal.Command.remove_node:type_name -> netbank.journal.RemoveNode
-	51,  // 30: netbank.journal.Command.put_wish:type_name -> netbank.journal.PutWish
-	52,  // 31: netbank.journal.Command.approve_wish:type_name -> netbank.journal.ApproveWish
-	53,  // 32: netbank.journal.Command.lapse_wishes:type_name -> netbank.journal.LapseWishes
-	54,  // 33: netbank.journal.Command.drain_node:type_name -> netbank.journal.DrainNode
-	55,  // 34: netbank.journal.Command.note:type_name -> netbank.journal.Note
-	56,  // 35: netbank.journal.Command.add_operator:type_name -> netbank.journal.AddOperator
-	57,  // 36: netbank.journal.Command.remove_operator:type_name -> netbank.journal.RemoveOperator
-	58,  // 37: netbank.journal.Command.set_approval_rule:type_name -> netbank.journal.SetApprovalRule
-	59,  // 38: netbank.journal.Command.decide_request:type_name -> netbank.journal.DecideRequest
-	60,  // 39: netbank.journal.Command.sign_out_of_console:type_name -> netbank.journal.SignOutOfConsole
-	63,  // 40: netbank.journal.Command.arrive:type_name -> netbank.journal.Arrive
-	64,  // 41: netbank.journal.Command.enter:type_name -> netbank.journal.Enter
-	67,  // 42: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
-	65,  // 43: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
-	66,  // 44: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
-	70,  // 45: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
-	71,  // 46: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
-	73,  // 47: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
-	74,  // 48: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
-	75,  // 49: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
-	33,  // 50: netbank.journal.Command.reset_password:type_name -> netbank.journal.ResetPassword
-	34,  // 51: netbank.journal.Command.freeze:type_name -> netbank.journal.Freeze
-	32,  // 52: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
-	68,  // 53: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
-	76,  // 54: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
-	82,  // 55: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
-	83,  // 56: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
-	84,  // 57: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
-	23,  // 58: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
-	24,  // 59: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
-	77,  // 60: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
-	79,  // 61: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
-	80,  // 62: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
-	81,  // 63: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
-	85,  // 64: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
-	87,  // 65: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
-	88,  // 66: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
-	89,  // 67: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
-	90,  // 68: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
-	91,  // 69: netbank.journal.Command.express:type_name -> netbank.journal.Express
-	92,  // 70: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
-	93,  // 71: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
-	104, // 72: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
-	105, // 73: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
-	107, // 74: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
-	95,  // 75: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
-	96,  // 76: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
-	97,  // 77: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
-	98,  // 78: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
-	99,  // 79: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
-	101, // 80: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
-	102, // 81: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
-	103, // 82: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
-	61,  // 83: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
-	62,  // 84: netbank.journal.Command.note_archive:type_name -> netbank.journal.NoteArchive
-	39,  // 85: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
-	40,  // 86: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
-	35,  // 87: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
-	72,  // 88: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
-	13,  // 89: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
-	0,   // 90: netbank.journal.PutPartner.webhook_events:type_name -> netbank.journal.WebhookEvents
-	15,  // 91: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
-	1,   // 92: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
-	2,   // 93: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
-	2,   // 94: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
-	3,   // 95: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
-	4,   // 96: netbank.journal.Settle.source:type_name -> netbank.journal.Source
-	4,   // 97: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
-	2,   // 98: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
-	2,   // 99: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
-	72,  // 100: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
-	5,   // 101: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
-	3,   // 102: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
-	6,   // 103: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
-	6,   // 104: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
-	7,   // 105: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
-	7,   // 106: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
-	69,  // 107: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
-	20,  // 108: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
-	20,  // 109: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
-	20,  // 110: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
-	78,  // 111: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
-	8,   // 112: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
-	17,  // 113: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
-	86,  // 114: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
-	20,  // 115: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
-	20,  // 116: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
-	69,  // 117: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
-	94,  // 118: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
-	94,  // 119: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
-	100, // 120: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
-	106, // 121: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
-	122, // [122:122] is the sub-list for method output_type
-	122, // [122:122] is the sub-list for method input_type
-	122, // [122:122] is the sub-list for extension type_name
-	122, // [122:122] is the sub-list for extension extendee
-	0,   // [0:122] is the sub-list for field type_name
+	30,  // 15: netbank.journal.Command.note_failures:type_name -> netbank.journal.NoteFailures
+	31,  // 16: netbank.journal.Command.notices_sent:type_name -> netbank.journal.NoticesSent
+	33,  // 17: netbank.journal.Command.sign_in:type_name -> netbank.journal.SignIn
+	38,  // 18: netbank.journal.Command.end_session:type_name -> netbank.journal.EndSession
+	39,  // 19: netbank.journal.Command.unlock:type_name -> netbank.journal.Unlock
+	40,  // 20: netbank.journal.Command.outbox_done:type_name -> netbank.journal.OutboxDone
+	43,  // 21: netbank.journal.Command.prune:type_name -> netbank.journal.Prune
+	44,  // 22: netbank.journal.Command.contradiction:type_name -> netbank.journal.Contradiction
+	45,  // 23: netbank.journal.Command.bump_epoch:type_name -> netbank.journal.BumpEpoch
+	32,  // 24: netbank.journal.Command.factor_passed:type_name -> netbank.journal.FactorPassed
+	46,  // 25: netbank.journal.Command.put_authority:type_name -> netbank.journal.PutAuthority
+	47,  // 26: netbank.journal.Command.issue_from:type_name -> netbank.journal.IssueFrom
+	48,  // 27: netbank.journal.Command.drop_authority:type_name -> netbank.journal.DropAuthority
+	49,  // 28: netbank.journal.Command.put_token:type_name -> netbank.journal.PutToken
+	50,  // 29: netbank.journal.Command.enrol:type_name -> netbank.journal.Enrol
+	51,  // 30: netbank.journal.Command.put_node:type_name -> netbank.journal.PutNode
+	52,  // 31: netbank.journal.Command.remove_node:type_name -> netbank.journal.RemoveNode
+	53,  // 32: netbank.journal.Command.put_wish:type_name -> netbank.journal.PutWish
+	54,  // 33: netbank.journal.Command.approve_wish:type_name -> netbank.journal.ApproveWish
+	55,  // 34: netbank.journal.Command.lapse_wishes:type_name -> netbank.journal.LapseWishes
+	56,  // 35: netbank.journal.Command.drain_node:type_name -> netbank.journal.DrainNode
+	57,  // 36: netbank.journal.Command.note:type_name -> netbank.journal.Note
+	58,  // 37: netbank.journal.Command.add_operator:type_name -> netbank.journal.AddOperator
+	59,  // 38: netbank.journal.Command.remove_operator:type_name -> netbank.journal.RemoveOperator
+	60,  // 39: netbank.journal.Command.set_approval_rule:type_name -> netbank.journal.SetApprovalRule
+	61,  // 40: netbank.journal.Command.decide_request:type_name -> netbank.journal.DecideRequest
+	62,  // 41: netbank.journal.Command.sign_out_of_console:type_name -> netbank.journal.SignOutOfConsole
+	65,  // 42: netbank.journal.Command.arrive:type_name -> netbank.journal.Arrive
+	66,  // 43: netbank.journal.Command.enter:type_name -> netbank.journal.Enter
+	69,  // 44: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
+	67,  // 45: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
+	68,  // 46: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
+	72,  // 47: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
+	73,  // 48: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
+	75,  // 49: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
+	76,  // 50: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
+	77,  // 51: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
+	35,  // 52: netbank.journal.Command.reset_password:type_name -> netbank.journal.ResetPassword
+	36,  // 53: netbank.journal.Command.freeze:type_name -> netbank.journal.Freeze
+	34,  // 54: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
+	70,  // 55: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
+	78,  // 56: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
+	84,  // 57: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
+	85,  // 58: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
+	86,  // 59: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
+	23,  // 60: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
+	24,  // 61: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
+	79,  // 62: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
+	81,  // 63: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
+	82,  // 64: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
+	83,  // 65: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
+	87,  // 66: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
+	89,  // 67: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
+	90,  // 68: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
+	91,  // 69: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
+	92,  // 70: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
+	93,  // 71: netbank.journal.Command.express:type_name -> netbank.journal.Express
+	94,  // 72: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
+	95,  // 73: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
+	106, // 74: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
+	107, // 75: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
+	109, // 76: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
+	97,  // 77: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
+	98,  // 78: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
+	99,  // 79: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
+	100, // 80: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
+	101, // 81: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
+	103, // 82: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
+	104, // 83: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
+	105, // 84: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
+	63,  // 85: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
+	64,  // 86: netbank.journal.Command.note_archive:type_name -> netbank.journal.NoteArchive
+	41,  // 87: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
+	42,  // 88: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
+	37,  // 89: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
+	74,  // 90: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
+	13,  // 91: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
+	0,   // 92: netbank.journal.PutPartner.webhook_events:type_name -> netbank.journal.WebhookEvents
+	15,  // 93: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
+	1,   // 94: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
+	2,   // 95: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
+	2,   // 96: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
+	3,   // 97: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
+	4,   // 98: netbank.journal.Settle.source:type_name -> netbank.journal.Source
+	4,   // 99: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
+	2,   // 100: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
+	29,  // 101: netbank.journal.NoteFailures.failures:type_name -> netbank.journal.Attempt
+	2,   // 102: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
+	74,  // 103: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
+	5,   // 104: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
+	3,   // 105: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
+	6,   // 106: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
+	6,   // 107: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
+	7,   // 108: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
+	7,   // 109: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
+	71,  // 110: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
+	20,  // 111: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
+	20,  // 112: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
+	20,  // 113: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
+	80,  // 114: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
+	8,   // 115: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
+	17,  // 116: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
+	88,  // 117: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
+	20,  // 118: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
+	20,  // 119: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
+	71,  // 120: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
+	96,  // 121: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
+	96,  // 122: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
+	102, // 123: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
+	108, // 124: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
+	125, // [125:125] is the sub-list for method output_type
+	125, // [125:125] is the sub-list for method input_type
+	125, // [125:125] is the sub-list for extension type_name
+	125, // [125:125] is the sub-list for extension extendee
+	0,   // [0:125] is the sub-list for field type_name
 }
 
 func init() { file_journal_proto_init() }
@@ -10309,6 +10451,8 @@ func file_journal_proto_init() {
 		(*Command_Reversed)(nil),
 		(*Command_Expire)(nil),
 		(*Command_Attempt)(nil),
+		(*Command_NoteFailures)(nil),
+		(*Command_NoticesSent)(nil),
 		(*Command_SignIn)(nil),
 		(*Command_EndSession)(nil),
 		(*Command_Unlock)(nil),
@@ -10385,14 +10529,14 @@ func file_journal_proto_init() {
 		(*Command_SignInByPasskey)(nil),
 	}
 	file_journal_proto_msgTypes[5].OneofWrappers = []any{}
-	file_journal_proto_msgTypes[59].OneofWrappers = []any{}
+	file_journal_proto_msgTypes[61].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_journal_proto_rawDesc), len(file_journal_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   99,
+			NumMessages:   101,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
