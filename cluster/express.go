@@ -59,6 +59,9 @@ func (n *Node) Express(x ExpressRequest) (ExpressResult, error) {
 		EndToEndId: x.EndToEndID, Remittance: x.Remittance, NotificationUri: x.NotificationURI,
 	}}}
 	result, err := n.awaitExpress(c)
+	if result.Refusal != nil && n.restored() != 0 { // a refusal would promise that no payment has the key
+		result = ExpressResult{Verdict: journal.Held}
+	}
 	result.ID = c.payment
 	return result, err
 }
@@ -158,7 +161,7 @@ func (n *Node) withdrawnExpress(c *call) (ExpressResult, error) {
 }
 
 // ExpressPayment looks up a debit or refund of a parent, by its own id or that of any other request with its key.
-// Without an error, false means that the request with this id has created nothing, and never will.
+// Without an error, false means that the request with this id has created nothing, and never will, unless LostIDs has it.
 //
 // Errors: those of Payment, and ErrUnknown while a request with this id may still take effect.
 func (n *Node) ExpressPayment(parent, id journal.PaymentID) (p journal.Payment, ok bool, err error) {

@@ -21,6 +21,7 @@ type remoteReader struct {
 	index        atomic.Uint64 // highest applied index of any answer; a node that is asked must have applied it
 	version      atomic.Uint32 // journal.VersionNewest of the node that is asked; 0 before the first stream
 	settings     atomic.Pointer[settings]
+	marks        atomic.Pointer[marks]
 	cache        paymentCache
 	pushes       pushState
 	leaderHint   atomic.Pointer[leaderHint]
@@ -66,6 +67,7 @@ type settings struct {
 func newRemoteReader(coordinators func() []journal.NodeID) *remoteReader {
 	r := &remoteReader{coordinators: coordinators, ready: make(chan struct{}), requests: make(map[uint64]*readRequest), since: time.Now()}
 	r.settings.Store(&settings{})
+	r.marks.Store(&marks{})
 	r.leaderHint.Store(&leaderHint{})
 	return r
 }
@@ -290,7 +292,7 @@ func (r *remoteReader) mayBeAuthorised(id journal.PaymentID) bool {
 
 // remember caches a payment received from another node, and wakes those who waited for it to reach this state.
 func (r *remoteReader) remember(p journal.Payment) {
-	if p.State != journal.StateNone && r.cache.put(&p) {
+	if p.State != journal.StateNone && !p.Lost() && r.cache.put(&p) {
 		r.n.watch.reached(&p)
 	}
 }

@@ -146,6 +146,8 @@ func (r *remoteReader) handleMessage(m *wire.Message) error {
 		return r.handleReply(body.Told)
 	case *wire.Message_Settings:
 		return r.handleSettings(body.Settings)
+	case *wire.Message_Marks:
+		return r.handleMarks(body.Marks)
 	case *wire.Message_Touched:
 		return r.handleTouched(body.Touched)
 	case *wire.Message_Heartbeat:

@@ -360,9 +360,11 @@ func (r *readSession) forget(id uint64) *waiter {
 	return w
 }
 
-// push sends touches, answers to waiting lookups, and the settings at the beginning and whenever they have changed.
+// push sends touches, answers to waiting lookups, and the marks and settings at the beginning and whenever they have changed.
 func (r *readSession) push() {
-	version := uint64(0)
+	version, marks := uint64(0), r.sendMarks(nil)
+	tick := time.NewTicker(marksEvery)
+	defer tick.Stop()
 	for first := true; ; first = false {
 		if now := r.n.readServer.version.Load(); first || now != version {
 			version = now
@@ -382,6 +384,8 @@ func (r *readSession) push() {
 		}
 		select {
 		case <-r.wake:
+		case <-tick.C:
+			marks = r.sendMarks(marks)
 		case <-r.n.closing:
 			r.link.Close(ErrClosed)
 			return

@@ -72,6 +72,7 @@ func (n *Node) Status() Status {
 	}
 	s.Line = LineStatus{On: n.cfg.Line, Line: n.Line()}
 	n.log.View(func(m *journal.Machine) { s.Counts, s.Stamp = m.Counts(), m.Now() })
+	s.Counts.Restored = n.restored()
 	switch {
 	case n.Worker():
 		s.Role, s.Reads = "worker", n.reader.status()

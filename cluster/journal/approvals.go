@@ -108,6 +108,8 @@ func subjectOfRequest(c *Command) string {
 		return "operator " + strings.ToLower(body.AddOperator.Name)
 	case *command.Command_SetApprovalRule:
 		return "rule"
+	case *command.Command_ReleaseHold:
+		return "hold"
 	}
 	return string(c.Id)
 }

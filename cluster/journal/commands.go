@@ -26,7 +26,7 @@ var commandTable = indexByBody(
 	row((*Command).GetActivateMandate, (*Machine).activateMandate, VersionSecurity, needsNothing, noSubject),
 	row((*Command).GetRevokeMandate, (*Machine).revokeMandate, VersionMandates, needsNothing, noSubject),
 	row((*Command).GetExpireMandates, (*Machine).expireMandates, VersionMandates, needsNothing, noSubject),
-	row((*Command).GetExpress, (*Machine).express, VersionMandates, needsNothing, ofExpress),
+	row((*Command).GetExpress, (*Machine).express, VersionMandates, expressNeeds, ofExpress),
 
 	// Payments in doubt, and reconciliation.
 	row((*Command).GetMarkInDoubt, (*Machine).markInDoubt, Version, needsNothing, ofPayment),
@@ -38,8 +38,10 @@ var commandTable = indexByBody(
 	row((*Command).GetApproveResolution, (*Machine).approveResolution, VersionCores, approvalNeeds, ofPayment),
 	row((*Command).GetContradiction, (*Machine).contradiction, Version, contradictionNeeds, ofPayment),
 	row((*Command).GetCloseContradictions, (*Machine).closeContradictions, VersionRestored, closeContradictionsNeeds, noSubject),
+	row((*Command).GetCloseManyContradictions, (*Machine).closeManyContradictions, VersionArchive, needsNothing, noSubject),
 	row((*Command).GetListDifferences, (*Machine).listDifferences, VersionCores, differencesNeed, noSubject),
-	row((*Command).GetReconciled, (*Machine).reconciled, VersionCores, needsNothing, noSubject),
+	row((*Command).GetReconciled, (*Machine).reconciled, VersionCores, reconciledNeeds, noSubject),
+	row((*Command).GetReleaseHold, (*Machine).releaseHold, VersionArchive, needsNothing, noSubject),
 
 	// Customers, their sessions and their factors.
 	row((*Command).GetPutCustomer, (*Machine).putCustomer, Version, putCustomerNeeds, ofImportedCustomer),

@@ -2,8 +2,10 @@ package journal
 
 import (
 	"encoding/binary"
+	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"netbank/cluster/journal/command"
 )
@@ -29,19 +31,116 @@ func (m *Machine) closeContradictions(c *command.CloseContradictions, out *Resul
 		} else {
 			act.Detail = "reference " + reference
 		}
-		for i := range m.contradictions {
-			if d := &m.contradictions[i]; d.About(payment, reference) && d.Closed == 0 {
-				d.Closed, d.Reason, d.Operator = max(m.now, 1), act.Reason, act.Operator
-				m.closed++
-				some = true
+		about := func(d *Contradiction) bool { return d.About(payment, reference) }
+		if len(c.RefundOf) > 0 {
+			if out.Verdict = m.countLostRefund(about, c.RefundOf); out.Verdict != Done {
+				return
 			}
+			act.Detail += ", a refund of " + PaymentID(c.RefundOf).String()
 		}
+		some = m.closeWhere(about, &act) > 0
 	}
 	if !some {
 		out.Verdict = NotFound
 		return
 	}
 	m.audit(act)
+}
+
+// closeWhere closes the open entries that match, and returns how many there were.
+func (m *Machine) closeWhere(match func(*Contradiction) bool, by *Act) (n int) {
+	for i := range m.contradictions {
+		if d := &m.contradictions[i]; d.Closed == 0 && match(d) {
+			d.Closed, d.Reason, d.Operator = max(m.now, 1), by.Reason, by.Operator
+			n++
+		}
+	}
+	m.closed += n
+	return n
+}
+
+// countLostRefund counts the open lost refund that matches against its original, so that the amount cannot be refunded again.
+func (m *Machine) countLostRefund(match func(*Contradiction) bool, of []byte) Verdict {
+	if len(of) != len(PaymentID{}) {
+		return BadCommand
+	}
+	i := slices.IndexFunc(m.contradictions, func(d Contradiction) bool { return d.Closed == 0 && d.LostRefund() && match(&d) })
+	if i < 0 {
+		return NotFound
+	}
+	amount := m.contradictions[i].Debited
+	original, ok := m.original(PaymentID(of))
+	if !ok || original.state != StateSettled || original.kind > KindDebit || string(original.currency[:]) != amount.Currency {
+		return NotAllowed
+	}
+	original.refunded += min(amount.Minor, original.minor-original.refunded)
+	m.putFinished(&original, m.text)
+	m.touch(Touch{Part: PartFinished, Payment: original.id})
+	return Done
+}
+
+// closeManyContradictions closes at most the whole list, with one audit event.
+func (m *Machine) closeManyContradictions(c *command.CloseManyContradictions, out *Result) {
+	if !m.signed(c.GetReason(), c.GetOperator()) {
+		out.Verdict = BadCommand
+		return
+	}
+	act := Act{Verb: VerbClose, Reason: strings.Clone(c.Reason), Operator: strings.Clone(c.Operator)}
+	n := m.closeWhere(func(d *Contradiction) bool { return d.Among(c) && !d.LostRefund() }, &act)
+	if n == 0 {
+		out.Verdict = NotFound
+		return
+	}
+	if act.Detail = fmt.Sprintf("%d at once", n); c.Lost {
+		act.Detail += ", of lost payments"
+	}
+	m.audit(act)
+}
+
+// Among reports whether the command selects the entry. It leaves a LostRefund open all the same.
+func (c *Contradiction) Among(many *command.CloseManyContradictions) bool {
+	lost := c.FromFile && (c.State == StateNone || c.State == StateCancelled)
+	return c.Last <= Millis(many.UntilMs) && (lost || !many.Lost)
+}
+
+// LostRefund reports whether the core has made a refund that the journal lacks. Only a person can find its original.
+func (c *Contradiction) LostRefund() bool {
+	return c.State == StateNone && (c.Said == SaidRefunded || c.Said == SaidRefundedTwice)
+}
+
+// Disputed reports whether a disagreement about the payment is open. Its state may then be wrong.
+func (m *Machine) Disputed(id PaymentID) bool {
+	return slices.ContainsFunc(m.contradictionsOf[id], func(i int) bool { return m.contradictions[i].Closed == 0 })
+}
+
+// DisputedIDs returns the payments for which Disputed is true, in the order of the list. One may be named several times.
+func (m *Machine) DisputedIDs() (all []PaymentID) {
+	if m.closed == len(m.contradictions) {
+		return nil
+	}
+	for i := range m.contradictions {
+		if d := &m.contradictions[i]; d.Closed == 0 && d.Payment != (PaymentID{}) {
+			all = append(all, d.Payment)
+		}
+	}
+	return all
+}
+
+// refundDisputed reports whether it is in dispute how much of a payment can be refunded: a disagreement about it is open, or
+// the core may have paid out more for one of its refunds than the journal has counted.
+func (m *Machine) refundDisputed(original PaymentID) bool {
+	disputed := m.Disputed(original)
+	for i := 0; !disputed && m.closed < len(m.contradictions) && i < len(m.contradictions); i++ {
+		d := &m.contradictions[i]
+		if d.Closed != 0 || d.State == StateNone || !d.Payment.MayBeExpress() {
+			continue
+		}
+		switch d.Said {
+		case SaidApproved, SaidOtherDebit, SaidRefunded, SaidOtherRefund, SaidRefundedTwice:
+			m.takeFinished(d.Payment, func(r *paymentRecord, _ []byte) { disputed = r.parent == original })
+		}
+	}
+	return disputed
 }
 
 // About reports whether the entry is about the payment or, if it has none, about the reference.
@@ -70,6 +169,7 @@ func (m *Machine) pruneContradictions(before Millis) (more bool) {
 	all, left := m.contradictions, m.limits.PruneRecords
 	m.contradictions = make([]Contradiction, 0, len(all))
 	clear(m.contradictionIndex)
+	clear(m.contradictionsOf)
 	for i := range all {
 		if over(&all[i]) {
 			if left > 0 {

@@ -102,7 +102,12 @@
 // # Reconciliation
 //
 // The core's end-of-day file is compared outside the journal. ListDifferences puts what was found on the reconciliation
-// list, and Reconciled enters the run into the audit. A restored journal says so (Counts.Restored) until then.
+// list, and Reconciled enters the run into the audit. While an entry is open, its payment is Disputed and cannot be
+// refunded.
+//
+// A restored journal holds debits and refunds (Hold). Reconciled ends the hold if the files cover the gap, no entry is open,
+// and every lost payment was found with its id; ReleaseHold ends it in any case. Such an id ends with a hash of the
+// idempotency key, so a repeated request is answered with a Lost payment instead of being granted.
 //
 // # Who belongs to the cluster
 //

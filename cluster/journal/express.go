@@ -2,6 +2,7 @@ package journal
 
 import (
 	"encoding/binary"
+	"strings"
 
 	"netbank/cluster/journal/command"
 )
@@ -32,6 +33,15 @@ func (m *Machine) express(c *command.Express, out *Result) {
 		return
 	}
 	id, partner := PaymentID(c.PaymentId), m.partnerIndex[PartnerID(c.Partner)]
+	if p, lost := m.lostPayment(id); lost {
+		// Workers of earlier versions compare these with the request, and would advise a new key if they differed.
+		p.Partner, p.Parent, p.Amount = PartnerID(c.Partner), PaymentID(c.Parent), Money{c.AmountMinor, strings.Clone(c.Currency)}
+		if p.Kind, p.Remittance, p.EndToEndID = KindDebit, strings.Clone(c.Remittance), strings.Clone(c.EndToEndId); c.Refund {
+			p.Kind = KindRefund
+		}
+		out.Verdict, out.Payment = Exists, p
+		return
+	}
 	switch {
 	case partner == nil:
 		out.Verdict = NotFound
@@ -72,9 +82,9 @@ func (m *Machine) wellFormedExpress(c *command.Express) bool {
 		readable(c.EndToEndId, 0, l.EndToEndRunes) && readable(c.Remittance, 0, l.TextRunes) && visible(c.NotificationUri, 0, l.URIBytes)
 }
 
-// RequestedBy reports whether the command asks for this very payment, apart from its id.
+// RequestedBy reports whether the command asks for this very payment, apart from its id. Of a lost payment, only the key is known.
 func (p *Payment) RequestedBy(c *command.Express) bool {
-	return p.Kind.Express() && (p.Kind == KindRefund) == c.Refund && p.Partner == PartnerID(c.Partner) && string(p.Parent[:]) == string(c.Parent) &&
+	return p.Lost() || p.Kind.Express() && (p.Kind == KindRefund) == c.Refund && p.Partner == PartnerID(c.Partner) && string(p.Parent[:]) == string(c.Parent) &&
 		p.Amount == Money{c.AmountMinor, c.Currency} && p.Remittance == c.Remittance && (c.Refund || p.EndToEndID == c.EndToEndId)
 }
 
@@ -209,6 +219,9 @@ func (m *Machine) prepareRefund(c *command.Express) (Verdict, Reason) {
 	switch {
 	case original.state != StateSettled || m.now >= original.granted+RefundFor:
 		return Done, ReasonNotRefundable
+	case m.version >= VersionArchive && m.refundDisputed(original.id):
+		m.needs(VersionArchive)
+		return Done, ReasonDisputed
 	case r.minor > original.minor-original.refunded:
 		return Done, ReasonRefundLimit
 	}

@@ -28,6 +28,15 @@ func NewExpressID(now Millis, partner PartnerID, parent PaymentID, key []byte) (
 	return id
 }
 
+// NewPaymentID returns the id for a payment that its customer confirms, or for a mandate. It ends with 62 bits of the
+// hashed idempotency key, so that the id in the core's file is enough to block the key after a restore.
+func NewPaymentID(now Millis, key Key16, random uint16) (id PaymentID) {
+	binary.BigEndian.PutUint64(id[:], uint64(now)<<16|0x7000|uint64(random&0x0fff))
+	copy(id[8:], key[:])
+	id[8] = id[8]&0x3f | 0x80
+	return id
+}
+
 // MayBeExpress reports whether the id has the form that NewExpressID gives. One random id in 4,096 has it, too.
 func (id PaymentID) MayBeExpress() bool { return id[6] == expressMark && id[7] == 0 }
 
@@ -74,7 +83,7 @@ func (m *Machine) dropExpressKey(r *paymentRecord) {
 }
 
 // ExpressPayment returns the debit or refund of a parent that has this id, or that another request with the same
-// idempotency key has created.
+// idempotency key has created. The payment may be Lost.
 func (m *Machine) ExpressPayment(parent, id PaymentID) (Payment, bool) {
 	if p, ok := m.Payment(id); ok {
 		if !p.Kind.Express() || p.Parent != parent {
@@ -88,7 +97,7 @@ func (m *Machine) ExpressPayment(parent, id PaymentID) (Payment, bool) {
 		m.fail(err)
 	}
 	if !found || err != nil {
-		return Payment{}, false
+		return m.lostPayment(id)
 	}
 	return m.Payment(first)
 }

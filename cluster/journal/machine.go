@@ -67,6 +67,7 @@ type tables struct {
 
 	contradictions     []Contradiction
 	contradictionIndex map[discrepancyKey]int
+	contradictionsOf   map[PaymentID][]int
 	closed             int // of the contradictions
 	blocked            int // customers
 	oldHashes          int // customers who have one
@@ -141,6 +142,7 @@ func newTables(limits Limits) tables {
 		partnerIndex:       make(map[PartnerID]*partnerRecord),
 		fingerprints:       make(map[[32]byte]PartnerID),
 		contradictionIndex: make(map[discrepancyKey]int),
+		contradictionsOf:   make(map[PaymentID][]int),
 		members:            newMembership(),
 		targets:            new(Wishes),
 		policy:             new(Policy),
@@ -354,6 +356,7 @@ const (
 	keyHistory     = 'h' // + customer + grant, newest first: the id of a finished payment
 	keyIdempotency = 'i' // + key: the payment created under it
 	keyExpress     = 'k' // + parent + end of an id: the beginning of the id of the express payment with that key
+	keyLost        = 'K' // + end of an id: the id of a payment that a restore has lost
 	keyMandate     = 'm' // + id: a mandate that has ended
 	keyLastBackup  = 'B' // when the last backup was sent
 	keyArchive     = 'A' // the journal's id, and where its archive is
@@ -442,14 +445,16 @@ func (m *Machine) bumpEpoch(c *command.BumpEpoch, out *Result) {
 	if m.version >= VersionTokens && len(m.members.Tokens) > 0 {
 		m.editMembership().Tokens = nil
 	}
-	if m.version >= VersionCores && c.GetRestored() && m.reconciliation.restored == 0 {
-		m.needs(VersionCores)
-		m.reconciliation.restored = max(m.now, 1)
-	}
+	var at Millis
 	if m.version >= VersionArchive && c.GetRestoredAtMs() != 0 {
 		m.needs(VersionArchive)
-		m.reconciliation.generation = min(max(Millis(c.RestoredAtMs), m.reconciliation.generation+1), stampMax)
+		at = Millis(c.RestoredAtMs)
+		m.reconciliation.generation = min(max(at, m.reconciliation.generation+1), stampMax)
 		m.emit(&Event{Subject: "journal", Action: "restored"})
+	}
+	if m.version >= VersionCores && c.GetRestored() {
+		m.needs(VersionCores)
+		m.beginHold(at)
 	}
 }
 

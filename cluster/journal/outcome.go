@@ -285,6 +285,9 @@ func (m *Machine) reconcile(word, code string) bool {
 }
 
 func (t *tables) addContradiction(c Contradiction) {
+	if c.Payment != (PaymentID{}) {
+		t.contradictionsOf[c.Payment] = append(t.contradictionsOf[c.Payment], len(t.contradictions))
+	}
 	t.contradictionIndex[c.key()] = len(t.contradictions)
 	t.contradictions = append(t.contradictions, c)
 }

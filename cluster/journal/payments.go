@@ -34,6 +34,10 @@ func (m *Machine) checkCreate(c *command.CreatePayment, kind Kind, r *paymentRec
 	if m.createdBefore(c, kind, out) {
 		return nil
 	}
+	if p, lost := m.lostPayment(PaymentID(c.PaymentId)); lost && kind == KindRedirect {
+		out.Verdict, out.Payment = Exists, p
+		return nil
+	}
 	if partner.locked() {
 		out.Verdict = PartnerLocked
 		return nil
@@ -209,6 +213,9 @@ func (m *Machine) cancel(c *command.CancelPayment, out *Result) {
 	}
 	switch {
 	case r.state == StateReceived:
+		if from := &m.reconciliation.lostFrom; reason == ReasonRestored && *from != 0 { // it may be pruned while it is in doubt
+			*from = min(*from, r.id.Made())
+		}
 		m.move(StateCancelled, reason)
 		m.answer(Done, out)
 	case r.state == StateCancelled && r.reason == reason:

@@ -115,7 +115,7 @@ func (c *commandGenerator) body() any {
 	case 30:
 		return c.record()
 	case 31:
-		return &command.BumpEpoch{Restored: rapid.Bool().Draw(c.t, "restored")}
+		return &command.BumpEpoch{Restored: rapid.Bool().Draw(c.t, "restored"), RestoredAtMs: int64(c.now) * int64(c.number(0, 1, "timed"))}
 	case 32, 33:
 		return c.wish()
 	case 36, 37:

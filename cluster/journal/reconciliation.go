@@ -15,6 +15,7 @@ type reconciliation struct {
 	overflow uint64 // the digest of the last reconciliation whose differences did not all fit on the list
 	// generation is when the latest restore was made.
 	generation Millis
+	holdState
 }
 
 // Generation tells apart the histories that restores begin, even from one backup. It is the time of the latest restore,
@@ -105,7 +106,7 @@ func (m *Machine) listDifferences(c *command.ListDifferences, out *Result) {
 		out.Verdict = BadCommand
 		return
 	}
-	var fresh []Contradiction
+	var fresh, known []Contradiction
 	listed := NewListing(m.contradictions)
 	for _, d := range c.GetDifferences() {
 		entry, ok := DifferenceOf(d)
@@ -115,10 +116,16 @@ func (m *Machine) listDifferences(c *command.ListDifferences, out *Result) {
 		}
 		if listed.Find(&entry) == nil {
 			fresh = append(fresh, entry)
+		} else {
+			known = append(known, entry)
 		}
 	}
+	for i := range known {
+		m.noteLost(&known[i], true)
+	}
 	for _, entry := range fresh {
-		if _, twice := m.contradictionIndex[entry.key()]; twice || len(m.contradictions) >= m.limits.Contradictions {
+		m.noteLost(&entry, false)
+		if _, twice := m.contradictionIndex[entry.key()]; twice || c.KeysOnly || len(m.contradictions) >= m.limits.Contradictions {
 			continue
 		}
 		standing, _ := m.Standing(entry.Payment)
@@ -128,40 +135,55 @@ func (m *Machine) listDifferences(c *command.ListDifferences, out *Result) {
 	}
 }
 
-// reconciled ends a reconciliation. A file that ends before the backup cannot show what a restore has lost, so the journal
-// still counts as not reconciled after it.
+// reconciled ends a reconciliation, and with it the hold after a restore if that is safe.
 func (m *Machine) reconciled(c *command.Reconciled, out *Result) {
 	if !m.signed(c.GetReason(), c.GetOperator()) || !readable(c.Detail, 0, m.limits.ReasonRunes) || c.Unlisted > math.MaxUint32 {
 		out.Verdict = BadCommand
 		return
 	}
 	r := &m.reconciliation
-	if Millis(c.UntilMs) >= r.restored {
-		r.restored = 0
-	}
 	if c.Unlisted > 0 && c.Digest != r.overflow {
 		m.needs(VersionCores)
 		m.dropped += c.Unlisted
 		r.overflow = c.Digest
 	}
-	m.audit(Act{Verb: VerbReconcile, Operator: strings.Clone(c.Operator), Reason: strings.Clone(c.Reason), Detail: strings.Clone(c.Detail)})
+	act := Act{Verb: VerbReconcile, Operator: strings.Clone(c.Operator), Reason: strings.Clone(c.Reason), Detail: strings.Clone(c.Detail)}
+	m.audit(act)
+	switch {
+	case r.restored == 0:
+	case m.version >= VersionArchive || m.newest >= VersionArchive:
+		m.cover(c.Coverage, act)
+	case Millis(c.UntilMs) >= r.restored: // the rule of earlier versions
+		r.restored = 0
+	}
 }
 
 func (r *reconciliation) write(w *snapshotWriter) {
-	if *r != (reconciliation{}) {
-		record := binary.AppendUvarint(binary.AppendUvarint(binary.AppendUvarint(nil, uint64(r.restored)), r.pruned), r.overflow)
-		if r.generation != 0 {
-			record = binary.AppendUvarint(record, uint64(r.generation))
-		}
+	if record := r.encode(); record != nil {
 		w.record(kindReconciliation, record)
 	}
 }
 
-func (t *tables) readReconciliation(p *parser) bool {
-	once := t.reconciliation == reconciliation{}
-	t.reconciliation = reconciliation{restored: p.millis(), pruned: p.atMost(math.MaxInt64), overflow: p.uint()}
-	if t.newest >= VersionArchive && len(p.rest) > 0 {
-		t.reconciliation.generation = p.millis()
+// encode returns nil if there is nothing to keep.
+func (r *reconciliation) encode() []byte {
+	record := binary.AppendUvarint(binary.AppendUvarint(binary.AppendUvarint(nil, uint64(r.restored)), r.pruned), r.overflow)
+	switch hold := r.holdState.append(nil); {
+	case r.generation != 0 || hold != nil:
+		return append(binary.AppendUvarint(record, uint64(r.generation)), hold...)
+	case r.restored != 0 || r.pruned != 0 || r.overflow != 0:
+		return record
 	}
-	return once && t.newest != 0 && t.reconciliation != reconciliation{}
+	return nil
+}
+
+func (t *tables) readReconciliation(p *parser) bool {
+	r := &t.reconciliation
+	ok := r.encode() == nil // there is one such record
+	*r = reconciliation{restored: p.millis(), pruned: p.atMost(math.MaxInt64), overflow: p.uint()}
+	if t.newest >= VersionArchive && len(p.rest) > 0 {
+		if r.generation = p.millis(); len(p.rest) > 0 {
+			ok = r.holdState.read(p) && ok
+		}
+	}
+	return ok && t.newest != 0 && r.encode() != nil
 }

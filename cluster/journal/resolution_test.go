@@ -43,7 +43,13 @@ func (c *commandGenerator) doubt(id []byte) any {
 // reconciliation draws a command about the core's file.
 func (c *commandGenerator) reconciliation(id []byte) any {
 	const stray = "ZZ0000000001"
-	switch c.number(0, 3, "reconciliation") {
+	switch c.number(0, 6, "reconciliation") {
+	case 4:
+		return covering(Span{c.now - hour, c.now})
+	case 5:
+		return releasing()
+	case 6:
+		return &command.CloseManyContradictions{UntilMs: int64(c.now), Lost: rapid.Bool().Draw(c.t, "lost"), Reason: "settled", Operator: "ann"}
 	case 0:
 		return &command.Reconciled{UntilMs: int64(c.now - hour), Unlisted: uint64(c.number(0, 1, "unlisted")), Digest: uint64(c.number(1, 2, "digest")), Reason: "daily", Operator: "ann"}
 	case 1:

@@ -35,7 +35,7 @@ const (
 	Full                   // CreatePayment: a limit on the payments of all partners together is reached
 	Rejected               // Express: the payment is stored as rejected, with its reason; no seat was taken
 	OverLimit              // Authorise: the payment exceeds the customer's own daily limit
-	Held                   // Express: the journal was restored from a backup, and has not been reconciled
+	Held                   // Express: the journal was restored from a backup, and its Hold has not ended
 	NotUpgraded            // the cluster has nodes that do not know the command yet; see VerdictBeforeUpgrade
 	PartnerLocked          // operators have locked the partner, or taken away its last certificate
 )
@@ -105,7 +105,7 @@ type Open struct {
 }
 
 // Contradiction is an entry of the reconciliation list: the core said something that is incompatible with the payment's
-// state. It is for a person to examine; the journal never acts on it.
+// state. It is for a person to examine. The payment keeps its state, but is Disputed.
 type Contradiction struct {
 	Payment      PaymentID // zero if no payment has the Reference
 	State        State     // of the payment, when the core first contradicted it; StateNone if there is no such payment
@@ -136,7 +136,7 @@ type Counts struct {
 	ContradictionsDropped uint64 // contradictions for which the list had no room, since an operator last cleared them
 	ReferenceEpoch        uint16 // the epoch of new references, which is encoded in their first two characters
 	References            uint64 // the last reference assigned, within its epoch
-	// Restored is the journal's time in the backup from which it was restored, until it has been reconciled; otherwise 0.
+	// Restored is the journal's time in the backup from which it was restored, until the Hold has ended; otherwise 0.
 	Restored Millis
 	// Mandates are those in force, and those that await consent. The latter count in Open, but not in ByState.
 	Mandates         int

@@ -115,7 +115,7 @@ func causeOf(r *paymentRecord) Cause {
 		return CauseNoMandate
 	case ReasonBlocked, ReasonNoAccount:
 		return CauseBlocked
-	case ReasonNotRefundable:
+	case ReasonNotRefundable, ReasonDisputed:
 		return CauseNotRefundable
 	case ReasonExpired:
 		return CauseExpired

@@ -161,7 +161,7 @@ const (
 	ReasonNoAnswer               // in doubt: the core did not answer in time
 	ReasonCoreUncertain          // in doubt: the core answered with a code that leaves the outcome open
 	ReasonCoreUnavailable        // the core answered that it did nothing (91)
-	ReasonRestored               // cancelled in a restore: it may have been paid after the backup
+	ReasonRestored               // cancelled or lost in a restore: it may have been paid after the backup
 	ReasonCoreDiffers            // in doubt: the core says that it has debited another amount, account or currency
 	ReasonByOperator             // settled or rejected by an operator's decision, after it was in doubt
 	// The reasons for which the journal itself rejects an express payment. Such a payment never reaches the core.
@@ -173,8 +173,9 @@ const (
 	ReasonNoAccount     // the customer no longer has the mandate's account
 	ReasonNotRefundable // the original is not settled, or older than RefundFor
 	ReasonRefundLimit   // above what is left of the original
+	ReasonDisputed      // a disagreement about the original, or about one of its refunds, is open
 
-	lastReason = ReasonRefundLimit
+	lastReason = ReasonDisputed
 )
 
 func (r Reason) String() string {
@@ -182,6 +183,7 @@ func (r Reason) String() string {
 		"", "declined", "not-sent", "expired", "cancelled-by-partner", "cancelled-by-customer", "reversed", "no-answer", "core-uncertain",
 		"core-unavailable", "restored", "core-differs", "resolved-by-operator",
 		"mandate-not-in-force", "single-limit", "period-limit", "customer-limit", "customer-blocked", "account-removed", "not-refundable", "refund-limit",
+		"original-disputed",
 	}
 	if int(r) < len(names) {
 		return names[r]

@@ -83,14 +83,31 @@ func knownFrom(version uint32) versions { return versions{batch: version, known:
 
 func needsNothing[B proto.Message](B) versions { return firstVersion }
 
+func expressNeeds(c *command.Express) versions {
+	if c.GetRefund() {
+		return effectiveFrom(VersionArchive)
+	}
+	return firstVersion
+}
+
+func reconciledNeeds(c *command.Reconciled) versions {
+	if c.GetCoverage() != nil {
+		return effectiveFrom(VersionArchive)
+	}
+	return firstVersion
+}
+
 func differencesNeed(c *command.ListDifferences) versions {
+	if c.GetKeysOnly() {
+		return knownFrom(VersionArchive)
+	}
 	for _, d := range c.GetDifferences() {
 		switch d.GetSaid() {
 		case SaidRefunded, SaidOtherRefund, SaidRefundedTwice, SaidRefundDebited:
-			return knownFrom(VersionMandates)
+			return effectiveFrom(VersionArchive).atLeast(VersionMandates)
 		}
 	}
-	return firstVersion
+	return effectiveFrom(VersionArchive)
 }
 
 func cancelNeeds(c *command.CancelPayment) versions {
@@ -148,6 +165,9 @@ func contradictionNeeds(c *command.Contradiction) versions {
 }
 
 func closeContradictionsNeeds(c *command.CloseContradictions) versions {
+	if len(c.GetRefundOf()) > 0 {
+		return knownFrom(VersionArchive)
+	}
 	if c.GetReference() != "" {
 		return knownFrom(VersionCores)
 	}

@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
 
+	"netbank/cluster/journal"
 	"netbank/frontend/ops"
 )
 
@@ -77,19 +79,45 @@ func (c *disagreementsList) Run(t *terminal) error {
 
 type disagreementsClose struct {
 	changeCommand
-	Payment string `arg:"" help:"The payment's number or the reference, as the list shows it; or \"unlisted\" for all for which the list had no room."`
+	Payment  string `arg:"" optional:"" help:"The payment's number or the reference, as the list shows it; or \"unlisted\" for all for which the list had no room."`
+	All      bool   `help:"Close all that are on the list, except lost refunds."`
+	Lost     bool   `help:"Close all debits and payments that the core has booked and the journal lacks, as after a restore."`
+	RefundOf string `help:"Of a lost refund: the number of its original payment, against which it is then counted." placeholder:"PAYMENT"`
 }
 
 // Help is what `netbank disagreements close --help` says first.
 func (*disagreementsClose) Help() string {
 	return `Examples:
   netbank disagreements close 019ab0c4-5b7e-7c3a-9d2f-0123456789ab --reason "refunded by the core, ticket 4711"
+  netbank disagreements close --lost --reason "the partners have confirmed their orders" --dry-run
 
 The payment itself does not change, and no money is moved. "netbank disagreements --all" shows who closed it, when and why. If an answer of the core contradicts
 the payment again, it is open again; the same end-of-day file does not reopen it. Any coordinator can be asked.`
 }
 
-// Run closes what the core said about one payment.
+// Run closes what the core said about one payment, or about many.
 func (c *disagreementsClose) Run(t *terminal) error {
-	return c.change(t, "/api/v1/disagreements/"+url.PathEscape(strings.TrimSpace(c.Payment))+"/close", ops.CloseRequest{Reason: c.Reason}, nil)
+	name, many := strings.TrimSpace(c.Payment), c.All || c.Lost
+	switch {
+	case many == (name != ""), c.All && c.Lost:
+		return usage("give exactly one of a payment, --all and --lost")
+	case !many:
+		return c.change(t, "/api/v1/disagreements/"+url.PathEscape(name)+"/close", ops.CloseRequest{Reason: c.Reason, RefundOf: strings.TrimSpace(c.RefundOf)}, nil)
+	case c.RefundOf != "":
+		return usage("--refund-of is about one refund; name that instead of --all or --lost")
+	}
+	text, err := c.call(http.MethodGet, "/api/v1/disagreements", nil)
+	if err != nil {
+		return err
+	}
+	var open ops.Disagreements
+	if err := decodeAnswer(text, &open); err != nil {
+		return err
+	}
+	if len(open.Disagreements) == 0 {
+		return t.printChange(c.JSON, &ops.Change{Verb: journal.VerbClose, DryRun: c.DryRun, Effect: []string{}}, "No disagreement on the list is open.")
+	}
+	// What the core says while the operator reads the question stays open.
+	latest := slices.MaxFunc(open.Disagreements, func(a, b ops.Disagreement) int { return a.Last.Compare(b.Last) })
+	return c.change(t, "/api/v1/disagreements/close", ops.CloseManyRequest{Until: latest.Last, Lost: c.Lost, Reason: c.Reason}, nil)
 }

@@ -69,6 +69,7 @@ type program struct {
 	Mandates      mandatesCommand  `cmd:"" help:"List a customer's mandates; show or revoke one."`
 	Retention     retentionCommand `cmd:"" help:"Show or change how long payments and receipts are kept, and how many at most."`
 	Reconcile     reconcileCommand `cmd:"" help:"Compare the core's end-of-day file with the journal, and list the differences."`
+	Hold          holdCommand      `cmd:"" help:"After a restore: show why debits and refunds are held, or end the hold."`
 	Core          coreCommand      `cmd:"" help:"Test the connection to the core before opening; list, print and check dialects."`
 	Disagreements disagreements    `cmd:"" help:"List payments whose final state the core has contradicted, to be checked by hand, and close them."`
 	Partners      partners         `cmd:"" help:"Import, list and show partners (payment platforms); list their webhooks, and send one again."`

@@ -83,7 +83,7 @@ func (c *reconcileCommand) Run(t *terminal) error {
 		return usage("%s: %w. Nothing was changed", c.name(), err)
 	}
 	if err == nil {
-		err = c.list(&done, period.End())
+		err = c.list(&done, period, basis.Restored)
 	}
 	if err != nil {
 		return err
@@ -192,13 +192,18 @@ func (c *reconcileCommand) payments(since, until time.Time, f func(*ops.Payment)
 }
 
 // list reports the differences to the node.
-func (c *reconcileCommand) list(done *reconciliation, until time.Time) error {
+func (c *reconcileCommand) list(done *reconciliation, period reconcile.Period, restored bool) error {
 	all := &done.Differences
-	body := ops.ReconciliationRequest{File: c.name(), Lines: uint32(done.Lines), Until: until, Differences: []ops.Difference{}, Reason: c.Reason}
+	body := ops.ReconciliationRequest{File: c.name(), Lines: uint32(done.Lines), Until: period.End(), Differences: []ops.Difference{}, Reason: c.Reason}
 	for _, f := range all.List[:min(len(all.List), ops.DifferencesMax)] {
 		body.Differences = append(body.Differences, f.Difference)
 	}
 	body.Further = uint32(all.Count - len(body.Differences))
+	if restored {
+		if err := c.afterRestore(&body, period, all.List); err != nil {
+			return err
+		}
+	}
 	if c.DryRun {
 		return c.post("/api/v1/reconciliation?dryRun=1", body, &done.Listed)
 	}
@@ -251,8 +256,8 @@ func (c *reconcileCommand) print(t *terminal, r *reconciliation) {
 	}
 	if c.DryRun {
 		t.say("Nothing was changed.")
-	} else if at := r.Listed.Restored; at != nil {
-		t.say("The bank is still restored, not reconciled, and holds debits and refunds: this file ends before the backup of %s. Reconcile the files after it.", at.Local().Format(time.RFC3339))
+	} else {
+		t.printHoldAfter(r)
 	}
 }
 

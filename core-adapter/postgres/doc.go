@@ -19,6 +19,6 @@
 //	                                        "refunds":..}; 503 while the database is away
 //	GET /ledger                             without duplicates, mismatched and records
 //	GET /ledger/references[?paymentId=...]
-//	GET /end-of-day
+//	GET /end-of-day[?ids=1]
 //	GET, PUT /faults                        {"dropRequests":0,"dropAnswers":0}, and no other faults
 package postgres

@@ -670,6 +670,48 @@ paths:
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}
         '404': {$ref: '#/components/responses/NoJournal'}
+  /api/v1/hold:
+    get:
+      operationId: hold
+      summary: Why debits and refunds are still held after a restore, and the next step.
+      responses:
+        '200': {description: "The hold, if there is one.", content: {application/json: {schema: {$ref: '#/components/schemas/Hold'}}}}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+  /api/v1/hold/release:
+    post:
+      operationId: releaseHold
+      summary: End the hold, whatever reconciliation has found. The effect warns of what can be charged twice. It waits for a second operator while that rule is on.
+      parameters: [{$ref: '#/components/parameters/DryRun'}]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/ReleaseRequest'}}}}
+      responses:
+        '200': {description: "Done; with dryRun, what would happen.", content: {application/json: {schema: {$ref: '#/components/schemas/Change'}}}}
+        '400': {$ref: '#/components/responses/Invalid'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {description: "Nothing was changed: there is no hold, or not all nodes are upgraded (code not-allowed).", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
+        '500': {$ref: '#/components/responses/Failed'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/Unknown'}
+  /api/v1/disagreements/close:
+    post:
+      operationId: closeDisagreements
+      summary: Close up to 10,000 disagreements with one audit event. Lost refunds, and those for which the list had no room, stay open.
+      parameters: [{$ref: '#/components/parameters/DryRun'}]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/CloseManyRequest'}}}}
+      responses:
+        '200': {description: "Done; with dryRun, what would happen.", content: {application/json: {schema: {$ref: '#/components/schemas/Change'}}}}
+        '400': {$ref: '#/components/responses/Invalid'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {description: "Nothing was changed: only lost refunds are open, somebody else has just closed the others, or not all nodes are upgraded (code not-allowed).", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
+        '500': {$ref: '#/components/responses/Failed'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/Unknown'}
   /api/v1/disagreements/{payment}/close:
     parameters:
       - {name: payment, in: path, required: true, description: "The payment's number; a reference that a reconciliation has listed; or `unlisted` for all answers of the core for which the list had no room.", schema: {type: string, maxLength: 36}}
@@ -1626,6 +1668,7 @@ components:
       properties:
         now: {type: string, format: date-time, description: "The journal's time."}
         clockAheadMs: {type: integer, description: "Add it to a time of the journal to get the time of day."}
+        restored: {type: boolean, description: "The bank was restored lately, and takes covers, keysOnly and sent."}
         prunedReference: {type: string, description: "The highest reference of a payment that the journal has dropped. An unknown reference up to this one is too old to be compared. Missing: none was dropped."}
         receiptsKeptMs: {type: integer, description: "How long a granted payment is kept after its end."}
     ReconciliationRequest:
@@ -1635,7 +1678,18 @@ components:
       properties:
         file: {type: string, description: "The file's name, for the audit."}
         lines: {type: integer, minimum: 0}
-        until: {type: string, format: date-time, description: "When the file ends. A restored bank counts as reconciled if this is not before its backup."}
+        until: {type: string, format: date-time, description: "When the file ends."}
+        covers:
+          type: object
+          description: The period that was named for the file, up to when it was written. Without it, or without lines, the file does not help to end a hold.
+          additionalProperties: false
+          required: [from, to]
+          properties:
+            from: {type: string, format: date-time}
+            to: {type: string, format: date-time}
+            marginMs: {type: integer, minimum: 0, description: "How far the core's cut-off may be from these times."}
+        keysOnly: {type: boolean, description: "List nothing; only block the keys of lost payments. For the differences beyond 10,000, before the request that has the first ones."}
+        sent: {type: integer, minimum: 0, description: "How many of `further` were sent with keysOnly. If some were not, only a release ends the hold."}
         differences:
           type: array
           maxItems: 10000
@@ -1663,6 +1717,8 @@ components:
         closed: {type: integer, description: "Listed before, and closed by an operator."}
         unlisted: {type: integer, description: "The list has no room for them."}
         restored: {type: string, format: date-time, description: "As in the status."}
+        hold: {$ref: '#/components/schemas/Hold'}
+        released: {type: boolean, description: "This reconciliation has ended the hold."}
     Blocks:
       type: object
       additionalProperties: false
@@ -1817,11 +1873,47 @@ components:
       required: [reason]
       properties:
         reason: {$ref: '#/components/schemas/Reason'}
+    Period:
+      type: object
+      additionalProperties: false
+      required: [from]
+      properties:
+        from: {type: string, format: date-time}
+        to: {type: string, format: date-time, description: "Missing: not known."}
+    Hold:
+      type: object
+      additionalProperties: false
+      required: [held]
+      properties:
+        held: {type: boolean, description: "If false, the other fields are missing."}
+        gap: {$ref: '#/components/schemas/Period'}
+        covered: {type: array, items: {$ref: '#/components/schemas/Period'}}
+        missing: {type: array, items: {$ref: '#/components/schemas/Period'}, description: "The parts of the gap that no file has covered."}
+        open: {type: integer, description: "Disagreements, including those for which the list had no room."}
+        unidentified: {type: boolean, description: "A lost payment was found without its ID, so only a release ends the hold."}
+        blockedKeys: {type: integer, description: "Idempotency keys of lost payments."}
+        next: {type: string, description: "What to do, with the command."}
+        nextPhrase: {$ref: '#/components/schemas/Phrase'}
+    ReleaseRequest:
+      type: object
+      additionalProperties: false
+      required: [reason]
+      properties:
+        reason: {$ref: '#/components/schemas/Reason'}
+    CloseManyRequest:
+      type: object
+      additionalProperties: false
+      required: [until, reason]
+      properties:
+        until: {type: string, format: date-time, description: "The latest `last` of the disagreements that you have seen. Later ones stay open."}
+        lost: {type: boolean, description: "Only what the core has booked and the journal lacks, or has cancelled."}
+        reason: {$ref: '#/components/schemas/Reason'}
     CloseRequest:
       type: object
       additionalProperties: false
       required: [reason]
       properties:
+        refundOf: {type: string, description: "Of a lost refund: its original payment, against which it is then counted."}
         reason: {$ref: '#/components/schemas/Reason'}
     Audit:
       type: object
@@ -2215,7 +2307,7 @@ components:
         inDoubt: {type: integer}
         outbox: {type: integer, description: "Notifications not yet delivered."}
         disagreements: {type: integer, description: "Answers of the core that contradict a payment's final state and that no operator has closed."}
-        restored: {type: string, format: date-time, description: "The bank is restored, not reconciled; this is the time of the backup. Debits and refunds are held. Missing on workers."}
+        restored: {type: string, format: date-time, description: "The bank is restored, not reconciled; this is the time of the backup. Debits and refunds are held."}
         storage: {type: object, description: "Missing on workers.", additionalProperties: false, required: [stored, storedMax], properties: {stored: *stored, storedMax: *storedMax}}
         mandates: {type: integer, description: "Mandates in force. Missing: none, or a worker."}
         oldHashes: {type: integer, description: "Customers whose password still has the hash of another system. Missing: none, or a worker."}

@@ -132,11 +132,16 @@ func (c *Pages) explainPage(reference string, t *trace, ids []journal.PaymentID,
 // explain adds the present state of a payment.
 func (c *Pages) explain(e *Explanation, id journal.PaymentID) (bool, error) {
 	p, ok, err := c.Bank.Payment(id)
+	if !ok && err == nil && c.lostIDs().Has(id) {
+		e.Payment, e.Status, e.Code, e.Uncertain = id.String(), journal.StateInDoubt.Code(), journal.ReasonRestored.String(), true
+		e.State, e.Tell = journal.StateInDoubt.String(), c.translations(journal.KindRedirect, verdictRestored.page, verdictRestored.text)
+		return true, nil
+	}
 	if !ok {
 		return false, err
 	}
 	e.Payment, e.Partner, e.Payee, e.Amount, e.Stale = id.String(), uint32(p.Partner), p.CreditorName, show(p.Amount), err != nil
-	e.State, e.Status, e.ResponseCode, e.Code = p.State.String(), p.State.Code(), p.ResponseCode, p.Reason.String()
+	e.State, e.Status, e.ResponseCode, e.Code = p.State.String(), p.State.Shown(p.Reason).Code(), p.ResponseCode, p.Reason.String()
 	e.DebitCode, e.InquiryCode, e.ReversalCode = p.Answers.Debit, p.Answers.Inquiry, p.Answers.Reversal
 	e.Created, e.Granted, e.Changed = moment(p.Created), moment(p.Granted), moment(p.Changed)
 	if e.Code == "" {
@@ -150,7 +155,10 @@ func (c *Pages) explain(e *Explanation, id journal.PaymentID) (bool, error) {
 		}
 		return true, nil
 	}
-	v := verdictOf(&p)
+	v := c.verdictOn(&p)
+	if v == verdictDisputed {
+		e.Code = v.page
+	}
 	e.Uncertain = v.short == "state-unknown"
 	if v.text == "" {
 		v.text = v.page + "-text"

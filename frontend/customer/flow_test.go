@@ -604,7 +604,7 @@ func TestUnknownIsNotFailed_APaymentThatWasCancelledInARestore(t *testing.T) {
 	id, link := h.pay()
 	h.bank.must(t, &journal.Command{Body: &command.Command_CancelPayment{CancelPayment: &command.CancelPayment{PaymentId: id[:], Restored: true}}})
 	p := h.browser().open(link)
-	p.want(t, 200, h.says("cancelled-title"), h.says("cancelled-restored"), "error=pending")
+	p.want(t, 200, h.says("restored-title"), h.says("cancelled-restored"), "error=pending")
 	p.wantNot(t, h.says("cancelled-text"), h.says("follow-merchant"))
 	if e := h.why(id.String()); e.Code != "restored" || !e.Uncertain || e.Tell["en"][1] != h.says("cancelled-restored") {
 		t.Errorf("support is told %+v", e)

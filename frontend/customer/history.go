@@ -31,7 +31,11 @@ func verdictOf(p *journal.Payment) verdict {
 		return verdict{tone: "bad", page: "rejected", text: rejection(p), short: "state-not-charged"}
 	case journal.StateCancelled:
 		if p.Reason == journal.ReasonRestored {
-			return verdict{tone: "wait", page: "cancelled", text: "cancelled-restored", short: "state-unknown"}
+			v := verdictRestored
+			if p.Kind == journal.KindMandate { // it has certainly ended
+				v.page = "cancelled"
+			}
+			return v
 		}
 		return verdict{tone: "info", page: "cancelled", short: "state-not-charged"}
 	case journal.StateExpired:
@@ -70,7 +74,7 @@ func (c *Pages) payments(q *request) {
 	}
 	for i := range page {
 		p := &page[i]
-		v := verdictOf(p)
+		v := c.verdictOn(p)
 		row := web.Payment{
 			Href: "/payments/" + p.ID.String(), CreditorName: p.CreditorName, Partner: partnerName(c.partners, p.Partner), Amount: show(p.Amount),
 			Number: p.ID.String(), When: c.clock(p.Granted), Tone: v.tone, State: c.siteFor(p.Kind).Text(q.locale, v.short),
@@ -85,6 +89,8 @@ func (c *Pages) payments(q *request) {
 	}
 	if q.stale {
 		view.Note = c.text(q, "payments-as-last-seen")
+	} else if lost := c.lostIDs(); lost.To != 0 {
+		view.Note = c.text(q, "payments-restored", "Time", c.clock(lost.From))
 	}
 	if len(page) == cluster.HistoryMax {
 		view.Older = &web.Link{Href: "/payments?before=" + page[len(page)-1].ID.String(), Text: c.text(q, "payments-older")}
@@ -111,13 +117,15 @@ func (c *Pages) payment(q *request) {
 	case !ok && err != nil:
 		c.showUnavailable(q, "payments-unseen", "/payments/"+id.String())
 		return
+	case !ok && c.showIfLost(q, given):
+		return
 	case !ok || p.Kind == journal.KindMandate || !p.ConfirmedBy(q.session.Customer, q.session.Epoch):
 		// Only the customer who confirmed a payment may learn that it exists.
 		c.showMessage(q, fasthttp.StatusNotFound, messagePage{tone: "bad", page: "not-yours", primary: c.toPayments(q)})
 		return
 	}
 	q.payment, q.stale = p, err != nil
-	v := verdictOf(&p)
+	v := c.verdictOn(&p)
 	t := messagePage{tone: v.tone, page: v.page, text: v.text, order: true, primary: c.toPayments(q)}
 	switch p.Kind {
 	case journal.KindDebit:

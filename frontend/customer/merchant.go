@@ -18,6 +18,9 @@ func (c *Pages) back(q *request) string {
 		o := c.outcomeOfConsent(q)
 		return returnURL(&q.payment, o.failure, o.code)
 	}
+	if c.disputed(&q.payment) {
+		return returnURL(&q.payment, "pending", "")
+	}
 	return merchantURL(&q.payment, q.unsure || q.stale || c.paying.any(q.payment.ID) || c.isQueued(&q.payment))
 }
 

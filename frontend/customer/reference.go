@@ -41,6 +41,7 @@ var shownPages = strings.Fields(`/
 	/alert-reset-again /alert-passkey-unknown /alert-password-repeat /alert-password-short /alert-password-long /alert-password-characters
 	/alert-password-own /alert-password-breached
 	link-elsewhere/- link-return/- link-late/-
+	restored/cancelled-restored disputed/-
 `)
 
 // shownPositions has the position of each entry of shownPages, by heading and sentence.

@@ -148,7 +148,9 @@ func (c *Pages) find(q *request) bool {
 		c.showUnavailable(q, "unseen", c.sameLink(q, q.id()))
 		return false
 	}
-	c.showMessage(q, fasthttp.StatusNotFound, messagePage{tone: "bad", page: "not-found"})
+	if !c.showIfLost(q, q.id()) {
+		c.showMessage(q, fasthttp.StatusNotFound, messagePage{tone: "bad", page: "not-found"})
+	}
 	return false
 }
 

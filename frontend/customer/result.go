@@ -35,8 +35,13 @@ func (c *Pages) result(q *request) {
 		c.showMessage(q, fasthttp.StatusForbidden, messagePage{tone: "bad", page: "other", still: true})
 		return
 	}
-	v := verdictOf(&q.payment)
+	v := c.verdictOn(&q.payment)
 	t := messagePage{tone: v.tone, page: v.page, text: v.text, order: true, still: true}
+	if v == verdictDisputed {
+		t.more = []string{"doubt-keep"}
+		c.showMessage(q, fasthttp.StatusOK, t)
+		return
+	}
 	switch q.payment.State {
 	case journal.StateReceived:
 		switch {

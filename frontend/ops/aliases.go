@@ -42,6 +42,10 @@ type (
 	Difference            = api.Difference
 	Disagreement          = api.Disagreement
 	Disagreements         = api.Disagreements
+	CloseManyRequest      = api.CloseManyRequest
+	Coverage              = api.Coverage
+	Hold                  = api.Hold
+	Period                = api.Period
 	DiskStatus            = api.DiskStatus
 	Explained             = api.Explained
 	Fact                  = api.Fact

@@ -208,6 +208,7 @@ func TestPortKeepsTheDocumentedContract(t *testing.T) {
 	checkScaleContract(t, c, b)
 	checkDisagreementContract(c, b)
 	checkReconciliationContract(c)
+	checkHoldContract(c)
 	checkResolutionContract(c)
 	checkInDoubtContract(c)
 	checkBlockContract(c, b)

@@ -60,10 +60,21 @@ func (p *port) closeDisagreement(w http.ResponseWriter, r *http.Request) {
 		}
 		closing.PaymentId, name = id[:], id.String()
 	}
+	if in.RefundOf != "" {
+		original, err := journal.ParsePaymentID(in.RefundOf)
+		if err != nil {
+			failWith(w, errRefundOf(in.RefundOf))
+			return
+		}
+		closing.RefundOf = original[:]
+	}
 	open, effect, err := p.previewClose(closing)
 	switch {
 	case errors.Is(err, cluster.ErrWorker):
 		fail(w, p.noJournal("subject.this"))
+		return
+	case errors.As(err, new(*problem)):
+		failWith(w, err)
 		return
 	case err != nil:
 		fail(w, api.NotFound("problem.no-disagreement", "error", err))
@@ -72,12 +83,38 @@ func (p *port) closeDisagreement(w http.ResponseWriter, r *http.Request) {
 	a := action{
 		name: journal.VerbClose, reason: in.Reason, attributes: []any{"payment", name}, standalone: true, selfAudited: true,
 		preview:  says(effect...),
-		refusals: refusals{journal.NotFound: api.Refuse("problem.closed-meanwhile")},
+		refusals: refusals{journal.NotFound: api.Refuse("problem.closed-meanwhile"), journal.NotAllowed: errRefundOf(in.RefundOf)},
 	}
 	if open {
 		a.command = &journal.Command{Body: &command.Command_CloseContradictions{CloseContradictions: closing}}
 	}
 	p.perform(w, r, a)
+}
+
+func errRefundOf(value string) error {
+	return api.Invalid("problem.refund-of", "value", api.Quote(value))
+}
+
+// previewRefundOf says what becomes of the sum that can still be refunded when a lost refund is closed; nil: there is none.
+func (p *port) previewRefundOf(refund *journal.Contradiction, of []byte) (sentences, error) {
+	switch {
+	case len(of) == 0 && refund == nil:
+		return nil, nil
+	case len(of) == 0:
+		return sentences{phrase.Warning(phrase.New("effect.refund-uncounted"))}, nil
+	case refund == nil || p.Records == nil:
+		return nil, api.Invalid("problem.no-lost-refund")
+	}
+	id := journal.PaymentID(of)
+	original, ok, err := p.Records.Payment(id)
+	switch {
+	case !ok && err != nil:
+		return nil, readFailed(err)
+	case original.State != journal.StateSettled || original.Kind > journal.KindDebit || original.Amount.Currency != refund.Debited.Currency:
+		return nil, errRefundOf(id.String())
+	}
+	left := max(original.Amount.Minor-original.Refunded-refund.Debited.Minor, 0)
+	return sentences{phrase.New("effect.refund-counted", "payment", id.String(), "amount", api.AmountText(left, original.Amount.Currency))}, nil
 }
 
 // listedAs returns the payment that has a reference on the list, or else the reference itself.
@@ -100,18 +137,23 @@ func (p *port) previewClose(closing *command.CloseContradictions) (open bool, ef
 	switch {
 	case err != nil:
 		return false, nil, err
+	case !named && len(closing.RefundOf) > 0:
+		return false, nil, api.Invalid("problem.no-lost-refund")
 	case !named && unlisted == 0:
 		return false, nil, phrase.Error("error.all-listed")
 	case !named:
 		return true, sentences{phrase.New("effect.close-unlisted", "n", unlisted)}, nil
 	}
+	var refund *journal.Contradiction
 	for _, c := range all {
 		switch {
 		case !c.About(payment, closing.Reference):
 		case c.Closed != 0:
 			effect = append(effect, phrase.New("effect.closed-already", "time", timeOf(c.Closed), "operator", c.Operator, "reason", c.Reason))
 		case c.FromFile:
-			open = true
+			if open = true; refund == nil && c.LostRefund() {
+				refund = &c
+			}
 			state := phrase.New("effect.payment-was", "state", phrase.Word("word.state", c.State.String()))
 			if c.State == journal.StateNone {
 				state = phrase.New("effect.no-such-payment")
@@ -131,7 +173,11 @@ func (p *port) previewClose(closing *command.CloseContradictions) (open bool, ef
 	case len(effect) == 0:
 		return false, nil, phrase.Error("error.not-contradicted")
 	case open:
-		effect = append(effect, phrase.New("effect.payment-stays"))
+		counted, err := p.previewRefundOf(refund, closing.RefundOf)
+		if err != nil {
+			return false, nil, err
+		}
+		effect = append(append(effect, phrase.New("effect.payment-stays")), counted...)
 	}
 	return open, effect, nil
 }

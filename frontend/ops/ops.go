@@ -181,7 +181,7 @@ type route struct {
 // A test compares the list with docs/reference/operator-api.yaml.
 func (p *port) routes() []route {
 	return slices.Concat(p.clusterRoutes(), p.scaleRoutes(), p.planRoutes(), p.campaignRoutes(),
-		p.paymentRoutes(), p.partnerRoutes(), p.customerRoutes(), p.operatorRoutes(), p.approvalRoutes(), []route{
+		p.paymentRoutes(), p.holdRoutes(), p.partnerRoutes(), p.customerRoutes(), p.operatorRoutes(), p.approvalRoutes(), []route{
 			{pattern: "GET /livez", handle: live},
 			{pattern: "GET /readyz", handle: p.ready},
 			{pattern: "GET /metrics", handle: scrape(p.Gatherer)},
@@ -202,6 +202,7 @@ func (p *port) routes() []route {
 			{pattern: "GET /api/v1/reconciliation", handle: p.reconciliationBasis, token: true},
 			{pattern: "POST /api/v1/reconciliation", handle: p.reconcile, token: true},
 			{pattern: "GET /api/v1/disagreements", handle: p.disagreements, token: true},
+			{pattern: "POST /api/v1/disagreements/close", handle: p.closeDisagreements, token: true},
 			{pattern: "POST /api/v1/disagreements/{payment}/close", handle: p.closeDisagreement, token: true},
 			{pattern: "GET /api/v1/backup", handle: p.backup, token: true, local: !p.worker(), long: true},
 		})

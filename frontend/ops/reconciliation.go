@@ -57,6 +57,7 @@ func (p *port) reconciliationBasis(w http.ResponseWriter, _ *http.Request) {
 		return
 	}
 	basis := ReconciliationBasis{Now: timeOf(p.Bank.Now()), ClockAheadMs: p.Bank.Status().Clock.Deviation.Milliseconds(), PrunedReference: p.Records.PrunedReference()}
+	basis.Restored = p.lostIDs().To != 0
 	if p.Archive != nil {
 		basis.ReceiptsKeptMs = int64(p.Archive.Retention().Receipts)
 	}
@@ -74,6 +75,7 @@ func (p *port) reconcile(w http.ResponseWriter, r *http.Request) {
 	var (
 		out   Reconciled
 		fresh []*command.Difference
+		held  bool
 	)
 	p.perform(w, r, action{
 		name: journal.VerbReconcile, reason: in.Reason, selfAudited: true, concurrent: true,
@@ -81,14 +83,16 @@ func (p *port) reconcile(w http.ResponseWriter, r *http.Request) {
 		preview: func(*Members) (_ sentences, err error) {
 			if err = p.catchUp(); err == nil {
 				out, fresh, err = p.previewReconciliation(differences)
-				out.Unlisted += int(in.Further)
+				out.Unlisted, held = out.Unlisted+int(in.Further), p.hold() != nil
 			}
 			return nil, err
 		},
-		do:      func(context.Context, *Change) error { return p.commitReconciliation(r, &in, fresh, &out) },
+		do:      func(context.Context, *Change) error { return p.commitReconciliation(r, &in, differences, fresh, &out) },
 		results: func() []any { return []any{"new", out.New} },
 		response: func(dry bool) any {
 			out.DryRun, out.Restored = dry, timeOrNil(p.Bank.Status().Counts.Restored)
+			out.Hold = p.hold()
+			out.Released = held && out.Hold == nil
 			return out
 		},
 	})
@@ -142,11 +146,19 @@ func (p *port) previewReconciliation(differences []*command.Difference) (out Rec
 	return out, fresh, err
 }
 
-func (p *port) commitReconciliation(r *http.Request, in *ReconciliationRequest, fresh []*command.Difference, out *Reconciled) error {
-	for some := range slices.Chunk(fresh[:out.New], journal.DefaultLimits().Differences) {
-		if _, err := p.submit(&journal.Command{Body: &command.Command_ListDifferences{ListDifferences: &command.ListDifferences{Differences: some}}}, nil); err != nil {
+func (p *port) commitReconciliation(r *http.Request, in *ReconciliationRequest, all, fresh []*command.Difference, out *Reconciled) error {
+	if p.lostIDs().To == 0 { // otherwise those that are listed already, or do not fit, still block their keys
+		all = fresh[:out.New]
+	}
+	for some := range slices.Chunk(all, journal.DefaultLimits().Differences) {
+		list := &command.ListDifferences{Differences: some, KeysOnly: in.KeysOnly}
+		if _, err := p.submit(&journal.Command{Body: &command.Command_ListDifferences{ListDifferences: list}}, nil); err != nil {
 			return err
 		}
+	}
+	if in.KeysOnly {
+		*out = Reconciled{}
+		return nil
 	}
 	if out.New > 0 { // answers of the core may have taken the room meanwhile
 		if err := p.Records.Current(); err != nil {
@@ -162,7 +174,7 @@ func (p *port) commitReconciliation(r *http.Request, in *ReconciliationRequest, 
 	name := []rune(fmt.Sprintf("%q", in.File))
 	_, err := p.submit(&journal.Command{Body: &command.Command_Reconciled{Reconciled: &command.Reconciled{
 		UntilMs: in.Until.Add(-p.Bank.Status().Clock.Deviation).UnixMilli(), Unlisted: uint64(out.Unlisted), Digest: binary.BigEndian.Uint64(digest[:]),
-		Reason: in.Reason, Operator: caller(r),
+		Reason: in.Reason, Operator: caller(r), Coverage: coverageOf(in),
 		Detail: fmt.Sprintf("%s until %s: lines %d, differences %d, new %d", string(name[:min(len(name), 80)]), stamp(in.Until), in.Lines, len(in.Differences)+int(in.Further), out.New),
 	}}}, nil)
 	if err == nil {

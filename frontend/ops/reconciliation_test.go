@@ -103,19 +103,3 @@ func TestReconcile_ABadDifferenceChangesNothing(t *testing.T) {
 		t.Errorf("%d are listed", n)
 	}
 }
-
-func TestStatusSaysRestoredUntilAFileAfterTheBackupIsReconciled(t *testing.T) {
-	j := newJournalBank(t)
-	j.must(restoring())
-	f := func(query string, until time.Time, want bool) {
-		t.Helper()
-		answered := sendAs(t, j.port(nil), "ann", "POST", reconciliationPath+query, reconciling(t, until, 0), 200)
-		status := sendAs(t, j.port(nil), "ann", "GET", "/api/v1/status", "", 200)
-		if strings.Contains(status, "restored, not reconciled") != want || strings.Contains(answered, `"restored"`) != want {
-			t.Errorf("want restored: %v\n%s%s", want, answered, status)
-		}
-	}
-	f("?dryRun=1", time.Now(), true)
-	f("", time.Now().Add(-time.Hour), true)
-	f("", time.Now(), false)
-}

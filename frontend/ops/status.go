@@ -21,6 +21,7 @@ type nodeStatus struct {
 	leaving        *phrase.Phrase // that workers will soon be removed; nil: they will not
 	scheduleAdvice sentences      // on plans, campaigns and locked partners
 	clock          *phrase.Phrase // Clock.Remedy
+	hold           *Hold          // nil: there is none, or this is a worker
 	closedByPlan   []string       // the classes that the active plan closes
 	electing       bool           // calls wait for the next leader
 }
@@ -166,6 +167,7 @@ func (s *nodeStatus) judge() {
 	}
 	s.judgePayments()
 	s.judgeOutcomes()
+	s.judgeClosed()
 }
 
 // judgeOutcomes replaces a headline that says that customers are served, if the verdict on the whole cluster says otherwise.
@@ -188,6 +190,9 @@ const proposalsAdvised = 5
 func (s *nodeStatus) judgePayments() {
 	if s.Restored != nil {
 		s.advise(phrase.New("advice.restored", "time", *s.Restored), phrase.New("advice.restored-held"))
+		if s.hold != nil {
+			s.advise(s.hold.NextPhrase)
+		}
 	}
 	if s.InDoubt > 0 {
 		advice := phrase.New("advice.in-doubt")
@@ -239,7 +244,7 @@ func (s *nodeStatus) judgeClasses() {
 }
 
 func (p *port) statusOf(s cluster.Status) nodeStatus {
-	out := nodeStatus{electing: s.Electing, clock: s.Clock.Phrase.Or(s.Clock.Remedy)}
+	out := nodeStatus{hold: p.hold(), electing: s.Electing, clock: s.Clock.Phrase.Or(s.Clock.Remedy)}
 	out.Status = Status{
 		Node: uint32(s.Node), Role: s.Role, Term: s.Replica.Term, Applied: s.Replica.AppliedIndex, Stamp: s.Stamp.Time().UTC(),
 		Seats: s.Gate.Taken, Limit: s.Gate.Limit, Stalled: s.Gate.Stalled, Open: s.Counts.Open - s.Counts.MandatesAwaiting,

@@ -737,7 +737,7 @@ func TestCancelOfAPaymentThatMayHaveBeenPaidBeforeARestoreIsNotConfirmed(t *test
 		t.Fatalf("%v %v", results, err)
 	}
 	status := h.call("GET", pathPayments+"/"+id.String()+"/status", "")
-	if string(status.body) != `{"transactionStatus":"CANC","reason":"restored","version":2}` {
+	if string(status.body) != `{"transactionStatus":"PDNG","reason":"restored","version":2}` {
 		t.Fatalf("%s", status.body)
 	}
 	expect(t, h.call("DELETE", pathPayments+"/"+id.String(), ""), 409, "STATUS_INVALID")

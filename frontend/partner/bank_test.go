@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"io"
 	"log/slog"
@@ -92,7 +93,11 @@ func (b *fakeBank) putRates(t testing.TB, id uint32, fingerprint [32]byte, openM
 	}
 }
 
-func newID() []byte { id := newPaymentID(0); return id[:] }
+func newID() []byte {
+	id := make([]byte, 16)
+	rand.Read(id)
+	return id
+}
 
 func (b *fakeBank) apply(cmd *journal.Command) (journal.Result, error) {
 	b.mu.Lock()

@@ -117,7 +117,7 @@ func (a *API) submitCreate(fl *pendingCreate, p *partner, c *creation) (result a
 		result.mandate = c.mandate != nil
 		a.creates.finish(fl, result, kept)
 	}()
-	id := newPaymentID(a.bank.Now())
+	id := newPaymentID(a.bank.Now(), fl.key)
 	if a.links.LinkMAC(id) == "" {
 		a.logger.Error("partner: there is no root key to make customer links with; add one")
 		return answer{problem: problemCapacity, capacity: true}
@@ -161,7 +161,7 @@ func (a *API) answerOf(id journal.PaymentID, o *order, res journal.Result, err e
 		if res.Payment.ID == (journal.PaymentID{}) {
 			break
 		}
-		return answer{payment: res.Payment.ID, existed: true}
+		return answer{payment: res.Payment.ID, existed: true, doubt: res.Payment.Lost(), lost: res.Payment.Lost()}
 	case journal.KeyConflict:
 		return answer{problem: problemKeyReused}
 	case journal.TooMany:
@@ -285,8 +285,10 @@ func (a *API) writeCreated(ctx *fasthttp.RequestCtx, p *partner, result answer, 
 	case result.mandate:
 		a.writeMandateCreated(ctx, result)
 		return
+	case result.lost:
+		b = a.appendDoubtful(b, result.payment, journal.ReasonRestored)
 	case result.doubt:
-		b = a.appendDoubtful(b, result.payment)
+		b = a.appendDoubtful(b, result.payment, journal.ReasonNone)
 	default:
 		b = a.appendCreated(b, result.payment)
 	}
@@ -317,16 +319,11 @@ func createCommand(id journal.PaymentID, by journal.PartnerID, fl *pendingCreate
 	return &journal.Command{Id: ids[:16:16], Body: &command.Command_CreatePayment{CreatePayment: request}}
 }
 
-// newPaymentID returns a UUID of version 7 (RFC 9562), made from the journal's time and 74 random bits.
-func newPaymentID(now journal.Millis) journal.PaymentID {
-	var id journal.PaymentID
-	rand.Read(id[6:])
-	var ms [8]byte
-	binary.BigEndian.PutUint64(ms[:], uint64(now))
-	copy(id[:6], ms[2:])
-	id[6] = id[6]&0x0f | 0x70
-	id[8] = id[8]&0x3f | 0x80
-	return id
+// newPaymentID returns a UUID of version 7 (RFC 9562), made from the journal's time, the key and random bits.
+func newPaymentID(now journal.Millis, key journal.Key16) journal.PaymentID {
+	var random [2]byte
+	rand.Read(random[:])
+	return journal.NewPaymentID(now, key, binary.BigEndian.Uint16(random[:]))
 }
 
 func (p *partner) readAddresses(header *fasthttp.RequestHeader) (to addresses, err error) {

@@ -87,6 +87,8 @@ func (a *API) express(route *expressRoute) partnerHandler {
 			fallthrough
 		case res.Verdict == journal.Done:
 			writeExpressCreated(ctx, route, x.Parent, res.Payment.ID, res.Payment.Standing())
+		case res.Verdict == journal.NotFound && x.Refund && a.mayBeLost(x.Parent):
+			a.problemDetail(ctx, problemState, "the bank has gone back to a backup, and may have lost the original payment; nothing was refunded: ask the bank")
 		default:
 			a.refuseByVerdict(ctx, p, route, x.Amount.Currency, res.Verdict)
 		}
@@ -178,6 +180,10 @@ func (a *API) expressDetails(route *expressRoute) partnerHandler {
 			return
 		}
 		switch payment, ok, err := a.mandates.ExpressPayment(parent, id); {
+		case ok && payment.Lost():
+			writeExpressStatus(ctx, route, parent, payment.ID, lost)
+		case !ok && a.mayBeLost(id) && (err == nil || errors.Is(err, cluster.ErrUnknown)):
+			writeExpressStatus(ctx, route, parent, id, lost)
 		case ok && payment.Partner == p.id && payment.Kind == route.kind:
 			if err != nil {
 				ctx.Response.Header.Set(headerWarning, warningStale)

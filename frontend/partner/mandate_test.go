@@ -269,7 +269,7 @@ func FuzzReadMandate(f *testing.F) {
 		if !json.Valid(body) {
 			t.Fatalf("%q is accepted, but is not JSON", body)
 		}
-		res, err := newBankAt(t, now).apply(createCommand(newPaymentID(now), 1, &pendingCreate{}, &c))
+		res, err := newBankAt(t, now).apply(createCommand(newPaymentID(now, journal.Key16{}), 1, &pendingCreate{}, &c))
 		if res.Verdict == journal.ConsentDiffers && isIBAN(c.debtorAccount) {
 			return
 		}

@@ -71,6 +71,8 @@ func (a *API) payment(ctx *fasthttp.RequestCtx, p *partner) (payment journal.Pay
 		return payment, true
 	case claimedInDoubt:
 		return journal.Payment{ID: id, Partner: p.id, State: journal.StateInDoubt}, true
+	case claimedLost:
+		return journal.Payment{ID: id, Partner: p.id, State: lost.State, Reason: lost.Reason}, true
 	}
 	return journal.Payment{}, false
 }
@@ -86,6 +88,8 @@ func (a *API) standing(ctx *fasthttp.RequestCtx, p *partner) (id journal.Payment
 		return id, s, true
 	case claimedInDoubt:
 		return id, journal.Standing{Partner: p.id, State: journal.StateInDoubt}, true
+	case claimedLost:
+		return id, lost, true
 	}
 	return id, s, false
 }
@@ -112,7 +116,22 @@ const (
 	unclaimed      claim = iota // not its payment, or not known; the request has been answered
 	claimed                     // its payment
 	claimedInDoubt              // a payment whose create was answered PDNG and is not decided yet
+	claimedLost                 // a payment that a restore may have lost
 )
+
+// lost is the status of a payment that a restore may have lost.
+var lost = journal.Standing{State: journal.StateInDoubt, Reason: journal.ReasonRestored}
+
+// restoreReader is what a Bank has that knows of restores.
+type restoreReader interface{ LostIDs() journal.Span }
+
+var _ restoreReader = (*cluster.Node)(nil)
+
+// mayBeLost reports whether a restore may have lost a payment with this id.
+func (a *API) mayBeLost(id journal.PaymentID) bool {
+	bank, ok := a.bank.(restoreReader)
+	return ok && bank.LostIDs().Has(id)
+}
 
 // claim judges the result of a lookup: own says that what was found is the partner's. It adds a warning to the answer if
 // the state may be out of date, and answers the request itself if the result is unclaimed.
@@ -135,6 +154,8 @@ func (a *API) claim(ctx *fasthttp.RequestCtx, p *partner, id journal.PaymentID, 
 		return claimedInDoubt
 	case !found && err != nil:
 		a.capacity(ctx, capacityWait)
+	case !found && doubted == 0 && a.mayBeLost(id):
+		return claimedLost
 	case !found && doubted == 0 && a.mayBePending(id):
 		return claimedInDoubt
 	default:
@@ -173,7 +194,7 @@ func (a *API) status(ctx *fasthttp.RequestCtx, p *partner) {
 	if !ok {
 		return
 	}
-	setRetryHint(ctx, now.State)
+	setRetryHint(ctx, now.State.Shown(now.Reason))
 	writeJSON(ctx, append(appendStatus(append(make([]byte, 0, 128), '{'), now), '}'))
 }
 
@@ -182,9 +203,9 @@ func (a *API) details(ctx *fasthttp.RequestCtx, p *partner) {
 	if !ok {
 		return
 	}
-	setRetryHint(ctx, payment.State)
+	setRetryHint(ctx, payment.State.Shown(payment.Reason))
 	if payment.Created == 0 {
-		writeJSON(ctx, a.appendDoubtful(make([]byte, 0, 512), payment.ID))
+		writeJSON(ctx, a.appendDoubtful(make([]byte, 0, 512), payment.ID, payment.Reason))
 		return
 	}
 	writeJSON(ctx, a.appendDetails(make([]byte, 0, 1536), &payment))
@@ -203,7 +224,7 @@ func (a *API) scaStatus(ctx *fasthttp.RequestCtx, p *partner) {
 	}
 	setRetryHint(ctx, now.State)
 	b := append(make([]byte, 0, 64), `{"scaStatus":"`...)
-	b = append(b, scaStatusOf(now.State)...)
+	b = append(b, scaStatusOf(now.State.Shown(now.Reason))...)
 	writeJSON(ctx, append(b, `"}`...))
 }
 
@@ -349,17 +370,17 @@ func (a *API) appendCreated(b []byte, id journal.PaymentID) []byte {
 }
 
 // appendDoubtful appends the answer for a payment whose creation is in doubt: version 0, and no link for the customer.
-func (a *API) appendDoubtful(b []byte, id journal.PaymentID) []byte {
+func (a *API) appendDoubtful(b []byte, id journal.PaymentID, why journal.Reason) []byte {
 	b = append(b, `{"paymentId":"`...)
 	b = appendID(b, id)
-	b = append(b, `","transactionStatus":"PDNG","version":0,`...)
-	return append(a.appendLinks(b, id, false), '}')
+	b = appendStatus(append(b, `",`...), journal.Standing{State: journal.StateInDoubt, Reason: why})
+	return append(a.appendLinks(append(b, ','), id, false), '}')
 }
 
 // appendStatus appends the members that describe a payment's status.
 func appendStatus(b []byte, p journal.Standing) []byte {
 	b = append(b, `"transactionStatus":"`...)
-	b = append(b, p.State.Code()...)
+	b = append(b, p.State.Shown(p.Reason).Code()...)
 	b = append(b, '"')
 	if p.Reason != journal.ReasonNone {
 		b = append(b, `,"reason":"`...)

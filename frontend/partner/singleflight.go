@@ -38,6 +38,7 @@ type answer struct {
 	payment  journal.PaymentID
 	existed  bool // the journal knew the key: an earlier call created the payment
 	doubt    bool
+	lost     bool // with doubt: a restore has lost the payment with this key
 	mandate  bool // payment is the id of a mandate
 	problem  *problemKind
 	detail   string // of the problem; if empty, the default detail of its kind

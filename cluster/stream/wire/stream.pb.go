@@ -339,6 +339,7 @@ type Message struct {
 	//	*Message_About
 	//	*Message_Connection
 	//	*Message_Touched
+	//	*Message_Marks
 	Body          isMessage_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -552,6 +553,15 @@ func (x *Message) GetTouched() *Touched {
 	return nil
 }
 
+func (x *Message) GetMarks() *Marks {
+	if x != nil {
+		if x, ok := x.Body.(*Message_Marks); ok {
+			return x.Marks
+		}
+	}
+	return nil
+}
+
 type isMessage_Body interface {
 	isMessage_Body()
 }
@@ -632,6 +642,10 @@ type Message_Touched struct {
 	Touched *Touched `protobuf:"bytes,19,opt,name=touched,proto3,oneof"`
 }
 
+type Message_Marks struct {
+	Marks *Marks `protobuf:"bytes,30,opt,name=marks,proto3,oneof"`
+}
+
 func (*Message_Hello) isMessage_Body() {}
 
 func (*Message_Welcome) isMessage_Body() {}
@@ -669,6 +683,8 @@ func (*Message_About) isMessage_Body() {}
 func (*Message_Connection) isMessage_Body() {}
 
 func (*Message_Touched) isMessage_Body() {}
+
+func (*Message_Marks) isMessage_Body() {}
 
 // Hello is the first message, sent by the node that has dialled.
 type Hello struct {
@@ -3488,6 +3504,76 @@ func (x *Touched) GetSentUs() int64 {
 	return 0
 }
 
+// Marks tells a worker about which payments the journal may be wrong. It is sent before the first Settings, and soon after
+// each change.
+type Marks struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Disputed      []byte                 `protobuf:"bytes,1,opt,name=disputed,proto3" json:"disputed,omitempty"`                          // ids, one after the other
+	LostFromMs    int64                  `protobuf:"varint,2,opt,name=lost_from_ms,json=lostFromMs,proto3" json:"lost_from_ms,omitempty"` // journal.Machine.LostIDs
+	LostToMs      int64                  `protobuf:"varint,3,opt,name=lost_to_ms,json=lostToMs,proto3" json:"lost_to_ms,omitempty"`
+	RestoredMs    int64                  `protobuf:"varint,4,opt,name=restored_ms,json=restoredMs,proto3" json:"restored_ms,omitempty"` // journal.Counts.Restored
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Marks) Reset() {
+	*x = Marks{}
+	mi := &file_stream_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Marks) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Marks) ProtoMessage() {}
+
+func (x *Marks) ProtoReflect() protoreflect.Message {
+	mi := &file_stream_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Marks.ProtoReflect.Descriptor instead.
+func (*Marks) Descriptor() ([]byte, []int) {
+	return file_stream_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *Marks) GetDisputed() []byte {
+	if x != nil {
+		return x.Disputed
+	}
+	return nil
+}
+
+func (x *Marks) GetLostFromMs() int64 {
+	if x != nil {
+		return x.LostFromMs
+	}
+	return 0
+}
+
+func (x *Marks) GetLostToMs() int64 {
+	if x != nil {
+		return x.LostToMs
+	}
+	return 0
+}
+
+func (x *Marks) GetRestoredMs() int64 {
+	if x != nil {
+		return x.RestoredMs
+	}
+	return 0
+}
+
 // Touch is a journal.Touch.
 type Touch struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3501,7 +3587,7 @@ type Touch struct {
 
 func (x *Touch) Reset() {
 	*x = Touch{}
-	mi := &file_stream_proto_msgTypes[32]
+	mi := &file_stream_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3513,7 +3599,7 @@ func (x *Touch) String() string {
 func (*Touch) ProtoMessage() {}
 
 func (x *Touch) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[32]
+	mi := &file_stream_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3526,7 +3612,7 @@ func (x *Touch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Touch.ProtoReflect.Descriptor instead.
 func (*Touch) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{32}
+	return file_stream_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Touch) GetPart() uint32 {
@@ -3573,7 +3659,7 @@ type Settings struct {
 
 func (x *Settings) Reset() {
 	*x = Settings{}
-	mi := &file_stream_proto_msgTypes[33]
+	mi := &file_stream_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3585,7 +3671,7 @@ func (x *Settings) String() string {
 func (*Settings) ProtoMessage() {}
 
 func (x *Settings) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[33]
+	mi := &file_stream_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3598,7 +3684,7 @@ func (x *Settings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settings.ProtoReflect.Descriptor instead.
 func (*Settings) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{33}
+	return file_stream_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Settings) GetFirst() bool {
@@ -3653,7 +3739,7 @@ type Draining struct {
 
 func (x *Draining) Reset() {
 	*x = Draining{}
-	mi := &file_stream_proto_msgTypes[34]
+	mi := &file_stream_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3665,7 +3751,7 @@ func (x *Draining) String() string {
 func (*Draining) ProtoMessage() {}
 
 func (x *Draining) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[34]
+	mi := &file_stream_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3678,7 +3764,7 @@ func (x *Draining) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Draining.ProtoReflect.Descriptor instead.
 func (*Draining) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{34}
+	return file_stream_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Draining) GetSinceMs() int64 {
@@ -3706,7 +3792,7 @@ type About struct {
 
 func (x *About) Reset() {
 	*x = About{}
-	mi := &file_stream_proto_msgTypes[35]
+	mi := &file_stream_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3718,7 +3804,7 @@ func (x *About) String() string {
 func (*About) ProtoMessage() {}
 
 func (x *About) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[35]
+	mi := &file_stream_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3731,7 +3817,7 @@ func (x *About) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use About.ProtoReflect.Descriptor instead.
 func (*About) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{35}
+	return file_stream_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *About) GetText() []byte {
@@ -3753,7 +3839,7 @@ type Key struct {
 
 func (x *Key) Reset() {
 	*x = Key{}
-	mi := &file_stream_proto_msgTypes[36]
+	mi := &file_stream_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3765,7 +3851,7 @@ func (x *Key) String() string {
 func (*Key) ProtoMessage() {}
 
 func (x *Key) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[36]
+	mi := &file_stream_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3778,7 +3864,7 @@ func (x *Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Key.ProtoReflect.Descriptor instead.
 func (*Key) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{36}
+	return file_stream_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Key) GetId() uint32 {
@@ -3831,7 +3917,7 @@ type Partner struct {
 
 func (x *Partner) Reset() {
 	*x = Partner{}
-	mi := &file_stream_proto_msgTypes[37]
+	mi := &file_stream_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3843,7 +3929,7 @@ func (x *Partner) String() string {
 func (*Partner) ProtoMessage() {}
 
 func (x *Partner) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[37]
+	mi := &file_stream_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3856,7 +3942,7 @@ func (x *Partner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Partner.ProtoReflect.Descriptor instead.
 func (*Partner) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{37}
+	return file_stream_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Partner) GetId() uint32 {
@@ -3985,7 +4071,7 @@ type Customer struct {
 
 func (x *Customer) Reset() {
 	*x = Customer{}
-	mi := &file_stream_proto_msgTypes[38]
+	mi := &file_stream_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3997,7 +4083,7 @@ func (x *Customer) String() string {
 func (*Customer) ProtoMessage() {}
 
 func (x *Customer) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[38]
+	mi := &file_stream_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4010,7 +4096,7 @@ func (x *Customer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Customer.ProtoReflect.Descriptor instead.
 func (*Customer) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{38}
+	return file_stream_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Customer) GetId() uint64 {
@@ -4158,7 +4244,7 @@ type Block struct {
 
 func (x *Block) Reset() {
 	*x = Block{}
-	mi := &file_stream_proto_msgTypes[39]
+	mi := &file_stream_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4170,7 +4256,7 @@ func (x *Block) String() string {
 func (*Block) ProtoMessage() {}
 
 func (x *Block) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[39]
+	mi := &file_stream_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4183,7 +4269,7 @@ func (x *Block) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Block.ProtoReflect.Descriptor instead.
 func (*Block) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{39}
+	return file_stream_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Block) GetAtMs() int64 {
@@ -4217,7 +4303,7 @@ type Money struct {
 
 func (x *Money) Reset() {
 	*x = Money{}
-	mi := &file_stream_proto_msgTypes[40]
+	mi := &file_stream_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4229,7 +4315,7 @@ func (x *Money) String() string {
 func (*Money) ProtoMessage() {}
 
 func (x *Money) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[40]
+	mi := &file_stream_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4242,7 +4328,7 @@ func (x *Money) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Money.ProtoReflect.Descriptor instead.
 func (*Money) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{40}
+	return file_stream_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Money) GetMinor() int64 {
@@ -4273,7 +4359,7 @@ type Passkey struct {
 
 func (x *Passkey) Reset() {
 	*x = Passkey{}
-	mi := &file_stream_proto_msgTypes[41]
+	mi := &file_stream_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4285,7 +4371,7 @@ func (x *Passkey) String() string {
 func (*Passkey) ProtoMessage() {}
 
 func (x *Passkey) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[41]
+	mi := &file_stream_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4298,7 +4384,7 @@ func (x *Passkey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Passkey.ProtoReflect.Descriptor instead.
 func (*Passkey) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{41}
+	return file_stream_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Passkey) GetId() []byte {
@@ -4355,7 +4441,7 @@ type Account struct {
 
 func (x *Account) Reset() {
 	*x = Account{}
-	mi := &file_stream_proto_msgTypes[42]
+	mi := &file_stream_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4367,7 +4453,7 @@ func (x *Account) String() string {
 func (*Account) ProtoMessage() {}
 
 func (x *Account) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[42]
+	mi := &file_stream_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4380,7 +4466,7 @@ func (x *Account) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Account.ProtoReflect.Descriptor instead.
 func (*Account) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{42}
+	return file_stream_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Account) GetNumber() string {
@@ -4417,7 +4503,7 @@ const file_stream_proto_rawDesc = "" +
 	"\n" +
 	"\fstream.proto\x12\x0enetbank.stream\"<\n" +
 	"\x05Frame\x123\n" +
-	"\bmessages\x18\x01 \x03(\v2\x17.netbank.stream.MessageR\bmessages\"\xd3\a\n" +
+	"\bmessages\x18\x01 \x03(\v2\x17.netbank.stream.MessageR\bmessages\"\x82\b\n" +
 	"\aMessage\x12-\n" +
 	"\x05hello\x18\x01 \x01(\v2\x15.netbank.stream.HelloH\x00R\x05hello\x123\n" +
 	"\awelcome\x18\x02 \x01(\v2\x17.netbank.stream.WelcomeH\x00R\awelcome\x129\n" +
@@ -4440,7 +4526,8 @@ const file_stream_proto_rawDesc = "" +
 	"\n" +
 	"connection\x18\x12 \x01(\v2\x1a.netbank.stream.ConnectionH\x00R\n" +
 	"connection\x123\n" +
-	"\atouched\x18\x13 \x01(\v2\x17.netbank.stream.TouchedH\x00R\atouchedB\x06\n" +
+	"\atouched\x18\x13 \x01(\v2\x17.netbank.stream.TouchedH\x00R\atouched\x12-\n" +
+	"\x05marks\x18\x1e \x01(\v2\x15.netbank.stream.MarksH\x00R\x05marksB\x06\n" +
 	"\x04body\"\x96\x02\n" +
 	"\x05Hello\x12\x1f\n" +
 	"\vversion_min\x18\x01 \x01(\rR\n" +
@@ -4727,7 +4814,15 @@ const file_stream_proto_rawDesc = "" +
 	"\atouches\x18\x02 \x03(\v2\x15.netbank.stream.TouchR\atouches\x12\x18\n" +
 	"\aapplied\x18\x03 \x01(\x04R\aapplied\x12\x16\n" +
 	"\x06latest\x18\x04 \x01(\x04R\x06latest\x12\x17\n" +
-	"\asent_us\x18\x05 \x01(\x03R\x06sentUs\"\x81\x01\n" +
+	"\asent_us\x18\x05 \x01(\x03R\x06sentUs\"\x84\x01\n" +
+	"\x05Marks\x12\x1a\n" +
+	"\bdisputed\x18\x01 \x01(\fR\bdisputed\x12 \n" +
+	"\flost_from_ms\x18\x02 \x01(\x03R\n" +
+	"lostFromMs\x12\x1c\n" +
+	"\n" +
+	"lost_to_ms\x18\x03 \x01(\x03R\blostToMs\x12\x1f\n" +
+	"\vrestored_ms\x18\x04 \x01(\x03R\n" +
+	"restoredMs\"\x81\x01\n" +
 	"\x05Touch\x12\x12\n" +
 	"\x04part\x18\x01 \x01(\rR\x04part\x12\x1a\n" +
 	"\bcustomer\x18\x02 \x01(\x04R\bcustomer\x12\x18\n" +
@@ -4857,7 +4952,7 @@ func file_stream_proto_rawDescGZIP() []byte {
 }
 
 var file_stream_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_stream_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
+var file_stream_proto_msgTypes = make([]protoimpl.MessageInfo, 44)
 var file_stream_proto_goTypes = []any{
 	(Role)(0),             // 0: netbank.stream.Role
 	(Kind)(0),             // 1: netbank.stream.Kind
@@ -4895,17 +4990,18 @@ var file_stream_proto_goTypes = []any{
 	(*Place)(nil),         // 33: netbank.stream.Place
 	(*Forget)(nil),        // 34: netbank.stream.Forget
 	(*Touched)(nil),       // 35: netbank.stream.Touched
-	(*Touch)(nil),         // 36: netbank.stream.Touch
-	(*Settings)(nil),      // 37: netbank.stream.Settings
-	(*Draining)(nil),      // 38: netbank.stream.Draining
-	(*About)(nil),         // 39: netbank.stream.About
-	(*Key)(nil),           // 40: netbank.stream.Key
-	(*Partner)(nil),       // 41: netbank.stream.Partner
-	(*Customer)(nil),      // 42: netbank.stream.Customer
-	(*Block)(nil),         // 43: netbank.stream.Block
-	(*Money)(nil),         // 44: netbank.stream.Money
-	(*Passkey)(nil),       // 45: netbank.stream.Passkey
-	(*Account)(nil),       // 46: netbank.stream.Account
+	(*Marks)(nil),         // 36: netbank.stream.Marks
+	(*Touch)(nil),         // 37: netbank.stream.Touch
+	(*Settings)(nil),      // 38: netbank.stream.Settings
+	(*Draining)(nil),      // 39: netbank.stream.Draining
+	(*About)(nil),         // 40: netbank.stream.About
+	(*Key)(nil),           // 41: netbank.stream.Key
+	(*Partner)(nil),       // 42: netbank.stream.Partner
+	(*Customer)(nil),      // 43: netbank.stream.Customer
+	(*Block)(nil),         // 44: netbank.stream.Block
+	(*Money)(nil),         // 45: netbank.stream.Money
+	(*Passkey)(nil),       // 46: netbank.stream.Passkey
+	(*Account)(nil),       // 47: netbank.stream.Account
 }
 var file_stream_proto_depIdxs = []int32{
 	5,  // 0: netbank.stream.Frame.messages:type_name -> netbank.stream.Message
@@ -4924,51 +5020,52 @@ var file_stream_proto_depIdxs = []int32{
 	29, // 13: netbank.stream.Message.ask:type_name -> netbank.stream.Ask
 	32, // 14: netbank.stream.Message.told:type_name -> netbank.stream.Told
 	34, // 15: netbank.stream.Message.forget:type_name -> netbank.stream.Forget
-	37, // 16: netbank.stream.Message.settings:type_name -> netbank.stream.Settings
-	39, // 17: netbank.stream.Message.about:type_name -> netbank.stream.About
+	38, // 16: netbank.stream.Message.settings:type_name -> netbank.stream.Settings
+	40, // 17: netbank.stream.Message.about:type_name -> netbank.stream.About
 	22, // 18: netbank.stream.Message.connection:type_name -> netbank.stream.Connection
 	35, // 19: netbank.stream.Message.touched:type_name -> netbank.stream.Touched
-	0,  // 20: netbank.stream.Hello.role:type_name -> netbank.stream.Role
-	14, // 21: netbank.stream.Welcome.levels:type_name -> netbank.stream.Levels
-	1,  // 22: netbank.stream.Call.kind:type_name -> netbank.stream.Kind
-	2,  // 23: netbank.stream.Result.error:type_name -> netbank.stream.Error
-	23, // 24: netbank.stream.Result.payment:type_name -> netbank.stream.Payment
-	27, // 25: netbank.stream.Result.access:type_name -> netbank.stream.Access
-	23, // 26: netbank.stream.Go.payment:type_name -> netbank.stream.Payment
-	9,  // 27: netbank.stream.Answered.next:type_name -> netbank.stream.Call
-	15, // 28: netbank.stream.Levels.line:type_name -> netbank.stream.Line
-	16, // 29: netbank.stream.Line.turns:type_name -> netbank.stream.Turn
-	18, // 30: netbank.stream.Heartbeat.attendance:type_name -> netbank.stream.Attendance
-	20, // 31: netbank.stream.Open.seats:type_name -> netbank.stream.Seat
-	25, // 32: netbank.stream.Mandate.limits:type_name -> netbank.stream.PeriodicLimit
-	44, // 33: netbank.stream.DailyLimit.most:type_name -> netbank.stream.Money
-	28, // 34: netbank.stream.Access.lanes:type_name -> netbank.stream.Lane
-	3,  // 35: netbank.stream.Ask.what:type_name -> netbank.stream.What
-	31, // 36: netbank.stream.Ask.days:type_name -> netbank.stream.Days
-	30, // 37: netbank.stream.Ask.campaigns:type_name -> netbank.stream.Campaigns
-	23, // 38: netbank.stream.Told.payment:type_name -> netbank.stream.Payment
-	42, // 39: netbank.stream.Told.customer:type_name -> netbank.stream.Customer
-	27, // 40: netbank.stream.Told.access:type_name -> netbank.stream.Access
-	23, // 41: netbank.stream.Told.payments:type_name -> netbank.stream.Payment
-	33, // 42: netbank.stream.Told.place:type_name -> netbank.stream.Place
-	43, // 43: netbank.stream.Told.block:type_name -> netbank.stream.Block
-	24, // 44: netbank.stream.Told.mandates:type_name -> netbank.stream.Mandate
-	36, // 45: netbank.stream.Touched.touches:type_name -> netbank.stream.Touch
-	27, // 46: netbank.stream.Touch.access:type_name -> netbank.stream.Access
-	40, // 47: netbank.stream.Settings.keys:type_name -> netbank.stream.Key
-	41, // 48: netbank.stream.Settings.partners:type_name -> netbank.stream.Partner
-	38, // 49: netbank.stream.Settings.draining:type_name -> netbank.stream.Draining
-	44, // 50: netbank.stream.Partner.debit_max:type_name -> netbank.stream.Money
-	43, // 51: netbank.stream.Partner.lock:type_name -> netbank.stream.Block
-	46, // 52: netbank.stream.Customer.accounts:type_name -> netbank.stream.Account
-	45, // 53: netbank.stream.Customer.passkeys:type_name -> netbank.stream.Passkey
-	44, // 54: netbank.stream.Customer.by_totp:type_name -> netbank.stream.Money
-	26, // 55: netbank.stream.Customer.daily_limits:type_name -> netbank.stream.DailyLimit
-	56, // [56:56] is the sub-list for method output_type
-	56, // [56:56] is the sub-list for method input_type
-	56, // [56:56] is the sub-list for extension type_name
-	56, // [56:56] is the sub-list for extension extendee
-	0,  // [0:56] is the sub-list for field type_name
+	36, // 20: netbank.stream.Message.marks:type_name -> netbank.stream.Marks
+	0,  // 21: netbank.stream.Hello.role:type_name -> netbank.stream.Role
+	14, // 22: netbank.stream.Welcome.levels:type_name -> netbank.stream.Levels
+	1,  // 23: netbank.stream.Call.kind:type_name -> netbank.stream.Kind
+	2,  // 24: netbank.stream.Result.error:type_name -> netbank.stream.Error
+	23, // 25: netbank.stream.Result.payment:type_name -> netbank.stream.Payment
+	27, // 26: netbank.stream.Result.access:type_name -> netbank.stream.Access
+	23, // 27: netbank.stream.Go.payment:type_name -> netbank.stream.Payment
+	9,  // 28: netbank.stream.Answered.next:type_name -> netbank.stream.Call
+	15, // 29: netbank.stream.Levels.line:type_name -> netbank.stream.Line
+	16, // 30: netbank.stream.Line.turns:type_name -> netbank.stream.Turn
+	18, // 31: netbank.stream.Heartbeat.attendance:type_name -> netbank.stream.Attendance
+	20, // 32: netbank.stream.Open.seats:type_name -> netbank.stream.Seat
+	25, // 33: netbank.stream.Mandate.limits:type_name -> netbank.stream.PeriodicLimit
+	45, // 34: netbank.stream.DailyLimit.most:type_name -> netbank.stream.Money
+	28, // 35: netbank.stream.Access.lanes:type_name -> netbank.stream.Lane
+	3,  // 36: netbank.stream.Ask.what:type_name -> netbank.stream.What
+	31, // 37: netbank.stream.Ask.days:type_name -> netbank.stream.Days
+	30, // 38: netbank.stream.Ask.campaigns:type_name -> netbank.stream.Campaigns
+	23, // 39: netbank.stream.Told.payment:type_name -> netbank.stream.Payment
+	43, // 40: netbank.stream.Told.customer:type_name -> netbank.stream.Customer
+	27, // 41: netbank.stream.Told.access:type_name -> netbank.stream.Access
+	23, // 42: netbank.stream.Told.payments:type_name -> netbank.stream.Payment
+	33, // 43: netbank.stream.Told.place:type_name -> netbank.stream.Place
+	44, // 44: netbank.stream.Told.block:type_name -> netbank.stream.Block
+	24, // 45: netbank.stream.Told.mandates:type_name -> netbank.stream.Mandate
+	37, // 46: netbank.stream.Touched.touches:type_name -> netbank.stream.Touch
+	27, // 47: netbank.stream.Touch.access:type_name -> netbank.stream.Access
+	41, // 48: netbank.stream.Settings.keys:type_name -> netbank.stream.Key
+	42, // 49: netbank.stream.Settings.partners:type_name -> netbank.stream.Partner
+	39, // 50: netbank.stream.Settings.draining:type_name -> netbank.stream.Draining
+	45, // 51: netbank.stream.Partner.debit_max:type_name -> netbank.stream.Money
+	44, // 52: netbank.stream.Partner.lock:type_name -> netbank.stream.Block
+	47, // 53: netbank.stream.Customer.accounts:type_name -> netbank.stream.Account
+	46, // 54: netbank.stream.Customer.passkeys:type_name -> netbank.stream.Passkey
+	45, // 55: netbank.stream.Customer.by_totp:type_name -> netbank.stream.Money
+	26, // 56: netbank.stream.Customer.daily_limits:type_name -> netbank.stream.DailyLimit
+	57, // [57:57] is the sub-list for method output_type
+	57, // [57:57] is the sub-list for method input_type
+	57, // [57:57] is the sub-list for extension type_name
+	57, // [57:57] is the sub-list for extension extendee
+	0,  // [0:57] is the sub-list for field type_name
 }
 
 func init() { file_stream_proto_init() }
@@ -4996,6 +5093,7 @@ func file_stream_proto_init() {
 		(*Message_About)(nil),
 		(*Message_Connection)(nil),
 		(*Message_Touched)(nil),
+		(*Message_Marks)(nil),
 	}
 	file_stream_proto_msgTypes[13].OneofWrappers = []any{}
 	type x struct{}
@@ -5004,7 +5102,7 @@ func file_stream_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_stream_proto_rawDesc), len(file_stream_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   43,
+			NumMessages:   44,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -2,6 +2,7 @@ package labcore
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -49,6 +50,15 @@ type Reference struct {
 // References calls each for every reference of a ledger, and stops at the first error.
 type References func(each func(*Reference) error) error
 
+// byPaymentID puts the payment's ID in the place of the reference, wherever the core was told one.
+func (all References) byPaymentID(each func(*Reference) error) error {
+	return all(func(r *Reference) error {
+		line := *r
+		line.Reference = cmp.Or(r.PaymentID, r.Reference)
+		return each(&line)
+	})
+}
+
 // HandleReferences adds GET /ledger/references and GET /end-of-day to an admin port.
 func HandleReferences(mux *http.ServeMux, all References) {
 	mux.HandleFunc("GET /ledger/references", func(w http.ResponseWriter, r *http.Request) {
@@ -64,9 +74,13 @@ func HandleReferences(mux *http.ServeMux, all References) {
 		}))
 		abortOn(out.Flush())
 	})
-	mux.HandleFunc("GET /end-of-day", func(w http.ResponseWriter, _ *http.Request) {
+	mux.HandleFunc("GET /end-of-day", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/csv")
-		abortOn(WriteEndOfDay(w, all))
+		lines := all
+		if r.URL.Query().Has("ids") {
+			lines = all.byPaymentID
+		}
+		abortOn(WriteEndOfDay(w, lines))
 	})
 }
 

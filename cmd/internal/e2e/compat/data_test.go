@@ -44,7 +44,7 @@ func TestReleasedDataOpens(t *testing.T) {
 				// The core never answers, so that no payment is resolved.
 				dir := unpack(t, fixtures)
 				n, extra := openData(t, dir, silentAddr(t)), readIndex(t, dir, name)
-				awaitLines(t, readLines(t, fixtures, name+".txt"), func() []string { return n.contents(t, extra) })
+				awaitLines(t, corrected(readLines(t, fixtures, name+".txt")), func() []string { return n.contents(t, extra) })
 				n.kill()
 
 				// Customers can sign in only while there is a core.
@@ -53,6 +53,16 @@ func TestReleasedDataOpens(t *testing.T) {
 			})
 		}
 	})
+}
+
+// corrected mends a wrong answer of the released versions: a payment that a restore has cancelled may have been paid.
+func corrected(released []string) []string {
+	for i, line := range released {
+		if subject, ok := strings.CutSuffix(line, `.transactionStatus = "CANC"`); ok && slices.Contains(released, subject+`.reason = "restored"`) {
+			released[i] = subject + `.transactionStatus = "PDNG"`
+		}
+	}
+	return released
 }
 
 func unpackData(t *testing.T, fixtures string) string { return unzip(t, fixtures, "data.zip") }

@@ -267,7 +267,7 @@ func (r *rig) mustStand(l *load, told []audit.Told, open flow.Created) {
 	if again, ok := l.create(1_000_001); !ok || again.PaymentID != open.PaymentID {
 		r.t.Errorf("the key of payment %s gives %s", open.PaymentID, again.PaymentID)
 	}
-	if s, err := r.partner.Status(open.PaymentID); err != nil || s.Status != "CANC" {
+	if s, err := r.partner.Status(open.PaymentID); err != nil || s.Status != "PDNG" || s.Reason != "restored" {
 		r.t.Errorf("the payment that was open at the backup is %s (%v)", s.Status, err)
 	}
 }

@@ -119,13 +119,15 @@ func TestReconcile_FindsPlantedDifferencesAndWhatARestoreHasLost(t *testing.T) {
 	r.startBank()
 	restored(true)
 	r.operates(1, []string{"reconcile", r.saved(r.text(r.demo.Core.Admin + "/end-of-day")), "--reason", "after the restore"}, "1 new", "debited CNY 12.34")
-	restored(false)
 	open := r.openDisagreements()
 	if len(open) != 1 || strings.Contains(whole, open[0][:12]) {
 		t.Fatalf("lost are %q", open)
 	}
 	r.operates(0, []string{"disagreements", "close", open[0][:12], "--reason", "refunded", "--yes"})
-	r.operates(0, []string{"audit"}, "after the restore", "reference "+open[0][:12])
+	restored(true)
+	r.operates(0, []string{"hold", "release", "--reason", "the partner knows", "--yes"}, "only the core's reference")
+	restored(false)
+	r.operates(0, []string{"audit"}, "release-hold", "after the restore", "reference "+open[0][:12])
 }
 
 func TestResolve_PartnerAndCustomerAreToldAnOperatorsDecision(t *testing.T) {

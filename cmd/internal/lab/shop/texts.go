@@ -185,6 +185,7 @@ var texts = map[string]struct{ english, chinese string }{
 	"refund-declined":                    {"The bank has declined this refund, for example because the account is closed.", "银行拒绝了这笔退款，例如因为账户已注销。"},
 	"refund-not-refundable":              {"The bank refunds a payment for 90 days only.", "银行只受理 90 天内付款的退款。"},
 	"refund-refund-limit":                {"This is more than is left of the payment.", "金额超过了这笔付款的剩余可退金额。"},
+	"refund-original-disputed":           {"The bank is checking this payment. Try again later.", "银行正在核对这笔付款，请稍后再试。"},
 	"refund-" + string(refusedNoRefunds): {"This bank's core banking system takes no refunds.", "该银行的核心系统不支持退款。"},
 	"refund-" + string(refusedOther):     {"The bank did not accept our request.", "银行未受理本店的请求。"},
 	"refund-other":                       {"The bank could not carry it out just now. Try again in a moment.", "银行暂时无法处理，请稍后重试。"},

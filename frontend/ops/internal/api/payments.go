@@ -97,6 +97,8 @@ type Disagreement struct {
 // CloseRequest is the body of POST /api/v1/disagreements/{payment}/close.
 type CloseRequest struct {
 	Reason string `json:"reason"`
+	// RefundOf is the payment that a lost refund belongs to. The refund is then counted against it.
+	RefundOf string `json:"refundOf,omitempty"`
 }
 
 // Unlisted stands in the place of a payment for the disagreements for which the list had no room.
@@ -107,6 +109,8 @@ type ReconciliationBasis struct {
 	Now time.Time `json:"now"` // the journal's time
 	// ClockAheadMs is added to a time of the journal to get the time of day.
 	ClockAheadMs int64 `json:"clockAheadMs"`
+	// Restored says that the bank was restored lately, and takes the fields of ReconciliationRequest that are about that.
+	Restored bool `json:"restored,omitempty"`
 	// PrunedReference is the highest reference of a payment that the journal has dropped; missing: it has dropped none.
 	PrunedReference string `json:"prunedReference,omitempty"`
 	// ReceiptsKeptMs is how long a granted payment is kept after its end; missing: cluster.PaymentsKept.
@@ -130,6 +134,10 @@ type ReconciliationRequest struct {
 	Differences []Difference `json:"differences"`
 	Further     uint32       `json:"further,omitzero"` // differences beyond DifferencesMax
 	Reason      string       `json:"reason,omitempty"`
+	// After a restore:
+	Covers   *Coverage `json:"covers,omitempty"`  // missing: the file does not help to end the hold
+	KeysOnly bool      `json:"keysOnly,omitzero"` // only block the keys of the lost payments among Differences
+	Sent     uint32    `json:"sent,omitzero"`     // how many of Further were sent before, with KeysOnly
 }
 
 // Reconciled is the answer of POST /api/v1/reconciliation. It says where the differences are on the list of disagreements.
@@ -141,6 +149,8 @@ type Reconciled struct {
 	Unlisted int  `json:"unlisted"` // the list has no room
 	// Restored is the time of the backup, if the bank still counts as restored and not reconciled.
 	Restored *time.Time `json:"restored,omitempty"`
+	Hold     *Hold      `json:"hold,omitempty"`    // as it is afterwards
+	Released bool       `json:"released,omitzero"` // this reconciliation has ended the hold
 }
 
 // StoredWarnPercent is how full the journal may be, by its bound on stored payments, before the status warns.

@@ -58,7 +58,7 @@ func (p *Console) bannerOf(l locale, s *ownStatus) *banner {
 		own(verdict.Failing, s.VerdictPhrase)
 	case leaderless, s.VerdictPhrase.Is(electing): // the verdict is the last leader's
 		own(verdict.Unknown, phrase.New(electing))
-	case v.Level == verdict.Good && !s.Well():
+	case (v.Level == verdict.Good || v.Cause == verdict.None && v.Level == verdict.Degraded) && !s.Well():
 		own(verdict.Degraded, s.VerdictPhrase)
 	}
 	b.Title = strings.ReplaceAll(b.Title, "`", "")

@@ -17,6 +17,8 @@ type doubtsView struct {
 	Problem *api.Problem
 	MayAct  bool
 
+	Hold api.Hold
+
 	InDoubt  *api.InDoubt // nil: not known
 	Payments []doubtView
 
@@ -58,6 +60,7 @@ func (p *Console) doubtsPage(w http.ResponseWriter, r *http.Request) {
 		v.list(p.locale(r), r, &found)
 	}
 	v.Problem = cmp.Or(v.Problem, wrong)
+	p.get(r, "/api/v1/hold", &v.Hold) // a leader of an earlier version has no such route
 	p.render(w, r, statusCode(v.Problem), "doubts", &v)
 }
 

@@ -1,0 +1,211 @@
+package ops
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"netbank/cluster"
+	"netbank/cluster/gate"
+	"netbank/cluster/journal"
+	"netbank/cluster/journal/command"
+	"netbank/cluster/phrase"
+	"netbank/cluster/verdict"
+	"netbank/frontend/ops/internal/api"
+	"netbank/frontend/ops/internal/console"
+)
+
+// restoreReader is what a Bank has that knows of restores.
+type restoreReader interface {
+	Hold() (journal.Hold, bool)
+	LostIDs() journal.Span
+}
+
+var _ restoreReader = (*cluster.Node)(nil)
+
+func (p *port) holdRoutes() []route {
+	return []route{
+		{pattern: "GET /api/v1/hold", handle: p.showHold, token: true},
+		{
+			pattern: "POST /api/v1/hold/release", handle: p.releaseHold, token: true,
+			form: &console.Form{Name: "release-hold", Page: "/doubts", Command: "hold release", Danger: true, Inline: true},
+		},
+	}
+}
+
+// lostIDs returns when the ids were made that a restore may have lost.
+func (p *port) lostIDs() journal.Span {
+	if bank, ok := p.Bank.(restoreReader); ok {
+		return bank.LostIDs()
+	}
+	return journal.Span{}
+}
+
+// hold returns the hold according to this node's copy of the journal, or nil.
+func (p *port) hold() *Hold {
+	bank, ok := p.Bank.(restoreReader)
+	if !ok {
+		return nil
+	}
+	h, held := bank.Hold()
+	if !held {
+		return nil
+	}
+	out := &Hold{Held: true, Gap: periodOf(h.Gap), Open: h.Open, Unidentified: h.Unidentified, BlockedKeys: h.LostKeys}
+	for _, s := range h.Covered {
+		out.Covered = append(out.Covered, periodOf(s))
+	}
+	for _, s := range h.Missing {
+		out.Missing = append(out.Missing, periodOf(s))
+	}
+	out.NextPhrase = nextStep(out)
+	out.Next = out.NextPhrase.String()
+	return out
+}
+
+func periodOf(s journal.Span) Period {
+	if s.To == 0 {
+		return Period{From: timeOf(s.From)}
+	}
+	return Period{From: timeOf(s.From), To: timeOf(s.To)}
+}
+
+func nextStep(h *Hold) *phrase.Phrase {
+	switch {
+	case len(h.Missing) > 0:
+		from, to := h.Missing[0].From.Truncate(time.Second), h.Missing[0].To.Add(time.Second-1).Truncate(time.Second)
+		return phrase.New("hold.next-file", "command", fmt.Sprintf("netbank reconcile FILE --from %s --to %s", from.Format(time.RFC3339), to.Format(time.RFC3339)))
+	case h.Open > 0:
+		return phrase.New("hold.next-close", "n", h.Open)
+	case h.Gap.To.IsZero():
+		return phrase.New("hold.next-no-end", "time", h.Gap.From)
+	case h.Unidentified:
+		return phrase.New("hold.next-release")
+	}
+	return phrase.New("hold.next-again")
+}
+
+func (p *port) showHold(w http.ResponseWriter, _ *http.Request) {
+	if err := p.catchUp(); err != nil {
+		failWith(w, err)
+		return
+	}
+	if h := p.hold(); h != nil {
+		answer(w, http.StatusOK, h)
+		return
+	}
+	answer(w, http.StatusOK, Hold{})
+}
+
+var errNoHold = api.Refuse("problem.no-hold")
+
+func (p *port) releaseHold(w http.ResponseWriter, r *http.Request) {
+	var in api.ReasonRequest
+	if !body(w, r, &in) {
+		return
+	}
+	p.perform(w, r, action{
+		name: journal.VerbRelease, reason: in.Reason, selfAudited: true, concurrent: true, approval: true,
+		preview:  func(*Members) (sentences, error) { return p.previewRelease() },
+		command:  &journal.Command{Body: &command.Command_ReleaseHold{ReleaseHold: &command.ReleaseHold{Reason: in.Reason, Operator: caller(r)}}},
+		refusals: refusals{journal.NotFound: errNoHold},
+	})
+}
+
+func (p *port) previewRelease() (effect sentences, err error) {
+	if err := p.catchUp(); err != nil {
+		return nil, err
+	}
+	h := p.hold()
+	if h == nil {
+		return nil, errNoHold
+	}
+	if h.Gap.To.IsZero() {
+		effect = append(effect, phrase.Warning(phrase.New("effect.release-no-end", "time", h.Gap.From)))
+	}
+	for _, m := range h.Missing {
+		effect = append(effect, phrase.Warning(phrase.New("effect.release-uncovered", "from", m.From, "to", m.To)))
+	}
+	if h.Unidentified {
+		effect = append(effect, phrase.Warning(phrase.New("effect.release-unidentified")))
+	}
+	if h.Open > 0 {
+		effect = append(effect, phrase.Warning(phrase.New("effect.release-open", "n", h.Open)))
+	}
+	return append(effect, phrase.New("effect.release", "n", h.BlockedKeys)), nil
+}
+
+// coverageOf returns what a reconciliation can say about the gap of a restore.
+func coverageOf(in *ReconciliationRequest) *command.Coverage {
+	c := &command.Coverage{Lines: in.Lines, Unreported: in.Further > in.Sent}
+	if named := in.Covers; named != nil && !named.From.IsZero() && !named.To.IsZero() {
+		c.FromMs, c.ToMs, c.MarginMs = named.From.UnixMilli(), named.To.UnixMilli(), named.MarginMs
+	}
+	return c
+}
+
+// judgeClosed keeps a bank that is held or closed from being called good, also while nobody tries to pay.
+func (s *nodeStatus) judgeClosed() {
+	if s.Restored != nil && s.Well() {
+		s.setVerdict(verdict.Degraded, phrase.New("verdict.held"))
+	}
+	closed := s.Restored != nil || slices.ContainsFunc(s.Classes, func(c ClassStatus) bool {
+		return c.Refused == gate.Plan.String() && (c.Class == gate.Confirm.String() || c.Class == gate.SignIn.String())
+	})
+	if closed && s.Health != nil && s.Health.Level == verdict.Good {
+		s.Health.Level, s.Health.Text.Headline = verdict.Degraded, s.Verdict
+	}
+}
+
+// closeDisagreements closes many at once.
+func (p *port) closeDisagreements(w http.ResponseWriter, r *http.Request) {
+	var in CloseManyRequest
+	if !body(w, r, &in) {
+		return
+	}
+	if in.Until.IsZero() {
+		failWith(w, api.Invalid("problem.close-until"))
+		return
+	}
+	many := &command.CloseManyContradictions{UntilMs: in.Until.UnixMilli(), Lost: in.Lost, Reason: in.Reason, Operator: caller(r)}
+	p.perform(w, r, action{
+		name: journal.VerbClose, reason: in.Reason, attributes: []any{"until", in.Until, "lost", in.Lost}, selfAudited: true, concurrent: true,
+		preview:  func(*Members) (sentences, error) { return p.previewCloseMany(many) },
+		command:  &journal.Command{Body: &command.Command_CloseManyContradictions{CloseManyContradictions: many}},
+		refusals: refusals{journal.NotFound: api.Refuse("problem.closed-meanwhile")},
+	})
+}
+
+func (p *port) previewCloseMany(many *command.CloseManyContradictions) (effect sentences, err error) {
+	if err := p.catchUp(); err != nil {
+		return nil, err
+	}
+	all, _, err := p.Bank.Contradictions()
+	closing, refunds := 0, 0
+	for i := range all {
+		switch c := &all[i]; {
+		case c.Closed != 0 || !c.Among(many):
+		case c.LostRefund():
+			refunds++
+		default:
+			closing++
+		}
+	}
+	switch {
+	case err != nil:
+		return nil, err
+	case closing == 0 && refunds > 0:
+		return nil, api.Refuse("problem.only-lost-refunds", "n", refunds)
+	case closing == 0:
+		return nil, api.NotFound("problem.no-disagreement", "error", phrase.New("error.none-open"))
+	}
+	effect = sentences{phrase.New("effect.close-many", "n", closing)}
+	if refunds > 0 {
+		effect = append(effect, phrase.Warning(phrase.New("effect.lost-refunds-stay", "n", refunds)))
+	}
+	if p.hold() != nil {
+		effect = append(effect, phrase.New("effect.hold-stays"))
+	}
+	return effect, nil
+}

@@ -1,0 +1,120 @@
+package ops
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"netbank/cluster"
+	"netbank/cluster/journal"
+	"netbank/cluster/journal/command"
+	"netbank/cluster/verdict"
+)
+
+const (
+	holdPath      = "/api/v1/hold"
+	releasePath   = "/api/v1/hold/release"
+	closeManyPath = "/api/v1/disagreements/close"
+)
+
+func (j *journalBank) Hold() (journal.Hold, bool) { return j.m.Hold() }
+func (j *journalBank) LostIDs() journal.Span      { return j.m.LostIDs() }
+
+// restore restores the bank after a gap of a minute, and returns the request for a file that covers it.
+func (j *journalBank) restore(differences ...Difference) string {
+	gap := Period{From: j.now.Time(), To: j.now.Time().Add(time.Minute)}
+	j.must(&journal.Command{Body: &command.Command_BumpEpoch{BumpEpoch: &command.BumpEpoch{Restored: true, RestoredAtMs: gap.To.UnixMilli()}}})
+	text, err := json.Marshal(ReconciliationRequest{Lines: 7, Until: gap.To, Covers: &Coverage{Period: gap}, Differences: append([]Difference{}, differences...)})
+	if err != nil {
+		j.t.Fatal(err)
+	}
+	return string(text)
+}
+
+func (j *journalBank) lost(key, said string) Difference {
+	return Difference{Payment: journal.NewExpressID(j.now, 1, journal.PaymentID{1}, []byte(key)).String(), Said: said, DebitedMinor: 1000, Currency: "CNY"}
+}
+
+func (j *journalBank) closingLost() string {
+	return fmt.Sprintf(`{"until":%q,"lost":true,"reason":"kept"}`, j.now.Time().Format(time.RFC3339Nano))
+}
+
+func checkHoldContract(c *contract) {
+	j := newJournalBank(c.t)
+	h, reason := j.port(nil), `{"reason":"checked"}`
+	c.check(h, "GET", holdPath, "", "", 200)
+	c.check(h, "POST", releasePath, "", reason, 409)
+	c.check(h, "POST", closeManyPath, "", j.closingLost(), 404)
+	c.check(h, "POST", reconciliationPath, "", j.restore(stray(1), j.lost("r", journal.SaidRefunded)), 200)
+	c.check(h, "GET", holdPath, "", "", 200)
+	c.check(h, "GET", holdPath, "", "", 403, "Sec-Fetch-Site", "cross-site")
+	for status, err := range map[int]error{404: cluster.ErrWorker, 503: cluster.ErrNoLeader} {
+		j.behind = err
+		c.check(h, "GET", holdPath, "", "", status)
+		c.check(h, "POST", releasePath, "", reason, status)
+		c.check(h, "POST", closeManyPath, "", j.closingLost(), status)
+	}
+	j.behind = nil
+	for path, body := range map[string]string{releasePath: reason, closeManyPath: j.closingLost()} {
+		c.check(h, "POST", path, "", `{}`, 400)
+		c.check(h, "POST", path, "", body, 403, "Sec-Fetch-Site", "cross-site")
+		for status, err := range map[int]error{500: errors.New("broken"), 504: cluster.ErrUnknown} {
+			j.err = err
+			c.check(h, "POST", path, "", body, status)
+		}
+		j.err = nil
+		c.check(h, "POST", path, "", body, 200)
+		c.check(h, "POST", path, "", body, 409)
+	}
+}
+
+func TestHold_EachStepNamesTheNext(t *testing.T) {
+	j := newJournalBank(t)
+	paid := j.paymentIn(journal.StateAuthorised)
+	j.must(&journal.Command{Body: &command.Command_Settle{Settle: &command.Settle{PaymentId: paid.ID[:], Outcome: command.Outcome_OUTCOME_APPROVED}}})
+	refund := j.lost("r", journal.SaidRefunded)
+	h, file := j.port(nil), j.restore(j.lost("a", journal.SaidDebited), j.lost("b", journal.SaidDebited), refund)
+	sendAs(t, h, "ann", "GET", "/api/v1/status", "", 200, "restored, not reconciled", "netbank reconcile FILE --from")
+	sendAs(t, h, "ann", "GET", "/doubts", "", 200, `id="hold"`, "netbank reconcile FILE --from")
+	sendAs(t, h, "ann", "POST", releasePath+"?dryRun=1", `{"reason":"x"}`, 200, "No file covers")
+	sendAs(t, h, "ann", "POST", reconciliationPath+"?dryRun=1", file, 200, `"missing"`)
+	sendAs(t, h, "ann", "POST", reconciliationPath, file, 200, `"open":3,"blockedKeys":3`, "disagreements close --lost")
+	sendAs(t, h, "ann", "POST", closeManyPath+"?dryRun=1", j.closingLost(), 200, "to be closed: 2", "Lost refunds stay open: 1", "does not end the hold")
+	sendAs(t, h, "ann", "POST", closeManyPath, j.closingLost(), 200)
+	path := "/api/v1/disagreements/" + refund.Payment + "/close"
+	sendAs(t, h, "ann", "POST", path+"?dryRun=1", `{"reason":"x"}`, 200, "can be refunded once more")
+	sendAs(t, h, "ann", "POST", path, `{"reason":"x","refundOf":"`+refund.Payment+`"}`, 400, "is not a settled payment")
+	sendAs(t, h, "ann", "POST", path, `{"reason":"x","refundOf":"`+paid.ID.String()+`"}`, 200, "2.34 can still be refunded")
+	sendAs(t, h, "ann", "GET", holdPath, "", 200, `"held":true`, "again, with the same period")
+	sendAs(t, h, "ann", "POST", reconciliationPath, file, 200, `"released":true`)
+	sendAs(t, h, "ann", "GET", holdPath, "", 200, `{"held":false}`)
+}
+
+func TestHold_ReleaseWarnsOfKeysThatCannotBeBlocked(t *testing.T) {
+	j := newJournalBank(t)
+	h, file := j.port(nil), j.restore(stray(1))
+	sendAs(t, h, "ann", "POST", reconciliationPath, file, 200)
+	sendAs(t, h, "ann", "POST", closeManyPath, j.closingLost(), 200)
+	sendAs(t, h, "ann", "POST", reconciliationPath, file, 200, `"unidentified":true`, "netbank hold release")
+	sendAs(t, h, "ann", "POST", releasePath, `{"reason":"asked"}`, 200, "only the core's reference")
+	if status := sendAs(t, h, "ann", "GET", "/api/v1/status", "", 200); strings.Contains(status, "restored") {
+		t.Error(status)
+	}
+}
+
+func TestStatusDoesNotCallAHeldOrClosedBankGood(t *testing.T) {
+	f := func(s Status, want verdict.Level) {
+		t.Helper()
+		s.Ready, s.Health = true, healthOf(verdict.Verdict{Finding: verdict.Finding{Level: verdict.Good, Cause: verdict.None}})
+		now := nodeStatus{Status: s}
+		if now.judge(); now.VerdictLevel != want || now.Health.Level != want {
+			t.Errorf("%s and %s, want %s", now.VerdictLevel, now.Health.Level, want)
+		}
+	}
+	f(Status{}, verdict.Good)
+	f(Status{Restored: new(time.Now())}, verdict.Degraded)
+	f(Status{Classes: []ClassStatus{{Class: "confirm", Refused: "plan"}}}, verdict.Degraded)
+}

@@ -1,0 +1,41 @@
+package api
+
+import (
+	"time"
+
+	"netbank/cluster/phrase"
+)
+
+// Period is a stretch of time.
+type Period struct {
+	From time.Time `json:"from"`
+	To   time.Time `json:"to,omitzero"` // missing: not known
+}
+
+// Hold is the answer of GET /api/v1/hold: why debits and refunds are still refused after a restore.
+type Hold struct {
+	Held    bool     `json:"held"`         // false: the other fields are missing
+	Gap     Period   `json:"gap,omitzero"` // from the last entry that was kept to the restore
+	Covered []Period `json:"covered,omitempty"`
+	Missing []Period `json:"missing,omitempty"`
+	Open    uint64   `json:"open,omitzero"` // disagreements, including those for which the list had no room
+	// Unidentified says that the core has booked something whose payment ID is not known, so that a repeat is charged again.
+	Unidentified bool   `json:"unidentified,omitzero"`
+	BlockedKeys  uint64 `json:"blockedKeys,omitzero"` // idempotency keys of lost payments
+	Next         string `json:"next,omitempty"`       // what to do, with the command
+
+	NextPhrase *phrase.Phrase `json:"nextPhrase,omitempty"`
+}
+
+// Coverage is the period that the operator has named for a file, up to when the file was written.
+type Coverage struct {
+	Period
+	MarginMs uint32 `json:"marginMs,omitzero"` // how far the core's cut-off may be from those times
+}
+
+// CloseManyRequest is the body of POST /api/v1/disagreements/close.
+type CloseManyRequest struct {
+	Until  time.Time `json:"until"`          // what the core has said later stays open
+	Lost   bool      `json:"lost,omitempty"` // only payments that a restore has lost
+	Reason string    `json:"reason"`
+}
