@@ -21,6 +21,7 @@ type expressHistory struct {
 	byKey    map[PaymentID]PaymentID // the payment of each Request, until it is a receipt
 	payments []Payment               // as granted
 	rejected map[PaymentID]bool
+	disputed []PaymentID // originals about which, or about whose refunds, a disagreement is open
 	blocked  bool
 	limit    int64 // the customer's own; -1: none
 	past     []*Command
@@ -155,10 +156,22 @@ func (h *expressHistory) step() {
 		c := b.expressWith(key, p.ID, minor/4)
 		c.Refund = true
 		refunded := h.sum(func(x *Payment) bool { return x.Parent == p.ID })
-		h.express(c, p.State == StateSettled && b.now-p.Granted < 90*day && refunded+c.AmountMinor <= p.Amount.Minor)
+		h.express(c, p.State == StateSettled && b.now-p.Granted < 90*day && refunded+c.AmountMinor <= p.Amount.Minor && !slices.Contains(h.disputed, p.ID))
 	case what < 18:
-		h.apply(settle(p.ID, command.Outcome(h.number(1, 3, "outcome")), "05"))
+		outcome := command.Outcome(h.number(1, 3, "outcome"))
+		if p.State == StateSettled && outcome == command.Outcome_OUTCOME_DECLINED {
+			h.disputed = append(h.disputed, p.ID)
+		} else if p.State == StateRejected && outcome == approved {
+			h.disputed = append(h.disputed, p.Parent)
+		}
+		h.apply(settle(p.ID, outcome, "05"))
+	case what < 19 && len(h.disputed) > 0:
+		h.apply(b.closingAll())
+		h.disputed = nil
 	case what < 19:
+		if p.State == StateSettled {
+			h.disputed = append(h.disputed, p.ID)
+		}
 		h.apply(&command.BeginReversal{PaymentId: p.ID[:]})
 		h.apply(&command.Reversed{PaymentId: p.ID[:]})
 	case what < 22:

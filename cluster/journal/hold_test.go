@@ -265,7 +265,6 @@ const (
 func TestRecordedHoldAndSnapshotOfVersion20(t *testing.T) {
 	if *record {
 		recordOn(t, fixtureQueue, fixtureHold, func(b *bank, apply func(body any)) {
-			apply(releasing())
 			gap := Span{b.now, b.now + minute}
 			apply(&command.BumpEpoch{Restored: true, RestoredAtMs: int64(gap.To)})
 			apply(finding(b.expressWith("lost", PaymentID{1}, 5).PaymentId, SaidDebited, 5))

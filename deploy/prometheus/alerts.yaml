@@ -157,7 +157,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: The bank is restored, not reconciled, so debits and refunds are held, and customers may have paid for orders that it does not know
-          action: 'Repeat the revocations since the backup. Then get the end-of-day files since then from the operators of the core, and run for each: netbank reconcile FILE'
+          action: 'Repeat the revocations since the backup, and reconcile the files of the core. This shows the next step: netbank hold show'
       - alert: NetbankStoredPaymentsGrow
         expr: >-
           max(netbank_journal_stored / netbank_journal_stored_max) >= 0.7

@@ -652,6 +652,8 @@ type Command struct {
 	//	*Command_Recheck
 	//	*Command_ListDifferences
 	//	*Command_Reconciled
+	//	*Command_ReleaseHold
+	//	*Command_CloseManyContradictions
 	//	*Command_Resolve
 	//	*Command_ApproveResolution
 	//	*Command_CreateMandate
@@ -1295,6 +1297,24 @@ func (x *Command) GetReconciled() *Reconciled {
 	return nil
 }
 
+func (x *Command) GetReleaseHold() *ReleaseHold {
+	if x != nil {
+		if x, ok := x.Body.(*Command_ReleaseHold); ok {
+			return x.ReleaseHold
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetCloseManyContradictions() *CloseManyContradictions {
+	if x != nil {
+		if x, ok := x.Body.(*Command_CloseManyContradictions); ok {
+			return x.CloseManyContradictions
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetResolve() *Resolve {
 	if x != nil {
 		if x, ok := x.Body.(*Command_Resolve); ok {
@@ -1794,6 +1814,14 @@ type Command_Reconciled struct {
 	Reconciled *Reconciled `protobuf:"bytes,93,opt,name=reconciled,proto3,oneof"`
 }
 
+type Command_ReleaseHold struct {
+	ReleaseHold *ReleaseHold `protobuf:"bytes,177,opt,name=release_hold,json=releaseHold,proto3,oneof"`
+}
+
+type Command_CloseManyContradictions struct {
+	CloseManyContradictions *CloseManyContradictions `protobuf:"bytes,178,opt,name=close_many_contradictions,json=closeManyContradictions,proto3,oneof"`
+}
+
 type Command_Resolve struct {
 	Resolve *Resolve `protobuf:"bytes,94,opt,name=resolve,proto3,oneof"`
 }
@@ -2027,6 +2055,10 @@ func (*Command_Recheck) isCommand_Body() {}
 func (*Command_ListDifferences) isCommand_Body() {}
 
 func (*Command_Reconciled) isCommand_Body() {}
+
+func (*Command_ReleaseHold) isCommand_Body() {}
+
+func (*Command_CloseManyContradictions) isCommand_Body() {}
 
 func (*Command_Resolve) isCommand_Body() {}
 
@@ -6919,7 +6951,9 @@ type CloseContradictions struct {
 	Reason    string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
 	Operator  string                 `protobuf:"bytes,3,opt,name=operator,proto3" json:"operator,omitempty"`
 	// Instead of payment_id: a reference in the core's file that no payment has. From Batch.version 14 on.
-	Reference     string `protobuf:"bytes,4,opt,name=reference,proto3" json:"reference,omitempty"`
+	Reference string `protobuf:"bytes,4,opt,name=reference,proto3" json:"reference,omitempty"`
+	// The payment that a lost refund belongs to. The refund is then counted against it. From Batch.version 20 on.
+	RefundOf      []byte `protobuf:"bytes,30,opt,name=refund_of,json=refundOf,proto3" json:"refund_of,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6982,18 +7016,226 @@ func (x *CloseContradictions) GetReference() string {
 	return ""
 }
 
+func (x *CloseContradictions) GetRefundOf() []byte {
+	if x != nil {
+		return x.RefundOf
+	}
+	return nil
+}
+
+// CloseManyContradictions closes the entries of the reconciliation list that journal.Contradiction.Among selects.
+type CloseManyContradictions struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	UntilMs       int64                  `protobuf:"varint,1,opt,name=until_ms,json=untilMs,proto3" json:"until_ms,omitempty"` // what the core has said later stays open: the operator has not seen it
+	Lost          bool                   `protobuf:"varint,2,opt,name=lost,proto3" json:"lost,omitempty"`                      // only payments that a restore has lost
+	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	Operator      string                 `protobuf:"bytes,4,opt,name=operator,proto3" json:"operator,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CloseManyContradictions) Reset() {
+	*x = CloseManyContradictions{}
+	mi := &file_journal_proto_msgTypes[70]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CloseManyContradictions) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CloseManyContradictions) ProtoMessage() {}
+
+func (x *CloseManyContradictions) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[70]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CloseManyContradictions.ProtoReflect.Descriptor instead.
+func (*CloseManyContradictions) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{70}
+}
+
+func (x *CloseManyContradictions) GetUntilMs() int64 {
+	if x != nil {
+		return x.UntilMs
+	}
+	return 0
+}
+
+func (x *CloseManyContradictions) GetLost() bool {
+	if x != nil {
+		return x.Lost
+	}
+	return false
+}
+
+func (x *CloseManyContradictions) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *CloseManyContradictions) GetOperator() string {
+	if x != nil {
+		return x.Operator
+	}
+	return ""
+}
+
+// ReleaseHold lets debits and refunds through again after a restore, whatever reconciliation has found.
+type ReleaseHold struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Reason        string                 `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
+	Operator      string                 `protobuf:"bytes,2,opt,name=operator,proto3" json:"operator,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReleaseHold) Reset() {
+	*x = ReleaseHold{}
+	mi := &file_journal_proto_msgTypes[71]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReleaseHold) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReleaseHold) ProtoMessage() {}
+
+func (x *ReleaseHold) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[71]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReleaseHold.ProtoReflect.Descriptor instead.
+func (*ReleaseHold) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{71}
+}
+
+func (x *ReleaseHold) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *ReleaseHold) GetOperator() string {
+	if x != nil {
+		return x.Operator
+	}
+	return ""
+}
+
+// Coverage is what a reconciled file can say about the gap of a restore. Its times are times of day.
+type Coverage struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	FromMs        int64                  `protobuf:"varint,1,opt,name=from_ms,json=fromMs,proto3" json:"from_ms,omitempty"` // the period that the operator has named; 0 if none was
+	ToMs          int64                  `protobuf:"varint,2,opt,name=to_ms,json=toMs,proto3" json:"to_ms,omitempty"`
+	MarginMs      uint32                 `protobuf:"varint,3,opt,name=margin_ms,json=marginMs,proto3" json:"margin_ms,omitempty"` // how far the core's cut-off may be from those times
+	Lines         uint32                 `protobuf:"varint,4,opt,name=lines,proto3" json:"lines,omitempty"`
+	Unreported    bool                   `protobuf:"varint,5,opt,name=unreported,proto3" json:"unreported,omitempty"` // some differences were in no ListDifferences
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Coverage) Reset() {
+	*x = Coverage{}
+	mi := &file_journal_proto_msgTypes[72]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Coverage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Coverage) ProtoMessage() {}
+
+func (x *Coverage) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[72]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Coverage.ProtoReflect.Descriptor instead.
+func (*Coverage) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{72}
+}
+
+func (x *Coverage) GetFromMs() int64 {
+	if x != nil {
+		return x.FromMs
+	}
+	return 0
+}
+
+func (x *Coverage) GetToMs() int64 {
+	if x != nil {
+		return x.ToMs
+	}
+	return 0
+}
+
+func (x *Coverage) GetMarginMs() uint32 {
+	if x != nil {
+		return x.MarginMs
+	}
+	return 0
+}
+
+func (x *Coverage) GetLines() uint32 {
+	if x != nil {
+		return x.Lines
+	}
+	return 0
+}
+
+func (x *Coverage) GetUnreported() bool {
+	if x != nil {
+		return x.Unreported
+	}
+	return false
+}
+
 // ListDifferences adds differences between the core's end-of-day file and the journal to the reconciliation list. Those
 // that are on it, open or closed, stay as they are.
 type ListDifferences struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Differences   []*Difference          `protobuf:"bytes,1,rep,name=differences,proto3" json:"differences,omitempty"`
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Differences []*Difference          `protobuf:"bytes,1,rep,name=differences,proto3" json:"differences,omitempty"`
+	// Nothing is listed; only the keys of lost payments are blocked. From Batch.version 20 on.
+	KeysOnly      bool `protobuf:"varint,30,opt,name=keys_only,json=keysOnly,proto3" json:"keys_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListDifferences) Reset() {
 	*x = ListDifferences{}
-	mi := &file_journal_proto_msgTypes[70]
+	mi := &file_journal_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7005,7 +7247,7 @@ func (x *ListDifferences) String() string {
 func (*ListDifferences) ProtoMessage() {}
 
 func (x *ListDifferences) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[70]
+	mi := &file_journal_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7018,7 +7260,7 @@ func (x *ListDifferences) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDifferences.ProtoReflect.Descriptor instead.
 func (*ListDifferences) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{70}
+	return file_journal_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *ListDifferences) GetDifferences() []*Difference {
@@ -7026,6 +7268,13 @@ func (x *ListDifferences) GetDifferences() []*Difference {
 		return x.Differences
 	}
 	return nil
+}
+
+func (x *ListDifferences) GetKeysOnly() bool {
+	if x != nil {
+		return x.KeysOnly
+	}
+	return false
 }
 
 type Difference struct {
@@ -7042,7 +7291,7 @@ type Difference struct {
 
 func (x *Difference) Reset() {
 	*x = Difference{}
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7054,7 +7303,7 @@ func (x *Difference) String() string {
 func (*Difference) ProtoMessage() {}
 
 func (x *Difference) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7067,7 +7316,7 @@ func (x *Difference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Difference.ProtoReflect.Descriptor instead.
 func (*Difference) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{71}
+	return file_journal_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Difference) GetPaymentId() []byte {
@@ -7114,13 +7363,14 @@ type Reconciled struct {
 	Reason        string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	Operator      string                 `protobuf:"bytes,5,opt,name=operator,proto3" json:"operator,omitempty"`
 	Detail        string                 `protobuf:"bytes,6,opt,name=detail,proto3" json:"detail,omitempty"`
+	Coverage      *Coverage              `protobuf:"bytes,30,opt,name=coverage,proto3" json:"coverage,omitempty"` // ignored before Batch.version 20
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Reconciled) Reset() {
 	*x = Reconciled{}
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7132,7 +7382,7 @@ func (x *Reconciled) String() string {
 func (*Reconciled) ProtoMessage() {}
 
 func (x *Reconciled) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7145,7 +7395,7 @@ func (x *Reconciled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reconciled.ProtoReflect.Descriptor instead.
 func (*Reconciled) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{72}
+	return file_journal_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Reconciled) GetUntilMs() int64 {
@@ -7190,6 +7440,13 @@ func (x *Reconciled) GetDetail() string {
 	return ""
 }
 
+func (x *Reconciled) GetCoverage() *Coverage {
+	if x != nil {
+		return x.Coverage
+	}
+	return nil
+}
+
 // Resolve is an operator's decision about a payment that is in doubt or being reversed.
 type Resolve struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7205,7 +7462,7 @@ type Resolve struct {
 
 func (x *Resolve) Reset() {
 	*x = Resolve{}
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7217,7 +7474,7 @@ func (x *Resolve) String() string {
 func (*Resolve) ProtoMessage() {}
 
 func (x *Resolve) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7230,7 +7487,7 @@ func (x *Resolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resolve.ProtoReflect.Descriptor instead.
 func (*Resolve) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{73}
+	return file_journal_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Resolve) GetPaymentId() []byte {
@@ -7288,7 +7545,7 @@ type ApproveResolution struct {
 
 func (x *ApproveResolution) Reset() {
 	*x = ApproveResolution{}
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7300,7 +7557,7 @@ func (x *ApproveResolution) String() string {
 func (*ApproveResolution) ProtoMessage() {}
 
 func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7313,7 +7570,7 @@ func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveResolution.ProtoReflect.Descriptor instead.
 func (*ApproveResolution) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{74}
+	return file_journal_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *ApproveResolution) GetPaymentId() []byte {
@@ -7358,7 +7615,7 @@ type BlockCustomer struct {
 
 func (x *BlockCustomer) Reset() {
 	*x = BlockCustomer{}
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7370,7 +7627,7 @@ func (x *BlockCustomer) String() string {
 func (*BlockCustomer) ProtoMessage() {}
 
 func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7383,7 +7640,7 @@ func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockCustomer.ProtoReflect.Descriptor instead.
 func (*BlockCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{75}
+	return file_journal_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *BlockCustomer) GetCustomer() uint64 {
@@ -7434,7 +7691,7 @@ type RecoverCustomer struct {
 
 func (x *RecoverCustomer) Reset() {
 	*x = RecoverCustomer{}
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7446,7 +7703,7 @@ func (x *RecoverCustomer) String() string {
 func (*RecoverCustomer) ProtoMessage() {}
 
 func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7459,7 +7716,7 @@ func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverCustomer.ProtoReflect.Descriptor instead.
 func (*RecoverCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{76}
+	return file_journal_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *RecoverCustomer) GetCustomer() uint64 {
@@ -7552,7 +7809,7 @@ type Reseal struct {
 
 func (x *Reseal) Reset() {
 	*x = Reseal{}
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7564,7 +7821,7 @@ func (x *Reseal) String() string {
 func (*Reseal) ProtoMessage() {}
 
 func (x *Reseal) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7577,7 +7834,7 @@ func (x *Reseal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reseal.ProtoReflect.Descriptor instead.
 func (*Reseal) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{77}
+	return file_journal_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *Reseal) GetSecret() Secret {
@@ -7625,7 +7882,7 @@ type CreateMandate struct {
 
 func (x *CreateMandate) Reset() {
 	*x = CreateMandate{}
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7637,7 +7894,7 @@ func (x *CreateMandate) String() string {
 func (*CreateMandate) ProtoMessage() {}
 
 func (x *CreateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7650,7 +7907,7 @@ func (x *CreateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateMandate.ProtoReflect.Descriptor instead.
 func (*CreateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{78}
+	return file_journal_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *CreateMandate) GetRequest() *CreatePayment {
@@ -7706,7 +7963,7 @@ type PeriodicLimit struct {
 
 func (x *PeriodicLimit) Reset() {
 	*x = PeriodicLimit{}
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7718,7 +7975,7 @@ func (x *PeriodicLimit) String() string {
 func (*PeriodicLimit) ProtoMessage() {}
 
 func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7731,7 +7988,7 @@ func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeriodicLimit.ProtoReflect.Descriptor instead.
 func (*PeriodicLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{79}
+	return file_journal_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *PeriodicLimit) GetPeriod() uint32 {
@@ -7773,7 +8030,7 @@ type ConsentMandate struct {
 
 func (x *ConsentMandate) Reset() {
 	*x = ConsentMandate{}
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7785,7 +8042,7 @@ func (x *ConsentMandate) String() string {
 func (*ConsentMandate) ProtoMessage() {}
 
 func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7798,7 +8055,7 @@ func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsentMandate.ProtoReflect.Descriptor instead.
 func (*ConsentMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{80}
+	return file_journal_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *ConsentMandate) GetMandateId() []byte {
@@ -7876,7 +8133,7 @@ type ActivateMandate struct {
 
 func (x *ActivateMandate) Reset() {
 	*x = ActivateMandate{}
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7888,7 +8145,7 @@ func (x *ActivateMandate) String() string {
 func (*ActivateMandate) ProtoMessage() {}
 
 func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7901,7 +8158,7 @@ func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateMandate.ProtoReflect.Descriptor instead.
 func (*ActivateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{81}
+	return file_journal_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *ActivateMandate) GetMandateId() []byte {
@@ -7940,7 +8197,7 @@ type RevokeMandate struct {
 
 func (x *RevokeMandate) Reset() {
 	*x = RevokeMandate{}
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7952,7 +8209,7 @@ func (x *RevokeMandate) String() string {
 func (*RevokeMandate) ProtoMessage() {}
 
 func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7965,7 +8222,7 @@ func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeMandate.ProtoReflect.Descriptor instead.
 func (*RevokeMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{82}
+	return file_journal_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *RevokeMandate) GetMandateId() []byte {
@@ -8019,7 +8276,7 @@ type ExpireMandates struct {
 
 func (x *ExpireMandates) Reset() {
 	*x = ExpireMandates{}
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8031,7 +8288,7 @@ func (x *ExpireMandates) String() string {
 func (*ExpireMandates) ProtoMessage() {}
 
 func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8044,7 +8301,7 @@ func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireMandates.ProtoReflect.Descriptor instead.
 func (*ExpireMandates) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{83}
+	return file_journal_proto_rawDescGZIP(), []int{86}
 }
 
 // Express creates and grants a payment in one step: a debit under a mandate, or a refund. Like Authorise, it needs a seat.
@@ -8067,7 +8324,7 @@ type Express struct {
 
 func (x *Express) Reset() {
 	*x = Express{}
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8079,7 +8336,7 @@ func (x *Express) String() string {
 func (*Express) ProtoMessage() {}
 
 func (x *Express) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8092,7 +8349,7 @@ func (x *Express) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Express.ProtoReflect.Descriptor instead.
 func (*Express) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{84}
+	return file_journal_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Express) GetPaymentId() []byte {
@@ -8190,7 +8447,7 @@ type SetDailyLimit struct {
 
 func (x *SetDailyLimit) Reset() {
 	*x = SetDailyLimit{}
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8202,7 +8459,7 @@ func (x *SetDailyLimit) String() string {
 func (*SetDailyLimit) ProtoMessage() {}
 
 func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8215,7 +8472,7 @@ func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDailyLimit.ProtoReflect.Descriptor instead.
 func (*SetDailyLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{85}
+	return file_journal_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *SetDailyLimit) GetCustomer() uint64 {
@@ -8288,7 +8545,7 @@ type PutRetention struct {
 
 func (x *PutRetention) Reset() {
 	*x = PutRetention{}
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8300,7 +8557,7 @@ func (x *PutRetention) String() string {
 func (*PutRetention) ProtoMessage() {}
 
 func (x *PutRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8313,7 +8570,7 @@ func (x *PutRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRetention.ProtoReflect.Descriptor instead.
 func (*PutRetention) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{86}
+	return file_journal_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *PutRetention) GetPaymentsMs() int64 {
@@ -8370,7 +8627,7 @@ type Plan struct {
 
 func (x *Plan) Reset() {
 	*x = Plan{}
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8382,7 +8639,7 @@ func (x *Plan) String() string {
 func (*Plan) ProtoMessage() {}
 
 func (x *Plan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8395,7 +8652,7 @@ func (x *Plan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Plan.ProtoReflect.Descriptor instead.
 func (*Plan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{87}
+	return file_journal_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Plan) GetName() string {
@@ -8481,7 +8738,7 @@ type PutPlan struct {
 
 func (x *PutPlan) Reset() {
 	*x = PutPlan{}
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8493,7 +8750,7 @@ func (x *PutPlan) String() string {
 func (*PutPlan) ProtoMessage() {}
 
 func (x *PutPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8506,7 +8763,7 @@ func (x *PutPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPlan.ProtoReflect.Descriptor instead.
 func (*PutPlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{88}
+	return file_journal_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *PutPlan) GetPlan() *Plan {
@@ -8553,7 +8810,7 @@ type ActivatePlan struct {
 
 func (x *ActivatePlan) Reset() {
 	*x = ActivatePlan{}
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8565,7 +8822,7 @@ func (x *ActivatePlan) String() string {
 func (*ActivatePlan) ProtoMessage() {}
 
 func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8578,7 +8835,7 @@ func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivatePlan.ProtoReflect.Descriptor instead.
 func (*ActivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{89}
+	return file_journal_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *ActivatePlan) GetPlan() *Plan {
@@ -8641,7 +8898,7 @@ type ApprovePlan struct {
 
 func (x *ApprovePlan) Reset() {
 	*x = ApprovePlan{}
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8653,7 +8910,7 @@ func (x *ApprovePlan) String() string {
 func (*ApprovePlan) ProtoMessage() {}
 
 func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8666,7 +8923,7 @@ func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApprovePlan.ProtoReflect.Descriptor instead.
 func (*ApprovePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{90}
+	return file_journal_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *ApprovePlan) GetNumber() uint64 {
@@ -8695,7 +8952,7 @@ type DeactivatePlan struct {
 
 func (x *DeactivatePlan) Reset() {
 	*x = DeactivatePlan{}
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8707,7 +8964,7 @@ func (x *DeactivatePlan) String() string {
 func (*DeactivatePlan) ProtoMessage() {}
 
 func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8720,7 +8977,7 @@ func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeactivatePlan.ProtoReflect.Descriptor instead.
 func (*DeactivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{91}
+	return file_journal_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *DeactivatePlan) GetNumber() uint64 {
@@ -8760,7 +9017,7 @@ type NoticeCampaign struct {
 
 func (x *NoticeCampaign) Reset() {
 	*x = NoticeCampaign{}
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8772,7 +9029,7 @@ func (x *NoticeCampaign) String() string {
 func (*NoticeCampaign) ProtoMessage() {}
 
 func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8785,7 +9042,7 @@ func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoticeCampaign.ProtoReflect.Descriptor instead.
 func (*NoticeCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{92}
+	return file_journal_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *NoticeCampaign) GetCampaignId() []byte {
@@ -8847,7 +9104,7 @@ type CampaignStep struct {
 
 func (x *CampaignStep) Reset() {
 	*x = CampaignStep{}
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8859,7 +9116,7 @@ func (x *CampaignStep) String() string {
 func (*CampaignStep) ProtoMessage() {}
 
 func (x *CampaignStep) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8872,7 +9129,7 @@ func (x *CampaignStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CampaignStep.ProtoReflect.Descriptor instead.
 func (*CampaignStep) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{93}
+	return file_journal_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *CampaignStep) GetFromMs() int64 {
@@ -8902,7 +9159,7 @@ type DecideCampaign struct {
 
 func (x *DecideCampaign) Reset() {
 	*x = DecideCampaign{}
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8914,7 +9171,7 @@ func (x *DecideCampaign) String() string {
 func (*DecideCampaign) ProtoMessage() {}
 
 func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8927,7 +9184,7 @@ func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideCampaign.ProtoReflect.Descriptor instead.
 func (*DecideCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{94}
+	return file_journal_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *DecideCampaign) GetCampaignId() []byte {
@@ -8971,7 +9228,7 @@ type CancelCampaign struct {
 
 func (x *CancelCampaign) Reset() {
 	*x = CancelCampaign{}
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8983,7 +9240,7 @@ func (x *CancelCampaign) String() string {
 func (*CancelCampaign) ProtoMessage() {}
 
 func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8996,7 +9253,7 @@ func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelCampaign.ProtoReflect.Descriptor instead.
 func (*CancelCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{95}
+	return file_journal_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *CancelCampaign) GetCampaignId() []byte {
@@ -9040,7 +9297,7 @@ type RecordNodeCapacity struct {
 
 func (x *RecordNodeCapacity) Reset() {
 	*x = RecordNodeCapacity{}
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9052,7 +9309,7 @@ func (x *RecordNodeCapacity) String() string {
 func (*RecordNodeCapacity) ProtoMessage() {}
 
 func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9065,7 +9322,7 @@ func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordNodeCapacity.ProtoReflect.Descriptor instead.
 func (*RecordNodeCapacity) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{96}
+	return file_journal_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *RecordNodeCapacity) GetSignIns() uint32 {
@@ -9106,7 +9363,7 @@ type StartStatistics struct {
 
 func (x *StartStatistics) Reset() {
 	*x = StartStatistics{}
-	mi := &file_journal_proto_msgTypes[97]
+	mi := &file_journal_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9118,7 +9375,7 @@ func (x *StartStatistics) String() string {
 func (*StartStatistics) ProtoMessage() {}
 
 func (x *StartStatistics) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[97]
+	mi := &file_journal_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9131,7 +9388,7 @@ func (x *StartStatistics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartStatistics.ProtoReflect.Descriptor instead.
 func (*StartStatistics) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{97}
+	return file_journal_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *StartStatistics) GetUtcOffset() int32 {
@@ -9152,7 +9409,7 @@ type CountRefusals struct {
 
 func (x *CountRefusals) Reset() {
 	*x = CountRefusals{}
-	mi := &file_journal_proto_msgTypes[98]
+	mi := &file_journal_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9164,7 +9421,7 @@ func (x *CountRefusals) String() string {
 func (*CountRefusals) ProtoMessage() {}
 
 func (x *CountRefusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[98]
+	mi := &file_journal_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9177,7 +9434,7 @@ func (x *CountRefusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRefusals.ProtoReflect.Descriptor instead.
 func (*CountRefusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{98}
+	return file_journal_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *CountRefusals) GetCounts() []*Refusals {
@@ -9207,7 +9464,7 @@ type Refusals struct {
 
 func (x *Refusals) Reset() {
 	*x = Refusals{}
-	mi := &file_journal_proto_msgTypes[99]
+	mi := &file_journal_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9219,7 +9476,7 @@ func (x *Refusals) String() string {
 func (*Refusals) ProtoMessage() {}
 
 func (x *Refusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[99]
+	mi := &file_journal_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9232,7 +9489,7 @@ func (x *Refusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusals.ProtoReflect.Descriptor instead.
 func (*Refusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{99}
+	return file_journal_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Refusals) GetPartner() uint32 {
@@ -9286,7 +9543,7 @@ type RecordMinute struct {
 
 func (x *RecordMinute) Reset() {
 	*x = RecordMinute{}
-	mi := &file_journal_proto_msgTypes[100]
+	mi := &file_journal_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9298,7 +9555,7 @@ func (x *RecordMinute) String() string {
 func (*RecordMinute) ProtoMessage() {}
 
 func (x *RecordMinute) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[100]
+	mi := &file_journal_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9311,7 +9568,7 @@ func (x *RecordMinute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordMinute.ProtoReflect.Descriptor instead.
 func (*RecordMinute) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{100}
+	return file_journal_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *RecordMinute) GetStartMs() int64 {
@@ -9372,7 +9629,7 @@ const file_journal_proto_rawDesc = "" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x19\n" +
 	"\bstamp_ms\x18\x03 \x01(\x03R\astampMs\x124\n" +
-	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\"\xa6/\n" +
+	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\"\xd30\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12>\n" +
 	"\vput_partner\x18\x02 \x01(\v2\x1b.netbank.journal.PutPartnerH\x00R\n" +
@@ -9450,7 +9707,9 @@ const file_journal_proto_rawDesc = "" +
 	"\x10list_differences\x18\\ \x01(\v2 .netbank.journal.ListDifferencesH\x00R\x0flistDifferences\x12=\n" +
 	"\n" +
 	"reconciled\x18] \x01(\v2\x1b.netbank.journal.ReconciledH\x00R\n" +
-	"reconciled\x124\n" +
+	"reconciled\x12B\n" +
+	"\frelease_hold\x18\xb1\x01 \x01(\v2\x1c.netbank.journal.ReleaseHoldH\x00R\vreleaseHold\x12g\n" +
+	"\x19close_many_contradictions\x18\xb2\x01 \x01(\v2(.netbank.journal.CloseManyContradictionsH\x00R\x17closeManyContradictions\x124\n" +
 	"\aresolve\x18^ \x01(\v2\x18.netbank.journal.ResolveH\x00R\aresolve\x12S\n" +
 	"\x12approve_resolution\x18_ \x01(\v2\".netbank.journal.ApproveResolutionH\x00R\x11approveResolution\x12G\n" +
 	"\x0ecreate_mandate\x18d \x01(\v2\x1e.netbank.journal.CreateMandateH\x00R\rcreateMandate\x12J\n" +
@@ -9894,15 +10153,33 @@ const file_journal_proto_rawDesc = "" +
 	"\x0fpassword_sealed\x18\x04 \x01(\fR\x0epasswordSealed\x12!\n" +
 	"\fknown_device\x18\x05 \x01(\bR\vknownDevice\x12\x18\n" +
 	"\asubject\x18\x06 \x01(\fR\asubject\x12,\n" +
-	"\x05proof\x18\a \x01(\v2\x16.netbank.journal.ProofR\x05proof\"\x86\x01\n" +
+	"\x05proof\x18\a \x01(\v2\x16.netbank.journal.ProofR\x05proof\"\xa3\x01\n" +
 	"\x13CloseContradictions\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1a\n" +
 	"\boperator\x18\x03 \x01(\tR\boperator\x12\x1c\n" +
-	"\treference\x18\x04 \x01(\tR\treference\"P\n" +
+	"\treference\x18\x04 \x01(\tR\treference\x12\x1b\n" +
+	"\trefund_of\x18\x1e \x01(\fR\brefundOf\"|\n" +
+	"\x17CloseManyContradictions\x12\x19\n" +
+	"\buntil_ms\x18\x01 \x01(\x03R\auntilMs\x12\x12\n" +
+	"\x04lost\x18\x02 \x01(\bR\x04lost\x12\x16\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1a\n" +
+	"\boperator\x18\x04 \x01(\tR\boperator\"A\n" +
+	"\vReleaseHold\x12\x16\n" +
+	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x1a\n" +
+	"\boperator\x18\x02 \x01(\tR\boperator\"\x8b\x01\n" +
+	"\bCoverage\x12\x17\n" +
+	"\afrom_ms\x18\x01 \x01(\x03R\x06fromMs\x12\x13\n" +
+	"\x05to_ms\x18\x02 \x01(\x03R\x04toMs\x12\x1b\n" +
+	"\tmargin_ms\x18\x03 \x01(\rR\bmarginMs\x12\x14\n" +
+	"\x05lines\x18\x04 \x01(\rR\x05lines\x12\x1e\n" +
+	"\n" +
+	"unreported\x18\x05 \x01(\bR\n" +
+	"unreported\"m\n" +
 	"\x0fListDifferences\x12=\n" +
-	"\vdifferences\x18\x01 \x03(\v2\x1b.netbank.journal.DifferenceR\vdifferences\"\x9e\x01\n" +
+	"\vdifferences\x18\x01 \x03(\v2\x1b.netbank.journal.DifferenceR\vdifferences\x12\x1b\n" +
+	"\tkeys_only\x18\x1e \x01(\bR\bkeysOnly\"\x9e\x01\n" +
 	"\n" +
 	"Difference\x12\x1d\n" +
 	"\n" +
@@ -9910,7 +10187,7 @@ const file_journal_proto_rawDesc = "" +
 	"\treference\x18\x02 \x01(\tR\treference\x12\x12\n" +
 	"\x04said\x18\x03 \x01(\tR\x04said\x12#\n" +
 	"\rdebited_minor\x18\x04 \x01(\x03R\fdebitedMinor\x12\x1a\n" +
-	"\bcurrency\x18\x05 \x01(\tR\bcurrency\"\xa7\x01\n" +
+	"\bcurrency\x18\x05 \x01(\tR\bcurrency\"\xde\x01\n" +
 	"\n" +
 	"Reconciled\x12\x19\n" +
 	"\buntil_ms\x18\x01 \x01(\x03R\auntilMs\x12\x1a\n" +
@@ -9918,7 +10195,8 @@ const file_journal_proto_rawDesc = "" +
 	"\x06digest\x18\x03 \x01(\x06R\x06digest\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x1a\n" +
 	"\boperator\x18\x05 \x01(\tR\boperator\x12\x16\n" +
-	"\x06detail\x18\x06 \x01(\tR\x06detail\"\xa6\x01\n" +
+	"\x06detail\x18\x06 \x01(\tR\x06detail\x125\n" +
+	"\bcoverage\x18\x1e \x01(\v2\x19.netbank.journal.CoverageR\bcoverage\"\xa6\x01\n" +
 	"\aResolve\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\x12\x18\n" +
@@ -10185,118 +10463,121 @@ func file_journal_proto_rawDescGZIP() []byte {
 }
 
 var file_journal_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 101)
+var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 104)
 var file_journal_proto_goTypes = []any{
-	(WebhookEvents)(0),          // 0: netbank.journal.WebhookEvents
-	(Person)(0),                 // 1: netbank.journal.Person
-	(Factor)(0),                 // 2: netbank.journal.Factor
-	(Outcome)(0),                // 3: netbank.journal.Outcome
-	(Source)(0),                 // 4: netbank.journal.Source
-	(Delivery)(0),               // 5: netbank.journal.Delivery
-	(Role)(0),                   // 6: netbank.journal.Role
-	(Lever)(0),                  // 7: netbank.journal.Lever
-	(Secret)(0),                 // 8: netbank.journal.Secret
-	(*Batch)(nil),               // 9: netbank.journal.Batch
-	(*Command)(nil),             // 10: netbank.journal.Command
-	(*PutPartner)(nil),          // 11: netbank.journal.PutPartner
-	(*LockPartner)(nil),         // 12: netbank.journal.LockPartner
-	(*Money)(nil),               // 13: netbank.journal.Money
-	(*PutCustomer)(nil),         // 14: netbank.journal.PutCustomer
-	(*Account)(nil),             // 15: netbank.journal.Account
-	(*PutKey)(nil),              // 16: netbank.journal.PutKey
-	(*CreatePayment)(nil),       // 17: netbank.journal.CreatePayment
-	(*CancelPayment)(nil),       // 18: netbank.journal.CancelPayment
-	(*Authorise)(nil),           // 19: netbank.journal.Authorise
-	(*Proof)(nil),               // 20: netbank.journal.Proof
-	(*NotSent)(nil),             // 21: netbank.journal.NotSent
-	(*Settle)(nil),              // 22: netbank.journal.Settle
-	(*RecordAnswer)(nil),        // 23: netbank.journal.RecordAnswer
-	(*Recheck)(nil),             // 24: netbank.journal.Recheck
-	(*MarkInDoubt)(nil),         // 25: netbank.journal.MarkInDoubt
-	(*BeginReversal)(nil),       // 26: netbank.journal.BeginReversal
-	(*Reversed)(nil),            // 27: netbank.journal.Reversed
-	(*Expire)(nil),              // 28: netbank.journal.Expire
-	(*Attempt)(nil),             // 29: netbank.journal.Attempt
-	(*NoteFailures)(nil),        // 30: netbank.journal.NoteFailures
-	(*NoticesSent)(nil),         // 31: netbank.journal.NoticesSent
-	(*FactorPassed)(nil),        // 32: netbank.journal.FactorPassed
-	(*SignIn)(nil),              // 33: netbank.journal.SignIn
-	(*ChangePassword)(nil),      // 34: netbank.journal.ChangePassword
-	(*ResetPassword)(nil),       // 35: netbank.journal.ResetPassword
-	(*Freeze)(nil),              // 36: netbank.journal.Freeze
-	(*RehashPassword)(nil),      // 37: netbank.journal.RehashPassword
-	(*EndSession)(nil),          // 38: netbank.journal.EndSession
-	(*Unlock)(nil),              // 39: netbank.journal.Unlock
-	(*OutboxDone)(nil),          // 40: netbank.journal.OutboxDone
-	(*ResendNotice)(nil),        // 41: netbank.journal.ResendNotice
-	(*ResumeWebhooks)(nil),      // 42: netbank.journal.ResumeWebhooks
-	(*Prune)(nil),               // 43: netbank.journal.Prune
-	(*Contradiction)(nil),       // 44: netbank.journal.Contradiction
-	(*BumpEpoch)(nil),           // 45: netbank.journal.BumpEpoch
-	(*PutAuthority)(nil),        // 46: netbank.journal.PutAuthority
-	(*IssueFrom)(nil),           // 47: netbank.journal.IssueFrom
-	(*DropAuthority)(nil),       // 48: netbank.journal.DropAuthority
-	(*PutToken)(nil),            // 49: netbank.journal.PutToken
-	(*Enrol)(nil),               // 50: netbank.journal.Enrol
-	(*PutNode)(nil),             // 51: netbank.journal.PutNode
-	(*RemoveNode)(nil),          // 52: netbank.journal.RemoveNode
-	(*PutWish)(nil),             // 53: netbank.journal.PutWish
-	(*ApproveWish)(nil),         // 54: netbank.journal.ApproveWish
-	(*LapseWishes)(nil),         // 55: netbank.journal.LapseWishes
-	(*DrainNode)(nil),           // 56: netbank.journal.DrainNode
-	(*Note)(nil),                // 57: netbank.journal.Note
-	(*AddOperator)(nil),         // 58: netbank.journal.AddOperator
-	(*RemoveOperator)(nil),      // 59: netbank.journal.RemoveOperator
-	(*SetApprovalRule)(nil),     // 60: netbank.journal.SetApprovalRule
-	(*DecideRequest)(nil),       // 61: netbank.journal.DecideRequest
-	(*SignOutOfConsole)(nil),    // 62: netbank.journal.SignOutOfConsole
-	(*NoteBackup)(nil),          // 63: netbank.journal.NoteBackup
-	(*NoteArchive)(nil),         // 64: netbank.journal.NoteArchive
-	(*Arrive)(nil),              // 65: netbank.journal.Arrive
-	(*Enter)(nil),               // 66: netbank.journal.Enter
-	(*MoveLine)(nil),            // 67: netbank.journal.MoveLine
-	(*FindLimit)(nil),           // 68: netbank.journal.FindLimit
-	(*RecordCoreProfile)(nil),   // 69: netbank.journal.RecordCoreProfile
-	(*PutPolicy)(nil),           // 70: netbank.journal.PutPolicy
-	(*Weight)(nil),              // 71: netbank.journal.Weight
-	(*SendCode)(nil),            // 72: netbank.journal.SendCode
-	(*PutPasskey)(nil),          // 73: netbank.journal.PutPasskey
-	(*SignInByPasskey)(nil),     // 74: netbank.journal.SignInByPasskey
-	(*DropPasskey)(nil),         // 75: netbank.journal.DropPasskey
-	(*ResetFactors)(nil),        // 76: netbank.journal.ResetFactors
-	(*ReplacePassword)(nil),     // 77: netbank.journal.ReplacePassword
-	(*CloseContradictions)(nil), // 78: netbank.journal.CloseContradictions
-	(*ListDifferences)(nil),     // 79: netbank.journal.ListDifferences
-	(*Difference)(nil),          // 80: netbank.journal.Difference
-	(*Reconciled)(nil),          // 81: netbank.journal.Reconciled
-	(*Resolve)(nil),             // 82: netbank.journal.Resolve
-	(*ApproveResolution)(nil),   // 83: netbank.journal.ApproveResolution
-	(*BlockCustomer)(nil),       // 84: netbank.journal.BlockCustomer
-	(*RecoverCustomer)(nil),     // 85: netbank.journal.RecoverCustomer
-	(*Reseal)(nil),              // 86: netbank.journal.Reseal
-	(*CreateMandate)(nil),       // 87: netbank.journal.CreateMandate
-	(*PeriodicLimit)(nil),       // 88: netbank.journal.PeriodicLimit
-	(*ConsentMandate)(nil),      // 89: netbank.journal.ConsentMandate
-	(*ActivateMandate)(nil),     // 90: netbank.journal.ActivateMandate
-	(*RevokeMandate)(nil),       // 91: netbank.journal.RevokeMandate
-	(*ExpireMandates)(nil),      // 92: netbank.journal.ExpireMandates
-	(*Express)(nil),             // 93: netbank.journal.Express
-	(*SetDailyLimit)(nil),       // 94: netbank.journal.SetDailyLimit
-	(*PutRetention)(nil),        // 95: netbank.journal.PutRetention
-	(*Plan)(nil),                // 96: netbank.journal.Plan
-	(*PutPlan)(nil),             // 97: netbank.journal.PutPlan
-	(*ActivatePlan)(nil),        // 98: netbank.journal.ActivatePlan
-	(*ApprovePlan)(nil),         // 99: netbank.journal.ApprovePlan
-	(*DeactivatePlan)(nil),      // 100: netbank.journal.DeactivatePlan
-	(*NoticeCampaign)(nil),      // 101: netbank.journal.NoticeCampaign
-	(*CampaignStep)(nil),        // 102: netbank.journal.CampaignStep
-	(*DecideCampaign)(nil),      // 103: netbank.journal.DecideCampaign
-	(*CancelCampaign)(nil),      // 104: netbank.journal.CancelCampaign
-	(*RecordNodeCapacity)(nil),  // 105: netbank.journal.RecordNodeCapacity
-	(*StartStatistics)(nil),     // 106: netbank.journal.StartStatistics
-	(*CountRefusals)(nil),       // 107: netbank.journal.CountRefusals
-	(*Refusals)(nil),            // 108: netbank.journal.Refusals
-	(*RecordMinute)(nil),        // 109: netbank.journal.RecordMinute
+	(WebhookEvents)(0),              // 0: netbank.journal.WebhookEvents
+	(Person)(0),                     // 1: netbank.journal.Person
+	(Factor)(0),                     // 2: netbank.journal.Factor
+	(Outcome)(0),                    // 3: netbank.journal.Outcome
+	(Source)(0),                     // 4: netbank.journal.Source
+	(Delivery)(0),                   // 5: netbank.journal.Delivery
+	(Role)(0),                       // 6: netbank.journal.Role
+	(Lever)(0),                      // 7: netbank.journal.Lever
+	(Secret)(0),                     // 8: netbank.journal.Secret
+	(*Batch)(nil),                   // 9: netbank.journal.Batch
+	(*Command)(nil),                 // 10: netbank.journal.Command
+	(*PutPartner)(nil),              // 11: netbank.journal.PutPartner
+	(*LockPartner)(nil),             // 12: netbank.journal.LockPartner
+	(*Money)(nil),                   // 13: netbank.journal.Money
+	(*PutCustomer)(nil),             // 14: netbank.journal.PutCustomer
+	(*Account)(nil),                 // 15: netbank.journal.Account
+	(*PutKey)(nil),                  // 16: netbank.journal.PutKey
+	(*CreatePayment)(nil),           // 17: netbank.journal.CreatePayment
+	(*CancelPayment)(nil),           // 18: netbank.journal.CancelPayment
+	(*Authorise)(nil),               // 19: netbank.journal.Authorise
+	(*Proof)(nil),                   // 20: netbank.journal.Proof
+	(*NotSent)(nil),                 // 21: netbank.journal.NotSent
+	(*Settle)(nil),                  // 22: netbank.journal.Settle
+	(*RecordAnswer)(nil),            // 23: netbank.journal.RecordAnswer
+	(*Recheck)(nil),                 // 24: netbank.journal.Recheck
+	(*MarkInDoubt)(nil),             // 25: netbank.journal.MarkInDoubt
+	(*BeginReversal)(nil),           // 26: netbank.journal.BeginReversal
+	(*Reversed)(nil),                // 27: netbank.journal.Reversed
+	(*Expire)(nil),                  // 28: netbank.journal.Expire
+	(*Attempt)(nil),                 // 29: netbank.journal.Attempt
+	(*NoteFailures)(nil),            // 30: netbank.journal.NoteFailures
+	(*NoticesSent)(nil),             // 31: netbank.journal.NoticesSent
+	(*FactorPassed)(nil),            // 32: netbank.journal.FactorPassed
+	(*SignIn)(nil),                  // 33: netbank.journal.SignIn
+	(*ChangePassword)(nil),          // 34: netbank.journal.ChangePassword
+	(*ResetPassword)(nil),           // 35: netbank.journal.ResetPassword
+	(*Freeze)(nil),                  // 36: netbank.journal.Freeze
+	(*RehashPassword)(nil),          // 37: netbank.journal.RehashPassword
+	(*EndSession)(nil),              // 38: netbank.journal.EndSession
+	(*Unlock)(nil),                  // 39: netbank.journal.Unlock
+	(*OutboxDone)(nil),              // 40: netbank.journal.OutboxDone
+	(*ResendNotice)(nil),            // 41: netbank.journal.ResendNotice
+	(*ResumeWebhooks)(nil),          // 42: netbank.journal.ResumeWebhooks
+	(*Prune)(nil),                   // 43: netbank.journal.Prune
+	(*Contradiction)(nil),           // 44: netbank.journal.Contradiction
+	(*BumpEpoch)(nil),               // 45: netbank.journal.BumpEpoch
+	(*PutAuthority)(nil),            // 46: netbank.journal.PutAuthority
+	(*IssueFrom)(nil),               // 47: netbank.journal.IssueFrom
+	(*DropAuthority)(nil),           // 48: netbank.journal.DropAuthority
+	(*PutToken)(nil),                // 49: netbank.journal.PutToken
+	(*Enrol)(nil),                   // 50: netbank.journal.Enrol
+	(*PutNode)(nil),                 // 51: netbank.journal.PutNode
+	(*RemoveNode)(nil),              // 52: netbank.journal.RemoveNode
+	(*PutWish)(nil),                 // 53: netbank.journal.PutWish
+	(*ApproveWish)(nil),             // 54: netbank.journal.ApproveWish
+	(*LapseWishes)(nil),             // 55: netbank.journal.LapseWishes
+	(*DrainNode)(nil),               // 56: netbank.journal.DrainNode
+	(*Note)(nil),                    // 57: netbank.journal.Note
+	(*AddOperator)(nil),             // 58: netbank.journal.AddOperator
+	(*RemoveOperator)(nil),          // 59: netbank.journal.RemoveOperator
+	(*SetApprovalRule)(nil),         // 60: netbank.journal.SetApprovalRule
+	(*DecideRequest)(nil),           // 61: netbank.journal.DecideRequest
+	(*SignOutOfConsole)(nil),        // 62: netbank.journal.SignOutOfConsole
+	(*NoteBackup)(nil),              // 63: netbank.journal.NoteBackup
+	(*NoteArchive)(nil),             // 64: netbank.journal.NoteArchive
+	(*Arrive)(nil),                  // 65: netbank.journal.Arrive
+	(*Enter)(nil),                   // 66: netbank.journal.Enter
+	(*MoveLine)(nil),                // 67: netbank.journal.MoveLine
+	(*FindLimit)(nil),               // 68: netbank.journal.FindLimit
+	(*RecordCoreProfile)(nil),       // 69: netbank.journal.RecordCoreProfile
+	(*PutPolicy)(nil),               // 70: netbank.journal.PutPolicy
+	(*Weight)(nil),                  // 71: netbank.journal.Weight
+	(*SendCode)(nil),                // 72: netbank.journal.SendCode
+	(*PutPasskey)(nil),              // 73: netbank.journal.PutPasskey
+	(*SignInByPasskey)(nil),         // 74: netbank.journal.SignInByPasskey
+	(*DropPasskey)(nil),             // 75: netbank.journal.DropPasskey
+	(*ResetFactors)(nil),            // 76: netbank.journal.ResetFactors
+	(*ReplacePassword)(nil),         // 77: netbank.journal.ReplacePassword
+	(*CloseContradictions)(nil),     // 78: netbank.journal.CloseContradictions
+	(*CloseManyContradictions)(nil), // 79: netbank.journal.CloseManyContradictions
+	(*ReleaseHold)(nil),             // 80: netbank.journal.ReleaseHold
+	(*Coverage)(nil),                // 81: netbank.journal.Coverage
+	(*ListDifferences)(nil),         // 82: netbank.journal.ListDifferences
+	(*Difference)(nil),              // 83: netbank.journal.Difference
+	(*Reconciled)(nil),              // 84: netbank.journal.Reconciled
+	(*Resolve)(nil),                 // 85: netbank.journal.Resolve
+	(*ApproveResolution)(nil),       // 86: netbank.journal.ApproveResolution
+	(*BlockCustomer)(nil),           // 87: netbank.journal.BlockCustomer
+	(*RecoverCustomer)(nil),         // 88: netbank.journal.RecoverCustomer
+	(*Reseal)(nil),                  // 89: netbank.journal.Reseal
+	(*CreateMandate)(nil),           // 90: netbank.journal.CreateMandate
+	(*PeriodicLimit)(nil),           // 91: netbank.journal.PeriodicLimit
+	(*ConsentMandate)(nil),          // 92: netbank.journal.ConsentMandate
+	(*ActivateMandate)(nil),         // 93: netbank.journal.ActivateMandate
+	(*RevokeMandate)(nil),           // 94: netbank.journal.RevokeMandate
+	(*ExpireMandates)(nil),          // 95: netbank.journal.ExpireMandates
+	(*Express)(nil),                 // 96: netbank.journal.Express
+	(*SetDailyLimit)(nil),           // 97: netbank.journal.SetDailyLimit
+	(*PutRetention)(nil),            // 98: netbank.journal.PutRetention
+	(*Plan)(nil),                    // 99: netbank.journal.Plan
+	(*PutPlan)(nil),                 // 100: netbank.journal.PutPlan
+	(*ActivatePlan)(nil),            // 101: netbank.journal.ActivatePlan
+	(*ApprovePlan)(nil),             // 102: netbank.journal.ApprovePlan
+	(*DeactivatePlan)(nil),          // 103: netbank.journal.DeactivatePlan
+	(*NoticeCampaign)(nil),          // 104: netbank.journal.NoticeCampaign
+	(*CampaignStep)(nil),            // 105: netbank.journal.CampaignStep
+	(*DecideCampaign)(nil),          // 106: netbank.journal.DecideCampaign
+	(*CancelCampaign)(nil),          // 107: netbank.journal.CancelCampaign
+	(*RecordNodeCapacity)(nil),      // 108: netbank.journal.RecordNodeCapacity
+	(*StartStatistics)(nil),         // 109: netbank.journal.StartStatistics
+	(*CountRefusals)(nil),           // 110: netbank.journal.CountRefusals
+	(*Refusals)(nil),                // 111: netbank.journal.Refusals
+	(*RecordMinute)(nil),            // 112: netbank.journal.RecordMinute
 }
 var file_journal_proto_depIdxs = []int32{
 	10,  // 0: netbank.journal.Batch.commands:type_name -> netbank.journal.Command
@@ -10356,79 +10637,82 @@ var file_journal_proto_depIdxs = []int32{
 	34,  // 54: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
 	70,  // 55: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
 	78,  // 56: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
-	84,  // 57: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
-	85,  // 58: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
-	86,  // 59: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
+	87,  // 57: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
+	88,  // 58: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
+	89,  // 59: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
 	23,  // 60: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
 	24,  // 61: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
-	79,  // 62: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
-	81,  // 63: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
-	82,  // 64: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
-	83,  // 65: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
-	87,  // 66: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
-	89,  // 67: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
-	90,  // 68: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
-	91,  // 69: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
-	92,  // 70: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
-	93,  // 71: netbank.journal.Command.express:type_name -> netbank.journal.Express
-	94,  // 72: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
-	95,  // 73: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
-	106, // 74: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
-	107, // 75: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
-	109, // 76: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
-	97,  // 77: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
-	98,  // 78: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
-	99,  // 79: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
-	100, // 80: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
-	101, // 81: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
-	103, // 82: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
-	104, // 83: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
-	105, // 84: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
-	63,  // 85: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
-	64,  // 86: netbank.journal.Command.note_archive:type_name -> netbank.journal.NoteArchive
-	41,  // 87: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
-	42,  // 88: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
-	37,  // 89: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
-	74,  // 90: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
-	13,  // 91: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
-	0,   // 92: netbank.journal.PutPartner.webhook_events:type_name -> netbank.journal.WebhookEvents
-	15,  // 93: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
-	1,   // 94: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
-	2,   // 95: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
-	2,   // 96: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
-	3,   // 97: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
-	4,   // 98: netbank.journal.Settle.source:type_name -> netbank.journal.Source
-	4,   // 99: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
-	2,   // 100: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
-	29,  // 101: netbank.journal.NoteFailures.failures:type_name -> netbank.journal.Attempt
-	2,   // 102: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
-	74,  // 103: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
-	5,   // 104: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
-	3,   // 105: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
-	6,   // 106: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
-	6,   // 107: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
-	7,   // 108: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
-	7,   // 109: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
-	71,  // 110: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
-	20,  // 111: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
-	20,  // 112: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
-	20,  // 113: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
-	80,  // 114: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
-	8,   // 115: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
-	17,  // 116: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
-	88,  // 117: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
-	20,  // 118: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
-	20,  // 119: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
-	71,  // 120: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
-	96,  // 121: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
-	96,  // 122: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
-	102, // 123: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
-	108, // 124: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
-	125, // [125:125] is the sub-list for method output_type
-	125, // [125:125] is the sub-list for method input_type
-	125, // [125:125] is the sub-list for extension type_name
-	125, // [125:125] is the sub-list for extension extendee
-	0,   // [0:125] is the sub-list for field type_name
+	82,  // 62: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
+	84,  // 63: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
+	80,  // 64: netbank.journal.Command.release_hold:type_name -> netbank.journal.ReleaseHold
+	79,  // 65: netbank.journal.Command.close_many_contradictions:type_name -> netbank.journal.CloseManyContradictions
+	85,  // 66: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
+	86,  // 67: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
+	90,  // 68: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
+	92,  // 69: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
+	93,  // 70: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
+	94,  // 71: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
+	95,  // 72: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
+	96,  // 73: netbank.journal.Command.express:type_name -> netbank.journal.Express
+	97,  // 74: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
+	98,  // 75: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
+	109, // 76: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
+	110, // 77: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
+	112, // 78: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
+	100, // 79: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
+	101, // 80: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
+	102, // 81: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
+	103, // 82: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
+	104, // 83: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
+	106, // 84: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
+	107, // 85: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
+	108, // 86: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
+	63,  // 87: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
+	64,  // 88: netbank.journal.Command.note_archive:type_name -> netbank.journal.NoteArchive
+	41,  // 89: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
+	42,  // 90: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
+	37,  // 91: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
+	74,  // 92: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
+	13,  // 93: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
+	0,   // 94: netbank.journal.PutPartner.webhook_events:type_name -> netbank.journal.WebhookEvents
+	15,  // 95: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
+	1,   // 96: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
+	2,   // 97: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
+	2,   // 98: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
+	3,   // 99: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
+	4,   // 100: netbank.journal.Settle.source:type_name -> netbank.journal.Source
+	4,   // 101: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
+	2,   // 102: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
+	29,  // 103: netbank.journal.NoteFailures.failures:type_name -> netbank.journal.Attempt
+	2,   // 104: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
+	74,  // 105: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
+	5,   // 106: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
+	3,   // 107: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
+	6,   // 108: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
+	6,   // 109: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
+	7,   // 110: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
+	7,   // 111: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
+	71,  // 112: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
+	20,  // 113: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
+	20,  // 114: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
+	20,  // 115: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
+	83,  // 116: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
+	81,  // 117: netbank.journal.Reconciled.coverage:type_name -> netbank.journal.Coverage
+	8,   // 118: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
+	17,  // 119: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
+	91,  // 120: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
+	20,  // 121: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
+	20,  // 122: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
+	71,  // 123: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
+	99,  // 124: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
+	99,  // 125: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
+	105, // 126: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
+	111, // 127: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
+	128, // [128:128] is the sub-list for method output_type
+	128, // [128:128] is the sub-list for method input_type
+	128, // [128:128] is the sub-list for extension type_name
+	128, // [128:128] is the sub-list for extension extendee
+	0,   // [0:128] is the sub-list for field type_name
 }
 
 func init() { file_journal_proto_init() }
@@ -10500,6 +10784,8 @@ func file_journal_proto_init() {
 		(*Command_Recheck)(nil),
 		(*Command_ListDifferences)(nil),
 		(*Command_Reconciled)(nil),
+		(*Command_ReleaseHold)(nil),
+		(*Command_CloseManyContradictions)(nil),
 		(*Command_Resolve)(nil),
 		(*Command_ApproveResolution)(nil),
 		(*Command_CreateMandate)(nil),
@@ -10536,7 +10822,7 @@ func file_journal_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_journal_proto_rawDesc), len(file_journal_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   101,
+			NumMessages:   104,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
