@@ -113,6 +113,18 @@ groups:
         annotations:
           summary: Customers do not get codes by message
           action: Check the message gateway. The log says what is wrong
+      - alert: NetbankNoticesLate
+        expr: netbank_customer_notices_lag_seconds > 900
+        labels: {severity: ticket}
+        annotations:
+          summary: 'A notice to a customer has waited for {{ $value | humanizeDuration }}'
+          action: Check the message gateway, unless payments are at a peak. The notices are kept
+      - alert: NetbankNoticesLost
+        expr: increase(netbank_customer_notices_gaps_total[1h]) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: Some customers may get no notice of their debits
+          action: The leader's log names the range of events. Raise --events-keep or --events-bytes
       - alert: NetbankPaymentsInDoubt
         expr: netbank_resolver_oldest_seconds > 300
         labels: {severity: page}

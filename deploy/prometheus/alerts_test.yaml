@@ -29,6 +29,29 @@ tests:
             exp_annotations: {summary: 'Some customers wait or are turned away, or a part of the bank is lost: core-slow', action: *status}
       - {alertname: NetbankPaymentsDegraded, eval_time: 15m}
 
+  - name: notices that are late or lost
+    interval: 1m
+    input_series:
+      - {series: 'netbank_customer_notices_lag_seconds{instance="a"}', values: 0+60x20}
+      - {series: 'netbank_customer_notices_gaps_total{instance="a"}', values: 0x15 1x5}
+    alert_rule_test:
+      - {alertname: NetbankNoticesLate, eval_time: 15m}
+      - {alertname: NetbankNoticesLost, eval_time: 15m}
+      - alertname: NetbankNoticesLate
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: a}
+            exp_annotations:
+              summary: A notice to a customer has waited for 20m 0s
+              action: Check the message gateway, unless payments are at a peak. The notices are kept
+      - alertname: NetbankNoticesLost
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: a}
+            exp_annotations:
+              summary: Some customers may get no notice of their debits
+              action: The leader's log names the range of events. Raise --events-keep or --events-bytes
+
   - name: planned maintenance pages nobody
     interval: 1m
     input_series:

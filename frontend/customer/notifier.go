@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -22,9 +23,9 @@ import (
 
 // Bounds of the Notifier.
 const (
-	// NoticesMax is how many notices of debits may wait, and how many of mandates. Further ones are dropped.
+	// NoticesMax is how many notices may wait in each of the Notifier's two queues in memory. Further ones are dropped.
 	NoticesMax = 65_536
-	// NoticesPerSecond bounds what notices take from the leader's processors and from the gateway.
+	// NoticesPerSecond is the pace of those queues, and of the notices of debits while payments need the leader's processors.
 	NoticesPerSecond = 200
 )
 
@@ -54,9 +55,10 @@ type NotifierConfig struct {
 	Logger     *slog.Logger
 }
 
-// Notifier tells customers by message of consents, revocations and settled debits. Only the leader does so, and only
-// from memory: notices that wait when it stops are lost. A message's id follows from what it is about, so the gateway
-// recognises one that two leaders send.
+// Notifier makes the messages that tell customers of consents, revocations, debits and refunds, for a sender that reads the
+// feed of events. A message's id follows from what it is about, so the gateway recognises one that two leaders send.
+//
+// The Notifier itself sends what the feed cannot hold: notices to a phone that a customer had before. They wait in memory.
 type Notifier struct {
 	config NotifierConfig
 	site   *web.Site
@@ -64,12 +66,13 @@ type Notifier struct {
 	mandates, debits chan notice
 	results          *prometheus.CounterVec
 	dropped          prometheus.Counter
+	waiting          atomic.Int64 // see AddWaiting
 	warnings         *edge.Rates
 	stop             context.CancelFunc
 	senders          sync.WaitGroup
 }
 
-// notice is something to tell a customer: a mandate's new status or, if that is zero, a settled debit; or a message as it is.
+// notice is something to tell a customer: a mandate's new status or, if that is zero, a settled debit or refund; or a message as it is.
 type notice struct {
 	id     journal.PaymentID
 	status journal.MandateStatus
@@ -87,7 +90,7 @@ func NewNotifier(c NotifierConfig) (*Notifier, error) {
 		config: c, site: site, mandates: make(chan notice, NoticesMax), debits: make(chan notice, NoticesMax), warnings: edge.NewRates(time.Minute, 1, 1),
 		results: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "netbank_customer_notices_total",
-			Help: "Notices of consents, revocations and debits by result: taken (by the gateway), no-phone, failed, dropped (the queue was full).",
+			Help: "Notices of consents, revocations, debits and refunds by result: taken (by the gateway), no-phone, failed, dropped (the queue was full).",
 		}, []string{"result"}),
 	}
 	for _, result := range []string{"taken", "no-phone", "failed"} {
@@ -95,7 +98,7 @@ func NewNotifier(c NotifierConfig) (*Notifier, error) {
 	}
 	n.dropped = n.results.WithLabelValues("dropped")
 	waiting := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "netbank_customer_notices_waiting", Help: "Notices that wait to be sent to customers."},
-		func() float64 { return float64(len(n.mandates) + len(n.debits)) })
+		func() float64 { return float64(len(n.mandates) + len(n.debits) + int(n.waiting.Load())) })
 	if c.Registerer != nil {
 		if err := errors.Join(c.Registerer.Register(n.results), c.Registerer.Register(waiting)); err != nil {
 			return nil, fmt.Errorf("customer: register the metrics of notices: %w", err)
@@ -115,8 +118,27 @@ func (n *Notifier) Close() {
 	n.senders.Wait()
 }
 
+// Compose returns the message for an event of a mandate that has come into force or was revoked, or of a debit or refund that
+// has settled. Its To is empty if the customer has no phone. After any error but ErrNoticeGone, another try may succeed.
+func (n *Notifier) Compose(e *journal.Event) (message.Message, error) {
+	switch e.Action {
+	case journal.MandateInForce.String():
+		return n.compose(notice{id: e.Mandate, status: journal.MandateInForce})
+	case journal.MandateRevoked.String():
+		return n.compose(notice{id: e.Mandate, status: journal.MandateRevoked})
+	}
+	return n.compose(notice{id: e.Payment})
+}
+
+// Count counts a notice that the caller has sent or given up. result is "taken", "no-phone" or "failed".
+func (n *Notifier) Count(result string) { n.results.WithLabelValues(result).Inc() }
+
+// AddWaiting adds to the number of the caller's notices that wait, for the metric.
+func (n *Notifier) AddWaiting(notices int) { n.waiting.Add(int64(notices)) }
+
 // Applied queues the notices for the changes of one entry of the log. It never waits, so it may be called from
 // replica.Config.OnApplied. A node that follows or replays its log does not lead, and queues nothing.
+// It is for programs that keep no feed of events: notices that wait when the leader stops are lost.
 func (n *Notifier) Applied(changes []journal.Change) {
 	if !n.config.Bank.Leading() {
 		return
@@ -204,7 +226,8 @@ func (n *Notifier) send(ctx context.Context, what notice) (result string) {
 	return "failed"
 }
 
-var errNoticeGone = errors.New("customer: the journal no longer has what the notice is about")
+// ErrNoticeGone means that a payment or mandate was removed before its notice was sent.
+var ErrNoticeGone = errors.New("customer: the journal no longer has what the notice is about")
 
 // compose returns the message for a notice, in the language of the customer's record.
 func (n *Notifier) compose(what notice) (message.Message, error) {
@@ -216,14 +239,18 @@ func (n *Notifier) compose(what notice) (message.Message, error) {
 	if what.status == 0 {
 		p, ok, err := bank.Payment(what.id)
 		if !ok {
-			return message.Message{}, cmp.Or(err, errNoticeGone)
+			return message.Message{}, cmp.Or(err, ErrNoticeGone)
 		}
-		return n.messageTo(p.Customer, p.SessionEpoch, "debit-"+p.ID.String(), "text-debited", "Partner", partnerName(partners, p.Partner),
+		key := "text-debited"
+		if p.Kind == journal.KindRefund {
+			key = "text-refunded"
+		}
+		return n.messageTo(p.Customer, p.SessionEpoch, p.Kind.String()+"-"+p.ID.String(), key, "Partner", partnerName(partners, p.Partner),
 			"Payee", p.CreditorName, "Account", mask(p.DebtorAccount), "Amount", show(p.Amount), "Time", bank.TimeOf(p.Granted).In(n.config.Location).Format(clockLayout))
 	}
 	m, ok, err := bank.Mandate(what.id)
 	if !ok {
-		return message.Message{}, cmp.Or(err, errNoticeGone)
+		return message.Message{}, cmp.Or(err, ErrNoticeGone)
 	}
 	key := "text-linked"
 	if what.status == journal.MandateRevoked {

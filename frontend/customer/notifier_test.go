@@ -2,6 +2,7 @@ package customer
 
 import (
 	"context"
+	"errors"
 	"regexp"
 	"slices"
 	"strings"
@@ -78,6 +79,26 @@ func TestNotifier_ReportsConsentsDebitsAndRevocations(t *testing.T) {
 	next("已通过 Shop 授权")
 	h.revoke(id, &command.RevokeMandate{Partner: 1})
 	next("商户已解除")
+}
+
+func TestNotifier_ComposesTheMessagesOfEvents(t *testing.T) {
+	h, phone := withMandates(t)
+	id, _ := h.browser().links(phone)
+	debit := h.express(id, 12_800, false)
+	refund := h.express(debit.ID, 2_800, true)
+	n, _ := h.notifier()
+	f := func(e journal.Event, wantID, wantText string) {
+		t.Helper()
+		if m, err := n.Compose(&e); err != nil || m.ID != wantID || !strings.Contains(m.Text, wantText) || m.To != "+8613800001234" {
+			t.Errorf("%+v gives %+v, %v", e, m, err)
+		}
+	}
+	f(journal.Event{Action: "in-force", Mandate: id}, "in-force-"+id.String(), "is now linked")
+	f(journal.Event{Action: "settled", Payment: debit.ID, Mandate: id}, "debit-"+debit.ID.String(), "debited CNY\u00a0128.00")
+	f(journal.Event{Action: "settled", Payment: refund.ID}, "refund-"+refund.ID.String(), "refunded CNY\u00a028.00")
+	if _, err := n.Compose(&journal.Event{Action: "settled", Payment: journal.PaymentID{1}}); !errors.Is(err, ErrNoticeGone) {
+		t.Errorf("a payment that is gone: %v", err)
+	}
 }
 
 func TestNotifier_QueuesOnlyAtTheLeaderAndDropsWhatDoesNotFit(t *testing.T) {

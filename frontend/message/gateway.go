@@ -32,6 +32,8 @@ const (
 	Senders = 8
 	// NoticeSenders is how many calls of Notify have a connection at once, besides those of Send.
 	NoticeSenders = 8
+	// OffersMax is the same for Offer.
+	OffersMax = 64
 	// TryTimeout is how long one request may take, from the dial to the answer.
 	TryTimeout = 5 * time.Second
 	// TryFor is how long a message is tried, counted from Send. A code that arrives later comes too late for most
@@ -94,6 +96,7 @@ type Gateway struct {
 
 	failures  atomic.Int64 // in a row
 	downUntil atomic.Int64 // in milliseconds since 1970
+	codeDue   atomic.Int64 // the same: by when the codes that the gateway was too busy for have been tried again
 
 	paused atomic.Int64 // messages that will be tried again and are not in the queue
 
@@ -158,9 +161,10 @@ func New(c Config) (*Gateway, error) {
 }
 
 func newTransport(proxy *egress.Proxy) http.RoundTripper {
+	const connections = Senders + NoticeSenders + OffersMax
 	return egress.NewTransport(&http.Transport{
 		TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12}, TLSHandshakeTimeout: TryTimeout,
-		MaxResponseHeaderBytes: answerHeaderMax, MaxConnsPerHost: Senders + NoticeSenders, MaxIdleConnsPerHost: Senders + NoticeSenders,
+		MaxResponseHeaderBytes: answerHeaderMax, MaxConnsPerHost: connections, MaxIdleConnsPerHost: connections,
 		IdleConnTimeout: time.Minute, DisableCompression: true,
 	}, nil, proxy)
 }
@@ -270,23 +274,26 @@ func (g *Gateway) deliver(ctx context.Context, j job) (result string) {
 	if err != nil {
 		return "refused"
 	}
-	taken, again, wait, why := g.try(ctx, body, j.ID)
+	a := g.try(ctx, body, j.ID)
 	switch {
-	case taken:
+	case a.Taken:
 		g.failures.Store(0)
 		g.downUntil.Store(0)
 		return "taken"
-	case !again:
-		g.logger.Warn("message: the gateway refuses a message for good", "id", j.ID, "why", why)
+	case !a.Again:
+		g.logger.Warn("message: the gateway refuses a message for good", "id", j.ID, "why", a.Why)
 		return "refused"
 	}
 	g.failed()
-	wait = max(wait, j.pause)
+	wait := max(a.Wait, j.pause)
 	if g.now().Add(wait).After(j.until) {
-		g.logger.Warn("message: the gateway has not taken a message in time", "id", j.ID, "within", TryFor, "why", why)
+		g.logger.Warn("message: the gateway has not taken a message in time", "id", j.ID, "within", TryFor, "why", a.Why)
 		return "late"
 	}
 	j.pause = min(2*j.pause, TryAgainMax)
+	if due := g.now().Add(wait + TryAgainMin).UnixMilli(); a.Busy && due > g.codeDue.Load() {
+		g.codeDue.Store(due)
+	}
 	g.paused.Add(1)
 	time.AfterFunc(wait, func() {
 		g.queue <- j
@@ -295,14 +302,22 @@ func (g *Gateway) deliver(ctx context.Context, j job) (result string) {
 	return ""
 }
 
-// try posts a message once. If the message is not taken, again reports whether another try may succeed, wait is the
-// pause that the gateway asks for, and why is for the log.
-func (g *Gateway) try(ctx context.Context, body []byte, id string) (taken, again bool, wait time.Duration, why string) {
+// Answer is the outcome of one try to send a message.
+type Answer struct {
+	Taken bool
+	Again bool          // another try may succeed
+	Busy  bool          // the gateway has no room at present, whatever the message
+	Wait  time.Duration // the pause that the gateway asks for
+	Why   string        // it was not taken; for the log
+}
+
+// try posts a message once.
+func (g *Gateway) try(ctx context.Context, body []byte, id string) Answer {
 	ctx, cancel := context.WithTimeout(ctx, TryTimeout)
 	defer cancel()
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, g.url, bytes.NewReader(body))
 	if err != nil {
-		return false, false, 0, "no request can be made"
+		return Answer{Why: "no request can be made"}
 	}
 	r.Header.Set("Content-Type", "application/json")
 	r.Header.Set("User-Agent", "netbank-message/1")
@@ -313,26 +328,27 @@ func (g *Gateway) try(ctx context.Context, body []byte, id string) (taken, again
 	began := g.now()
 	answer, err := g.transport.RoundTrip(r) // a RoundTripper follows no redirect, which would carry the token elsewhere
 	if err != nil {
-		return false, true, 0, unanswered(err)
+		return Answer{Again: true, Why: unanswered(err)}
 	}
 	defer answer.Body.Close()
 	_, _ = io.CopyN(io.Discard, answer.Body, answerBytesMax)
 	g.metrics.took.Observe(g.now().Sub(began).Seconds())
-	why = fmt.Sprintf("status %d", answer.StatusCode)
+	why := fmt.Sprintf("status %d", answer.StatusCode)
 	switch code := answer.StatusCode; {
 	case code >= 200 && code < 300, code == http.StatusConflict: // 409: accepted in an earlier try
-		return true, false, 0, ""
+		return Answer{Taken: true}
 	case code == http.StatusUnauthorized, code == http.StatusForbidden:
 		g.logger.Error("message: the gateway refuses the token; see --message-gateway-token-file", "status", code)
-		return false, true, 0, why
+		return Answer{Again: true, Why: why}
 	case code == http.StatusRequestTimeout, code == http.StatusTooManyRequests, code >= 500:
-		return false, true, retryAfter(answer.Header.Get("Retry-After")), why
+		busy := code == http.StatusTooManyRequests || code == http.StatusServiceUnavailable
+		return Answer{Again: true, Busy: busy, Wait: retryAfter(answer.Header.Get("Retry-After")), Why: why}
 	case code < 400, code == http.StatusNotFound, code == http.StatusMethodNotAllowed:
 		// No gateway is at this address. What is there instead, such as a balancer without a gateway behind it or a page
 		// that announces maintenance, would answer every message like this.
-		return false, true, 0, why
+		return Answer{Again: true, Why: why}
 	}
-	return false, false, 0, why // only this message is rejected, for example because the gateway does not serve the number
+	return Answer{Why: why} // only this message is rejected, for example because the gateway does not serve the number
 }
 
 // unanswered returns why a try got no answer. It passes on only errors of the connection: others may quote what the

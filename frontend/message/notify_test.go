@@ -53,3 +53,20 @@ func TestNotify_HoldsBackWhileCodesWait(t *testing.T) {
 		}
 	})
 }
+
+func TestOffer_LeavesABusyGatewayToTheCodes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := &far{answer: func(int) (*http.Response, error) { return says(429) }}
+		g, _ := open(t, f)
+		if a := g.Offer(t.Context(), Message{ID: "notice"}); !a.Busy || !a.Again || f.tries() != 1 {
+			t.Fatalf("%+v after %d tries", a, f.tries())
+		}
+		if err := g.Send(message); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
+		if a := g.Offer(t.Context(), Message{ID: "notice"}); !a.Busy || f.tries() != 2 {
+			t.Errorf("%+v after %d tries, while a code waits for its next one", a, f.tries())
+		}
+	})
+}

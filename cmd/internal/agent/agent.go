@@ -25,6 +25,7 @@ import (
 	"netbank/cluster/replica"
 	"netbank/cluster/scaling/expansion"
 	"netbank/cmd/internal/feed"
+	"netbank/cmd/internal/notices"
 	coreadapter "netbank/core-adapter"
 	"netbank/core-adapter/guard"
 	"netbank/frontend/customer"
@@ -92,6 +93,7 @@ type Agent struct {
 	reloaders    []*reloader
 	gateway      atomic.Pointer[message.Gateway]   // nil: there is none
 	notifier     atomic.Pointer[customer.Notifier] // nil until the node serves, and without a gateway
+	notices      atomic.Pointer[notices.Sender]    // the same, and on a worker
 	certificates []*certificate                    // those that the bank renews
 	tokens       reloadable[ops.Tokens]
 	customerTLS  reloadable[tls.Config]
@@ -231,9 +233,6 @@ func (a *Agent) openJournal(ctx context.Context) (err error) {
 		Core:    core{a.link}, Connection: a.link, Gate: c.gate(seats), Reserve: c.CoreReserve, Emergency: c.CoreEmergency, CoreLimit: c.CoreLimit, AcceptClock: c.AcceptClock,
 		AdmissionOff: c.Lab.AdmissionOff, Wall: c.Lab.Wall, Line: c.hasLine(), SignIns: a.signIns, Statistics: true, CacheEntries: c.SessionCache,
 		Registerer: a.registry, Logger: a.logger,
-	}
-	if c.MessageGateway != "" {
-		config.Replica.OnApplied = a.notify
 	}
 	if a.member == nil || !a.member.Worker() {
 		a.feed = a.newFeed()

@@ -52,7 +52,7 @@ func (a *Agent) openOperator(ctx context.Context) error {
 		Tokens: func() ops.Tokens { return *a.tokens.Load() }, ClientCertificates: c.OperatorCert != "", Checks: a.checks(), Version: c.Version, BankName: c.BankName, ChineseBankName: c.BankNameZH, Logger: a.logger,
 		ResetCode: a.resetCode, ResetPage: strings.TrimSuffix(c.CustomerURL, "/") + "/reset", Notify: a.notifyOfCredentials(),
 		Search: a.node, Partners: a.node, Webhooks: &a.hookHistory, Operators: operators, Started: func() bool { return a.pages.Load() != nil },
-		Extra: c.Lab.Operator, Backup: a.backup, LeaderAdvicePhrases: a.rekeyAdvice, AdvicePhrases: func() []*phrase.Phrase {
+		Extra: c.Lab.Operator, Backup: a.backup, LeaderAdvicePhrases: a.leaderAdvice, AdvicePhrases: func() []*phrase.Phrase {
 			return slices.Concat(a.coreAdvice(), a.gatewayAdvice(), a.certificateAdvice(), a.joinTokenAdvice(), a.sheddingAdvice(),
 				a.contentionAdvice(), a.proxyAdvice(), a.approvalAdvice())
 		},
@@ -62,6 +62,10 @@ func (a *Agent) openOperator(ctx context.Context) error {
 	}
 	a.port.Handle(handler)
 	return nil
+}
+
+func (a *Agent) leaderAdvice() []*phrase.Phrase {
+	return slices.Concat(a.rekeyAdvice(), a.noticesAdvice())
 }
 
 // resetCode makes the code of a recovery, once the sessions' keys are there.

@@ -3,11 +3,9 @@ package agent
 import (
 	"fmt"
 	"strings"
-	"time"
 
 	"netbank/cluster/journal"
 	"netbank/cluster/phrase"
-	"netbank/cluster/replica"
 	"netbank/frontend/customer"
 	"netbank/frontend/message"
 	"netbank/frontend/money"
@@ -83,29 +81,6 @@ func (a *Agent) openMessages() (customer.Messenger, func(), error) {
 	}
 	a.gateway.Store(g)
 	return g, g.Close, nil
-}
-
-// startNotifier starts telling customers of consents, revocations and debits, if there is a gateway.
-func (a *Agent) startNotifier() (stop func(), err error) {
-	g := a.gateway.Load()
-	if g == nil {
-		return func() {}, nil
-	}
-	n, err := customer.NewNotifier(customer.NotifierConfig{
-		Bank: a.node, Sessions: a.sessions, Gateway: g, BankName: a.config.BankName, Brand: a.brand, Location: time.Local, Registerer: a.registry, Logger: a.logger,
-	})
-	if err != nil {
-		return nil, err
-	}
-	a.notifier.Store(n)
-	return n.Close, nil
-}
-
-// notify passes the changes of an entry of the log to the notifier.
-func (a *Agent) notify(entry replica.Applied) {
-	if n := a.notifier.Load(); n != nil {
-		n.Applied(entry.Changes)
-	}
 }
 
 // notifyOfCredentials returns ops.Config.Notify.
