@@ -245,10 +245,13 @@ func (t *term) read(ctx context.Context) bool {
 		t.warn("notices: the feed cannot be read, so customers' notices wait", "error", err)
 		sleep(ctx, CommitEvery)
 	default:
-		t.Logger.Error("notices: customers get no notices of the events between two cursors, if there were any", "from", t.page.Next, "to", gap.Next, "error", err)
+		level := slog.LevelWarn // every restore leaves a gap, usually without notices
 		if t.gaps.Add(1); !gap.Restored {
+			level = slog.LevelError
 			t.lastGap.Store(int64(now))
 		}
+		t.Logger.Log(ctx, level, "notices: customers get no notices of the events between two cursors, if there were any",
+			"from", t.page.Next, "to", gap.Next, "error", err)
 		t.page.Next, t.stuck = gap.Next, 0
 	}
 	return false
