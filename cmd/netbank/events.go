@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"netbank/cluster/journal"
+	"netbank/cmd/internal/archive"
 	"netbank/cmd/internal/cli"
 	"netbank/frontend/ops"
 )
@@ -24,7 +25,12 @@ const (
 type eventsCommand struct {
 	operator
 	After  string `help:"Print the events after this cursor. Default: from the oldest event that is kept." placeholder:"CURSOR"`
-	Follow bool   `help:"Wait for new events until interrupted, and reconnect if a node fails."`
+	Follow bool   `help:"Wait for new events until interrupted, and reconnect if a node fails." xor:"source"`
+
+	From       string `help:"Read an archive instead of a node: a directory, or s3://BUCKET/PREFIX." placeholder:"ARCHIVE" xor:"source" group:"Archive:"`
+	KEKFile    string `name:"kek-file" help:"With --from: file with the key-encryption key." type:"path" group:"Archive:"`
+	Generation string `help:"With --from: the generation to read. Default: that of --after, or else the newest." group:"Archive:"`
+	archive.S3
 }
 
 // Help is what `netbank events --help` says first.
@@ -32,6 +38,7 @@ func (*eventsCommand) Help() string {
 	return `Examples:
   netbank events --follow
   netbank events --after 0-1842-1 | jq 'select(.type == "sign-in.failed")'
+  netbank events --from /mnt/netbank-archive --kek-file /etc/netbank/kek
 
 Prints what was committed, in order, as JSON lines: payments, mandates, sign-ins, changes of credentials, limits and blocks, and operators' actions.
 To continue later, at any node, give --after the cursor of the last line. See docs/reference/events.md.`
@@ -39,8 +46,12 @@ To continue later, at any node, give --after the cursor of the last line. See do
 
 // Run prints the events.
 func (c *eventsCommand) Run(t *terminal) error {
-	if _, err := journal.ParseCursor(c.After); err != nil && c.After != "" {
+	after, err := journal.ParseCursor(c.After)
+	if err != nil && c.After != "" {
 		return usage("--after: %w", err)
+	}
+	if c.From != "" {
+		return c.readArchive(t, after)
 	}
 	var node endpoint // kept, so that its connection is used again
 	for failing := false; ; {

@@ -75,6 +75,7 @@ type program struct {
 	Partners      partners         `cmd:"" help:"Import, list and show partners (payment platforms); list their webhooks, and send one again."`
 	Customers     customers        `cmd:"" help:"Import, show, unlock, block and recover customers, and reset their second factors."`
 	Breached      breachedCommand  `cmd:"" help:"Prepare a list of leaked passwords."`
+	Archive       archiveCommand   `cmd:"" help:"Show how far the archive reaches, and check its parts."`
 	Backup        backup           `cmd:"" help:"Back up a running node, or the data directory of a stopped one."`
 	Restore       restore          `cmd:"" help:"Create a data directory from a backup."`
 

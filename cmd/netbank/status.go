@@ -106,6 +106,9 @@ func (t *terminal) printStatus(v *ops.Status, asked *operator) {
 	if v.Disk != nil {
 		t.say("disk      %s free", v.Disk.Free())
 	}
+	if v.Archive != nil {
+		t.printArchive(v.Archive)
+	}
 	if l := v.Line; l != nil {
 		t.printLine(l)
 	}

@@ -45,12 +45,26 @@ groups:
           summary: No payments arrive, although some are expected
           action: Check the balancer, then DNS, the firewall and the certificates, and ask the partners
       - alert: NetbankBackupOld
-        expr: time() - max(netbank_backup_last_timestamp_seconds) > 26 * 3600
+        expr: time() - max(netbank_backup_last_timestamp_seconds) > 26 * 3600 unless on () netbank_archive_lag_seconds
         for: 1h
         labels: {severity: ticket}
         annotations:
           summary: No backup has been made for more than a day
           action: 'Make one now, and check the job that should have: netbank backup --out FILE'
+      - alert: NetbankArchiveBehind
+        expr: max(netbank_archive_lag_seconds) > 10
+        for: 30s
+        labels: {severity: page}
+        annotations:
+          summary: 'The archive is {{ $value | humanizeDuration }} behind, and a disaster would lose that much'
+          action: netbank status says why. Payments go on, and the archive catches up once its storage works
+      - alert: NetbankArchiveFailing
+        expr: netbank_archive_failing == 1
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: '{{ $labels.instance }} cannot use the archive'
+          action: netbank status says why. Every coordinator must see the same storage, and be able to write to it
       # Workers are stopped whenever they are not needed. The verdict says when one that is needed is missing.
       - alert: NetbankNodeDown
         expr: up{job="netbank",role!="worker"} == 0

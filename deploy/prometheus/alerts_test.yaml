@@ -135,3 +135,27 @@ tests:
             exp_annotations: {summary: a does not answer, action: &start 'Start the node again. Payments go on as long as a majority of the coordinators runs: netbank cluster status'}
           - exp_labels: {severity: page, job: netbank, instance: b}
             exp_annotations: {summary: b does not answer, action: *start}
+
+  - name: an archive that is behind pages, and one that a follower does not see is a ticket
+    interval: 15s
+    input_series:
+      - {series: 'netbank_archive_lag_seconds{instance="a"}', values: 0.4x7 15+15x7 0.4x30}
+      - {series: 'netbank_archive_lag_seconds{instance="b"}', values: 0x46}
+      - {series: 'netbank_archive_failing{instance="b"}', values: 1x46}
+    alert_rule_test:
+      - {alertname: NetbankArchiveBehind, eval_time: 1m45s}
+      - alertname: NetbankArchiveBehind
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: page}
+            exp_annotations:
+              summary: The archive is 1m 15s behind, and a disaster would lose that much
+              action: netbank status says why. Payments go on, and the archive catches up once its storage works
+      - {alertname: NetbankArchiveBehind, eval_time: 5m}
+      - alertname: NetbankArchiveFailing
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: b}
+            exp_annotations:
+              summary: b cannot use the archive
+              action: netbank status says why. Every coordinator must see the same storage, and be able to write to it

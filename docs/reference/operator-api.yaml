@@ -2311,6 +2311,18 @@ components:
         storage: {type: object, description: "Missing on workers.", additionalProperties: false, required: [stored, storedMax], properties: {stored: *stored, storedMax: *storedMax}}
         mandates: {type: integer, description: "Mandates in force. Missing: none, or a worker."}
         oldHashes: {type: integer, description: "Customers whose password still has the hash of another system. Missing: none, or a worker."}
+        archive:
+          type: object
+          description: As the leader knows it, if figuresFrom is set. Missing if there is no archive.
+          additionalProperties: false
+          required: [location]
+          properties:
+            location: {type: string}
+            generation: {type: string}
+            reaches: {type: string, format: date-time, description: "A restore has all that was committed until then. Missing: nothing yet."}
+            lagMillis: {type: integer, description: "How long ago that is. Only from the leader."}
+            keys: {type: array, items: {type: string}, description: "The key-encryption keys that its parts need. Only from the leader."}
+            problem: {type: string}
         upgrade:
           type: object
           description: Nodes whose version does not know mandates. Missing if this node knows of none.

@@ -47,6 +47,7 @@ type (
 	Hold                  = api.Hold
 	Period                = api.Period
 	DiskStatus            = api.DiskStatus
+	ArchiveStatus         = api.ArchiveStatus
 	Explained             = api.Explained
 	Fact                  = api.Fact
 	Found                 = api.Found

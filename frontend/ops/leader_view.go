@@ -66,7 +66,7 @@ func (s *nodeStatus) adopt(theirs *Status) {
 	if theirs == nil || theirs.Role != "leader" {
 		return
 	}
-	s.FiguresFrom, s.LeaderAdvice = theirs.Node, theirs.LeaderAdvice
+	s.FiguresFrom, s.LeaderAdvice, s.Archive = theirs.Node, theirs.LeaderAdvice, theirs.Archive
 	s.Seats, s.Limit, s.Stalled, s.Obstacle, s.Bottleneck = theirs.Seats, theirs.Limit, theirs.Stalled, theirs.Obstacle, theirs.Bottleneck
 	s.LeaderAdvicePhrases, s.ObstaclePhrase = theirs.LeaderAdvicePhrases, theirs.ObstaclePhrase
 	s.CutOff = slices.DeleteFunc(theirs.CutOff, func(node uint32) bool { return node == s.Node })

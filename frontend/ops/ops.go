@@ -110,6 +110,8 @@ type Config struct {
 	Started func() bool
 	// Checked is called for each request for /readyz; nil: they are not counted.
 	Checked func()
+	// ArchiveStatus returns what this node knows of the archive; it may be nil, or return nil.
+	ArchiveStatus func() *ArchiveStatus
 	// Advice returns what else needs the attention of this node's operators; nil: nothing.
 	Advice func() []string
 	// LeaderAdvice is like Advice, for what the leader knows about the whole cluster. The status of every node repeats it.

@@ -80,6 +80,9 @@ func (p *port) statusWith(leader *Status) (Status, bool) {
 		now.Bottleneck = limitOf(found)
 	}
 	now.Health = p.health()
+	if p.ArchiveStatus != nil {
+		now.Archive = p.ArchiveStatus()
+	}
 	now.adopt(leader)
 	now.judge()
 	if leader == nil {

@@ -24,6 +24,7 @@ import (
 	"netbank/cluster/phrase"
 	"netbank/cluster/replica"
 	"netbank/cluster/scaling/expansion"
+	"netbank/cmd/internal/archive"
 	"netbank/cmd/internal/feed"
 	"netbank/cmd/internal/notices"
 	coreadapter "netbank/core-adapter"
@@ -76,6 +77,8 @@ type Agent struct {
 	activity        activity
 	arrivals        arrivals
 	monitor         *monitor.Monitor
+	archive         *archive.Writer // nil: there is none, or this is a worker
+	archivePlace    string
 	capacity        *monitor.Capacity
 	background      sync.WaitGroup // loops that end with backgroundCtx
 	localWorkerLoop sync.WaitGroup // the loop that runs workers on this machine
@@ -154,6 +157,9 @@ func Run(ctx context.Context, c Config, logger *slog.Logger, ready func()) error
 	if err := a.openJournal(ctx); err != nil {
 		return err
 	}
+	if err := a.openArchive(); err != nil {
+		return err
+	}
 	if err := a.openOperator(ctx); err != nil {
 		return err
 	}
@@ -162,6 +168,9 @@ func Run(ctx context.Context, c Config, logger *slog.Logger, ready func()) error
 	}
 	if err := a.openSessions(); err != nil {
 		return err
+	}
+	if a.archive != nil { // only now is it known which key-encryption key seals
+		a.background.Go(func() { a.archive.Run(a.backgroundCtx) })
 	}
 	a.awaitCore(ctx)
 	return a.serve(ctx, ls, ready)

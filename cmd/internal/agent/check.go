@@ -53,6 +53,7 @@ func Check(ctx context.Context, c Config) []Finding {
 	k.checkBrand()
 	k.checkSecrets()
 	k.checkDataDir()
+	k.checkArchive()
 	k.checkLists()
 	k.checkCertificates()
 	k.checkCore()

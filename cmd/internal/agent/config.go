@@ -89,6 +89,8 @@ type Config struct {
 	OperatorCA        string `name:"operator-ca" help:"Certificate authority that signs operators' certificates (PEM file). Everybody with such a certificate can run all commands, unless --operator-token-file is given too." type:"path" group:"Operator port:"`
 	MetricsAddr       string `help:"Another address for /metrics alone, with plain HTTP and open to all who can reach it, such as 0.0.0.0:9091 in a Kubernetes pod. Default: none." group:"Operator port:"`
 
+	ArchiveFlags
+
 	CoreConnection
 	CoreSeats     int           `help:"Maximum concurrent calls to the core (seats), 1 to 4096." default:"64" group:"Core banking system:"`
 	CoreReserve   int           `name:"core-seats-reserve" help:"Maximum concurrent calls to the core while the level is 'reserve' (see 'netbank scale level'). Default: --core-seats." group:"Core banking system:"`
@@ -187,7 +189,7 @@ func (c *Config) mistakes() []error {
 	wrong := []error{
 		checkHostPort("--customer-addr", c.CustomerAddr), checkHostPort("--partner-addr", c.PartnerAddr), checkHostPort("--operator-addr", c.OperatorAddr),
 		c.checkOperator(), c.checkCustomerURL(), flagError("--proxy-from", proxies), c.checkCluster(), c.checkAutoscaler(), c.checkFactors(),
-		c.checkPartners(), c.checkEvents(), c.CoreConnection.Check(),
+		c.checkPartners(), c.checkEvents(), c.checkArchive(), c.CoreConnection.Check(),
 	}
 	refuse := func(format string, args ...any) { wrong = append(wrong, Usage(format, args...)) }
 	if c.MetricsAddr != "" {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"netbank/cluster/peer"
 	"netbank/cluster/phrase"
 )
 
@@ -29,6 +30,11 @@ func (c *Config) settingChecksums() map[string]uint32 {
 		"--currencies": currencies, "TZ": time.Now().Format("-0700"),
 	} {
 		all[flag] = crc32.ChecksumIEEE(fmt.Append(nil, value))
+	}
+	if c.Role != peer.Worker.String() { // a leader without it would write nothing, and one with less time would prune early
+		all["--archive"] = crc32.ChecksumIEEE([]byte(strings.TrimRight(c.Archive, "/")))
+		all["--archive-keep"] = crc32.ChecksumIEEE(fmt.Append(nil, c.ArchiveKeep))
+		all["--archive-events-keep"] = crc32.ChecksumIEEE(fmt.Append(nil, c.ArchiveEventsKeep))
 	}
 	return all
 }

@@ -45,7 +45,7 @@ func (a *Agent) openOperator(ctx context.Context) error {
 		return err
 	}
 	handler, err := ops.New(ops.Config{
-		Monitor: a.monitor, Checked: func() { a.arrivals.checks.Add(1) },
+		Monitor: a.monitor, ArchiveStatus: a.archiveStatus, Checked: func() { a.arrivals.checks.Add(1) },
 		Cluster: members, Peers: peers, Levers: scaleSettings, Plans: a.node, Campaigns: a.node, Records: a.node, Archive: a.node, Mandates: a.node, Reports: a.reports(),
 		Bank: a.node, Credentials: newCredentials(a.key, params, c.Lab.AllowCheapHash, deriver, a.node, a.signingIn), Gatherer: a.registry, Registerer: a.registry,
 		Why: a.why, Waits: a.waits, Location: time.Local, InDoubt: a.node.InDoubt, Events: a.eventPages(),
@@ -54,7 +54,7 @@ func (a *Agent) openOperator(ctx context.Context) error {
 		Search: a.node, Partners: a.node, Webhooks: &a.hookHistory, Operators: operators, Started: func() bool { return a.pages.Load() != nil },
 		Extra: c.Lab.Operator, Backup: a.backup, LeaderAdvicePhrases: a.leaderAdvice, AdvicePhrases: func() []*phrase.Phrase {
 			return slices.Concat(a.coreAdvice(), a.gatewayAdvice(), a.certificateAdvice(), a.joinTokenAdvice(), a.sheddingAdvice(),
-				a.contentionAdvice(), a.proxyAdvice(), a.approvalAdvice())
+				a.contentionAdvice(), a.proxyAdvice(), a.approvalAdvice(), a.archiveAdvice())
 		},
 	})
 	if err != nil {

@@ -85,10 +85,14 @@ func (a *Agent) followKeyEncryptionKey() {
 
 // rekeyAdvice says how far the replacement of the key-encryption key is.
 func (a *Agent) rekeyAdvice() []*phrase.Phrase {
-	if advice := a.rekeying.Load(); advice != nil {
-		return []*phrase.Phrase{advice}
+	advice := a.rekeying.Load()
+	if advice == nil {
+		return nil
 	}
-	return nil
+	if advice.Is("node.rekey.done") {
+		advice = cmp.Or(a.archiveKeepsKeys(), advice)
+	}
+	return []*phrase.Phrase{advice}
 }
 
 // rekeyOnce takes the next step. It returns what to tell operators, and whether the old key is not needed any more.

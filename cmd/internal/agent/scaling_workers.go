@@ -130,7 +130,7 @@ func flagsOf(v reflect.Value) (flags []string) {
 	for i := range v.NumField() {
 		field, value := v.Type().Field(i), v.Field(i)
 		tag := field.Tag
-		if tag.Get("kong") == "-" || value.IsZero() && tag.Get("default") == "" {
+		if tag.Get("kong") == "-" || tag.Get("group") == archiveGroup || value.IsZero() && tag.Get("default") == "" {
 			continue
 		}
 		if field.Anonymous {

@@ -84,6 +84,12 @@ func Open(location string, s3 S3, key *kek.Key) (a *Archive, err error) {
 // String returns the location.
 func (a *Archive) String() string { return a.location }
 
+// Within reports whether the archive is a directory, or is in it.
+func (a *Archive) Within(dir string) bool {
+	absolute, err := filepath.Abs(dir)
+	return dir != "" && err == nil && strings.HasPrefix(a.location+"/", absolute+"/")
+}
+
 // path returns the name of a file as operators find it.
 func (a *Archive) path(name string) string { return a.location + "/" + name }
 

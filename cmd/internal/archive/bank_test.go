@@ -60,6 +60,7 @@ type bank struct {
 	dir       string
 	ahead     atomic.Int64
 	compacted atomic.Uint64 // the last entry that has left the log
+	forgotten atomic.Uint64 // the last entry whose events the feed has lost
 	old       atomic.Bool   // a coordinator has not been upgraded
 }
 
@@ -126,6 +127,7 @@ func (b *bank) restored(t *testing.T) *bank {
 	b.pass(time.Second)
 	must(replica.Restore(replica.RestoreConfig{From: bytes.NewReader(file.Bytes()), Dir: dir, Logger: quiet, Now: func() time.Time { return b.Now().Time() }}))
 	next := openBank(t, dir)
+	next.forgotten.Store(backup.Header().Index)
 	next.ahead.Store(b.ahead.Load())
 	return next
 }
@@ -144,7 +146,7 @@ func (b *bank) start(t *testing.T, a *Archive, leads bool, adjust ...func(*Confi
 	c := &coordinator{bank: b}
 	c.leads.Store(leads)
 	config := Config{
-		Node: c, DataDir: b.dir, Program: "test", SnapshotEvery: 6 * time.Hour, Keep: 72 * time.Hour, KeepEvents: 720 * time.Hour,
+		Node: c, Feed: b, DataDir: b.dir, Program: "test", SnapshotEvery: 6 * time.Hour, Keep: 72 * time.Hour, KeepEvents: 720 * time.Hour,
 		Resealed: func() bool { return true }, Logger: quiet,
 	}
 	for _, f := range adjust {

@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -137,7 +138,15 @@ func (a *Archive) verify(ctx context.Context, p *Plan, snapshots []snapshot, r *
 		}
 		end = max(end, next.last)
 	}
-	return ctx.Err()
+	events, err := a.stream(ctx, g.file(eventsName))
+	for f := range a.fetch(ctx, events) {
+		r.read(f.err)
+	}
+	for i := 1; i < len(events); i++ {
+		r.note(a.eventsMissing(g, events[i-1].last+1, events[i].first))
+		events[i].last = max(events[i].last, events[i-1].last)
+	}
+	return cmp.Or(err, ctx.Err())
 }
 
 // stream lists all parts of the log or of the events.

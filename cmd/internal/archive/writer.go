@@ -49,6 +49,7 @@ type Node interface {
 // Config configures a Writer.
 type Config struct {
 	Node          Node
+	Feed          Feed
 	DataDir       string        // the node's
 	Program       string        // for the headers of backups
 	SnapshotEvery time.Duration // between two snapshots
@@ -245,6 +246,7 @@ func (w *Writer) lead(ctx context.Context) {
 		if err == nil && t == nil {
 			if t, err = w.resume(ctx); err == nil {
 				background.Go(func() { t.upkeep(ctx) })
+				background.Go(func() { t.copyEvents(ctx) })
 			}
 		}
 		if err == nil {
@@ -275,8 +277,8 @@ func (w *Writer) claim(ctx context.Context) error {
 		return err
 	}
 	if len(all) > 0 && !slices.ContainsFunc(all, func(g generation) bool { return g.journal == at.Journal }) {
-		return fmt.Errorf("%s belongs to another journal (generation %s), and nothing is written to it; if this bank has lost its disks, "+
-			"stop it and restore it from there, or else name another place in --archive", w.archive, all[len(all)-1])
+		return fmt.Errorf("%s belongs to another journal; if this bank has lost its disks, stop it and restore it from there, "+
+			"or else name another place in --archive", w.archive)
 	}
 	if err := w.prepare(ctx, at.Location != w.location || len(all) > 0); err != nil || at.Location == w.location {
 		return err
@@ -318,7 +320,7 @@ func (w *Writer) resume(ctx context.Context) (*term, error) {
 func (w *Writer) continues(h head) error {
 	entries, err := w.Node.Committed(h.Index-1, 1)
 	if err == nil && (len(entries) == 0 || h.Sum != 0 && sumOf(entries[0]) != h.Sum) {
-		return fmt.Errorf("%s has entry %d, which this journal has not, so the data directories are an older copy, and nothing is written to it; "+
+		return fmt.Errorf("%s has entry %d, which this journal has not, so the data directories are an older copy; "+
 			"stop this bank and restore it from there, or name another place in --archive", w.archive, h.Index)
 	}
 	return err

@@ -279,7 +279,7 @@ func TestOldKeyIsNeededUntilItsPartsArePruned(t *testing.T) {
 	key := must(kek.Load(file))
 	oldID := key.Seals()
 	a, b := must(Open(t.TempDir(), S3{}, key)), newBank(t)
-	c := b.start(t, a, true, func(c *Config) { c.Keep = time.Hour })
+	c := b.start(t, a, true, func(c *Config) { c.Keep, c.KeepEvents = time.Hour, time.Hour })
 	c.parts(t, 1)
 	key.Follow("root", key.SealNewest("root", nil))
 	c.parts(t, 1)

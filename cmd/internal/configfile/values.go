@@ -114,7 +114,7 @@ func resolvePath(text string, flag *kong.Flag, dir string) (string, error) {
 		return filepath.Join(dir, path)
 	}
 	switch kind := flag.Tag.Get("path"); {
-	case flag.Tag.Type == "path", kind == "whole":
+	case flag.Tag.Type == "path", kind == "whole", kind == "local" && !strings.Contains(text, ":/"):
 		return resolve(text), nil
 	case kind == "dialect":
 		if _, preset := dialect.PresetText(text); !preset && text != dialect.DefaultName {

@@ -235,6 +235,9 @@ func (d *Dev) NodeArgs(n *harness.Node) []string {
 	if !d.NoPhone {
 		args = append(args, "--demo-file", d.path(demo.Name))
 	}
+	if os.Getenv("NETBANK_LAB_ARCHIVE") == "1" { // not a flag, which the older program of a comparison would refuse
+		args = append(args, "--archive", d.path("archive"))
+	}
 	if d.CoreFixed {
 		args = append(args, "--core-fixed")
 	}

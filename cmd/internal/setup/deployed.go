@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"regexp"
@@ -14,7 +15,7 @@ import (
 )
 
 // unit returns the coordinator's unit with another command, and without its file of flags.
-func unit(description, zone, command string) []byte {
+func unit(description, zone, archive, command string) []byte {
 	_, body, _ := strings.Cut(systemd.Coordinator, "[Unit]\n")
 	text := []byte("[Unit]\n")
 	for line := range strings.Lines(body) {
@@ -23,6 +24,8 @@ func unit(description, zone, command string) []byte {
 			line = "Description=" + description + "\n"
 		case "Environment", "EnvironmentFile":
 			continue
+		case "ReadWritePaths":
+			line = "ReadWritePaths=-" + cmp.Or(archive, "/mnt/netbank-archive") + "\n"
 		case "ExecStart":
 			if line = "ExecStart=" + command + "\n"; zone != "" {
 				line = "Environment=TZ=" + zone + "\n" + line

@@ -28,6 +28,7 @@ type Options struct {
 	CustomerURL string   `name:"customer-url" help:"URL at which customers reach the bank, such as https://pay.bank.example. Default: that of the first balancer, or else of the first node."`
 	BankName    string   `help:"Name of the bank on all pages." default:"netbank"`
 	TimeZone    string   `help:"Time zone for pages and for messages to the core, such as Asia/Shanghai. It is written into the units. Default: that of each machine."`
+	Archive     string   `help:"Directory for the archive, on storage that all machines share. Default: /mnt/netbank-archive; on loopback, one in --dir."`
 	FirstPort   int      `help:"Number all ports consecutively from this one: four for each node, and three more. Default: 8080 for customers, 8443 for partners, 9090 for operators, 7000 between nodes."`
 
 	CoreAddr    string `help:"host:port of your core banking system (ISO 8583). Default: a simulated core on the first machine." group:"Core banking system:"`
@@ -49,6 +50,7 @@ var (
 	hostName      = regexp.MustCompile(`^([a-z0-9_][a-z0-9_-]{0,62}\.)*([a-z_]|[0-9][0-9-]*[a-z_])[a-z0-9_-]{0,62}$`)
 	accountNumber = regexp.MustCompile(`^[0-9]{1,19}$`)
 	zoneName      = regexp.MustCompile(`^[A-Z][A-Za-z0-9/_+-]*$`)
+	plainPath     = regexp.MustCompile(`^(/[\pL\pN_][\pL\pN_.+-]*)+/?$`) // which a unit needs no escapes for
 )
 
 // parseHost returns a name or an IP address in its usual spelling.
@@ -176,6 +178,9 @@ func (o *Options) checkTexts() error {
 	}
 	if _, err := time.LoadLocation(o.TimeZone); o.TimeZone != "" && (err != nil || o.TimeZone == "Local" || !zoneName.MatchString(o.TimeZone)) {
 		return fmt.Errorf("--time-zone is %.80q, which is no time zone; write it like Asia/Shanghai", o.TimeZone)
+	}
+	if o.Archive != "" && !plainPath.MatchString(o.Archive) {
+		return fmt.Errorf("--archive is %.80q; write an absolute path of letters, digits and _.+-, or change netbank.yaml later, as for S3", o.Archive)
 	}
 	for flag, number := range map[string]string{"--test-account": o.TestAccount, "--test-payee": o.TestPayee} {
 		if !accountNumber.MatchString(number) {

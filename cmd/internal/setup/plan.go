@@ -195,6 +195,14 @@ func (p *plan) ProxyFrom() []string {
 // CoreAddress returns where the nodes find the core.
 func (p *plan) CoreAddress() string { return cmp.Or(p.CoreAddr, p.Core.String()) }
 
+// ArchiveDir returns the archive as a node's file names it.
+func (p *plan) ArchiveDir() string {
+	if p.Local {
+		return cmp.Or(p.Archive, "../../archive")
+	}
+	return cmp.Or(p.Archive, "/mnt/netbank-archive")
+}
+
 // Pinned reports whether the nodes have a certificate of the core.
 func (p *plan) Pinned() bool { return p.Simulated != nil || p.pin != nil }
 

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"crypto/rand"
 	"fmt"
 	"io"
@@ -145,7 +146,7 @@ func (w *writer) nodes(token, pin []byte) {
 		}{p, n}))
 		args := []string{"serve", "--config", path.Join(n.Home, NodeFile)}
 		if p.Local { // whose file names a directory beside it, which systemd makes read-only
-			args = append(args, "--data-dir", n.DataDir)
+			args = append(args, "--data-dir", n.DataDir, "--archive", cmp.Or(p.Archive, "/var/lib/netbank/archive"))
 		}
 		w.service(n.service, "netbank coordinator", args...)
 	}
@@ -164,7 +165,7 @@ func (w *writer) service(s service, description string, args ...string) {
 	if self, err := os.Executable(); err == nil && cli.Quoted(self) == self {
 		program = filepath.Join(filepath.Dir(self), s.Program)
 	}
-	w.write(path.Join(s.Folder, s.Unit), public, unit(description, w.plan.TimeZone, program+" "+strings.Join(args, " ")))
+	w.write(path.Join(s.Folder, s.Unit), public, unit(description, w.plan.TimeZone, w.plan.Archive, program+" "+strings.Join(args, " ")))
 	w.installScript(s, files)
 }
 

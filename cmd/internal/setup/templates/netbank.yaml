@@ -15,6 +15,10 @@ customer-url: {{printf "%q" .URL.String}}
 # Without a gateway for text messages, customers need an authenticator or a passkey.
 # message-gateway: https://sms.bank.example/v1/messages
 
+# The journal is copied here twice a second. All coordinators must share this storage, and it must outlive their disks.
+# For another directory, change ReadWritePaths in the unit too. For S3, see docs/reference/archive.md.
+archive: {{printf "%q" .ArchiveDir}}
+
 # HAProxy's addresses. Connections from them must tell the client's address.
 {{if .Balancers}}proxy-from:
 {{- range .ProxyFrom}}

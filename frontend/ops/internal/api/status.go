@@ -47,6 +47,8 @@ type Status struct {
 	Storage   *Storage   `json:"storage,omitempty"`   // missing: a worker
 	Mandates  int        `json:"mandates,omitempty"`  // in force
 	Upgrade   *Upgrade   `json:"upgrade,omitempty"`   // missing: this node knows of no old one
+	// Archive is as the leader knows it, if FiguresFrom is set. Missing: there is none.
+	Archive *ArchiveStatus `json:"archive,omitempty"`
 	// OldHashes is the number of customers whose password still has the hash of another system.
 	OldHashes int `json:"oldHashes,omitempty"`
 	// FiguresFrom is the leader, if another node was asked and has got the figures that only the leader has.
@@ -60,6 +62,16 @@ type Status struct {
 	AdvicePhrases       []*phrase.Phrase `json:"advicePhrases,omitempty"`
 	LeaderAdvicePhrases []*phrase.Phrase `json:"leaderAdvicePhrases,omitempty"`
 	ObstaclePhrase      *phrase.Phrase   `json:"obstaclePhrase,omitempty"`
+}
+
+// ArchiveStatus says how far the archive reaches.
+type ArchiveStatus struct {
+	Location   string    `json:"location"`
+	Generation string    `json:"generation,omitempty"`
+	Reaches    time.Time `json:"reaches,omitzero"`    // a restore has all that was committed until then; missing: nothing yet
+	LagMillis  int64     `json:"lagMillis,omitempty"` // how long ago that is; only from the leader
+	Keys       []string  `json:"keys,omitempty"`      // the key-encryption keys that its parts need; only from the leader
+	Problem    string    `json:"problem,omitempty"`
 }
 
 // LineStatus is the state of the waiting room.
