@@ -30,8 +30,9 @@ type Machine struct {
 	fault  atomic.Pointer[error] // set by reads, too, so that Apply learns of their failures
 
 	tables
-	touches *touchLog
-	rowOf   func(*Command) *commandRow // for the methods in commandTable, which cannot refer to it
+	touches  *touchLog
+	declines declineLog
+	rowOf    func(*Command) *commandRow // for the methods in commandTable, which cannot refer to it
 
 	// State of Apply while it works on one command.
 	version   uint32 // of the command's batch

@@ -87,7 +87,9 @@ func (m *Machine) countEnded(r *paymentRecord, inLine, refused bool) {
 	case inLine:
 		cause = CauseLeftLine
 	}
-	t.Ended[cause]++
+	if t.Ended[cause]++; cause == CauseDeclined {
+		m.declines.add(r)
+	}
 	if r.reference != 0 {
 		bounds := LatencyBounds()
 		bucket, _ := slices.BinarySearch(bounds[:], m.now-r.granted)

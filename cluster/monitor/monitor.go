@@ -122,7 +122,7 @@ func (m *Monitor) look() {
 	seconds = keep(seconds, second) // readers do not see beyond the length that they got
 	v := verdict.Judge(now, seconds, facts, previous)
 	newest := &seconds[len(seconds)-1]
-	newest.Level, newest.Service = v.Level, v.Service()
+	newest.Level, newest.Cause, newest.Service = v.Level, v.Cause, v.Service()
 	m.lock.Lock()
 	m.seconds, m.last, m.received = seconds, v, time.Now()
 	m.lock.Unlock()

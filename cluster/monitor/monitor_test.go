@@ -149,10 +149,14 @@ func TestASecondIsTheDifferenceOfTheTotals(t *testing.T) {
 	shop.Refused[journal.RefusedQuota] = 30
 	shop.Ended[journal.CauseSettled], shop.Ended[journal.CauseCoreUnavailable], shop.Ended[journal.CauseByOperator] = 1, 1, 1
 	shop.Ended[journal.CauseOverLimit], shop.Ended[journal.CauseExpired] = 2, 5
-	shop.Latency[4], shop.Latency[10], shop.Latency[journal.LatencyBuckets-1] = 1, 1, 1 // 100 ms, 6 s, and an hour in doubt
-	got := secondOf(map[journal.PartnerID]journal.Tally{7: shop}, map[journal.PartnerID]journal.Tally{7: before})
-	flow := verdict.Flow{Offered: 40, Settled: 1, Refused: 30, Failed: 2, Declined: 2, LatencyMillis: (75 + 7500) / 2}
-	if got.Flow != flow || got.Excess != (verdict.Excess{Partner: 7, Refused: 30, Offered: 40}) || got.Timed != 2 || got.Slow != 1 || got.Unavailable != 1 || got.ByOperator != 1 {
+	shop.Latency[4], shop.Latency[10], shop.Latency[journal.LatencyBuckets-1] = 1, 1, 1              // 100 ms, 6 s, and an hour in doubt
+	shop.NotCreated, shop.Refused[journal.RefusedBusy], shop.Ended[journal.CauseDeclined] = 34, 9, 3 // five of the refusals are the pages'
+	got := secondOf(statistics{map[journal.PartnerID]journal.Tally{7: shop}, 2, 11}, statistics{map[journal.PartnerID]journal.Tally{7: before}, 5, 10})
+	if got.RefusedPartners != 4 || got.DeclinedByCore != 3 || got.Doubted != -3 || got.Confirmed != 1 {
+		t.Errorf("%+v", got)
+	}
+	flow := verdict.Flow{Offered: 44, Settled: 1, Refused: 39, Failed: 2, Declined: 5, LatencyMillis: (75 + 7500) / 2}
+	if got.Flow != flow || got.Excess != (verdict.Excess{Partner: 7, Refused: 30, Offered: 44}) || got.Timed != 2 || got.Slow != 1 || got.Unavailable != 1 || got.ByOperator != 1 {
 		t.Errorf("%+v", got)
 	}
 }

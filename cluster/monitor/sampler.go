@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -12,9 +13,12 @@ import (
 // readingAgeMax is how old a reading of the totals may be for the difference to count as one second's.
 const readingAgeMax = 5 * time.Second
 
+// quoteRunesMax is the most characters of an answer of the core that the verdict quotes.
+const quoteRunesMax = 300
+
 // sampler turns running totals into seconds.
 type sampler struct {
-	totals   map[journal.PartnerID]journal.Tally // nil: no valid reading
+	last     statistics
 	readAt   time.Time
 	counters map[uint32]verdict.Counters // by node, while this one leads
 	refused  uint64                      // confirmations that this node's gate has refused for the length of the queue
@@ -25,29 +29,59 @@ type sampler struct {
 func (s *sampler) follow(n Node, now time.Time) {
 	s.counters, s.workers, s.refused = nil, nil, 0
 	if n.Led() && !now.Truncate(time.Second).Equal(s.readAt.Truncate(time.Second)) {
-		s.totals, s.readAt = readTotals(n), now
+		s.last, s.readAt = read(n, nil), now
 	}
 }
 
-// readTotals returns the running totals by partner; nil: there are no statistics.
-func readTotals(n Node) (totals map[journal.PartnerID]journal.Tally) {
+// statistics is a reading of the journal at one moment.
+type statistics struct {
+	totals             map[journal.PartnerID]journal.Tally // nil: there are no statistics
+	inDoubt, confirmed int
+}
+
+// read returns a reading, and adds what follows from the statistics to facts, unless that is nil.
+func read(n Node, facts *verdict.Facts) (r statistics) {
+	var declines []journal.Decline
+	from := n.Now() - verdict.SecondsKept*1000
 	_ = n.Statistics(func(s journal.Statistics) { // a worker has none
-		if s.Since() > 0 {
-			totals = make(map[journal.PartnerID]journal.Tally)
-			s.Totals(func(p journal.PartnerID, c *journal.ByChannel) { totals[p] = c.Sum() })
+		if s.Since() == 0 {
+			return
+		}
+		r = statistics{totals: make(map[journal.PartnerID]journal.Tally), inDoubt: s.InDoubt()}
+		s.Totals(func(p journal.PartnerID, c *journal.ByChannel) {
+			r.totals[p] = c.Sum()
+			r.confirmed += flowOf(&c[journal.KindRedirect]).Ended()
+		})
+		if facts != nil {
+			declines = s.Declines(from)
 		}
 	})
-	return totals
+	if facts == nil {
+		return r
+	}
+	facts.Counting, facts.InDoubt = r.totals != nil, r.inDoubt
+	for _, t := range r.totals {
+		facts.EverSettled += int(t.Ended[journal.CauseSettled])
+		facts.EverDeclined += int(t.Ended[journal.CauseDeclined])
+	}
+	for _, d := range declines {
+		facts.Declines = append(facts.Declines, verdict.Decline{At: n.TimeOf(d.At), Partner: uint32(d.Partner), Customer: uint64(d.Customer), Code: d.Code})
+	}
+	return r
 }
+
+// quoted shortens an answer of the core for the verdict, which is sent to all nodes every second.
+func quoted(answer string) string { return fmt.Sprintf("%.*s", quoteRunesMax, answer) }
 
 // sample returns what has happened since the last reading, and what holds now.
 func (s *sampler) sample(c *Config, now time.Time, previous verdict.Verdict) (verdict.Second, verdict.Facts) {
-	totals, status, members := readTotals(c.Node), c.Node.Status(), c.Members()
+	var facts verdict.Facts
+	totals, status, members := read(c.Node, &facts), c.Node.Status(), c.Members()
 	var second verdict.Second
-	if s.totals != nil && now.Sub(s.readAt) <= readingAgeMax {
-		second = secondOf(totals, s.totals)
+	if s.last.totals != nil && now.Sub(s.readAt) <= readingAgeMax {
+		second = secondOf(totals, s.last)
 	}
-	s.totals, s.readAt = totals, now
+	s.last, s.readAt = totals, now
 	if e := &second.Excess; e.Refused > 0 {
 		partner, _ := c.Node.Partner(journal.PartnerID(e.Partner))
 		e.Name = partner.Name
@@ -56,15 +90,20 @@ func (s *sampler) sample(c *Config, now time.Time, previous verdict.Verdict) (ve
 	if !status.Line.Closed {
 		second.Line = 0 // those who are left have been called
 	}
+	if second.Line > 0 && second.Bottleneck == "" && status.Line.Room.SignIns {
+		second.Bottleneck = verdict.BottleneckSignIn
+	}
 	s.addQueue(&second, &status.Gate)
 	s.addNodes(&second, members)
 
 	if s.workers == nil {
 		s.workers = newWorkers(now, previous)
 	}
-	facts := verdict.Facts{
-		Counting: totals != nil, CoreUnreachable: status.CoreShut, Closed: closedClasses(c.Node), Outage: outage(c.Node), Down: s.workers.lost(now, members),
-		Full: status.Counts.StoredMax > 0 && status.Counts.Stored >= status.Counts.StoredMax, ConfirmWait: c.ConfirmWait,
+	facts.CoreUnreachable, facts.CoreError = status.CoreShut, quoted(status.Obstacle)
+	facts.Closed, facts.Outage, facts.Down, facts.ConfirmWait = closedClasses(c.Node), outage(c.Node), s.workers.lost(now, members), c.ConfirmWait
+	facts.Full = status.Counts.StoredMax > 0 && status.Counts.Stored >= status.Counts.StoredMax
+	if _, _, known := status.Line.Pace.Wait(second.Line); known {
+		facts.LineWait = status.Line.Pace.Expected(second.Line)
 	}
 	if status.Clock.Stopped {
 		facts.ClockWrong = []uint32{c.ID}
@@ -119,12 +158,13 @@ func (s *sampler) addNodes(second *verdict.Second, members []Member) {
 }
 
 // secondOf returns the difference between two readings.
-func secondOf(now, before map[journal.PartnerID]journal.Tally) (s verdict.Second) {
+func secondOf(now, before statistics) (s verdict.Second) {
 	var all journal.Tally
-	for partner, total := range now {
-		earlier := before[partner]
+	for partner, total := range now.totals {
+		earlier := before.totals[partner]
 		t := total.Since(&earlier)
 		all.Add(&t)
+		s.RefusedPartners += max(int(t.NotCreated)-int(t.Refused[journal.RefusedQuota]+t.Refused[journal.RefusedClosed]), 0)
 		if over := int(t.Refused[journal.RefusedQuota]); over > s.Excess.Refused && partner != 0 {
 			s.Excess = verdict.Excess{Partner: uint32(partner), Refused: over, Offered: int(t.Offered())}
 		}
@@ -133,6 +173,7 @@ func secondOf(now, before map[journal.PartnerID]journal.Tally) (s verdict.Second
 	s.Unavailable, s.ByOperator = int(all.Ended[journal.CauseCoreUnavailable]), int(all.Ended[journal.CauseByOperator])
 	s.RefusedBusy, s.RefusedSignIn = int(all.Refused[journal.RefusedBusy]), int(all.Refused[journal.RefusedSignIn])
 	s.RefusedQuota, s.RefusedClosed = int(all.Refused[journal.RefusedQuota]), int(all.Refused[journal.RefusedClosed])
+	s.DeclinedByCore, s.Doubted, s.Confirmed = int(all.Ended[journal.CauseDeclined]), now.inDoubt-before.inDoubt, max(now.confirmed-before.confirmed, 0)
 	s.Timed, s.Slow, _ = latencyOf(&all)
 	return s
 }

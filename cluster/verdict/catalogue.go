@@ -12,8 +12,16 @@ var (
 	but       = translated{", but ", "，但"}
 
 	withCode   = translated{" The core answers with the response code {name}.", "核心系统返回应答码 {name}。"}
+	mostlyCode = translated{" The most frequent response code is {name}.", "最常见的应答码是 {name}。"}
+	withAnswer = translated{" The last answer: {name}.", "最近一次应答：{name}。"}
 	withUsual  = translated{" Before, it took {usual}.", "此前只需 {usual}。"}
 	withChecks = translated{" The balancer's health checks have stopped too.", "负载均衡器的健康检查也已停止。"}
+
+	paidShare   = translated{"Of %d tries in the last %d s, %d ended in a payment.", "最近 %[2]d 秒内的 %[1]d 次尝试中，有 %[3]d 次支付成功。"}
+	waitingTime = translated{"Customers in line: %d. Waiting time for one who comes now: %s.", "%d 位客户正在排队。新到客户的等待时间：%s。"}
+	waitSeconds = translated{"about %d s", "约 %d 秒"}
+	waitMinutes = translated{"about %d min", "约 %d 分钟"}
+	waitUnknown = translated{"not known, because the line is new or stands still", "未知（队列刚刚形成或停止前进）"}
 
 	headlines = map[Level]translated{
 		Good:     {"Payments are getting through", "支付正常"},
@@ -58,6 +66,12 @@ var catalogue = map[Cause]entry{
 		translated{"Ask the core's operators, and check the network. netbank keeps trying.", "请联系核心系统运维人员并检查网络。netbank 会持续重试。"},
 		notMoreNodes,
 	},
+	CoreStopped: {
+		translated{"debits are stopped, because the core's answers decide nothing", "核心系统的应答无法确定结果，已停止扣款"},
+		translated{"Several debits in a row were left in doubt, so new payments are refused. The last answer: {name}.", "连续多笔扣款结果未明，因此新的支付被拒绝。最近一次应答：{name}。"},
+		translated{"Show this answer to the core's operators, and run `netbank core check`. netbank tries one debit from time to time.", "请将此应答告知核心系统运维人员，并运行 `netbank core check`。netbank 会不时试发一笔扣款。"},
+		notMoreNodes,
+	},
 	CoreSilent: {
 		translated{"the core has stopped answering", "核心系统不再应答"},
 		translated{"The core takes calls but answers none, so payments are refused or in doubt.", "核心系统接收请求但不应答，支付被拒绝或结果未明。"},
@@ -87,6 +101,18 @@ var catalogue = map[Cause]entry{
 		translated{"{count} of {total} payments in the last {seconds} s failed for a technical reason.", "最近 {seconds} 秒内，{total} 笔支付中有 {count} 笔因技术原因失败。"},
 		translated{"Ask the core's operators. Failed payments are not charged, and customers can pay again.", "请联系核心系统运维人员。失败的支付不会扣款，客户可以重新支付。"},
 		translated{"More nodes, a higher level, or restarting netbank.", "增加节点、提高档位或重启 netbank。"},
+	},
+	InDoubt: {
+		translated{"payments stay in doubt", "支付结果未明"},
+		translated{"The core does not say whether it has debited them. Payments in doubt: {count}.", "核心系统未说明是否已扣款。结果未明的支付：{count} 笔。"},
+		translated{"Ask the core's operators. netbank keeps asking the core; customers should not pay again meanwhile.", "请联系核心系统运维人员。netbank 会持续向核心系统查证，在此期间客户不应重复支付。"},
+		notMoreNodes,
+	},
+	CoreDeclines: {
+		translated{"the core declines far more payments than usual", "核心系统拒付的比例远高于平时"},
+		translated{"The core declined {count} of {total} payments in the last {seconds} s, across many customers.", "最近 {seconds} 秒内，{total} 笔支付中有 {count} 笔被核心系统拒付，涉及众多客户。"},
+		translated{"Ask the core's operators what has changed, such as a risk rule, a key or a limit. Declined payments are not charged.", "请向核心系统运维人员确认有何变更，如风控规则、密钥或限额。被拒付的支付不会扣款。"},
+		notMoreNodes,
 	},
 	CoreSlow: {
 		translated{"the core is slow", "核心系统响应缓慢"},
@@ -162,9 +188,15 @@ var catalogue = map[Cause]entry{
 	},
 	AtCapacity: {
 		translated{"more customers come than the core can serve", "客户数量超出核心系统的处理能力"},
-		translated{"The core works at its capacity. Customers in line: {count}. Requests refused in the last {seconds} s: {total}.", "核心系统已满负荷运行。{count} 位客户正在排队，最近 {seconds} 秒内有 {total} 个请求被拒绝。"},
+		translated{"The core works at its capacity. Requests refused in the last {seconds} s: {total}.", "核心系统已满负荷运行。最近 {seconds} 秒内有 {total} 个请求被拒绝。"},
 		translated{"Nothing is broken, and the line is served in order. If the core's operators say that it has room, raise the level with `netbank scale level reserve --for 2h --reason \"the core has room\"`.", "系统没有故障，队列按顺序放行。如果核心系统运维人员确认还有余量，可用 `netbank scale level reserve --for 2h --reason \"the core has room\"` 提高档位。"},
 		translated{"More nodes: the core is the limit.", "增加节点：瓶颈在核心系统。"},
+	},
+	Unexplained: {
+		translated{"we do not know why", "原因不明"},
+		translated{"Customers are refused or kept waiting, and no known cause fits. Requests refused in the last {seconds} s: {count}.", "客户被拒绝或一直在等待，但与已知原因均不相符。最近 {seconds} 秒内有 {count} 个请求被拒绝。"},
+		translated{"Look up a refused customer's reference with `netbank why`, and read the leader's log.", "请用 `netbank why` 查询被拒客户的参考号，并查看主节点的日志。"},
+		translated{},
 	},
 	Refusals: {
 		translated{"requests are being refused", "部分请求被拒绝"},

@@ -4,8 +4,12 @@
 //	                                                                          ├─> Judge ──> Verdict ──> Text
 //	Facts: which nodes are down, which classes are closed, … ─────────────────┘
 //
-// The package is pure: it uses no clock, goroutine, file or socket. Package monitor feeds it.
+// Judge first asks how many of those who tried have paid, which gives the level (tries.go). Only then does it choose one
+// cause, and with it the remedy and what would not help (diagnosis.go). A failure that no cause fits is Unexplained, and
+// never good. Faults that are known without any payment, such as a lost node, are listed beside it (judge.go).
 //
-// What a customer or the customer's account decides is never the bank's failure: a declined or abandoned payment does
-// not change the verdict.
+// What a customer or the customer's account decides is never the bank's failure. What anybody can cause without
+// credentials, such as a line or refused sign-ins, makes the verdict degraded at worst.
+//
+// The package is pure: it uses no clock, goroutine, file or socket. Package monitor feeds it.
 package verdict

@@ -12,14 +12,13 @@ const SecondsKept = 15 * 60
 // SlowMillis is the time from which on a payment counts as slow: customers are not made to wait for longer.
 const SlowMillis = 2500
 
-// Each rule looks at the short window first, so that it names an incident soon, and then at the long one, which has enough
-// payments when there are few. So a finding ends at most longWindow seconds after its last evidence.
+// A finding ends at most longWindow seconds after its last evidence.
 const (
 	shortWindow = 10
 	longWindow  = 30
 	// few is the least number of events that is more than chance.
 	few = 3
-	// many is the least number of refusals that make a flood or a storm.
+	// many is the least number of payments that give a share, and of refusals that make a flood or a storm.
 	many = 20
 	// silentAfter is how long the core must have answered nothing. A pause of the core's is no outage.
 	silentAfter = 3 * time.Second
@@ -32,36 +31,57 @@ func Judge(now time.Time, seconds []Second, facts Facts, previous Verdict) Verdi
 		j.facts = Facts{ClockWrong: facts.ClockWrong, Down: facts.Down}
 		j.add(Finding{Level: Failing, Cause: Maintenance, Name: facts.Outage})
 	}
-	j.judgeFacts()
 	if !j.facts.Counting {
+		j.judgeFacts(0)
 		return Conclude(now, j.found, previous)
 	}
-	j.inWindows(coreErrors)
-	j.inWindows(j.coreSlow)
+	t := j.measure()
+	j.judgeFacts(time.Duration(t.slow.Millis) * time.Millisecond)
 	j.inWindows(proxyRule(ProxyUntrusted, 1, func(t *Trouble) int { return t.Untrusted }))
 	j.inWindows(proxyRule(ProxyMissing, few, func(t *Trouble) int { return t.Unannounced })) // one may be a person on the balancer's machine
 	j.inWindows(partnerFlood)
-	j.inWindows(signInsStarved)
-	j.inWindows(signInStorm)
-	j.add(j.failingStreak())
 	j.add(j.trafficStopped(previous))
-	j.add(j.queueLong())
-	j.add(j.overload())
-	j.add(j.refusals())
-	if slow, ok := j.finding(CoreSlow); ok && facts.CoreSilent < 2*time.Duration(slow.Millis)*time.Millisecond {
-		j.found = slices.DeleteFunc(j.found, func(f Finding) bool { return f.Cause == CoreSilent }) // a slow core is silent between its answers
+	sortFindings(j.found)
+	if d := j.diagnose(&t); d.Cause != "" && !j.explains(d) {
+		j.found = slices.Insert(j.found, 0, d)
 	}
-	v, minute := Conclude(now, j.found, previous), j.all.last(60, now).flow()
-	v.LastMinute = &minute
+	v, minute := verdictOf(now, j.found, previous), j.all.last(60, now).flow()
+	v.LastMinute, v.Share = &minute, t.share()
+	if n := len(seconds); n > 0 && seconds[n-1].Line > 0 {
+		v.Line = &Line{Waiting: seconds[n-1].Line, WaitSeconds: int((facts.LineWait + time.Second - 1) / time.Second)}
+	}
 	return v
+}
+
+// stops lists the causes under which nobody can pay, whether anybody tries or not.
+func stops() []Cause {
+	return []Cause{ClockWrong, Maintenance, CoreUnreachable, CoreStopped, CoreSilent, ClassClosed, BankFull}
+}
+
+// explains reports whether a fault that has been found takes the place of the diagnosis, which is then only its symptom.
+func (j *judge) explains(diagnosis Finding) bool {
+	return slices.ContainsFunc(j.found, func(f Finding) bool {
+		if f.Level == Failing {
+			return diagnosis.Level != Failing || slices.Contains(stops(), f.Cause)
+		}
+		return diagnosis.Level != Failing && diagnosis.Cause == Unexplained && f.Cause == NodeCutOff
+	})
 }
 
 // Conclude returns the verdict that follows from findings. It reorders them.
 func Conclude(now time.Time, found []Finding, previous Verdict) Verdict {
+	sortFindings(found)
+	return verdictOf(now, found, previous)
+}
+
+func sortFindings(found []Finding) {
 	levels, causes := Levels(), Causes()
 	slices.SortStableFunc(found, func(a, b Finding) int {
 		return cmp.Or(slices.Index(levels, b.Level)-slices.Index(levels, a.Level), slices.Index(causes, a.Cause)-slices.Index(causes, b.Cause))
 	})
+}
+
+func verdictOf(now time.Time, found []Finding, previous Verdict) Verdict {
 	v := Verdict{Finding: Finding{Level: Good, Cause: None}, Since: now, At: now}
 	if len(found) > 0 {
 		v.Finding, v.Also = found[0], found[1:]
@@ -82,20 +102,9 @@ type judge struct {
 
 // add adds a finding, unless its cause has been found already.
 func (j *judge) add(f Finding) {
-	if f.Cause != "" && !j.has(f.Cause) {
+	if f.Cause != "" && !slices.ContainsFunc(j.found, func(g Finding) bool { return g.Cause == f.Cause }) {
 		j.found = append(j.found, f)
 	}
-}
-
-func (j *judge) finding(c Cause) (Finding, bool) {
-	if i := slices.IndexFunc(j.found, func(f Finding) bool { return f.Cause == c }); i >= 0 {
-		return j.found[i], true
-	}
-	return Finding{}, false
-}
-
-func (j *judge) has(causes ...Cause) bool {
-	return slices.ContainsFunc(j.found, func(f Finding) bool { return slices.Contains(causes, f.Cause) })
 }
 
 func (j *judge) short() window { return j.all.last(shortWindow, j.now) }
@@ -103,6 +112,7 @@ func (j *judge) short() window { return j.all.last(shortWindow, j.now) }
 // flowing reports whether the core has decided payments lately.
 func (j *judge) flowing() bool { return j.short().sum(decided) >= few }
 
+// inWindows looks at the short window first, to name a fault soon, and then at the long one, which has more evidence.
 func (j *judge) inWindows(rule func(window) Finding) {
 	f := rule(j.short())
 	if f.Seconds = shortWindow; f.Cause == "" {
@@ -121,15 +131,18 @@ func failingIf(failing bool) Level {
 	return Degraded
 }
 
-func (j *judge) judgeFacts() {
+// judgeFacts finds what is wrong whether anybody pays or not. latency is that of a slow core, which is silent between its answers.
+func (j *judge) judgeFacts(latency time.Duration) {
 	f := &j.facts
 	if len(f.ClockWrong) > 0 {
 		j.add(Finding{Level: Failing, Cause: ClockWrong, Nodes: named(f.ClockWrong)})
 	}
 	switch {
+	case f.CoreUnreachable && f.CoreAnswer != "":
+		j.add(Finding{Level: Failing, Cause: CoreStopped, Name: f.CoreAnswer})
 	case f.CoreUnreachable:
 		j.add(Finding{Level: Failing, Cause: CoreUnreachable})
-	case f.CoreSilent >= silentAfter:
+	case f.CoreSilent >= max(silentAfter, 2*latency):
 		j.add(Finding{Level: Failing, Cause: CoreSilent, Seconds: int(f.CoreSilent.Seconds())})
 	}
 	for _, class := range []string{"confirm", "sign-in", "express"} { // payments do without the others
@@ -148,63 +161,16 @@ func (j *judge) judgeFacts() {
 	}
 }
 
-// coreErrors finds that a tenth of the payments fail.
-func coreErrors(w window) Finding {
-	failed := w.sum(faults)
-	total := failed + w.sum(decided)
-	if failed < few || 10*failed < total {
-		return Finding{}
-	}
-	f := Finding{Level: failingIf(2*failed >= total), Cause: CoreErrors, Count: failed, Total: total}
-	if w.sum(func(s *Second) int { return s.Unavailable }) > 0 {
-		f.Name = "91"
-	}
-	return f
-}
-
-// failingStreak finds that the last few payments have all failed, when they are too far apart for the windows.
-func (j *judge) failingStreak() Finding {
-	if j.all.last(longWindow, j.now).sum(faults) == 0 {
-		return Finding{}
-	}
-	streak := j.all.tail(j.all.silence(decided))
-	f := coreErrors(streak)
-	f.Seconds = len(streak)
-	return f
-}
-
-// coreSlow finds that half of the payments are slow, or that customers are held up by a core that takes several times as
-// long as it did before.
-func (j *judge) coreSlow(w window) Finding {
-	refused := w.sum(func(s *Second) int { return s.Refused - s.RefusedQuota - s.RefusedClosed - s.RefusedSignIn })
-	heldUp := refused >= few || w.sum(func(s *Second) int { return s.Line }) > 0
-	slow := w.sum(func(s *Second) int { return s.Slow })
-	if !heldUp && slow < few {
-		return Finding{}
-	}
-	usual := j.all[:len(j.all)-len(w)].latency(func(s *Second) bool { return s.Level == Good })
-	for slow > 0 && w[0].Slow == 0 { // what came before says nothing about the core as it is now
-		w = w[1:]
-	}
-	millis, timed := w.flow().LatencyMillis, w.sum(func(s *Second) int { return s.Timed })
-	switch {
-	case slow > 0 && 2*slow >= timed:
-	case heldUp && timed >= few && usual > 0 && millis >= max(5*usual, 1000):
-	default:
-		return Finding{}
-	}
-	return Finding{Level: failingIf(refused >= few && refused >= w.sum(decided)), Cause: CoreSlow, Count: refused, Millis: millis, UsualMillis: usual}
-}
-
 // proxyRule finds connections that break because a node and its balancer disagree about the PROXY protocol. Anybody can
-// send such a connection, so a few among much traffic that works are ignored.
+// send such a connection, so a few among much traffic that works are ignored. They are an outage only if partners
+// create payments that no customer can open.
 func proxyRule(cause Cause, least int, broken func(*Trouble) int) func(window) Finding {
 	return func(w window) Finding {
 		nodes, count, balancer := w.troubled(broken)
 		if _, served, _ := w.troubled(func(t *Trouble) int { return min(broken(t), 1) * t.Visits }); count < least || served > 0 && (count < few || 10*count < served) {
 			return Finding{}
 		}
-		return Finding{Level: failingIf(w.sum(visits) == 0), Cause: cause, Count: count, Nodes: nodes, Name: balancer}
+		return Finding{Level: failingIf(w.sum(visits)+w.sum(decided) == 0 && w.flow().Offered >= many), Cause: cause, Count: count, Nodes: nodes, Name: balancer}
 	}
 }
 
@@ -228,85 +194,9 @@ func partnerFlood(w window) Finding {
 	return Finding{Level: Degraded, Cause: PartnerFlood, Partner: worst.Partner, Name: worst.Name, Count: worst.Refused, Total: worst.Offered}
 }
 
-// signInStorm finds that sign-ins are refused, or have to wait for half of the time.
-func signInStorm(w window) Finding {
-	waiting := func(t Trouble) bool { return t.SignInsWait }
-	waits := w.sum(func(s *Second) int { return count(slices.ContainsFunc(s.Troubles, waiting)) })
-	_, refused, _ := w.troubled(func(t *Trouble) int { return t.SignInsRefused })
-	paying := w.sum(func(s *Second) int { return s.RefusedSignIn })
-	if (refused < many || 20*refused < w.flow().Offered) && !noticeable(paying, w) && 2*waits < max(len(w), shortWindow) {
-		return Finding{}
-	}
-	nodes, _, _ := w.troubled(func(t *Trouble) int { return t.SignInsRefused + count(t.SignInsWait) })
-	return Finding{Level: failingIf(paying >= few && w.sum(decided) == 0), Cause: SignInStorm, Count: max(refused, paying), Nodes: nodes}
-}
-
-// signInsStarved finds nodes whose password checks have had too little processor time for half of the time.
-func signInsStarved(w window) Finding {
-	nodes, seconds, _ := w.troubled(func(t *Trouble) int { return count(t.SignInsStarved) })
-	if 2*seconds < max(len(w), shortWindow) {
-		return Finding{}
-	}
-	return Finding{Level: Degraded, Cause: SignInsStarved, Nodes: nodes}
-}
-
 func count(b bool) int {
 	if b {
 		return 1
 	}
 	return 0
-}
-
-// noticeable reports whether refusals are more than chance, and a twentieth of the requests.
-func noticeable(refused int, w window) bool {
-	return refused >= few && 20*refused >= refused+w.flow().Ended()
-}
-
-// queueLong finds that confirmations use more than half of the time that they may wait, or are refused from their queue. A
-// shorter queue is what keeps the core full in a rush. Behind a core that does not answer, the queue is only a symptom.
-func (j *judge) queueLong() Finding {
-	w, most := j.short(), int(j.facts.ConfirmWait.Milliseconds())
-	refused := w.sum(func(s *Second) int { return s.RefusedQueue })
-	long := 2*w.sum(func(s *Second) int { return count(2*s.QueueMillis > most) }) >= shortWindow
-	if most == 0 || !long && refused < few || j.has(CoreUnreachable, CoreSilent) {
-		return Finding{}
-	}
-	last := &w[len(w)-1]
-	return Finding{Level: Degraded, Cause: QueueLong, Count: last.Queue, Millis: last.QueueMillis, Total: refused, Seconds: shortWindow}
-}
-
-// overload finds that customers wait in line or are refused for lack of capacity, and names the bottleneck. A line that
-// lasts for a moment is none.
-func (j *judge) overload() Finding {
-	w := j.short()
-	refused := w.sum(func(s *Second) int { return s.RefusedBusy })
-	lined := 2*w.sum(func(s *Second) int { return count(s.Line > 0) }) >= shortWindow
-	if !lined && !noticeable(refused, w) || j.has(CoreUnreachable, CoreSilent, CoreSlow, ClassClosed, QueueLong) {
-		return Finding{}
-	}
-	at := func(b Bottleneck) int { return w.sum(func(s *Second) int { return count(s.Bottleneck == b) }) }
-	core, signIn, nodes := at(BottleneckCore), at(BottleneckSignIn), at(BottleneckNodes)
-	f := Finding{Level: Degraded, Count: refused, Seconds: shortWindow}
-	switch {
-	case j.facts.CoreSilent > 0: // even a short pause is the cause if customers feel it
-		f = Finding{Level: Degraded, Cause: CoreSilent}
-	case signIn > core && signIn >= nodes:
-		f.Cause = SignInStorm
-	case nodes > core:
-		f.Cause = NodesOverloaded
-	case core > 0 || lined && !j.has(SignInStorm):
-		f.Cause, f.Count, f.Total = AtCapacity, w[len(w)-1].Line, refused
-	}
-	return f
-}
-
-// refusals finds refusals that no other finding explains.
-func (j *judge) refusals() Finding {
-	w := j.short()
-	refused := w.sum(func(s *Second) int { return s.Refused - s.RefusedQuota - s.RefusedClosed - s.RefusedSignIn })
-	explained := slices.ContainsFunc(j.found, func(f Finding) bool { return f.Cause != PartnerFlood && f.Cause != NodeDown })
-	if explained || j.facts.CoreSilent > 0 || !noticeable(refused, w) {
-		return Finding{}
-	}
-	return Finding{Level: failingIf(w.sum(decided) == 0), Cause: Refusals, Count: refused, Total: refused + w.flow().Ended(), Seconds: shortWindow}
 }

@@ -16,6 +16,13 @@ type bank struct {
 	now     time.Time
 	seconds []Second
 	verdict Verdict
+	facts   Facts // those that last
+}
+
+// decline adds a decline of the core's to a second.
+func (b *bank) decline(s *Second, d Decline) {
+	d.At, s.Declined, s.DeclinedByCore = b.now, s.Declined+1, s.DeclinedByCore+1
+	b.facts.Declines = append(b.facts.Declines[max(len(b.facts.Declines)-1023, 0):], d)
 }
 
 // scene makes one second.
@@ -28,10 +35,13 @@ func (b *bank) step(scenes ...scene) Verdict {
 	for _, change := range scenes {
 		change(b, &s, &facts)
 	}
+	b.facts.InDoubt, b.facts.EverSettled, b.facts.EverDeclined = b.facts.InDoubt+s.Doubted, b.facts.EverSettled+s.Settled, b.facts.EverDeclined+s.DeclinedByCore
+	facts.InDoubt, facts.Declines = b.facts.InDoubt, b.facts.Declines
+	facts.EverSettled, facts.EverDeclined = facts.EverSettled+b.facts.EverSettled, facts.EverDeclined+b.facts.EverDeclined
 	b.now = b.now.Add(time.Second)
 	b.seconds = append(window(b.seconds).tail(SecondsKept-1), s)
 	b.verdict = Judge(b.now, b.seconds, facts, b.verdict)
-	b.seconds[len(b.seconds)-1].Level = b.verdict.Level
+	b.seconds[len(b.seconds)-1].Level, b.seconds[len(b.seconds)-1].Cause = b.verdict.Level, b.verdict.Cause
 	return b.verdict
 }
 
@@ -40,7 +50,7 @@ func (b *bank) stays(t *testing.T, cause Cause, seconds int, scenes ...scene) {
 	t.Helper()
 	for i := range seconds {
 		if v := b.step(scenes...); v.Cause != cause {
-			t.Fatalf("after %d s: %+v; want %s", i+1, v.Finding, cause)
+			t.Fatalf("after %d s: %+v, %+v; want %s", i+1, v.Finding, v.LastMinute, cause)
 		}
 	}
 }
@@ -70,7 +80,11 @@ func (b *bank) poisson(mean float64) (n int) {
 // healthy is Poisson load of which a tenth is declined, a tenth is abandoned, and one in 500 each fails, is slow or is refused.
 func healthy(rate float64) scene {
 	return func(b *bank, s *Second, _ *Facts) {
-		s.Settled, s.Declined, s.Failed, s.RefusedBusy = b.poisson(0.8*rate), b.poisson(0.1*rate), b.poisson(rate/500), b.poisson(rate/500)
+		s.Settled, s.Failed, s.RefusedBusy = b.poisson(0.8*rate), b.poisson(rate/500), b.poisson(rate/500)
+		for range b.poisson(0.1 * rate) {
+			b.decline(s, Decline{Partner: 1 + b.random.Uint32N(5), Customer: b.random.Uint64(), Code: []string{"51", "05"}[b.random.IntN(2)]})
+		}
+		s.Confirmed = s.Ended()
 		s.Offered, s.Timed, s.Refused = s.Ended()+b.poisson(0.1*rate), s.Ended(), s.RefusedBusy
 		s.Visits, s.Slow = 5*s.Offered, min(b.poisson(rate/500), s.Timed)
 		if s.Timed > 0 {
@@ -82,7 +96,7 @@ func healthy(rate float64) scene {
 func checked(_ *bank, s *Second, _ *Facts) { s.Checks = 6 }
 
 func answers91(_ *bank, s *Second, _ *Facts) {
-	s.Failed, s.Settled, s.Declined = s.Ended(), 0, 0
+	s.Failed, s.Settled, s.Declined, s.DeclinedByCore = s.Ended(), 0, 0, 0
 	s.Unavailable = s.Failed
 }
 
@@ -144,7 +158,7 @@ func TestAnIncidentIsNamedWithin15SecondsAndEndsWithinAMinute(t *testing.T) {
 	f("a fifth fails", 50, func(_ *bank, s *Second, _ *Facts) { s.Failed += 10 }, Finding{Level: Degraded, Cause: CoreErrors})
 	f("the core takes 6 s", 10, func(b *bank, s *Second, f *Facts) {
 		n := count(b.now.Unix()%6 == 0)
-		*s = Second{Sample: Sample{At: s.At, Flow: Flow{Offered: 10, Refused: 8, Settled: n, LatencyMillis: 6000 * n}}, Visits: 30, RefusedBusy: 8, Timed: n, Slow: n}
+		*s = Second{Sample: Sample{At: s.At, Flow: Flow{Offered: 10, Refused: 8, Settled: n, LatencyMillis: 6000 * n}}, Visits: 30, RefusedBusy: 8, RefusedPartners: 8, Timed: n, Slow: n}
 		f.CoreSilent = time.Duration(b.now.Unix()%6) * time.Second
 	}, Finding{Level: Failing, Cause: CoreSlow})
 	f("the core takes 30 times as long", 10, func(_ *bank, s *Second, _ *Facts) { s.LatencyMillis, s.Line = 1200, 40 }, Finding{Level: Degraded, Cause: CoreSlow})
@@ -164,7 +178,7 @@ func TestAnIncidentIsNamedWithin15SecondsAndEndsWithinAMinute(t *testing.T) {
 	f("a flooding partner", 20, func(_ *bank, s *Second, _ *Facts) {
 		s.Excess, s.RefusedQuota, s.Refused, s.Offered = Excess{Partner: 7, Name: "Shop", Refused: 900, Offered: 1000}, 900, s.Refused+900, s.Offered+1000
 	}, Finding{Level: Degraded, Cause: PartnerFlood, Partner: 7, Name: "Shop"})
-	f("unexplained refusals", 20, func(_ *bank, s *Second, _ *Facts) { s.Refused += 10 }, Finding{Level: Degraded, Cause: Refusals})
+	f("unexplained refusals", 20, func(_ *bank, s *Second, _ *Facts) { s.Refused += 10 }, Finding{Level: Degraded, Cause: Unexplained})
 	f("the core is unreachable", 0, fact(func(f *Facts) { f.CoreUnreachable, f.CutOff = true, []uint32{1, 2} }), Finding{Level: Failing, Cause: CoreUnreachable})
 	f("the core is silent", 0, fact(func(f *Facts) { f.CoreSilent = 4 * time.Second }), Finding{Level: Failing, Cause: CoreSilent})
 	f("a line while the core pauses", 20, func(_ *bank, s *Second, f *Facts) { s.Line, f.CoreSilent = 30, time.Second }, Finding{Level: Degraded, Cause: CoreSilent})
@@ -216,7 +230,9 @@ func TestWhatIsNotTheBanksFailureRaisesNoAlarm(t *testing.T) {
 		t.Helper()
 		newBank(1).stays(t, None, 120, healthy(20), s)
 	}
-	f(func(_ *bank, s *Second, _ *Facts) { s.Declined, s.Settled = s.Declined+s.Settled, 0 })
+	f(func(_ *bank, s *Second, _ *Facts) {
+		s.Declined, s.DeclinedByCore, s.Settled = s.Declined+s.Settled, 0, 0
+	}) // over a limit, say
 	f(func(_ *bank, s *Second, _ *Facts) { s.Offered += 1000 }) // abandoned
 	f(func(_ *bank, s *Second, _ *Facts) { s.Failed, s.ByOperator = s.Failed+10, 10 })
 	f(fact(func(f *Facts) { f.Closed = []string{"inquiry"} }))
@@ -238,8 +254,7 @@ func TestStoppedTrafficStaysNamedForItsTime(t *testing.T) {
 }
 
 func TestHealthChecksThatStopConfirmThatLittleTrafficHasStopped(t *testing.T) {
-	debits := func(_ *bank, s *Second, _ *Facts) { s.Offered, s.Settled = 2, 2 }
-	for _, load := range []scene{healthy(0.5), debits} {
+	for _, load := range []scene{healthy(0.5), debits(2)} {
 		b := newBank(1)
 		b.stays(t, None, 120, load, checked)
 		b.reaches(t, TrafficStopped, 15)
@@ -259,7 +274,8 @@ func TestPaymentsThatAllFailAtNightAreNamed(t *testing.T) {
 		b.stays(t, None, 120)
 	}
 	b.stays(t, CoreErrors, 1, fails)
-	b.stays(t, None, 1, func(_ *bank, s *Second, _ *Facts) { s.Settled = 1 })
+	b.reaches(t, None, 30)
+	b.stays(t, None, 60, debits(1))
 }
 
 func TestWithoutStatisticsOnlyFactsAreJudged(t *testing.T) {

@@ -63,11 +63,17 @@ type Second struct {
 	Timed       int `json:"timed,omitempty"`       // payments that have ended after a call to the core
 	Slow        int `json:"slow,omitempty"`        // those of them that took longer than SlowMillis
 
+	DeclinedByCore int `json:"declinedByCore,omitempty"` // of Declined; the others have not reached the core
+	Doubted        int `json:"doubted,omitempty"`        // by how many the payments in doubt have grown; negative if they have fallen
+	Confirmed      int `json:"confirmed,omitempty"`      // of those that have ended: confirmed by a customer on the bank's pages
+
 	RefusedBusy   int `json:"refusedBusy,omitempty"`
 	RefusedSignIn int `json:"refusedSignIn,omitempty"`
 	RefusedQuota  int `json:"refusedQuota,omitempty"`
 	RefusedClosed int `json:"refusedClosed,omitempty"`
 	RefusedQueue  int `json:"refusedQueue,omitempty"` // confirmations for which the queue was too long
+	// RefusedPartners is how many new payments were refused, apart from those over a quota or of a closed class.
+	RefusedPartners int `json:"refusedPartners,omitempty"`
 	// Excess is the partner with the most refusals for its quota.
 	Excess Excess `json:"excess,omitzero"`
 
@@ -78,6 +84,7 @@ type Second struct {
 	Troubles []Trouble `json:"troubles,omitempty"`
 	// Service is what customers met, by the verdict of that second.
 	Service Service `json:"service,omitempty"`
+	Cause   Cause   `json:"cause,omitempty"` // of that verdict
 }
 
 // NodesMax is the most nodes that a finding or a second names.
@@ -139,6 +146,14 @@ type Facts struct {
 	Full            bool          // the journal takes no new payments
 	Down            []uint32      // nodes that are lost, and were not meant to be
 	CutOff          []uint32      // nodes that cannot reach the core
+
+	LineWait time.Duration // of a customer who joins the line now; 0: not known
+	InDoubt  int           // payments
+	// CoreAnswer is the answer that has made the leader stop its debits, and CoreError the last one that ended no doubt.
+	CoreAnswer, CoreError string
+	// Declines are the core's latest declines. EverSettled and EverDeclined count its answers since statistics began.
+	Declines                  []Decline
+	EverSettled, EverDeclined int
 }
 
 // Report is what the leader sends to all nodes.

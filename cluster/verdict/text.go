@@ -23,6 +23,8 @@ type Text struct {
 	Cause    string `json:"cause,omitempty"`
 	Remedy   string `json:"remedy,omitempty"`
 	NoHelp   string `json:"noHelp,omitempty"` // what would not help
+	Share    string `json:"share,omitempty"`  // how many of those who tried have paid; only of a Verdict that is not good
+	Wait     string `json:"wait,omitempty"`   // the waiting time; only of a Verdict, while there is a line
 }
 
 // translated is one text in all languages.
@@ -33,6 +35,39 @@ func (t translated) in(l Language) string {
 		return t.zh
 	}
 	return t.en
+}
+
+// Text returns the first finding in words, with the share of those who have paid and the waiting time.
+func (v Verdict) Text(l Language) Text {
+	text := v.Finding.Text(l)
+	if s := v.Share; s != nil && v.Level != Good {
+		text.Share = fmt.Sprintf(paidShare.in(l), s.Tried, s.Seconds, s.Paid)
+	}
+	if v.Line != nil {
+		text.Wait = fmt.Sprintf(waitingTime.in(l), v.Line.Waiting, v.Line.Wait(l))
+	}
+	return text
+}
+
+// Texts returns all findings in words. Only the first says what would not help, because it is the decision.
+func (v Verdict) Texts(l Language) (all []Text) {
+	for i, f := range v.Findings() {
+		if all = append(all, f.Text(l)); i > 0 {
+			all[i].NoHelp = ""
+		}
+	}
+	return all
+}
+
+// Wait returns the waiting time in words.
+func (n Line) Wait(l Language) string {
+	switch {
+	case n.WaitSeconds == 0:
+		return waitUnknown.in(l)
+	case n.WaitSeconds < 120:
+		return fmt.Sprintf(waitSeconds.in(l), n.WaitSeconds)
+	}
+	return fmt.Sprintf(waitMinutes.in(l), (n.WaitSeconds+30)/60)
 }
 
 // Text returns the finding in words. Any language but Chinese gives English.
@@ -64,6 +99,10 @@ func (f Finding) Text(l Language) Text {
 	switch {
 	case f.Cause == CoreErrors && f.Name != "":
 		cause += withCode.in(l)
+	case f.Cause == CoreDeclines && f.Name != "":
+		cause += mostlyCode.in(l)
+	case f.Cause == InDoubt && f.Name != "":
+		cause += withAnswer.in(l)
 	case f.Cause == CoreSlow && f.UsualMillis > 0:
 		cause += withUsual.in(l)
 	case f.Cause == TrafficStopped && f.Name == ByBalancer:

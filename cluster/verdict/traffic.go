@@ -29,8 +29,9 @@ const (
 func (j *judge) trafficStopped(previous Verdict) Finding {
 	f := j.stillStopped(previous)
 	if f.Cause == "" {
-		// A customer opens several pages, and a partner may create payments that nobody opens.
-		f = stopped(j.all, visits, func(w window) int { flow := w.flow(); return min(w.sum(visits), max(flow.Offered, flow.Ended())) }, j.checksStopped())
+		// Anybody can open pages, so only customers who have confirmed a payment make traffic that can be missed.
+		confirmed := func(s *Second) int { return s.Confirmed }
+		f = stopped(j.all, visits, func(w window) int { return min(w.sum(visits), w.sum(confirmed)) }, j.checksStopped())
 	}
 	if f.Cause == "" && j.checksStopped() {
 		// Debits come in batches, whose end means nothing by itself.

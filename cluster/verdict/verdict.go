@@ -26,11 +26,14 @@ const (
 	NoLeader        Cause = "no-leader"        // seen from Nodes
 	ClockWrong      Cause = "clock-wrong"      // of Nodes
 	CoreUnreachable Cause = "core-unreachable" // from every node
+	CoreStopped     Cause = "core-stopped"     // debits are stopped because of the core's answer, which is Name
 	CoreSilent      Cause = "core-silent"
 	ClassClosed     Cause = "class-closed" // Name is the class
 	Maintenance     Cause = "maintenance"  // a plan stops all payments; Name is the plan
 	BankFull        Cause = "bank-full"
 	CoreErrors      Cause = "core-errors"      // Count of Total payments in Seconds; Name is the core's code, if known
+	InDoubt         Cause = "in-doubt"         // Count payments; Name is the core's last answer, if known
+	CoreDeclines    Cause = "core-declines"    // Count of Total payments in Seconds; Name is the most frequent code
 	CoreSlow        Cause = "core-slow"        // Millis against UsualMillis; Count refusals in Seconds
 	ProxyUntrusted  Cause = "proxy-untrusted"  // Count connections at Nodes in Seconds; Name is the balancer's address
 	ProxyMissing    Cause = "proxy-missing"    // the same
@@ -43,16 +46,17 @@ const (
 	NodesOverloaded Cause = "nodes-overloaded"
 	QueueLong       Cause = "queue-long"  // Count confirmations wait, for Millis; Total refused in Seconds
 	AtCapacity      Cause = "at-capacity" // Count wait in line; Total refusals in Seconds
-	Refusals        Cause = "refusals"    // Count of Total in Seconds, for no reason above
+	Unexplained     Cause = "unexplained" // Count refusals in Seconds, and no cause above fits
+	Refusals        Cause = "refusals"    // the same from a leader of version 0.2.0: Count of Total in Seconds
 	Stale           Cause = "stale"       // the last verdict is Seconds old
 )
 
 // Causes lists all causes. Of two findings of one level, that with the earlier cause explains more and is named first.
 func Causes() []Cause {
 	return []Cause{
-		NoQuorum, NoLeader, ClockWrong, Maintenance, CoreUnreachable, CoreSilent, ClassClosed, BankFull, CoreErrors, CoreSlow, ProxyUntrusted, ProxyMissing,
-		TrafficStopped, PartnerFlood, SignInsStarved, SignInStorm, NodeCutOff, NodeDown, NodesOverloaded, QueueLong, AtCapacity,
-		Refusals, Stale, None,
+		NoQuorum, NoLeader, ClockWrong, Maintenance, CoreUnreachable, CoreStopped, CoreSilent, ClassClosed, BankFull, CoreErrors, InDoubt, CoreDeclines,
+		CoreSlow, ProxyUntrusted, ProxyMissing, TrafficStopped, PartnerFlood, SignInsStarved, SignInStorm, NodeCutOff, NodeDown, NodesOverloaded,
+		QueueLong, AtCapacity, Unexplained, Refusals, Stale, None,
 	}
 }
 
@@ -79,6 +83,23 @@ type Verdict struct {
 	// LastMinute has the figures of the last 60 seconds; nil: there are none, as during an upgrade from a version
 	// without statistics.
 	LastMinute *Flow `json:"lastMinute,omitempty"`
+	// Share is what the level rests on; nil: nobody has tried lately, or there are no figures.
+	Share *Share `json:"share,omitempty"`
+	Line  *Line  `json:"line,omitempty"` // nil: nobody waits
+}
+
+// Share says how many of those who tried have paid. Tried includes those who are in doubt, queued, in line or refused, and
+// leaves out those who were declined for a reason of their own.
+type Share struct {
+	Tried   int `json:"tried"`
+	Paid    int `json:"paid"`
+	Seconds int `json:"seconds"`
+}
+
+// Line is the waiting line.
+type Line struct {
+	Waiting     int `json:"waiting"`
+	WaitSeconds int `json:"waitSeconds,omitempty"` // of a customer who comes now; 0: not known
 }
 
 // StaleAfter is the age at which a verdict no longer counts.

@@ -53,6 +53,14 @@ func (w window) silence(of func(*Second) int) (n int) {
 	return n
 }
 
+// needed returns how many seconds at the end it takes to count many events, or all seconds.
+func (w window) needed(of func(*Second) int) (n int) {
+	for counted := 0; n < len(w) && counted < many; n++ {
+		counted += of(&w[len(w)-1-n])
+	}
+	return n
+}
+
 // troubled returns the nodes that had a kind of trouble, how much of it, and the last address that they named.
 func (w window) troubled(of func(*Trouble) int) (nodes []uint32, count int, balancer string) {
 	for i := range w {
@@ -71,7 +79,22 @@ func named(nodes []uint32) []uint32 {
 	return nodes[:min(len(nodes), NodesMax)]
 }
 
-func visits(s *Second) int  { return s.Visits }
-func checks(s *Second) int  { return s.Checks }
-func faults(s *Second) int  { return s.Failed - s.ByOperator }
-func decided(s *Second) int { return s.Settled + s.Declined }
+func visits(s *Second) int       { return s.Visits }
+func checks(s *Second) int       { return s.Checks }
+func settled(s *Second) int      { return s.Settled }
+func decided(s *Second) int      { return s.Settled + s.Declined }
+func byCore(s *Second) int       { return s.DeclinedByCore }
+func faults(s *Second) int       { return s.Failed - s.ByOperator }
+func doubted(s *Second) int      { return s.Doubted }
+func timed(s *Second) int        { return s.Timed }
+func slow(s *Second) int         { return s.Slow }
+func refusedQueue(s *Second) int { return s.RefusedQueue }
+
+// unpaid counts a payment when it fails or comes into doubt. If a doubt ends as a failure, it is not counted again.
+func unpaid(s *Second) int { return faults(s) + s.Doubted }
+
+// refused leaves out what a partner's quota or an operator has refused.
+func refused(s *Second) int { return s.Refused - s.RefusedQuota - s.RefusedClosed }
+
+// denied counts the refusals of partners and of customers who have confirmed.
+func denied(s *Second) int { return s.RefusedPartners + s.RefusedQueue }

@@ -422,7 +422,9 @@ func (t *terminal) printScale(s *ops.Scale, asked *operator) {
 	if s.Balancers != "" {
 		t.say("balancers  ! %s", s.Balancers)
 	}
-	if l := s.Limit; l != nil {
+	if l := s.Limit; l != nil && s.Health != nil { // the verdict says what helps
+		t.say("bottleneck %s.", l.Text)
+	} else if l != nil {
 		t.say("%s", strings.TrimSpace(fmt.Sprintf("bottleneck %s. %s", l.Text, l.Advice())))
 	}
 	if h := s.Health; h != nil {

@@ -21,6 +21,9 @@ func judged(level verdict.Level, cause verdict.Cause) ops.Status {
 		Finding:    verdict.Finding{Level: level, Cause: cause, Millis: 6000},
 		LastMinute: &verdict.Flow{Offered: 120, Settled: 50, Refused: 70, LatencyMillis: 6000},
 	}
+	if cause == verdict.AtCapacity {
+		v.Share, v.Line = &verdict.Share{Tried: 950, Paid: 50, Seconds: 5}, &verdict.Line{Waiting: 900, WaitSeconds: 90}
+	}
 	text := v.Text(verdict.English)
 	return ops.Status{Ready: true, Verdict: text.Headline, Health: &ops.Health{Verdict: v, Text: text}}
 }
@@ -40,7 +43,7 @@ func TestStatusExitsByTheVerdictOnlyWithCheck(t *testing.T) {
 		}
 	}
 	f(judged(verdict.Good, verdict.None), 0, "Payments are getting through.\n", "120 offered, 50 settled, 0 declined, 0 failed, 70 refused")
-	f(judged(verdict.Degraded, verdict.AtCapacity), 1, "degraded (at-capacity)")
+	f(judged(verdict.Degraded, verdict.AtCapacity), 1, "degraded (at-capacity)", "Of 950 tries in the last 5 s, 50 ended", "about 90 s")
 	rush := judged(verdict.Good, verdict.None)
 	rush.Role, rush.Classes = "leader", []ops.ClassStatus{{Class: "confirm", Queued: 30, WaitMillis: 1500}, {Class: "express", Queued: 7}}
 	f(rush, 0, "queue     30 confirmations wait for a seat, for about 1.5 s\n")

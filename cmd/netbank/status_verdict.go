@@ -54,8 +54,8 @@ func (t *terminal) printVerdict(v *ops.Status) {
 	t.say("%s.", headline)
 	if h := v.Health; h != nil {
 		t.printFinding(h.Text)
-		for _, f := range h.Also {
-			text := f.Text(verdict.English)
+		texts := h.Texts(verdict.English)
+		for _, text := range texts[min(1, len(texts)):] {
 			t.say("  also:       %s", text.Cause) // its own headline might say that payments are getting through
 			text.Cause = ""
 			t.printFinding(text)
@@ -70,7 +70,7 @@ func (t *terminal) printVerdict(v *ops.Status) {
 }
 
 func (t *terminal) printFinding(text verdict.Text) {
-	for _, line := range [][2]string{{"cause:", text.Cause}, {"remedy:", text.Remedy}, {"no help:", text.NoHelp}} {
+	for _, line := range [][2]string{{"paid:", text.Share}, {"wait:", text.Wait}, {"cause:", text.Cause}, {"remedy:", text.Remedy}, {"no help:", text.NoHelp}} {
 		if line[1] != "" {
 			t.say("  %-11s %s", line[0], line[1])
 		}

@@ -7,7 +7,7 @@ groups:
       # The leader's verdict counts, or every node's while there is no leader. A node that is cut off would misjudge the cluster.
       - alert: NetbankPaymentsFailing
         expr: >-
-          max by (cause) (netbank_verdict_cause{cause!~"traffic-stopped|maintenance"} == 1 and on (instance) netbank_verdict{level="failing"} == 1
+          max by (cause) (netbank_verdict_cause{cause!~"traffic-stopped|core-declines|maintenance"} == 1 and on (instance) netbank_verdict{level="failing"} == 1
           and on (instance) (netbank_journal_leading == 1 or on () netbank_journal_leading))
         for: 15s
         labels: {severity: page}
@@ -16,13 +16,21 @@ groups:
           action: netbank status says why, what to do, and what would not help
       - alert: NetbankPaymentsDegraded
         expr: >-
-          max by (cause) (netbank_verdict_cause{cause!="traffic-stopped"} == 1 and on (instance) netbank_verdict{level="degraded"} == 1
+          max by (cause) (netbank_verdict_cause{cause!~"traffic-stopped|core-declines"} == 1 and on (instance) netbank_verdict{level="degraded"} == 1
           and on (instance) (netbank_journal_leading == 1 or on () netbank_journal_leading))
         for: 2m
         labels: {severity: ticket}
         annotations:
           summary: 'Some customers wait or are turned away, or a part of the bank is lost: {{ $labels.cause }}'
           action: netbank status says why, what to do, and what would not help
+      # The verdict knows the usual share, and leaves out one partner's empty accounts.
+      - alert: NetbankDeclinesHigh
+        expr: max(netbank_verdict_finding{cause="core-declines"}) == 1
+        for: 30s
+        labels: {severity: page}
+        annotations:
+          summary: The core declines far more payments than usual, across many customers
+          action: netbank status names the response code. Ask the core's operators what has changed
       # Of the payments whose outcome depended on the bank. Each coordinator has the totals of the whole cluster.
       - alert: NetbankSuccessRatioLow
         expr: >-

@@ -121,6 +121,27 @@ tests:
       - {alertname: NetbankPaymentsFailing, eval_time: 5m}
       - {alertname: NetbankNoTraffic, eval_time: 8m}
 
+  - name: declines far above their usual share raise one alert
+    interval: 1m
+    input_series:
+      - {series: 'netbank_journal_leading{instance="a"}', values: 1x12}
+      - {series: 'netbank_verdict{instance="a",level="failing"}', values: 0x2 1x2 0x6}
+      - {series: 'netbank_verdict{instance="a",level="degraded"}', values: 0x5 1x3 0x2}
+      - {series: 'netbank_verdict_cause{instance="a",cause="core-declines"}', values: 0x2 1x6 0x2}
+      - {series: 'netbank_verdict_finding{instance="a",cause="core-declines"}', values: 0x2 1x6 0x2}
+    alert_rule_test:
+      - {alertname: NetbankDeclinesHigh, eval_time: 2m}
+      - alertname: NetbankDeclinesHigh
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: page}
+            exp_annotations:
+              summary: The core declines far more payments than usual, across many customers
+              action: netbank status names the response code. Ask the core's operators what has changed
+      - {alertname: NetbankPaymentsFailing, eval_time: 5m}
+      - {alertname: NetbankPaymentsDegraded, eval_time: 9m}
+      - {alertname: NetbankDeclinesHigh, eval_time: 11m}
+
   - name: a coordinator that is down pages, a standby machine does not
     interval: 1m
     input_series:

@@ -2212,7 +2212,7 @@ components:
         usualMillis: {type: integer}
         nodes: {type: array, items: {type: integer}}
         partner: {type: integer}
-        name: {type: string, description: "Of the partner or the class, the balancer's address, or the core's response code."}
+        name: {type: string, description: "Of the partner or the class, the balancer's address, or the core's response code or answer."}
     Health:
       description: The verdict on the whole cluster, with the evidence for its worst finding.
       type: object
@@ -2228,11 +2228,28 @@ components:
         usualMillis: {type: integer}
         nodes: {type: array, items: {type: integer}}
         partner: {type: integer}
-        name: {type: string, description: "Of the partner or the class, the balancer's address, or the core's response code."}
+        name: {type: string, description: "Of the partner or the class, the balancer's address, or the core's response code or answer."}
         also: {type: array, items: {$ref: '#/components/schemas/Finding'}, description: "Further findings."}
         since: {type: string, format: date-time, description: "When level or cause last changed."}
         at: {type: string, format: date-time, description: "When the verdict was made. After 5 seconds its level is unknown."}
         lastMinute: {$ref: '#/components/schemas/Flow'}
+        share:
+          description: How many of those who tried have paid. Missing if nobody has tried lately.
+          type: object
+          additionalProperties: false
+          required: [tried, paid, seconds]
+          properties:
+            tried: {type: integer, description: "Includes those in doubt, queued, in line or refused. Leaves out those declined for a reason of their own."}
+            paid: {type: integer}
+            seconds: {type: integer}
+        line:
+          description: Missing if nobody waits in line.
+          type: object
+          additionalProperties: false
+          required: [waiting]
+          properties:
+            waiting: {type: integer}
+            waitSeconds: {type: integer, description: "Of a customer who comes now. Missing if it is not known."}
         text:
           type: object
           additionalProperties: false
@@ -2242,6 +2259,8 @@ components:
             cause: {type: string}
             remedy: {type: string}
             noHelp: {type: string, description: "What would not help."}
+            share: {type: string, description: "share in words, unless the level is good."}
+            wait: {type: string, description: "line in words."}
     Flow:
       type: object
       additionalProperties: false

@@ -150,7 +150,9 @@ func (c *Pages) explain(e *Explanation, id journal.PaymentID) (bool, error) {
 	if p.State == journal.StateReceived {
 		e.Expires = moment(p.Expires)
 		e.Tell = c.translations(p.Kind, "why-received", "why-received-text")
-		if c.isQueued(&p) {
+		if c.Bank.LockedOut(p.Partner) {
+			e.Tell = c.translations(p.Kind, "merchant-out", "merchant-out-text")
+		} else if c.isQueued(&p) {
 			e.Uncertain, e.Tell = true, c.translations(p.Kind, "queued", "queued-text")
 		}
 		return true, nil

@@ -48,6 +48,8 @@ func (c *Pages) findOutcome(q *request) consentOutcome {
 		return consentOutcome{page: "link-ended", tone: "info", failure: "expired"}
 	case status.Final():
 		return consentOutcome{page: "link-ended", tone: "info", failure: "cancelled"}
+	case c.Bank.LockedOut(q.payment.Partner):
+		return consentOutcome{page: "link-stopped", tone: "bad", failure: "pending"}
 	}
 	o := consentOutcome{page: "settled", tone: "good", mandate: &m}
 	if m.Activation { // also after the activation, whose answer the partner may have lost
@@ -69,7 +71,7 @@ func (c *Pages) showConsented(q *request) {
 		return
 	case o.mandate != nil:
 		q.mandate, t = o.mandate, c.returning(q, t)
-	case o.page == "link-elsewhere":
+	case o.page == "link-elsewhere", o.page == "link-stopped":
 		t.also = c.toMandates(q)
 	}
 	c.showMessage(q, fasthttp.StatusOK, t)

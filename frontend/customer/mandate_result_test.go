@@ -100,6 +100,11 @@ func TestActivation_TheSessionGetsItsCodeAfterALostAnswerAtAnotherNodeWithANewKe
 		t.Errorf("the code was %s, and is now %s", code, again)
 	}
 	h.bank.blind = nil
+	h.lockPartner(true)
+	stopped := there.open(link)
+	stopped.want(t, 200, h.says("link-stopped-title"))
+	stopped.wantNot(t, code)
+	h.lockPartner(false)
 	h.activate(id, code)
 	if p = there.open(link); p.activationCode(t) != code {
 		t.Error("the partner cannot repeat the activation")

@@ -5,12 +5,22 @@ import (
 
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
+	"netbank/frontend/web"
 )
 
 func (h *fixture) lockPartner(on bool) {
 	h.t.Helper()
 	lock := &command.LockPartner{Partner: 1, On: on, Reason: "fraud", Operator: "li"}
 	h.bank.must(h.t, &journal.Command{Body: &command.Command_LockPartner{LockPartner: lock}})
+}
+
+func TestPartnerLock_WhyDoesNotSayThatThePaymentCanBeConfirmed(t *testing.T) {
+	h := newFixture(t)
+	id, _ := h.pay()
+	h.lockPartner(true)
+	if tell := h.why(id.String()).Tell["en"]; tell[0] != h.pages.site.Text(web.English, "merchant-out-title") {
+		t.Errorf("support is to say %q", tell)
+	}
 }
 
 // unawareBank is a node that has not heard of a lock yet.

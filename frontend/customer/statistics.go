@@ -22,7 +22,10 @@ func (c *Pages) countInStatistics(q *request, code string) {
 	switch code {
 	case CodeRate: // the client's own haste
 		return
-	case CodeBusy, CodeAddress:
+	case CodeAddress: // the client's own wrong passwords
+		c.signInsRefused.Add(1)
+		return
+	case CodeBusy:
 		c.signInsRefused.Add(1)
 		refusal = journal.RefusedSignIn
 	case CodeUnseen:

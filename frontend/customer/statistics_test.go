@@ -51,6 +51,9 @@ func TestARefusedPaymentIsCountedOnceWithItsID(t *testing.T) {
 	v.open(link)
 	f(counted{1, journal.RefusedClosed, id})
 
+	h.pages.countInStatistics(&request{link: link, payment: journal.Payment{ID: id, Partner: 1, State: journal.StateReceived}}, CodeAddress)
+	f() // anybody can send wrong passwords
+
 	var ctx fasthttp.RequestCtx
 	ctx.Init(&fasthttp.Request{}, nil, nil)
 	ctx.Request.SetRequestURI(link)

@@ -17,6 +17,7 @@ import (
 
 	"netbank/cluster"
 	"netbank/cluster/journal"
+	"netbank/cluster/scaling/expansion"
 	"netbank/cluster/verdict"
 )
 
@@ -48,6 +49,15 @@ func TestNowIsGreenOnlyIfClusterAndNodeAreWell(t *testing.T) {
 	f(failing, three(), "", verdict.Failing, "40 of 40", "What to do", "What would not help")
 	f(failing, three(), "?lang=zh-CN", verdict.Failing, "处理办法", "核心系统")
 	f(verdict.Finding{Level: verdict.Degraded, Cause: verdict.PartnerFlood, Name: "<b>Shop"}, three(), "", verdict.Degraded, "&lt;b&gt;Shop")
+}
+
+func TestOnlyTheVerdictSaysWhetherMoreWorkersHelp(t *testing.T) {
+	levers, m := newFakeSettings(), monitorOf(verdict.Finding{Level: verdict.Degraded, Cause: verdict.NodesOverloaded})
+	levers.found, m.now.Line = &expansion.Finding{Limit: expansion.LimitCore, Text: "the core"}, &verdict.Line{Waiting: 900, WaitSeconds: 300}
+	h := changedPort(t, io.Discard, &fakeBank{}, three(), func(c *Config) { c.Monitor, c.Levers = m, levers })
+	for _, path := range []string{"/", "/scale", "/api/v1/status"} {
+		saysAll(t, send(h, "GET", path, token, "").Body.String(), "Add workers", "about 5 min", "!workers would not help")
+	}
 }
 
 func TestNowAnswersWithinASecondWhileTheNodeHangs(t *testing.T) {

@@ -103,13 +103,30 @@ func (p *port) lockAdvice() sentences {
 }
 
 // withLock returns the meaning of a payment that waits or of a mandate that has not ended, and says if its partner is locked.
+// For such a mandate it also replaces what the customer is told.
 func (p *port) withLock(c *Case, meaning *phrase.Phrase) *phrase.Phrase {
 	id, open := c.Partner, c.State == journal.StateReceived.String()
-	if m := c.Mandate; c.Kind == journal.KindMandate.String() {
-		id, open = m.Partner, m.State == journal.MandateAwaiting.String() || m.State == journal.MandateInForce.String()
+	mandate := c.Kind == journal.KindMandate.String()
+	if m := c.Mandate; mandate {
+		id, open = m.Partner, m.State == journal.MandateAwaiting.String() || m.State == awaitingActivation || m.State == journal.MandateInForce.String()
 	}
-	if partner, _ := p.Bank.Partner(journal.PartnerID(id)); !open || partner.Lock.At == 0 || ofPage(&c.Explained) {
+	if partner, ok := p.Bank.Partner(journal.PartnerID(id)); !open || !ok || !partner.LockedOut() {
 		return meaning
 	}
+	if mandate {
+		c.Tell = lockedMandateWords
+	}
+	if ofPage(&c.Explained) {
+		return meaning
+	}
+	if mandate && c.Mandate.State != journal.MandateAwaiting.String() { // the usual words say what the partner may do
+		meaning = phrase.New("mandate-of-locked")
+	}
 	return phrase.Join("join.sentences", meaning, phrase.New("partner-is-locked", "partner", id))
+}
+
+// lockedMandateWords take the place of mandateWords while the partner is locked out.
+var lockedMandateWords = map[string][]string{
+	"en":    {"We have stopped this merchant's debits, so nothing can be taken under this mandate at present. If you have agreed to it, you can revoke it under My mandates."},
+	"zh-CN": {"我们已暂停该商户的扣款，目前不能凭此项代扣授权扣款。如果您已同意授权，可以在网上银行撤销。"},
 }

@@ -50,14 +50,15 @@ func TestPartnerLock_IsShownAndNoImportEndsIt(t *testing.T) {
 func TestPartnerLock_WhySaysItOfWhatHasNotEnded(t *testing.T) {
 	j := newJournalBank(t)
 	j.must(&journal.Command{Body: &command.Command_LockPartner{LockPartner: &command.LockPartner{Partner: 1, On: true, Reason: "fraud", Operator: "ann"}}})
-	f := func(c Case, word string) {
+	f := func(c Case, words ...string) {
 		t.Helper()
-		saysAll(t, (&port{Config: Config{Bank: j}}).withLock(&c, meaningOf(&c)).String(), word)
+		saysAll(t, (&port{Config: Config{Bank: j}}).withLock(&c, meaningOf(&c)).String()+strings.Join(c.Tell["en"], ""), words...)
 	}
 	f(Case{Explained: Explained{Partner: 1, State: "received"}}, "have locked partner 1")
 	f(Case{Explained: Explained{Partner: 2, State: "received"}}, "!locked")
 	f(Case{Explained: Explained{Partner: 1, State: "settled"}}, "!locked")
-	f(Case{Kind: "mandate", Mandate: &Mandate{Partner: 1, State: "in-force"}}, "have locked partner 1")
+	f(Case{Kind: "mandate", Mandate: &Mandate{Partner: 1, State: "in-force"}}, "have locked partner 1", "!may debit", "stopped this merchant's debits")
+	f(Case{Kind: "mandate", Mandate: &Mandate{Partner: 1, State: awaitingActivation}}, "have locked partner 1", "!ten minutes")
 	f(Case{Kind: "mandate", Mandate: &Mandate{Partner: 1, State: "revoked"}}, "!locked")
 	f(Case{Explained: Explained{Partner: 1, Code: "partner-locked", Shown: time.Now()}}, "Nothing was created")
 }

@@ -42,6 +42,7 @@ func monitoredPort(t *testing.T, b *fakeBank, m Monitor) http.Handler {
 func (c *contract) series(b *fakeBank) {
 	const path = "/api/v1/series"
 	m := monitorOf(verdict.Finding{Level: verdict.Degraded, Cause: verdict.NodeDown, Nodes: []uint32{4}})
+	m.now.Share, m.now.Line = &verdict.Share{Tried: 9, Paid: 2, Seconds: 5}, &verdict.Line{Waiting: 7, WaitSeconds: 20}
 	h := monitoredPort(c.t, b, m)
 	c.check(h, "GET", "/api/v1/status", "", "", 200)
 	for query, want := range map[string][2]int{"": {1, 2}, "?after=" + since.UTC().Format(time.RFC3339): {1, 1}, "?step=minute": {60, 1}} {

@@ -152,7 +152,7 @@ func (s *nodeStatus) judge() {
 		}
 		s.advise(line)
 	}
-	if l := s.Bottleneck; l != nil && l.Advice() != "" && (s.Health == nil || s.Health.Cause != verdict.SignInStorm || l.WorkersHelp) { // no contrary remedies
+	if l := s.Bottleneck; l != nil && l.Advice() != "" && !s.diagnosed() {
 		s.advise(phrase.New("advice.bottleneck", "what", l.Phrase.Or(l.Text), "advice", api.LimitAdviceOf(l)))
 	}
 	if s.leaving != nil {
@@ -171,6 +171,11 @@ func (s *nodeStatus) judge() {
 	s.judgePayments()
 	s.judgeOutcomes()
 	s.judgeClosed()
+}
+
+// diagnosed reports whether the verdict names a cause. Then only the verdict says whether more nodes would help.
+func (s *nodeStatus) diagnosed() bool {
+	return s.Health != nil && (s.Health.Level == verdict.Degraded || s.Health.Level == verdict.Failing)
 }
 
 // judgeOutcomes replaces a headline that says that customers are served, if the verdict on the whole cluster says otherwise.
@@ -233,7 +238,9 @@ func (s *nodeStatus) judgeClasses() {
 			case gate.Stalled.String():
 				s.advise(phrase.New("advice.core-silent"))
 			default:
-				s.advise(phrase.New("advice.core-full"))
+				if !s.diagnosed() {
+					s.advise(phrase.New("advice.core-full"))
+				}
 			}
 		case c.Class == gate.Inquiry.String() && c.Refused == gate.Stalled.String() && s.Well():
 			s.advise(phrase.New("advice.no-balances"))

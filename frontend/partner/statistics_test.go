@@ -58,6 +58,8 @@ func TestDiscoveryFollowsTheVerdict(t *testing.T) {
 	}
 	f(verdict.Good, verdict.None, "OK", "OK")
 	f(verdict.Failing, verdict.CoreErrors, "UNAVAILABLE", "UNAVAILABLE")
+	f(verdict.Failing, verdict.InDoubt, "UNAVAILABLE", "UNAVAILABLE")
+	f(verdict.Failing, verdict.CoreDeclines, "UNAVAILABLE", "UNAVAILABLE")
 	f(verdict.Degraded, verdict.CoreSlow, "PARTIAL_FAILURE", "PARTIAL_FAILURE")
 	f(verdict.Degraded, verdict.SignInStorm, "BUSY", "OK")
 	f(verdict.Degraded, verdict.PartnerFlood, "OK", "OK")

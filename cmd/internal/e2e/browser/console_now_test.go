@@ -59,6 +59,7 @@ func (m *incident) Verdict() verdict.Verdict {
 	if m.failing.Load() {
 		v.Finding = verdict.Finding{Level: verdict.Failing, Cause: verdict.CoreErrors, Count: 3012, Total: 4100, Seconds: 10, Name: "91"}
 		v.Also = []verdict.Finding{{Level: verdict.Degraded, Cause: verdict.NodeDown, Nodes: []uint32{2, 5}}}
+		v.Share, v.Line = &verdict.Share{Tried: 16_100, Paid: 1088, Seconds: 10}, &verdict.Line{Waiting: 12_000, WaitSeconds: 420}
 		v.LastMinute.Settled, v.LastMinute.Failed, v.LastMinute.Refused = 7033, 18_072, 21_500
 	}
 	return v
@@ -80,6 +81,8 @@ func (*incident) samples(step time.Duration, n int) (all []verdict.Sample) {
 			continue
 		case part > .85:
 			s.Level, s.Settled, s.Failed, s.Refused, s.Limit, s.LatencyMillis = verdict.Failing, offered/7, offered*3/8, offered*4/9, 16, 900+offered%170
+		case part > .4 && part < .47:
+			s.Level, s.Settled, s.Declined = verdict.Failing, offered/20, offered*17/20
 		case part > .6:
 			s.Level, s.Settled, s.Refused, s.Limit = verdict.Degraded, offered*3/4, offered/6, 96
 		}
@@ -108,6 +111,7 @@ func TestNowNeverLooksHealthyWhenItIsStale(t *testing.T) {
 	monitor := new(incident)
 	status := cluster.Status{Node: 1, Role: "leader", Core: cluster.CoreStatus{Reachable: true}, Gate: gate.Snapshot{Taken: 12, Limit: 64}}
 	status.Gate.QueuedBy[gate.Confirm], status.Gate.Wait[gate.Confirm] = 1170, 1500*time.Millisecond
+	status.Line = cluster.LineStatus{On: true, Line: cluster.Line{Closed: true, Waiting: 12_000, Watermark: journal.MillisOf(time.Now()), Pace: gate.Pace{PerSecond: 28}}}
 	port, err := ops.New(ops.Config{
 		Bank: &console{status: status}, Cluster: coordinators(troubled), Levers: logged{rush()}, Monitor: monitor, Gatherer: prometheus.NewRegistry(),
 		Tokens: func() ops.Tokens { return ops.Tokens{Operator: strings.Repeat("x", 32)} }, BankName: "Bank of Demonstration", Logger: slog.New(slog.DiscardHandler),
@@ -159,6 +163,8 @@ func TestNowNeverLooksHealthyWhenItIsStale(t *testing.T) {
 	down.Store(false)
 	o.sees(`#live[data-state="live"] #verdict[data-level="failing"]`)
 	o.reads("What would not help")
+	o.reads("about 7 min")
+	o.inspect("now-line")
 
 	chinese := c.operator(t, "zh-CN", true)
 	for name, path := range map[string]string{"now-failing": "/?range=3h", "now-queue": "/", "cluster": "/cluster"} {

@@ -107,7 +107,7 @@ func TestDeployedMonitoringFitsTheMetricsOfARealNode(t *testing.T) {
 	for _, query := range dashboardQueries(t) {
 		checkSelectors(t, metrics, query)
 	}
-	for _, name := range []string{"PaymentsFailing", "PaymentsDegraded", "SuccessRatioLow", "NoTraffic", "BackupOld"} {
+	for _, name := range []string{"PaymentsFailing", "PaymentsDegraded", "DeclinesHigh", "SuccessRatioLow", "NoTraffic", "BackupOld"} {
 		_, rule, found := strings.Cut(read(t, deployed(t, "prometheus", "alerts.yaml")), "alert: Netbank"+name+"\n")
 		if !found {
 			t.Errorf("there is no alert Netbank%s", name)

@@ -16,6 +16,9 @@ type banner struct {
 	Title    string // the headline as plain text
 	Headline template.HTML
 	Since    time.Time // zero: not known
+	Share    string    // how many of those who tried have paid
+	Wait     string    // the waiting time, while there is a line
+	LineWait string    // the same in a few words
 	Findings []findingView
 	Advice   []*phrase.Phrase // of this node
 	Figures  *verdict.Flow    // of the last minute; nil: there are no current ones
@@ -39,10 +42,12 @@ func (p *Console) bannerOf(l locale, s *ownStatus) *banner {
 	}
 	b := &banner{Level: v.Level, Since: v.Since, Figures: v.LastMinute, Advice: s.AdvicePhrases}
 	language := verdict.Language(l.language)
-	headline := v.Text(language).Headline
-	b.Title, b.Headline = headline, sentenceHTML(headline)
-	for _, f := range v.Findings() {
-		t := f.Text(language)
+	text := v.Text(language)
+	b.Title, b.Headline, b.Share, b.Wait = text.Headline, sentenceHTML(text.Headline), text.Share, text.Wait
+	if v.Line != nil {
+		b.LineWait = v.Line.Wait(language)
+	}
+	for _, t := range v.Texts(language) {
 		b.Findings = append(b.Findings, findingView{sentenceHTML(t.Cause), sentenceHTML(t.Remedy), sentenceHTML(t.NoHelp)})
 	}
 	own := func(level verdict.Level, headline *phrase.Phrase) {

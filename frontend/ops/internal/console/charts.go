@@ -50,6 +50,7 @@ var charts = []struct {
 		{"settled", func(s *verdict.Sample) int { return s.Settled }},
 		{"refused", func(s *verdict.Sample) int { return s.Refused }},
 		{"failed", func(s *verdict.Sample) int { return s.Failed }},
+		{"declined", func(s *verdict.Sample) int { return s.Declined }},
 	}},
 	{"latency", []line{{"latencyMillis", func(s *verdict.Sample) int { return s.LatencyMillis }}}},
 	{"limit", []line{{"limit", func(s *verdict.Sample) int { return s.Limit }}}},

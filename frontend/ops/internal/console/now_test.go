@@ -25,11 +25,11 @@ func TestSuccessFallsWithRefusalsButNotWithDeclines(t *testing.T) {
 func TestTablesJoinSamples(t *testing.T) {
 	at := time.Date(2026, 11, 10, 16, 0, 58, 0, time.UTC)
 	views := chartsOf(locale{english, time.FixedZone("", 8*3600)}, periods[0], []verdict.Sample{
-		{At: at, Flow: verdict.Flow{Offered: 1000, Settled: 3, LatencyMillis: 100}, Line: 7},
+		{At: at, Flow: verdict.Flow{Offered: 1000, Settled: 2, Declined: 1, LatencyMillis: 100}, Line: 7},
 		{At: at.Add(time.Second), Flow: verdict.Flow{Offered: 500, Failed: 1, LatencyMillis: 500}, Line: 2},
 		{At: at.Add(2 * time.Second), Flow: verdict.Flow{Refused: 9}},
 	})
-	for i, want := range map[int]string{0: "00:01 0 0 9 0;00:00 1,500 3 0 1;", 1: "00:01 –;00:00 200;", 3: "00:01 0;00:00 7;"} {
+	for i, want := range map[int]string{0: "00:01 0 0 9 0 0;00:00 1,500 2 0 1 1;", 1: "00:01 –;00:00 200;", 3: "00:01 0;00:00 7;"} {
 		got := ""
 		for _, row := range views[i].Rows {
 			got += row.From + " " + strings.Join(row.Values, " ") + ";"

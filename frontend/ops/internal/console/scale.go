@@ -54,7 +54,7 @@ func (p *Console) scalePage(w http.ResponseWriter, r *http.Request) {
 		v.Headline, v.Tone = scaleHeadline(&s, &policy)
 		if h := s.Health; h != nil {
 			said := h.Verdict.Text(verdict.Language(l.language))
-			v.Verdict, v.Advice = said.Headline, []template.HTML{sentenceHTML(said.Cause), sentenceHTML(said.Remedy), sentenceHTML(said.NoHelp)}
+			v.Verdict, v.Advice = said.Headline, []template.HTML{sentenceHTML(said.Wait), sentenceHTML(said.Cause), sentenceHTML(said.Remedy), sentenceHTML(said.NoHelp)}
 		}
 		v.Fewer = max(s.Workers.Value-min(s.Workers.Base, s.Workers.Value), 1)
 		for _, class := range closableClasses {
@@ -85,6 +85,8 @@ func scaleHeadline(s *api.Scale, policy *api.Policy) (key, tone string) {
 		return "provider", "bad"
 	case s.Balancers != "":
 		return "balancers", "bad"
+	case limit != nil && limit.Advice() != "" && s.Health != nil: // two decisions might contradict each other
+		return "verdict", "warn"
 	case limit != nil && limit.What == expansion.LimitCore.String():
 		return "core", "warn"
 	case r.Known && s.Workers.Wished && (r.Wanted != int(s.Workers.Value) || r.Running >= 0 && r.Running != r.Wanted || r.Leaving > 0):

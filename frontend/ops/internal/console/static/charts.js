@@ -6,6 +6,7 @@
     settled: { colour: "green", fill: true },
     refused: { colour: "amber", dash: [6, 3], quiet: true },
     failed: { colour: "red", width: 2.25, quiet: true },
+    declined: { colour: "purple", dash: [2, 3], width: 2, quiet: true },
     latencyMillis: { colour: "purple", fill: true },
     limit: { colour: "blue", fill: true, stepped: true },
     line: { colour: "amber", fill: true },
