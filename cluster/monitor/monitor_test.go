@@ -156,7 +156,8 @@ func TestASecondIsTheDifferenceOfTheTotals(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 	flow := verdict.Flow{Offered: 44, Settled: 1, Refused: 39, Failed: 2, Declined: 5, LatencyMillis: (75 + 7500) / 2}
-	if got.Flow != flow || got.Excess != (verdict.Excess{Partner: 7, Refused: 30, Offered: 44}) || got.Timed != 2 || got.Slow != 1 || got.Unavailable != 1 || got.ByOperator != 1 {
+	if got.Flow != flow || got.Excess != (verdict.Excess{Partner: 7, Refused: 30, Offered: 44}) ||
+		got.Timed != 2 || got.Slow != 1 || got.Unavailable != 1 || got.ByOperator != 1 {
 		t.Errorf("%+v", got)
 	}
 }

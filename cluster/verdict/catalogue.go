@@ -69,7 +69,10 @@ var catalogue = map[Cause]entry{
 	CoreStopped: {
 		translated{"debits are stopped, because the core's answers decide nothing", "核心系统的应答无法确定结果，已停止扣款"},
 		translated{"Several debits in a row were left in doubt, so new payments are refused. The last answer: {name}.", "连续多笔扣款结果未明，因此新的支付被拒绝。最近一次应答：{name}。"},
-		translated{"Show this answer to the core's operators, and run `netbank core check`. netbank tries one debit from time to time.", "请将此应答告知核心系统运维人员，并运行 `netbank core check`。netbank 会不时试发一笔扣款。"},
+		translated{
+			"Show this answer to the core's operators, and run `netbank core check`. netbank tries one debit from time to time.",
+			"请将此应答告知核心系统运维人员，并运行 `netbank core check`。netbank 会不时试发一笔扣款。",
+		},
 		notMoreNodes,
 	},
 	CoreSilent: {
@@ -105,13 +108,22 @@ var catalogue = map[Cause]entry{
 	InDoubt: {
 		translated{"payments stay in doubt", "支付结果未明"},
 		translated{"The core does not say whether it has debited them. Payments in doubt: {count}.", "核心系统未说明是否已扣款。结果未明的支付：{count} 笔。"},
-		translated{"Ask the core's operators. netbank keeps asking the core; customers should not pay again meanwhile.", "请联系核心系统运维人员。netbank 会持续向核心系统查证，在此期间客户不应重复支付。"},
+		translated{
+			"Ask the core's operators. netbank keeps asking the core; customers should not pay again meanwhile.",
+			"请联系核心系统运维人员。netbank 会持续向核心系统查证，在此期间客户不应重复支付。",
+		},
 		notMoreNodes,
 	},
 	CoreDeclines: {
 		translated{"the core declines far more payments than usual", "核心系统拒付的比例远高于平时"},
-		translated{"The core declined {count} of {total} payments in the last {seconds} s, across many customers.", "最近 {seconds} 秒内，{total} 笔支付中有 {count} 笔被核心系统拒付，涉及众多客户。"},
-		translated{"Ask the core's operators what has changed, such as a risk rule, a key or a limit. Declined payments are not charged.", "请向核心系统运维人员确认有何变更，如风控规则、密钥或限额。被拒付的支付不会扣款。"},
+		translated{
+			"The core declined {count} of {total} payments in the last {seconds} s, across many customers.",
+			"最近 {seconds} 秒内，{total} 笔支付中有 {count} 笔被核心系统拒付，涉及众多客户。",
+		},
+		translated{
+			"Ask the core's operators what has changed, such as a risk rule, a key or a limit. Declined payments are not charged.",
+			"请向核心系统运维人员确认有何变更，如风控规则、密钥或限额。被拒付的支付不会扣款。",
+		},
 		notMoreNodes,
 	},
 	CoreSlow: {
@@ -194,7 +206,10 @@ var catalogue = map[Cause]entry{
 	},
 	Unexplained: {
 		translated{"we do not know why", "原因不明"},
-		translated{"Customers are refused or kept waiting, and no known cause fits. Requests refused in the last {seconds} s: {count}.", "客户被拒绝或一直在等待，但与已知原因均不相符。最近 {seconds} 秒内有 {count} 个请求被拒绝。"},
+		translated{
+			"Customers are refused or kept waiting, and no known cause fits. Requests refused in the last {seconds} s: {count}.",
+			"客户被拒绝或一直在等待，但与已知原因均不相符。最近 {seconds} 秒内有 {count} 个请求被拒绝。",
+		},
 		translated{"Look up a refused customer's reference with `netbank why`, and read the leader's log.", "请用 `netbank why` 查询被拒客户的参考号，并查看主节点的日志。"},
 		translated{},
 	},

@@ -42,7 +42,8 @@ func (j *judge) excessDeclines(w window) (excess int, code string) {
 	}
 	// With little traffic it takes longer to tell an outage from chance.
 	for _, span := range []window{w, j.all.tail(longWindow), j.all.tail(4 * longWindow), j.all.tail(j.all.silence(settled))} {
-		if all, customers, _ := j.suspectDeclines(span); customers >= declinedCustomersMin && high(all, span) && chanceOf(all, span.sum(settled), usual) < unlikely {
+		all, customers, _ := j.suspectDeclines(span)
+		if customers >= declinedCustomersMin && high(all, span) && chanceOf(all, span.sum(settled), usual) < unlikely {
 			return n - int(float64(w.sum(settled))*usual/(1-usual)), code
 		}
 	}

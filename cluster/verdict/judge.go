@@ -170,7 +170,8 @@ func proxyRule(cause Cause, least int, broken func(*Trouble) int) func(window) F
 		if _, served, _ := w.troubled(func(t *Trouble) int { return min(broken(t), 1) * t.Visits }); count < least || served > 0 && (count < few || 10*count < served) {
 			return Finding{}
 		}
-		return Finding{Level: failingIf(w.sum(visits)+w.sum(decided) == 0 && w.flow().Offered >= many), Cause: cause, Count: count, Nodes: nodes, Name: balancer}
+		outage := w.sum(visits)+w.sum(decided) == 0 && w.flow().Offered >= many
+		return Finding{Level: failingIf(outage), Cause: cause, Count: count, Nodes: nodes, Name: balancer}
 	}
 }
 

@@ -158,7 +158,8 @@ func TestAnIncidentIsNamedWithin15SecondsAndEndsWithinAMinute(t *testing.T) {
 	f("a fifth fails", 50, func(_ *bank, s *Second, _ *Facts) { s.Failed += 10 }, Finding{Level: Degraded, Cause: CoreErrors})
 	f("the core takes 6 s", 10, func(b *bank, s *Second, f *Facts) {
 		n := count(b.now.Unix()%6 == 0)
-		*s = Second{Sample: Sample{At: s.At, Flow: Flow{Offered: 10, Refused: 8, Settled: n, LatencyMillis: 6000 * n}}, Visits: 30, RefusedBusy: 8, RefusedPartners: 8, Timed: n, Slow: n}
+		*s = Second{Sample: Sample{At: s.At, Flow: Flow{Offered: 10, Refused: 8, Settled: n, LatencyMillis: 6000 * n}}}
+		s.Visits, s.RefusedBusy, s.RefusedPartners, s.Timed, s.Slow = 30, 8, 8, n, n
 		f.CoreSilent = time.Duration(b.now.Unix()%6) * time.Second
 	}, Finding{Level: Failing, Cause: CoreSlow})
 	f("the core takes 30 times as long", 10, func(_ *bank, s *Second, _ *Facts) { s.LatencyMillis, s.Line = 1200, 40 }, Finding{Level: Degraded, Cause: CoreSlow})

@@ -42,6 +42,7 @@ var shownPages = strings.Fields(`/
 	/alert-password-own /alert-password-breached
 	link-elsewhere/- link-return/- link-late/-
 	restored/cancelled-restored disputed/-
+	link-stopped/-
 `)
 
 // shownPositions has the position of each entry of shownPages, by heading and sentence.

@@ -127,6 +127,6 @@ func (p *port) withLock(c *Case, meaning *phrase.Phrase) *phrase.Phrase {
 
 // lockedMandateWords take the place of mandateWords while the partner is locked out.
 var lockedMandateWords = map[string][]string{
-	"en":    {"We have stopped this merchant's debits, so nothing can be taken under this mandate at present. If you have agreed to it, you can revoke it under My mandates."},
-	"zh-CN": {"我们已暂停该商户的扣款，目前不能凭此项代扣授权扣款。如果您已同意授权，可以在网上银行撤销。"},
+	"en":    {"We have stopped this merchant's debits, so nothing can be taken under this mandate at present. See My mandates to revoke it."},
+	"zh-CN": {"我们已暂停该商户的扣款，目前不能凭此项代扣授权扣款。如需撤销，请前往“我的代扣授权”。"},
 }

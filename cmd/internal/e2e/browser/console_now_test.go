@@ -111,7 +111,8 @@ func TestNowNeverLooksHealthyWhenItIsStale(t *testing.T) {
 	monitor := new(incident)
 	status := cluster.Status{Node: 1, Role: "leader", Core: cluster.CoreStatus{Reachable: true}, Gate: gate.Snapshot{Taken: 12, Limit: 64}}
 	status.Gate.QueuedBy[gate.Confirm], status.Gate.Wait[gate.Confirm] = 1170, 1500*time.Millisecond
-	status.Line = cluster.LineStatus{On: true, Line: cluster.Line{Closed: true, Waiting: 12_000, Watermark: journal.MillisOf(time.Now()), Pace: gate.Pace{PerSecond: 28}}}
+	status.Line.On = true
+	status.Line.Line = cluster.Line{Closed: true, Waiting: 12_000, Watermark: journal.MillisOf(time.Now()), Pace: gate.Pace{PerSecond: 28}}
 	port, err := ops.New(ops.Config{
 		Bank: &console{status: status}, Cluster: coordinators(troubled), Levers: logged{rush()}, Monitor: monitor, Gatherer: prometheus.NewRegistry(),
 		Tokens: func() ops.Tokens { return ops.Tokens{Operator: strings.Repeat("x", 32)} }, BankName: "Bank of Demonstration", Logger: slog.New(slog.DiscardHandler),

@@ -54,7 +54,8 @@ func (p *Console) scalePage(w http.ResponseWriter, r *http.Request) {
 		v.Headline, v.Tone = scaleHeadline(&s, &policy)
 		if h := s.Health; h != nil {
 			said := h.Verdict.Text(verdict.Language(l.language))
-			v.Verdict, v.Advice = said.Headline, []template.HTML{sentenceHTML(said.Wait), sentenceHTML(said.Cause), sentenceHTML(said.Remedy), sentenceHTML(said.NoHelp)}
+			v.Verdict = said.Headline
+			v.Advice = []template.HTML{sentenceHTML(said.Wait), sentenceHTML(said.Cause), sentenceHTML(said.Remedy), sentenceHTML(said.NoHelp)}
 		}
 		v.Fewer = max(s.Workers.Value-min(s.Workers.Base, s.Workers.Value), 1)
 		for _, class := range closableClasses {
