@@ -204,6 +204,12 @@ var catalogue = map[Cause]entry{
 		translated{"Nothing is broken, and the line is served in order. If the core's operators say that it has room, raise the level with `netbank scale level reserve --for 2h --reason \"the core has room\"`.", "系统没有故障，队列按顺序放行。如果核心系统运维人员确认还有余量，可用 `netbank scale level reserve --for 2h --reason \"the core has room\"` 提高档位。"},
 		translated{"More nodes: the core is the limit.", "增加节点：瓶颈在核心系统。"},
 	},
+	Held: {
+		translated{"debits and refunds are held after a restore", "恢复备份后，代扣和退款已暂停"},
+		translated{"The restored bank is not reconciled yet. Requests refused in the last {seconds} s: {count}.", "恢复后尚未完成对账。最近 {seconds} 秒内有 {count} 个请求被拒绝。"},
+		translated{"Reconcile with the core's files. `netbank status` says what is still missing.", "请与核心系统的文件对账。`netbank status` 会说明还缺少什么。"},
+		notMoreNodes,
+	},
 	Unexplained: {
 		translated{"we do not know why", "原因不明"},
 		translated{

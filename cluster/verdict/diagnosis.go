@@ -46,13 +46,15 @@ func (j *judge) delay(t *tries) Finding {
 	at := func(b Bottleneck) int { return w.sum(func(s *Second) int { return count(s.Bottleneck == b) }) }
 	core, nodes, signIn := at(BottleneckCore), at(BottleneckNodes), at(BottleneckSignIn)
 	signIn = max(signIn, w.sum(func(s *Second) int { return count(s.RefusedSignIn > 0 || signInsWait(s)) }))
-	full := t.lined || t.backlog > 0 || w.sum(func(s *Second) int { return s.RefusedBusy + s.RefusedSignIn }) > 0
+	full := t.lined || t.backlog > 0 || 2*w.sum(func(s *Second) int { return s.RefusedBusy + s.RefusedSignIn }) > t.refused
 	f := Finding{Cause: Unexplained, Count: t.refused, Seconds: len(w)}
 	switch {
 	case j.facts.CoreSilent > 0: // even a short pause is the cause if customers feel it
 		return Finding{Cause: CoreSilent}
 	case t.queued:
 		f.Cause, f.Count, f.Millis, f.Total = QueueLong, last.Queue, last.QueueMillis, w.sum(refusedQueue)
+	case !full && j.facts.Held:
+		f.Cause = Held
 	case !full:
 	case signIn > core && signIn >= nodes:
 		if f.Cause = SignInStorm; j.signIns(t).Cause != "" {

@@ -180,6 +180,7 @@ func TestAnIncidentIsNamedWithin15SecondsAndEndsWithinAMinute(t *testing.T) {
 		s.Excess, s.RefusedQuota, s.Refused, s.Offered = Excess{Partner: 7, Name: "Shop", Refused: 900, Offered: 1000}, 900, s.Refused+900, s.Offered+1000
 	}, Finding{Level: Degraded, Cause: PartnerFlood, Partner: 7, Name: "Shop"})
 	f("unexplained refusals", 20, func(_ *bank, s *Second, _ *Facts) { s.Refused += 10 }, Finding{Level: Degraded, Cause: Unexplained})
+	f("a restore", 20, func(_ *bank, s *Second, f *Facts) { s.Refused, f.Held = s.Refused+10, true }, Finding{Level: Degraded, Cause: Held})
 	f("the core is unreachable", 0, fact(func(f *Facts) { f.CoreUnreachable, f.CutOff = true, []uint32{1, 2} }), Finding{Level: Failing, Cause: CoreUnreachable})
 	f("the core is silent", 0, fact(func(f *Facts) { f.CoreSilent = 4 * time.Second }), Finding{Level: Failing, Cause: CoreSilent})
 	f("a line while the core pauses", 20, func(_ *bank, s *Second, f *Facts) { s.Line, f.CoreSilent = 30, time.Second }, Finding{Level: Degraded, Cause: CoreSilent})

@@ -144,6 +144,7 @@ type Facts struct {
 	Closed          []string      // the classes that an operator or a plan has closed
 	Outage          string        // the active plan, if it stops all payments
 	Full            bool          // the journal takes no new payments
+	Held            bool          // debits and refunds are refused after a restore
 	Down            []uint32      // nodes that are lost, and were not meant to be
 	CutOff          []uint32      // nodes that cannot reach the core
 

@@ -46,6 +46,7 @@ const (
 	NodesOverloaded Cause = "nodes-overloaded"
 	QueueLong       Cause = "queue-long"  // Count confirmations wait, for Millis; Total refused in Seconds
 	AtCapacity      Cause = "at-capacity" // Count wait in line; Total refusals in Seconds
+	Held            Cause = "held"        // after a restore; Count refusals in Seconds
 	Unexplained     Cause = "unexplained" // Count refusals in Seconds, and no cause above fits
 	Refusals        Cause = "refusals"    // the same from a leader of version 0.2.0: Count of Total in Seconds
 	Stale           Cause = "stale"       // the last verdict is Seconds old
@@ -56,7 +57,7 @@ func Causes() []Cause {
 	return []Cause{
 		NoQuorum, NoLeader, ClockWrong, Maintenance, CoreUnreachable, CoreStopped, CoreSilent, ClassClosed, BankFull, CoreErrors, InDoubt, CoreDeclines,
 		CoreSlow, ProxyUntrusted, ProxyMissing, TrafficStopped, PartnerFlood, SignInsStarved, SignInStorm, NodeCutOff, NodeDown, NodesOverloaded,
-		QueueLong, AtCapacity, Unexplained, Refusals, Stale, None,
+		QueueLong, AtCapacity, Held, Unexplained, Refusals, Stale, None,
 	}
 }
 
