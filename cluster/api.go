@@ -185,6 +185,8 @@ type Answer struct {
 	Err          error         // for the log: why in doubt or not sent; contains no account number
 	Unreachable  bool          // nothing was sent because no connection to the core is up; opens the breaker
 	Differs      bool          // in doubt: the core says that it has debited another amount, account or currency
+	// HostReference is field 37 of the answer, if the core has put a number of its own there.
+	HostReference string
 }
 
 // code returns the response code as the core has sent it.

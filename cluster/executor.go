@@ -138,7 +138,7 @@ func settleCall(id journal.PaymentID, outcome command.Outcome, source command.So
 	}
 	c := internalCall(&journal.Command{Body: &command.Command_Settle{Settle: &command.Settle{
 		PaymentId: id[:], Outcome: outcome, Source: source, ResponseCode: a.ResponseCode, ApprovalCode: a.ApprovalCode, Differs: a.Differs,
-		CoreCode: code,
+		CoreCode: code, HostReference: a.HostReference,
 	}}})
 	c.urgent, c.payment = true, id
 	return c

@@ -90,6 +90,7 @@ func search(log Log, q journal.Query, r PaymentRange, readMax int) (found Search
 		open, next = m.SearchOpen(open, q, from, SearchPage)
 		return next
 	})
+	log.View(func(m *journal.Machine) { open = m.SearchHostReference(open, q, r.To, SearchPage) })
 	ids := searchFinished(log, q, r, readMax, &found)
 	for _, id := range open {
 		if !r.endsBefore(id) && id.Made() >= max(r.From, found.Next) {

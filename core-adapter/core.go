@@ -112,6 +112,9 @@ type Answer struct {
 	// CoreCode is the code as the core has sent it, if that is not ResponseCode: up to CoreCodeMax visible ASCII characters.
 	CoreCode     string
 	ApprovalCode string // field 38: up to 6 visible ASCII characters
+	// HostReference is field 37 of the answer to a debit, a refund or an inquiry, if the core has put a number of its own there:
+	// 12 digits and capital letters.
+	HostReference string
 	// Elapsed is the time from the write to the answer, measured at the socket; 0 if nothing was sent.
 	Elapsed time.Duration
 	Err     error // why it is in doubt or was not sent; contains no account number

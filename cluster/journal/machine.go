@@ -355,6 +355,7 @@ const (
 	keyFactors     = 'f' // + customer: passkeys, and the one-time code sent last
 	keyCampaign    = 'g' // + partner + id: a campaign that has ended
 	keyHistory     = 'h' // + customer + grant, newest first: the id of a finished payment
+	keyHostNumber  = 'F' // + a host's reference + id, newest first: empty value
 	keyIdempotency = 'i' // + key: the payment created under it
 	keyExpress     = 'k' // + parent + end of an id: the beginning of the id of the express payment with that key
 	keyLost        = 'K' // + end of an id: the id of a payment that a restore has lost

@@ -44,6 +44,7 @@ func (m *Machine) settle(c *command.Settle, out *Result) {
 			return
 		}
 		m.keepAnswer(c.Source, c.CoreCode)
+		m.keepHostReference(c)
 		m.outcome(c, outcome, differs)
 		m.answer(Done, out)
 	case StateReversing:
@@ -54,6 +55,7 @@ func (m *Machine) settle(c *command.Settle, out *Result) {
 		case differs && outcome == command.Outcome_OUTCOME_IN_DOUBT:
 			word = SaidOtherDebit
 		case !contradicts(r.state, outcome):
+			m.keepHostReference(c)
 			m.answer(Done, out)
 			return
 		}

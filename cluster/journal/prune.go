@@ -77,6 +77,7 @@ func (m *Machine) unindex(r *paymentRecord) {
 	if r.reference != 0 {
 		m.key = appendHistoryKey(m.key[:0], r.customer, r.grantNumber())
 		m.delete(m.key)
+		m.dropHostKey(r)
 		m.notePruned(r)
 	}
 	m.dropExpressKey(r)

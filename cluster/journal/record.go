@@ -36,10 +36,11 @@ type paymentRecord struct {
 	extension
 }
 
-// extension is what recordFormatKinds adds. It is zero for a redirect payment without refunds that is not a receipt yet.
+// extension is what recordFormatKinds adds. It is zero for a redirect payment without refunds or a host's reference that is not a receipt yet.
 type extension struct {
 	parent   PaymentID
 	refunded int64
+	host     hostReference
 	kind     Kind
 	receipt  bool
 	refused  bool // the bank has refused its customer; of received payments only
@@ -130,6 +131,7 @@ func (r *paymentRecord) payment(text []byte) Payment {
 	b = append(b, r.debtor.chars[:r.debtor.length]...)
 	b = append(b, r.response.chars[:r.response.length]...)
 	b = append(b, r.approval.chars[:r.approval.length]...)
+	b = append(b, r.host.bytes()...)
 	for i := range r.answers {
 		b = append(b, r.answers[i].chars[:r.answers[i].length]...)
 	}
@@ -167,6 +169,7 @@ func (r *paymentRecord) payment(text []byte) Payment {
 	p.DebtorAccount = cut(int(r.debtor.length))
 	p.ResponseCode = cut(int(r.response.length))
 	p.ApprovalCode = cut(int(r.approval.length))
+	p.HostReference = cut(len(r.host.bytes()))
 	p.Answers = Answers{cut(int(r.answers[0].length)), cut(int(r.answers[1].length)), cut(int(r.answers[2].length))}
 	if r.reference != 0 {
 		p.Wire = WireIdentity{Transmission: cut(transmissionChars), STAN: r.stan, RRN: cut(rrnChars)}
@@ -222,7 +225,8 @@ func appendRecord(to []byte, r *paymentRecord, text []byte) []byte {
 		}
 	}
 	if format == recordFormatKinds {
-		to = binary.AppendUvarint(append(to, byte(r.kind), bit(r.receipt)|bit(r.refused)<<1), uint64(r.refunded))
+		to = binary.AppendUvarint(append(to, byte(r.kind), bit(r.receipt)|bit(r.refused)<<1|bit(r.host != hostReference{})<<2), uint64(r.refunded))
+		to = append(to, r.host.bytes()...)
 		if r.kind.Express() {
 			to = append(to, r.parent[:]...)
 		}
@@ -280,8 +284,12 @@ func readRecord(b []byte) (r paymentRecord, text []byte, ok bool) {
 	}
 	if format == recordFormatKinds {
 		r.kind = Kind(p.atMost(uint64(KindMandate)))
-		flags := p.atMost(3)
+		flags := p.atMost(7)
 		r.receipt, r.refused, r.refunded = flags&1 != 0, flags&2 != 0, int64(p.atMost(uint64(r.minor)))
+		if flags&4 != 0 {
+			copy(r.host[:], p.bytes(len(r.host)))
+			p.bad = p.bad || !ValidReference(string(r.host[:]))
+		}
 		if r.kind.Express() {
 			copy(r.parent[:], p.bytes(len(r.parent)))
 		}

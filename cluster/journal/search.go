@@ -5,9 +5,10 @@ import (
 	"encoding/binary"
 	"errors"
 	"strconv"
+	"strings"
 )
 
-// Searches need no index, so they cost a payment nothing. Finished payments are sorted by the time in their ids, and grants
+// These searches need no index, so they cost a payment nothing. Finished payments are sorted by the time in their ids, and grants
 // are numbered in the order of their times. Every method here does a bounded part of a search, so that entries can be applied
 // in between. A payment only moves from memory to the Store: look in that order, and none is missed.
 
@@ -37,6 +38,7 @@ type Query struct {
 	short ShortID
 	order []byte
 	grant uint64
+	host  hostReference // with grant
 }
 
 // ByShortID selects the payments and requests for consent whose ids have this ShortID.
@@ -48,20 +50,20 @@ func ByOrder(order string) Query { return Query{order: append([]byte{}, order...
 // ErrRRN means that a text is not a payment's reference at the core.
 var ErrRRN = errors.New("journal: a reference at the core has 12 digits and letters, such as 000000004F2K")
 
-// ByRRN selects the payment with this reference at the core. The error is ErrRRN.
+// ByRRN selects the payment with this reference at the core; see also SearchHostReference. The error is ErrRRN.
 func ByRRN(rrn string) (Query, error) {
 	if len(rrn) != rrnChars {
 		return Query{}, ErrRRN
 	}
 	epoch, err := strconv.ParseUint(rrn[:rrnEpochChars], 36, 64)
 	number, err2 := strconv.ParseUint(rrn[rrnEpochChars:], 36, 64)
-	if err != nil || err2 != nil || number == 0 {
+	if err != nil || err2 != nil || epoch|number == 0 {
 		return Query{}, ErrRRN
 	}
-	return Query{grant: epoch<<grantBits | number}, nil
+	return Query{grant: epoch<<grantBits | number, host: hostReference([]byte(strings.ToUpper(rrn)))}, nil
 }
 
-// Unique reports whether the query selects at most one payment.
+// Unique reports whether the query selects at most one payment, apart from those of SearchHostReference.
 func (q Query) Unique() bool { return q.grant != 0 }
 
 // selects reads text only if the query has an order.

@@ -249,6 +249,7 @@ type Payment struct {
 	Wire            WireIdentity // empty until it is authorised
 	ResponseCode    string       // what the core's last answer means, as a response code of ISO 8583:1987
 	ApprovalCode    string       // field 38
+	HostReference   string       // field 37 of the core's answer, if that is not Wire.RRN; other payments may have the same
 	Answers         Answers
 	Kind            Kind
 	Parent          PaymentID    // of a debit, its mandate; of a refund, the original

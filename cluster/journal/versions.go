@@ -142,6 +142,8 @@ func coreProfileNeeds(c *command.RecordCoreProfile) versions {
 
 func settleNeeds(c *command.Settle) versions {
 	switch {
+	case c.GetHostReference() != "":
+		return effectiveFrom(VersionArchive)
 	case c.GetCoreCode() != "":
 		return effectiveFrom(VersionCores)
 	case c.GetDiffers():

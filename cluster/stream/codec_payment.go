@@ -37,7 +37,7 @@ func PutPayment(p *journal.Payment) *wire.Payment {
 		CreatedMs: int64(p.Created), ExpiresMs: int64(p.Expires), ChangedMs: int64(p.Changed), GrantedMs: int64(p.Granted),
 		Customer: uint64(p.Customer), SessionEpoch: uint64(p.SessionEpoch),
 		ExecutorNode: uint32(p.Executor.Node), ExecutorIncarnation: p.Executor.Incarnation,
-		Transmission: p.Wire.Transmission, Stan: p.Wire.STAN, Rrn: p.Wire.RRN,
+		Transmission: p.Wire.Transmission, Stan: p.Wire.STAN, Rrn: p.Wire.RRN, HostReference: p.HostReference,
 		ResponseCode: p.ResponseCode, ApprovalCode: p.ApprovalCode,
 		DebitAnswer: p.Answers.Debit, InquiryAnswer: p.Answers.Inquiry, ReversalAnswer: p.Answers.Reversal,
 	}
@@ -69,7 +69,7 @@ func TakePayment(w *wire.Payment) (journal.Payment, error) {
 		Customer: journal.CustomerID(w.Customer), SessionEpoch: journal.Epoch(w.SessionEpoch),
 		Executor:     journal.Executor{Node: journal.NodeID(w.ExecutorNode), Incarnation: w.ExecutorIncarnation},
 		Wire:         journal.WireIdentity{Transmission: w.Transmission, STAN: w.Stan, RRN: w.Rrn},
-		ResponseCode: w.ResponseCode, ApprovalCode: w.ApprovalCode,
+		ResponseCode: w.ResponseCode, ApprovalCode: w.ApprovalCode, HostReference: w.HostReference,
 		Answers: journal.Answers{Debit: w.DebitAnswer, Inquiry: w.InquiryAnswer, Reversal: w.ReversalAnswer},
 	}, nil
 }

@@ -13,7 +13,7 @@ import (
 // searchFlags select payments by what a shop, the core or a customer knows of them.
 type searchFlags struct {
 	Order    string `help:"The shop's order number (endToEndIdentification)." xor:"search" placeholder:"NUMBER"`
-	RRN      string `name:"rrn" help:"The core's reference (field 37)." xor:"search" placeholder:"RRN"`
+	RRN      string `name:"rrn" help:"The core's reference: field 37 of the request or of the answer." xor:"search" placeholder:"RRN"`
 	Customer string `help:"User name of the customer, or 'id N'. Finds what the customer has confirmed, and debits and refunds that went to the core." xor:"search" placeholder:"USER"`
 	Day      string `help:"Search only this day, in the bank's time zone." placeholder:"YYYY-MM-DD"`
 	Next     string `help:"Go on where the same search has ended." placeholder:"POSITION"`

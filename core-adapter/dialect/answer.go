@@ -136,6 +136,19 @@ func codeIn(value []byte, most int) string {
 	return string(value)
 }
 
+// hostReference returns the number that a host has put into field 37 in place of the payment's, or "".
+func hostReference(m *iso8583.Message, own string) string {
+	value, _ := m.Get(iso8583.FieldRRN)
+	if string(value) == own {
+		return ""
+	}
+	number := strings.ToUpper(codeIn(value, len(own)))
+	if len(number) != len(own) || number == own || strings.Trim(number, "0") == "" {
+		return ""
+	}
+	return number
+}
+
 // Interpret returns what an answer says about its request. An error means that it says nothing certain; it wraps
 // coreadapter.ErrOtherDebit if the core has moved other money than it was asked to.
 func (c *Codec) Interpret(r *Request, m *iso8583.Message) (coreadapter.Answer, error) {
@@ -145,6 +158,9 @@ func (c *Codec) Interpret(r *Request, m *iso8583.Message) (coreadapter.Answer, e
 	}
 	moved := (said == approved || said == partial) && r.Operation <= Inquiry
 	foreign, other := c.compare(r, m, moved)
+	if foreign == nil && r.Operation <= Inquiry {
+		a.HostReference = hostReference(m, r.Debit.RRN)
+	}
 	switch {
 	case foreign != nil:
 		return a, foreign

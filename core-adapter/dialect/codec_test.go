@@ -211,6 +211,21 @@ func TestAnyStandardFieldMayBeAddedToAnAnswer(t *testing.T) {
 	}
 }
 
+func TestAHostsOwnNumberInField37IsReported(t *testing.T) {
+	f := func(op Operation, field37, want string) {
+		t.Helper()
+		c, r := bound(t, "check: [2, 3, 4, 41, 49]"), request(op)
+		if a, err := heard(t, c, r, answerTo(t, c, r, changes{39: "00", 37: field37})); err != nil || a.HostReference != want {
+			t.Errorf("%v with %q: %+v, %v", op, field37, a, err)
+		}
+	}
+	f(Debit, "63150000004a", "63150000004A")
+	f(Reversal, "631500000042", "")
+	for _, none := range []string{"", "01000000001A", "01000000001a", "000000000000"} {
+		f(Debit, none, "")
+	}
+}
+
 func TestMeaningOfAnswers(t *testing.T) {
 	const other, unread = "something else", "unreadable"
 	f := func(text string, op Operation, changed changes, want string) {

@@ -569,6 +569,9 @@ paths:
     get:
       operationId: reconciliationBasis
       summary: What a comparison with the core's end-of-day file needs besides the payments. The node first catches up with the leader, so ask for the payments afterwards.
+      parameters:
+        - {name: from, in: query, description: "A time without an offset, such as 2026-11-11 00:00:00.", schema: {type: string}}
+        - {name: to, in: query, description: "Another such time.", schema: {type: string}}
       responses:
         '200': {description: "The journal's time and retention.", content: {application/json: {schema: {$ref: '#/components/schemas/ReconciliationBasis'}}}}
         '401': {$ref: '#/components/responses/Unauthorized'}
@@ -875,7 +878,7 @@ paths:
       security: [{token: []}, {supportToken: []}, {clientCertificate: []}]
       parameters:
         - {name: order, in: query, description: "The shop's order number (endToEndIdentification), in capital or small letters.", schema: {type: string}}
-        - {name: rrn, in: query, description: "The core's reference, field 37.", schema: {type: string}}
+        - {name: rrn, in: query, description: "The core's reference: field 37 of the request or of the answer.", schema: {type: string}}
         - {name: customer, in: query, description: "A user name. Finds the payments, debits and refunds that were granted, about 20 at a time.", schema: {type: string}}
         - {name: day, in: query, description: "Only payments created on this day in the bank's time zone; for a customer, those granted on it.", schema: {type: string, format: date}}
         - {name: next, in: query, description: "`next` of the previous answer of the same search.", schema: {type: string}}
@@ -1081,6 +1084,7 @@ components:
         stale: {type: boolean, description: "The last known state; there is no leader to confirm it."}
         endToEndIdentification: {type: string}
         rrn: {type: string}
+        hostReference: {type: string, description: "Field 37 of the core's answer, if that is not rrn. Other payments may have the same."}
         matches: {type: array, items: {type: string, format: uuid}, description: "Only if several payments or mandates share the reference. None of them is explained."}
         payments: {type: array, items: {$ref: '#/components/schemas/Match'}, description: "The payments among matches."}
     PartnerList:
@@ -1671,6 +1675,8 @@ components:
         restored: {type: boolean, description: "The bank was restored lately, and takes covers, keysOnly and sent."}
         prunedReference: {type: string, description: "The highest reference of a payment that the journal has dropped. An unknown reference up to this one is too old to be compared. Missing: none was dropped."}
         receiptsKeptMs: {type: integer, description: "How long a granted payment is kept after its end."}
+        from: {type: string, format: date-time, description: "The query's from in the bank's time zone. Missing: the query has none, or a malformed one."}
+        to: {type: string, format: date-time, description: "The same for to."}
     ReconciliationRequest:
       type: object
       additionalProperties: false
@@ -1797,6 +1803,7 @@ components:
         grantedMs: {type: integer, description: "Missing: it was never granted, so the core has not seen it."}
         changedMs: {type: integer}
         rrn: {type: string, description: "Field 37."}
+        hostReference: {type: string, description: "Field 37 of the core's answer, if that is not rrn. Other payments may have the same."}
         stan: {type: integer, description: "Field 11."}
         responseCode: {type: string}
         receipt: {type: boolean, description: "Only the receipt is left."}

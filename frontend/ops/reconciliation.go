@@ -10,6 +10,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"time"
 
 	"netbank/cluster"
 	"netbank/cluster/journal"
@@ -51,7 +52,7 @@ func (p *port) catchUp() error {
 	return err
 }
 
-func (p *port) reconciliationBasis(w http.ResponseWriter, _ *http.Request) {
+func (p *port) reconciliationBasis(w http.ResponseWriter, r *http.Request) {
 	if err := p.catchUp(); err != nil {
 		failWith(w, err)
 		return
@@ -61,6 +62,10 @@ func (p *port) reconciliationBasis(w http.ResponseWriter, _ *http.Request) {
 	if p.Archive != nil {
 		basis.ReceiptsKeptMs = int64(p.Archive.Retention().Receipts)
 	}
+	// The bank's time zone may have no name that a client could look up. A malformed time is left out of the answer.
+	zone := cmp.Or(p.Location, time.UTC)
+	basis.From, _ = time.ParseInLocation(time.DateTime, r.URL.Query().Get("from"), zone)
+	basis.To, _ = time.ParseInLocation(time.DateTime, r.URL.Query().Get("to"), zone)
 	answer(w, http.StatusOK, basis)
 }
 

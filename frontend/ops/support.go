@@ -67,6 +67,7 @@ func ofPage(e *Explained) bool { return !e.Shown.IsZero() || e.Told != nil }
 
 func (p *port) addPayment(c *Case, q *journal.Payment) {
 	c.Kind, c.Receipt, c.Order, c.RRN = q.Kind.String(), q.Receipt, q.EndToEndID, q.Wire.RRN
+	c.HostReference = q.HostReference
 	if c.MandateID, c.Original = parentOf(q); c.MandateID != "" {
 		c.Mandate, _ = p.findMandate(q.Parent) // the debit is explained without it, too
 	}

@@ -33,6 +33,7 @@ var outcomes = map[coreadapter.Word]cluster.Word{
 func answerOf(a coreadapter.Answer) cluster.Answer {
 	return cluster.Answer{
 		Word: outcomes[a.Word], ResponseCode: a.ResponseCode, CoreCode: a.CoreCode, ApprovalCode: a.ApprovalCode, Elapsed: a.Elapsed, Err: a.Err,
+		HostReference: a.HostReference,
 		// A full connection or an expired grant does not mean that the core is gone.
 		Unreachable: a.Word == coreadapter.NotSent && errors.Is(a.Err, coreadapter.ErrNotConnected),
 		Differs:     errors.Is(a.Err, coreadapter.ErrOtherDebit),

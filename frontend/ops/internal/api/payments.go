@@ -30,6 +30,8 @@ type Payment struct {
 	// RefundedMinor is the sum of its refunds that are settled or may still be.
 	RefundedMinor int64 `json:"refundedMinor,omitempty"`
 	Receipt       bool  `json:"receipt,omitempty"` // only the receipt is left
+	// HostReference is field 37 of the core's answer, if that is not RRN. Other payments may have the same.
+	HostReference string `json:"hostReference,omitempty"`
 }
 
 // InDoubt is the answer of GET /api/v1/in-doubt.
@@ -115,6 +117,9 @@ type ReconciliationBasis struct {
 	PrunedReference string `json:"prunedReference,omitempty"`
 	// ReceiptsKeptMs is how long a granted payment is kept after its end; missing: cluster.PaymentsKept.
 	ReceiptsKeptMs int64 `json:"receiptsKeptMs,omitempty"`
+	// From and To are the query's times of day in the bank's time zone; missing if the query has none.
+	From time.Time `json:"from,omitzero"`
+	To   time.Time `json:"to,omitzero"`
 }
 
 // Difference is what the core's file says about a payment, or about a reference that no payment has.

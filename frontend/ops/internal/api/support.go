@@ -73,6 +73,8 @@ type Case struct {
 	Order     string   `json:"endToEndIdentification,omitempty"` // the shop's order number
 	RRN       string   `json:"rrn,omitempty"`                    // the core's reference
 	Payments  []Match  `json:"payments,omitempty"`               // those among Matches
+	// HostReference is field 37 of the core's answer, if that is not RRN.
+	HostReference string `json:"hostReference,omitempty"`
 
 	MeaningPhrase *phrase.Phrase `json:"meaningPhrase,omitempty"`
 }
@@ -87,6 +89,9 @@ func (c *Case) Facts() (all []Fact) {
 	}
 	if c.RRN != "" {
 		all = append(all, Fact{"RRN", c.RRN})
+	}
+	if c.HostReference != "" {
+		all = append(all, Fact{"Host's RRN", c.HostReference})
 	}
 	switch {
 	case c.Original != "":
