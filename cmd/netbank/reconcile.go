@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"runtime/debug"
@@ -17,6 +16,7 @@ import (
 
 	"netbank/cluster/journal"
 	"netbank/cmd/internal/agent"
+	"netbank/cmd/internal/cli"
 	"netbank/frontend/money"
 	"netbank/frontend/ops"
 	"netbank/frontend/reconcile"
@@ -24,14 +24,17 @@ import (
 
 type reconcileCommand struct {
 	operator
-	File   string         `arg:"" help:"The core's end-of-day file: CSV, xlsx or JSON; - is standard input." type:"path"`
-	Date   string         `help:"The day that the file covers, such as 2026-11-11, in this machine's time zone (TZ)." placeholder:"DAY"`
-	From   string         `help:"Start of the period that the file covers, such as 2026-11-10T23:00+08:00; without an offset, in this machine's time zone." placeholder:"TIME"`
+	File   string         `arg:"" help:"The core's end-of-day file: CSV, xlsx, JSON or camt.053; - is standard input." type:"path"`
+	Date   string         `help:"The day that the file covers, such as 2026-11-11, in the bank's time zone, or in that of TZ if it is set." placeholder:"DAY"`
+	From   string         `help:"Start of the period that the file covers, such as 2026-11-10T23:00+08:00; without an offset, in the time zone of --date." placeholder:"TIME"`
 	To     string         `help:"End of the period: the core's cut-off." placeholder:"TIME"`
 	Margin *time.Duration `help:"How far the core's real cut-off may be from those times. Default: 5s with --date, otherwise 0s." placeholder:"DURATION"`
-	Reason string         `help:"Reason, for the audit log. Do not include customer data."`
-	DryRun bool           `help:"Compare and show the result; change nothing."`
-	JSON   bool           `name:"json" help:"Print JSON."`
+	fileFlags
+	Reason string `help:"Reason, for the audit log. Do not include customer data."`
+	DryRun bool   `help:"Compare and show the result; change nothing."`
+	JSON   bool   `name:"json" help:"Print JSON."`
+
+	zone *time.Location // in which the period is printed
 }
 
 // Help is what `netbank reconcile --help` says first.
@@ -42,6 +45,7 @@ func (*reconcileCommand) Help() string {
   netbank reconcile core-20261111.csv --from 2026-11-10T23:00+08:00 --to 2026-11-11T23:00+08:00 --margin 5s
 
 The file has the columns reference (field 37, or the payment's ID), amount (such as 12.34), currency and state (debited, refunded, reversed or declined).
+Columns with a kind, a direction or a reversal flag are read too. The output names the columns and lines that were left out.
 Differences go to "netbank disagreements", each once. No payment is changed. Ask a coordinator; workers have no journal.
 
 Every line is compared. The period says which settled payments must have a line. By default it reaches from the journal's first payment to the file's
@@ -59,6 +63,9 @@ type reconciliation struct {
 
 // Run compares the file with the journal, and has the node list the differences.
 func (c *reconcileCommand) Run(t *terminal) error {
+	if err := cli.CheckZone(); err != nil {
+		return err
+	}
 	period, err := c.period()
 	if err != nil {
 		return err
@@ -69,17 +76,13 @@ func (c *reconcileCommand) Run(t *terminal) error {
 	if err != nil {
 		return err
 	}
-	text, err := c.call(http.MethodGet, "/api/v1/reconciliation", nil)
+	basis, err := c.basis(t, &period)
 	if err != nil {
 		return err
 	}
-	var basis ops.ReconciliationBasis
-	if err := decodeAnswer(text, &basis); err != nil {
-		return err
-	}
 	var done reconciliation
-	done.Report, err = reconcile.Compare(file, period, &basis, c.payments)
-	if errors.Is(err, reconcile.ErrPeriod) || errors.Is(err, reconcile.ErrTooOld) {
+	done.Report, err = reconcile.Compare(file, period, basis, c.payments)
+	if errors.Is(err, reconcile.ErrPeriod) || errors.Is(err, reconcile.ErrTooOld) || errors.Is(err, reconcile.ErrAmbiguous) {
 		return usage("%s: %w. Nothing was changed", c.name(), err)
 	}
 	if err == nil {
@@ -140,10 +143,8 @@ func timeFlag(flag, text string) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
 	}
-	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04Z07:00", "2006-01-02T15:04:05", "2006-01-02T15:04", time.DateTime, "2006-01-02 15:04", time.DateOnly} {
-		if at, err := time.ParseInLocation(layout, text, time.Local); err == nil {
-			return at, nil
-		}
+	if at := parseTime(text, time.Local); !at.IsZero() {
+		return at, nil
 	}
 	return time.Time{}, usage("%s is %.40q; write a time such as 2026-11-11T23:00+08:00 or \"2026-11-11 23:00\"", flag, text)
 }
@@ -161,10 +162,12 @@ func (c *reconcileCommand) read(t *terminal, period *reconcile.Period) (*reconci
 			period.Written = info.ModTime()
 		}
 	}
-	if !period.From.Before(period.End()) {
-		return nil, usage("the period begins at %s, but ends at %s; give a --from before --to, which by default is the file's modification time", period.From.Format(time.RFC3339), period.End().Format(time.RFC3339))
+	if c.Date == "" && c.To != "" && hasOffset(c.From) == hasOffset(c.To) { // the bank's time zone does not matter
+		if err := checkPeriod(period); err != nil {
+			return nil, err
+		}
 	}
-	file, err := reconcile.Read(in)
+	file, err := reconcile.ReadWith(in, c.options())
 	if err != nil {
 		return nil, usage("%s: %w. Nothing was changed", c.name(), err)
 	}
@@ -216,10 +219,11 @@ const findingsShown = 50
 func (c *reconcileCommand) print(t *terminal, r *reconciliation) {
 	from := "the journal's first payment"
 	if !r.From.IsZero() {
-		from = r.From.Local().Format(time.RFC3339)
+		from = r.From.In(c.zone).Format(time.RFC3339)
 	}
 	t.say("file      %s: %s; the journal agrees on %s", c.name(), plural(r.Lines, "line"), plural(r.Matched, "payment"))
-	t.say("period    from %s to %s", from, r.To.Local().Format(time.RFC3339))
+	t.printReading(r.Report)
+	t.say("period    from %s to %s", from, r.To.In(c.zone).Format(time.RFC3339))
 	if r.Outside > 0 {
 		t.say("          Outside it, and without a line: at least %s.", plural(r.Outside, "settled payment"))
 	}
@@ -245,6 +249,8 @@ func (c *reconcileCommand) print(t *terminal, r *reconciliation) {
 	t.findings(&r.Differences, "Differences")
 	t.say("")
 	switch l := &r.Listed; {
+	case r.Differences.Count == 0 && len(r.Warnings) > 0:
+		t.say("No difference was found, but the comparison may be incomplete: read the warnings above.")
 	case r.Differences.Count == 0:
 		t.say("No differences.")
 	default:
@@ -267,6 +273,11 @@ func (c *reconcileCommand) suggest(t *terminal, doubtful *reconcile.Findings) {
 	for _, f := range doubtful.List[:min(len(doubtful.List), findingsShown)] {
 		if f.State == journal.StateAuthorised.String() {
 			continue // it ends by itself, or is in doubt in a moment
+		}
+		if f.Undecided != "" {
+			t.say("This file does not show how %s has ended: %s.", f.Payment, undecided[f.Undecided])
+			told = false
+			continue
 		}
 		if !told {
 			t.say("If they stay in doubt, have the core's operators confirm that the file is still right, then run:")

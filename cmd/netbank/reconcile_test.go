@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"netbank/frontend/ops"
+	"netbank/frontend/reconcile"
 )
 
 func TestReconcileReadsItsPeriod(t *testing.T) {
@@ -38,6 +39,35 @@ func TestReconcileAsksNoNodeAboutABadFileOrFlag(t *testing.T) {
 	f("", "either the day or its two ends", "-", "--date", "2026-11-11", "--to", "2026-11-12")
 	f("", "give a --from before --to", "-", "--from", "2026-11-12", "--to", "2026-11-11")
 	f("", "--margin is 2h0m0s", "-", "--margin", "2h")
+}
+
+func TestReconcileTakesTheDayInTheBanksTimeZone(t *testing.T) {
+	day := time.Date(2026, 11, 11, 0, 0, 0, 0, time.FixedZone("", 8*3600+60)) // that of no machine
+	n := newNode(t, 200, ops.ReconciliationBasis{From: day, To: day.AddDate(0, 0, 1)})
+	f := func(tz, period, warning, query string, args ...string) {
+		t.Helper()
+		t.Setenv("TZ", tz)
+		n.asked = nil
+		_, out, said := n.try(t, "reference,amount,currency,state\n", false, append([]string{"reconcile", "-", "--dry-run"}, args...)...)
+		warned := strings.Contains(said, warning) && (warning != "" || said == "")
+		if !strings.Contains(out, period) || !warned || n.asked[0] != "GET /api/v1/reconciliation"+query {
+			t.Errorf("%v: %s%s; asked %q", args, out, said, n.asked)
+		}
+	}
+	const whole = "?from=2026-11-11+00%3A00%3A00&to=2026-11-12+00%3A00%3A00"
+	f("", "from 2026-11-11T00:00:00+08:01 to 2026-11-12T00:00:00+08:01", "", whole, "--date=2026-11-11")
+	f("", "from 2026-11-11T00:00:00+08:01 to 2026-11-12T08:01:00+08:01", "", "?from=2026-11-11+00%3A00%3A00",
+		"--from=2026-11-11 00:00", "--to=2026-11-12T00:00Z")
+	f("UTC", "from "+time.Date(2026, 11, 11, 0, 0, 0, 0, time.Local).Format(time.RFC3339), "the bank's is +08:01", whole, "--date=2026-11-11")
+}
+
+func TestReconcileSuggestsNothingThatTheFileDoesNotShow(t *testing.T) {
+	var out strings.Builder
+	list := []reconcile.Finding{{Difference: ops.Difference{Payment: "7", Said: "missing"}, State: "in-doubt", Undecided: reconcile.UndecidedCutOff}}
+	new(reconcileCommand).suggest(&terminal{out: &out}, &reconcile.Findings{Count: 1, List: list})
+	if strings.Contains(out.String(), "resolve") || !strings.Contains(out.String(), "at the cut-off") {
+		t.Error(out.String())
+	}
 }
 
 // Every payment that the list lacks would be taken for one that only the core knows.

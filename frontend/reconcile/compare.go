@@ -27,6 +27,10 @@ type Finding struct {
 	// PaymentCurrency is that of Minor.
 	PaymentCurrency string `json:"paymentCurrency,omitempty"`
 	Line            int    `json:"line,omitzero"` // of the file
+	// Undecided says why the file does not show how a payment in doubt has ended, such as UndecidedCutOff.
+	Undecided string `json:"undecided,omitempty"`
+
+	booked span // of a payment in doubt
 }
 
 // Findings are the findings of one kind.
@@ -52,6 +56,11 @@ type Report struct {
 	Outside  int       `json:"outside"`  // settled payments without a line that lie outside the period, of those that were read
 	Totals   []Total   `json:"totals"`
 
+	Form           string   `json:"form,omitempty"` // how a file that is no table was read
+	IgnoredColumns []string `json:"ignoredColumns,omitempty"`
+	Skipped        []string `json:"skipped,omitempty"`  // titles, footers and entries that were not compared
+	Warnings       []string `json:"warnings,omitempty"` // why there may be differences that are not listed, or wrong ones
+
 	Differences Findings `json:"differences"`
 	// InDoubt are the payments without an outcome that have a line, or that are in doubt and were granted in the period.
 	InDoubt Findings `json:"inDoubt"`
@@ -71,13 +80,39 @@ type comparison struct {
 	unrelated    bool // no debit of the file belongs to a settled payment
 	head, tail   edge
 	claimed      []bool // by the number of a line: a payment has it
+
+	// By the number of a line, and nil unless payments have a host's references; see assign.
+	owners []uint64
+	shared []bool // it may be about another payment
+	byHost bool   // a line has a host's reference
+
+	fitness                      fitness
+	strays                       map[journal.Money]bool // the amounts of postings that no payment has
+	unordered, unplaced, guessed named[int]             // lines; see warn
 }
 
-// Compare matches the file with the payments, which must be read after the file was. The errors are ErrPeriod, ErrTooOld
-// and those of payments.
+// Compare matches the file with the payments, which must be read after the file was. The errors are ErrPeriod, ErrTooOld,
+// ErrAmbiguous and those of payments.
 func Compare(file *File, period Period, basis *ops.ReconciliationBasis, payments Payments) (*Report, error) {
-	c := &comparison{file: file, basis: basis, payments: payments, totals: totals{}, oldest: math.MaxInt64, given: period, claimed: make([]bool, file.last+1)}
-	c.Lines = file.lines
+	begin := func() *comparison {
+		return &comparison{
+			Report: Report{Lines: file.lines}, file: file, basis: basis, payments: payments, totals: totals{}, oldest: math.MaxInt64, given: period,
+			claimed: make([]bool, file.last+1), strays: map[journal.Money]bool{},
+		}
+	}
+	report, err := begin().run()
+	if err != errHostReferences {
+		return report, err
+	}
+	c := begin()
+	if err := c.assign(); err != nil {
+		return nil, err
+	}
+	return c.run()
+}
+
+func (c *comparison) run() (*Report, error) {
+	period := c.given
 	if err := c.findPeriod(period); err != nil {
 		return nil, err
 	}
@@ -91,6 +126,9 @@ func Compare(file *File, period Period, basis *ops.ReconciliationBasis, payments
 	if err := c.read(granted, func() bool { return inferred && !c.head.foreign }, c.payment); err != nil {
 		return nil, err
 	}
+	if err := c.misread(); err != nil {
+		return nil, err
+	}
 	for lines := range c.unclaimed {
 		c.withoutPayment(lines)
 	}
@@ -100,6 +138,10 @@ func Compare(file *File, period Period, basis *ops.ReconciliationBasis, payments
 	if err := c.closePeriod(); err != nil {
 		return nil, err
 	}
+	for i := range c.InDoubt.List {
+		c.InDoubt.List[i].Undecided = c.undecided(&c.InDoubt.List[i])
+	}
+	c.warn()
 	for _, all := range []*Findings{&c.Differences, &c.InDoubt, &c.AtCutOff} {
 		slices.SortFunc(all.List, func(a, b Finding) int {
 			return cmp.Or(cmp.Compare(a.Reference, b.Reference), cmp.Compare(a.Payment, b.Payment))
@@ -112,17 +154,30 @@ func Compare(file *File, period Period, basis *ops.ReconciliationBasis, payments
 	return &c.Report, nil
 }
 
-// linesOf returns the lines that name a payment in either way, in the order of the file.
+func (c *comparison) ownerOf(l line) uint64 {
+	if c.owners == nil {
+		return 0
+	}
+	return c.owners[l.number]
+}
+
+// linesOf returns the lines that name a payment in any way, in the order of their bookings.
 func (c *comparison) linesOf(p *ops.Payment) (lines []line) {
 	if p.RRN != "" {
 		lines = c.file.find(referenceKey(p.RRN))
+	}
+	if c.owners != nil {
+		lines = slices.DeleteFunc(slices.Concat(lines, c.file.find(referenceKey(p.HostReference))), func(l line) bool {
+			return c.ownerOf(l) != c.owner(p) && (c.ownerOf(l) != 0 || l.key != referenceKey(p.RRN))
+		})
+		slices.SortFunc(lines, c.file.byBooking)
 	}
 	if !c.file.byID {
 		return lines
 	}
 	if id, err := journal.ParsePaymentID(p.ID); err == nil {
 		lines = slices.Concat(lines, c.file.find(key(id)))
-		slices.SortFunc(lines, byNumber)
+		slices.SortFunc(lines, c.file.byBooking)
 	}
 	return lines
 }
@@ -131,21 +186,38 @@ func (c *comparison) payment(p *ops.Payment, lines []line) {
 	direction, amount := directionOf(p.Kind), journal.Money{Minor: p.Minor, Currency: p.Currency}
 	b := bookingOf(lines, direction)
 	c.totals.addLines(lines)
+	c.fitness.add(p, b)
+	unordered := c.file.unordered(lines)
+	if unordered > 0 {
+		c.unordered.add(unordered)
+	}
+	if p.RRN == "" && len(lines) > 0 { // it was granted after the backup from which the journal was restored
+		p = new(*p)
+		p.RRN = c.file.referenceOf(lines[0])
+	}
 	switch p.State {
 	case journal.StateSettled.String():
 		if b.state == absent {
 			c.withoutLine(p)
 			return
 		}
-		if c.totals.addSettled(p.Kind, amount); b.state == direction && b.postings == 1 && b.amount == amount {
-			c.Matched++
-		} else {
+		c.totals.addSettled(p.Kind, amount)
+		switch {
+		case b.state != direction || b.postings != 1 || b.amount != amount:
 			c.Differences.add(findingOf(p, b))
+		case unordered > 0:
+			c.Differences.add(findingOf(p, booking{state: reversed, line: unordered}))
+		default:
+			c.Matched++
 		}
 	case journal.StateAuthorised.String(), journal.StateInDoubt.String(), journal.StateReversing.String():
 		granted := p.Granted + c.basis.ClockAheadMs
 		if b.state != absent || p.State != journal.StateAuthorised.String() && c.widest.contains(span{granted, granted}) {
-			c.InDoubt.add(findingOf(p, b))
+			f := findingOf(p, b)
+			if f.booked = c.booked(p); unordered > 0 {
+				f.Undecided = UndecidedOrder
+			}
+			c.InDoubt.add(f)
 		}
 	default: // not charged
 		switch {
@@ -162,9 +234,10 @@ func (c *comparison) payment(p *ops.Payment, lines []line) {
 
 // withoutPayment handles the lines about a reference or id that no payment has.
 func (c *comparison) withoutPayment(lines []line) {
-	p := ops.Payment{State: journal.StateNone.String(), RRN: lines[0].key.reference()}
-	old := p.RRN <= c.basis.PrunedReference
-	if id := journal.PaymentID(lines[0].key); p.RRN == "" {
+	p := ops.Payment{State: journal.StateNone.String(), RRN: c.file.referenceOf(lines[0])}
+	// A host's references say nothing of their age.
+	old := p.RRN <= c.basis.PrunedReference && (!c.byHost || c.basis.Now.Sub(cmp.Or(c.given.From, c.given.End())) > c.kept())
+	if id := journal.PaymentID(lines[0].key); lines[0].key.reference() == "" {
 		p.ID, old = id.String(), c.dropped(id)
 	}
 	if old {
@@ -175,16 +248,25 @@ func (c *comparison) withoutPayment(lines []line) {
 	for _, direction := range [...]state{debited, refunded} {
 		if b := sumOf(lines, direction); b.postings > 0 {
 			c.Differences.add(findingOf(&p, b))
+			if len(c.strays) < FindingsMax {
+				c.strays[b.amount] = true
+			}
 		}
 	}
+	if !hasPosting(lines) && hasReversal(lines) {
+		c.unplaced.add(int(lines[0].number))
+	}
+}
+
+func (c *comparison) kept() time.Duration {
+	return cmp.Or(time.Duration(c.basis.ReceiptsKeptMs)*time.Millisecond, cluster.PaymentsKept)
 }
 
 // dropped reports whether the journal may have dropped a granted payment with this id. It may have kept receipts for a
 // shorter time than it does now, or not at all.
 func (c *comparison) dropped(id journal.PaymentID) bool {
 	age := c.basis.Now.Sub(id.Made().Time())
-	kept := cmp.Or(time.Duration(c.basis.ReceiptsKeptMs)*time.Millisecond, cluster.PaymentsKept)
-	return c.basis.PrunedReference != "" && (age > kept || age > cluster.PaymentsKept && int64(id.Made()) < c.oldest)
+	return c.basis.PrunedReference != "" && (age > c.kept() || age > cluster.PaymentsKept && int64(id.Made()) < c.oldest)
 }
 
 func findingOf(p *ops.Payment, b booking) Finding {

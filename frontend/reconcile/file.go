@@ -4,11 +4,17 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"hash/maphash"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
+
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"netbank/cluster/journal"
 	"netbank/frontend/money"
@@ -44,20 +50,6 @@ func directionOf(kind string) state {
 	return debited
 }
 
-func stateOf(word string) state {
-	switch strings.ToLower(word) {
-	case "debited", "settled", "booked", "approved", "posted", "成功", "已扣款":
-		return debited
-	case "refunded", "credited", "退款", "已退款", "退货":
-		return refunded
-	case "reversed", "voided", "冲正", "已冲正":
-		return reversed
-	case "declined", "rejected", "失败", "拒绝":
-		return declined
-	}
-	return absent
-}
-
 // key is a payment's ID, or a reference followed by zeros.
 type key [16]byte
 
@@ -85,62 +77,239 @@ type line struct {
 	state    state
 }
 
+// entry is a line with what only some files say.
+type entry struct {
+	line
+	at        int64  // see timeOf
+	reference string // if the key is a payment's ID
+}
+
+// detail is what an entry has beyond its line. It is kept apart, so that a file without it needs no memory for it.
+type detail struct {
+	at        int64
+	reference [referenceChars]byte
+}
+
+const detailsPerPage = 1024
+
+// Unit is that of a file's amounts.
+type Unit string
+
+// The units.
+const (
+	UnitMajor Unit = "major" // yuan or euros
+	UnitMinor Unit = "minor" // fen or cents
+)
+
+// View says of whose account a file's debits and credits are.
+type View string
+
+// The views.
+const (
+	ViewCustomer View = "customer" // a payment is a debit, and a refund a credit
+	ViewPayee    View = "payee"    // the opposite
+)
+
+// Options are what an operator knows of a file.
+type Options struct {
+	// Amounts and View are UnitMajor and ViewCustomer if they are empty, but Compare then refuses a file that seems to
+	// have the other.
+	Amounts Unit
+	View    View
+
+	Reference string   // the column, or the element of camt.053, that has the references; empty: it is looked for
+	Ignore    []string // columns that never change what a line means
+	// Currency returns the letters of a numeric code of ISO 4217, or "". If it is nil, such codes are refused.
+	Currency func(numeric int) string
+}
+
 // File is the core's end-of-day file. It is kept in many small slices, because one large one would need twice its memory
 // while it grows.
 type File struct {
+	options Options
 	seed    maphash.Seed
-	buckets [1024][]line // each sorted by key and number
+	buckets [1024][]line                       // each sorted by key and booking
+	details map[uint32]*[detailsPerPage]detail // by the numbers of the lines
 	lines   int
 	last    int  // the number of the last line
 	byID    bool // some lines have a payment's ID
+
+	previous     entry
+	untimed      bool // a line has no time
+	rises, falls bool // of the time, from a line to the next
+	trend        int  // of the keys, which grow with time: how many more rise than fall
+
+	form             string
+	directed         bool // it tells debits from refunds by the side of an account
+	ignored          []string
+	skipped          named[string]
+	unread, unbooked int        // skipped entries: without a reference, and not booked
+	unbalanced       named[int] // batches whose transactions have another sum
+	warnings         []string
 }
 
-// Read reads a whole file. An error names the line, the value and the remedy.
-func Read(r io.Reader) (*File, error) {
-	table, err := record.OpenTable(r,
-		record.Column{"reference", "rrn", "retrieval reference number", "ref", "payment id", "检索参考号", "参考号"},
-		record.Column{"amount", "交易金额", "金额"},
-		record.Column{"currency", "ccy", "币种"},
-		record.Column{"state", "status", "交易状态", "状态"},
-	)
+// Read is ReadWith without options.
+func Read(r io.Reader) (*File, error) { return ReadWith(r, Options{}) }
+
+// The beginnings of files that are no tables.
+var (
+	startOfXML   = regexp.MustCompile(`^\s*<(\?xml|!--|(\w+:)?Document\b|[\w:.-]+\s[^>]*xmlns)`)
+	startOfMT940 = regexp.MustCompile(`(?s)(^|[\r\n]|\{4:):20:.*[\r\n]:(25P?|28C?|60[FM]):`)
+	startOfBAI2  = regexp.MustCompile(`^\s*01,[^\r\n]*/\s*(88,[^\r\n]*\s+)*02,`)
+)
+
+// ReadWith reads a whole file: a table, or statements in ISO 20022's camt.053. An error names the line, the value and the
+// remedy.
+func ReadWith(r io.Reader, options Options) (*File, error) {
+	head, r, err := peek(r)
 	if err != nil {
 		return nil, err
 	}
-	defer table.Close()
-	f := &File{seed: maphash.MakeSeed()}
-	for {
-		cells, err := table.Next()
-		if err == io.EOF {
-			break
-		}
-		if err != nil {
-			return nil, err
-		}
-		l, err := lineOf(table, cells[0], cells[1], cells[2], cells[3])
-		// Lines are told apart by their numbers, also in JSON that has several on one line.
-		if f.last = max(table.Line(), f.last+1); err == nil && f.last > LinesMax {
-			err = fmt.Errorf("a file may have %d lines; split it by time, and give each part its --from and --to", LinesMax)
-		}
-		if err != nil {
-			return nil, &record.LineError{Place: record.Place{Line: table.Line()}, Err: err}
-		}
-		l.number = uint32(f.last)
-		b := &f.buckets[f.bucket(l.key)]
-		*b = append(*b, l)
-		f.lines++
-		f.byID = f.byID || len(cells[0]) != referenceChars
+	f := &File{options: options, seed: maphash.MakeSeed(), details: map[uint32]*[detailsPerPage]detail{}}
+	const remedy = "which is not read; have the core export camt.053, or a table with the columns reference, amount, currency and state"
+	switch text, _, _ := transform.Bytes(decoderOf(head), head); {
+	case startOfXML.Match(text):
+		err = f.readStatements(transform.NewReader(r, decoderOf(head)))
+	case startOfMT940.Match(text):
+		err = errors.New("the file is a SWIFT MT940 statement, " + remedy)
+	case startOfBAI2.Match(text):
+		err = errors.New("the file is a BAI2 statement, " + remedy)
+	default:
+		err = f.readTable(r)
+	}
+	if err != nil {
+		return nil, err
 	}
 	for _, b := range &f.buckets {
-		slices.SortFunc(b, func(x, y line) int { return cmp.Or(bytes.Compare(x.key[:], y.key[:]), byNumber(x, y)) })
+		slices.SortFunc(b, func(x, y line) int {
+			if x.key != y.key {
+				return bytes.Compare(x.key[:], y.key[:])
+			}
+			return f.byBooking(x, y)
+		})
 	}
 	return f, nil
+}
+
+// peek returns the beginning of a file, and a reader of all of it. That is r if possible, which spares a table a temporary copy.
+func peek(r io.Reader) ([]byte, io.Reader, error) {
+	head, err := io.ReadAll(io.LimitReader(r, 1024))
+	if s, ok := r.(io.Seeker); ok && err == nil {
+		if _, err := s.Seek(-int64(len(head)), io.SeekCurrent); err == nil {
+			return head, r, nil
+		}
+	}
+	return head, io.MultiReader(bytes.NewReader(head), r), err
+}
+
+// decoderOf keeps the ASCII of a text with this beginning. Other characters are right only in UTF-8 and UTF-16.
+func decoderOf(head []byte) transform.Transformer {
+	var plain encoding.Encoding = unicode.UTF8
+	switch bytes.IndexByte(head, 0) {
+	case 0:
+		plain = unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)
+	case 1:
+		plain = unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)
+	}
+	return unicode.BOMOverride(plain.NewDecoder())
+}
+
+func atLine(n int, err error) error { return &record.LineError{Place: record.Place{Line: n}, Err: err} }
+
+// add adds a line, whose number is higher than all before.
+func (f *File) add(e *entry, number int) error {
+	if f.last = number; number > LinesMax {
+		return fmt.Errorf("a file may have %d lines; split it by time, and give each part its --from and --to", LinesMax)
+	}
+	e.number = uint32(number)
+	b := &f.buckets[f.bucket(e.key)]
+	*b = append(*b, e.line)
+	f.byID, f.untimed = f.byID || e.key.reference() == "", f.untimed || e.at == 0
+	if f.lines++; f.lines > 1 {
+		f.rises, f.falls = f.rises || e.at > f.previous.at, f.falls || e.at < f.previous.at
+		f.trend += bytes.Compare(e.key[:], f.previous.key[:])
+	}
+	if f.previous = *e; !f.untimed || e.reference != "" {
+		if f.details[e.number/detailsPerPage] == nil {
+			f.details[e.number/detailsPerPage] = new([detailsPerPage]detail)
+		}
+		d := &f.details[e.number/detailsPerPage][e.number%detailsPerPage]
+		d.at = e.at
+		copy(d.reference[:], e.reference)
+	}
+	return nil
+}
+
+func (f *File) detailOf(l line) (d detail) {
+	if page := f.details[l.number/detailsPerPage]; page != nil {
+		d = page[l.number%detailsPerPage]
+	}
+	return d
+}
+
+// referenceOf returns the reference that a line has, also beside a payment's ID, or "".
+func (f *File) referenceOf(l line) string {
+	d := f.detailOf(l)
+	return cmp.Or(l.key.reference(), referenceKey(string(d.reference[:])).reference())
+}
+
+func (f *File) ignore(column string) {
+	if !slices.Contains(f.ignored, column) && len(f.ignored) < 10*namedMax {
+		f.ignored = append(f.ignored, column)
+	}
+}
+
+// byBooking orders lines by their times if all have one, and otherwise as in the file.
+func (f *File) byBooking(x, y line) int {
+	if f.untimed {
+		return byNumber(x, y)
+	}
+	order := byNumber(x, y)
+	if f.falls && !f.rises { // the newest line is the first
+		order = -order
+	}
+	return cmp.Or(cmp.Compare(f.detailOf(x).at, f.detailOf(y).at), order)
+}
+
+func hasPosting(lines []line) bool {
+	return slices.ContainsFunc(lines, func(l line) bool { return l.state.posted() })
+}
+
+func hasReversal(lines []line) bool {
+	return slices.ContainsFunc(lines, func(l line) bool { return l.state == reversed })
+}
+
+// unordered returns the number of a reversal among the lines about one payment that may be on the wrong side of its
+// posting, or 0: it comes first though no time says so, or the file seems to run backwards.
+func (f *File) unordered(lines []line) int {
+	posting := slices.IndexFunc(lines, func(l line) bool { return l.state.posted() })
+	reversal := slices.IndexFunc(lines, func(l line) bool { return l.state == reversed })
+	if posting < 0 || reversal < 0 {
+		return 0
+	}
+	if f.untimed && f.trend < 0 || reversal < posting && (f.untimed || f.detailOf(lines[reversal]).at == f.detailOf(lines[posting]).at) {
+		return int(lines[reversal].number)
+	}
+	return 0
+}
+
+// all yields the lines of each reference or ID.
+func (f *File) all(yield func([]line) bool) {
+	for _, rest := range &f.buckets {
+		for len(rest) > 0 {
+			lines := sameKey(rest)
+			if rest = rest[len(lines):]; !yield(lines) {
+				return
+			}
+		}
+	}
 }
 
 func byNumber(x, y line) int { return cmp.Compare(x.number, y.number) }
 
 func (f *File) bucket(k key) int { return int(maphash.Bytes(f.seed, k[:]) % uint64(len(f.buckets))) }
 
-// find returns the lines with a key, in the order of the file.
+// find returns the lines with a key, in the order of their bookings.
 func (f *File) find(k key) []line {
 	b := f.buckets[f.bucket(k)]
 	i, found := slices.BinarySearchFunc(b, k, func(l line, k key) int { return bytes.Compare(l.key[:], k[:]) })
@@ -159,39 +328,37 @@ func sameKey(lines []line) []line {
 	return lines[:n]
 }
 
-func lineOf(table *record.Table, reference, amount, currency, word string) (l line, err error) {
-	if l.key, err = keyOf(reference); err != nil {
-		return l, err
+// placesOf returns 2 for an unknown currency, as money.Format shows it. No payment has one, so its line is a difference.
+func placesOf(currency string) int {
+	if places, accepted := money.Exponent(currency); accepted {
+		return places
 	}
-	if l.state = stateOf(word); l.state == absent {
-		return l, fmt.Errorf("the state %.24q is not known; write debited, refunded, reversed or declined", word)
-	}
-	if !l.state.posted() && amount == "" {
-		return l, nil
-	}
-	if currency = strings.ToUpper(currency); currency == "RMB" || currency == "人民币" {
-		currency = "CNY"
-	}
-	places, accepted := money.Exponent(currency)
-	if !accepted {
-		places = 2 // as money.Format shows it; no payment has this currency, so the line is a difference
-	}
-	if l.minor, err = table.Decimal(amount, places); err != nil {
-		return l, fmt.Errorf("the amount %.24q %w", amount, err)
-	}
+	return 2
+}
+
+// price checks the amount that was read from a text, drops its sign, and adds the currency.
+func (l *line) price(amount, currency string) error {
 	switch {
-	case l.minor < 0 && l.state == debited:
-		return l, fmt.Errorf("the amount %.24q of a debit is negative; write it without a sign, and give a reversal the state reversed", amount)
 	case l.minor > money.MinorMax || l.minor < -money.MinorMax:
-		return l, fmt.Errorf("the amount %.24q is above %s, the most of one payment; check that the column is the right one", amount, money.Format(money.MinorMax, currency))
+		return fmt.Errorf("the amount %.24q is above %s, the most of one payment; check that the column is the right one",
+			amount, money.Format(money.MinorMax, currency))
 	case l.minor == 0 && !l.state.posted():
-		return l, nil
+		return nil
 	case len(currency) != len(l.currency) || strings.ContainsFunc(currency, func(r rune) bool { return r < 'A' || r > 'Z' }):
-		return l, fmt.Errorf("the currency %.24q is not a code of three letters; write it as in ISO 4217, such as CNY", currency)
+		return fmt.Errorf("the currency %.24q is not a code of three letters; write it as in ISO 4217, such as CNY", currency)
 	}
 	l.minor = max(l.minor, -l.minor)
 	copy(l.currency[:], currency)
-	return l, nil
+	return nil
+}
+
+// isPaymentID reports whether a text is an ID as netbank makes them: a UUID of version 7.
+func isPaymentID(text string) bool {
+	if len(text) < 2*len(key{}) {
+		return false
+	}
+	k, err := keyOf(text)
+	return err == nil && k[6]>>4 == 7
 }
 
 // keyOf reads a reference or a payment's ID. It never repairs one: a spreadsheet that drops zeros also rounds digits.
@@ -232,7 +399,7 @@ func bookingOf(lines []line, direction state) booking {
 	return sumOf(lines, direction)
 }
 
-// sumOf adds up the debits, or the refunds, in the order of the file. A reversal undoes only an earlier posting, because a
+// sumOf adds up the debits, or the refunds, in the order of their bookings. A reversal undoes only an earlier posting, because a
 // core may acknowledge a reversal, forget it, and book the debit afterwards. It belongs to the direction of the last posting.
 func sumOf(lines []line, direction state) (b booking) {
 	last := direction

@@ -2,6 +2,7 @@ package reconcile
 
 import (
 	"math"
+	"slices"
 	"time"
 
 	"netbank/cluster/journal"
@@ -72,7 +73,9 @@ func (s *scan) part(since, until int64) error {
 		}
 		return t
 	}
-	return s.payments(limit(since), limit(until), func(p *ops.Payment) {
+	unassigned := false
+	err := s.payments(limit(since), limit(until), func(p *ops.Payment) {
+		unassigned = unassigned || p.HostReference != "" && s.owners == nil
 		if p.RRN != "" && p.Granted-grantedAfter >= s.since && (s.low == "" || p.RRN < s.low) {
 			s.low = p.RRN
 		}
@@ -86,13 +89,19 @@ func (s *scan) part(since, until int64) error {
 		}
 		s.visit(p, lines)
 	})
+	if err == nil && unassigned {
+		return errHostReferences
+	}
+	return err
 }
 
 // wanted reports on which sides of what has been read the payments of unclaimed lines may lie. For a line with an id, the
 // scan also finds out whether the journal reaches back that far.
 func (s *scan) wanted() (earlier, later bool) {
 	for lines := range s.unclaimed {
-		if reference := lines[0].key.reference(); reference != "" {
+		if s.ownerOf(lines[0]) != 0 {
+			earlier = true
+		} else if reference := lines[0].key.reference(); reference != "" {
 			earlier, later = earlier || s.low == "" || reference < s.low, later || reference > s.high
 		} else {
 			made := int64(journal.PaymentID(lines[0].key).Made())
@@ -104,12 +113,10 @@ func (s *scan) wanted() (earlier, later bool) {
 
 // unclaimed yields the lines of each reference or id that no payment has claimed.
 func (c *comparison) unclaimed(yield func([]line) bool) {
-	for _, rest := range &c.file.buckets {
-		for len(rest) > 0 {
-			lines := sameKey(rest)
-			if rest = rest[len(lines):]; !c.claimed[lines[0].number] && !yield(lines) {
-				return
-			}
+	free := func(l line) bool { return !c.claimed[l.number] }
+	for lines := range c.file.all {
+		if i := slices.IndexFunc(lines, free); i >= 0 && !yield(slices.DeleteFunc(slices.Clone(lines[i:]), func(l line) bool { return !free(l) })) {
+			return
 		}
 	}
 }

@@ -31,6 +31,7 @@ type Column []string
 // each object is a row.
 type Table struct {
 	file     *file
+	options  TableOptions
 	columns  []Column
 	required int  // the first so many columns must be there
 	exact    bool // spaces around a cell may matter
@@ -79,19 +80,7 @@ var errEmpty = errors.New("the file is empty")
 // OpenTable finds a header that has all columns. Its errors, and those of Next, say what to do about the file. The caller
 // closes the table.
 func OpenTable(r io.Reader, columns ...Column) (*Table, error) {
-	f, err := open(r)
-	if err != nil {
-		return nil, err
-	}
-	t := &Table{file: f, columns: columns, required: len(columns)}
-	if err = t.findHeader(""); err == errEmpty {
-		err = fmt.Errorf("%w; %s", err, t.remedy())
-	}
-	if err != nil {
-		f.close()
-		return nil, err
-	}
-	return t, nil
+	return OpenTableWith(r, TableOptions{}, columns...)
 }
 
 // Close frees the temporary file, if there is one.
@@ -166,9 +155,12 @@ func (t *Table) tryHeader(cells []string, line int) (bool, error) {
 	for i, cell := range cells {
 		// A title speaks of amounts, which records seldom have. A cell with a delimiter may be a header that is split wrongly.
 		applies := len(missing) == 0 && slices.Contains(at, i) || len(missing) > 0 && !t.exact && !strings.ContainsAny(cell, delimiters)
-		if applies && otherUnit.MatchString(clean(cell)) {
-			return false, lineErrorf(line, "%.40q names another unit than the currency's own; export amounts such as 12.34 for CNY 12.34", trimmed(cell))
+		if remark := otherUnit.FindString(clean(cell)); applies && remark != "" && !(t.options.MinorUnits && minorUnit.MatchString(remark)) {
+			return false, lineErrorf(line, "%.40q %w", trimmed(cell), ErrUnit)
 		}
+	}
+	if len(missing) > 0 && t.options.Title != nil {
+		t.options.Title(cells, line)
 	}
 	switch {
 	case len(missing) == 0 && twice != "":

@@ -3268,6 +3268,8 @@ type Settle struct {
 	Source       Source                 `protobuf:"varint,3,opt,name=source,proto3,enum=netbank.journal.Source" json:"source,omitempty"`
 	ResponseCode string                 `protobuf:"bytes,4,opt,name=response_code,json=responseCode,proto3" json:"response_code,omitempty"` // field 39 of the core's message
 	ApprovalCode string                 `protobuf:"bytes,5,opt,name=approval_code,json=approvalCode,proto3" json:"approval_code,omitempty"` // field 38
+	// Field 37 of the answer, if it is not the payment's. Ignored before Batch.version 20.
+	HostReference string `protobuf:"bytes,35,opt,name=host_reference,json=hostReference,proto3" json:"host_reference,omitempty"`
 	// The core has named another amount, account or currency than it was asked to debit: in this answer, which is in doubt, or
 	// before this one, which approves and names the right ones.
 	Differs bool `protobuf:"varint,6,opt,name=differs,proto3" json:"differs,omitempty"`
@@ -3338,6 +3340,13 @@ func (x *Settle) GetResponseCode() string {
 func (x *Settle) GetApprovalCode() string {
 	if x != nil {
 		return x.ApprovalCode
+	}
+	return ""
+}
+
+func (x *Settle) GetHostReference() string {
+	if x != nil {
+		return x.HostReference
 	}
 	return ""
 }
@@ -9867,14 +9876,15 @@ const file_journal_proto_rawDesc = "" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\rR\x04node\x12 \n" +
-	"\vincarnation\x18\x03 \x01(\x04R\vincarnation\"\x8d\x02\n" +
+	"\vincarnation\x18\x03 \x01(\x04R\vincarnation\"\xb4\x02\n" +
 	"\x06Settle\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\x122\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x18.netbank.journal.OutcomeR\aoutcome\x12/\n" +
 	"\x06source\x18\x03 \x01(\x0e2\x17.netbank.journal.SourceR\x06source\x12#\n" +
 	"\rresponse_code\x18\x04 \x01(\tR\fresponseCode\x12#\n" +
-	"\rapproval_code\x18\x05 \x01(\tR\fapprovalCode\x12\x18\n" +
+	"\rapproval_code\x18\x05 \x01(\tR\fapprovalCode\x12%\n" +
+	"\x0ehost_reference\x18# \x01(\tR\rhostReference\x12\x18\n" +
 	"\adiffers\x18\x06 \x01(\bR\adiffers\x12\x1b\n" +
 	"\tcore_code\x18\a \x01(\tR\bcoreCode\"{\n" +
 	"\fRecordAnswer\x12\x1d\n" +

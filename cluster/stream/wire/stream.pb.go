@@ -2084,6 +2084,7 @@ type Payment struct {
 	Transmission        string                 `protobuf:"bytes,24,opt,name=transmission,proto3" json:"transmission,omitempty"`
 	Stan                uint32                 `protobuf:"varint,25,opt,name=stan,proto3" json:"stan,omitempty"`
 	Rrn                 string                 `protobuf:"bytes,26,opt,name=rrn,proto3" json:"rrn,omitempty"`
+	HostReference       string                 `protobuf:"bytes,39,opt,name=host_reference,json=hostReference,proto3" json:"host_reference,omitempty"`
 	ResponseCode        string                 `protobuf:"bytes,27,opt,name=response_code,json=responseCode,proto3" json:"response_code,omitempty"`
 	ApprovalCode        string                 `protobuf:"bytes,28,opt,name=approval_code,json=approvalCode,proto3" json:"approval_code,omitempty"`
 	DebitAnswer         string                 `protobuf:"bytes,29,opt,name=debit_answer,json=debitAnswer,proto3" json:"debit_answer,omitempty"`
@@ -2308,6 +2309,13 @@ func (x *Payment) GetStan() uint32 {
 func (x *Payment) GetRrn() string {
 	if x != nil {
 		return x.Rrn
+	}
+	return ""
+}
+
+func (x *Payment) GetHostReference() string {
+	if x != nil {
+		return x.HostReference
 	}
 	return ""
 }
@@ -4653,7 +4661,8 @@ const file_stream_proto_rawDesc = "" +
 	"\aLeaving\"\x1c\n" +
 	"\n" +
 	"Connection\x12\x0e\n" +
-	"\x02up\x18\x01 \x01(\bR\x02up\"\xe6\t\n" +
+	"\x02up\x18\x01 \x01(\bR\x02up\"\x8d\n" +
+	"\n" +
 	"\aPayment\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x18\n" +
 	"\apartner\x18\x02 \x01(\rR\apartner\x12\x14\n" +
@@ -4688,7 +4697,8 @@ const file_stream_proto_rawDesc = "" +
 	"\x14executor_incarnation\x18\x17 \x01(\x04R\x13executorIncarnation\x12\"\n" +
 	"\ftransmission\x18\x18 \x01(\tR\ftransmission\x12\x12\n" +
 	"\x04stan\x18\x19 \x01(\rR\x04stan\x12\x10\n" +
-	"\x03rrn\x18\x1a \x01(\tR\x03rrn\x12#\n" +
+	"\x03rrn\x18\x1a \x01(\tR\x03rrn\x12%\n" +
+	"\x0ehost_reference\x18' \x01(\tR\rhostReference\x12#\n" +
 	"\rresponse_code\x18\x1b \x01(\tR\fresponseCode\x12#\n" +
 	"\rapproval_code\x18\x1c \x01(\tR\fapprovalCode\x12!\n" +
 	"\fdebit_answer\x18\x1d \x01(\tR\vdebitAnswer\x12%\n" +

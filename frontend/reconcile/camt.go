@@ -1,0 +1,312 @@
+package reconcile
+
+import (
+	"cmp"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"netbank/frontend/record"
+)
+
+// Bounds of a camt.053 statement. The whole file has those of any other.
+const (
+	// xmlDepthMax bounds the nesting of elements. The schema needs fewer than 20 levels.
+	xmlDepthMax = 64
+	// xmlTokenBytesMax bounds one tag, text or comment.
+	xmlTokenBytesMax = 1 << 20
+	// entryBytesMax bounds one entry of a statement, with the transactions of its batch.
+	entryBytesMax = 128 << 20
+	// entryElementsMax bounds the elements of one entry.
+	entryElementsMax = 1 << 22
+)
+
+// The types below have what is read of ISO 20022's BankToCustomerStatement, whose versions 02 to 08 differ as noted.
+
+type camtAmount struct {
+	Value    string `xml:",chardata"`
+	Currency string `xml:"Ccy,attr"`
+}
+
+type camtEntry struct {
+	Amount   camtAmount `xml:"Amt"`
+	Side     string     `xml:"CdtDbtInd"`
+	Reversal string     `xml:"RvslInd"`
+	Status   struct {
+		Text string `xml:",chardata"` // up to version 06
+		Code string `xml:"Cd"`
+	} `xml:"Sts"`
+	Date         string            `xml:"BookgDt>Dt"`
+	Time         string            `xml:"BookgDt>DtTm"`
+	Reference    string            `xml:"NtryRef"`
+	Servicers    string            `xml:"AcctSvcrRef"`
+	Batches      []uint32          `xml:"NtryDtls>Btch>NbOfTxs"`
+	Transactions []camtTransaction `xml:"NtryDtls>TxDtls"`
+}
+
+type camtTransaction struct {
+	References struct {
+		All []camtReference `xml:",any"`
+	} `xml:"Refs"`
+	Amount   *camtAmount `xml:"Amt"`       // from version 03 on
+	Side     string      `xml:"CdtDbtInd"` // likewise
+	Detailed *camtAmount `xml:"AmtDtls>TxAmt>Amt"`
+}
+
+type camtReference struct {
+	XMLName     xml.Name
+	Text        string `xml:",chardata"`
+	Proprietary string `xml:"Ref"`
+}
+
+// referenceElements are those that may identify one payment, the likeliest first.
+var referenceElements = []string{
+	"AcctSvcrRef", "TxId", "InstrId", "ClrSysRef", "AcctSvcrTxId", "AcctOwnrTxId", "PrcgId", "Prtry", "EndToEndId", "UETR", "NtryRef",
+}
+
+// camtReader reads the statements of a file into a File, and keeps the XML within its bounds.
+type camtReader struct {
+	*File
+	text   io.LimitedReader // of the current token
+	tokens *xml.Decoder
+
+	depth    int
+	elements int   // since start
+	start    int64 // the offset at which the current entry begins
+
+	statements bool
+	used       []string       // the elements from which references were taken
+	pages      map[string]int // by the kind of pagination: the last page so far, unless it was the very last
+}
+
+// Token implements xml.TokenReader.
+func (c *camtReader) Token() (xml.Token, error) {
+	c.text.N = xmlTokenBytesMax
+	token, err := c.tokens.Token()
+	switch token.(type) {
+	case xml.StartElement:
+		c.depth, c.elements = c.depth+1, c.elements+1
+	case xml.EndElement:
+		c.depth--
+	}
+	switch {
+	case c.text.N == 0:
+		return nil, fmt.Errorf("a tag or text has more than %d bytes; check that the file is the right one", xmlTokenBytesMax)
+	case c.depth > xmlDepthMax:
+		return nil, fmt.Errorf("the elements are nested more than %d deep; check that the file is the right one", xmlDepthMax)
+	case c.elements > entryElementsMax || c.tokens.InputOffset()-c.start > entryBytesMax:
+		return nil, fmt.Errorf("an entry has more than %d MiB or %d elements; export smaller batches, or a table", entryBytesMax>>20, entryElementsMax)
+	case c.tokens.InputOffset() > record.FileBytesMax:
+		return nil, fmt.Errorf("the file is larger than %d GiB; split it", record.FileBytesMax>>30)
+	}
+	return token, err
+}
+
+// readStatements reads XML in UTF-8. All that counts in it is ASCII, so it does not matter which encoding it declares.
+func (f *File) readStatements(text io.Reader) error {
+	c := &camtReader{File: f, text: io.LimitedReader{R: text}, pages: map[string]int{}}
+	c.tokens = xml.NewDecoder(&c.text)
+	c.tokens.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil }
+	f.directed = true
+	for d := xml.NewTokenDecoder(c); ; {
+		c.elements, c.start = 0, c.tokens.InputOffset()
+		token, err := d.Token()
+		line, _ := c.tokens.InputPos()
+		if start, ok := token.(xml.StartElement); ok {
+			err = c.readElement(d, &start, line)
+		}
+		if syntax := (*xml.SyntaxError)(nil); errors.As(err, &syntax) {
+			line, err = syntax.Line, fmt.Errorf("the XML is damaged or cut short (%.80s); export or copy the file again", syntax.Msg)
+		}
+		if err == io.EOF {
+			return c.end()
+		} else if err != nil {
+			return atLine(line, err)
+		}
+	}
+}
+
+func (c *camtReader) end() error {
+	switch {
+	case !c.statements:
+		return errors.New("the file is HTML or XML, but no camt.053 statement; export one, or a table as .xlsx or CSV")
+	case c.lines == 0 && c.unread > 0:
+		return errors.New("no entry has a reference of 12 letters and digits or a payment's ID; " +
+			"have the core write field 37 into an element of Refs, such as TxId")
+	case c.pages["MsgPgntn"]+c.pages["StmtPgntn"] > 0:
+		return errPages
+	}
+	if c.unread+c.unbooked > 0 {
+		c.warnings = append(c.warnings, "the skipped entries were not compared; check that none of them is about a payment")
+	}
+	c.form = fmt.Sprintf("camt.053, as a statement of the %s's account; references from %s; each transaction counts as a line",
+		cmp.Or(c.options.View, ViewCustomer), cmp.Or(strings.Join(c.used, ", "), "no element"))
+	return nil
+}
+
+var (
+	camtVersion = regexp.MustCompile(`camt\.053\.001\.(\d\d)`)
+	errPages    = errors.New("the statement has several pages, and one is missing; join all of them in their order, for example with cat")
+)
+
+func (c *camtReader) readElement(d *xml.Decoder, start *xml.StartElement, line int) error {
+	switch name := start.Name.Local; name {
+	case "BkToCstmrStmt", "BkToCstmrStmtV01":
+		if v := camtVersion.FindStringSubmatch(start.Name.Space); v != nil && (v[1] < "02" || v[1] > "08") {
+			return fmt.Errorf("the statement is camt.053 of version %s; export one of the versions 02 to 08, or a table", v[1])
+		}
+		c.statements = true
+	case "BkToCstmrAcctRpt", "BkToCstmrDbtCdtNtfctn":
+		return errors.New("the file is a report (camt.052) or a notification (camt.054), which need not have all bookings; export the statement, camt.053")
+	case "MsgPgntn", "StmtPgntn":
+		var page struct {
+			Number int  `xml:"PgNb"`
+			Last   bool `xml:"LastPgInd"`
+		}
+		if err := d.DecodeElement(&page, start); err != nil {
+			return err
+		}
+		if max(page.Number, 1) != c.pages[name]+1 {
+			return errPages
+		}
+		if c.pages[name]++; page.Last {
+			c.pages[name] = 0
+		}
+	case "Ntry":
+		var e camtEntry
+		if err := d.DecodeElement(&e, start); err != nil || !c.statements {
+			return err
+		}
+		return c.readEntry(&e, line)
+	}
+	return nil
+}
+
+func (c *camtReader) readEntry(e *camtEntry, line int) error {
+	reversal, err := strconv.ParseBool(cmp.Or(strings.TrimSpace(e.Reversal), "false"))
+	if err != nil {
+		return fmt.Errorf("RvslInd is %.24q; write true or false", e.Reversal)
+	}
+	switch status := strings.TrimSpace(e.Status.Text + e.Status.Code); status {
+	case "BOOK":
+	case "PDNG", "INFO", "FUTR":
+		c.unbooked++
+		c.skipped.add(fmt.Sprintf("line %d, an entry that is not booked (%s)", line, status))
+		return nil
+	default:
+		return fmt.Errorf("the entry's Sts is %.24q; write BOOK, PDNG, INFO or FUTR", status)
+	}
+	whole, err := c.lineOf(&e.Amount, e.Side, reversal)
+	if err != nil {
+		return err
+	}
+	announced := 0
+	for _, n := range e.Batches {
+		announced += int(n)
+	}
+	if announced > max(len(e.Transactions), 1) {
+		return fmt.Errorf("the entry is a batch of %d transactions, but has %d TxDtls; export the statement with all details", announced, len(e.Transactions))
+	}
+	at := timeOf(cmp.Or(e.Time, e.Date))
+	if len(e.Transactions) <= 1 { // the entry says what was booked
+		var references []camtReference
+		if len(e.Transactions) == 1 {
+			references = e.Transactions[0].References.All
+		}
+		references = append(references,
+			camtReference{XMLName: xml.Name{Local: "AcctSvcrRef"}, Text: e.Servicers}, camtReference{XMLName: xml.Name{Local: "NtryRef"}, Text: e.Reference})
+		return c.addTransaction(entry{line: whole, at: at}, references, line)
+	}
+	rest := whole.minor
+	for _, t := range e.Transactions {
+		side := strings.TrimSpace(cmp.Or(t.Side, e.Side))
+		l, err := c.lineOf(cmp.Or(t.Amount, t.Detailed, &camtAmount{}), side, reversal)
+		if err == nil {
+			err = c.addTransaction(entry{line: l, at: at}, t.References.All, line)
+		}
+		if err != nil {
+			return fmt.Errorf("in a transaction of the batch: %w", err)
+		}
+		if side != strings.TrimSpace(e.Side) {
+			l.minor = -l.minor
+		}
+		rest -= l.minor
+	}
+	if rest != 0 {
+		c.unbalanced.add(line)
+	}
+	return nil
+}
+
+// xmlDecimal is the type xs:decimal, as far as it is not negative and has at most 18 digits before the point.
+var xmlDecimal = regexp.MustCompile(`^\+?(?:0*(\d{1,18})(?:\.(\d*))?|\.(\d+))$`)
+
+func (c *camtReader) lineOf(amount *camtAmount, side string, reversal bool) (l line, err error) {
+	switch said := directionIn(strings.TrimSpace(side), c.options.View); {
+	case said == 0:
+		return l, fmt.Errorf("CdtDbtInd is %.24q; write DBIT or CRDT", side)
+	case reversal:
+		l.state = reversed
+	case said == saysDebit:
+		l.state = debited
+	default:
+		l.state = refunded
+	}
+	text, places := strings.TrimSpace(amount.Value), placesOf(amount.Currency)
+	if c.options.Amounts == UnitMinor {
+		places = 0
+	}
+	if parts := xmlDecimal.FindStringSubmatch(text); parts != nil {
+		if fraction := strings.TrimRight(parts[2]+parts[3], "0"); len(fraction) <= places {
+			l.minor, _ = strconv.ParseInt("0"+parts[1]+fraction+strings.Repeat("0", places-len(fraction)), 10, 64) // or the largest, which price refuses
+			return l, l.price(text, amount.Currency)
+		}
+	}
+	return l, fmt.Errorf("the amount %.24q is not a number without a sign and with at most %d decimal places; write it in Amt, such as 1234.50", text, places)
+}
+
+// addTransaction finds out which of a transaction's references is the payment's.
+func (c *camtReader) addTransaction(e entry, references []camtReference, line int) error {
+	var id key
+	best, from := 0, ""
+	for _, r := range references {
+		name, text := r.XMLName.Local, strings.TrimSpace(r.Text+r.Proprietary)
+		rank := len(referenceElements) - slices.Index(referenceElements, name)
+		k, err := keyOf(text)
+		switch wanted := c.options.Reference; {
+		case err != nil, wanted == "" && rank > len(referenceElements), wanted != "" && !strings.EqualFold(name, wanted):
+		case k.reference() == "":
+			// EndToEndId is usually the shop's order number, which may look like an ID too.
+			if isPaymentID(text) && (id == key{} || name != "EndToEndId") {
+				id, from = k, cmp.Or(from, name)
+			}
+		default:
+			if text[0] == '0' && strings.Trim(text, "0123456789") != "" { // more like netbank's own than a serial number
+				rank += len(referenceElements)
+			}
+			if rank > best {
+				e.key, best, from = k, rank, name
+			}
+		}
+	}
+	if id != (key{}) {
+		e.key, e.reference = id, e.key.reference()
+	}
+	switch {
+	case e.key != key{}:
+		if !slices.Contains(c.used, from) && len(c.used) < namedMax {
+			c.used = append(c.used, from)
+		}
+		return c.add(&e, c.last+1)
+	case e.state == reversed:
+		return errors.New("the reversal has no reference of 12 letters and digits, and no payment's ID; have the core repeat those of what it reverses")
+	}
+	c.unread++
+	c.skipped.add(fmt.Sprintf("line %d, a booking without a payment's reference", line))
+	return nil
+}

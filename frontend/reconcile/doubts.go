@@ -1,0 +1,122 @@
+package reconcile
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"netbank/cluster/journal"
+	"netbank/frontend/money"
+	"netbank/frontend/ops"
+)
+
+// ErrAmbiguous means that the file was probably not read as it is meant. The error that wraps it names the remedy.
+var ErrAmbiguous = errors.New("it cannot be compared as it is")
+
+// Why the file does not show how a payment in doubt has ended (Finding.Undecided).
+const (
+	UndecidedCutOff    = "cut-off"   // its booking may be in the file before or after this one
+	UndecidedReference = "reference" // a line with another reference, or one that was skipped, may be about it
+	UndecidedOrder     = "order"     // it is not known whether its reversal came before or after its posting
+)
+
+// namedMax bounds how many columns, or lines of one kind, a report names.
+const namedMax = 20
+
+// named counts things, and keeps the first few.
+type named[T any] struct {
+	count int
+	first []T
+}
+
+func (n *named[T]) add(one T) {
+	if n.count++; n.count <= namedMax {
+		n.first = append(n.first, one)
+	}
+}
+
+// fitness counts how the postings of the journal's payments differ from them.
+type fitness struct {
+	compared int
+	scaled   int // its amount is the payment's in minor units
+	opposite int // it has the payment's amount, in the other direction
+	factor   int64
+}
+
+func (f *fitness) add(p *ops.Payment, b booking) {
+	if b.postings == 0 {
+		return
+	}
+	factor := int64(1)
+	for range placesOf(p.Currency) {
+		factor *= 10
+	}
+	switch f.compared++; {
+	case b.amount.Currency != p.Currency:
+	case factor > 1 && b.amount.Minor == p.Minor*factor:
+		f.scaled, f.factor = f.scaled+1, factor
+	case b.amount.Minor == p.Minor && b.state != directionOf(p.Kind):
+		f.opposite++
+	}
+}
+
+// misread refuses a file of which most differs in a way that an option explains, unless that option was given. Its
+// differences would fill the list of disagreements, and each would have to be closed.
+func (c *comparison) misread() error {
+	switch f, o := c.fitness, &c.file.options; {
+	case o.Amounts == "" && 2*f.scaled > f.compared:
+		return fmt.Errorf("%w: the amounts are %d times the journal's, for %d of %d payments; "+
+			"give --amounts minor if they are fen or cents, or --amounts major if the core has really booked them",
+			ErrAmbiguous, f.factor, f.scaled, f.compared)
+	case o.View == "" && c.file.directed && 2*f.opposite > f.compared:
+		return fmt.Errorf("%w: debit and credit are the opposite of the journal's, for %d of %d payments; "+
+			"give --view payee if it is about the account that receives the payments, "+
+			"or --view customer if the core has really booked them so", ErrAmbiguous, f.opposite, f.compared)
+	}
+	return nil
+}
+
+// warn completes the report by what the operator must check.
+func (c *comparison) warn() {
+	f := c.file
+	c.Form, c.IgnoredColumns, c.Skipped, c.Warnings = f.form, f.ignored, slices.Clone(f.skipped.first), slices.Clone(f.warnings)
+	if more := f.skipped.count - len(c.Skipped); more > 0 {
+		c.Skipped = append(c.Skipped, money.Grouped(int64(more))+" more")
+	}
+	about := func(lines named[int], text string) {
+		if lines.count == 0 {
+			return
+		}
+		var numbers []string
+		for _, n := range slices.Sorted(slices.Values(lines.first)) {
+			numbers = append(numbers, strconv.Itoa(n))
+		}
+		if more := lines.count - len(numbers); more > 0 {
+			numbers = append(numbers, fmt.Sprintf("and %d more", more))
+		}
+		c.Warnings = append(c.Warnings, fmt.Sprintf("line %s: %s", strings.Join(numbers, ", "), text))
+	}
+	about(f.unbalanced, "the amount of the entry is not the sum of its transactions, and only these were compared; ask the core's operators what the rest is")
+	about(c.unordered, "it is not certain that the reversal and what it reverses are in the order of their bookings; "+
+		"export the oldest line first, or add a column with date and time")
+	about(c.unplaced, `no payment has the reference of the reversal; if reversals have references of their own, add the column "original reference"`)
+	about(c.guessed, "the core has given the reference to several payments, so one was chosen by its amount and time; "+
+		"check that, and give --date for a daily file")
+}
+
+// undecided says why the file does not show how a payment in doubt has ended, or returns "". The period must be closed.
+func (c *comparison) undecided(f *Finding) string {
+	at, missing := f.booked, f.Said == journal.SaidMissing
+	switch {
+	case (!c.given.From.IsZero() || c.head.foreign) && at.from < c.sure.from,
+		(!c.given.To.IsZero() || c.tail.foreign) && at.from+bookedWithin.Milliseconds() > c.sure.to,
+		!c.given.Written.IsZero() && at.to > c.given.Written.Add(writtenSlack).UnixMilli():
+		return UndecidedCutOff
+	case c.file.unbooked > 0, missing && (c.byHost || c.file.unread > 0 || c.strays[journal.Money{Minor: f.Minor, Currency: f.PaymentCurrency}]),
+		c.shared != nil && c.shared[f.Line]:
+		return UndecidedReference
+	}
+	return f.Undecided
+}
