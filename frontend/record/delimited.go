@@ -1,6 +1,7 @@
 package record
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/csv"
 	"errors"
@@ -33,13 +34,17 @@ func (t *Table) findDelimiter() error {
 			if bytes.Count(line, []byte(`"`))%2 == 1 { // a name may be wrapped in its cell
 				text = head[offset:]
 			}
-			rows := rowsOf(bytes.NewReader(text), delimiter, true)
+			rows, _ := rowsOf(bytes.NewReader(text), delimiter, true)
 			cells, _ := rows.Read()
 			found, err := t.tryHeader(cells, above+1)
 			if found {
-				text = text[:rows.InputOffset()]
+				lines, _ := rows.FieldPos(len(cells) - 1)
+				lines += strings.Count(cells[len(cells)-1], "\n")
+				for _, l := range bytes.SplitAfter(text, []byte("\n"))[:lines] {
+					offset += len(l)
+				}
 				// Unless the header has it too, a space after the delimiter may be part of a password.
-				return t.readDelimited(delimiter, !t.exact || bytes.Contains(line, []byte(string(delimiter)+" ")), above+max(1, bytes.Count(text, []byte("\n"))), offset+len(text))
+				return t.readDelimited(delimiter, !t.exact || bytes.Contains(line, []byte(string(delimiter)+" ")), above+lines, offset)
 			}
 			if err != nil {
 				return err
@@ -52,10 +57,11 @@ func (t *Table) findDelimiter() error {
 	return t.noHeader
 }
 
-func rowsOf(r io.Reader, delimiter rune, spaced bool) *csv.Reader {
-	rows := csv.NewReader(r)
-	rows.Comma, rows.FieldsPerRecord, rows.LazyQuotes, rows.TrimLeadingSpace = delimiter, -1, true, spaced && delimiter != '\t' && delimiter != ' '
-	return rows
+func rowsOf(r io.Reader, delimiter rune, spaced bool) (*csv.Reader, *unpadded) {
+	text := &unpadded{from: bufio.NewReader(r), delimiter: []byte(string(delimiter)), spaced: spaced && delimiter != '\t' && delimiter != ' '}
+	rows := csv.NewReader(text)
+	rows.Comma, rows.FieldsPerRecord, rows.LazyQuotes, rows.TrimLeadingSpace = delimiter, -1, true, text.spaced
+	return rows, text
 }
 
 // readDelimited makes the table read the rows that follow the header, which ends at a line and an offset.
@@ -64,10 +70,11 @@ func (t *Table) readDelimited(delimiter rune, spaced bool, above, offset int) er
 	if _, err := io.CopyN(io.Discard, source.from, int64(offset)); err != nil {
 		return err
 	}
-	rows, line, last := rowsOf(source, delimiter, spaced), above+1, slices.Max(t.at)
+	rows, text := rowsOf(source, delimiter, spaced)
+	line, last := above+1, slices.Max(t.at)
 	rows.ReuseRecord = true
 	t.rows = func() (row, error) {
-		source.left = RowBytesMax
+		source.left, text.stray = RowBytesMax, false
 		cells, err := rows.Read()
 		if err == io.EOF {
 			return row{}, err
@@ -80,6 +87,9 @@ func (t *Table) readDelimited(delimiter rune, spaced bool, above, offset int) er
 		for i, cell := range cells {
 			if i >= len(t.header) && clean(cell) != "" {
 				r.fault = fmt.Errorf("the row has %d cells, but the header has %d; put values that contain %q in quotation marks", len(cells), len(t.header), delimiter)
+			}
+			if _, rest, _ := strings.Cut(cell, `"`); text.stray && len(cells) < len(t.header) && strings.ContainsRune(rest, delimiter) {
+				r.fault = errors.New("text follows a closing quotation mark, so two cells would be read as one; move it inside the marks, or double the mark")
 			}
 			if _, rest, ok := strings.Cut(cell, "\n"); ok && err == nil && strings.Count(rest, string(delimiter)) >= max(last, 1) {
 				err = errors.New("a quotation mark is not closed on this line, so the next rows would be part of one cell; close or remove it")

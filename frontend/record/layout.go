@@ -143,6 +143,8 @@ func (f *field) value(cell string, kind cellKind) ([]byte, error) {
 		text = inner
 	case kind == dateCell:
 		return nil, errors.New("is a date cell, which has no time zone and may have been another text; format the column as text, and enter the value again")
+	case kind == distortedCell && !f.number && !reflect.Zero(f.of).CanFloat(): // an amount or a share is the same in any format
+		return nil, errors.New("has a number format that shows other digits than the cell holds; format the column as text, and enter the whole value")
 	case Rounded(text):
 		return nil, ErrRounded
 	case errorValue.MatchString(text):

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"strconv"
 	"strings"
 )
@@ -155,8 +154,13 @@ func columnOf(reference string) (column int) {
 
 // cell reads a cell as the text that a CSV file would have.
 func (s *sheet) cell(start xml.StartElement) (string, cellKind, error) {
-	value, formula, err := s.part.content()
-	switch kind := attribute(start, "t"); {
+	var format numberFormat
+	if style, err := strconv.Atoi(attribute(start, "s")); err == nil && style >= 0 && style < len(s.formats) {
+		format = s.formats[style]
+	}
+	kind := attribute(start, "t")
+	value, formula, err := s.part.content(kind == "inlineStr")
+	switch {
 	case err != nil:
 		return "", textCell, err
 	case value == "" && len(formula) > 1 && formula[0] == '"' && strings.IndexByte(formula[1:], '"') == len(formula)-2:
@@ -175,35 +179,14 @@ func (s *sheet) cell(start xml.StartElement) (string, cellKind, error) {
 		if i > 0 {
 			from = s.ends[i-1]
 		}
-		return string(s.texts[from:s.ends[i]]), textCell, nil
+		return format.showText(string(s.texts[from:s.ends[i]])), textCell, nil
 	case kind == "b":
 		return strconv.FormatBool(value == "1"), textCell, nil
-	case kind != "" && kind != "n":
+	case kind == "e":
 		return value, textCell, nil
+	case kind != "" && kind != "n":
+		return format.showText(value), textCell, nil
 	}
-	var format numberFormat
-	if style, err := strconv.Atoi(attribute(start, "s")); err == nil && style >= 0 && style < len(s.formats) {
-		format = s.formats[style]
-	}
-	text, kind := format.show(value)
-	return text, kind, nil
-}
-
-// show writes a number with the digits that a spreadsheet keeps. One that has more gets an exponent, as on the screen.
-func (f numberFormat) show(value string) (string, cellKind) {
-	n, err := strconv.ParseFloat(strings.TrimSpace(value), 64)
-	switch {
-	case err != nil:
-		return value, textCell
-	case f.date:
-		return value, dateCell
-	case math.Abs(n) >= math.Pow10(ExactDigits):
-		return strconv.FormatFloat(n, 'E', 3, 64), numberCell
-	}
-	n, _ = strconv.ParseFloat(strconv.FormatFloat(n, 'E', ExactDigits-1, 64), 64) // 0.1+0.2 is stored with 17 digits
-	text := strconv.FormatFloat(n, 'f', -1, 64)
-	if digits(text) && len(text) < f.digits {
-		return strings.Repeat("0", f.digits-len(text)) + text, textCell
-	}
-	return text, numberCell
+	text, shown := format.show(value)
+	return text, shown, nil
 }

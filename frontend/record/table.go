@@ -66,6 +66,7 @@ const (
 	textCell cellKind = iota
 	numberCell
 	dateCell
+	distortedCell // a number whose format shows other digits than it has; its text is the number itself
 )
 
 func (r *row) cell(i int) string {
@@ -208,10 +209,12 @@ func simplified(name string) string {
 	}, name)
 }
 
-// trimmed removes the padding of a cell. 0x1a is the character with which DOS programs end a text.
-func trimmed(cell string) string {
-	return strings.TrimFunc(cell, func(r rune) bool { return unicode.IsSpace(r) || r == '\ufeff' || r == '\u200b' || r == 0x1a || r == 0 })
+// isPadding reports whether a character means nothing at the ends of a cell. With 0x1a, DOS programs end a text.
+func isPadding(r rune) bool {
+	return unicode.IsSpace(r) || r == '\ufeff' || r == '\u200b' || r == 0x1a || r == 0
 }
+
+func trimmed(cell string) string { return strings.TrimFunc(cell, isPadding) }
 
 // formulaText returns the text in a cell such as ="0123", which makes a spreadsheet keep it as it is.
 func formulaText(cell string) (string, bool) {

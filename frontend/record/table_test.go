@@ -63,6 +63,10 @@ func TestTablesAreReadAsPeopleSaveThem(t *testing.T) {
 	f("id|name|\n 01 | a |\n", "2:01/a")
 	f("sep=;\nReport \"day; 1\n\n;;\nid;name\n\n;\n01;a\n \nTotal:;\n\x1a", "8:01/a")
 	f("\"id\", \"name\",note\n\"01\", \"a \"\"b\"\"\",\"two\nlines\"\n02,5\" disk\n", `2:01/a "b" 4:02/5" disk`)
+	f("id,name,label\n1,\"林半夏\" ,\"储蓄\"\n2,\"a\"\t\u3000,b\n3,\"c\" \n4,\"\"\"d\"\" , e\nf\" ,g\n5,\"h\"\x1a", "2:1/林半夏 3:2/a 4:3/c 5:4/\"d\" , e\nf 7:5/h")
+	f("\"id\" ;\"full\nname\" \n1;a\n", "3:1/a")
+	f("id\tname\tlabel\n1\t \"a\" \t\"b\"\n2\t \"Bob\" Lin\t\n", `2:1/a 3:2/"Bob" Lin`)
+	f("id,name\n1,\"5\" disk, black\"\n", `2:1/5" disk, black`)
 	f("id,name\n=\"01\",a\n'02,b,,\nid,name\n03\n", "2:01/a 3:02/b 5:03/")
 }
 
@@ -91,6 +95,7 @@ func TestABadTableIsRefusedWithItsLineAndRemedy(t *testing.T) {
 	f("id,name,Name\n", `line 1: two columns are called "name"`)
 	f("id,name\n01,a\n02,b,c\n", "line 3: the row has 3 cells, but the header has 2")
 	f("id,name,note\n01,a,\"open\n02,b,x\n", "line 2: a quotation mark is not closed")
+	f("id,name,label\n1,\"a\"x,\"b\"\n", "line 2: text follows a closing quotation mark")
 	f("id,name\n01,a\n02,"+strings.Repeat("x", 3*RowBytesMax), "line 3: the row is longer than 65536 bytes")
 }
 

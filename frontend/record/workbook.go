@@ -2,11 +2,13 @@ package record
 
 import (
 	"archive/zip"
+	"cmp"
 	"encoding/xml"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"net/url"
 	"path"
 	"regexp"
 	"strconv"
@@ -26,7 +28,7 @@ const (
 // workbook reads the cells of an Office Open XML workbook (ECMA-376) as a stream. The row iterator of excelize would not
 // do: it does not tell a number, which may be rounded, from a text, and it unzips large sheets to files in the clear.
 type workbook struct {
-	parts   map[string]*zip.File // by path, in small letters
+	parts   map[string]*zip.File // by partName
 	sheets  []sheetName
 	formats []numberFormat // by style
 	texts   []byte         // the shared texts, without pointers
@@ -42,12 +44,6 @@ type sheetName struct {
 	path  string
 }
 
-// numberFormat is what matters of the way in which a number is shown.
-type numberFormat struct {
-	date   bool
-	digits int // to which it is filled up with leading zeros
-}
-
 func damaged(err error) error {
 	return fmt.Errorf("the workbook is damaged or incomplete (%.100s); copy or save it again", err)
 }
@@ -59,23 +55,58 @@ func openWorkbook(content *io.SectionReader) (*workbook, error) {
 	}
 	w := &workbook{parts: map[string]*zip.File{}}
 	for _, part := range archive.File {
-		w.parts[strings.ToLower(strings.ReplaceAll(part.Name, `\`, "/"))] = part
+		w.parts[partName(part.Name)] = part
+	}
+	roots, _ := w.links("") // some writers leave them out
+	main := roots["officeDocument"]
+	if w.parts[main] == nil {
+		main = "xl/workbook.xml"
 	}
 	switch {
-	case w.parts["xl/workbook.xml"] != nil:
-	case w.parts["xl/workbook.bin"] != nil, w.parts["content.xml"] != nil, w.parts["index/document.iwa"] != nil:
+	case path.Ext(main) == ".bin", w.parts[main] == nil && cmp.Or(w.parts["xl/workbook.bin"], w.parts["content.xml"], w.parts["index/document.iwa"]) != nil:
 		return nil, errors.New("the file is a workbook in another format (.xlsb, .ods or .numbers); save it as .xlsx or CSV")
-	case w.parts["word/document.xml"] != nil:
+	case strings.HasPrefix(main, "word/"), w.parts[main] == nil && w.parts["word/document.xml"] != nil:
 		return nil, errors.New("the file is a Word document; save the table as .xlsx or CSV")
-	default:
+	case w.parts[main] == nil:
 		return nil, errors.New("the file is a ZIP archive; unpack it")
 	}
 	var book struct {
-		Sheets []sheetName `xml:"sheets>sheet"`
-		Calc   struct {
+		XMLName xml.Name
+		Sheets  []sheetName `xml:"sheets>sheet"`
+		Calc    struct {
 			OnLoad string `xml:"fullCalcOnLoad,attr"`
 		} `xml:"calcPr"`
 	}
+	if err := w.decode(main, &book); err != nil {
+		return nil, err
+	}
+	if book.XMLName.Local != "workbook" {
+		return nil, errors.New("the file is an Office document, but no workbook; save the table as .xlsx or CSV")
+	}
+	paths, err := w.links(main)
+	if err != nil {
+		return nil, err
+	}
+	w.uncalculated, _ = strconv.ParseBool(book.Calc.OnLoad)
+	for _, sheet := range book.Sheets {
+		if sheet.path = paths[sheet.ID]; sheet.path != "" { // not a chart
+			w.sheets = append(w.sheets, sheet)
+		}
+	}
+	return w, errors.Join(w.readFormats(paths["styles"]), w.readTexts(paths["sharedStrings"]))
+}
+
+// partName returns the one spelling of a path in the archive. Writers differ in case, slashes and percent-encoding.
+func partName(name string) string {
+	if plain, err := url.PathUnescape(name); err == nil {
+		name = plain
+	}
+	return path.Clean("/" + strings.ToLower(strings.ReplaceAll(name, `\`, "/")))[1:]
+}
+
+// links returns the parts that a part refers to, or that the package does if the name is empty (ECMA-376 part 2):
+// worksheets by their ID, and the others by their type.
+func (w *workbook) links(name string) (map[string]string, error) {
 	var links struct {
 		All []struct {
 			ID     string `xml:"Id,attr"`
@@ -83,26 +114,19 @@ func openWorkbook(content *io.SectionReader) (*workbook, error) {
 			Target string `xml:",attr"`
 		} `xml:"Relationship"`
 	}
-	if err := errors.Join(w.decode("xl/workbook.xml", &book), w.decode("xl/_rels/workbook.xml.rels", &links)); err != nil {
-		return nil, err
-	}
-	w.uncalculated, _ = strconv.ParseBool(book.Calc.OnLoad)
-	paths := map[string]string{} // of worksheets by ID, and of other parts by type
+	dir, file := path.Split(name)
+	err := w.decode(dir+"_rels/"+file+".rels", &links)
+	paths := map[string]string{}
 	for _, link := range links.All {
 		key := path.Base(link.Type)
 		if key == "worksheet" {
 			key = link.ID
 		}
-		if paths[key] = path.Join("xl", link.Target); path.IsAbs(link.Target) {
-			paths[key] = link.Target[1:]
+		if paths[key] = partName(dir + link.Target); strings.IndexAny(link.Target, `/\`) == 0 {
+			paths[key] = partName(link.Target)
 		}
 	}
-	for _, sheet := range book.Sheets {
-		if sheet.path = paths[sheet.ID]; sheet.path != "" { // not a chart
-			w.sheets = append(w.sheets, sheet)
-		}
-	}
-	return w, errors.Join(w.readFormats(paths["styles"]), w.readTexts(paths["sharedStrings"]))
+	return paths, err
 }
 
 // part is an open XML document of a workbook.
@@ -114,7 +138,7 @@ type part struct {
 
 // open checks the size that the archive states, to which archive/zip holds the content.
 func (w *workbook) open(name string, bytesMax int64) (*part, error) {
-	entry := w.parts[strings.ToLower(name)]
+	entry := w.parts[name]
 	if entry == nil {
 		return nil, damaged(fmt.Errorf("%s: %w", name, fs.ErrNotExist))
 	}
@@ -154,8 +178,10 @@ func (p *part) seek(name string) (xml.StartElement, error) {
 	}
 }
 
-// content reads the rest of a cell or of a shared text: its value without phonetic guides, and its formula.
-func (p *part) content() (value, formula string, err error) {
+// content reads the rest of a cell or of a shared text: its value without phonetic guides, and its formula. Some writers
+// store a cell both as a text and as a value; inline says that the text counts.
+func (p *part) content(inline bool) (value, formula string, err error) {
+	text := ""
 	for depth, in := 1, ""; depth > 0; {
 		token, err := p.Token()
 		switch token := token.(type) {
@@ -168,18 +194,24 @@ func (p *part) content() (value, formula string, err error) {
 		case xml.EndElement:
 			depth, in = depth-1, ""
 		case xml.CharData:
-			if in == "v" || in == "t" {
+			switch in {
+			case "v":
 				value += string(token)
-			} else if in == "f" {
+			case "t":
+				text += string(token)
+			case "f":
 				formula += string(token)
 			}
 		}
-		if len(value)+len(formula) > 2*RowBytesMax { // a cell has at most 32,767 characters
+		if max(len(value), len(text))+len(formula) > 2*RowBytesMax { // a cell has at most 32,767 characters
 			err = errRowTooLong
 		}
 		if err != nil {
 			return "", "", damaged(err)
 		}
+	}
+	if text != "" && (inline || value == "") {
+		value = text
 	}
 	if strings.Contains(value, "_x") {
 		value = escaped.ReplaceAllStringFunc(value, func(code string) string {
@@ -190,11 +222,7 @@ func (p *part) content() (value, formula string, err error) {
 	return value, formula, nil
 }
 
-var (
-	escaped = regexp.MustCompile(`_x[0-9A-Fa-f]{4}_`)
-	// literal matches what a format code shows as it is, and its colours and conditions.
-	literal = regexp.MustCompile(`"[^"]*"|\[[^\]]*\]|[\\_*].|[ -]|(?i:general)`)
-)
+var escaped = regexp.MustCompile(`_x[0-9A-Fa-f]{4}_`)
 
 func (w *workbook) readTexts(name string) error {
 	if name == "" {
@@ -211,7 +239,7 @@ func (w *workbook) readTexts(name string) error {
 		} else if err != nil {
 			return err
 		}
-		text, _, err := p.content()
+		text, _, err := p.content(true)
 		if err != nil {
 			return err
 		}
@@ -235,15 +263,12 @@ func (w *workbook) readFormats(name string) error {
 	err := w.decode(name, &styles)
 	own := map[int]numberFormat{}
 	for _, f := range styles.Own {
-		code, _, _ := strings.Cut(literal.ReplaceAllString(f.Code, ""), ";")
-		if own[f.ID] = (numberFormat{date: strings.ContainsAny(code, "ymdhYMDH")}); strings.Trim(code, "0") == "" {
-			own[f.ID] = numberFormat{digits: min(len(code), 64)}
-		}
+		own[f.ID] = parseFormat(f.Code)
 	}
 	for _, f := range styles.Cells {
 		format, ok := own[f.ID]
-		if id := f.ID; !ok { // built in; from 27, the dates of East Asia
-			format.date = id >= 14 && id <= 22 || id >= 27 && id <= 36 || id >= 45 && id <= 47 || id >= 50 && id <= 58
+		if !ok {
+			format = builtInFormat(f.ID)
 		}
 		w.formats = append(w.formats, format)
 	}

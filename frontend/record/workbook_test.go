@@ -3,6 +3,7 @@ package record
 import (
 	"archive/zip"
 	"bytes"
+	"fmt"
 	"io"
 	"strings"
 	"testing"
@@ -112,6 +113,40 @@ func TestADamagedOrHugeSheetIsRefused(t *testing.T) {
 	expectLines(t, zipped(inlineSheet[:strings.Index(inlineSheet, "</x:sheetData>")], 0), Options{}, "the workbook is damaged")
 	expectLines(t, zipped("", uint64(SheetBytesMax)+1), Options{}, "the workbook is too large")
 	expectLines(t, strings.ReplaceAll(zipped("", 0), "xl/workbook.xml", "customers-1.csv"), Options{}, "the file is a ZIP archive; unpack it")
+}
+
+func TestACellThatIsStoredTwiceCountsOnce(t *testing.T) {
+	for _, cell := range []string{
+		`<c t="inlineStr"><is><t>4712</t></is><v>4712</v></c>`, `<c t="inlineStr"><v>0</v><is><r><t>47</t></r><r><t>12</t></r></is></c>`,
+		`<c t="inlineStr"><v>4712</v></c>`, `<c><v>4712</v><is><t>4,712.00</t></is></c>`,
+	} {
+		expectLines(t, zipped(strings.Replace(inlineSheet, "<x:c><x:v>1</x:v></x:c>", cell, 1), 0), Options{}, "line 2 {id:4712,user:aB}")
+	}
+}
+
+func TestThePartsAreWhereTheRelationshipsSay(t *testing.T) {
+	f := func(mainLink, main, links, sheetLink, sheet, want string) {
+		t.Helper()
+		const link = `<Relationships><Relationship Id="1" Type="http://purl.oclc.org/ooxml/officeDocument/relationships/%s" Target="%s"/></Relationships>`
+		var out bytes.Buffer
+		archive := zip.NewWriter(&out)
+		for name, text := range map[string]string{
+			"_rels/.rels": fmt.Sprintf(link, "officeDocument", mainLink), main: `<workbook><sheets><sheet name="a" r:id="1"/></sheets></workbook>`,
+			links: fmt.Sprintf(link, "worksheet", sheetLink), sheet: inlineSheet,
+		} {
+			part, _ := archive.Create(name)
+			_, _ = io.WriteString(part, text)
+		}
+		archive.Close()
+		expectLines(t, out.String(), Options{}, want)
+	}
+	const read = "line 2 {id:1,user:aB}"
+	f("workbook.xml", "workbook.xml", "_rels/workbook.xml.rels", "sheet1.xml", "sheet1.xml", read)
+	f("/a/b/Book2.xml", "a/b/book2.xml", "a/b/_rels/book2.xml.rels", "../../my%20sheet.xml", "my sheet.xml", read)
+	f("./xl/workbook.xml", "/xl/workbook.xml", `xl\_rels\workbook.xml.rels`, `\data\1.xml`, "./data/1.xml", read)
+	f("gone.xml", "xl/workbook.xml", "xl/_rels/workbook.xml.rels", "a.xml", "xl/a.xml", read)
+	f("book.bin", "book.bin", "_rels/book.bin.rels", "a.bin", "a.bin", "the file is a workbook in another format")
+	f("ppt/slides.xml", "b.xml", "c.xml", "d.xml", "ppt/slides.xml", "the file is an Office document, but no workbook")
 }
 
 func FuzzSheet(f *testing.F) {
