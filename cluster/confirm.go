@@ -257,7 +257,7 @@ func (n *Node) authorise(c *call, x *Confirmation) {
 			AmountMinor: x.Amount.Minor, Currency: x.Amount.Currency,
 			CreditorAccount: x.CreditorAccount, CreditorName: x.CreditorName, DebtorAccount: x.DebtorAccount,
 			Factor: x.Proof.Factor, FactorStep: x.Proof.Step, Credential: bytes.Clone(x.Proof.Credential), SignCount: x.Proof.SignCount,
-			SentTo: bytes.Clone(x.Proof.SentTo), KnownDevice: x.KnownDevice, TotpMaxMinor: x.TOTPMax, ClickedMs: int64(clicked),
+			Synced: x.Proof.Synced, SentTo: bytes.Clone(x.Proof.SentTo), KnownDevice: x.KnownDevice, TotpMaxMinor: x.TOTPMax, ClickedMs: int64(clicked),
 		}},
 	}
 	c.size = sizeInEntry(c.cmd)

@@ -125,7 +125,7 @@ func optionsJSON(options map[string]any) string {
 
 // CheckPasskey checks an assertion for a challenge. assertion is the browser's JSON. The attempt is committed first
 // (rule 9). Nobody guesses signatures, but a customer who fails five times at any factor has to wait. When the journal
-// accepts the proof, it checks that the signature counter has increased.
+// accepts the proof, it checks that the signature counter has increased, unless the passkey is synced.
 //
 // Errors: ErrMalformed, ErrReplaced and ErrEnded (no attempt was counted), ErrPasskey, ErrWrong (after the last attempt
 // also ErrLocked), ErrLocked, ErrUnavailable.
@@ -158,11 +158,18 @@ func (s *Store) checkPasskey(session *Session, subject journal.Subject, challeng
 		return journal.Proof{}, fmt.Errorf("%w: %w", wrongFactor(&access), err)
 	}
 	s.verified.add(tried, s.wall())
-	return passkeyProof(given), nil
+	return s.passkeyProof(c.ID, key, given), nil
 }
 
-func passkeyProof(a *protocol.ParsedCredentialAssertionData) journal.Proof {
-	return journal.Proof{Factor: command.Factor_FACTOR_PASSKEY, Credential: a.RawID, SignCount: a.Response.AuthenticatorData.Counter}
+// passkeyProof returns the proof of a verified assertion.
+func (s *Store) passkeyProof(customer journal.CustomerID, key *journal.Passkey, a *protocol.ParsedCredentialAssertionData) journal.Proof {
+	data := &a.Response.AuthenticatorData
+	synced := data.Flags.HasBackupEligible()
+	if synced && !key.CounterAdvanced(data.Counter) {
+		s.failures.log(time.Now(), "session: the counter of a synced passkey has not advanced, which is usual on another device",
+			"customer", customer, "counter", data.Counter, "last", key.SignCount)
+	}
+	return journal.Proof{Factor: command.Factor_FACTOR_PASSKEY, Credential: a.RawID, SignCount: data.Counter, Synced: synced}
 }
 
 // passkeyOf returns the customer's passkey with that id, or nil.

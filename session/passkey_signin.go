@@ -186,7 +186,7 @@ func (s *Store) checkAssertion(to Purpose, token, assertion []byte, username str
 	if err := s.site.verify(given, challenge, key.PublicKey); err != nil {
 		return Assertion{Customer: c.ID}, fmt.Errorf("%w: %w", ErrWrong, err)
 	}
-	return Assertion{c.ID, consent, passkeyProof(given), sha256.Sum256(key.PublicKey), tagOfPassword(&c)}, nil
+	return Assertion{c.ID, consent, s.passkeyProof(c.ID, key, given), sha256.Sum256(key.PublicKey), tagOfPassword(&c)}, nil
 }
 
 // ownerOf returns the customer for whom the prompt was made, or else the one whom the handle or the user name stands for. If
@@ -225,7 +225,7 @@ func (s *Store) SignInByPasskey(a *Assertion, device []byte, deadline time.Time)
 
 func (a *Assertion) command() *command.SignInByPasskey {
 	in := &command.SignInByPasskey{
-		Customer: uint64(a.Customer), Credential: a.Proof.Credential, SignCount: a.Proof.SignCount, Checked: a.key[:],
+		Customer: uint64(a.Customer), Credential: a.Proof.Credential, SignCount: a.Proof.SignCount, Synced: a.Proof.Synced, Checked: a.key[:],
 		IssuedMs: a.Consent.Issued.UnixMilli(), AfterEpoch: uint64(a.Consent.epoch),
 	}
 	if a.Consent.Payment != (journal.PaymentID{}) {

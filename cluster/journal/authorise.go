@@ -14,7 +14,7 @@ func (m *Machine) authorise(c *command.Authorise, out *Result) {
 		return
 	}
 	r := &m.found.rec
-	proof := Proof{c.GetFactor(), c.GetFactorStep(), c.GetCredential(), c.GetSignCount(), c.GetSentTo()}
+	proof := Proof{c.GetFactor(), c.GetFactorStep(), c.GetCredential(), c.GetSignCount(), c.GetSentTo(), c.GetSynced()}
 	if c.Node == 0 || c.Incarnation == 0 || !m.wellFormed(&proof) {
 		m.answer(BadCommand, out)
 		return

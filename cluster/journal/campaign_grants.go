@@ -130,7 +130,8 @@ func (m *Machine) Baseline(except PartnerID, from, to Millis) uint32 {
 }
 
 // decideGrant sets a campaign's grants, workers and status. It computes the grants unless an operator has given them.
-func (m *Machine) decideGrant(c *Campaign, given []uint32) {
+// A step that meets an outage gets none.
+func (m *Machine) decideGrant(c *Campaign, given []uint32, outages []Activation) {
 	if c.Capacity = m.CoreCapacity(); c.Capacity == 0 && len(given) == 0 {
 		c.propose()
 		return
@@ -147,6 +148,9 @@ func (m *Machine) decideGrant(c *Campaign, given []uint32) {
 		grant := min(int64(step.Asked), (int64(c.Capacity)*bookable-baseline-others.payments)/ShareWhole)
 		if perNode > 0 && redirect > 0 {
 			grant = min(grant, (perNode*int64(nodes.Fixed+nodes.WorkersMax)-signIns)/redirect)
+		}
+		if slices.ContainsFunc(outages, func(a Activation) bool { return a.Start < end && step.From < a.End }) {
+			grant = 0
 		}
 		if grant = max(grant, 0); len(given) > 0 {
 			grant = int64(given[i])

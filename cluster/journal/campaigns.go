@@ -151,7 +151,9 @@ func (m *Machine) noticeCampaign(c *command.NoticeCampaign, out *Result) {
 		for _, step := range c.Steps {
 			next.Steps = append(next.Steps, Step{From: Millis(step.GetFromMs()), Asked: step.GetTps()})
 		}
-		if m.decideGrant(&next, nil); m.needsOperator(&next) {
+		outages := m.outages(m.version)
+		next.splitAt(outages)
+		if m.decideGrant(&next, nil, outages); m.needsOperator(&next) {
 			next.propose()
 		}
 		s := m.editSchedule()
@@ -175,13 +177,17 @@ func (s *Schedule) editCampaign(at int) *Campaign {
 // Decided returns an open campaign as it would be after a DecideCampaign with these grants, or false if there is no such
 // campaign, or if the grants are not none or one for each step, each within RateMax.
 func (m *Machine) Decided(id CampaignID, grants []uint32) (Campaign, bool) {
+	return m.decided(id, grants, VersionNewest)
+}
+
+func (m *Machine) decided(id CampaignID, grants []uint32, version uint32) (Campaign, bool) {
 	at := m.schedule.indexOf(id)
 	if at < 0 || len(grants) > 0 && (len(grants) != len(m.schedule.Campaigns[at].Steps) || slices.Max(grants) > RateMax) {
 		return Campaign{}, false
 	}
 	c := m.schedule.Campaigns[at]
 	c.Steps = slices.Clone(c.Steps)
-	m.decideGrant(&c, grants)
+	m.decideGrant(&c, grants, m.outages(version))
 	return c, true
 }
 
@@ -191,7 +197,7 @@ func (m *Machine) decideCampaign(c *command.DecideCampaign, out *Result) {
 	if at < 0 {
 		return
 	}
-	next, ok := m.Decided(CampaignID(c.CampaignId), c.Grants)
+	next, ok := m.decided(CampaignID(c.CampaignId), c.Grants, m.version)
 	if !ok {
 		out.Verdict = BadCommand
 		return

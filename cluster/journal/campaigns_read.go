@@ -68,7 +68,7 @@ func (m *Machine) Room(id CampaignID) (room []uint32) {
 	for i := range c.Steps {
 		c.Steps[i].Asked = RateMax
 	}
-	if m.decideGrant(&c, nil); c.Status == CampaignProposed {
+	if m.decideGrant(&c, nil, m.outages(VersionNewest)); c.Status == CampaignProposed {
 		return nil
 	}
 	for _, step := range c.Steps {

@@ -90,8 +90,8 @@ var commandTable = indexByBody(
 	row((*Command).GetActivatePlan, (*Machine).activatePlan, VersionStatistics, needsNothing, noSubject),
 	row((*Command).GetApprovePlan, (*Machine).approvePlan, VersionStatistics, approvalNeeds, noSubject),
 	row((*Command).GetDeactivatePlan, (*Machine).deactivatePlan, VersionStatistics, needsNothing, noSubject),
-	row((*Command).GetNoticeCampaign, (*Machine).noticeCampaign, VersionStatistics, noticeNeeds, noSubject),
-	row((*Command).GetDecideCampaign, (*Machine).decideCampaign, VersionStatistics, needsNothing, noSubject),
+	row((*Command).GetNoticeCampaign, (*Machine).noticeCampaign, VersionStatistics, grantNeeds, noSubject),
+	row((*Command).GetDecideCampaign, (*Machine).decideCampaign, VersionStatistics, grantNeeds, noSubject),
 	row((*Command).GetCancelCampaign, (*Machine).cancelCampaign, VersionStatistics, needsNothing, noSubject),
 	row((*Command).GetRecordNodeCapacity, (*Machine).recordNodeCapacity, VersionStatistics, needsNothing, noSubject),
 
@@ -156,7 +156,9 @@ func row[B interface {
 		subject:  func(c *Command) subject { return about(body(c)) },
 		versions: func(c *Command) versions {
 			if b := body(c); b != none {
-				return needs(b).atLeast(since)
+				v := needs(b).atLeast(since)
+				v.batch = max(v.batch, syncedNeeds(b))
+				return v
 			}
 			return firstVersion
 		},

@@ -107,5 +107,5 @@ func TestVersions_DependOnTheFieldsThatAreSet(t *testing.T) {
 	f(&command.PutPartner{Fingerprints: [][]byte{some}}, 1, 1)
 	f(&command.PutPartner{DebitsPerSecond: 1}, 19, 15)
 	f(&command.PutPartner{Fingerprints: [][]byte{some}, RequireActivation: true}, 19, 19)
-	f(&command.NoticeCampaign{}, 19, 16)
+	f(&command.NoticeCampaign{}, 20, 16)
 }

@@ -20,6 +20,7 @@ type Proof struct {
 	Credential []byte // passkey: its credential id
 	SignCount  uint32 // passkey: the signature counter of the assertion
 	SentTo     []byte // message: SHA-256 of the sealed telephone number to which the code was sent; empty in earlier versions
+	Synced     bool   // passkey: it may be on several devices (the flag "backup eligible" of the assertion)
 }
 
 // TOTP returns the proof of a one-time code from the customer's own authenticator.
@@ -52,12 +53,12 @@ type factors struct {
 
 // Command encodes the proof for a command.
 func (p *Proof) Command() *command.Proof {
-	return &command.Proof{Factor: p.Factor, Step: p.Step, Credential: p.Credential, SignCount: p.SignCount, SentTo: p.SentTo}
+	return &command.Proof{Factor: p.Factor, Step: p.Step, Credential: p.Credential, SignCount: p.SignCount, SentTo: p.SentTo, Synced: p.Synced}
 }
 
 // proofOf decodes the proof that a command carries.
 func proofOf(p *command.Proof) Proof {
-	return Proof{p.GetFactor(), p.GetStep(), p.GetCredential(), p.GetSignCount(), p.GetSentTo()}
+	return Proof{p.GetFactor(), p.GetStep(), p.GetCredential(), p.GetSignCount(), p.GetSentTo(), p.GetSynced()}
 }
 
 // wellFormed reports whether a proof has exactly the fields that its factor requires.
@@ -123,7 +124,7 @@ func (m *Machine) provesAt(slot uint32, subject Subject, p *Proof, at Millis) Ve
 		return Done
 	}
 	k := f.passkey(p.Credential)
-	if k == nil || !counterAdvanced(k.SignCount, p.SignCount) {
+	if k == nil || !m.counterFits(k, p.SignCount, p.Synced) {
 		return FactorRefused
 	}
 	return Done
@@ -136,10 +137,17 @@ func (m *Machine) hasPhone(id CustomerID, sentTo []byte) bool {
 	return bytes.Equal(sum[:], sentTo)
 }
 
-// counterAdvanced reports whether a signature counter has advanced. If it has not, the authenticator's key was probably copied
-// (WebAuthn level 3, 6.1.1). Authenticators without a counter, such as those that synchronise passkeys between devices,
+// CounterAdvanced reports whether an assertion's signature counter is above the last one. Authenticators without a counter
 // always report 0.
-func counterAdvanced(last, now uint32) bool { return now > last || now == 0 && last == 0 }
+func (k *Passkey) CounterAdvanced(now uint32) bool {
+	return now > k.SignCount || now == 0 && k.SignCount == 0
+}
+
+// counterFits refuses a counter that has not advanced, because the key was then probably copied (WebAuthn level 3, 6.1.1).
+// A synced passkey is copied on purpose, and each of its devices may count by itself.
+func (m *Machine) counterFits(k *Passkey, now uint32, synced bool) bool {
+	return k.CounterAdvanced(now) || synced && m.version >= VersionArchive
+}
 
 // spend marks a valid proof of a subject as used and clears the failed attempts at one-time codes.
 func (m *Machine) spend(slot uint32, subject Subject, p *Proof) {

@@ -366,6 +366,28 @@ func TestPasskey_CounterThatDoesNotIncreaseIsRefused(t *testing.T) {
 	b.must(Done, b.byPasskey(b.create(4), "none", 0))
 }
 
+func TestPasskey_TheCounterOfASyncedOneProvesNothing(t *testing.T) {
+	b := newBank(t, DefaultLimits())
+	b.must(Done, enrolment("k1", 9, 1))
+	pay := b.byPasskey(b.create(1), "k1", 8)
+	pay.Synced = true
+	if verdict := b.inBatchOf(VersionSecurity, pay); verdict != FactorRefused {
+		t.Errorf("an older batch gives %v", verdict)
+	}
+	b.must(Done, pay)
+	second := enrolment("k2", 0, 0)
+	second.Proof = &command.Proof{Factor: command.Factor_FACTOR_PASSKEY, Credential: []byte("k1"), SignCount: 7, Synced: true}
+	b.must(Done, second)
+	in := passkeySignIn("k1", 0, b.now)
+	b.must(FactorRefused, in)
+	in.Synced = true
+	b.must(Done, in)
+	b.must(FactorUsed, in)
+	if version := VersionOf(wrap(named("command", "reset"), &command.ResetPassword{Passkey: in})); version != VersionArchive {
+		t.Errorf("a reset by a synced passkey needs version %d", version)
+	}
+}
+
 func TestPasskey_CannotPayAfterItWasRemoved(t *testing.T) {
 	b := newBank(t, DefaultLimits())
 	b.must(Done, enrolment("k1", 0, 1))

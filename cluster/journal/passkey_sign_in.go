@@ -61,7 +61,7 @@ func (m *Machine) acceptsAssertion(r *accessRecord, f *factors, c *command.SignI
 	case issued < max(r.signedIn, f.challengesFrom) || issued <= m.now-ChallengeFor || issued > m.now+m.limits.ClockSlack,
 		c.AfterEpoch != 0 && r.epoch > Epoch(c.AfterEpoch):
 		return FactorUsed
-	case !counterAdvanced(k.SignCount, c.SignCount):
+	case !m.counterFits(k, c.SignCount, c.Synced):
 		return FactorRefused
 	}
 	return Done

@@ -63,6 +63,25 @@ func versionsOf(c *Command) versions {
 	return rowOf(c).versions(c)
 }
 
+// syncedNeeds returns the batch version for a command of any kind that carries the assertion of a passkey.
+func syncedNeeds(body proto.Message) uint32 {
+	synced := false
+	switch c := body.(type) {
+	case interface{ GetSynced() bool }:
+		synced = c.GetSynced()
+	case interface{ GetProof() *command.Proof }:
+		synced = c.GetProof().GetSynced()
+	case interface {
+		GetPasskey() *command.SignInByPasskey
+	}:
+		synced = c.GetPasskey().GetSynced()
+	}
+	if synced {
+		return VersionArchive
+	}
+	return Version
+}
+
 // atLeast raises v to what a kind of command needs that nodes know since the given version. Commands from VersionCores
 // on need a batch of their own version; the earlier ones take effect in any batch.
 func (v versions) atLeast(since uint32) versions {
@@ -325,7 +344,8 @@ func putPartnerNeeds(c *command.PutPartner) versions {
 	return v
 }
 
-func noticeNeeds(*command.NoticeCampaign) versions { return effectiveFrom(VersionSecurity) }
+// grantNeeds is for the commands that compute the grants of a campaign.
+func grantNeeds[B proto.Message](B) versions { return effectiveFrom(VersionArchive) }
 
 func pruneNeeds(c *command.Prune) versions {
 	if c.GetByRetention() {

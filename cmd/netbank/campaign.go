@@ -112,6 +112,11 @@ func (c *campaignShow) Run(t *terminal) error {
 			fmt.Fprintf(table, "%s\t%d\t%d\t%s\t%d\t%d\t%d\n", campaignTime(s.From), s.Asked, s.Granted, room, s.Workers, s.Offered, s.Settled)
 		}
 		_ = table.Flush()
+		for _, s := range v.Steps {
+			if s.Outage {
+				t.say("The step from %s meets a planned outage, in which nobody can pay.", campaignTime(s.From))
+			}
+		}
 	})
 }
 

@@ -1451,6 +1451,17 @@ components:
         expectedMandateShare: {type: number}
         expectedTps: {$ref: '#/components/schemas/Steps'}
         grantedTps: {$ref: '#/components/schemas/Steps'}
+        reason: {type: string, description: 'Why less is granted than was asked, if an outage is the cause. For people.'}
+        outages:
+          type: array
+          description: The planned outages during the campaign that are not over. Both lists of steps get a new step where one begins or ends.
+          items:
+            type: object
+            required: [start, end]
+            properties:
+              start: {type: string, format: date-time}
+              end: {type: string, format: date-time}
+            additionalProperties: false
         offered: {type: integer, minimum: 0, description: 'Payments that the partner has asked for during the campaign, refused ones included.'}
         settled: {type: integer, minimum: 0}
         createdAt: {type: string, format: date-time}

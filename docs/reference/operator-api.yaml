@@ -1492,6 +1492,7 @@ components:
               workers: {type: integer}
               offered: {type: integer, description: "All of the partner's payments during the step, refused ones included."}
               settled: {type: integer}
+              outage: {type: boolean, description: "A plan stops all payments during some of the step."}
     GrantRequest:
       type: object
       additionalProperties: false

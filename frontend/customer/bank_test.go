@@ -199,6 +199,7 @@ func (b *fakeBank) authorise(x cluster.Confirmation) (journal.Result, error) {
 		PaymentId: x.Payment[:], Node: 1, Incarnation: 1, Customer: uint64(x.Customer), SessionEpoch: uint64(x.SessionEpoch), SessionExpiresMs: int64(x.SessionExpires),
 		AmountMinor: x.Amount.Minor, Currency: x.Amount.Currency, CreditorAccount: x.CreditorAccount, CreditorName: x.CreditorName, DebtorAccount: x.DebtorAccount,
 		Factor: x.Proof.Factor, FactorStep: x.Proof.Step, Credential: x.Proof.Credential, SignCount: x.Proof.SignCount, KnownDevice: x.KnownDevice,
+		Synced:       x.Proof.Synced,
 		TotpMaxMinor: x.TOTPMax,
 	}}})
 }
@@ -337,13 +338,14 @@ func (k known) Listed(password string) (bool, error) { return password == k[0], 
 
 // fixture is a bank with its pages.
 type fixture struct {
-	t        testing.TB
-	bank     *fakeBank
-	pages    *Pages
-	sessions *session.Store
-	handler  fasthttp.RequestHandler
-	logs     *bytes.Buffer
-	metrics  *prometheus.Registry
+	t           testing.TB
+	bank        *fakeBank
+	pages       *Pages
+	sessions    *session.Store
+	handler     fasthttp.RequestHandler
+	logs        *bytes.Buffer
+	sessionLogs bytes.Buffer
+	metrics     *prometheus.Registry
 }
 
 // refused returns how many refusals with this code the metric counts.
@@ -376,6 +378,8 @@ func newFixtureOver(t testing.TB, b *fakeBank, public string) *fixture {
 	h := &fixture{t: t, bank: b, logs: &bytes.Buffer{}, metrics: prometheus.NewRegistry()}
 	var err error
 	h.sessions, err = session.New(session.Config{
+		Logger: slog.New(slog.NewJSONHandler(&h.sessionLogs, nil)),
+
 		Directory: h.bank, Opener: h.bank.kek, Sealer: h.bank.kek, Breached: []session.Breached{known{"trustno1"}}, Listed: []session.Breached{known{"trustno1"}}, Bank: "Example Bank", Params: session.Cheap, AllowCheapHash: true, Registerer: h.metrics, Limits: session.Limits{HashWorkers: 2, HashQueue: 8, CacheEntries: 100},
 	})
 	if err != nil {

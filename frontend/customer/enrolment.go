@@ -6,14 +6,13 @@ import (
 	"encoding/hex"
 	"errors"
 	"slices"
-	"strings"
 	"time"
-	"unicode"
 	"unicode/utf8"
 
 	"github.com/valyala/fasthttp"
 
 	"netbank/cluster/journal"
+	"netbank/frontend/internal/showable"
 	"netbank/frontend/web"
 	"netbank/session"
 )
@@ -172,7 +171,8 @@ func (c *Pages) acceptPasskey(q *request) {
 // and none that change the direction of text, because messages to the customer contain it.
 func passkeyName(name string) (string, bool) {
 	n := utf8.RuneCountInString(name)
-	return name, utf8.ValidString(name) && n >= 1 && n <= journal.DefaultLimits().LabelRunes && strings.IndexFunc(name, func(r rune) bool { return !unicode.IsGraphic(r) }) < 0
+	_, hidden := showable.FirstHidden(name) // also for a byte that is not UTF-8
+	return name, n <= journal.DefaultLimits().LabelRunes && !hidden && !showable.Blank(name)
 }
 
 // home returns the page on which a change was begun.

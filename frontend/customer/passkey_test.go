@@ -105,6 +105,32 @@ func TestOneTouch_OnePageAndOneCommitBeforeTheGrant(t *testing.T) {
 	}
 }
 
+func TestPasskey_ASyncedOnePaysWhenItsCounterGoesBack(t *testing.T) {
+	for synced, want := range map[bool]string{true: "settled-title", false: "alert-passkey-refused"} {
+		h, o := newOwner(t, func(a *passkeytest.Authenticator) { a.Synced, a.Count = synced, 1 })
+		o.key.Count = 0
+		_, link := h.pay()
+		o.touches(o.get(link)).want(t, 200, h.says(want))
+		if noted := strings.Contains(h.sessionLogs.String(), "the counter of a synced passkey has not advanced"); noted != synced {
+			t.Errorf("synced: %v, but the log says %s", synced, &h.sessionLogs)
+		}
+	}
+}
+
+func TestPasskey_ItsNameMayHaveEmojiButNothingHidden(t *testing.T) {
+	f := func(want bool, names ...string) {
+		t.Helper()
+		for _, name := range names {
+			if _, ok := passkeyName(name); ok != want {
+				t.Errorf("%+q is taken: %v", name, ok)
+			}
+		}
+	}
+	f(true, "👩\u200d💻 笔记本", "👩🏽\u200d💻", "❤\ufe0f\u200d🔥", "1\ufe0f\u20e3", "🇨🇳", "\U0001fae9", "گوشی\u200cام",
+		"🏴\U000e0067\U000e0062\U000e0073\U000e0063\U000e0074\U000e007f")
+	f(false, "", "\u200d", "\ufe0f", "\u3164", "a\u200db", "a\nb", "a\u0085b", "a\u202eb", "a\u2066b", "a\u200fb", "a\u2028b", "a\xffb")
+}
+
 func TestOneTouch_AnotherAccountIsSignedAndRemembered(t *testing.T) {
 	h, o := newOwner(t)
 	id, link := h.pay()

@@ -70,7 +70,9 @@ func (p *port) previewGrant(before *journal.Campaign, grants []uint32) (effect s
 			effect = append(effect, phrase.New("effect.grant", "time", from, "after", is.Granted,
 				"before", was.Granted, "asked", is.Asked, "workers", is.Workers, "old", was.Workers))
 		}
-		if i < len(room) && is.Granted > room[i] {
+		if p.meetsOutage(&after, i) {
+			warnings = append(warnings, phrase.Warning(phrase.New("effect.step-outage", "time", from)))
+		} else if i < len(room) && is.Granted > room[i] {
 			warnings = append(warnings, phrase.Warning(phrase.New("effect.overbooks", "time", from, "room", room[i])))
 		}
 	}

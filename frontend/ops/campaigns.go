@@ -46,12 +46,19 @@ func (p *port) campaignOf(c *journal.Campaign, room []uint32) Campaign {
 	}
 	for i, s := range c.Steps {
 		step := CampaignStep{From: timeOf(s.From), To: timeOf(c.StepEnd(i)), Asked: s.Asked, Granted: s.Granted, Workers: s.Workers, Offered: s.Offered, Settled: s.Settled}
-		if i < len(room) {
+		if step.Outage = p.meetsOutage(c, i); i < len(room) {
 			step.Room = &room[i]
 		}
 		out.Steps = append(out.Steps, step)
 	}
 	return out
+}
+
+// meetsOutage reports whether a plan stops all payments during some of a campaign's step.
+func (p *port) meetsOutage(c *journal.Campaign, step int) bool {
+	return p.Plans != nil && slices.ContainsFunc(p.Plans.Schedule().Activations, func(a journal.Activation) bool {
+		return a.Plan.Outage() && a.Start < c.StepEnd(step) && c.Steps[step].From < a.End
+	})
 }
 
 // findCampaigns returns what a query selects, or answers why it cannot. Before the upgrade there are none.

@@ -143,6 +143,18 @@ func TestCampaign_AProposedOneIsAdvisedUntilItIsGranted(t *testing.T) {
 	}
 }
 
+func TestCampaign_AnOutageIsNamedAsTheReasonForNoGrant(t *testing.T) {
+	h, j := campaignPort(t)
+	j.stateCapacity(1000)
+	plan := shippedPlans()[0] // maintenance
+	j.must(&journal.Command{Body: &command.Command_ActivatePlan{ActivatePlan: &command.ActivatePlan{
+		Plan: plan.Message(), StartMs: int64(j.now) + 3600_000, EndMs: int64(j.now) + 7200_000, Reason: "core", Operator: "ann",
+	}}})
+	j.announce(saleID, time.Hour, 100)
+	sendAs(t, h, "ann", "GET", campaignsPath+"/"+saleID, "", 200, `"outage":true`)
+	sendAs(t, h, "ann", "POST", campaignsPath+"/"+saleID+"/grant?dryRun=1", `{"tps":[5],"reason":"x"}`, 200, "meets a planned outage")
+}
+
 func TestCampaign_TheAdviceIsTranslated(t *testing.T) {
 	j := newJournalBank(t)
 	for i := range campaignsAdvised + 1 {

@@ -26,7 +26,7 @@ func (o *order) account(s *scanner, field uint32, name string, into, currency *s
 	err := s.object(func(s *scanner, member []byte) error {
 		kind := string(member)
 		if s.peek() == 'n' || kind != "iban" && kind != "other" && kind != "bban" && kind != "pan" && kind != "currency" {
-			return s.skip()
+			return s.unknown(member)
 		}
 		if s.peek() != '"' && kind != "iban" && kind != "other" {
 			notText = notText || kind != "currency"
@@ -76,7 +76,7 @@ func identification(s *scanner, name string, plain bool) (string, error) {
 		text, given := "", 0
 		err := s.object(func(s *scanner, member []byte) (err error) {
 			if string(member) != "identification" {
-				return s.skip()
+				return s.unknown(member)
 			}
 			given++
 			text, err = identification(s, name, true)

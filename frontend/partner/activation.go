@@ -22,7 +22,7 @@ func readCode(ctx *fasthttp.RequestCtx) (code string, err error) {
 		return "", err
 	}
 	var o order
-	err = readBody(ctx.PostBody(), func(s *scanner, name []byte) error {
+	_, err = readBody(ctx.PostBody(), nil, func(s *scanner, name []byte) error {
 		if string(name) == "code" {
 			return o.text(s, fieldCode, "code", codeMax, &code)
 		}

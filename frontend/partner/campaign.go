@@ -1,6 +1,7 @@
 package partner
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -236,12 +237,39 @@ func (a *API) appendCampaign(b []byte, c *journal.Campaign) []byte {
 	}
 	steps("expectedTps", func(s *journal.Step) uint32 { return s.Asked })
 	steps("grantedTps", func(s *journal.Step) uint32 { return s.Granted })
+	b = a.appendOutages(b, c)
 	offered, settled := c.Counted()
 	b = a.appendInstant(fmt.Appendf(b, `,"offered":%d,"settled":%d`, offered, settled), "createdAt", c.Noticed)
 	if c.Cancelled != 0 {
 		b = a.appendInstant(b, "cancelledAt", c.Cancelled)
 	}
 	return fmt.Appendf(b, `,"_links":{"self":{"href":"%s/%v"}}}`, pathCampaigns, c.ID)
+}
+
+// appendOutages appends the outages under plans that a campaign meets, and names them as the reason for a grant that is missing.
+func (a *API) appendOutages(b []byte, c *journal.Campaign) []byte {
+	r := a.campaigns.Capacity()
+	plans := r.Scheduled
+	if r.Plan != nil {
+		plans = append([]capacity.Plan{*r.Plan}, plans...)
+	}
+	var periods [][]byte
+	denied := false
+	for _, p := range plans {
+		if p.Outage && p.Start < c.Ended() && c.Start() < p.End {
+			periods = append(periods, fmt.Appendf(nil, `{"start":"%s","end":"%s"}`, a.appendTime(nil, p.Start), a.appendTime(nil, p.End)))
+			for i, step := range c.Steps {
+				denied = denied || step.Granted == 0 && step.Asked > 0 && p.Start < c.StepEnd(i) && step.From < p.End
+			}
+		}
+	}
+	if len(periods) == 0 {
+		return b
+	}
+	if denied {
+		b = append(b, `,"reason":"nothing is granted for the time of a planned outage; see outages"`...)
+	}
+	return fmt.Appendf(b, `,"outages":[%s]`, bytes.Join(periods, []byte(",")))
 }
 
 // appendInstant appends a comma and a member with the time of day of a stamp.

@@ -81,8 +81,23 @@ func has(t testing.TB, r reply, status int, texts ...string) reply {
 	return r
 }
 
+// campaignInOutage checks that the time of a maintenance plan gets no grant, and that the answer says why.
+func (c *contract) campaignInOutage() {
+	h := newSaleFixture(c.t, 1000)
+	plan := journal.Plan{Name: "maintenance", Closed: [journal.PolicyClasses]bool{1: true, 2: true}}
+	start := h.bank.Now() + journal.Millis((24*time.Hour + 10*time.Minute).Milliseconds())
+	h.must(&journal.Command{Body: &command.Command_ActivatePlan{ActivatePlan: &command.ActivatePlan{
+		Plan: plan.Message(), StartMs: int64(start), EndMs: int64(start) + time.Hour.Milliseconds(), Reason: "core", Operator: "ann",
+	}}})
+	h.bank.plans = h.bank.machine.Schedule().Activations
+	has(c.t, c.check(h.fixture, "POST", pathCampaigns, pathCampaigns, noticeJSON, 201), 201, `"status":"PARTIAL"`,
+		`"tps":500},{"from":"2027-11-12T04:10:00.000Z","tps":0}],"reason":"nothing is granted for the time of a planned outage`,
+		`"outages":[{"start":"2027-11-12T04:10:00.000Z","end":"2027-11-12T05:10:00.000Z"}]`)
+}
+
 func (c *contract) campaigns() {
 	c.locked()
+	c.campaignInOutage()
 	h := newSaleFixture(c.t, 1000)
 	steps := noticeWith(`[{"tps":500}]`, `[{"from":"2027-11-12T04:00:00Z","tps":900},{"from":"2027-11-12T04:10:00Z","tps":0}],"expectedMandateShare":0.25`)
 	path := c.check(h.fixture, "POST", pathCampaigns, pathCampaigns, steps, 201).Header.Get("Location")

@@ -39,7 +39,7 @@ var (
 // the last days, which is due.
 func readExpress(body []byte, route *expressRoute, today journal.Day) (order, error) {
 	var o order
-	err := readBody(body, func(s *scanner, name []byte) error {
+	unknown, err := readBody(body, orderFields, func(s *scanner, name []byte) error {
 		switch string(name) {
 		case "endToEndIdentification":
 			if route == debits {
@@ -59,7 +59,7 @@ func readExpress(body []byte, route *expressRoute, today journal.Day) (order, er
 	if route == debits {
 		o.endToEndID = cmp.Or(o.endToEndID, notProvided)
 	}
-	err = cmp.Or(o.checkUnknown(body, today), o.checkAmount(&instructedAmount, nil), o.joinRemittance(), o.checkExecutionDate(today))
+	err = cmp.Or(o.checkUnknown(unknown, body, today), o.checkAmount(&instructedAmount, nil), o.joinRemittance(), o.checkExecutionDate(today))
 	return o, err
 }
 

@@ -11,6 +11,7 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 	"netbank/frontend/edge"
+	"netbank/frontend/internal/showable"
 )
 
 // with returns a body with further members.
@@ -104,11 +105,32 @@ func TestFieldsThatChangeWhatIsPaidOrWhenAreNotIgnored(t *testing.T) {
 		for _, name := range []string{
 			"RequestedExecutionDate", "requested_execution_date", "requestedExecutionTime", "executionRule", "frequency", "valueDate", "payments",
 			"currencyOfTransfer", "DebtorAccount", "expires_at", "validUntil", "MaximumCumulativeAmount",
+			"requestedCollectionDate", "firstCollectionDate", "finalCollectionDate", "requestedExecutionPeriod", "firstPaymentDateTime", "multiplicator",
+			"withinAMonthFlag", "recurringIndicator", "limitAmount", "maxNumberOfPayments", "creditTransfers",
 		} {
 			h.expectPost(path, with(body, `"`+name+`":"2027-12-01"`), 400, name+": ")
+			h.expectPost(path, with(body, `"more":[1,{"a":{"`+name+`":"2027-12-01"}}]`), 400, "more[1].a."+name+": ")
 		}
+		h.expectPost(path, strings.Replace(body, `"amount":`, `"frequency":"Daily","amount":`, 1), 400, "")
+		h.expectPost(path, with(body, `"more":{"frequency":null,"creditorName":"a","endToEndIdentification":"b","executionId":"c"}`), 201, "")
 		h.expectPost(path, with(body, `"requestedExecutionDate":null,"frequency":null,"remittanceInformationStructured":null,"purposeCode":"GDDS"`), 201, "")
 	}
+}
+
+func TestTheRuleForUnknownFieldsHoldsInsideKnownOnes(t *testing.T) {
+	h := newPatientFixture(t)
+	routes := h.allRoutes()
+	f := func(path, before, member string, status int, detail string) {
+		t.Helper()
+		h.expectPost(path, strings.Replace(routes[path], before, member+","+before, 1), status, detail)
+	}
+	f(pathMandates, `"period":`, `"maximumCumulativeNumberOfPayments":1`, 400, "periodicLimits[0].maximumCumulativeNumberOfPayments: the bank would not")
+	f(pathMandates, `"period":`, `"validTo":"2027-12-01"`, 400, "periodicLimits[0].validTo: would be ignored")
+	f(pathMandates, `"validTo":`, `"recurringIndicator":false`, 400, "recurringIndicator: ")
+	f(pathMandates, `"validTo":`, `"sequenceType":"OOFF"`, 400, "sequenceType: ")
+	f(pathMandates, `"validTo":`, `"recurringIndicator":true,"sequenceType":"RCUR"`, 201, "")
+	f(pathPayments, `"iban":`, `"valueDate":"2027-11-17"`, 400, "creditorAccount.valueDate: ")
+	f(pathCampaigns, `"tps":`, `"end":"2027-11-12T01:00:00Z"`, 400, "expectedTps[0].end: ")
 }
 
 func TestWhatChangesNothingIsNotRefused(t *testing.T) {
@@ -122,6 +144,7 @@ func TestWhatChangesNothingIsNotRefused(t *testing.T) {
 		}
 		for _, members := range []string{
 			`"valueDate":"2027-11-11","execution_date":"2027-11-10","executionRule":"following"`, `"currencyOfTransfer":"CNY","numberOfPayments":1`,
+			`"requestedCollectionDate":"2027-11-11","recurringIndicator":false,"more":{"requestedExecutionDate":"2027-11-11"}`,
 			`"validUntil":"","payments":[ ],"exchangeRateInformation":{},"debtor_account":{}`,
 			`"remittance_information_structured":{"reference":"a"},"remittanceInformationStructured":{"reference":"a"}`,
 		} {
@@ -129,6 +152,7 @@ func TestWhatChangesNothingIsNotRefused(t *testing.T) {
 		}
 		for _, members := range []string{
 			`"valueDate":"2027-11-12","valueDate":""`, `"currencyOfTransfer":"EUR"`, `"numberOfPayments":2`, `"payments":[{}]`,
+			`"requestedCollectionDate":"2027-11-17"`, `"recurringIndicator":true`, `"finalCollectionDate":"2027-11-10"`,
 			`"InstructedAmount":{"currency":"CNY","amount":"2"}`, `"debtor_account":{"bban":"1"},"DebtorAccount":{"bban":"1"}`,
 		} {
 			h.expectPost(path, with(body, members), 400, strings.Split(members, `"`)[1]+": ")
@@ -231,7 +255,7 @@ func TestInvisibleCharactersAreTakenOnlyWhereWritingNeedsThem(t *testing.T) {
 		"👩\u200d🍳 Kitchen", "👩🏽\u200d🍳", "👨\u200d👩\u200d👧\u200d👦", "🏳\ufe0f\u200d🌈", "❤\ufe0f\u200d🔥", "🙂\u200d↔\ufe0f", "🏴\u200d☠\ufe0f", scotland + " Whisky", "1\ufe0f\u20e3", "葛\U000e0100飾",
 		"کتاب\u200cفروشی", "CD\u200cها", "ه\u0650\u200cا", "ශ්\u200dරී", "र्\u200dया", "അവന്\u200d", "র\u200d্যাব", "ᠬᠠᠷ\u180eᠠ", "ហាង\u200bកាហ្វេ", "\u0600١٢",
 	} {
-		if r, found := unshowable(text); found {
+		if r, found := showable.FirstHidden(text); found {
 			t.Errorf("%+q is refused for %U", text, r)
 		}
 	}
@@ -239,7 +263,7 @@ func TestInvisibleCharactersAreTakenOnlyWhereWritingNeedsThem(t *testing.T) {
 		"Ali\u200dpay", "Ali\u200cpay", "淘\u200d宝", "\u200d", "👩\u200d", "👩\u200dA", "👩\u200c🍳", "ب\u200c\u200cب", "a\u200bb", "ب\u200fa", "a\u00adb", "a\u180eb",
 		"A" + scotland[4:], scotland[:len(scotland)-4], "🏴" + strings.Repeat("\U000e0067", 7) + "\U000e007f",
 	} {
-		if _, found := unshowable(text); !found {
+		if _, found := showable.FirstHidden(text); !found {
 			t.Errorf("%+q is taken", text)
 		}
 	}

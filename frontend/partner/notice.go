@@ -32,8 +32,10 @@ type noticeReader struct {
 // present time is left to the journal, which looks at the key first; journal.CheckNotice explains its refusal.
 func readNotice(body []byte) (*command.NoticeCampaign, error) {
 	r := new(noticeReader)
-	if err := readBody(body, r.member); err != nil {
+	if unknown, err := readBody(body, noticeFields, r.member); err != nil {
 		return nil, err
+	} else if len(unknown) > 0 {
+		return nil, unknown[0].refusal()
 	}
 	for i, name := range []string{"name", "start", "end", "expectedTps"} {
 		if r.fields.seen&(1<<i) == 0 {
@@ -71,7 +73,7 @@ func (r *noticeReader) member(s *scanner, name []byte) error {
 		}
 		return s.array(r.step)
 	}
-	return skipUnknown(s, name, noticeFields)
+	return s.unknown(name)
 }
 
 func (r *noticeReader) step(s *scanner) error {
@@ -96,7 +98,7 @@ func (r *noticeReader) step(s *scanner) error {
 			}
 			return err
 		}
-		return s.skip()
+		return s.unknown(name)
 	})
 	r.notice.Steps = append(r.notice.Steps, step)
 	switch {

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"netbank/cluster/journal"
+	"netbank/frontend/internal/showable"
 	"netbank/frontend/money"
 )
 
@@ -43,10 +44,9 @@ type order struct {
 	expiresAt         string
 	expires           journal.Millis
 	executionDate     journal.Day
-	overdue           bool           // executionDate is over, so the request can only be a repeat
-	moreRemittance    []string       // from the other fields for remittance information
-	accountCurrencies [2]string      // of creditorAccount and debtorAccount, where they have one
-	unknown           []refusedField // for checkUnknown
+	overdue           bool      // executionDate is over, so the request can only be a repeat
+	moreRemittance    []string  // from the other fields for remittance information
+	accountCurrencies [2]string // of creditorAccount and debtorAccount, where they have one
 }
 
 // The fields of an order, as bits of order.seen. Each may occur once.
@@ -86,17 +86,19 @@ func badField(field, format string, args ...any) error {
 // require, except those that would change what is paid, or when. offset is the bank's.
 func readOrder(body []byte, currencies []string, now journal.Millis, offset journal.UTCOffset) (order, error) {
 	var o order
-	if err := readBody(body, o.member); err != nil {
+	unknown, err := readBody(body, orderFields, o.member)
+	if err != nil {
 		return o, err
 	}
 	today := journal.DayOf(now, offset)
-	err := cmp.Or(o.checkUnknown(body, today), o.check(currencies, now, today))
+	err = cmp.Or(o.checkUnknown(unknown, body, today), o.check(currencies, now, today))
 	return o, err
 }
 
-// readBody calls member for each member of the JSON object in a body. The error is a *fieldError.
-func readBody(body []byte, member func(s *scanner, name []byte) error) error {
-	s := scanner{in: bytes.TrimPrefix(body, []byte("\ufeff"))} // RFC 8259 lets a reader ignore a byte order mark
+// readBody calls member for each member of the JSON object in a body. It returns the unused fields, at any depth, that
+// the rules name. The error is a *fieldError.
+func readBody(body []byte, rules fieldRules, member func(s *scanner, name []byte) error) ([]refusedField, error) {
+	s := scanner{in: bytes.TrimPrefix(body, []byte("\ufeff")), rules: rules} // RFC 8259 lets a reader ignore a byte order mark
 	defer s.release()
 	err := s.object(member)
 	if err == nil && !s.end() {
@@ -108,7 +110,7 @@ func readBody(body []byte, member func(s *scanner, name []byte) error) error {
 			err = &fieldError{problemFormat, err.Error()}
 		}
 	}
-	return err
+	return s.refused, err
 }
 
 func (o *order) member(s *scanner, name []byte) error {
@@ -135,11 +137,7 @@ func (o *order) member(s *scanner, name []byte) error {
 	case "remittanceInformationStructured", "remittanceInformationStructuredArray", "remittanceInformationUnstructuredArray":
 		return o.readRemittance(s, string(name))
 	}
-	f, err := readUnknown(s, name, orderFields)
-	if f != nil {
-		o.unknown = append(o.unknown, *f)
-	}
-	return err
+	return s.unknown(name)
 }
 
 // amountNames are the names of an amount and of its two members, for error messages.
@@ -168,7 +166,7 @@ func (o *order) amountMember(s *scanner, name []byte, names *amountNames) error 
 	case "amount":
 		return o.text(s, fieldAmount, names.amount, 16, &o.amount)
 	}
-	return s.skip()
+	return s.unknown(name)
 }
 
 // once refuses null and a field that occurs a second time, because two programs that read the body might not agree on
@@ -206,7 +204,7 @@ func checkText(name, text string, runesMax int) error {
 	if n := utf8.RuneCountInString(text); n == 0 || n > runesMax {
 		return badField(name, "has %d characters; 1 to %d are allowed", n, runesMax)
 	}
-	if r, found := unshowable(text); found {
+	if r, found := showable.FirstHidden(text); found {
 		return badField(name, "contains a control, invisible or direction-changing character (U+%04X); leave it out", r)
 	}
 	return nil
@@ -285,7 +283,7 @@ func (o *order) checkParties() error {
 		return missingField("creditorAccount")
 	case o.seen&fieldCreditorName == 0:
 		return missingField("creditorName")
-	case blank(o.creditorName):
+	case showable.Blank(o.creditorName):
 		return badField("creditorName", "has only spaces; give the name of the payee, which the customer must see")
 	}
 	for i, name := range [...]string{"creditorAccount", "debtorAccount"} {

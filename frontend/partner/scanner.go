@@ -20,6 +20,9 @@ var errJSON = errors.New("the body is not a JSON object in UTF-8 with at most 16
 type scanner struct {
 	in       []byte
 	*decoder // taken from the pool by the first call of object
+
+	rules   fieldRules     // for the fields that the call does not use
+	refused []refusedField // those that they name
 }
 
 type decoder struct {
@@ -124,13 +127,15 @@ func (s *scanner) raw() ([]byte, error) {
 	return value, nil
 }
 
-// skip reads a value of any type and ignores it. Decoder.SkipValue would not enforce depthMax.
+// skip reads a value of any type and ignores it, apart from the fields in it that the rules name.
 func (s *scanner) skip() error {
-	for depth := s.json.StackDepth(); ; {
-		if err := s.token(); err != nil || s.json.StackDepth() == depth {
-			return err
-		}
+	switch s.peek() {
+	case '{':
+		return s.object((*scanner).unknown)
+	case '[':
+		return s.array((*scanner).skip)
 	}
+	return s.token()
 }
 
 // appendJSON appends text as a JSON string. The text must be valid UTF-8.

@@ -41,9 +41,9 @@ type termsReader struct {
 // readMandate decodes and checks the body of a mandate, by the rules of readOrder. offset is the bank's.
 func readMandate(body []byte, currencies []string, now journal.Millis, offset journal.UTCOffset) (creation, error) {
 	r := &termsReader{terms: terms{offset: offset}}
-	err := readBody(body, r.member)
+	unknown, err := readBody(body, mandateFields, r.member)
 	if err == nil {
-		err = r.check(currencies, now)
+		err = cmp.Or(checkUnknownTerms(unknown), r.check(currencies, now))
 	}
 	return creation{order: r.order, mandate: &r.terms}, err
 }
@@ -69,7 +69,7 @@ func (r *termsReader) member(s *scanner, name []byte) error {
 		}
 		return s.array(r.limit)
 	}
-	return skipUnknown(s, name, mandateFields)
+	return s.unknown(name)
 }
 
 func (r *termsReader) limit(s *scanner) error {

@@ -1,6 +1,8 @@
 package partner
 
 import (
+	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -14,19 +16,37 @@ type fieldRules map[string]string
 // Fields of the Berlin Group, UK Open Banking and ISO 20022 that would change what is paid, or when.
 var (
 	scheduleFields = []string{
-		"requestedExecutionTime", "requestedExecutionDateTime", "executionDate", "executionTime", "executionDateTime", "valueDate", "scheduledDate",
+		anyTime, "standingOrderDetails", "multiplicator", "withinAMonthFlag", "recurringIndicator", "occurrences",
 		"frequency", "dayOfExecution", "monthsOfExecution", "executionRule", "startDate", "endDate",
-		"firstPaymentDateTime", "finalPaymentDateTime", "numberOfPayments",
+		"numberOfPayments",
 	}
 	conversionFields = []string{"currencyOfTransfer", "exchangeRateInformation", "equivalentAmount"}
-	amountFields     = []string{"payments", "firstPaymentAmount", "recurringPaymentAmount", "finalPaymentAmount"}
+	amountFields     = []string{"payments", "creditTransfers", "directDebits", "firstPaymentAmount", "recurringPaymentAmount", "finalPaymentAmount"}
 	termsFields      = []string{"validFrom", "validTo", "periodicLimits", "maximumIndividualAmount"}
 	otherTermsFields = []string{
 		"validUntil", "validFromDateTime", "validToDateTime", "frequencyPerDay", "controlParameters",
-		"maximumCumulativeAmount", "maximumCumulativeNumberOfPayments",
+		anyLimit, "limitAmount", "countPerPeriod", "collectionAmount", "firstCollectionAmount",
 	}
 	partyFields = []string{"creditorAccount", "creditorName", "debtorAccount", "expiresAt"}
 )
+
+// The standards have many names for a time of execution and for a limit. Each family is one name in the rules.
+const (
+	anyTime  = "executionDate"
+	anyLimit = "maximumAmount"
+)
+
+var (
+	timeName = regexp.MustCompile(`(execution|collection|^interbanksettlement|^value|^scheduled|^(first|final|last|recurring)payment)` +
+		`(date|time|datetime|period)$`)
+	limitName = regexp.MustCompile(`^max.*(amount|payments|debits|transactions)$`)
+	// lastName is a time that ends a series.
+	lastName = regexp.MustCompile(`^(final|last|recurring)`)
+)
+
+// labelFields change nothing that is paid, and other objects have members of the same names.
+var labelFields = fieldRules{}.spell("name", "creditorName", "endToEndIdentification", "remittanceInformationUnstructured",
+	"remittanceInformationStructured", "remittanceInformationStructuredArray", "remittanceInformationUnstructuredArray")
 
 // usedFields are those that an order is made of.
 var usedFields = append([]string{
@@ -47,6 +67,7 @@ var (
 			slices.Concat(scheduleFields, amountFields, []string{"instructedAmount", "requestedExecutionDate"})...).
 		refuse("the bank converts nothing; leave this field out", conversionFields...).
 		refuse("the bank would not enforce it; use validFrom, validTo, maximumIndividualAmount and periodicLimits", otherTermsFields...).
+		refuse("a mandate allows debits until its validTo; leave this field out", "recurringIndicator", "sequenceType").
 		refuse(`is a setting of the bank; write "activation":"code"`, "requireActivation").
 		spell(partyFields...).spell(termsFields...).spell("activation")
 
@@ -63,7 +84,7 @@ func (r fieldRules) refuse(why string, names ...string) fieldRules {
 // spell refuses other spellings of fields that the call reads.
 func (r fieldRules) spell(names ...string) fieldRules {
 	for _, name := range names {
-		r.refuse("would be ignored; write it as "+name, name)
+		r.refuse("would be ignored; write it as "+name+", at the top of the body", name)
 	}
 	return r
 }
@@ -78,67 +99,91 @@ func foldName(name string) string {
 	}, name)
 }
 
-// refusedField is a field that fieldRules name, with its value as it is written.
-type refusedField struct{ name, value string }
-
-func (f *refusedField) refusal(rules fieldRules) error {
-	return &fieldError{problemParameter, f.name + ": " + rules[foldName(f.name)]}
+// why returns the reason to refuse a field with a folded name, or "".
+func (r fieldRules) why(name string) string {
+	switch why, named := r[name]; {
+	case named:
+		return why
+	case timeName.MatchString(name):
+		return r[foldName(anyTime)]
+	case limitName.MatchString(name):
+		return r[foldName(anyLimit)]
+	}
+	return ""
 }
 
-// readUnknown reads the value of a field that the call does not use. It returns the field if the rules name it, unless the
-// value is null or empty and so asks for nothing.
-func readUnknown(s *scanner, name []byte, rules fieldRules) (*refusedField, error) {
-	if _, refused := rules[foldName(string(name))]; !refused {
-		return nil, s.skip()
+// refusedField is a field that fieldRules name.
+type refusedField struct {
+	path  string // such as periodicLimits[0].frequency
+	name  string // folded
+	value string // as it is written
+	why   string
+}
+
+func (f *refusedField) refusal() error {
+	return &fieldError{problemParameter, fmt.Sprintf("%.200s: %s", f.path, f.why)}
+}
+
+var indexInPath = regexp.MustCompile(`\.(\d+)\b`)
+
+// unknown reads the value of a field that the call does not use. It notes the field if the rules name it, unless the value is
+// null or empty and so asks for nothing.
+func (s *scanner) unknown(name []byte) error {
+	f := refusedField{name: foldName(string(name))}
+	if f.why = s.rules.why(f.name); f.why == "" || s.json.StackDepth() > 1 && labelFields[f.name] != "" {
+		return s.skip()
 	}
-	f := refusedField{name: string(name)}
+	f.path = indexInPath.ReplaceAllString(strings.Join(slices.Collect(s.json.StackPointer().Tokens()), "."), "[$1]")
 	value, err := s.raw()
-	f.value = string(value)
-	if err != nil || slices.Contains([]string{"null", `""`, "[]", "{}"}, strings.Join(strings.Fields(f.value), "")) {
-		return nil, err
-	}
-	return &f, nil
-}
-
-// skipUnknown skips the value of a field that the call does not use, or refuses the field.
-func skipUnknown(s *scanner, name []byte, rules fieldRules) error {
-	f, err := readUnknown(s, name, rules)
-	if f != nil {
-		return f.refusal(rules)
+	if f.value = string(value); !slices.Contains([]string{"null", `""`, "[]", "{}"}, strings.Join(strings.Fields(f.value), "")) {
+		s.refused = append(s.refused, f)
 	}
 	return err
 }
 
-// checkUnknown refuses the fields in o.unknown, except those that ask for what happens anyway.
-func (o *order) checkUnknown(body []byte, today journal.Day) error {
-	if len(o.unknown) == 0 {
+// checkUnknownTerms refuses the unknown fields of a mandate, except those that ask for what every mandate allows.
+func checkUnknownTerms(unknown []refusedField) error {
+	for _, f := range unknown {
+		text := strings.Trim(f.value, `"`)
+		if repeats := f.name == "recurringindicator" && text == "true" || f.name == "sequencetype" && (text == "RCUR" || text == "FRST"); !repeats {
+			return f.refusal()
+		}
+	}
+	return nil
+}
+
+// checkUnknown refuses the unknown fields of an order, except those that ask for what happens anyway.
+func (o *order) checkUnknown(unknown []refusedField, body []byte, today journal.Day) error {
+	if len(unknown) == 0 {
 		return nil
 	}
-	used := map[refusedField]bool{} // with folded names
-	err := readBody(body, func(s *scanner, member []byte) error {
+	used := map[string]string{} // values by folded name
+	_, err := readBody(body, nil, func(s *scanner, member []byte) error {
 		name := string(member)
 		value, err := s.raw()
 		if slices.Contains(usedFields, name) {
-			used[refusedField{foldName(name), string(value)}] = true
+			used[foldName(name)] = string(value)
 		}
 		return err
 	})
-	for _, f := range o.unknown {
-		name, text := foldName(f.name), strings.Trim(f.value, `"`)
-		harmless := used[refusedField{name, f.value}]
-		switch name {
-		case "requestedexecutiondate", "executiondate", "valuedate", "scheduleddate":
-			day, err := journal.ParseDay(text)
-			harmless = err == nil && day <= today && day >= today-repeatDays
+	for _, f := range unknown {
+		text, harmless := strings.Trim(f.value, `"`), used[f.name] == f.value
+		switch f.name {
 		case "currencyoftransfer":
 			harmless = strings.EqualFold(text, o.currency)
 		case "numberofpayments":
 			harmless = text == "1"
 		case "executionrule": // moves a day without business, and the bank has none
 			harmless = text == "following" || text == "preceding"
+		case "recurringindicator", "withinamonthflag":
+			harmless = text == "false"
+		}
+		if timeName.MatchString(f.name) && strings.HasSuffix(f.name, "date") && !lastName.MatchString(f.name) {
+			day, err := journal.ParseDay(text)
+			harmless = err == nil && day <= today && day >= today-repeatDays
 		}
 		if !harmless {
-			return f.refusal(orderFields)
+			return f.refusal()
 		}
 	}
 	return err

@@ -21,6 +21,7 @@ type Authenticator struct {
 	Counts   bool   // whether it keeps a signature counter
 	Count    uint32 // the last value of the counter
 	Careless bool   // it does not verify the user
+	Synced   bool   // its passkeys are backed up, and so may be on several devices
 	IDBytes  int    // size of the ids of new passkeys; 0 means 32
 	// Handle replaces the user handle that the site gives to new passkeys, if it is not nil. With an empty one they are not
 	// discoverable.
@@ -43,6 +44,7 @@ func New(origin string) *Authenticator {
 const (
 	present  = 1 << 0
 	verified = 1 << 2
+	backedUp = 1<<3 | 1<<4 // eligible, and done
 	attested = 1 << 6
 )
 
@@ -76,6 +78,9 @@ func encode(b []byte) string { return base64.RawURLEncoding.EncodeToString(b) }
 func (a *Authenticator) data(domain string, flags byte) []byte {
 	if !a.Careless {
 		flags |= verified
+	}
+	if a.Synced {
+		flags |= backedUp
 	}
 	if a.Counts {
 		a.Count++

@@ -2952,6 +2952,7 @@ type Authorise struct {
 	// have expired by then. A time in the future counts as now, and one more than ClickAgeMax ago as that long ago. Ignored
 	// before Batch.version 18.
 	ClickedMs     int64 `protobuf:"varint,19,opt,name=clicked_ms,json=clickedMs,proto3" json:"clicked_ms,omitempty"`
+	Synced        bool  `protobuf:"varint,20,opt,name=synced,proto3" json:"synced,omitempty"` // as in Proof
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3119,6 +3120,13 @@ func (x *Authorise) GetClickedMs() int64 {
 	return 0
 }
 
+func (x *Authorise) GetSynced() bool {
+	if x != nil {
+		return x.Synced
+	}
+	return false
+}
+
 // Proof is a second factor that a node has checked, with the value that makes it valid only once.
 type Proof struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
@@ -3128,7 +3136,9 @@ type Proof struct {
 	SignCount  uint32                 `protobuf:"varint,4,opt,name=sign_count,json=signCount,proto3" json:"sign_count,omitempty"` // with a passkey, the signature counter of the assertion
 	// With a message, the SHA-256 of the sealed telephone number to which the code was sent. If the customer has another one by
 	// now, the code is void. Ignored before Batch.version 9.
-	SentTo        []byte `protobuf:"bytes,5,opt,name=sent_to,json=sentTo,proto3" json:"sent_to,omitempty"`
+	SentTo []byte `protobuf:"bytes,5,opt,name=sent_to,json=sentTo,proto3" json:"sent_to,omitempty"`
+	// With a passkey, that it may be on several devices, so that its counter need not advance. Ignored before Batch.version 20.
+	Synced        bool `protobuf:"varint,6,opt,name=synced,proto3" json:"synced,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3196,6 +3206,13 @@ func (x *Proof) GetSentTo() []byte {
 		return x.SentTo
 	}
 	return nil
+}
+
+func (x *Proof) GetSynced() bool {
+	if x != nil {
+		return x.Synced
+	}
+	return false
 }
 
 // NotSent says that the executor has not sent this payment and never will. Since no other process may send it, the
@@ -6622,6 +6639,7 @@ type SignInByPasskey struct {
 	Incarnation uint64 `protobuf:"varint,8,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
 	// The customer's newest session when the challenge was made, if that was known; otherwise 0. No later one may have begun.
 	AfterEpoch    uint64 `protobuf:"varint,9,opt,name=after_epoch,json=afterEpoch,proto3" json:"after_epoch,omitempty"`
+	Synced        bool   `protobuf:"varint,10,opt,name=synced,proto3" json:"synced,omitempty"` // as in Proof
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6717,6 +6735,13 @@ func (x *SignInByPasskey) GetAfterEpoch() uint64 {
 		return x.AfterEpoch
 	}
 	return 0
+}
+
+func (x *SignInByPasskey) GetSynced() bool {
+	if x != nil {
+		return x.Synced
+	}
+	return false
 }
 
 // DropPasskey removes a passkey.
@@ -9835,7 +9860,7 @@ const file_journal_proto_rawDesc = "" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\x12\x18\n" +
 	"\apartner\x18\x02 \x01(\rR\apartner\x12\x1a\n" +
-	"\brestored\x18\x03 \x01(\bR\brestored\"\x97\x05\n" +
+	"\brestored\x18\x03 \x01(\bR\brestored\"\xaf\x05\n" +
 	"\tAuthorise\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\x12\x12\n" +
@@ -9862,7 +9887,8 @@ const file_journal_proto_rawDesc = "" +
 	"\x0etotp_max_minor\x18\x11 \x01(\x03R\ftotpMaxMinor\x12\x17\n" +
 	"\asent_to\x18\x12 \x01(\fR\x06sentTo\x12\x1d\n" +
 	"\n" +
-	"clicked_ms\x18\x13 \x01(\x03R\tclickedMs\"\xa4\x01\n" +
+	"clicked_ms\x18\x13 \x01(\x03R\tclickedMs\x12\x16\n" +
+	"\x06synced\x18\x14 \x01(\bR\x06synced\"\xbc\x01\n" +
 	"\x05Proof\x12/\n" +
 	"\x06factor\x18\x01 \x01(\x0e2\x17.netbank.journal.FactorR\x06factor\x12\x12\n" +
 	"\x04step\x18\x02 \x01(\x03R\x04step\x12\x1e\n" +
@@ -9871,7 +9897,8 @@ const file_journal_proto_rawDesc = "" +
 	"credential\x12\x1d\n" +
 	"\n" +
 	"sign_count\x18\x04 \x01(\rR\tsignCount\x12\x17\n" +
-	"\asent_to\x18\x05 \x01(\fR\x06sentTo\"^\n" +
+	"\asent_to\x18\x05 \x01(\fR\x06sentTo\x12\x16\n" +
+	"\x06synced\x18\x06 \x01(\bR\x06synced\"^\n" +
 	"\aNotSent\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\x12\x12\n" +
@@ -10129,7 +10156,7 @@ const file_journal_proto_rawDesc = "" +
 	"public_key\x18\x06 \x01(\fR\tpublicKey\x12\x1d\n" +
 	"\n" +
 	"sign_count\x18\a \x01(\rR\tsignCount\x12\x12\n" +
-	"\x04name\x18\b \x01(\tR\x04name\"\x94\x02\n" +
+	"\x04name\x18\b \x01(\tR\x04name\"\xac\x02\n" +
 	"\x0fSignInByPasskey\x12\x1a\n" +
 	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12\x1e\n" +
 	"\n" +
@@ -10143,7 +10170,9 @@ const file_journal_proto_rawDesc = "" +
 	"\x04node\x18\a \x01(\rR\x04node\x12 \n" +
 	"\vincarnation\x18\b \x01(\x04R\vincarnation\x12\x1f\n" +
 	"\vafter_epoch\x18\t \x01(\x04R\n" +
-	"afterEpoch\"\xb6\x01\n" +
+	"afterEpoch\x12\x16\n" +
+	"\x06synced\x18\n" +
+	" \x01(\bR\x06synced\"\xb6\x01\n" +
 	"\vDropPasskey\x12\x1a\n" +
 	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12#\n" +
 	"\rsession_epoch\x18\x02 \x01(\x04R\fsessionEpoch\x12\x18\n" +

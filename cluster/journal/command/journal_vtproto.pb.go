@@ -2802,6 +2802,18 @@ func (m *Authorise) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Synced {
+		i--
+		if m.Synced {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xa0
+	}
 	if m.ClickedMs != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ClickedMs))
 		i--
@@ -2956,6 +2968,16 @@ func (m *Proof) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.Synced {
+		i--
+		if m.Synced {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x30
 	}
 	if len(m.SentTo) > 0 {
 		i -= len(m.SentTo)
@@ -5922,6 +5944,16 @@ func (m *SignInByPasskey) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.Synced {
+		i--
+		if m.Synced {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x50
 	}
 	if m.AfterEpoch != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.AfterEpoch))
@@ -10040,6 +10072,9 @@ func (m *Authorise) SizeVT() (n int) {
 	if m.ClickedMs != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.ClickedMs))
 	}
+	if m.Synced {
+		n += 3
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -10066,6 +10101,9 @@ func (m *Proof) SizeVT() (n int) {
 	l = len(m.SentTo)
 	if l > 0 {
 		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
+	}
+	if m.Synced {
+		n += 2
 	}
 	n += len(m.unknownFields)
 	return n
@@ -11255,6 +11293,9 @@ func (m *SignInByPasskey) SizeVT() (n int) {
 	}
 	if m.AfterEpoch != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.AfterEpoch))
+	}
+	if m.Synced {
+		n += 2
 	}
 	n += len(m.unknownFields)
 	return n
@@ -18894,6 +18935,26 @@ func (m *Authorise) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 20:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Synced", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Synced = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -19070,6 +19131,26 @@ func (m *Proof) UnmarshalVT(dAtA []byte) error {
 				m.SentTo = []byte{}
 			}
 			iNdEx = postIndex
+		case 6:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Synced", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Synced = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -26566,6 +26647,26 @@ func (m *SignInByPasskey) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 10:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Synced", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Synced = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -40,7 +40,9 @@ func Parse(text string) (Address, error) {
 		return a, fmt.Errorf("%w: it has %d bytes; 1 to %d are allowed", ErrSyntax, len(text), LengthMax)
 	}
 	for i := 0; i < len(text); i++ {
-		if c := text[i]; c <= ' ' || c >= 0x7f || strings.IndexByte("\"#<>\\^`{|}", c) >= 0 {
+		if c := text[i]; c == '#' {
+			return a, fmt.Errorf("%w: it must not have a fragment (the # at byte %d); leave that part out, or move it into the query", ErrSyntax, i+1)
+		} else if c <= ' ' || c >= 0x7f || strings.IndexByte("\"<>\\^`{|}", c) >= 0 {
 			return a, fmt.Errorf("%w: the character at byte %d is not allowed; leave it out or percent-encode it", ErrSyntax, i+1)
 		}
 	}

@@ -98,3 +98,9 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestAFragmentIsNamedAsTheCause(t *testing.T) {
+	if _, err := Parse("https://shop.example/return#/paid"); !errors.Is(err, ErrSyntax) || !strings.Contains(err.Error(), "fragment") {
+		t.Error(err)
+	}
+}

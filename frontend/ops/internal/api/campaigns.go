@@ -51,6 +51,7 @@ type CampaignStep struct {
 	Workers uint32  `json:"workers"`
 	Offered uint64  `json:"offered"` // payments, not a rate
 	Settled uint64  `json:"settled"`
+	Outage  bool    `json:"outage,omitempty"` // a plan stops all payments during some of it
 }
 
 // Peak returns the highest rates and workers of all steps, and the sums of their payments.

@@ -25,13 +25,14 @@ func (p *Importer) warningsOf(cmd *journal.Command) (all []error) {
 	put := cmd.GetPutPartner()
 	old, known := p.Bank.Partner(journal.PartnerID(put.Id))
 	locked := old.Lock.At != 0
-	warn(locked, "partner %d stays locked; only netbank partners unlock %[1]d ends that", put.Id)
+	warn(locked, "partner %d stays locked; only `netbank partners unlock %d --reason TEXT` ends that", put.Id, put.Id)
 	warn(locked && len(old.Fingerprints) == 0 && len(put.Fingerprints) > 0,
 		"partner %d stays without fingerprints while it is locked; if its key was stolen, take that out of the file before you unlock it", put.Id)
 	warn(!locked && len(put.Fingerprints) == 0,
-		"partner %d has no fingerprints, so it is locked out of the partner API until it gets one; netbank partners lock %[1]d outlasts imports", put.Id)
+		"partner %d has no fingerprints, so it is locked out of the partner API until it gets one; `netbank partners lock %d --reason TEXT` outlasts imports",
+		put.Id, put.Id)
 	warn(!locked && known && len(old.Fingerprints) == 0 && len(put.Fingerprints) > 0,
-		"partner %d had no fingerprints, and this line ends its lock-out; to keep it out, run netbank partners lock %[1]d", put.Id)
+		"partner %d had no fingerprints, and this line ends its lock-out; to keep it out, run `netbank partners lock %d --reason TEXT`", put.Id, put.Id)
 	warn(old.RequireActivation && put.EndActivation, "partner %d loses requireActivation, so its new mandates may come into force without a code", put.Id)
 	warn(len(put.Fingerprints) > 0 && len(old.Fingerprints) > 0 && !sharesFingerprint(&old, put),
 		"partner %d keeps none of its fingerprints, so it is locked out until it uses a new certificate", put.Id)

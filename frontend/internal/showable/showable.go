@@ -1,4 +1,5 @@
-package partner
+// Package showable decides which texts of partners and customers a page or a message can show as they are. It changes no text.
+package showable
 
 import (
 	"regexp"
@@ -28,10 +29,10 @@ var (
 	flagTags = regexp.MustCompile(`^[\x{E0061}-\x{E007A}]{2}[\x{E0030}-\x{E0039}\x{E0061}-\x{E007A}]{1,4}\x{E007F}`)
 )
 
-// unshowable returns the first character that could make the confirmation page show something other than what is paid: a
+// FirstHidden returns the first character that could make a page show something other than the text says: a
 // control character, a line separator, or one that is invisible or changes the direction of text (Unicode TR 36, section
 // 2.5). An invisible character is allowed where a script or an emoji needs it.
-func unshowable(text string) (r rune, found bool) {
+func FirstHidden(text string) (r rune, found bool) {
 	var base rune // the last character that is not a mark; 0 after an invisible one
 	for len(text) > 0 {
 		r, size := utf8.DecodeRuneInString(text)
@@ -81,7 +82,7 @@ func needed(before, r, after rune) bool {
 // Unicode included.
 func pictograph(r rune) bool { return r >= 0x2190 && r <= 0x2bff || r >= 0x1f000 && r <= 0x1faff }
 
-// blank reports whether nothing of a text can be seen.
-func blank(text string) bool {
+// Blank reports whether nothing of a text can be seen.
+func Blank(text string) bool {
 	return !strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsSpace(r) && !unicode.Is(unicode.Variation_Selector, r) })
 }
