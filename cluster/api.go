@@ -194,6 +194,7 @@ func (a *Answer) code() string { return cmp.Or(a.CoreCode, a.ResponseCode) }
 
 // Response codes that say more than their Word.
 const (
+	codeApproved = "00"
 	codePartial  = "10" // with Differs: the core has debited a part, which is to be reversed
 	codeNotFound = "25" // of an acknowledged reversal: the core has no such debit
 )

@@ -95,6 +95,8 @@ const (
 	FirstStepsMax = 64
 	// RecheckLastAfter is how long after its reversal the core is asked about a payment for the second and last time.
 	RecheckLastAfter = 15 * time.Minute
+	// UnacknowledgedMax is how long the repeats of a reversal may fail until its payment is listed as a disagreement.
+	UnacknowledgedMax = 10 * time.Minute
 	// DoubtfulMax is the number of unresolved payments that the resolver schedules. Further ones wait in the journal
 	// until there is room.
 	DoubtfulMax = 16384

@@ -152,6 +152,7 @@ func (n *Node) Late(a LateAnswer) {
 	var next *call
 	if a.Word == Approved || a.Word == Declined || a.Differs {
 		next, _ = n.outcomeCall(a.Payment, a.Answer)
+		next.cmd.GetSettle().Late = a.Word == Approved
 	}
 	n.metrics.late.Inc()
 	n.inbox.do(func(l *leader) { l.lateAnswer(a.Payment, a.Elapsed, next) })

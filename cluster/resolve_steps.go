@@ -205,7 +205,7 @@ func (r *resolver) reverse(t task, p *journal.Payment) bool {
 		t.retry.advised = false
 		r.mu.Unlock()
 	}
-	if a.Word == Approved && a.ResponseCode == codeNotFound && slices.Contains([]string{"00", "08", "11", "16", codePartial}, p.ResponseCode) {
+	if a.Word == Approved && a.ResponseCode == codeNotFound && slices.Contains([]string{codeApproved, "08", "11", "16", codePartial}, p.ResponseCode) {
 		a.Word, a.Err = InDoubt, errDebitDenied
 	}
 	r.noteObstacle(&a, phrase.New("obstacle.reversal"))

@@ -33,7 +33,7 @@ var commandTable = indexByBody(
 	row((*Command).GetBeginReversal, (*Machine).beginReversal, Version, needsNothing, ofPayment),
 	row((*Command).GetReversed, (*Machine).reversed, Version, reversedNeeds, ofPayment),
 	row((*Command).GetRecordAnswer, (*Machine).recordAnswer, VersionCores, needsNothing, ofPayment),
-	row((*Command).GetRecheck, (*Machine).recheck, VersionCores, needsNothing, noSubject),
+	row((*Command).GetRecheck, (*Machine).recheck, VersionCores, recheckNeeds, noSubject),
 	row((*Command).GetResolve, (*Machine).resolve, VersionCores, needsNothing, ofPayment),
 	row((*Command).GetApproveResolution, (*Machine).approveResolution, VersionCores, approvalNeeds, ofPayment),
 	row((*Command).GetContradiction, (*Machine).contradiction, Version, contradictionNeeds, ofPayment),

@@ -368,7 +368,7 @@ const (
 	keySignOuts    = 'S' // + token: sessions in the console that were ended
 	keyRequest     = 'W' // + number: a command that waits for a second operator
 	keyPayment     = 'p' // + id, which begins with a time: a finished payment
-	keyRecheck     = 'r' // + time + id: empty value; a reversed payment to ask the core about at that time
+	keyRecheck     = 'r' // + time + id: empty, or what is known so far; a reversed payment to ask the core about at that time
 	keyHour        = 's' // + time + partner: statistics
 	keyTime        = 't' // + time + key: empty value; sorts the idempotency keys by time
 	keyUsername    = 'u' // + name: a customer's id

@@ -36,6 +36,10 @@ func (m *Machine) settle(c *command.Settle, out *Result) {
 		m.answer(BadCommand, out)
 		return
 	}
+	if m.reverseAgain(c) {
+		m.answer(Done, out)
+		return
+	}
 	differs := m.version >= VersionDiffers && c.Differs
 	switch r.state {
 	case StateAuthorised, StateInDoubt:
@@ -182,7 +186,7 @@ func (m *Machine) reversed(c *command.Reversed, out *Result) {
 		m.keepAnswer(command.Source_SOURCE_REVERSAL, c.CoreCode)
 		m.move(StateRejected, ReasonReversed)
 		if m.version >= VersionCores {
-			m.scheduleRecheck(r.id, Millis(c.RecheckMs))
+			m.scheduleRecheck(Recheck{Payment: r.id, Due: Millis(c.RecheckMs)})
 		}
 		m.answer(Done, out)
 	case r.state == StateRejected && (r.reason == ReasonReversed || r.reason == ReasonByOperator):

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 
@@ -8,22 +9,66 @@ import (
 )
 
 // Recheck is a payment, reversed or ended by an operator, that the core is to be asked about once more. The schedule is in
-// the journal so that it survives the leader. Each such payment has at most one entry.
+// the journal so that it survives the leader. Each such payment has at most one entry, and one more after a late approval.
 type Recheck struct {
 	Payment PaymentID
 	Due     Millis
+	// FailingSince is when the reversal was first repeated without an acknowledgement; 0 if the last repeat had one.
+	FailingSince Millis
+	// Approved says that the core has approved the payment although its reversal was decided.
+	Approved bool
 }
 
 func appendRecheckKey(to []byte, due Millis, id PaymentID) []byte {
 	return append(binary.BigEndian.AppendUint64(append(to, keyRecheck), uint64(due)), id[:]...)
 }
 
-func (m *Machine) scheduleRecheck(id PaymentID, due Millis) {
-	if due > 0 && due <= stampMax {
-		m.needs(VersionCores)
-		m.key = appendRecheckKey(m.key[:0], due, id)
-		m.set(m.key, nil)
+func (m *Machine) scheduleRecheck(r Recheck) {
+	if r.Due <= 0 || r.Due > stampMax {
+		return
 	}
+	m.needs(VersionCores)
+	var value []byte
+	if r.FailingSince != 0 || r.Approved {
+		m.needs(VersionArchive)
+		if value = binary.BigEndian.AppendUint64(nil, uint64(r.FailingSince)); r.Approved {
+			value = append(value, 1)
+		}
+	}
+	m.key = appendRecheckKey(m.key[:0], r.Due, r.Payment)
+	m.set(m.key, value)
+}
+
+// reverseAgain schedules the reversal of the found payment ahead of all other rechecks, if the answer is a late approval and the
+// reversal is decided. It reports whether it has: the recheck lists the payment if the money does not come back.
+func (m *Machine) reverseAgain(c *command.Settle) bool {
+	r := &m.found.rec
+	decided := r.state == StateReversing || r.state == StateRejected && r.reason == ReasonReversed
+	if m.version < VersionArchive || !c.Late || c.Outcome != command.Outcome_OUTCOME_APPROVED || !decided {
+		return false
+	}
+	m.scheduleRecheck(Recheck{Payment: r.id, Due: 1, Approved: true})
+	if listed, _ := m.Listed(r.id); listed && r.state.Final() { // whoever has examined the payment did not know this
+		m.reconcile(SaidApproved, cmp.Or(m.coreCode(c.CoreCode), c.ResponseCode))
+	}
+	return true
+}
+
+// Listed reports whether the reconciliation list has an entry about a payment, and whether one is open.
+func (m *Machine) Listed(id PaymentID) (listed, open bool) {
+	for i := range m.contradictions {
+		if c := &m.contradictions[i]; c.Payment == id {
+			listed, open = true, open || c.Closed == 0
+		}
+	}
+	return listed, open
+}
+
+func recheckNeeds(c *command.Recheck) versions {
+	if c.GetFailingSinceMs() != 0 || c.GetApproved() {
+		return effectiveFrom(VersionArchive)
+	}
+	return firstVersion
 }
 
 // recheck replaces an entry of the schedule by the next one, if there is to be one. The payment may have been pruned.
@@ -38,7 +83,11 @@ func (m *Machine) recheck(c *command.Recheck, out *Result) {
 		return
 	}
 	m.delete(m.key)
-	m.scheduleRecheck(id, Millis(c.NextMs))
+	next := Recheck{Payment: id, Due: Millis(c.NextMs)}
+	if m.version >= VersionArchive {
+		next.FailingSince, next.Approved = Millis(c.FailingSinceMs), c.Approved
+	}
+	m.scheduleRecheck(next)
 }
 
 var errRecheck = errors.New("an entry of the schedule of rechecks is damaged")
@@ -49,12 +98,16 @@ func (m *Machine) Rechecks(now Millis, max int) (due []Recheck) {
 		return nil
 	}
 	end := appendRecheckKey(nil, now+1, PaymentID{})
-	err := m.store.Scan([]byte{keyRecheck}, end, func(key, _ []byte) bool {
-		if len(key) != len(end) {
+	err := m.store.Scan([]byte{keyRecheck}, end, func(key, value []byte) bool {
+		if len(key) != len(end) || len(value) != 0 && len(value) < 8 {
 			m.fail(errRecheck)
 			return false
 		}
-		due = append(due, Recheck{PaymentID(key[1+8:]), Millis(binary.BigEndian.Uint64(key[1:]))})
+		r := Recheck{Payment: PaymentID(key[1+8:]), Due: Millis(binary.BigEndian.Uint64(key[1:])), Approved: len(value) > 8}
+		if len(value) > 0 {
+			r.FailingSince = Millis(binary.BigEndian.Uint64(value))
+		}
+		due = append(due, r)
 		return len(due) < max
 	})
 	if err != nil {

@@ -49,10 +49,10 @@ func TestRule6_AReversedPaymentIsScheduledForARecheck(t *testing.T) {
 	b.must(Done, &command.Reversed{PaymentId: id[:], ResponseCode: "00", RecheckMs: int64(first + 1)})
 	b.m, b.store = restored(t, b.m, b.store, DefaultLimits())
 	due(first - 1)
-	due(next, Recheck{id, first})
+	due(next, Recheck{Payment: id, Due: first})
 	b.must(Done, &command.Recheck{PaymentId: id[:], DueMs: int64(first), NextMs: int64(next)})
 	b.must(NotFound, &command.Recheck{PaymentId: id[:], DueMs: int64(first), NextMs: int64(next + 1)})
-	due(next+hour, Recheck{id, next})
+	due(next+hour, Recheck{Payment: id, Due: next})
 	b.must(Done, &command.Recheck{PaymentId: id[:], DueMs: int64(next)})
 	due(next + hour)
 }
@@ -78,4 +78,28 @@ func TestAtMostOneDebit_AnIdempotencyKeyOutlivesItsPaymentsDoubt(t *testing.T) {
 		t.Errorf("%d keys are left after the payment has ended", b.m.idempotency)
 	}
 	b.must(Done, b.creation(1))
+}
+
+func TestRule6_ALateApprovalHasItsReversalRepeatedFirst(t *testing.T) {
+	b := newBank(t, DefaultLimits())
+	reversing, reversed, listed := b.inDoubt(1), b.inDoubt(2), b.inDoubt(3)
+	for _, id := range []PaymentID{reversing, reversed, listed} {
+		if b.must(Done, &command.BeginReversal{PaymentId: id[:]}); id != reversing {
+			b.must(Done, &command.Reversed{PaymentId: id[:], ResponseCode: "25"})
+		}
+	}
+	b.must(Done, &command.Contradiction{PaymentId: listed[:], Outcome: command.Outcome_OUTCOME_IN_DOUBT, ResponseCode: "96"})
+	b.must(Done, &command.CloseContradictions{PaymentId: listed[:], Reason: "not in the book", Operator: "ann"})
+	for _, id := range []PaymentID{reversing, reversed, listed} {
+		b.must(Done, &command.Settle{PaymentId: id[:], Outcome: command.Outcome_OUTCOME_APPROVED, ResponseCode: "00", Late: true})
+		if _, open := b.m.Listed(id); open != (id == listed) || !slices.Contains(b.m.Rechecks(1, 10), Recheck{Payment: id, Due: 1, Approved: true}) {
+			t.Errorf("payment %v: an open disagreement: %v; the schedule is %v", id, open, b.m.Rechecks(1, 10))
+		}
+	}
+	b.state(reversing, StateReversing)
+	b.must(Done, &command.Recheck{PaymentId: reversed[:], DueMs: 1, NextMs: int64(b.now + minute), FailingSinceMs: int64(b.now), Approved: true})
+	b.m, b.store = restored(t, b.m, b.store, DefaultLimits())
+	if all := b.m.Rechecks(b.now+hour, 10); len(all) != 3 || all[2] != (Recheck{reversed, b.now + minute, b.now, true}) {
+		t.Errorf("after a snapshot the schedule is %v", all)
+	}
 }

@@ -100,7 +100,7 @@ func (m *Machine) decide(p *Proposal, approver string, out *Result) {
 	} else {
 		m.move(StateRejected, ReasonByOperator)
 	}
-	m.scheduleRecheck(p.Payment, m.now+RecheckResolvedAfter)
+	m.scheduleRecheck(Recheck{Payment: p.Payment, Due: m.now + RecheckResolvedAfter})
 	m.proposals = m.Proposals(m.now)
 	m.answer(Done, out)
 }

@@ -161,7 +161,7 @@ func coreProfileNeeds(c *command.RecordCoreProfile) versions {
 
 func settleNeeds(c *command.Settle) versions {
 	switch {
-	case c.GetHostReference() != "":
+	case c.GetHostReference() != "", c.GetLate():
 		return effectiveFrom(VersionArchive)
 	case c.GetCoreCode() != "":
 		return effectiveFrom(VersionCores)
