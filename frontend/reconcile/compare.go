@@ -182,6 +182,10 @@ func (c *comparison) linesOf(p *ops.Payment) (lines []line) {
 	return lines
 }
 
+// codeNotFound is the response code of a payment whose reversal was answered with "no such debit", or with a code that the dialect
+// takes for that.
+const codeNotFound = "25"
+
 func (c *comparison) payment(p *ops.Payment, lines []line) {
 	direction, amount := directionOf(p.Kind), journal.Money{Minor: p.Minor, Currency: p.Currency}
 	b := bookingOf(lines, direction)
@@ -224,6 +228,8 @@ func (c *comparison) payment(p *ops.Payment, lines []line) {
 		case b.state == absent:
 		case !b.state.posted():
 			c.Matched++
+		case p.ResponseCode == codeNotFound: // the reversal has found nothing to undo, so no later file has it
+			c.Differences.add(findingOf(p, b))
 		case b.state == direction && b.postings == 1 && p.Reason == journal.ReasonReversed.String() && p.Changed+c.basis.ClockAheadMs > c.given.End().Add(-c.given.Margin).UnixMilli():
 			c.AtCutOff.add(findingOf(p, b)) // its reversal is in the next file
 		default:
