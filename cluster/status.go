@@ -26,6 +26,9 @@ type Status struct {
 	Core     CoreStatus // of this node's own connection, whether it leads or not
 	// CoreShut says that every node's circuit breaker is open: no node can reach the core, as seen by this leader.
 	CoreShut bool
+	// CoreAnswer quotes the answer of the core that has made this node stop its debits, until a trial debit succeeds, such as "the
+	// core answered with response code A0". It is empty otherwise, and contains no account number.
+	CoreAnswer string
 	// CutOff lists the other nodes that cannot reach the core, as seen by this leader.
 	CutOff []journal.NodeID
 	// Obstacle is the last error of the resolver. It says why payments remain in doubt: the core's last answer that
@@ -69,6 +72,11 @@ func (n *Node) Status() Status {
 	}
 	if c := n.cfg.Connection; c != nil && !s.Core.Reachable {
 		s.Core.LastError = cmp.Or(c.Trouble(), s.Core.LastError)
+	}
+	if c, ok := n.cfg.Connection.(interface{ Unreadable() error }); ok {
+		if cause := c.Unreadable(); cause != nil {
+			s.CoreAnswer = cause.Error()
+		}
 	}
 	s.Line = LineStatus{On: n.cfg.Line, Line: n.Line()}
 	n.log.View(func(m *journal.Machine) { s.Counts, s.Stamp = m.Counts(), m.Now() })

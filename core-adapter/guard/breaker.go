@@ -1,6 +1,7 @@
 package guard
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,14 +19,28 @@ const (
 	TrialAfter = time.Minute
 	// TrialAfterMax is the longest such pause; it doubles with each trial that fails.
 	TrialAfterMax = 16 * time.Minute
+	// UndecidedMax is the same as UnreadableMax for answers of any kind that leave their debit in doubt, such as a gateway's 401.
+	UndecidedMax = 5
+	// UndecidedTrialAfter is the first pause after those. It doubles only up to TrialAfter, because a healthy core may have a
+	// bad few seconds.
+	UndecidedTrialAfter = 10 * time.Second
 )
 
 // ErrSuspended comes with NotSent while the breaker is open.
 var ErrSuspended = errors.New("guard: no debit or refund is sent while the core's answers cannot be read")
 
+// ErrUndecided is wrapped by the error of Unreadable if the answers can be read, but do not say what became of their debits.
+var ErrUndecided = errors.New("guard: the core's answers leave debits in doubt")
+
+// undecided reads like the error of the answer.
+type undecided struct{ error }
+
+func (undecided) Is(target error) bool { return target == ErrUndecided }
+
 type breaker struct {
 	what     string        // it stops: debits or refunds
 	failures int           // unreadable answers in a row
+	doubts   int           // answers in a row that left their debit in doubt, readable or not
 	cause    error         // the last of them; nil while the breaker is closed
 	open     bool          // false with a cause: half-open
 	pause    time.Duration // of the last opening
@@ -104,15 +119,20 @@ func (g *Connector) note(b *breaker, a *coreadapter.Answer, trial bool) {
 	defer g.mu.Unlock()
 	switch {
 	case unreadable:
-		if b.failures++; b.cause == nil && b.failures >= UnreadableMax || trial {
-			g.suspend(b, a.Err)
+		b.doubts++
+		if b.failures++; b.cause == nil && (b.failures >= UnreadableMax || b.doubts >= UndecidedMax) || trial {
+			g.suspend(b, a.Err, TrialAfter, TrialAfterMax)
 		}
 	case a.ResponseCode == "":
+	case a.Word != coreadapter.Approved && a.Word != coreadapter.Declined && a.ResponseCode != coreadapter.CodePartial:
+		if b.doubts++; b.cause == nil && b.doubts >= UndecidedMax || trial {
+			g.suspend(b, undecided{cmp.Or(a.Err, fmt.Errorf("the core answered with response code %s", a.Code()))}, UndecidedTrialAfter, TrialAfter)
+		}
 	case b.cause == nil:
-		b.failures = 0
+		b.failures, b.doubts = 0, 0
 	case !b.open: // while it is open, a straggler that happens to be readable proves nothing
-		b.failures, b.cause, b.pause = 0, nil, 0
-		g.cfg.Logger.Info("the core's answers can be read again; " + b.what + " are sent")
+		b.failures, b.doubts, b.cause, b.pause = 0, 0, nil, 0
+		g.cfg.Logger.Info("the core's answers are of use again; " + b.what + " are sent")
 	}
 	if trial {
 		close(b.trial)
@@ -121,12 +141,12 @@ func (g *Connector) note(b *breaker, a *coreadapter.Answer, trial bool) {
 }
 
 // suspend opens the breaker. The caller holds the lock.
-func (g *Connector) suspend(b *breaker, cause error) {
+func (g *Connector) suspend(b *breaker, cause error, pauseMin, pauseMax time.Duration) {
 	if g.ctx.Err() != nil {
 		return
 	}
-	b.cause, b.open, b.pause = cause, true, min(max(2*b.pause, TrialAfter), TrialAfterMax)
-	g.cfg.Logger.Error("the core's answers to "+b.what+" cannot be read; no more are sent", "reason", cause.Error(), "trialAfter", b.pause.String())
+	b.cause, b.open, b.pause = cause, true, min(max(2*b.pause, pauseMin), pauseMax)
+	g.cfg.Logger.Error("the core's answers to "+b.what+" "+flaw(cause)+"; no more are sent", "reason", cause.Error(), "trialAfter", b.pause.String())
 	b.timer = time.AfterFunc(b.pause, func() {
 		g.mu.Lock()
 		b.open = false
@@ -136,7 +156,14 @@ func (g *Connector) suspend(b *breaker, cause error) {
 	g.turn()
 }
 
-// Unreadable returns why the core's answers to debits cannot be read, until one could be again; nil: they can.
+func flaw(cause error) string {
+	if errors.Is(cause, ErrUndecided) {
+		return "decide nothing"
+	}
+	return "cannot be read"
+}
+
+// Unreadable returns the last of the answers that have opened the breaker, until a trial succeeds; nil: it is closed.
 func (g *Connector) Unreadable() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -162,7 +189,7 @@ func (g *Connector) Up() int {
 // Trouble implements coreadapter.Connector.
 func (g *Connector) Trouble() string {
 	if cause := g.Unreadable(); cause != nil && g.Suspended() {
-		return fmt.Sprintf("its answers cannot be read, so no debit is sent: %v", cause)
+		return fmt.Sprintf("its answers %s, so no debit is sent: %v", flaw(cause), cause)
 	}
 	return g.Connector.Trouble()
 }

@@ -4,10 +4,10 @@
 // nothing about it, has inquiries that prove nothing. They are reported as Inconclusive, so that payments in doubt are
 // reversed instead.
 //
-// It is a circuit breaker for debits. While the core's answers to them cannot be read, each further one would leave another
-// customer charged and in doubt.
+// It is a circuit breaker for debits. While the core's answers to them cannot be read, or do not say what became of them, each
+// further one would leave another customer in doubt.
 //
-//	closed ── UnreadableMax unreadable answers in a row ──> open ── pause ──> half-open: one trial debit
-//	   ^                                                      ^                   │
-//	   └───────────────────── readable ───────────────────────┴─── unreadable ────┘
+//	closed ── a few such answers in a row ──> open ── pause ──> half-open: one trial debit
+//	   ^                                        ^                   │
+//	   └───────── approved or declined ─────────┴─── another one ───┘
 package guard

@@ -236,3 +236,35 @@ func TestNoDebitIsSentWhileAnswersCannotBeRead(t *testing.T) {
 		}
 	})
 }
+
+func TestNoDebitIsSentWhileAnswersDecideNothing(t *testing.T) {
+	gateway := answer{Word: coreadapter.InDoubt, ResponseCode: "96", CoreCode: "401", Err: errors.New("HTTP status 401")}
+	for quote, a := range map[string]answer{"HTTP status 401": gateway, "code A0": {ResponseCode: "96", CoreCode: "A0"}, "code 21": reversed} {
+		c := &core{test: unknown}
+		guarded(t, c, func(t *testing.T, g *Connector) {
+			f := func(a answer, offered, want int) {
+				t.Helper()
+				c.set(func() { c.debit, c.debits = a, 0 })
+				for range offered {
+					g.Debit(t.Context(), payment, time.Now().Add(time.Second))
+				}
+				if c.debits != want {
+					t.Fatalf("%s: %d of %d debits were sent, want %d", quote, c.debits, offered, want)
+				}
+			}
+			f(a, UndecidedMax-1, UndecidedMax-1)
+			f(declined, 1, 1)
+			f(unreadable, 1, 1)
+			f(a, 160, UndecidedMax-1)
+			if g.Up() != 0 || !strings.Contains(g.Trouble(), quote) || !errors.Is(g.Unreadable(), ErrUndecided) {
+				t.Errorf("%d up, trouble %q", g.Up(), g.Trouble())
+			}
+			for range 6 {
+				time.Sleep(TrialAfter + time.Second)
+				f(a, 10, 1)
+			}
+			time.Sleep(TrialAfter + time.Second)
+			f(approved, 10, 10)
+		})
+	}
+}
