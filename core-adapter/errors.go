@@ -11,6 +11,8 @@ var (
 	ErrOtherDebit = errors.New("the core says that it has debited something else than it was asked to")
 	// ErrUnreadable comes with InDoubt: an answer came, but it is malformed or does not fit its request.
 	ErrUnreadable = errors.New("the core's answer cannot be read")
+	// ErrRejected comes with InDoubt: the core has returned the request instead of answering it.
+	ErrRejected = errors.New("the core has rejected the request")
 	// ErrNoRefunds comes with NotSent: the connector is not configured for refunds.
 	ErrNoRefunds = errors.New("refunds are not switched on for this core (--core-refunds); nothing was written")
 	// ErrWrongCall comes with NotSent: Debit was called with a refund, or Refund with a debit.

@@ -211,7 +211,7 @@ func (c *checker) call(op dialect.Operation, request func(context.Context) corea
 	if r.timedOut = r.Word == coreadapter.InDoubt && r.ResponseCode == "" && ctx.Err() != nil; r.timedOut {
 		c.unanswered++
 	}
-	if c.Recorder != nil && !r.understood() {
+	if c.Recorder != nil && !r.understood() && !errors.Is(r.Err, coreadapter.ErrRejected) {
 		sent, received := c.Recorder.Take()
 		if found, ok := c.Codec.Compare(op, sent, received); ok {
 			r.wire, r.code = &found, cmp.Or(r.code, found.Code)

@@ -185,7 +185,8 @@ func TestEachFaultIsNamed(t *testing.T) {
 		f(fakeCore{CreditsTwice: true}, preset, RepeatedReversal, Broken, "100 was credited again", -100)
 		f(fakeCore{NeverCredits: true}, preset, Reversal, Broken, "acknowledged but not reversed", 100)
 		f(fakeCore{CreditsUnknown: true}, preset, EarlyReversal, Broken, "without any debit", -100)
-		f(fakeCore{Forgets: true}, preset, LateDebit, Broken, "forgets it", 0)
+		f(fakeCore{Forgets: true}, preset, LateDebit, Warning, "undid it", 0)
+		f(fakeCore{Early: answer(coreadapter.InDoubt, "96"), Forgets: true, NeverCredits: true}, preset, EarlyReversal, Broken, "for ever[]", 0)
 		f(fakeCore{Overdraws: true}, preset, Decline, Broken, "--decline-account", 0)
 		f(fakeCore{Stale: true}, preset, DebitAmount, Broken, "stale", 0)
 		f(fakeCore{Fee: 7}, preset, DebitAmount, Broken, "107 was debited instead of 100", 7)
@@ -207,7 +208,8 @@ func TestEachFaultIsNamed(t *testing.T) {
 	f(fakeCore{Repeats: answer(coreadapter.Approved, "21")}, reversing, RepeatedReversal, Broken, "no action taken", 0)
 	f(fakeCore{Reversals: notFound, NeverCredits: true}, reversing, Reversal, Broken, "names its debit", 100)
 	f(fakeCore{Early: notFound, Forgets: true}, reversing, LateDebit, Warning, "undid it", 0)
-	f(fakeCore{Early: notFound, Forgets: true}, inquiring, LateDebit, Broken, "recovery reverse", 0)
+	f(fakeCore{Early: notFound, Forgets: true}, inquiring, LateDebit, Warning, "undid it", 0)
+	f(fakeCore{Early: doubt("12")}, reversing, EarlyReversal, Broken, "Code 12 can mean other things", 0)
 }
 
 func TestADeclineAccountSparesTheOverdraft(t *testing.T) {

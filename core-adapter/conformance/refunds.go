@@ -187,7 +187,7 @@ func (s *refundCheck) afterReversal() {
 		return
 	}
 	_, measured = s.measure(p, s.sendReversal(p).Word == coreadapter.Approved)
-	if measured && p.left == 0 && taken != 0 && s.early.notFound() && !s.trusted {
+	if measured && p.left == 0 && taken != 0 {
 		s.judge(LateRefund, Warning, r, said+", and "+s.moved(taken)+"; the repeated reversal undid it, as for a debit", advice{})
 	} else {
 		s.judge(LateRefund, Broken, r, said+": the core forgets a reversal that comes before its refund", operators("remember the reversal of an unknown reference, and refuse its refund"))

@@ -72,7 +72,7 @@ func TestEachFaultOfRefundsIsNamed(t *testing.T) {
 	f(refundingCore{RefundsAny: true}, ExcessRefund, Warning, "only netbank", 0)
 	f(refundingCore{KeepsRefunds: true}, RefundReversal, Broken, "did not change", 50)
 	f(refundingCore{UndoesTwice: true}, RefundReversal, Broken, "50 was debited again", 100)
-	f(refundingCore{ForgetsEarly: true}, LateRefund, Broken, "forgets", 0)
+	f(refundingCore{ForgetsEarly: true}, LateRefund, Warning, "undid it", 0)
 }
 
 func TestAnInterruptedCheckReversesItsRefundAndItsDebit(t *testing.T) {

@@ -26,7 +26,7 @@ func (r reply) understood() bool {
 	switch {
 	case r.Word != coreadapter.InDoubt:
 		return r.Word != coreadapter.NotSent
-	case errors.Is(r.Err, coreadapter.ErrUnreadable):
+	case errors.Is(r.Err, coreadapter.ErrUnreadable), errors.Is(r.Err, coreadapter.ErrRejected):
 		return false
 	case errors.Is(r.Err, coreadapter.ErrOtherDebit):
 		return r.partial()
@@ -118,9 +118,10 @@ func operators(must string, settings ...Setting) advice {
 var recoverByReversal = Setting{"recovery", "reverse"}
 
 // means returns the setting that gives a reply's code a meaning. Codes that the standard keeps for "no outcome yet" get none:
-// one booking says nothing about the next.
+// one booking says nothing about the next. Nor is a reversal ended by a format error, or by a core that is not available.
 func means(r reply, meaning string) []Setting {
-	if r.code == "" || slices.Contains([]string{"06", "09", "68", "96", "909", "911"}, r.code) {
+	if r.code == "" || slices.Contains([]string{"06", "09", "68", "96", "909", "911"}, r.code) ||
+		r.op == dialect.Reversal && slices.Contains([]string{"30", "90", "91", "92", "904", "907", "912"}, r.code) {
 		return nil
 	}
 	return []Setting{{fmt.Sprintf("%v.codes.%q", r.op, r.code), meaning}}
@@ -134,6 +135,8 @@ func (c *checker) explain(r reply, ifIgnored ...Setting) advice {
 		return advice{remedy: "Ask the core's operators why the connection was lost, and check again."}
 	case r.Word == coreadapter.NotSent:
 		return advice{remedy: "Correct the flag, or the field's format in the dialect."}
+	case errors.Is(r.Err, coreadapter.ErrRejected):
+		return advice{remedy: "Look the reject code up in the core's specification: it usually names a field. Correct that field in the dialect."}
 	case r.wire != nil && describeWire(r.wire) != "":
 		return explainWire(r.op, r.wire)
 	case errors.Is(r.Err, coreadapter.ErrOtherDebit):

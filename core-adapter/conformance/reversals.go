@@ -1,6 +1,9 @@
 package conformance
 
 import (
+	"fmt"
+	"slices"
+
 	coreadapter "netbank/core-adapter"
 	"netbank/core-adapter/dialect"
 )
@@ -31,9 +34,49 @@ func (c *checker) sendEarlyReversal() *payment {
 		c.judge(EarlyReversal, Broken, r, said, c.explain(r, c.otherReversalType()...))
 		c.stop("nothing is debited while reversals get no answer that netbank understands")
 	default:
-		c.judgeRepeatable(EarlyReversal, p, r, nil) // lateDebit says what the code means, once reversals are known to work
+		if c.judgeRepeatable(EarlyReversal, p, r, means(r, notFoundMeaning)); c.report.Finding(EarlyReversal).Verdict == Broken {
+			c.report.Finding(EarlyReversal).Remedy += " Check also that the reversal has the fields that the core expects."
+			c.stop("nothing is debited while reversals are not acknowledged")
+		}
+	}
+	if taken == 0 {
+		c.suspectCurrency(r)
 	}
 	return p
+}
+
+// suspectCurrency replaces the advice if the core takes network messages, and none of the requests with field 49. On a BCD link
+// the form of that field is the usual cause, and shifts all that follows it.
+func (c *checker) suspectCurrency(r reply) {
+	balance, early := c.report.Finding(Balance), c.report.Finding(EarlyReversal)
+	formatError := r.code == "30" || r.code == "904"
+	parsed := !formatError && (r.understood() || r.wire != nil && r.wire.Malformed == nil)
+	if c.Codec == nil || balance.Verdict == Holds || r.Word == coreadapter.NotSent || parsed {
+		return
+	}
+	format := c.Codec.OtherCurrencyFormat()
+	if format == "" {
+		return
+	}
+	early.Observed += "; no request with field 49 (currency code) has worked, and BCD links have it either packed or as three characters"
+	early.Settings = []Setting{{"fields.49", format}}
+	early.Remedy = "If the dialect has field 49 as the core's specification does, compare the reversal's type and its other fields with it."
+	if balance.Required {
+		balance.Settings, balance.Remedy = nil, "See the advice on field 49 below."
+	}
+}
+
+const notFoundMeaning = "not-found"
+
+// mustAcknowledgeOr returns the advice for a reversal that is not acknowledged, with a warning if the settings would take a code
+// for "no such debit" that the standard does not keep for this.
+func mustAcknowledgeOr(r reply, settings []Setting) advice {
+	fix := operators(mustAcknowledge, settings...)
+	if len(settings) > 0 && settings[0].Value == notFoundMeaning && !slices.Contains([]string{"25", "914"}, r.code) {
+		fix.remedy += fmt.Sprintf(` Code %s can mean other things than "no such debit", and the setting turns each of them into "not charged".`+
+			" If you use it, reconcile every end-of-day file: that lists each such payment that the core has debited.", r.code)
+	}
+	return fix
 }
 
 // judgeRepeatable judges the answer to a reversal after which nothing is debited. netbank repeats the reversal until it is
@@ -51,9 +94,9 @@ func (c *checker) judgeRepeatable(promise Promise, p *payment, r reply, settings
 	case !r.understood():
 		c.judge(promise, Broken, r, said, c.explain(r))
 	case c.trusted && c.sendInquiry(p).refused():
-		c.judge(promise, Warning, r, said+"; netbank learns the outcome from an inquiry", operators(mustAcknowledge, settings...))
+		c.judge(promise, Warning, r, said+"; netbank learns the outcome from an inquiry", mustAcknowledgeOr(r, settings))
 	default:
-		c.judge(promise, Broken, r, said+"; netbank would repeat the reversal for ever", operators(mustAcknowledge, settings...))
+		c.judge(promise, Broken, r, said+"; netbank would repeat the reversal for ever", mustAcknowledgeOr(r, settings))
 	}
 }
 
@@ -99,7 +142,7 @@ func (c *checker) repeatReversal(p *payment) {
 		first := Setting{"reversal.repeat", `"` + c.Codec.RequestType(dialect.Reversal).String() + `"`}
 		c.judge(RepeatedReversal, Broken, r, c.describe(r), c.explain(r, first))
 	case r.code == c.early.code: // it says "nothing to reverse"
-		c.judgeRepeatable(RepeatedReversal, p, r, means(r, "not-found"))
+		c.judgeRepeatable(RepeatedReversal, p, r, means(r, notFoundMeaning))
 	default:
 		c.judgeRepeatable(RepeatedReversal, p, r, means(r, "approved"))
 	}
@@ -124,10 +167,6 @@ const mustRemember = "remember the reversal of an unknown reference, and refuse 
 
 // lateDebit sends the debit whose reversal has come first.
 func (c *checker) lateDebit(p *payment) {
-	acknowledged := c.acknowledged(c.early)
-	if f := c.report.Finding(EarlyReversal); !acknowledged && c.Codec != nil {
-		f.Settings = means(c.early, "not-found")
-	}
 	r := c.sendDebit(p)
 	taken, measured := c.measure(p, r.Word == coreadapter.Approved)
 	said := c.describe(r)
@@ -153,10 +192,6 @@ func (c *checker) lateDebit(p *payment) {
 	case measured && p.left != 0, !measured && p.open:
 		c.judge(LateDebit, Broken, r, said+"; the repeated reversal did not undo it: "+c.describe(again), operators(mustRemember))
 		c.stop("nothing more is debited, because a reversal has failed")
-	case acknowledged && !c.early.notFound():
-		c.judge(LateDebit, Broken, r, said+": the core acknowledges a reversal, forgets it, and books the debit; customers would be told \"not charged\"", operators(mustRemember))
-	case c.trusted:
-		c.judge(LateDebit, Broken, r, said+"; a repeated reversal undoes it, but with inquiries netbank would only list a disagreement", operators(mustRemember, recoverByReversal))
 	case !measured:
 		c.unmeasured(LateDebit, p, r, "one debit and one credit")
 	default:
@@ -173,6 +208,6 @@ func (c *checker) reversalDeclined(p *payment) {
 	case !measured && c.acknowledged(r) && c.accounts[c.Account].useless != "":
 		c.unmeasured(ReversalDeclined, p, r, "no booking")
 	default:
-		c.judgeRepeatable(ReversalDeclined, p, r, means(r, "not-found"))
+		c.judgeRepeatable(ReversalDeclined, p, r, means(r, notFoundMeaning))
 	}
 }

@@ -152,10 +152,15 @@ func (k *conn) signOn() error {
 		return err
 	}
 	var m iso8583.Message
-	for {
-		b, err := codec.ReadFrame(k.r, nil)
+	for buf := make([]byte, dialect.FrameBytesMax); ; {
+		b, err := codec.ReadFrame(k.r, buf)
 		if err == nil {
 			err = codec.Parse(b, &m)
+		}
+		if err != nil {
+			if found, ok := codec.Rejected(buf, b, func(dialect.Key) []byte { return c.frame }); ok && found.Key == c.key {
+				return linkError{rejection(found.Code), &CodeError{found.Code}}
+			}
 		}
 		if err != nil {
 			return fmt.Errorf("%w: %w; if the network is well, the core may speak another dialect than %s: `netbank core check` guesses which", ErrSignOn, err, codec.Name())

@@ -17,6 +17,7 @@
 //   - Bytes that are not a message close the connection, because nothing that follows on it can be understood. The calls in
 //     flight there are in doubt, and the link connects again.
 //   - An answer that cannot be read or contradicts its request leaves that call in doubt, and no other.
+//   - So does a reject message, which returns a request behind a new header.
 //   - No log line, error or counter contains an account number, a name or an amount.
 //
 // The package never repeats a message by itself. Whether to ask, to reverse or to wait is decided by the resolver.

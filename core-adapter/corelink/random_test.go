@@ -203,7 +203,7 @@ func FuzzAnswers(f *testing.F) {
 		k.inFlight = 1
 		l.calls[c.key] = c
 		var m iso8583.Message
-		err := k.take(b, &m)
+		err := k.take(nil, b, &m)
 		if c.ended && c.answer.Word == coreadapter.Approved && (err != nil || !m.Has(iso8583.FieldAccount) || !m.Is(iso8583.FieldAmount, "000000019900") ||
 			!m.Is(iso8583.FieldRRN, c.Debit.RRN) || strings.Trim(m.Text(iso8583.FieldAcquirer), "0 ") != "102" || m.MTI() != iso8583.DebitAnswer) {
 			t.Fatalf("ended by %q", b)

@@ -2,6 +2,7 @@ package corelink
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"time"
 
@@ -22,7 +23,7 @@ func (k *conn) readAll() error {
 			return errEnded
 		}
 		if err == nil {
-			err = k.take(b, &m)
+			err = k.take(buf, b, &m)
 		}
 		if err != nil {
 			return err
@@ -31,22 +32,76 @@ func (k *conn) readAll() error {
 }
 
 // take handles a message from the core. An answer that cannot be read is passed over: its length is known, so what follows it
-// can be read.
-func (k *conn) take(b []byte, m *iso8583.Message) error {
+// can be read. b is a part of buf.
+func (k *conn) take(buf, b []byte, m *iso8583.Message) error {
 	codec := k.link.codec
 	err := codec.Parse(b, m)
 	switch {
 	case codec.IsAnswer(m.MTI()):
 		k.deliver(m, err)
 		return nil
+	case err == nil && codec.IsCoreRequest(m.MTI()):
+		return k.reply(m)
+	case k.rejected(buf, b):
+		return nil
 	case err != nil:
 		return err
-	case codec.IsCoreRequest(m.MTI()):
-		return k.reply(m)
 	case m.MTI().IsAnswer():
 		return &iso8583.Error{MTI: m.MTI(), Found: "an answer of this type", Allowed: "the types that the dialect lists as answers"}
 	}
 	return &iso8583.Error{MTI: m.MTI(), Found: "a request from the core", Allowed: "answers, and the types in the dialect's core-requests"}
+}
+
+// codeRejected stands for a reject code that is longer than coreadapter.CoreCodeMax.
+const codeRejected = "REJ"
+
+func rejection(code string) error {
+	if code == "" {
+		return fmt.Errorf("corelink: %w, and names no code", coreadapter.ErrRejected)
+	}
+	return fmt.Errorf("corelink: %w with the reject code %s", coreadapter.ErrRejected, code)
+}
+
+// rejected reports whether a message returns one of the link's requests, and ends that call. The call is in doubt: no dialect
+// promises that the core has done nothing.
+func (k *conn) rejected(buf, b []byte) bool {
+	l := k.link
+	waiting := func(at key) *call {
+		if c := l.calls[at]; c != nil && c.claimed {
+			return c
+		}
+		return nil
+	}
+	found, ok := l.codec.Rejected(buf, b, func(at key) []byte {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if c := waiting(at); c != nil {
+			return c.frame
+		}
+		return nil
+	})
+	if !ok {
+		return false
+	}
+	l.mu.Lock()
+	k.lastRead, k.mute = time.Now(), false
+	c, why := waiting(found.Key), rejection(found.Code)
+	if c == nil {
+		l.stats.Unmatched++
+		l.mu.Unlock()
+		return true
+	}
+	c.answer = coreadapter.Answer{ResponseCode: iso8583.CodeSystemError, CoreCode: found.Code}
+	if found.Code == "" || len(found.Code) > coreadapter.CoreCodeMax {
+		c.answer.CoreCode = codeRejected
+	}
+	request, reference, say := c.Operation, c.Debit.RRN, l.odd(why)
+	l.giveUp(c, why)
+	l.mu.Unlock()
+	if say {
+		l.cfg.Logger.Warn("the core has rejected a request", "core", l.cfg.Addr, "request", request.String(), "reference", reference, "rejectCode", found.Code)
+	}
+	return true
 }
 
 // repliesMax is how many bytes of answers to the core's own requests may wait for the writer.

@@ -38,6 +38,22 @@ type Comparison struct {
 // RequestType returns the message type of an operation that the dialect has.
 func (d *Dialect) RequestType(op Operation) iso8583.MTI { return d.messages[op].mti }
 
+// OtherCurrencyFormat returns the format of field 49 that a core may have instead of the dialect's: BCD links differ in whether
+// they pack it. It is empty on other links.
+func (d *Dialect) OtherCurrencyFormat() string {
+	packed := func(number int) bool {
+		_, ok := d.layout.fields[number].value.(bcd)
+		return ok
+	}
+	switch {
+	case packed(iso8583.FieldCurrency):
+		return "an 3"
+	case packed(iso8583.FieldAmount):
+		return "n 3"
+	}
+	return ""
+}
+
 // Compare looks for one request and its answer in the bytes of a connection, for diagnosis. It returns false unless it finds
 // both.
 func (c *Codec) Compare(op Operation, sent, received []byte) (Comparison, bool) {

@@ -17,6 +17,9 @@ debit:
   fields:
     7: "{debit_local:MMDDhhmmss}"
     33: "{acquirer}"
+  codes:
+    # The card is not activated.
+    "21": declined
 
 reversal:
   repeat: "0420"

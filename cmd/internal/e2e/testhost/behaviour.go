@@ -16,8 +16,11 @@ type behaviour struct {
 	LoseAnswerShare float64 `json:"loseAnswerShare"`
 	DelayDebits     int     `json:"delayDebits"`
 	IgnorePayments  int     `json:"ignorePayments"`
+	LateApprovals   int     `json:"lateApprovals"`
+	RejectDebits    int     `json:"rejectDebits"`
 	LatencyMillis   int     `json:"latencyMillis"`
 
+	EveryCode    string `json:"everyCode"`
 	DeclineCode  string `json:"declineCode"`
 	ApprovalCode string `json:"approvalCode"`
 	ApprovePart  bool   `json:"approvePart"`
@@ -28,6 +31,8 @@ type behaviour struct {
 
 	ReversalCode         string `json:"reversalCode"`
 	UnknownReversalCode  string `json:"unknownReversalCode"`
+	DeclinedReversalCode string `json:"declinedReversalCode"`
+	BookedReversalCode   string `json:"bookedReversalCode"`
 	ForgetEarlyReversals bool   `json:"forgetEarlyReversals"`
 	ReversalType         string `json:"reversalType"`
 	ReversalAnswerType   string `json:"reversalAnswerType"`
@@ -63,7 +68,9 @@ func (h *host) behave(from io.Reader) error {
 			return fmt.Errorf("the behaviour: this wire has no field %d", n)
 		}
 	}
-	for _, code := range []string{b.DeclineCode, b.ApprovalCode, b.InquiryCode, b.ReversalCode, b.UnknownReversalCode} {
+	for _, code := range []string{
+		b.EveryCode, b.DeclineCode, b.ApprovalCode, b.InquiryCode, b.ReversalCode, b.UnknownReversalCode, b.DeclinedReversalCode, b.BookedReversalCode,
+	} {
 		if want := h.wire.formats[39].length; code != "" && len(code) != want {
 			return fmt.Errorf("the behaviour: the code %q does not have this wire's %d characters", code, want)
 		}

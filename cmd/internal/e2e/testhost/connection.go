@@ -12,6 +12,9 @@ import (
 const (
 	networkEvery = time.Second      // between the host's own network messages
 	peerTimeout  = 10 * time.Second // for acknowledging one of them, and for a write
+
+	approvalAfter = 500 * time.Millisecond // from a reversal to the late approval of its debit
+	rejectCode    = "10045"
 )
 
 // connection is one peer. Its fields are guarded by the host's lock.
@@ -103,8 +106,17 @@ func (c *connection) handle(m message, sender string) ([]byte, error) {
 		err = fmt.Errorf("%s before the sign-on", m[0])
 	case m[0] == w.network.answer:
 		err = c.acknowledge(m)
+	case w.books(op) && countDown(&c.behaviour.RejectDebits):
+		c.status.Debits++
+		return c.reject(m)
+	case w.books(op) && countDown(&c.behaviour.LateApprovals):
+		return nil, c.holdApproval(op, m)
 	case op != nil:
 		answer, err = c.transact(op, m)
+		if send := c.held[m[37]]; send != nil && (op == &w.reversal || op == &w.refundReversal) {
+			delete(c.held, m[37])
+			time.AfterFunc(approvalAfter, send)
+		}
 	case w.unionPay && m[0] == "0600":
 		c.complain(errors.New("0600 is about exchange rates here"))
 		answer = w.answerTo(m, "0610")
@@ -123,6 +135,35 @@ func (c *connection) handle(m message, sender string) ([]byte, error) {
 		body = body[:len(body)-1]
 	}
 	return w.frame(body, c.peer), nil
+}
+
+// reject returns a request whole, behind a new header that ends with the reject code.
+func (c *connection) reject(m message) ([]byte, error) {
+	w := c.wire
+	body, err := w.pack(m)
+	if err != nil {
+		return nil, err
+	}
+	if !w.unionPay {
+		return w.frame(slices.Concat([]byte(rejectCode), w.header, body), c.peer), nil
+	}
+	original := slices.Concat(unionPayHeader(unionPayHeaderSize+len(body), unionPayID, c.peer), body)
+	frame := w.frame(original, c.peer)
+	copy(frame[len(frame)-len(original)-len(rejectCode):], rejectCode)
+	return frame, nil
+}
+
+// holdApproval takes a debit as usual, and prepares an approval to be sent after its reversal.
+func (c *connection) holdApproval(op *operation, m message) error {
+	if _, err := c.transact(op, m); err != nil {
+		return err
+	}
+	answer := c.wire.answerTo(m, op.answer)
+	answer[39] = c.wire.codes.approved
+	body, err := c.wire.pack(answer)
+	frame := c.wire.frame(body, c.peer)
+	c.held[m[37]] = func() { c.write(frame) }
+	return err
 }
 
 // manage answers a network message.

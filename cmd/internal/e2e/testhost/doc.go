@@ -18,6 +18,7 @@
 //	--header HEX                a fixed header; five bytes that begin with 60 are a TPDU
 //	--bitmap binary|hex
 //	--digits ascii|bcd          message type, numeric fields and length prefixes
+//	--currency digits|text      field 49 is like the other digits, or three characters
 //	--charset utf-8|gbk|gb18030 of the payee's name
 //	--network 0800|0820         with 0820 the host sends echo and cut-over messages too, one a second
 //	--accounts 2|102            with 102 the payer's account is in field 102 and the payee's in 103
@@ -44,6 +45,9 @@
 //	loseDebitShare 0..1      the same for a random share of the debits
 //	loseAnswerShare 0..1     a random share of all answers, except network messages, is lost
 //	delayDebits N            the next N debits arrive only after their reversal, and are not answered
+//	lateApprovals N          the next N debits are answered only after their reversal, with an approval; combine with delayDebits
+//	rejectDebits N           the next N debits are returned whole behind a new header, with the reject code 10045
+//	everyCode "A0"           all but network messages do nothing, and are answered with this code
 //	ignorePayments N         the first N debits, and all later messages with their references, are ignored; 0 ends this
 //	latencyMillis N          answers are sent this long after the booking
 //	declineCode "54"         every new debit is declined with this code
@@ -54,6 +58,8 @@
 //	bareInquiries true       inquiries are answered truthfully, but with fields 7, 11, 32 and 39 only
 //	reversalCode "21"        reversals do nothing, and are answered with this code ("00": falsely acknowledged)
 //	unknownReversalCode "25" the answer to the reversal of an unknown debit
+//	declinedReversalCode "12"  the answer to the reversal of a declined debit
+//	bookedReversalCode "96"  the reversal of a booked debit does nothing, and is answered with this code
 //	forgetEarlyReversals true  the reversal of an unknown debit is answered, but not remembered
 //	reversalType "0400"      the only type of reversal that is accepted
 //	reversalAnswerType "0431"

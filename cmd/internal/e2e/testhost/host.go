@@ -39,12 +39,13 @@ type host struct {
 	book      *book
 	behaviour behaviour
 	status    status
-	ignored   map[string]bool  // references
-	delayed   map[string]entry // debits, by reference
+	ignored   map[string]bool   // references
+	delayed   map[string]entry  // debits, by reference
+	held      map[string]func() // send the approvals of lateApprovals, by reference
 }
 
 func newHost(w *wire, b *book) *host {
-	return &host{wire: w, book: b, ignored: map[string]bool{}, delayed: map[string]entry{}}
+	return &host{wire: w, book: b, ignored: map[string]bool{}, delayed: map[string]entry{}, held: map[string]func(){}}
 }
 
 // complain records a mistake of the peer. The caller holds the lock.
@@ -116,7 +117,9 @@ func (h *host) transact(op *operation, m message) (message, error) {
 		h.ignored[m[37]] = true
 	}
 	err := w.check(op, m)
-	if err == nil && !h.ignored[m[37]] {
+	if b.EveryCode != "" {
+		answer[39] = b.EveryCode
+	} else if err == nil && !h.ignored[m[37]] {
 		err = handle(m, answer)
 	}
 	if errors.Is(err, errHangUp) {
@@ -227,6 +230,10 @@ func (h *host) reverse(m, answer message) error {
 	switch {
 	case b.ReversalCode != "":
 		answer[39] = b.ReversalCode
+	case b.DeclinedReversalCode != "" && e.Status == declined:
+		answer[39] = b.DeclinedReversalCode
+	case b.BookedReversalCode != "" && e.Status == debited:
+		answer[39] = b.BookedReversalCode
 	case !known || e.Status == voided:
 		answer[39] = cmp.Or(b.UnknownReversalCode, w.codes.unknownReversal)
 		if !known && !b.ForgetEarlyReversals {

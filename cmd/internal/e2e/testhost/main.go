@@ -27,7 +27,7 @@ func run(args []string) error {
 	path := flags.String("book", "", "file of the book")
 	switches := flags.String("behaviour", "{}", "switches, as JSON")
 	var changes []func(*wire) error
-	for _, property := range []string{"length", "header", "bitmap", "digits", "charset", "network", "accounts", "zone", "acquirer"} {
+	for _, property := range []string{"length", "header", "bitmap", "digits", "currency", "charset", "network", "accounts", "zone", "acquirer"} {
 		flags.Func(property, "changes this property of the wire; see go doc", func(value string) error {
 			changes = append(changes, func(w *wire) error { return w.set(property, value) })
 			return nil

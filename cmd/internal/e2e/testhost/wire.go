@@ -33,16 +33,17 @@ type codes struct {
 
 // wire is the bytes of a host's messages and their meaning.
 type wire struct {
-	version1993 bool
-	asciiLength bool
-	hexBitmap   bool // and binary fields
-	bcd         bool
-	header      []byte
-	unionPay    bool // has UnionPay's header, and local time in field 7
-	charset     encoding.Encoding
-	zone        *time.Location
-	acquirer    string // empty: any
-	payerField  int
+	version1993  bool
+	asciiLength  bool
+	hexBitmap    bool // and binary fields
+	bcd          bool
+	textCurrency bool // field 49 is not packed
+	header       []byte
+	unionPay     bool // has UnionPay's header, and local time in field 7
+	charset      encoding.Encoding
+	zone         *time.Location
+	acquirer     string // empty: any
+	payerField   int
 
 	debit, balance, inquiry, reversal, network operation
 	refund, refundReversal                     operation // see addRefunds
@@ -73,6 +74,9 @@ func newWire(name string, changes ...func(*wire) error) (*wire, error) {
 	}
 	w.addRefunds()
 	w.formats = formats(w.version1993)
+	if w.textCurrency {
+		w.formats[49] = format{'a', 0, 3}
+	}
 	w.spec = w.messageSpec()
 	return w, nil
 }
@@ -151,6 +155,8 @@ func (w *wire) set(property, value string) (err error) {
 		w.hexBitmap = value == "hex"
 	case "digits=ascii", "digits=bcd":
 		w.bcd = value == "bcd"
+	case "currency=digits", "currency=text":
+		w.textCurrency = value == "text"
 	case "charset=utf-8":
 		w.charset = unicode.UTF8
 	case "charset=gbk":
