@@ -96,6 +96,9 @@ func (r *response) result(reference, paymentID string) (Result, error) {
 	default:
 		return res, nil
 	}
+	if r.status == http.StatusUnauthorized || r.status == http.StatusForbidden {
+		return Result{}, fmt.Errorf("corehttp: the core answered with HTTP status %d (%s); check this node's credentials", r.status, http.StatusText(r.status))
+	}
 	if r.isError() {
 		return Result{}, fmt.Errorf("corehttp: the answer has HTTP status %d and no result: %w", r.status, err)
 	}
@@ -171,10 +174,12 @@ func (s Status) describe() string {
 
 // differingField returns the first field in which a result names something else than the debit.
 func differingField(d *coreadapter.Debit, res *Result) string {
+	// Unless money has moved, the amount may say what remains booked, or which part was reversed.
+	anyAmount := res.AmountMinor == nil || res.Status != StatusApproved && (*res.AmountMinor == 0 || d.Differed)
 	switch {
 	case res.Account != "" && res.Account != d.Account:
 		return "account"
-	case res.AmountMinor != nil && *res.AmountMinor != d.Minor:
+	case !anyAmount && *res.AmountMinor != d.Minor:
 		return "amountMinor"
 	case res.Currency != "" && res.Currency != d.Currency:
 		return "currency"

@@ -105,6 +105,10 @@ func TestOnlyABodyThatNamesThePaymentDecides(t *testing.T) {
 	f(PathDebit, 200, about("unknown"), "in-doubt 96")
 	f(PathDebit, 202, about("running"), "in-doubt 96")
 	f(PathDebit, 200, about("declined", `"amountMinor":1`), "in-doubt 96")
+	f(PathDebit, 200, about("declined", `"amountMinor":0`, `"reason":"insufficient-funds"`), "declined 51")
+	f(PathDebit, 503, about("unavailable", `"amountMinor":0`), "declined 91")
+	f(PathReverse, 200, about("reversed", `"amountMinor":0`), "approved 00")
+	f(PathDebit, 401, "", "in-doubt 96 core=401")
 	f(PathDebit, 404, "", "in-doubt 96 core=404")
 
 	f(PathInquire, 404, about("unknown"), "unknown 25")

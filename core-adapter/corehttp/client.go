@@ -38,6 +38,7 @@ type Client struct {
 	waiters       atomic.Int64  // calls in acquire
 	open          atomic.Int64  // connections
 	dialFailed    atomic.Bool   // for a call, since the last health check
+	tokens        tokens
 
 	mu      sync.Mutex // guards the fields below; tasks start, and ctx ends, only under it
 	tasks   sync.WaitGroup
@@ -65,6 +66,10 @@ func Open(cfg Config) (*Client, error) {
 		return nil, fmt.Errorf("%w: --core-url: %w", ErrConfig, err)
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
+	if cfg.OAuth != nil {
+		c.tokens.fetched = make(chan struct{})
+		c.tasks.Go(c.keepToken)
+	}
 	c.tasks.Go(c.watch)
 	return c, nil
 }
@@ -241,6 +246,10 @@ func (c *Client) exchange(ctx context.Context, call call) (r response, written t
 	if expired(sending) {
 		return r, written, ErrTooLate
 	}
+	request, token, err := c.authorise(sending, call.request)
+	if err != nil {
+		return r, written, err
+	}
 	k, err := c.acquire(sending, patience)
 	if err != nil {
 		return r, written, err
@@ -250,13 +259,14 @@ func (c *Client) exchange(ctx context.Context, call call) (r response, written t
 		return r, written, ErrTooLate
 	}
 	written = time.Now()
-	if err := k.send(call.request); err != nil {
+	if err := k.send(request); err != nil {
 		c.release(k, false)
 		return r, written, err
 	}
 	r, ok := k.receive(ctx)
 	switch {
 	case ok:
+		c.tokens.observe(token, &r)
 		c.release(k, r.reusable)
 		return r, written, r.lost
 	case call.late != nil:

@@ -263,5 +263,9 @@ func TestABadConfigurationIsRefusedWithItsRemedy(t *testing.T) {
 	f(Config{URL: "http://127.0.0.1", TLS: secured}, "write https://")
 	f(Config{URL: "https://bank:secret@core.example", TLS: secured}, "has a user")
 	f(Config{URL: "https://core.example?key=secret", TLS: secured}, "a query")
+	f(Config{URL: "http://127.0.0.1", APIKey: &APIKey{Header: "X-Key: secret"}}, "only the name")
+	f(Config{URL: "http://127.0.0.1", APIKey: &APIKey{Header: "authorization"}, OAuth: new(OAuth)}, "sets itself")
+	f(Config{URL: "http://127.0.0.1", OAuth: &OAuth{TokenURL: "http://login.example/token"}}, "write https://")
+	f(Config{URL: "http://127.0.0.1", OAuth: &OAuth{TokenURL: "https://bank:secret@login.example"}}, "without a user")
 	f(Config{URL: "http://127.0.0.1", ConnsMax: -1}, "give 1 to")
 }

@@ -50,6 +50,10 @@ type Config struct {
 	// They are opened when needed. The health check has one more.
 	ConnsMax int
 
+	// APIKey and OAuth identify the bank to a gateway, in every request. Either or both may be nil.
+	APIKey *APIKey
+	OAuth  *OAuth
+
 	// Acquirer, Terminal and Acceptor identify the bank's channel in every request. Empty ones are left out.
 	Acquirer, Terminal, Acceptor string
 	// Refunds says that the core has PathRefund.
@@ -85,18 +89,23 @@ func (c *Config) complete() (*url.URL, error) {
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "":
 		return nil, fmt.Errorf("%w: --core-url is not an http or https URL; write it like https://core.bank.example:8443", ErrConfig)
 	case u.User != nil || u.RawQuery != "" || u.ForceQuery || u.Fragment != "":
-		return nil, fmt.Errorf("%w: --core-url has a user, a query or a fragment; give only scheme, host, port and path, and identify the bank with --core-cert", ErrConfig)
+		return nil, fmt.Errorf("%w: --core-url has a user, a query or a fragment; give only scheme, host, port and path, "+
+			"and identify the bank with --core-cert, --core-api-key-file or --core-oauth-url", ErrConfig)
 	case u.Scheme == "https" && c.TLS == nil:
 		return nil, fmt.Errorf("%w: nothing says which certificate %s may show; give --core-pin or --core-ca", ErrConfig, u)
 	case u.Scheme == "http" && c.TLS != nil:
 		return nil, fmt.Errorf("%w: certificates are given, but %s is plain HTTP; write https://", ErrConfig, u)
-	case u.Scheme == "http" && u.Hostname() != "localhost" && !net.ParseIP(u.Hostname()).IsLoopback():
+	case u.Scheme == "http" && !onLoopback(u):
 		return nil, fmt.Errorf("%w: %s is plain HTTP and not on loopback; requests carry account numbers and move money: write https:// and give --core-pin or --core-ca", ErrConfig, u)
 	}
 	if !strings.HasPrefix(u.Path, "/") {
 		u.Path = "/" // JoinPath keeps a path relative
 	}
-	return u, nil
+	return u, c.checkCredentials()
+}
+
+func onLoopback(u *url.URL) bool {
+	return u.Hostname() == "localhost" || net.ParseIP(u.Hostname()).IsLoopback()
 }
 
 // Check returns what Open would find wrong with the configuration, without connecting.

@@ -64,17 +64,22 @@ func (c *Client) logHealth(err error) {
 func (c *Client) checkHealth(k *conn) (_ *conn, err error) {
 	ctx, cancel := context.WithTimeout(c.ctx, healthTimeout)
 	defer cancel()
+	request, token, err := c.authorise(ctx, c.healthRequest)
+	if err != nil {
+		return k, err
+	}
 	if k == nil {
 		if k, err = c.dial(ctx); err != nil {
 			return nil, err
 		}
 	}
 	var r response
-	if err = k.send(c.healthRequest); err == nil {
+	if err = k.send(request); err == nil {
 		var ok bool
 		if r, ok = k.receive(ctx); !ok {
 			err = fmt.Errorf("%w: GET %s, for %v", ErrNoAnswer, PathHealth, healthTimeout)
 		} else if err = r.lost; err == nil {
+			c.tokens.observe(token, &r)
 			err = healthOf(&r)
 		}
 	}
