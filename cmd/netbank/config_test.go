@@ -130,6 +130,7 @@ func TestConfigCheckReportsAllFindingsAndChangesNothing(t *testing.T) {
 	}
 	n.check("operator-token-file: nowhere/token\nsupport-token-file: open", "error.*cannot be created", "error.*support-token-file.*chmod")
 	n.check("core-addr: 192.0.2.1:8583", "error.*core-addr")
+	n.check("core-addr: [127.0.0.1:8583, 127.0.0.1]", "error.*core-addr.*127.0.0.1.* is not host:port")
 	n.check("operator-addr: "+n.addrs[0]+"\npartner-addr: 127.0.0.1:99999", "error.*operator-addr.*customer-addr has too", "error.*partner-addr")
 	n.check("partner-addr: 8443", "error.*line 8: partner-addr.*host:port")
 	n.check("role: worker\njoin-token-file: kek", "error.*token")

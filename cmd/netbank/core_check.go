@@ -48,6 +48,10 @@ func (c *coreCheck) Run(t *terminal) error {
 	if err != nil {
 		return err
 	}
+	if all := c.Each(); len(all) > 1 {
+		c.CoreConnection = all[0]
+		fmt.Fprintln(t.err, "This checks the primary address. Run the check again with only the standby's address.")
+	}
 	credentials, err := c.Credentials()
 	if err != nil {
 		return usage("%w", err)

@@ -106,8 +106,15 @@ groups:
         expr: netbank_core_answers_unreadable == 1
         labels: {severity: page}
         annotations:
-          summary: '{{ $labels.instance }} cannot read the answers of the core, and sends it no debits'
-          action: 'netbank status names the field. Run netbank core check, and correct the file of --core-dialect'
+          summary: '{{ $labels.instance }} gets no usable answers from the core, and sends it no debits'
+          action: 'netbank status quotes the answer or names the field, and says what to do'
+      - alert: NetbankCoreOnStandby
+        expr: netbank_core_standby_used == 1
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: '{{ $labels.instance }} calls the core at its standby address'
+          action: Ask the core's operators why the primary does not answer
       - alert: NetbankCoreInquiriesDistrusted
         expr: netbank_core_inquiries_distrusted == 1
         for: 5m

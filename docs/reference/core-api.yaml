@@ -20,6 +20,8 @@ servers:
         default: 127.0.0.1:8583
 security:
   - clientCertificate: []
+  - apiKey: []
+  - bearerToken: []
 paths:
   /v1/debits:
     post:
@@ -177,6 +179,15 @@ components:
     clientCertificate:
       type: mutualTLS
       description: The certificate of `--core-cert`.
+    apiKey:
+      type: apiKey
+      in: header
+      name: X-API-Key
+      description: The key of `--core-api-key-file`. `--core-api-key-header` names another header.
+    bearerToken:
+      type: http
+      scheme: bearer
+      description: The token that `--core-oauth-url` has issued.
   responses:
     Invalid:
       description: The request is not as documented. The body is free. A payment stays in doubt.

@@ -114,9 +114,6 @@ func (a *Agent) readFiles() error {
 		}
 		a.trackCertificate("operator", c.OperatorCert, phrase.New("node.certificate.operator"), leaf(&a.operatorTLS))
 	}
-	if !c.secured() {
-		return nil
-	}
 	if err := loadFiles(a, &a.core, c.Credentials); err != nil {
 		return err
 	}

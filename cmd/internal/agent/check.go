@@ -171,10 +171,12 @@ func (k *checker) checkCore() {
 		return // Config.check has said why
 	}
 	o := ConnectOptions{Calls: max(c.CoreSeats, c.CoreReserve, c.CoreEmergency, 1)}
-	if c.CoreURL != "" {
-		k.failed(flagError("--core-url", c.httpConfig(o).Check()))
-	} else {
-		k.failed(flagError("the connection to --core-addr", c.LinkConfig(o).Check()))
+	for _, one := range c.Each() {
+		if c.CoreURL != "" {
+			k.failed(flagError("--core-url", one.httpConfig(o).Check()))
+		} else {
+			k.failed(flagError("the connection to --core-addr", one.LinkConfig(o).Check()))
+		}
 	}
 }
 

@@ -120,9 +120,9 @@ func (k *checker) checkNames(ctx context.Context) {
 		host, _, _ := net.SplitHostPort(address)
 		return host
 	}
-	all := [][2]string{{"--core-addr", c.CoreAddr}, {"--peer-advertise", c.PeerAdvertise}, {"--message-gateway", c.MessageGateway}}
-	if c.CoreURL != "" {
-		all[0] = [2]string{"--core-url", c.CoreURL}
+	all := [][2]string{{"--core-oauth-url", c.CoreOAuthURL}, {"--peer-advertise", c.PeerAdvertise}, {"--message-gateway", c.MessageGateway}}
+	for _, one := range c.Each() {
+		all = append(all, [2]string{c.addressFlag(), one.CoreAddress()})
 	}
 	for _, addr := range c.Join {
 		all = append(all, [2]string{"--join", addr})

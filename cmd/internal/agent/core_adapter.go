@@ -11,8 +11,10 @@ import (
 	"netbank/cluster"
 	"netbank/cluster/journal"
 	"netbank/cluster/phrase"
+	"netbank/cmd/internal/failover"
 	coreadapter "netbank/core-adapter"
 	"netbank/core-adapter/corelink"
+	"netbank/core-adapter/guard"
 )
 
 // core adapts a coreadapter.Core to the interface of package cluster. Neither package knows the other.
@@ -102,13 +104,25 @@ func (a *Agent) coreAdvice() (all []*phrase.Phrase) {
 	if a.link == nil {
 		return nil
 	}
-	if cause := a.link.Unreadable(); cause != nil && !a.link.Suspended() { // otherwise a check says it
+	if a.onStandby() {
+		all = append(all, phrase.New("node.core-standby"))
+	}
+	switch cause := a.link.Unreadable(); {
+	case cause == nil || a.link.Suspended(): // then a check says it
+	case errors.Is(cause, guard.ErrUndecided):
+		all = append(all, phrase.New("node.core-undecided", "error", cause))
+	default:
 		all = append(all, phrase.New("node.core-unreadable", "error", cause, "remedy", phrase.New("check.do.dialect")))
 	}
 	if why := a.link.Distrust(); why != "" {
 		all = append(all, phrase.New("node.core-distrusted", "error", phrase.Untranslated(why)))
 	}
 	return all
+}
+
+func (a *Agent) onStandby() bool {
+	both, ok := a.link.Connector.(*failover.Connector)
+	return ok && both.OnStandby()
 }
 
 // watchCore adds the same as metrics.
@@ -121,6 +135,9 @@ func (a *Agent) watchCore() {
 			return 0
 		}))
 	}
-	flag("netbank_core_answers_unreadable", "1 if this node sends no debits, or only one on trial, because the core's answers cannot be read, else 0.", func() bool { return a.link.Unreadable() != nil })
+	flag("netbank_core_answers_unreadable",
+		"1 if this node sends no debits, or only one on trial, because the core's answers cannot be read or decide nothing, else 0.",
+		func() bool { return a.link.Unreadable() != nil })
+	flag("netbank_core_standby_used", "1 if this node calls the core at its standby address, else 0.", a.onStandby)
 	flag("netbank_core_inquiries_distrusted", "1 if the core has failed this node's test of its inquiries, else 0.", func() bool { return a.link.Distrust() != "" })
 }

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
@@ -9,9 +10,12 @@ import (
 	"net"
 	"net/url"
 	"os"
+	"regexp"
+	"strings"
 	"time"
 
 	"netbank/cluster"
+	"netbank/cmd/internal/failover"
 	coreadapter "netbank/core-adapter"
 	"netbank/core-adapter/corehttp"
 	"netbank/core-adapter/corelink"
@@ -20,9 +24,9 @@ import (
 
 // CoreConnection has the flags that say how to reach the core. `netbank serve` and `netbank core check` share them.
 type CoreConnection struct {
-	CoreAddr     string        `help:"host:port of a core banking system that speaks ISO 8583." default:"127.0.0.1:8583" group:"Core banking system:"`
+	CoreAddr     string        `help:"host:port of a core banking system that speaks ISO 8583; after a comma, that of its standby." default:"127.0.0.1:8583" joined:"" group:"Core banking system:"`
 	CoreDialect  string        `help:"How the core speaks ISO 8583: a YAML file, or a preset that 'netbank core dialect' lists. See docs/reference/core-dialects.md. Default: the wire of docs/core-wire.md." placeholder:"FILE" path:"dialect" group:"Core banking system:"`
-	CoreURL      string        `name:"core-url" help:"URL of a core that speaks JSON over HTTPS, instead of --core-addr. See docs/reference/core-http.md." group:"Core banking system:"`
+	CoreURL      string        `name:"core-url" joined:"" help:"URL of a core that speaks JSON over HTTPS, instead of --core-addr; after a comma, that of its standby. See docs/reference/core-http.md." group:"Core banking system:"`
 	CorePin      string        `help:"The core's certificate (PEM file); while it is being replaced, the old one and the new one. Without it or --core-ca the connection is not encrypted, which is allowed only on loopback." type:"path" group:"Core banking system:"`
 	CoreCA       string        `name:"core-ca" help:"With --core-url, instead of --core-pin: the certificate authority that signs the core's certificate (PEM file)." type:"path" group:"Core banking system:"`
 	CoreCert     string        `help:"Certificate with which this node identifies itself to the core, if the core demands one (PEM file). Needs --core-pin or --core-ca." type:"path" group:"Core banking system:"`
@@ -34,13 +38,18 @@ type CoreConnection struct {
 	CoreTerminal string        `help:"ISO 8583 field 41: terminal ID." default:"NETBANK1" group:"Core banking system:"`
 	CoreAcceptor string        `help:"ISO 8583 field 42: card acceptor ID, here the bank's channel." default:"NETBANK" group:"Core banking system:"`
 
+	CoreGateway `embed:"" group:"Core banking system:"`
+
 	// Dialect is what Check has loaded; nil with CoreURL.
 	Dialect *dialect.Dialect `kong:"-"`
 }
 
 // Check refuses flags that do not fit together, and loads the dialect.
 func (c *CoreConnection) Check() (err error) {
-	u, _ := url.Parse(c.CoreURL)
+	if err := cmp.Or(c.checkAddresses(), c.CoreGateway.check(c.CoreURL != "")); err != nil {
+		return err
+	}
+	u, _ := url.Parse(c.Each()[0].CoreURL)
 	switch {
 	case (c.CoreCert == "") != (c.CoreKey == ""):
 		return Usage("--core-cert and --core-key must be given together")
@@ -64,6 +73,44 @@ func (c *CoreConnection) Check() (err error) {
 }
 
 func (c *CoreConnection) secured() bool { return c.CorePin != "" || c.CoreCA != "" }
+
+// nextURL finds the comma between two URLs, which may have commas in their paths.
+var nextURL = regexp.MustCompile(`\s*,\s*(?i:https?://)`)
+
+// Each returns the flags for each of the core's addresses: the primary, then the standby if there is one.
+func (c *CoreConnection) Each() (all []CoreConnection) {
+	one := *c
+	if c.CoreURL == "" {
+		for addr := range strings.SplitSeq(c.CoreAddr, ",") {
+			one.CoreAddr = strings.TrimSpace(addr)
+			all = append(all, one)
+		}
+		return all
+	}
+	from := 0
+	for _, at := range append(nextURL.FindAllStringIndex(c.CoreURL, -1), []int{len(c.CoreURL)}) {
+		one.CoreURL, from = strings.TrimLeft(c.CoreURL[from:at[0]], ", \t"), at[0]
+		all = append(all, one)
+	}
+	return all
+}
+
+func (c *CoreConnection) addressFlag() string {
+	if c.CoreURL != "" {
+		return "--core-url"
+	}
+	return "--core-addr"
+}
+
+func (c *CoreConnection) checkAddresses() error {
+	switch all, flag := c.Each(), c.addressFlag(); {
+	case len(all) > 2:
+		return Usage("%s has %d addresses; give at most two: the primary, a comma, and the standby", flag, len(all))
+	case len(all) == 2 && all[0].CoreAddress() == all[1].CoreAddress():
+		return Usage("%s has the same address twice; give the standby's after the comma, or only one", flag)
+	}
+	return nil
+}
 
 // CoreAddress returns where the core is.
 func (c *CoreConnection) CoreAddress() string {
@@ -95,10 +142,10 @@ func (c *CoreConnection) refundSettings() string {
 type CoreCredentials struct {
 	corelink.Credentials
 	authorities *x509.CertPool // instead of the pins
+	gateway     gatewaySecrets
 }
 
-// Credentials reads the certificates by which the core is recognised, and the bank's own. It returns nil for a connection
-// that is not encrypted.
+// Credentials reads the certificates by which the core is recognised, the bank's own, and the secrets for a gateway.
 func (c *CoreConnection) Credentials() (*CoreCredentials, error) {
 	var read CoreCredentials
 	var err error
@@ -106,14 +153,10 @@ func (c *CoreConnection) Credentials() (*CoreCredentials, error) {
 	case c.CorePin != "":
 		read.Pins, err = readCertificates("--core-pin", c.CorePin)
 	case c.CoreCA != "":
-		var all []*x509.Certificate
-		all, err = readCertificates("--core-ca", c.CoreCA)
-		read.authorities = x509.NewCertPool()
-		for _, authority := range all {
-			read.authorities.AddCert(authority)
-		}
-	default:
-		return nil, nil
+		read.authorities, err = readCorePool("--core-ca", c.CoreCA)
+	}
+	if err == nil {
+		read.gateway, err = c.CoreGateway.read()
 	}
 	if err != nil {
 		return nil, err
@@ -126,6 +169,24 @@ func (c *CoreConnection) Credentials() (*CoreCredentials, error) {
 		read.Certificate = &pair
 	}
 	return &read, nil
+}
+
+func readCorePool(flag, path string) (*x509.CertPool, error) {
+	all, err := readCertificates(flag, path)
+	pool := x509.NewCertPool()
+	for _, authority := range all {
+		pool.AddCert(authority)
+	}
+	return pool, err
+}
+
+// tlsTo returns the configuration of a connection to an HTTPS server that is recognised by these authorities, or else by the pins.
+func (c *CoreCredentials) tlsTo(u *url.URL, authorities *x509.CertPool) *tls.Config {
+	t := c.TLS(net.JoinHostPort(u.Hostname(), u.Port()))
+	if authorities != nil {
+		t.InsecureSkipVerify, t.VerifyConnection, t.RootCAs = false, nil, authorities
+	}
+	return t
 }
 
 func readCertificates(flag, path string) (all []*x509.Certificate, err error) {
@@ -148,7 +209,7 @@ func readCertificates(flag, path string) (all []*x509.Certificate, err error) {
 
 // ConnectOptions is what a connector needs besides the flags.
 type ConnectOptions struct {
-	Credentials func() *CoreCredentials // asked for each connection, if it is encrypted
+	Credentials func() *CoreCredentials // asked whenever a certificate or secret is needed
 	Calls       int                     // the most that may be inside the core at once
 	Now         func() time.Time
 	OnLate      func(coreadapter.LateAnswer)
@@ -156,7 +217,21 @@ type ConnectOptions struct {
 }
 
 // Connect opens the connector that the flags choose. Check must have passed.
-func (c *CoreConnection) Connect(o ConnectOptions) (connector coreadapter.Connector, err error) {
+func (c *CoreConnection) Connect(o ConnectOptions) (coreadapter.Connector, error) {
+	all := c.Each()
+	primary, err := all[0].connect(o)
+	if err != nil || len(all) == 1 {
+		return primary, err
+	}
+	standby, err := all[1].connect(o)
+	if err != nil {
+		primary.Close()
+		return nil, err
+	}
+	return failover.New(primary, standby, cmp.Or(o.Logger, slog.New(slog.DiscardHandler))), nil
+}
+
+func (c *CoreConnection) connect(o ConnectOptions) (connector coreadapter.Connector, err error) {
 	if c.CoreURL != "" {
 		connector, err = corehttp.Open(c.httpConfig(o))
 	} else {
@@ -188,12 +263,9 @@ func (c *CoreConnection) httpConfig(o ConnectOptions) corehttp.Config {
 	if u, err := url.Parse(c.CoreURL); err == nil && c.secured() { // the connector explains a bad URL
 		config.TLS = func() *tls.Config {
 			credentials := o.Credentials()
-			t := credentials.TLS(net.JoinHostPort(u.Hostname(), u.Port()))
-			if credentials.authorities != nil {
-				t.InsecureSkipVerify, t.VerifyConnection, t.RootCAs = false, nil, credentials.authorities
-			}
-			return t
+			return credentials.tlsTo(u, credentials.authorities)
 		}
 	}
+	c.CoreGateway.configure(&config, o.Credentials)
 	return config
 }

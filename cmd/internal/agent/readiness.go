@@ -1,10 +1,12 @@
 package agent
 
 import (
+	"errors"
 	"time"
 
 	"netbank/cluster"
 	"netbank/cluster/phrase"
+	"netbank/core-adapter/guard"
 	"netbank/frontend/ops"
 )
 
@@ -44,6 +46,8 @@ func (a *Agent) checkCore() error {
 	var f *ops.Fault
 	s, address := a.node.Status(), a.config.CoreAddress()
 	switch {
+	case a.link.Suspended() && errors.Is(a.link.Unreadable(), guard.ErrUndecided):
+		f = ops.NewFault(phrase.New("check.core-undecided", "address", address, "error", a.link.Unreadable()), phrase.New("check.do.core-answer"))
 	case a.link.Suspended():
 		f = ops.NewFault(phrase.New("check.core-unreadable", "address", address, "error", a.link.Unreadable()), phrase.New("check.do.dialect"))
 	case !s.Core.Reachable:

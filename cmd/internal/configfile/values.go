@@ -19,7 +19,8 @@ import (
 // convert returns the value of an entry in the form that kong reads. Its error continues a sentence that begins with the key.
 // dir is the file's directory.
 func convert(e yamlfile.Node, flag *kong.Flag, dir string) (any, error) {
-	if !flag.IsSlice() {
+	joined := flag.Tag.Has("joined") && e.Kind == yamlfile.List && len(e.Entries) > 0 // a text with commas between its items
+	if !flag.IsSlice() && !joined {
 		return convertScalar(e, flag, dir)
 	}
 	items := e.Entries
@@ -33,7 +34,7 @@ func convert(e yamlfile.Node, flag *kong.Flag, dir string) (any, error) {
 	case yamlfile.Null:
 		items = []yamlfile.Node{e}
 	}
-	all := []any{}
+	all, texts := []any{}, []string{}
 	for i, item := range items {
 		text, err := convertScalar(item, flag, dir)
 		if err != nil && e.Kind == yamlfile.List {
@@ -41,7 +42,10 @@ func convert(e yamlfile.Node, flag *kong.Flag, dir string) (any, error) {
 		} else if err != nil {
 			return nil, err
 		}
-		all = append(all, text)
+		all, texts = append(all, text), append(texts, text)
+	}
+	if joined {
+		return strings.Join(texts, ","), nil
 	}
 	return all, nil
 }

@@ -110,6 +110,8 @@ func TestCoreCheck_PassesGoodHosts(t *testing.T) {
 	}
 	f("netbank", `{"addFields":[15,44,60,100,102,128],"approvalCode":"08","bareInquiries":true,"maskAccount":true,"latencyMillis":5}`, "code 08")
 	f("iso1987-ascii", `{"forgetEarlyReversals":true}`, "warning", "the repeated reversal undid it")
+	f("iso1987-ascii", `{"forgetEarlyReversals":true,"unknownReversalCode":"00"}`, "warning", "the repeated reversal undid it")
+	f("netbank", `{"forgetEarlyReversals":true}`, "warning", "the repeated reversal undid it")
 	f("netbank", `{"unknownReversalCode":"25"}`, "warning", `reversal.codes."25": not-found`)
 }
 
@@ -128,11 +130,11 @@ func TestCoreCheck_NamesFaults(t *testing.T) {
 	f(`{"loseAnswers":1}`, 0, "broken: debit", "no answer within 2s, and CNY 1.00 was debited")
 	f(`{"loseAnswerShare":1}`, 0, "broken: unknown-reference, balance, early-reversal", "No debit was sent")
 	f(`{"reversalCode":"00"}`, 100, "broken: reversal", "acknowledged but not reversed", "CNY 1.00 IS STILL DEBITED")
-	f(`{"reversalCode":"21","inquiryCode":"21"}`, 100, "broken: unknown-reference, reversal", "no action taken", "IS STILL DEBITED")
+	f(`{"reversalCode":"21","inquiryCode":"21"}`, 0, "broken: unknown-reference, early-reversal", "no action taken", "No debit was sent")
+	f(`{"reversalCode":"96"}`, 0, "broken: early-reversal", "No debit was sent")
 	f(`{"staleBalances":true}`, 0, "broken: debit-amount", "stale")
 	f(`{"declineCode":"54"}`, 0, "broken: debit", "code 54 (declined)")
 	f(`{"approvePart":true}`, 0, "broken: debit", "approved in part")
-	f(`{"forgetEarlyReversals":true}`, 0, "broken: late-debit", "forgets it")
 	f(`{"truncateAnswers":true}`, 0, "broken: debit", "field 49")
 	f(`{"rewriteFields":[4]}`, 0, "broken: early-reversal", "account, amount and currency")
 	f(`{"repeatDebits":true}`, 100, "broken: repeated-debit", "debited again")
@@ -140,6 +142,7 @@ func TestCoreCheck_NamesFaults(t *testing.T) {
 	f(`{"approveAnyAmount":true}`, 0, "broken: decline", "CNY 1,000,001.00 was debited")
 	f(`{"omitFields":[54]}`, 0, "incomplete", "Compare by hand")
 	f(`{"refuseSignOn":true}`, 0, "broken: sign-on", "refused the sign-on with code 05")
+	f(`{"rejectDebits":1}`, 0, "broken: debit", "reject code 10045")
 	c.run("netbank", "--accounts 102", func(t *testing.T, _ *programs.Host, flags []string) {
 		coreCheck(t, 1, append(flags, "--json"), `"result":"failed"`, `"code":"30"`, "the fields that the core expects")
 	})
@@ -189,6 +192,11 @@ func TestCoreCheck_PassesWithTheSettingsThatItPrints(t *testing.T) {
 	f("netbank", `{"freeText":true}`, "field 48", "check: [2, 3, 4, 37, 41, 49]")
 	f("netbank", `{"approvalCode":"Y1"}`, `debit.codes."Y1": approved`)
 	f("iso1987-ascii", `{"unknownReversalCode":"56"}`, `reversal.codes."56": not-found`)
+	f("iso1987-ascii", `{"declinedReversalCode":"12"}`, `reversal.codes."12": not-found`, "Code 12 can mean other things", "end-of-day file")
+	f("iso1987-bcd", "--currency text", "field 49 (currency code)", "fields.49: an 3", "No debit was sent")
+	c.run("iso1987-bcd", "--currency=text", func(t *testing.T, _ *programs.Host, flags []string) {
+		coreCheck(t, 0, append(flags, "--core-dialect", "iso1987-pos"))
+	})
 }
 
 func TestCoreCheck_GuessesTheFraming(t *testing.T) {

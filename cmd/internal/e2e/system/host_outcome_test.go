@@ -31,6 +31,7 @@ func TestHost_NoWrongOutcome(t *testing.T) {
 		r.isNotCharged(c, "reversed")
 	})
 	cases.run("DebitAfterAForgottenReversal_IsFoundByALaterInquiry", hostSetup{behaviour: forgetsAReversal}, func(r *hostRig) {
+		r.behave(`{"bookedReversalCode":"96"}`) // or its repeat would undo the debit
 		c := r.pay()
 		r.ends(c, "RJCT", priceMinor)
 		r.await("the disagreement", func() bool { return len(r.disagreements()) == 1 }, r.bank)

@@ -36,6 +36,7 @@ type hostSetup struct {
 	preset    string   // the wire of both
 	dialect   string   // the text of the bank's dialect file
 	acquirer  string
+	standby   string // the core's second address
 	refunds   bool
 	noLine    bool // a customer must get through while many others have not been answered
 	customers int  // 0: enough for a few payments
@@ -83,7 +84,11 @@ func newHostRig(t *testing.T, s hostSetup) *hostRig {
 	if s.dialect != "" {
 		r.dev.CoreDialect = r.file("dialect.yaml", []byte(s.dialect))
 	}
-	r.bank = start(t, "env", r.log("bank"), append([]string{"TZ=" + zone, programs.Lab}, r.dev.BankArgs()...)...)
+	args := append([]string{"TZ=" + zone, programs.Lab}, r.dev.BankArgs()...)
+	if s.standby != "" {
+		args = append(args, "--core-addr", r.dev.CoreAddr+","+s.standby)
+	}
+	r.bank = start(t, "env", r.log("bank"), args...)
 	r.await("the bank", func() bool { return r.answers(r.demo.Operator.URL + "/readyz") }, r.bank)
 	ctx, cancel := context.WithTimeout(t.Context(), upWait)
 	defer cancel()
