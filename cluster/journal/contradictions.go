@@ -136,7 +136,7 @@ func (m *Machine) refundDisputed(original PaymentID) bool {
 			continue
 		}
 		switch d.Said {
-		case SaidApproved, SaidOtherDebit, SaidRefunded, SaidOtherRefund, SaidRefundedTwice:
+		case SaidApproved, SaidInDoubt, SaidOtherDebit, SaidRefunded, SaidOtherRefund, SaidRefundedTwice:
 			m.takeFinished(d.Payment, func(r *paymentRecord, _ []byte) { disputed = r.parent == original })
 		}
 	}

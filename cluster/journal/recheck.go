@@ -56,12 +56,7 @@ func (m *Machine) reverseAgain(c *command.Settle) bool {
 
 // Listed reports whether the reconciliation list has an entry about a payment, and whether one is open.
 func (m *Machine) Listed(id PaymentID) (listed, open bool) {
-	for i := range m.contradictions {
-		if c := &m.contradictions[i]; c.Payment == id {
-			listed, open = true, open || c.Closed == 0
-		}
-	}
-	return listed, open
+	return len(m.contradictionsOf[id]) > 0, m.Disputed(id)
 }
 
 func recheckNeeds(c *command.Recheck) versions {

@@ -99,7 +99,7 @@ func (s *sampler) sample(c *Config, now time.Time, previous verdict.Verdict) (ve
 	if s.workers == nil {
 		s.workers = newWorkers(now, previous)
 	}
-	facts.CoreUnreachable, facts.CoreError = status.CoreShut, quoted(status.Obstacle)
+	facts.CoreUnreachable, facts.CoreAnswer, facts.CoreError = status.CoreShut, quoted(status.CoreAnswer), quoted(status.Obstacle)
 	facts.Closed, facts.Outage, facts.Down, facts.ConfirmWait = closedClasses(c.Node), outage(c.Node), s.workers.lost(now, members), c.ConfirmWait
 	facts.Held = status.Counts.Restored != 0
 	facts.Full = status.Counts.StoredMax > 0 && status.Counts.Stored >= status.Counts.StoredMax

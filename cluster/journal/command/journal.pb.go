@@ -3291,7 +3291,10 @@ type Settle struct {
 	// before this one, which approves and names the right ones.
 	Differs bool `protobuf:"varint,6,opt,name=differs,proto3" json:"differs,omitempty"`
 	// The response code as the core has sent it, kept as with RecordAnswer. Ignored before Batch.version 14.
-	CoreCode      string `protobuf:"bytes,7,opt,name=core_code,json=coreCode,proto3" json:"core_code,omitempty"`
+	CoreCode string `protobuf:"bytes,7,opt,name=core_code,json=coreCode,proto3" json:"core_code,omitempty"`
+	// The answer came after its request had been given up. If it approves a payment whose reversal is decided, the reversal is
+	// repeated at once. Ignored before Batch.version 20.
+	Late          bool `protobuf:"varint,40,opt,name=late,proto3" json:"late,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3382,6 +3385,13 @@ func (x *Settle) GetCoreCode() string {
 	return ""
 }
 
+func (x *Settle) GetLate() bool {
+	if x != nil {
+		return x.Late
+	}
+	return false
+}
+
 // RecordAnswer keeps the response code of an answer that ends no payment by itself, for operators to see.
 type RecordAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3445,12 +3455,15 @@ func (x *RecordAnswer) GetCoreCode() string {
 
 // Recheck moves or ends the check that follows a reversal.
 type Recheck struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	PaymentId     []byte                 `protobuf:"bytes,1,opt,name=payment_id,json=paymentId,proto3" json:"payment_id,omitempty"`
-	DueMs         int64                  `protobuf:"varint,2,opt,name=due_ms,json=dueMs,proto3" json:"due_ms,omitempty"`    // when the check was due
-	NextMs        int64                  `protobuf:"varint,3,opt,name=next_ms,json=nextMs,proto3" json:"next_ms,omitempty"` // when the next one is; 0: never
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	PaymentId []byte                 `protobuf:"bytes,1,opt,name=payment_id,json=paymentId,proto3" json:"payment_id,omitempty"`
+	DueMs     int64                  `protobuf:"varint,2,opt,name=due_ms,json=dueMs,proto3" json:"due_ms,omitempty"`    // when the check was due
+	NextMs    int64                  `protobuf:"varint,3,opt,name=next_ms,json=nextMs,proto3" json:"next_ms,omitempty"` // when the next one is; 0: never
+	// What the next one has to know; see journal.Recheck. Both ignored before Batch.version 20.
+	FailingSinceMs int64 `protobuf:"varint,4,opt,name=failing_since_ms,json=failingSinceMs,proto3" json:"failing_since_ms,omitempty"`
+	Approved       bool  `protobuf:"varint,5,opt,name=approved,proto3" json:"approved,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Recheck) Reset() {
@@ -3502,6 +3515,20 @@ func (x *Recheck) GetNextMs() int64 {
 		return x.NextMs
 	}
 	return 0
+}
+
+func (x *Recheck) GetFailingSinceMs() int64 {
+	if x != nil {
+		return x.FailingSinceMs
+	}
+	return 0
+}
+
+func (x *Recheck) GetApproved() bool {
+	if x != nil {
+		return x.Approved
+	}
+	return false
 }
 
 // MarkInDoubt says that the send-by time and the core limit have passed without an outcome.
@@ -9903,7 +9930,7 @@ const file_journal_proto_rawDesc = "" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\rR\x04node\x12 \n" +
-	"\vincarnation\x18\x03 \x01(\x04R\vincarnation\"\xb4\x02\n" +
+	"\vincarnation\x18\x03 \x01(\x04R\vincarnation\"\xc8\x02\n" +
 	"\x06Settle\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\x122\n" +
@@ -9913,17 +9940,20 @@ const file_journal_proto_rawDesc = "" +
 	"\rapproval_code\x18\x05 \x01(\tR\fapprovalCode\x12%\n" +
 	"\x0ehost_reference\x18# \x01(\tR\rhostReference\x12\x18\n" +
 	"\adiffers\x18\x06 \x01(\bR\adiffers\x12\x1b\n" +
-	"\tcore_code\x18\a \x01(\tR\bcoreCode\"{\n" +
+	"\tcore_code\x18\a \x01(\tR\bcoreCode\x12\x12\n" +
+	"\x04late\x18( \x01(\bR\x04late\"{\n" +
 	"\fRecordAnswer\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\x12/\n" +
 	"\x06source\x18\x02 \x01(\x0e2\x17.netbank.journal.SourceR\x06source\x12\x1b\n" +
-	"\tcore_code\x18\x03 \x01(\tR\bcoreCode\"X\n" +
+	"\tcore_code\x18\x03 \x01(\tR\bcoreCode\"\x9e\x01\n" +
 	"\aRecheck\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\x12\x15\n" +
 	"\x06due_ms\x18\x02 \x01(\x03R\x05dueMs\x12\x17\n" +
-	"\anext_ms\x18\x03 \x01(\x03R\x06nextMs\",\n" +
+	"\anext_ms\x18\x03 \x01(\x03R\x06nextMs\x12(\n" +
+	"\x10failing_since_ms\x18\x04 \x01(\x03R\x0efailingSinceMs\x12\x1a\n" +
+	"\bapproved\x18\x05 \x01(\bR\bapproved\",\n" +
 	"\vMarkInDoubt\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\".\n" +

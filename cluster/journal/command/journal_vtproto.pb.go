@@ -3091,6 +3091,18 @@ func (m *Settle) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Late {
+		i--
+		if m.Late {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x2
+		i--
+		dAtA[i] = 0xc0
+	}
 	if len(m.HostReference) > 0 {
 		i -= len(m.HostReference)
 		copy(dAtA[i:], m.HostReference)
@@ -3232,6 +3244,21 @@ func (m *Recheck) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.Approved {
+		i--
+		if m.Approved {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x28
+	}
+	if m.FailingSinceMs != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.FailingSinceMs))
+		i--
+		dAtA[i] = 0x20
 	}
 	if m.NextMs != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.NextMs))
@@ -10164,6 +10191,9 @@ func (m *Settle) SizeVT() (n int) {
 	if l > 0 {
 		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
+	if m.Late {
+		n += 3
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -10204,6 +10234,12 @@ func (m *Recheck) SizeVT() (n int) {
 	}
 	if m.NextMs != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.NextMs))
+	}
+	if m.FailingSinceMs != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.FailingSinceMs))
+	}
+	if m.Approved {
+		n += 2
 	}
 	n += len(m.unknownFields)
 	return n
@@ -19545,6 +19581,26 @@ func (m *Settle) UnmarshalVT(dAtA []byte) error {
 			}
 			m.HostReference = string(dAtA[iNdEx:postIndex])
 			iNdEx = postIndex
+		case 40:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Late", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Late = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -19804,6 +19860,45 @@ func (m *Recheck) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 4:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field FailingSinceMs", wireType)
+			}
+			m.FailingSinceMs = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.FailingSinceMs |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 5:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Approved", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Approved = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
