@@ -242,7 +242,7 @@ func (c *comparison) payment(p *ops.Payment, lines []line) {
 func (c *comparison) withoutPayment(lines []line) {
 	p := ops.Payment{State: journal.StateNone.String(), RRN: c.file.referenceOf(lines[0])}
 	// A host's references say nothing of their age.
-	old := p.RRN <= c.basis.PrunedReference && (!c.byHost || c.basis.Now.Sub(cmp.Or(c.given.From, c.given.End())) > c.kept())
+	old := p.RRN <= c.basis.PrunedReference && (c.owners == nil || c.basis.Now.Sub(cmp.Or(c.given.From, c.given.End())) > c.kept())
 	if id := journal.PaymentID(lines[0].key); lines[0].key.reference() == "" {
 		p.ID, old = id.String(), c.dropped(id)
 	}

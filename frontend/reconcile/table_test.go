@@ -223,6 +223,7 @@ func TestAHostsOwnReferencesMatchThoughTheyRepeat(t *testing.T) {
 		check(t, told(header+lines, Options{}, period, append(more, bank...)), want)
 	}
 	f(today, firstDay, "agree 2; "+nextDay)
+	f("000000000009,1,CNY,debited\n", firstDay, "agree 0; 9 debited CNY 100, 5 missing, 6 missing, "+nextDay)
 	f(today+first, firstDay, "agree 3; ")
 	f(reference(5)+",1,CNY,debited\n"+reference(6)+",3,CNY,debited\n", firstDay, "agree 2; "+nextDay)
 	f(first+"000000000002,2,CNY,debited\n", firstDay, "agree 1; 6 other-debit CNY 200, "+nextDay) // not yesterday's
