@@ -87,7 +87,8 @@ func TestEvents_OfSignInsCredentialsLimitsAndBlocks(t *testing.T) {
 	for range LockAfter - 1 {
 		b.do(try)
 	}
-	b.emits(&command.NoteFailures{Failures: []*command.Attempt{try, try}}, "sign-in.failed 2 password", "sign-in.failed 2 password", "sign-in.locked 2 password")
+	b.emits(&command.NoteFailures{Failures: []*command.Attempt{try, try}},
+		"sign-in.failed 2 password", "sign-in.failed 2 password", "sign-in.locked 2 password")
 	b.must(BadCommand, &command.NoteFailures{Failures: []*command.Attempt{{Customer: 2, Factor: 9}}})
 	b.emits(try, "sign-in.refused 2 password locked")
 	b.emits(&command.Unlock{Customer: 2}, "customer.unlocked 2")

@@ -93,7 +93,8 @@ func (a *Agent) reportFailures() func(*command.Attempt) {
 			}
 			note := &journal.Command{Body: &command.Command_NoteFailures{NoteFailures: &command.NoteFailures{Failures: failures}}}
 			if _, err := a.node.Submit(note, time.Now().Add(commitTimeout)); err != nil {
-				a.logger.Warn("bank: wrong passwords or codes may be missing from the feed of events, which has only their attempts", "count", len(failures), "error", err)
+				a.logger.Warn("bank: wrong passwords or codes may be missing from the feed of events, which has only their attempts",
+					"count", len(failures), "error", err)
 			}
 		}
 	})

@@ -131,7 +131,8 @@ func (f *Feed) repair(s *segment) error {
 		return true
 	})
 	if err == nil && whole < s.bytes {
-		f.config.Logger.Warn("feed: the newest file of events has a torn end, which is cut off and written again from the log", "file", file.Name(), "bytes", s.bytes-whole)
+		f.config.Logger.Warn("feed: the newest file of events has a torn end, which is cut off and written again from the log",
+			"file", file.Name(), "bytes", s.bytes-whole)
 		s.bytes, err = whole, file.Truncate(whole)
 	}
 	return errors.Join(err, file.Sync())
@@ -165,7 +166,8 @@ func (f *Feed) skipTo(start Cursor) error {
 		if err := f.flush(); err != nil {
 			return err
 		}
-		f.config.Logger.Info("feed: this node's events continue after a snapshot; readers get earlier ones from other coordinators", "from", f.written, "to", start)
+		f.config.Logger.Info("feed: this node's events continue after a snapshot; readers get earlier ones from other coordinators",
+			"from", f.written, "to", start)
 		f.mu.Lock()
 		f.end = start
 		f.mu.Unlock()

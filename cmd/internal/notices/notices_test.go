@@ -147,7 +147,9 @@ func TestSender_TellsOfMandatesDebitsAndRefundsButNotOfHistory(t *testing.T) {
 		w.commit(5, debit)
 		w.start()
 		for _, e := range []journal.Event{
-			debit, consent, {Subject: "payment", Action: "settled", Kind: "refund"}, {Subject: "mandate", Action: "revoked", Customer: 1},
+			debit, consent,
+			{Subject: "payment", Action: "settled", Kind: "refund"},
+			{Subject: "mandate", Action: "revoked", Customer: 1},
 			{Subject: "payment", Action: "settled", Kind: "redirect"},
 			{Subject: "payment", Action: "rejected", Kind: "debit"},
 			{Subject: "mandate", Action: "revoked"},
