@@ -80,7 +80,7 @@ func limitsDocument(t *testing.T) string {
 	exports := exportFiles(t)
 	for _, p := range list(t, "./cluster/...", "./session/...", "./frontend/...", "./core-adapter/iso8583", "./core-adapter/dialect",
 		"./core-adapter/corelink", "./core-adapter/corehttp", "./core-adapter/guard", "./core-adapter/conformance", "./core-adapter/yamlfile",
-		"./cmd/internal/agent", "./cmd/internal/archive") {
+		"./cmd/internal/agent", "./cmd/internal/archive", "./cmd/internal/feed", "./cmd/internal/notices") {
 		rows := boundsOf(t, p, exports)
 		if len(rows) == 0 {
 			continue
