@@ -1,8 +1,8 @@
 package system
 
 import (
-	"encoding/json"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -48,8 +48,8 @@ func TestHost_Oddities(t *testing.T) {
 		}
 		r.statusSays("response code A0")
 		r.await("a failing verdict that quotes the answer", func() bool {
-			text := string(readLines[json.RawMessage](r.rig, r.demo.Operator.URL+"/api/v1/verdict")[0])
-			return strings.Contains(text, `"level":"failing"`) && strings.Contains(text, "response code A0")
+			log, _ := os.ReadFile(r.bank.Log)
+			return regexp.MustCompile(`"verdict":"failing","cause":"core-stopped".*response code A0`).Match(log)
 		}, r.bank)
 		if refused.confirm(); r.host.Status().Debits != before+5 {
 			r.t.Errorf("the host got %d debits that it answered with A0, want 5", r.host.Status().Debits-before)
