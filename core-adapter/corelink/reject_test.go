@@ -23,7 +23,8 @@ func TestARejectMessageEndsOnlyItsOwnCall(t *testing.T) {
 		reject := append(binary.BigEndian.AppendUint16(nil, uint16(len(body))), body...)
 		p.write(reject)
 		a := bad()
-		if a.Word != coreadapter.InDoubt || a.Code() != codeRejected || !errors.Is(a.Err, coreadapter.ErrRejected) || !strings.Contains(a.Err.Error(), "10045") {
+		if a.Word != coreadapter.InDoubt || a.Code() != codeRejected || !errors.Is(a.Err, coreadapter.ErrRejected) ||
+			!strings.Contains(a.Err.Error(), "10045") {
 			t.Errorf("the rejected debit: %+v", a)
 		}
 		p.write(reject) // nobody waits for it any more
