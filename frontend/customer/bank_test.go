@@ -578,6 +578,7 @@ func (v *browser) check(p page) {
 	}
 	// Without a payment, or if it cannot be looked up, the page does not know the shop. No page leads to a partner that was locked out.
 	lost := p.status == fasthttp.StatusTooManyRequests || v.h.bank.LockedOut(1) || strings.Contains(p.body, v.h.pages.site.Text("en", "unseen-title")) ||
+		strings.Contains(p.body, "Have it ready when you ask us") ||
 		strings.Contains(p.body, v.h.pages.site.Text("en", "not-found-title")) || strings.Contains(p.body, v.h.pages.site.Text("zh-CN", "not-found-title"))
 	if strings.HasPrefix(p.address, "/pay/") && !lost && p.status != fasthttp.StatusMethodNotAllowed && !strings.Contains(p.body, `href="https://shop.example/`) {
 		t.Errorf("%s has no way back to the merchant:\n%s", p.address, p.body)

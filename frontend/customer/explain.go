@@ -133,8 +133,8 @@ func (c *Pages) explainPage(reference string, t *trace, ids []journal.PaymentID,
 func (c *Pages) explain(e *Explanation, id journal.PaymentID) (bool, error) {
 	p, ok, err := c.Bank.Payment(id)
 	if !ok && err == nil && c.lostIDs().Has(id) {
-		e.Payment, e.Status, e.Code, e.Uncertain = id.String(), journal.StateInDoubt.Code(), journal.ReasonRestored.String(), true
-		e.State, e.Tell = journal.StateInDoubt.String(), c.translations(journal.KindRedirect, verdictRestored.page, verdictRestored.text)
+		e.Status, e.Code, e.Uncertain = journal.StateInDoubt.Code(), journal.ReasonRestored.String(), true
+		e.Tell = c.translations(journal.KindRedirect, verdictRestored.page, verdictRestored.text)
 		return true, nil
 	}
 	if !ok {

@@ -719,7 +719,7 @@ func TestEveryTellingHasItsSentences(t *testing.T) {
 		for _, m := range pages.FindAllSubmatch(text, -1) {
 			page := string(m[1]) + string(m[2])
 			keys[page+"-title"] = true
-			if page != "rejected" && page != "locked" { // these have a text for each reason
+			if page != "rejected" && page != "locked" && page != "restored" { // these name their texts
 				keys[page+"-text"] = true
 			}
 		}

@@ -37,6 +37,21 @@ func TestUnknownIsNotFailed_WhileTheCoreContradictsAPayment(t *testing.T) {
 	h.browser().open(link).want(t, 200, h.says("cancelled-text"))
 }
 
+func TestMyPayments_MarkWhatIsDisputedAndSayThatSomeMayBeLost(t *testing.T) {
+	h, phone := withMandates(t)
+	v := h.browser()
+	mandate, _ := v.links(phone)
+	debit := h.express(mandate, 12_800, false)
+	h.bank.must(t, &journal.Command{Body: &command.Command_Contradiction{Contradiction: &command.Contradiction{
+		PaymentId: debit.ID[:], Outcome: command.Outcome_OUTCOME_DECLINED,
+	}}})
+	h.bank.must(t, &journal.Command{Body: &command.Command_BumpEpoch{BumpEpoch: &command.BumpEpoch{Restored: true}}})
+	list := v.open("/payments")
+	list.want(t, 200, h.says("state-unknown"), "may be missing here")
+	list.wantNot(t, ">Charged<")
+	v.open("/payments/"+debit.ID.String()).want(t, 200, h.says("disputed-text"))
+}
+
 func TestUnknownIsNotFailed_APaymentThatARestoreHasLost(t *testing.T) {
 	h := newFixture(t)
 	known, link := h.pay()

@@ -18,10 +18,15 @@ func (c *Pages) back(q *request) string {
 		o := c.outcomeOfConsent(q)
 		return returnURL(&q.payment, o.failure, o.code)
 	}
-	if c.disputed(&q.payment) {
-		return returnURL(&q.payment, "pending", "")
+	return c.wayBack(&q.payment, q.unsure || q.stale || c.paying.any(q.payment.ID) || c.isQueued(&q.payment))
+}
+
+// wayBack is merchantURL, unless a disagreement about the payment is open.
+func (c *Pages) wayBack(p *journal.Payment, unsure bool) string {
+	if c.disputed(p) {
+		return returnURL(p, "pending", "")
 	}
-	return merchantURL(&q.payment, q.unsure || q.stale || c.paying.any(q.payment.ID) || c.isQueued(&q.payment))
+	return merchantURL(p, unsure)
 }
 
 // merchantURL returns the way back to the shop for a payment's state. unsure means that a confirmation may be under way.

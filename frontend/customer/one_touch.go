@@ -141,5 +141,5 @@ func (c *Pages) backFromEnrolment(q *request) string {
 	if !ok || p.Kind == journal.KindMandate || !p.ConfirmedBy(q.session.Customer, q.session.Epoch) || c.Bank.LockedOut(p.Partner) {
 		return ""
 	}
-	return merchantURL(&p, false)
+	return c.wayBack(&p, false)
 }
