@@ -292,13 +292,14 @@ var (
 	paymentsDesc       = prometheus.NewDesc("netbank_journal_payments", "Payments in the journal by state; finished ones are included until they are deleted.", []string{"state"}, nil)
 	outboxDesc         = prometheus.NewDesc("netbank_journal_outbox", "Notifications that partners have not received yet.", nil, nil)
 	contradictionsDesc = prometheus.NewDesc("netbank_journal_contradictions", "Answers of the core that contradict a payment's final state and that no operator has closed; `netbank disagreements` lists them.", nil, nil)
-	unreconciledDesc   = prometheus.NewDesc("netbank_journal_restored_unreconciled", "1 if the bank was restored from a backup and still holds debits and refunds, else 0.", nil, nil)
-	mandatesDesc       = prometheus.NewDesc("netbank_journal_mandates", "Mandates in force, or awaiting consent or activation.", []string{"state"}, nil)
-	oldHashesDesc      = prometheus.NewDesc("netbank_journal_old_password_hashes", "Customers whose password still has the hash of another system; their next sign-in replaces it.", nil, nil)
-	storedDesc         = prometheus.NewDesc("netbank_journal_stored", "Payments, receipts and ended mandates in the journal.", nil, nil)
-	storedMaxDesc      = prometheus.NewDesc("netbank_journal_stored_max", "When netbank_journal_stored reaches this, new payments are refused; see `netbank retention show`.", nil, nil)
-	diskFreeDesc       = prometheus.NewDesc("netbank_journal_disk_free_bytes", "Free space under the data directory of this coordinator.", nil, nil)
-	diskLowDesc        = prometheus.NewDesc("netbank_journal_disk_low_bytes", "With less free space than this, this coordinator may soon stop.", nil, nil)
+	unreconciledDesc   = prometheus.NewDesc("netbank_journal_restored_unreconciled",
+		"1 if the bank was restored from a backup and still holds debits and refunds, else 0.", nil, nil)
+	mandatesDesc  = prometheus.NewDesc("netbank_journal_mandates", "Mandates in force, or awaiting consent or activation.", []string{"state"}, nil)
+	oldHashesDesc = prometheus.NewDesc("netbank_journal_old_password_hashes", "Customers whose password still has the hash of another system; their next sign-in replaces it.", nil, nil)
+	storedDesc    = prometheus.NewDesc("netbank_journal_stored", "Payments, receipts and ended mandates in the journal.", nil, nil)
+	storedMaxDesc = prometheus.NewDesc("netbank_journal_stored_max", "When netbank_journal_stored reaches this, new payments are refused; see `netbank retention show`.", nil, nil)
+	diskFreeDesc  = prometheus.NewDesc("netbank_journal_disk_free_bytes", "Free space under the data directory of this coordinator.", nil, nil)
+	diskLowDesc   = prometheus.NewDesc("netbank_journal_disk_low_bytes", "With less free space than this, this coordinator may soon stop.", nil, nil)
 )
 
 // Describe implements prometheus.Collector.

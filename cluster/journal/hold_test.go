@@ -21,7 +21,8 @@ func (b *bank) restoreAfter(length Millis) Span {
 }
 
 func covering(s Span) *command.Reconciled {
-	return &command.Reconciled{UntilMs: int64(s.To), Reason: "restored", Operator: "ann", Coverage: &command.Coverage{FromMs: int64(s.From), ToMs: int64(s.To), Lines: 1}}
+	file := &command.Coverage{FromMs: int64(s.From), ToMs: int64(s.To), Lines: 1}
+	return &command.Reconciled{UntilMs: int64(s.To), Reason: "restored", Operator: "ann", Coverage: file}
 }
 
 func finding(id []byte, said string, minor int64) *command.ListDifferences {
@@ -269,7 +270,8 @@ func TestRecordedHoldAndSnapshotOfVersion20(t *testing.T) {
 			apply(&command.BumpEpoch{Restored: true, RestoredAtMs: int64(gap.To)})
 			apply(finding(b.expressWith("lost", PaymentID{1}, 5).PaymentId, SaidDebited, 5))
 			b.now += hour
-			apply(&command.ListDifferences{Differences: []*command.Difference{{Reference: "ZZ0000000020", Said: SaidDebited, DebitedMinor: 1, Currency: "CNY"}}})
+			stray := &command.Difference{Reference: "ZZ0000000020", Said: SaidDebited, DebitedMinor: 1, Currency: "CNY"}
+			apply(&command.ListDifferences{Differences: []*command.Difference{stray}})
 			apply(covering(Span{gap.From, gap.To - second}))
 			apply(b.closingAll())
 		})

@@ -102,7 +102,8 @@ func (c *disagreementsClose) Run(t *terminal) error {
 	case many == (name != ""), c.All && c.Lost:
 		return usage("give exactly one of a payment, --all and --lost")
 	case !many:
-		return c.change(t, "/api/v1/disagreements/"+url.PathEscape(name)+"/close", ops.CloseRequest{Reason: c.Reason, RefundOf: strings.TrimSpace(c.RefundOf)}, nil)
+		body := ops.CloseRequest{Reason: c.Reason, RefundOf: strings.TrimSpace(c.RefundOf)}
+		return c.change(t, "/api/v1/disagreements/"+url.PathEscape(name)+"/close", body, nil)
 	case c.RefundOf != "":
 		return usage("--refund-of is about one refund; name that instead of --all or --lost")
 	}

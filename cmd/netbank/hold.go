@@ -88,15 +88,15 @@ func (c *holdRelease) Run(t *terminal) error {
 
 // afterRestore adds to a reconciliation what a restored bank needs. It sends the differences beyond those in body ahead of
 // it, so that their keys are blocked although the list has no room for them.
-func (c *reconcileCommand) afterRestore(body *ops.ReconciliationRequest, period reconcile.Period, all []reconcile.Finding) error {
-	if !period.From.IsZero() && !period.To.IsZero() {
+func (c *reconcileCommand) afterRestore(body *ops.ReconciliationRequest, period reconcile.Period, found *reconcile.Report) error {
+	if !period.From.IsZero() && !period.To.IsZero() && comparedInFull(found) {
 		to := slices.MinFunc([]time.Time{period.To, period.Written}, time.Time.Compare) // a file knows nothing of what came after it
 		body.Covers = &ops.Coverage{Period: ops.Period{From: period.From, To: to}, MarginMs: uint32(period.Margin.Milliseconds())}
 	}
 	if c.DryRun {
 		return nil
 	}
-	for some := range slices.Chunk(all[len(body.Differences):], ops.DifferencesMax) {
+	for some := range slices.Chunk(found.Differences.List[len(body.Differences):], ops.DifferencesMax) {
 		part := ops.ReconciliationRequest{Until: body.Until, KeysOnly: true, Reason: body.Reason}
 		for i := range some {
 			part.Differences = append(part.Differences, some[i].Difference)
@@ -109,6 +109,9 @@ func (c *reconcileCommand) afterRestore(body *ops.ReconciliationRequest, period 
 	return nil
 }
 
+// comparedInFull reports whether no line that was left out, or may have been misread, can hide a lost payment.
+func comparedInFull(r *reconcile.Report) bool { return r.TooOld == 0 && len(r.Warnings) == 0 }
+
 // printHoldAfter says what a reconciliation has done to the hold.
 func (t *terminal) printHoldAfter(r *reconciliation) {
 	switch l := &r.Listed; {
@@ -119,6 +122,8 @@ func (t *terminal) printHoldAfter(r *reconciliation) {
 		t.printHold(l.Hold)
 		if r.Lines == 0 {
 			t.say(`A file without lines covers nothing. If the core has booked nothing in the gap, end the hold with "netbank hold release".`)
+		} else if !comparedInFull(r.Report) {
+			t.say(`This file covers nothing, because some lines were not compared or have warnings. Get a better one, or use "netbank hold release".`)
 		}
 	case l.Restored != nil: // a node of an earlier version
 		t.say("The bank is still restored, not reconciled, and holds debits and refunds.")

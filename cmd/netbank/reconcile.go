@@ -203,7 +203,7 @@ func (c *reconcileCommand) list(done *reconciliation, period reconcile.Period, r
 	}
 	body.Further = uint32(all.Count - len(body.Differences))
 	if restored {
-		if err := c.afterRestore(&body, period, all.List); err != nil {
+		if err := c.afterRestore(&body, period, done.Report); err != nil {
 			return err
 		}
 	}

@@ -49,7 +49,7 @@ func (c *Pages) showIfLost(q *request, number string) bool {
 	if err != nil || !c.lostIDs().Has(id) {
 		return false
 	}
-	v := verdictRestored
-	c.showMessage(q, fasthttp.StatusOK, messagePage{tone: v.tone, page: v.page, text: v.text, sentences: []string{c.text(q, "restored-number", "Number", id.String())}})
+	v, keep := verdictRestored, c.text(q, "restored-number", "Number", id.String())
+	c.showMessage(q, fasthttp.StatusOK, messagePage{tone: v.tone, page: v.page, text: v.text, sentences: []string{keep}})
 	return true
 }

@@ -75,7 +75,8 @@ func nextStep(h *Hold) *phrase.Phrase {
 	switch {
 	case len(h.Missing) > 0:
 		from, to := h.Missing[0].From.Truncate(time.Second), h.Missing[0].To.Add(time.Second-1).Truncate(time.Second)
-		return phrase.New("hold.next-file", "command", fmt.Sprintf("netbank reconcile FILE --from %s --to %s", from.Format(time.RFC3339), to.Format(time.RFC3339)))
+		next := fmt.Sprintf("netbank reconcile FILE --from %s --to %s", from.Format(time.RFC3339), to.Format(time.RFC3339))
+		return phrase.New("hold.next-file", "command", next)
 	case h.Open > 0:
 		return phrase.New("hold.next-close", "n", h.Open)
 	case h.Gap.To.IsZero():

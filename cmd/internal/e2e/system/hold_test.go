@@ -49,7 +49,9 @@ func TestAtMostOneDebit_KeysThatARestoreHasLostAreRepeated(t *testing.T) {
 			t.Errorf("the repeat of %s gets %+v (%v)", x.key, a, err)
 		}
 	}
-	again, err := r.partner.Create(&flow.Order{EndToEndID: "order-1", Amount: "12.34", Currency: "CNY", CreditorAccount: "6228480000000000017", CreditorName: "System Shop"}, "order-1")
+	again, err := r.partner.Create(&flow.Order{
+		EndToEndID: "order-1", Amount: "12.34", Currency: "CNY", CreditorAccount: "6228480000000000017", CreditorName: "System Shop",
+	}, "order-1")
 	if again.PaymentID != order.PaymentID || again.Link != "" {
 		t.Errorf("the repeated order gets %+v (%v)", again, err)
 	}
