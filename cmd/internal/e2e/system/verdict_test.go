@@ -2,6 +2,7 @@ package system
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -14,14 +15,16 @@ func TestTheVerdictFollowsWhatBecomesOfPayments(t *testing.T) {
 	t.Parallel()
 	w := &watched{testCluster: newCluster(t, 300)}
 	w.arrive(15, w.pay)
-	f := func(faults string, cause verdict.Cause, words string) {
+	f := func(faults, words string, causes ...verdict.Cause) {
 		t.Helper()
 		w.faults(faults)
-		w.await(string(cause)+" and "+words, func() bool {
+		w.await("a failing verdict with "+words, func() bool {
 			var s ops.Status
 			err := w.call(w.nodes[0], http.MethodGet, "/api/v1/status", nil, &s)
-			return err == nil && s.Health.Level == verdict.Failing && s.Health.Cause == cause && strings.Contains(s.Health.Text.Cause, words)
+			return err == nil && s.Health.Level == verdict.Failing && slices.Contains(causes, s.Health.Cause) &&
+				strings.Contains(s.Health.Text.Cause, words)
 		})
 	}
-	f(`{"decline":"05"}`, verdict.CoreDeclines, "code is 05")
+	f(`{"decline":"05"}`, "code is 05", verdict.CoreDeclines)
+	f(`{"decline":"96"}`, "code 96", verdict.InDoubt, verdict.CoreStopped)
 }
