@@ -90,7 +90,7 @@ func (*archiveVerify) Help() string {
 	return `Examples:
   netbank archive verify /mnt/netbank-archive --kek-file /etc/netbank/kek
 
-It needs no node, changes nothing, and can run while the bank does. It names every damaged or missing part, and then exits with 1.`
+It needs no node, changes nothing, and can run while the bank does. It names damaged and missing parts, and then exits with 1.`
 }
 
 // Run reads the whole archive.
@@ -148,6 +148,9 @@ func (t *terminal) printGenerations(report *archive.Report) {
 		}
 		for _, problem := range g.Problems {
 			t.say("  problem    %s", problem)
+		}
+		if g.MoreProblems > 0 {
+			t.say("             and %d more", g.MoreProblems)
 		}
 		if g.Name == report.Chosen && !g.Reaches.IsZero() {
 			conclusion = fmt.Sprintf("A restore would reach %s, %v ago.", g.Reaches.Format(layout), max(time.Since(g.Reaches), 0).Round(100*time.Millisecond))

@@ -73,7 +73,7 @@ func (d directory) prepare(create bool) error {
 	return nil
 }
 
-func (d directory) put(ctx context.Context, name string, body io.Reader, _ int64) error {
+func (d directory) put(ctx context.Context, name string, body io.Reader, size int64) error {
 	root, err := d.open()
 	if err != nil {
 		return err
@@ -87,7 +87,7 @@ func (d directory) put(ctx context.Context, name string, body io.Reader, _ int64
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(file, body)
+	_, err = io.CopyN(file, body, size) // a source that ends early must not leave a part
 	if err = errors.Join(err, file.Sync(), file.Close(), ctx.Err()); err == nil {
 		err = makeFolder(root, path.Dir(name))
 	}

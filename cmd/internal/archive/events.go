@@ -76,7 +76,7 @@ func (c *eventsCopy) putPart(ctx context.Context, end uint64) error {
 		}
 		if gap := (*feed.GapError)(nil); errors.As(err, &gap) && len(gap.Silent) == 0 {
 			if c.first != 0 {
-				c.Logger.Error("archive: events are missing from it, because no coordinator has them any more", "from_entry", next, "before_entry", gap.Next.Index)
+				c.Logger.Error("archive: it lacks events that no coordinator has any more", "from_entry", next, "before_entry", gap.Next.Index)
 			}
 			c.first, c.next = 0, gap.Next.Index
 			return nil

@@ -197,7 +197,8 @@ func (a *Archive) getHead(ctx context.Context, g generation) (h head, err error)
 	}
 	_, text, _ := bytes.Cut(bytes.TrimSuffix(line, []byte("\n")), []byte(" "))
 	if !bytes.Equal(line, headLine(text)) || json.Unmarshal(text, &h) != nil {
-		return head{}, a.damaged(g.file(headName), errors.New("its checksum does not match; it only tells whether the last parts are missing, so remove it to go on"))
+		return head{}, a.damaged(g.file(headName),
+			errors.New("its checksum does not match; it only tells whether the last parts are missing, so remove it to go on"))
 	}
 	return h, nil
 }

@@ -12,6 +12,9 @@ import (
 	"netbank/cluster/replica"
 )
 
+// ProblemsMax is how many problems of a generation a report names. A missing key is one for every part.
+const ProblemsMax = 100
+
 // Report describes an archive. It is what `netbank archive status --json` prints.
 type Report struct {
 	Location    string             `json:"location"`
@@ -31,6 +34,8 @@ type GenerationReport struct {
 	Keys      []string  `json:"keys"`             // the key-encryption keys that it needs
 	Verified  int       `json:"verified,omitempty"`
 	Problems  []string  `json:"problems,omitempty"`
+	// MoreProblems counts those beyond ProblemsMax.
+	MoreProblems int `json:"moreProblems,omitempty"`
 }
 
 // Inspect describes the archive, or one generation of it, by the names of the parts. With verify, it reads every part too.
@@ -92,8 +97,12 @@ func (a *Archive) inspect(ctx context.Context, g generation, verify bool) (r Gen
 }
 
 func (r *GenerationReport) note(problem error) {
-	if problem != nil {
+	switch {
+	case problem == nil:
+	case len(r.Problems) < ProblemsMax:
 		r.Problems = append(r.Problems, problem.Error())
+	default:
+		r.MoreProblems++
 	}
 }
 

@@ -172,7 +172,8 @@ func (a *Archive) choose(ctx context.Context, name string, until journal.Millis)
 			return generation{}, err
 		}
 		if at > chosen.began {
-			return refuse("has generations that ran at the same time: %s was written until %s, but %s was restored at %s", g, moment(at), chosen, moment(chosen.began))
+			return refuse("has generations that ran at the same time: %s was written until %s, but %s was restored at %s",
+				g, moment(at), chosen, moment(chosen.began))
 		}
 	}
 	return chosen, nil

@@ -109,7 +109,8 @@ func TestStrangersFilesAreIgnored(t *testing.T) {
 		t.Fatal(err)
 	}
 	part := files(a, "log/*/*")[0]
-	for _, path := range []string{a.path("lost+found"), a.path("1-2"), part + ".bak", part + " (1)", filepath.Dir(part) + ".tar", files(a, "snapshots/*")[0] + ".bak"} {
+	snapshot := files(a, "snapshots/*")[0]
+	for _, path := range []string{a.path("lost+found"), a.path("1-2"), part + ".bak", part + " (1)", filepath.Dir(part) + ".tar", snapshot + ".bak"} {
 		os.WriteFile(path, []byte("x"), 0o600)
 	}
 	if r := must(a.Inspect(t.Context(), "", true)); len(r.Generations) != 1 || r.Generations[0].Problems != nil {
@@ -142,6 +143,17 @@ func TestLargeSnapshotComesBack(t *testing.T) {
 			t.Errorf("a missing file: %v", err)
 		}
 	})
+}
+
+func TestSourceThatEndsEarlyLeavesNoPart(t *testing.T) {
+	a := inDirectory(t)
+	if err := a.store.prepare(true); err != nil {
+		t.Fatal(err)
+	}
+	err := a.store.put(t.Context(), "part", strings.NewReader("short"), 6)
+	if left := append(must(a.list(t.Context(), "")), must(a.list(t.Context(), unfinishedName))...); err == nil || len(left) != 2 {
+		t.Errorf("the archive has %v: %v", left, err)
+	}
 }
 
 func TestWrongLocationsAreRefused(t *testing.T) {

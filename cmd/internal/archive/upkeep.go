@@ -137,7 +137,7 @@ func (t *term) survey(ctx context.Context, newest *snapshot) error {
 	var failures []error
 	for _, g := range all {
 		if g.journal != t.generation.journal { // both have found the archive empty at the same moment
-			failures = append(failures, fmt.Errorf("another journal writes to %s too (generation %s); give each cluster its own place in --archive", t.archive, g))
+			failures = append(failures, fmt.Errorf("another journal writes generation %s there; give each bank its own --archive", g))
 			continue
 		}
 		failures = append(failures, t.prune(ctx, g))

@@ -25,7 +25,7 @@ const (
 	// PartEvery is the time between two parts of the log.
 	PartEvery = 500 * time.Millisecond
 	// IdleHeadEvery is how often the leader of an idle bank records that the archive lacks nothing.
-	IdleHeadEvery = 5 * time.Second
+	IdleHeadEvery = time.Second
 	// LookEvery is how often the other coordinators check that they see what the leader writes.
 	LookEvery = 2 * time.Second
 	// SeenAgeMax is how old the newest thing that they see may be. NFS caches names for up to a minute.
