@@ -77,7 +77,7 @@ type program struct {
 	Breached      breachedCommand  `cmd:"" help:"Prepare a list of leaked passwords."`
 	Archive       archiveCommand   `cmd:"" help:"Show how far the archive reaches, and check its parts."`
 	Backup        backup           `cmd:"" help:"Back up a running node, or the data directory of a stopped one."`
-	Restore       restore          `cmd:"" help:"Create a data directory from a backup."`
+	Restore       restore          `cmd:"" help:"Create a data directory from an archive or a backup."`
 
 	Completion  cli.CompletionCommand `cmd:"" help:"Print the script for shell completion."`
 	Version     cli.VersionCommand    `cmd:"" help:"Print the version."`

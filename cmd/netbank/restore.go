@@ -6,46 +6,55 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/alecthomas/kong"
 
 	"netbank/cluster/journal"
 	"netbank/cluster/kek"
 	"netbank/cluster/replica"
 	"netbank/cmd/internal/agent"
+	"netbank/cmd/internal/archive"
 	"netbank/cmd/internal/cli"
 	"netbank/session"
 )
 
 type restore struct {
-	From    string `help:"Backup to restore; - is standard input." required:"" type:"path" placeholder:"FILE"`
+	From    string `help:"Archive (a directory or s3://bucket/prefix) or backup file; - is a backup on standard input." required:"" placeholder:"SOURCE"`
 	DataDir string `help:"Data directory to create; it must not exist or must be empty." required:"" type:"path" placeholder:"NEW"`
-	KEKFile string `name:"kek-file" help:"Check that this is the key-encryption key that the backup needs." type:"path"`
-	DryRun  bool   `help:"Check the backup and show what would happen; write nothing."`
+	KEKFile string `name:"kek-file" help:"The key-encryption key. An archive needs it; for a backup it is checked." type:"path"`
+	DryRun  bool   `help:"Read and check everything, and show what would happen; write only temporary files."`
 	Accept  bool   `name:"accept-clock" help:"Restore although this machine's clock is behind the journal's time. First check that the clock is right."`
 	Yes     bool   `help:"Do not ask for confirmation."`
 	JSON    bool   `name:"json" help:"Print JSON."`
 	Verbose bool   `help:"Also log debug messages."`
+	replayFlags
+	Generation    string `help:"Generation to restore, as \"netbank archive status\" names it. Default: the newest." group:"Archive:" placeholder:"NAME"`
+	SkipSnapshots uint   `help:"Begin so many snapshots earlier, because the newest are damaged. The log makes up for them." group:"Archive:" placeholder:"N"`
+	archive.S3
+
+	source *archiveSource // nil: a backup is restored
 }
 
 // Help is shown by `netbank restore --help`.
 func (restore) Help() string {
 	return `Examples:
-  netbank restore --from /backup/netbank-20261123T020000Z.backup --data-dir /var/lib/netbank-new \
-      --kek-file /etc/netbank/kek --dry-run
+  netbank restore --from /mnt/archive --data-dir /var/lib/netbank-new --kek-file /etc/netbank/kek --dry-run
+  netbank restore --from s3://bank/netbank --until 2026-11-23T14:30:00+08:00 --data-dir /var/lib/netbank-new --kek-file /etc/netbank/kek
   netbank restore --from /backup/netbank-20261123T020000Z.backup --data-dir /var/lib/netbank-new --yes
   ssh backups cat netbank.backup | netbank restore --from - --data-dir /var/lib/netbank-new --yes
 
 First stop every old node, and never start one again. Then restore, and start the new node with "netbank serve --data-dir NEW" and the same
 key-encryption key. All other nodes, also workers, join it with new tokens and empty data directories.
 
-Payments made after the backup are missing, although the core may have debited them. The bank says "restored, not reconciled" until
-"netbank reconcile" has found them in the core's end-of-day file. Until then debits and refunds are held, because mandates that were revoked after the
-backup are in force again, and sums and idempotency keys are lost. docs/backup.md has the steps.
+An archive is replayed up to its last second or two; a backup lacks everything after it. The core may have debited what is missing, so debits and
+refunds are held until "netbank reconcile" has found it in the core's file. "netbank hold show" names the next step; docs/backup.md has them all.
 
-Exit codes: 0 done; 1 the backup cannot be read; 64 the file is damaged or not a backup, or a flag is wrong; 73 the directory is not empty or cannot be
-written; 78 the backup was written by a newer version of netbank.`
+An archive is replayed beside --data-dir, or in --temp-dir. That needs room for twice the size of the journal.
+
+Exit codes: 0 done; 1 the source cannot be read; 64 it is damaged or incomplete, or a flag is wrong; 73 the directory is not empty or cannot be
+written; 78 a newer version of netbank wrote the source.`
 }
 
 // plan is what `netbank restore --json` prints.
@@ -53,6 +62,7 @@ type plan struct {
 	Done    bool   `json:"done"`
 	DataDir string `json:"dataDir"`
 	replica.Restored
+	Archive *archiveSource `json:"archive,omitempty"`
 }
 
 // Run restores, or says what it would do.
@@ -77,20 +87,20 @@ func (r *restore) Run(t *terminal) error {
 	if err != nil {
 		return withExitCode(err)
 	}
-	text, err := marshal(plan{!r.DryRun, r.DataDir, restored})
+	text, err := marshal(plan{!r.DryRun, r.DataDir, restored, r.source})
 	if err != nil {
 		return err
 	}
 	return t.print(r.JSON, text, func() {
-		describe(t.out, &restored)
+		r.describe(t.out, &restored)
 		if r.DryRun {
 			t.say("nothing was written")
 			return
 		}
-		t.say("restored into %s; before customers use it, make sure that no old node runs or will be started again, and read docs/backup.md", r.DataDir)
-		t.say("the bank is restored, not reconciled: start the node, then run `netbank reconcile FILE` with the core's end-of-day files since %s, to find the payments made after the backup", clock(restored.Stamp))
-		t.say("debits and refunds are held until then: revocations, the sums of limits and refunds, and idempotency keys from after the backup are lost")
-		t.say("before you reconcile, revoke again the mandates that were revoked since: `netbank mandates revoke ID --reason \"revoked after the backup\"`")
+		t.say("restored into %s; debits and refunds are held until the bank is reconciled. Next steps (docs/backup.md):", r.DataDir)
+		t.say("  1. make sure that no old node runs or will be started again; then start this one, where only you can reach it")
+		t.say("  2. repeat the blocks, locks and revocations made since %s, such as `netbank mandates revoke ID --reason restored`", clock(restored.Stamp))
+		t.say("  3. run `netbank hold show`: it says which of the core's files to reconcile, and what else keeps the hold")
 	})
 }
 
@@ -102,9 +112,19 @@ func (r *restore) name() string {
 	return r.From
 }
 
-// open opens the backup.
+// open opens the backup, or makes one.
 func (r *restore) open(t *terminal) (*os.File, error) {
+	if r.From != "-" && !strings.Contains(r.From, ":/") {
+		r.From = kong.ExpandPath(r.From)
+	}
 	switch {
+	case r.From != "-" && archive.IsLocation(r.From):
+		if err := replica.CheckEmpty(r.DataDir); err != nil {
+			return nil, withExitCode(err)
+		}
+		return r.keep(r.replayArchive)
+	case r.Until != "" || r.Generation != "" || r.SkipSnapshots != 0:
+		return nil, usage("--until, --generation and --skip-snapshots are for an archive, but --from %s is no directory and does not begin with s3://", r.From)
 	case r.From != "-":
 		file, err := os.Open(r.From)
 		if err != nil {
@@ -116,26 +136,28 @@ func (r *restore) open(t *terminal) (*os.File, error) {
 	case !r.DryRun && !r.Yes:
 		return nil, usage("--from - reads the backup from standard input, so nobody can be asked; add --yes to restore, or --dry-run to see what would happen")
 	}
-	file, err := r.keep(t.in)
-	if err != nil {
-		return nil, &agent.Error{Code: agent.ExitDirectory, Err: fmt.Errorf("the backup from standard input: %w; it is kept next to --data-dir while it is restored, so the disk needs room for it twice", err)}
-	}
-	return file, nil
+	return r.keep(func(to io.Writer) error {
+		_, err := io.Copy(to, t.in)
+		return err
+	})
 }
 
-// keep copies standard input to a file, because a backup is read twice. The file has no name, so nothing is left of it
-// when this process ends.
-func (r *restore) keep(in io.Reader) (*os.File, error) {
-	dir := filepath.Dir(r.DataDir)
-	for _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist); _, err = os.Stat(dir) {
-		dir = filepath.Dir(dir)
+// keep has a backup written to a file, because it is read twice. The file has no name, so nothing is left of it when this
+// process ends.
+func (r *restore) keep(write func(io.Writer) error) (*os.File, error) {
+	noRoom := func(err error) error {
+		return explainReplay(fmt.Errorf("%w: %w", replica.ErrScratch, err))
 	}
-	file, err := os.CreateTemp(dir, "netbank-restore-")
+	file, err := os.CreateTemp(r.scratch(r.DataDir), "netbank-restore-")
 	if err != nil {
-		return nil, err
+		return nil, noRoom(err)
 	}
-	if err = os.Remove(file.Name()); err == nil {
-		_, err = io.Copy(file, in)
+	writing := &errWriter{to: file, err: os.Remove(file.Name())}
+	if writing.err == nil {
+		err = write(writing)
+	}
+	if writing.err != nil {
+		err = noRoom(writing.err)
 	}
 	if err == nil {
 		_, err = file.Seek(0, io.SeekStart)
@@ -188,24 +210,33 @@ func (r *restore) ask(cfg replica.RestoreConfig, t *terminal) error {
 	if !t.person {
 		return usage("cannot ask for confirmation, because standard input is not a terminal; add --yes to restore, or --dry-run to see what would happen. Nothing was written")
 	}
-	describe(t.err, &restored)
+	r.describe(t.err, &restored)
 	return t.agree(fmt.Sprintf("Restore into %s? All old nodes must be stopped and never started again.", r.DataDir))
 }
 
-func describe(out io.Writer, r *replica.Restored) {
-	h := &r.Header
-	fmt.Fprintf(out, "backup of node %d%s, up to journal entry %d at %s, written by %s\n", h.Node, inCluster(h.Cluster), h.Index, clock(r.Stamp), h.Writer)
+func (r *restore) describe(out io.Writer, done *replica.Restored) {
+	h, whole := &done.Header, done.Stamp
+	if a := r.source; a != nil {
+		whole = max(whole, journal.MillisOf(a.Reaches))
+		fmt.Fprintf(out, "archive %s, generation %s\n", a.Location, a.Generation)
+		fmt.Fprintf(out, "snapshot at journal entry %d, and the log up to entry %d at %s\n", a.Snapshot, h.Index, clock(done.Stamp))
+	} else {
+		fmt.Fprintf(out, "backup of node %d%s, up to journal entry %d at %s, written by %s\n",
+			h.Node, inCluster(h.Cluster), h.Index, clock(done.Stamp), h.Writer)
+	}
 	if h.KEK != "" {
 		fmt.Fprintf(out, "needs key-encryption key %s\n", strings.ReplaceAll(h.KEK, ",", " and "))
 	}
-	fmt.Fprintf(out, "%d partners, %d customers, %d finished payments\n", r.Partners, r.Customers, r.Finished)
-	fmt.Fprintf(out, "%d payments with an unknown outcome: the node will ask the core about them\n", r.Unresolved)
-	fmt.Fprintf(out, "%d unconfirmed payments and requests for mandates: they are cancelled, because they may have been confirmed after the backup\n", r.Cancelled)
+	fmt.Fprintf(out, "%d partners, %d customers, %d finished payments\n", done.Partners, done.Customers, done.Finished)
+	fmt.Fprintf(out, "%d payments with an unknown outcome: the node will ask the core about them\n", done.Unresolved)
+	fmt.Fprintf(out, "%d unconfirmed payments and requests for mandates: they are ended, because they may have been confirmed since\n", done.Cancelled)
 	fmt.Fprintln(out, "no workers are started until an operator asks for them, because they would open the bank to customers and partners")
-	if r.NodesAbove > 0 {
-		fmt.Fprintf(out, "node %d is the only member; all others, also workers, must join again with empty data directories, and get numbers above %d\n", r.Node, r.NodesAbove)
+	if done.NodesAbove > 0 {
+		fmt.Fprintf(out, "node %d is the only member; all others, also workers, must join again with empty data directories, and get numbers above %d\n",
+			done.Node, done.NodesAbove)
 	}
-	fmt.Fprintf(out, "payment references continue in epoch %d\n", r.Epoch)
+	fmt.Fprintf(out, "payment references continue in epoch %d\n", done.Epoch)
+	fmt.Fprintf(out, "lost is whatever happened after %s: payments, idempotency keys, revocations, blocks, locks and new passwords\n", exactly(whole))
 }
 
 // withExitCode adds the exit code to an error of a restore.

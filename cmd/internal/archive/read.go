@@ -33,7 +33,9 @@ type Plan struct {
 	Missing error
 
 	archive *Archive
+	head    head
 	base    snapshot
+	earlier []snapshot
 	log     []part // without a gap
 	until   journal.Millis
 }
@@ -68,7 +70,24 @@ func (a *Archive) plan(ctx context.Context, g generation, until journal.Millis) 
 	if at < 0 {
 		return nil, fmt.Errorf("generation %s of %s reaches back to %s, not to %s; choose a later --until", g, a, moment(snapshots[0].to), moment(until))
 	}
-	p := &Plan{Generation: g.String(), archive: a, base: snapshots[at], until: until}
+	return a.planFrom(ctx, snapshots[:at+1], h, until)
+}
+
+// Earlier returns the same plan from the snapshot before this one's, for when that is damaged.
+func (p *Plan) Earlier(ctx context.Context) (*Plan, error) {
+	if len(p.earlier) == 0 {
+		return nil, fmt.Errorf("there is no snapshot before %s; name a lower --skip-snapshots, or restore a backup", p.archive.path(p.base.name()))
+	}
+	h := p.head
+	h.Index = max(h.Index, p.base.index) // the log must make up for all that the snapshot had
+	return p.archive.planFrom(ctx, p.earlier, h, p.until)
+}
+
+// planFrom begins with the last of the snapshots.
+func (a *Archive) planFrom(ctx context.Context, snapshots []snapshot, h head, until journal.Millis) (*Plan, error) {
+	at := len(snapshots) - 1
+	g := snapshots[at].generation
+	p := &Plan{Generation: g.String(), archive: a, head: h, base: snapshots[at], earlier: snapshots[:at], until: until}
 	log, next, err := a.logAfter(ctx, p.base, until)
 	if err != nil {
 		return nil, err
@@ -234,7 +253,7 @@ func (a *Archive) openSnapshot(ctx context.Context, s snapshot) io.ReadCloser {
 			return err
 		})
 		if errors.Is(err, ErrDamaged) {
-			err = fmt.Errorf("%w; if there is an earlier snapshot, move this file away, and a restore begins with that one", err)
+			err = fmt.Errorf("%w; put a good copy there, or restore from an earlier snapshot with --skip-snapshots 1, or more", err)
 		}
 		to.CloseWithError(err)
 	}()

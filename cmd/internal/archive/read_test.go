@@ -103,6 +103,26 @@ func TestDamageIsNamed(t *testing.T) {
 	}
 }
 
+func TestEarlierSnapshotStandsInForADamagedOne(t *testing.T) {
+	a, b := inDirectory(t), newBank(t)
+	c := b.start(t, a, true)
+	c.parts(t, 1)
+	c.age(t, a)
+	c.stop()
+	os.Truncate(files(a, "snapshots/*")[1], 100)
+	_, _, err := replay(a, "", time.Time{})
+	wantError(t, err, "--skip-snapshots 1")
+	p := must(must(a.Plan(t.Context(), "", time.Time{})).Earlier(t.Context()))
+	snapshot := p.Snapshot(t.Context())
+	defer snapshot.Close()
+	got, err := replica.Replay(t.Context(), replica.ReplayConfig{Scratch: t.TempDir()}, snapshot, p.Entries(t.Context()), io.Discard)
+	if want := b.Stats().AppliedIndex; err != nil || got.Header.Index != want {
+		t.Errorf("the replay ends at entry %d, want %d: %v", got.Header.Index, want, err)
+	}
+	_, err = p.Earlier(t.Context())
+	wantError(t, err, "no snapshot before")
+}
+
 func TestStrangersFilesAreIgnored(t *testing.T) {
 	a := inDirectory(t)
 	if err := os.CopyFS(a.location, os.DirFS("testdata/format-1")); err != nil {

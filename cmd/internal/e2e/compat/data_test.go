@@ -55,6 +55,28 @@ func TestReleasedDataOpens(t *testing.T) {
 	})
 }
 
+func TestReleasedDataDirectoryGivesABackup(t *testing.T) {
+	t.Parallel()
+	forEachRelease(t, func(*testing.T, string) {}, func(t *testing.T, fixtures string) {
+		dir := unpackData(t, fixtures)
+		var made bytes.Buffer
+		_, err := replica.ReplayDirectory(t.Context(), replica.ReplayConfig{Scratch: t.TempDir()}, filepath.Join(dir, dataDir), &made)
+		check(t, err)
+		earlier, err := os.ReadFile(filepath.Join(dir, backupFile))
+		check(t, err)
+		contents := func(backup []byte) replica.Restored {
+			r, err := replica.Restore(replica.RestoreConfig{
+				From: bytes.NewReader(backup), Dir: t.TempDir(), DryRun: true, Now: func() time.Time { return openingTime(t, dir) },
+			})
+			check(t, err)
+			return r
+		}
+		if got, least := contents(made.Bytes()), contents(earlier); got.Header.Index <= least.Header.Index || got.Customers < len(usernames) {
+			t.Errorf("the directory gives %+v, but its earlier backup has %+v", got, least)
+		}
+	})
+}
+
 // corrected mends a wrong answer of the released versions: a payment that a restore has cancelled may have been paid.
 func corrected(released []string) []string {
 	for i, line := range released {

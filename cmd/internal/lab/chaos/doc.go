@@ -19,6 +19,7 @@
 // found again (NothingAcknowledgedIsLost). What the bank does by itself becomes known with the first answer that shows
 // it. Where the money is, clients cannot see: that is the audit's part, when the bank is at rest.
 // The monthly reports must then have the audit's totals, and every node must give the partner the same (report.go).
+// The coordinators write an archive. At the end it is restored, and must give the leader's state bit for bit (archive.go).
 //
 // One visit in ten links an account by a code from the lab's message gateway, and debits it: singly, in bursts against
 // a small limit, and with one key at several nodes. It polls what is not final, refunds, and has the partner, an operator

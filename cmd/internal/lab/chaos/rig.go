@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -96,7 +97,7 @@ func newRig(c *Command) (_ *rig, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := r.dev.Prepare(); err != nil {
+	if err := errors.Join(r.dev.Prepare(), os.Mkdir(r.archiveDir(), 0o700)); err != nil {
 		return nil, err
 	}
 	r.cluster = harness.Cluster{Timeout: askTimeout, Join: ops.TokenRequest{Uses: inviteUses, LifetimeSeconds: inviteSeconds, Reason: "chaos starts"}}
@@ -113,6 +114,9 @@ func newRig(c *Command) (_ *rig, err error) {
 			flags = m.JoinFlags()
 		} else if r.net != nil {
 			m.Peer, flags = peers[i], append(harness.BootstrapFlags(founders...), "--peer-advertise", founders[i])
+		}
+		if !m.IsWorker() {
+			flags = append(flags, "--archive", r.archiveDir())
 		}
 		if err := r.add(m, flags); err != nil {
 			return nil, err

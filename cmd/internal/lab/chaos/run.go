@@ -188,6 +188,9 @@ func (c *Command) run(ctx context.Context, shape Shape) error {
 	}
 	r.heal()
 	found := c.settle(ctx, r, l, heard)
+	if found == nil {
+		found = r.checkArchive(ctx)
+	}
 	r.close()
 	return errors.Join(err, found, l.rushes.judge(), r.crashes(), l.cuts.judge(h), c.write(h), c.judge(h.Operations()))
 }
