@@ -62,7 +62,8 @@ func TestAWorkerGetsEveryFlagOfItsNodeButThoseThatMakeItThisNode(t *testing.T) {
 	want.DataDir, want.Role, want.JoinTokenFile = "", "worker", "/a/token"
 	want.PeerAddr, want.PeerAdvertise, want.OperatorAdvertise, want.BootstrapExpect, want.Join, want.AcceptClock = "", "", "", 0, nil, false
 	want.Scaling, want.Again, want.MetricsAddr = got.Scaling, nil, ""
-	if got.Scaling.Scale != "" || !reflect.DeepEqual(got, want) {
+	want.ArchiveFlags = got.ArchiveFlags // only coordinators write it
+	if got.Scaling.Scale != "" || got.Archive != "" || got.S3.Credentials != "" || !reflect.DeepEqual(got, want) {
 		t.Errorf("the worker gets\n%+v\nwant\n%+v", got, want)
 	}
 }
