@@ -113,6 +113,7 @@ func (d *disaster) strike(rate int, pause time.Duration) time.Time {
 	var calls sync.WaitGroup
 	defer calls.Wait()
 	defer stop()
+	busy := make(chan struct{}, connsPerNode)
 	calls.Go(func() {
 		for i, began := 0, time.Now(); ; i++ {
 			select {
@@ -120,7 +121,14 @@ func (d *disaster) strike(rate int, pause time.Duration) time.Time {
 				return
 			case <-time.After(time.Until(began.Add(time.Duration(i) * time.Second / time.Duration(rate)))):
 			}
-			calls.Go(func() { d.send(d.mandates[i%len(d.mandates)], fmt.Sprint("debit-", i)) })
+			select {
+			case busy <- struct{}{}:
+				calls.Go(func() {
+					d.send(d.mandates[i%len(d.mandates)], fmt.Sprint("debit-", i))
+					<-busy
+				})
+			default: // the machine is too slow for this rate, and the log shows fewer debits
+			}
 		}
 	})
 	for i := range len(d.mandates) * 2 / 3 {

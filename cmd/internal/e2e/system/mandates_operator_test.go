@@ -79,7 +79,7 @@ func TestRestore_HoldsDebitsAndRefundsUntilItIsReconciled(t *testing.T) {
 	if repeated := r.ends("ACSC", first); repeated != debit {
 		t.Errorf("a repeat from before the backup is payment %s, want %s", repeated, debit)
 	}
-	r.operates(0, []string{"status"}, "Debits and refunds are held", "revoke again")
+	r.operates(0, []string{"status"}, "Debits and refunds are held", "Repeat the revocations")
 	r.operates(0, []string{"mandates", "show", mandate}, "in-force")
 	r.operates(0, []string{"mandates", "revoke", mandate, "--reason", "revoked after the backup", "--yes"}, "Done.")
 
@@ -87,9 +87,13 @@ func TestRestore_HoldsDebitsAndRefundsUntilItIsReconciled(t *testing.T) {
 	r.operates(1, []string{"reconcile", file, "--dry-run"}, "refunded CNY 60.00")
 	r.refusesFor("held", next, again)
 	r.operates(1, []string{"reconcile", file, "--reason", "after the restore"}, "1 new", "refunded CNY 60.00")
+	r.refusesFor("held", next, again) // the file has no payment IDs
+	r.operates(0, []string{"hold", "release", "--reason", "the partner knows its refund", "--yes"}, "a second time")
 	r.ends("RJCT", next)
 	r.ends("ACSC", again)
-	if said := r.operates(0, []string{"status"}); strings.Contains(said, "held") {
+	r.operates(0, []string{"hold", "show"}, "not held")
+	// The verdict may still name the hold, for the refusals of the last seconds.
+	if said := r.operates(0, []string{"status"}); strings.Contains(said, "not reconciled") {
 		t.Errorf("after the reconciliation:\n%s", said)
 	}
 }
