@@ -57,7 +57,8 @@ func (r *rig) checkArchive(ctx context.Context) error {
 		return fmt.Errorf("%w: the archive does not reach the leader's entry %d: %w", ErrFound, own.Header.Index, err)
 	}
 	if got != want || got.err != nil {
-		return fmt.Errorf("%w: after entry %d, the archive gives the state %x, but the leader has %x", ErrFound, own.Header.Index, got, want)
+		return fmt.Errorf("%w: after entry %d, the archive gives the digests %x and %x (%v), but the leader has %x and %x (%v)",
+			ErrFound, own.Header.Index, got.live, got.stored, got.err, want.live, want.stored, want.err)
 	}
 	cfg := replica.RestoreConfig{From: result, Name: "the archive", Dir: filepath.Join(r.dir, "restored"), AcceptClock: true}
 	restored, err := replica.Restore(cfg)
