@@ -210,6 +210,8 @@ func (m *Machine) prepareRefund(c *command.Express) (Verdict, Reason) {
 	switch {
 	case !ok || original.partner != r.partner || original.kind > KindDebit:
 		return NotFound, ReasonNone
+	case original.reason == ReasonRestored && m.version >= VersionArchive: // like a lost one, it may have been paid
+		return NotFound, ReasonNone
 	case original.currency != r.currency:
 		return ConsentDiffers, ReasonNone
 	}

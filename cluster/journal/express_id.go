@@ -31,7 +31,7 @@ func NewExpressID(now Millis, partner PartnerID, parent PaymentID, key []byte) (
 // NewPaymentID returns the id for a payment that its customer confirms, or for a mandate. It ends with 62 bits of the
 // hashed idempotency key, so that the id in the core's file is enough to block the key after a restore.
 func NewPaymentID(now Millis, key Key16, random uint16) (id PaymentID) {
-	binary.BigEndian.PutUint64(id[:], uint64(now)<<16|0x7000|uint64(random&0x0fff))
+	binary.BigEndian.PutUint64(id[:], uint64(now)<<16|0x7000|uint64(random&0x0eff)) // never expressMark
 	copy(id[8:], key[:])
 	id[8] = id[8]&0x3f | 0x80
 	return id

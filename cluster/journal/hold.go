@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"fmt"
@@ -30,7 +31,7 @@ func (s Span) Has(id PaymentID) bool { return s.To != 0 && s.From <= id.Made() &
 // holdState is what the journal keeps about a restore, apart from reconciliation.restored, which begins the gap and is 0
 // once the hold has ended.
 type holdState struct {
-	// gapEnd is when the restore was made. 0 means that it is not known, so that no file can cover the gap: an earlier version
+	// gapEnd is when the restored node started. 0 means that it is not known, so that no file can cover the gap: an earlier version
 	// made the restore, or the journal's time was ahead of the clock.
 	gapEnd       Millis
 	margin       Millis // the largest uncertainty of a reconciled file's cut-off
@@ -45,7 +46,7 @@ type holdState struct {
 
 // Hold says why debits and refunds are still refused after a restore.
 type Hold struct {
-	// Gap runs from the last entry that the restore has kept to the restore. To is 0 if that time is not known.
+	// Gap runs from the last entry that the restore has kept to the first start after it. To is 0 if that time is not known.
 	Gap     Span
 	Covered []Span // the parts of it that reconciled files have covered
 	Missing []Span // the parts that no file has covered; none if Gap.To is 0
@@ -103,6 +104,13 @@ func (m *Machine) beginHold(at Millis) {
 	r.restored = cmp.Or(r.restored, max(m.now, 1))
 	if at != 0 {
 		r.lostFrom = m.LostIDs().From
+	}
+}
+
+// extendGap lets the gap last until the restored node's first entry, because an old node may have run until then.
+func (m *Machine) extendGap(stamp Millis) {
+	if r := &m.reconciliation; m.now < r.gapEnd {
+		r.gapEnd = max(r.gapEnd, stamp)
 	}
 }
 
@@ -186,6 +194,9 @@ func (m *Machine) noteLost(d *Contradiction, listed bool) {
 		m.needs(VersionArchive)
 		m.set(appendLostKey(nil, d.Payment), d.Payment[:])
 		r.lostKeys++
+		if !d.Payment.MayBeExpress() {
+			m.cancelRepeat(d.Payment)
+		}
 	}
 }
 
@@ -202,6 +213,29 @@ func (m *Machine) lostPayment(id PaymentID) (p Payment, ok bool) {
 		m.fail(err)
 	}
 	return p, ok && err == nil
+}
+
+// cancelRepeat ends the unconfirmed payment that a repeated request has created before the key of a lost one was blocked.
+// The id has the beginning of the key, apart from two bits.
+func (m *Machine) cancelRepeat(lost PaymentID) {
+	var repeats []PaymentID
+	for bits := range byte(4) {
+		from := append([]byte{keyIdempotency, lost[8]&0x3f | bits<<6}, lost[9:]...)
+		err := m.store.Scan(from, append(slices.Clone(from), bytes.Repeat([]byte{0xff}, len(Key16{}))...), func(_, value []byte) bool {
+			var id PaymentID
+			copy(id[:], value)
+			repeats = append(repeats, id)
+			return false
+		})
+		if err != nil {
+			m.fail(err)
+		}
+	}
+	for _, id := range repeats {
+		if m.find(id[:], &Result{}) && m.found.rec.kind == KindRedirect && m.found.rec.state == StateReceived {
+			m.move(StateCancelled, ReasonRestored)
+		}
+	}
 }
 
 // Lost reports whether the payment stands for one that a restore has lost, and that the core has booked. Only its id is

@@ -15,8 +15,10 @@ import (
 func (b *bank) restoreAfter(length Millis) Span {
 	b.t.Helper()
 	gap := Span{b.now, b.now + length}
-	b.must(Done, &command.BumpEpoch{Restored: true, RestoredAtMs: int64(gap.To)})
-	b.now = gap.To + second
+	b.must(Done, &command.BumpEpoch{Restored: true, RestoredAtMs: int64(gap.To - length/4)})
+	b.now = gap.To // the node starts later
+	b.must(Done, &command.Note{Verb: "start", Operator: "ann", Reason: "restored"})
+	b.now += second
 	return gap
 }
 
@@ -193,6 +195,22 @@ func TestUnknownIsNotFailed_APaymentThatWasOpenAtTheBackupIsAmongTheLostIDs(t *t
 	if p := b.must(Done, &command.CancelPayment{PaymentId: id[:], Restored: true}).Payment; p.State.Shown(p.Reason).Code() != "PDNG" || !b.m.LostIDs().Has(id) {
 		t.Errorf("%+v, %+v", p, b.m.LostIDs())
 	}
+	b.must(Done, releasing())
+	b.must(NotFound, b.refunding(id, 1)) // and not "not refundable", which is final
+}
+
+func TestAtMostOneDebit_ARepeatThatCameBeforeItsKeyWasBlockedCannotBePaid(t *testing.T) {
+	b := newMandateBank(t, DefaultLimits())
+	lost := NewPaymentID(b.now, Key16(b.creation(1).IdempotencyKey), 1)
+	b.restoreAfter(minute)
+	repeat := b.creation(1)
+	twin := NewPaymentID(b.now, Key16(repeat.IdempotencyKey), 2)
+	repeat.PaymentId = twin[:]
+	b.must(Done, repeat)
+	b.must(Done, finding(lost[:], SaidDebited, 5))
+	if p := b.state(twin, StateCancelled); p.Reason != ReasonRestored {
+		t.Errorf("the repeat is %+v", p)
+	}
 }
 
 func TestBoundConsent_ALostRefundIsCountedAgainstItsOriginalOnce(t *testing.T) {
@@ -266,8 +284,8 @@ const (
 func TestRecordedHoldAndSnapshotOfVersion20(t *testing.T) {
 	if *record {
 		recordOn(t, fixtureQueue, fixtureHold, func(b *bank, apply func(body any)) {
-			gap := Span{b.now, b.now + minute}
-			apply(&command.BumpEpoch{Restored: true, RestoredAtMs: int64(gap.To)})
+			gap := Span{b.now, b.now + hour}
+			apply(&command.BumpEpoch{Restored: true, RestoredAtMs: int64(gap.From + minute)})
 			apply(finding(b.expressWith("lost", PaymentID{1}, 5).PaymentId, SaidDebited, 5))
 			b.now += hour
 			stray := &command.Difference{Reference: "ZZ0000000020", Said: SaidDebited, DebitedMinor: 1, Currency: "CNY"}

@@ -167,6 +167,7 @@ func (m *Machine) Apply(entryTerm uint64, b *Batch, results []Result, changes []
 	}
 	m.events = m.events[:0]
 	if stamp := Millis(b.StampMs); stamp > m.now && stamp <= stampMax {
+		m.extendGap(stamp)
 		m.now = stamp
 		m.closeMinute()
 		m.advanceIfDue()

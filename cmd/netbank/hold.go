@@ -22,7 +22,7 @@ func (*holdCommand) Help() string {
   netbank hold show
   netbank hold release --reason "all partners have checked their orders"
 
-After a restore, new debits and refunds are held. The gap runs from the last entry that was kept to the restore. "netbank reconcile" ends the hold if
+After a restore, new debits and refunds are held. The gap runs from the last entry that was kept to the next start. "netbank reconcile" ends the hold if
 files with named periods cover the whole gap, no disagreement is open, and every lost payment was found with its payment ID. Closing the last
 disagreement does not end it: reconcile once more. "netbank hold release" ends it in any case, with a second operator if that rule is on.`
 }
@@ -89,7 +89,7 @@ func (c *holdRelease) Run(t *terminal) error {
 // afterRestore adds to a reconciliation what a restored bank needs. It sends the differences beyond those in body ahead of
 // it, so that their keys are blocked although the list has no room for them.
 func (c *reconcileCommand) afterRestore(body *ops.ReconciliationRequest, period reconcile.Period, found *reconcile.Report) error {
-	if !period.From.IsZero() && !period.To.IsZero() && comparedInFull(found) {
+	if !period.From.IsZero() && !period.To.IsZero() && found.InPeriod > 0 && comparedInFull(found) {
 		to := slices.MinFunc([]time.Time{period.To, period.Written}, time.Time.Compare) // a file knows nothing of what came after it
 		body.Covers = &ops.Coverage{Period: ops.Period{From: period.From, To: to}, MarginMs: uint32(period.Margin.Milliseconds())}
 	}
@@ -120,8 +120,9 @@ func (t *terminal) printHoldAfter(r *reconciliation) {
 	case l.Hold != nil:
 		t.say("")
 		t.printHold(l.Hold)
-		if r.Lines == 0 {
-			t.say(`A file without lines covers nothing. If the core has booked nothing in the gap, end the hold with "netbank hold release".`)
+		if r.InPeriod == 0 {
+			t.say("A file without lines in its period covers nothing, because an older file would look the same.")
+			t.say(`If it was exported after the gap, the core has booked nothing in that time: end the hold with "netbank hold release".`)
 		} else if !comparedInFull(r.Report) {
 			t.say(`This file covers nothing, because some lines were not compared or have warnings. Get a better one, or use "netbank hold release".`)
 		}

@@ -74,8 +74,9 @@ func periodOf(s journal.Span) Period {
 func nextStep(h *Hold) *phrase.Phrase {
 	switch {
 	case len(h.Missing) > 0:
-		from, to := h.Missing[0].From.Truncate(time.Second), h.Missing[0].To.Add(time.Second-1).Truncate(time.Second)
-		next := fmt.Sprintf("netbank reconcile FILE --from %s --to %s", from.Format(time.RFC3339), to.Format(time.RFC3339))
+		// The start is exact, so that the last lines of a file from before the gap do not lie in the period.
+		from, to := h.Missing[0].From, h.Missing[0].To.Add(time.Second-1).Truncate(time.Second)
+		next := fmt.Sprintf("netbank reconcile FILE --from %s --to %s", from.Format(time.RFC3339Nano), to.Format(time.RFC3339))
 		return phrase.New("hold.next-file", "command", next)
 	case h.Open > 0:
 		return phrase.New("hold.next-close", "n", h.Open)

@@ -49,6 +49,7 @@ func (all *Findings) add(f Finding) {
 type Report struct {
 	Lines    int       `json:"lines"`         // of the file, without header and blank ones
 	Matched  int       `json:"matched"`       // payments about which file and journal agree
+	InPeriod int       `json:"inPeriod"`      // payments with a line that were not granted before the period
 	TooOld   int       `json:"tooOld"`        // lines about payments that the journal has dropped
 	From     time.Time `json:"from,omitzero"` // missing: the journal's first payment
 	To       time.Time `json:"to"`
@@ -191,6 +192,9 @@ func (c *comparison) payment(p *ops.Payment, lines []line) {
 	b := bookingOf(lines, direction)
 	c.totals.addLines(lines)
 	c.fitness.add(p, b)
+	if len(lines) > 0 && (p.RRN == "" || p.Granted+c.basis.ClockAheadMs > c.widest.from) {
+		c.InPeriod++
+	}
 	unordered := c.file.unordered(lines)
 	if unordered > 0 {
 		c.unordered.add(unordered)
@@ -250,6 +254,7 @@ func (c *comparison) withoutPayment(lines []line) {
 		c.TooOld += len(lines)
 		return
 	}
+	c.InPeriod++
 	c.totals.addLines(lines)
 	for _, direction := range [...]state{debited, refunded} {
 		if b := sumOf(lines, direction); b.postings > 0 {

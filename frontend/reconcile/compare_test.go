@@ -195,6 +195,16 @@ func TestWhichPaymentsMustHaveALine(t *testing.T) {
 	f([]ops.Payment{late}, linesFor(1, 1), written(50*time.Hour), "1 debited CNY 1234")
 }
 
+func TestAnOldFileHasNoLineInALaterPeriod(t *testing.T) {
+	all := series(3, time.Minute, time.Minute)
+	for from, want := range map[int64]int{all[2].Granted: 0, all[2].Granted - 1: 1} {
+		period := Period{From: time.UnixMilli(from), To: time.UnixMilli(from).Add(time.Hour)}
+		if r, err := compare(t, linesFor(1, 3), period, ops.ReconciliationBasis{}, all...); err != nil || r.InPeriod != want {
+			t.Errorf("from %d: %+v, %v", from, r, err)
+		}
+	}
+}
+
 func TestAnIncompleteListOfPaymentsGivesNoReport(t *testing.T) {
 	broken := errors.New("broken")
 	file, err := Read(strings.NewReader(header + linesFor(1, 2)))

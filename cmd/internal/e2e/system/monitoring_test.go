@@ -113,6 +113,7 @@ func TestDeployedMonitoringFitsTheMetricsOfARealNode(t *testing.T) {
 			t.Errorf("there is no alert Netbank%s", name)
 		}
 		rule, _, _ = strings.Cut(rule, "labels:")
+		rule, _, _ = strings.Cut(rule, "unless on () netbank_archive_") // which only a node with an archive has
 		checkSelectors(t, metrics, rule)
 	}
 
