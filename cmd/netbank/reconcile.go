@@ -283,15 +283,11 @@ func (c *reconcileCommand) suggest(t *terminal, doubtful *reconcile.Findings) {
 			t.say("If they stay in doubt, have the core's operators confirm that the file is still right, then run:")
 			told = true
 		}
-		switch f.Said {
-		case journal.SaidDebited, journal.SaidRefunded:
-			c.command(t, fmt.Sprintf(`netbank payments resolve %s --paid --reason "end-of-day file: %s"`, f.Payment, f.Said))
-		case journal.SaidOtherDebit, journal.SaidTwice, journal.SaidOtherRefund, journal.SaidRefundedTwice, journal.SaidRefundDebited:
-			t.say("    # only after the core's operators have reversed all that was booked:")
-			c.command(t, fmt.Sprintf(`netbank payments resolve %s --not-charged --reason "reversed by the core's operators"`, f.Payment))
-		default:
-			c.command(t, fmt.Sprintf(`netbank payments resolve %s --not-charged --reason "end-of-day file: %s"`, f.Payment, f.Said))
+		outcome := "--not-charged"
+		if f.Said == journal.SaidDebited || f.Said == journal.SaidRefunded {
+			outcome = "--paid"
 		}
+		c.command(t, fmt.Sprintf(`netbank payments resolve %s %s --reason "end-of-day file: %s"`, f.Payment, outcome, f.Said))
 	}
 }
 

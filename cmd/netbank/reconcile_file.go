@@ -124,7 +124,9 @@ func (t *terminal) printReading(r *reconcile.Report) {
 
 // undecided explains reconcile.Finding.Undecided.
 var undecided = map[string]string{
-	reconcile.UndecidedCutOff:    "it is at the cut-off, so look for it in the file before or after this one too",
+	reconcile.UndecidedCutOff:    "it may be at the cut-off, so look for it in the file before or after this one too, and name the period of each",
 	reconcile.UndecidedReference: "it may be booked under another reference or in a skipped entry, so ask the core's operators",
 	reconcile.UndecidedOrder:     "the order of its lines is not certain, so ask the core's operators",
+	reconcile.UndecidedLines:     "its lines are not simply one booking of its amount, its reversal or its refusal, so ask the core's operators",
+	reconcile.UndecidedColumn:    "an ignored column may change what its line means, so ask the core's operators, or give --ignore-column",
 }

@@ -68,6 +68,14 @@ func TestReconcileSuggestsNothingThatTheFileDoesNotShow(t *testing.T) {
 	if strings.Contains(out.String(), "resolve") || !strings.Contains(out.String(), "at the cut-off") {
 		t.Error(out.String())
 	}
+	for said, flag := range map[string]string{"missing": "--not-charged", "reversed": "--not-charged", "debited": "--paid", "refunded": "--paid"} {
+		out.Reset()
+		list[0].Said, list[0].Undecided = said, ""
+		new(reconcileCommand).suggest(&terminal{out: &out}, &reconcile.Findings{Count: 1, List: list})
+		if !strings.Contains(out.String(), "resolve 7 "+flag) {
+			t.Error(out.String())
+		}
+	}
 }
 
 // Every payment that the list lacks would be taken for one that only the core knows.

@@ -30,7 +30,9 @@ type Finding struct {
 	// Undecided says why the file does not show how a payment in doubt has ended, such as UndecidedCutOff.
 	Undecided string `json:"undecided,omitempty"`
 
-	booked span // of a payment in doubt
+	// Of a payment in doubt.
+	booked span
+	state  state // in the file
 }
 
 // Findings are the findings of one kind.
@@ -87,6 +89,9 @@ type comparison struct {
 	shared []bool // it may be about another payment
 	byHost bool   // a line has a host's reference
 
+	covered span           // from the first to the last settled payment that the file has booked
+	agreed  [declined]bool // a line with this state agrees with the journal
+
 	fitness                      fitness
 	strays                       map[journal.Money]bool // the amounts of postings that no payment has
 	unordered, unplaced, guessed named[int]             // lines; see warn
@@ -98,7 +103,7 @@ func Compare(file *File, period Period, basis *ops.ReconciliationBasis, payments
 	begin := func() *comparison {
 		return &comparison{
 			Report: Report{Lines: file.lines}, file: file, basis: basis, payments: payments, totals: totals{}, oldest: math.MaxInt64, given: period,
-			claimed: make([]bool, file.last+1), strays: map[journal.Money]bool{},
+			claimed: make([]bool, file.last+1), strays: map[journal.Money]bool{}, covered: span{math.MaxInt64, math.MinInt64},
 		}
 	}
 	report, err := begin().run()
@@ -210,20 +215,26 @@ func (c *comparison) payment(p *ops.Payment, lines []line) {
 			return
 		}
 		c.totals.addSettled(p.Kind, amount)
-		switch {
+		if at := c.booked(p); b.state.posted() {
+			c.covered = span{min(c.covered.from, at.from), max(c.covered.to, at.from)}
+		}
+		switch reversal := cmp.Or(unordered, excessive(lines)); {
 		case b.state != direction || b.postings != 1 || b.amount != amount:
 			c.Differences.add(findingOf(p, b))
-		case unordered > 0:
-			c.Differences.add(findingOf(p, booking{state: reversed, line: unordered}))
+		case reversal > 0:
+			c.Differences.add(findingOf(p, booking{state: reversed, line: reversal}))
 		default:
 			c.Matched++
+			c.agreed[direction] = true
 		}
 	case journal.StateAuthorised.String(), journal.StateInDoubt.String(), journal.StateReversing.String():
 		granted := p.Granted + c.basis.ClockAheadMs
 		if b.state != absent || p.State != journal.StateAuthorised.String() && c.widest.contains(span{granted, granted}) {
 			f := findingOf(p, b)
-			if f.booked = c.booked(p); unordered > 0 {
+			if f.booked, f.state = c.booked(p), b.state; unordered > 0 {
 				f.Undecided = UndecidedOrder
+			} else if !plain(lines, direction, amount) {
+				f.Undecided = UndecidedLines
 			}
 			c.InDoubt.add(f)
 		}
@@ -232,6 +243,7 @@ func (c *comparison) payment(p *ops.Payment, lines []line) {
 		case b.state == absent:
 		case !b.state.posted():
 			c.Matched++
+			c.agreed[reversed] = c.agreed[reversed] || b.state == reversed
 		case p.ResponseCode == codeNotFound: // the reversal has found nothing to undo, so no later file has it
 			c.Differences.add(findingOf(p, b))
 		case b.state == direction && b.postings == 1 && p.Reason == journal.ReasonReversed.String() && p.Changed+c.basis.ClockAheadMs > c.given.End().Add(-c.given.Margin).UnixMilli():

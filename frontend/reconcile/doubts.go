@@ -20,6 +20,8 @@ const (
 	UndecidedCutOff    = "cut-off"   // its booking may be in the file before or after this one
 	UndecidedReference = "reference" // a line with another reference, or one that was skipped, may be about it
 	UndecidedOrder     = "order"     // it is not known whether its reversal came before or after its posting
+	UndecidedLines     = "lines"     // its lines do not say one plain thing
+	UndecidedColumn    = "column"    // a column that is not read may change what its line means
 )
 
 // namedMax bounds how many columns, or lines of one kind, a report names.
@@ -81,7 +83,7 @@ func (c *comparison) misread() error {
 // warn completes the report by what the operator must check.
 func (c *comparison) warn() {
 	f := c.file
-	c.Form, c.IgnoredColumns, c.Skipped, c.Warnings = f.form, f.ignored, slices.Clone(f.skipped.first), slices.Clone(f.warnings)
+	c.Form, c.IgnoredColumns, c.Skipped, c.Warnings = f.form, f.ignored, slices.Clone(f.skipped.first), slices.Concat(f.warnings, f.doubts)
 	if more := f.skipped.count - len(c.Skipped); more > 0 {
 		c.Skipped = append(c.Skipped, money.Grouped(int64(more))+" more")
 	}
@@ -106,17 +108,47 @@ func (c *comparison) warn() {
 		"check that, and give --date for a daily file")
 }
 
+// plain reports whether the lines about a payment are at most one posting, then only reversals, or else no posting at all,
+// and have no other amount.
+func plain(lines []line, direction state, amount journal.Money) bool {
+	for i, l := range lines {
+		fits := l.minor == amount.Minor && string(l.currency[:]) == amount.Currency || l.minor == 0 && !l.state.posted()
+		if !fits || !(l.state == direction && i == 0 || l.state == reversed || l.state == declined && !lines[0].state.posted()) {
+			return false
+		}
+	}
+	return true
+}
+
+// encloses reports whether the file surely has all that was booked for a payment. Its modification time does not show that,
+// because it may be an old export that was copied. Its other payments do, and so does a named period that had ended by then.
+func (c *comparison) encloses(f *Finding) bool {
+	from, to := c.covered.from, c.covered.to
+	if !c.given.From.IsZero() {
+		from = c.sure.from
+	}
+	if !c.given.To.IsZero() && (c.given.Written.IsZero() || !c.given.To.After(c.given.Written)) {
+		to = max(to, c.sure.to)
+	}
+	return (f.state != absent || from <= f.booked.from) && f.booked.from+bookedWithin.Milliseconds() <= to
+}
+
 // undecided says why the file does not show how a payment in doubt has ended, or returns "". The period must be closed.
 func (c *comparison) undecided(f *Finding) string {
-	at, missing := f.booked, f.Said == journal.SaidMissing
+	at, s, file := f.booked, f.state, c.file
 	switch {
+	case f.Undecided != "":
+		return f.Undecided
 	case (!c.given.From.IsZero() || c.head.foreign) && at.from < c.sure.from,
 		(!c.given.To.IsZero() || c.tail.foreign) && at.from+bookedWithin.Milliseconds() > c.sure.to,
-		!c.given.Written.IsZero() && at.to > c.given.Written.Add(writtenSlack).UnixMilli():
+		!c.given.Written.IsZero() && at.to > c.given.Written.Add(writtenSlack).UnixMilli(),
+		!s.posted() && !c.encloses(f):
 		return UndecidedCutOff
-	case c.file.unbooked > 0, missing && (c.byHost || c.file.unread > 0 || c.strays[journal.Money{Minor: f.Minor, Currency: f.PaymentCurrency}]),
-		c.shared != nil && c.shared[f.Line]:
+	case len(file.warnings)+file.unbalanced.count > 0, s.posted() && c.unplaced.count > 0, s == absent && c.byHost,
+		c.strays[journal.Money{Minor: f.Minor, Currency: f.PaymentCurrency}], c.shared != nil && c.shared[f.Line]:
 		return UndecidedReference
+	case s != declined && (file.unsure[s] || file.coded[s] && !c.agreed[s]):
+		return UndecidedColumn
 	}
-	return f.Undecided
+	return ""
 }

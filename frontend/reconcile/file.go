@@ -33,10 +33,11 @@ const (
 	refunded
 	reversed
 	declined
+	failedReversal // it counts as declined, but says nothing of what was to be reversed
 )
 
 func (s state) String() string {
-	return [...]string{journal.SaidMissing, journal.SaidDebited, journal.SaidRefunded, journal.SaidReversed, journal.SaidDeclined}[s]
+	return [...]string{journal.SaidMissing, journal.SaidDebited, journal.SaidRefunded, journal.SaidReversed, journal.SaidDeclined}[min(s, declined)]
 }
 
 // posted reports whether money has moved, in either direction.
@@ -145,7 +146,11 @@ type File struct {
 	skipped          named[string]
 	unread, unbooked int        // skipped entries: without a reference, and not booked
 	unbalanced       named[int] // batches whose transactions have another sum
-	warnings         []string
+	warnings         []string   // about what was not compared
+
+	// Of the columns that are not read; see survey.
+	doubts        []string
+	coded, unsure [declined]bool // by state: its lines have codes; they may not all mean the same
 }
 
 // Read is ReadWith without options.
@@ -287,8 +292,33 @@ func (f *File) unordered(lines []line) int {
 	if posting < 0 || reversal < 0 {
 		return 0
 	}
-	if f.untimed && f.trend < 0 || reversal < posting && (f.untimed || f.detailOf(lines[reversal]).at == f.detailOf(lines[posting]).at) {
-		return int(lines[reversal].number)
+	r, p := lines[reversal], lines[posting]
+	if f.untimed && (f.trend < 0 || reversal < posting) {
+		return int(r.number)
+	}
+	if x, y := f.detailOf(r).at, f.detailOf(p).at; !f.untimed && mayCoincide(x, y) && (reversal < posting || x != y && r.number < p.number) {
+		return int(r.number)
+	}
+	return 0
+}
+
+// mayCoincide reports whether two times are the same, or the earlier may be the other without its seconds or its time of day.
+func mayCoincide(x, y int64) bool {
+	return slices.ContainsFunc([]int64{1000, 60_000, 86_400_000}, func(unit int64) bool { return min(x, y) == max(x, y)/unit*unit })
+}
+
+// excessive returns the number of a reversal that is larger than each posting in its currency, or 0.
+func excessive(lines []line) int {
+	largest := map[[3]byte]int64{}
+	for _, l := range lines {
+		if l.state.posted() {
+			largest[l.currency] = max(largest[l.currency], l.minor)
+		}
+	}
+	for _, l := range lines {
+		if l.state == reversed && l.minor > largest[l.currency] {
+			return int(l.number)
+		}
 	}
 	return 0
 }
@@ -417,8 +447,8 @@ func sumOf(lines []line, direction state) (b booking) {
 		case l.state.posted():
 			continue
 		case b.postings == 0:
-			b.state = l.state
-		case l.state == declined, last != direction:
+			b.state = min(l.state, declined)
+		case l.state >= declined, last != direction:
 			continue
 		case b.postings == 1 && (l.minor == 0 || amount == b.amount):
 			b = booking{state: reversed}

@@ -26,6 +26,8 @@ const (
 type column struct {
 	name string
 	role
+	sided  bool    // its words may be sides of the account
+	survey *survey // nil: its values are of no concern
 }
 
 // tableReader reads the lines of a table into a File.
@@ -36,6 +38,8 @@ type tableReader struct {
 	header  []string // of which columns were made
 	columns []column
 	timeAt  []string // the names of the columns with dates and times
+	surveys []*survey
+	states  [declined]int // how many lines have each
 }
 
 func (f *File) readTable(r io.Reader) error {
@@ -81,6 +85,9 @@ func (f *File) readTable(r io.Reader) error {
 		for _, name := range t.timeAt {
 			f.ignore(name)
 		}
+	}
+	for _, v := range t.surveys {
+		v.conclude(f, &t.states)
 	}
 	f.warnings = append(f.warnings, table.Warnings()...)
 	return nil
@@ -136,7 +143,7 @@ func (t *tableReader) readRow() error {
 	if e.state, err = t.stateOfRow(); err != nil {
 		return err
 	}
-	if e.state == reversed && !unremarkable(original) && !t.ofRefund() {
+	if (e.state == reversed || e.state == failedReversal) && !unremarkable(original) && !t.ofRefund() {
 		if e.key, err = keyOf(original); err != nil {
 			return err
 		}
@@ -218,7 +225,12 @@ func (t *tableReader) findRoles() {
 		case slices.ContainsFunc(t.options.Ignore, func(ignored string) bool { return record.Simplified(ignored) == name }):
 			c.role = roleNone
 			t.ignore(c.name)
-		case c.role == roleOther, c.role >= roleCode:
+		case c.role == roleNone, c.role == roleReversal:
+			t.ignore(c.name)
+		case c.role == roleWords:
+			c.sided, c.survey = kindOfEntry.MatchString(name), t.surveyOf(c)
+		case c.role == roleOther, c.role == roleOutcome:
+			c.survey = t.surveyOf(c)
 			t.ignore(c.name)
 		case (c.role == roleDate || c.role == roleTime) && len(t.timeAt) < namedMax:
 			t.timeAt = append(t.timeAt, c.name)
@@ -227,9 +239,24 @@ func (t *tableReader) findRoles() {
 	}
 }
 
+// surveysMax bounds the columns whose values are examined.
+const surveysMax = 1000
+
+func (t *tableReader) surveyOf(c column) *survey {
+	if i := slices.IndexFunc(t.surveys, func(v *survey) bool { return v.name == c.name }); i >= 0 {
+		return t.surveys[i]
+	}
+	if len(t.surveys) == surveysMax {
+		return nil
+	}
+	t.surveys = append(t.surveys, &survey{name: c.name, outcome: c.role == roleOutcome, telling: c.role != roleOther})
+	return t.surveys[len(t.surveys)-1]
+}
+
+const ignoreIt = "give --ignore-column %.40[1]q if that column never changes what a line means"
+
 func (c *column) refuse(cell, why string) error {
-	return fmt.Errorf("the column %.40q has %s, %s; correct the export, or give --ignore-column %.40[1]q if that column never changes what a line means",
-		c.name, shown(cell), why)
+	return fmt.Errorf("the column %.40q has %s, %s; correct the export, or "+ignoreIt, c.name, shown(cell), why)
 }
 
 // stateOfRow returns what all the columns of a row say together.
@@ -253,7 +280,15 @@ func (t *tableReader) stateOfRow() (state, error) {
 		case c.role == roleDirection:
 			said, t.directed = directionIn(cell, t.options.View), true
 		case c.role == roleWords:
-			if said = meaningOf(cell); own&saysRefund != 0 && said&saysDebit != 0 { // a purchase that is refunded
+			if said = meaningOf(cell); said == 0 && c.sided && own&both == 0 {
+				said = directionIn(cell, t.options.View)
+				t.directed = t.directed || said != 0
+			}
+			if said == 0 {
+				t.ignore(c.name)
+				continue
+			}
+			if own&saysRefund != 0 && said&saysDebit != 0 { // a purchase that is refunded
 				continue
 			}
 		default:
@@ -268,6 +303,8 @@ func (t *tableReader) stateOfRow() (state, error) {
 	}
 	s := debited
 	switch {
+	case all&saysDeclined != 0 && all&saysReversed != 0:
+		return failedReversal, nil
 	case all&saysDeclined != 0:
 		return declined, nil
 	case all&saysReversed != 0: // its direction may be its own or that of its original
@@ -280,24 +317,15 @@ func (t *tableReader) stateOfRow() (state, error) {
 	return s, t.checkUnread(s)
 }
 
-// checkUnread refuses a row if a column that is not read may contradict its state.
+// checkUnread refuses a row if a column that is not read contradicts its state, and surveys the others.
 func (t *tableReader) checkUnread(s state) error {
+	t.states[s]++
 	for i := range t.columns {
-		c, cell := &t.columns[i], t.cell(i)
-		doubtful := false
-		switch c.role {
-		case roleOther:
-			said := mentionedIn(cell)
-			doubtful = s == debited && said != 0 || s == refunded && said&^saysRefund != 0
-		case roleCode:
-			doubtful = meaningOf(cell)&^saysNothing != saysDone
-		case roleMaybeReversed:
-			doubtful = s.posted()
-		case roleMaybeRefund:
-			doubtful = s == debited || s == refunded && mentionedIn(cell)&^saysRefund != 0
-		}
-		if doubtful && !unremarkable(cell) {
+		switch c, cell := &t.columns[i], t.cell(i); {
+		case c.role == roleOutcome && failure.MatchString(cell), c.role == roleReversal && s.posted() && !unremarkable(cell):
 			return c.refuse(cell, fmt.Sprintf("which may mean that the line is not %v", s))
+		case c.survey != nil:
+			c.survey.add(cell, s, t.table.Line())
 		}
 	}
 	return nil

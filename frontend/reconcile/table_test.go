@@ -82,7 +82,8 @@ func TestAColumnThatMayChangeALineIsReadOrRefusesTheFile(t *testing.T) {
 	f("交易类型", "消费", "消费", "成功,退款", allAgree)
 	f("txn_type", "PURCHASE", "sale", "SUCCESS,Purchase Refund", allAgree)
 	f("交易类型", "消费冲正", "消费", "成功,退货", reversedA)
-	f("交易类型", "预授权", "消费", "成功,退款", `line 2: the column "交易类型" has "预授权"…`)
+	f("交易类型", "预授权", "消费", "成功,退款",
+		allAgree+`; ignored 交易类型; warning the column "交易类型" is not read, but only 1 of 2 comparable lines have "预授权" (first in line 2)…`)
 	f("交易类型", "消费", "消费", "已扣款,退款", `line 4: the column "交易类型" has "退款", which contradicts…`)
 	f("借贷标志", "借", "D", "成功,贷", allAgree)
 	f("DR/CR", "C", "C", "成功,D", "…the opposite of the journal's, for 3 of 3 payments; give --view payee…")
@@ -93,10 +94,10 @@ func TestAColumnThatMayChangeALineIsReadOrRefusesTheFile(t *testing.T) {
 	f("冲正时间", "", "10:05", "退款,", `line 3: the column "冲正时间"…`)
 	f("退款单号", "", "", "退款,77", allAgree+"; ignored 退款单号")
 	f("备注,卡类型", "午餐,贷记卡", ",", "退款,退款,", allAgree+"; ignored 备注 | 卡类型")
-	f("备注", "柜面冲正", "", "退款,", `line 2: the column "备注" has "柜面冲正"…`)
+	f("备注", "柜面冲正", "", "退款,", allAgree+`; ignored 备注; warning the column "备注" …(first in line 2)…--ignore-column "备注"…`)
 	f("备注", "柜面冲正", "", "退款,", allAgree+"; ignored 备注", Options{Ignore: []string{"备注"}})
-	f("note", "VOID", "", "退款,", `line 2: the column "note" has "VOID"…`)
-	f("", "reversed", "", "退款,", `line 2: the column "column 5" has "reversed"…`)
+	f("note", "VOID", "", "退款,", `…warning the column "note" …line 2…`)
+	f("", "reversed", "", "退款,", `…warning the column "column 5" …line 2…`)
 
 	g := func(text, want string) {
 		t.Helper()
@@ -108,6 +109,79 @@ func TestAColumnThatMayChangeALineIsReadOrRefusesTheFile(t *testing.T) {
 	g(good+"reference,amount,currency,state,original reference\n990000000001,12.34,CNY,reversed,<A>\n", reversedA)
 	g(good+"990000000001,12.34,CNY,reversed\n", allAgree+"; warning line 5: no payment has the reference of the reversal…")
 	g(`{"rrn":"<A>","amount":12.34,"ccy":"CNY","status":"success","reversed":true}`, "agree 0; 1 reversed, 2 missing, 3 missing")
+}
+
+// withColumn returns the good file with one more column, whose name and values are separated by commas.
+func withColumn(column string) string {
+	lines := strings.Split(good, "\n")
+	for i, cell := range strings.Split(column, ",") {
+		lines[i] += "," + cell
+	}
+	return strings.Join(lines, "\n")
+}
+
+func TestAColumnThatDecidesIsNeverPassedOver(t *testing.T) {
+	for _, column := range []string{
+		"action code,116,000,000", "response,51,00,00", "response,00,00,05", "success,false,true,true", "是否成功,否,是,是", "returned,Y,N,N",
+		"CR/DR code,C,D,C", "account debit/credit,C,D,C", "card transaction type,RVSL,PUR,REF", "Soll/Haben,H,S,H", "side,C,D,C", "红蓝字,红,蓝,蓝",
+		"is_valid,0,1,1", "txn_typ,REV,PUR,REF", "note,chargeback,,", "remark,退回,,", "摘要,挂账,消费,退款", "type,credit,debit,credit",
+		"x,116,000,000", "rc,00,00,E1", "x,2,1,1", "x,Y,,", "x,STO,PUR,REF", "x,storniert,gebucht,gebucht", "mti,0400,0200,0200", "reversal amount,12.34,0,0",
+	} {
+		name, _, _ := strings.Cut(column, ",")
+		check(t, told(withColumn(column), Options{}, firstDay, three()), fmt.Sprintf("…the column %q…--ignore-column…", name))
+	}
+	const record = `{"rrn":"<%s>","amount":%s,"ccy":"CNY","status":"success"%s}` + "\n"
+	check(t, told(fmt.Sprintf(record+record, "A", "12.34", "", "B", "20", `,"undone":true`), Options{}, firstDay, three()), `…warning the column "undone"…`)
+}
+
+func TestAColumnThatTellsNothingNeedsNoFlag(t *testing.T) {
+	for _, column := range []string{
+		"payment type,card,card,card", "fee type,flat,flat,flat", "type,debit,debit,credit", "业务类型,快捷支付,协议支付,退款", "对账状态,已对账,已对账,已对账",
+		"钞汇标志,1,1,1", "mti,0200,0200,0200", "商户名称,Refundable Tickets Ltd,x,x", "shop,Refundable Tickets Ltd,x,x", "清算状态,已清算,未清算,已清算",
+		"processing code,000000,000000,200000", "交易码,1001,1001,1002", "退款金额,0.00,5.00,0.00", "序号,1,2,3", "auth code,A1B2C3,993201,",
+		"card type,credit,debit,debit", "channel,WEB,APP,WEB", "status code,200,200,200", "success,true,true,true", "清算日期,20261111,20261112,20261112",
+		"order,o-1,o-2,o-1", "revenue,0.10,0.20,0", "product type,X,X,X",
+	} {
+		if got := told(withColumn(column), Options{}, firstDay, three()); !strings.HasPrefix(got, allAgree) || strings.Contains(got, "warning") {
+			t.Errorf("%s: %s", column, got)
+		}
+	}
+	text := "rrn,amount,ccy,state,type\n<A>,12.34,CNY,booked,debit\n<B>,20,CNY,booked,debit\n<R>,5,CNY,booked,credit\n"
+	check(t, told(text, Options{}, firstDay, three()), allAgree)
+}
+
+func TestAReversalThatFitsNoDebitIsADifference(t *testing.T) {
+	for _, amount := range []string{"12.84,CNY", "24.68,CNY", "12.34,USD"} {
+		check(t, told(good+"<A>,"+amount+",reversed\n", Options{}, firstDay, three()), "agree 2; 1 reversed")
+	}
+	check(t, told(document(2, entries+booked("12.84", "CRDT reversal", refs("<A>"))), Options{}, firstDay, three()), "agree 2; 1 reversed")
+}
+
+func TestAnOutcomeIsShownOnlyByPlainLines(t *testing.T) {
+	f := func(column, lines, want string) {
+		t.Helper()
+		all := []ops.Payment{payment(1, "in-doubt", time.Hour), payment(2, "settled", time.Hour)}
+		got := told("rrn,amount,ccy,state,"+column+"\n"+lines, Options{}, firstDay, all)
+		_, got, found := strings.Cut(got, "; undecided ")
+		if got, _, _ = strings.Cut(got, ";"); !found || got != want {
+			t.Errorf("%s is undecided %q (%v), want %q", lines, got, found, want)
+		}
+	}
+	const debit, reversal = "<A>,12.34,CNY,debited,", "<A>,12.34,CNY,reversed,"
+	f("x", debit, "")
+	f("x", debit+"\n"+reversal, "")
+	f("x", "<A>,12.34,CNY,declined,51", "")
+	f("x", debit+"\n<A>,12.35,CNY,reversed,", UndecidedLines)
+	f("x", debit+"\n"+debit, UndecidedLines)
+	f("x", "<A>,12.35,CNY,debited,", UndecidedLines)
+	f("交易类型", "<A>,12.34,CNY,失败,冲正", UndecidedLines)
+	f("x", debit+"\n900000000001,12.34,CNY,reversed,", UndecidedReference)
+	f("time", debit+"2026-11-11 13:45:28\n"+reversal+"2026-11-11", UndecidedOrder)
+	f("time", debit+"2026-11-11 13:45:28\n"+reversal+"2026-11-11 13:45", UndecidedOrder)
+	f("time", debit+"2026-11-11\n"+reversal+"2026-11-11 13:45:28", "")
+	f("x", debit+"116\n<B>,12.34,CNY,debited,000", UndecidedColumn)
+	f("x", debit+"NOK", UndecidedColumn) // no line shows what a good one has
+	f("x", debit+"P\n<B>,12.34,CNY,debited,P", "")
 }
 
 func TestRealColumnsAndValues(t *testing.T) {
@@ -183,6 +257,25 @@ func TestNoOutcomeIsShownForAPaymentAtTheCutOff(t *testing.T) {
 	f(time.Hour, early, "", UndecidedCutOff)
 	f(time.Hour, Period{Written: midnight.Add(time.Hour)}, "", UndecidedCutOff)
 	f(time.Hour, firstDay, "990000000001,12.34,CNY,debited\n", UndecidedReference)
+
+	// An old export that was copied has a later modification time.
+	for _, period := range []Period{{}, firstDay} {
+		for _, later := range []time.Duration{8 * time.Second, 5 * time.Hour} {
+			period.Written = midnight.Add(time.Hour + later)
+			f(time.Hour, period, "", UndecidedCutOff)
+			f(time.Hour, period, "<A>,0,,reversed\n", UndecidedCutOff)
+		}
+	}
+	early.Written = midnight.Add(day + time.Minute)
+	f(time.Hour, early, "", "")
+	around := func(before, after time.Duration, want string) {
+		t.Helper()
+		all := []ops.Payment{payment(1, "settled", time.Hour-before), payment(2, "settled", time.Hour+after), payment(3, "in-doubt", time.Hour)}
+		check(t, told(header+linesFor(1, 2), Options{}, Period{Written: midnight.Add(day)}, all), "agree 2; doubt 3 missing; undecided "+want)
+	}
+	around(time.Second, 2*time.Minute, "")
+	around(time.Second, 8*time.Second, UndecidedCutOff)
+	around(-time.Minute, 2*time.Minute, UndecidedCutOff)
 
 	// The file of an earlier day, whose period is inferred.
 	all := append(series(30, 0, time.Hour), payment(99, "in-doubt", 20*time.Hour))

@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"strings"
 	"time"
+	"unicode"
 )
 
 // meaning is a set of statements about a line.
@@ -27,7 +28,7 @@ var vocabulary = func() map[string]meaning {
 		saysRefund:   "refunded refund credited 退款 退货",
 		saysReversed: "reversed reversal voided void cancelled canceled 冲正 撤销 冲销 冲账 红冲 抹账",
 		saysDeclined: "declined rejected failed failure fail 失败 拒绝",
-		saysNothing:  "transaction trade payment direct express redirect 交易 支付 处理 快捷 网银 网关 已 被",
+		saysNothing:  "transaction trade payment direct express redirect card wallet online 交易 支付 处理 快捷 协议 扫码 网银 网关 未清算 已 被",
 	} {
 		for word := range strings.FieldsSeq(words) {
 			all[word] = m
@@ -59,19 +60,29 @@ func meaningOf(cell string) (m meaning) {
 	return m
 }
 
+// mentions matches the words of a free text that may speak against a debit, and then those against a refund too.
+var mentions = regexp.MustCompile(`(\brefund(ed)?\b|退[款货])|\b(revers(ed|al)|rvsl|void(ed)?|cancell?ed|declined|rejected|failed|chargeback|returned)\b|` +
+	`冲[正销账]|撤销|红冲|抹账|退[回汇票]|失败|拒绝`)
+
 // mentionedIn returns what a free text, such as a remark, may say against a debit.
-func mentionedIn(cell string) (m meaning) {
-	m, cell = meaningOf(cell)&(saysRefund|saysReversed|saysDeclined), strings.ToLower(cell)
-	for _, word := range [...]string{
-		"reversed", "reversal", "voided", "cancelled", "canceled", "refund", "declined", "rejected", "failed",
-		"冲正", "撤销", "冲销", "冲账", "红冲", "抹账", "退款", "退货", "失败",
-	} {
-		if strings.Contains(cell, word) {
-			m |= vocabulary[word]
+func mentionedIn(cell string) meaning {
+	m := meaningOf(cell) & (saysRefund | saysReversed | saysDeclined)
+	if !strings.ContainsFunc(cell, unicode.IsLetter) {
+		return m
+	}
+	for _, found := range mentions.FindAllStringSubmatch(strings.ReplaceAll(strings.ToLower(cell), "_", " "), -1) {
+		if found[1] == "" {
+			return m | saysReversed
 		}
+		m |= saysRefund
 	}
 	return m
 }
+
+var yesOrNo = map[string]bool{"y": true, "yes": true, "true": true, "是": true, "n": true, "no": true, "false": true, "否": true}
+
+// failure matches what a response code, or a flag of success, has if the line has failed.
+var failure = regexp.MustCompile(`(?i)^(0?[1-9]\d|00?[1-9]|[1-9]\d[1-9]|[1-9][1-9]0|[159]00|n|no|false|否)$`)
 
 // unremarkable reports whether a flag or a code is empty, zero or another way to say that nothing special has happened.
 func unremarkable(cell string) bool {
@@ -112,19 +123,17 @@ func directionIn(cell string, view View) meaning {
 type role uint8
 
 const (
-	roleOther     role = iota // ignored, unless a cell speaks of a reversal, a refund or a failure
-	roleNone                  // required, or ignored on request
+	roleOther     role = iota // see survey
+	roleNone                  // required, or of no concern
 	roleID                    // the payment's ID
 	roleOriginal              // the reference of what a reversal undoes
 	roleDate                  // with roleTime, it orders the lines of one payment
 	roleTime                  // with or without a date
 	roleFlag                  // whether the line is reversed
 	roleDirection             // debit or credit
-	roleWords                 // a kind, or another state
-	// The values of the others are not known. They must be unremarkable, unless the line already says what they may mean.
-	roleCode          // any line may have failed
-	roleMaybeReversed // a debit or a refund may be reversed
-	roleMaybeRefund   // a debit may be a refund
+	roleWords                 // a kind, or another state; values that are not known are surveyed
+	roleOutcome               // surveyed, and a failure refuses the file
+	roleReversal              // a debit or a refund with a value refuses the file
 )
 
 // roles has the names of columns, as record.Simplified writes them. The first that matches counts.
@@ -133,19 +142,25 @@ var roles = []struct {
 	names *regexp.Regexp
 }{
 	{roleID, regexp.MustCompile(`^(paymentid|支付(编号|id))$`)},
-	{roleOriginal, regexp.MustCompile(`^(orig(inal)?(reference|ref|rrn|paymentid)|原(交易)?(检索)?参考号)$`)},
+	{roleOriginal, regexp.MustCompile(`^(orig(inal)?(reference|ref|rrn|paymentid)|原(交易)?(检索)?参考号码?)$`)},
 	{roleDate, regexp.MustCompile(`^((transaction|txn|booking|posting)?date|(交易|记账)?日期)$`)},
 	{roleTime, regexp.MustCompile(`^((transaction|txn|booking|posting)?(date)?time(stamp)?|(booked|posted)at|(交易|记账)?(日期)?时间)$`)},
 	{roleFlag, regexp.MustCompile(`^((is)?(reversed|reversal|rvsl|voided|void|cancell?ed)(flag|ind|indicator|status)?|` +
 		`(是否)?[已被]?(冲正|撤销|冲销|冲账|抹账)(标志|标识|标记|状态)?)$`)},
-	{roleDirection, regexp.MustCompile(`^(direction|dc|cd|drcr|crdr|debit(or)?credit|credit(or)?debit|cdtdbt)(flag|ind|indicator|mark)?$|借贷|收支|方向$`)},
-	{roleMaybeReversed, regexp.MustCompile(`revers|rvsl|^rev|void|cancel|storn|chargeback|冲|撤|抹|^cz`)},
-	{roleMaybeRefund, regexp.MustCompile(`refund|退[款货]|^(processing|proc|transaction|txn)code$|^mti$|^sign$|^(处理|交易)代?码$|^jdbz$`)},
-	{roleOther, regexp.MustCompile(`account|card|customer|merchant|channel|terminal|账户|卡|证件|客户|商户|渠道|终端`)},
-	{roleWords, regexp.MustCompile(`(type|kind|status|state|result|operation|类型|种类|类别|状态|结果|交易名称)$`)},
-	{roleCode, regexp.MustCompile(`(response|resp|result|return|error|status)code$|^rc$|(应答|响应|返回|错误|状态)代?码$`)},
-	{roleMaybeReversed, regexp.MustCompile(`(flag|indicator|标志|标记)$`)},
+	{roleDirection, regexp.MustCompile(`^(account)?(direction|dc|cd|drcr|crdr|debit(or)?credit|credit(or)?debit|cdtdbt)(flag|ind|indicator|mark|code)?$|` +
+		`借贷|收支|方向$`)},
+	{roleReversal, regexp.MustCompile(`revers[ae]|rvsl|^rev(flag|ind|$)|void|cancel(l?ed|lation|flag|time|date|$)|storn|chargeback|returned|冲|撤|抹|^cz`)},
+	// Only whole names, which say what the column is about instead of the booking.
+	{roleNone, regexp.MustCompile(`^((account|card|customer|payer|payee|merchant|partner|channel|terminal|branch|teller|fee|batch|country|city)` +
+		`(type|status|id|no|number|name|code|brand)?|name|mcc|paymentmethod|` +
+		`(账户|银行卡|卡|证件|客户|[付收]款[人方]|商户|商品|(交易)?渠道|终端|机构|网点|柜员|手续费|批次|钞汇|对账|通知)(类型|种类|状态|标志|编?号|名称?|代码)?|[户姓]名|支付方式)$`)},
+	{roleOutcome, regexp.MustCompile(`(response|resp|result|return|error|status|action)code$|^(rc|response)$|(应答|响应|返回|错误|状态)代?码$|` +
+		`^(is|是否)?(success(ful)?|valid|approved|成功|有效)(flag|标志)?$`)},
+	{roleWords, regexp.MustCompile(`(type?|kind|status|state|result|operation|类型|种类|类别|状态|结果|交易名称|(processing|proc|transaction|txn)code|^mti|(处理|交易)代?码)$`)},
 }
+
+// kindOfEntry matches the columns in which "credit" is a side of the account, and no kind of card.
+var kindOfEntry = regexp.MustCompile(`^(transaction|txn|entry|booking)?(type|kind)$`)
 
 func roleOf(name string) role {
 	for _, r := range roles {

@@ -140,7 +140,7 @@ func TestResolve_PartnerAndCustomerAreToldAnOperatorsDecision(t *testing.T) {
 	}, r.bank)
 	r.operates(0, []string{"status"}, "netbank payments resolve")
 	r.operates(0, []string{"reconcile", r.saved(string(r.host.Get("/end-of-day")))},
-		"netbank payments resolve "+lost.PaymentID+" --not-charged", "netbank payments resolve "+booked.PaymentID+" --paid", "No differences.")
+		"does not show how "+lost.PaymentID+" has ended", "netbank payments resolve "+booked.PaymentID+" --paid", "No differences.")
 	f := func(p flow.Created, payer *flow.Customer, flag, status string, page flow.Told) {
 		t.Helper()
 		resolve := []string{"payments", "resolve", p.PaymentID, flag, "--reason", "ticket 4711"}
