@@ -92,7 +92,7 @@ func giveTo(owner *syscall.Stat_t, dir string) error {
 
 func (r *restore) clear() error {
 	var errs []error
-	for _, name := range []string{logName, snapshotsName, stateName, restoringName, versionName + unfinished, restoringName + unfinished} {
+	for _, name := range []string{logName, snapshotsName, stateName, eventsName, restoringName, versionName + unfinished, restoringName + unfinished} {
 		errs = append(errs, os.RemoveAll(filepath.Join(r.cfg.Dir, name)))
 	}
 	return errors.Join(errs...)
@@ -111,7 +111,7 @@ func (r *restore) build() error {
 	if err := r.writeSnapshot(id); err != nil {
 		return err
 	}
-	if err := r.writeLog(); err != nil {
+	if err := errors.Join(r.writeLog(), r.copyEvents()); err != nil {
 		return err
 	}
 	if err := syncDirectory(dir); err != nil {

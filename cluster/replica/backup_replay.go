@@ -48,7 +48,9 @@ type ReplayConfig struct {
 	Writer  string         // the name of the program, for the backup's header
 	// Inspect is called with the final state. It must only read, and keep no references. It may be nil.
 	Inspect func(*journal.Machine)
-	Logger  *slog.Logger // nil: slog.Default()
+	// Events is called for each entry, like EventLog.Append. It may be nil.
+	Events func(previous, index uint64, generation, stamp journal.Millis, events []byte) error
+	Logger *slog.Logger // nil: slog.Default()
 }
 
 // Replayed describes the backup that a replay has written.
@@ -200,9 +202,16 @@ func (r *replay) follow(entries iter.Seq2[LogEntry, error]) error {
 		if err != nil {
 			return &BrokenLogError{Index: r.Header.Index, Reached: now, Err: err}
 		}
+		var events []byte
 		if len(entry.Data) > 0 {
 			if err := r.apply(entry.Term, batch); err != nil {
 				return fmt.Errorf("replica: entry %d cannot be applied: %w", entry.Index, newerOr(err))
+			}
+			events = r.machine.Events()
+		}
+		if r.cfg.Events != nil {
+			if err := r.cfg.Events(r.Header.Index, entry.Index, r.machine.Generation(), r.machine.Now(), events); err != nil {
+				return r.unwritable(err)
 			}
 		}
 		r.Header.Index, r.Header.Term = entry.Index, entry.Term

@@ -36,6 +36,8 @@ type RestoreConfig struct {
 	Dir    string         // the data directory to create; must be missing or empty
 	Limits journal.Limits // zero: journal.DefaultLimits
 	DryRun bool           // check everything, write nothing
+	// Events is a directory with the files of an EventLog up to the backup's last entry, at any depth. Empty: there is none.
+	Events string
 	// AcceptClock says that an operator has checked the machine's clock, and accepts it although it is behind the journal.
 	AcceptClock bool
 	// Check is called with the backup's live set before anything is written, and its error ends the restore. It may be nil.

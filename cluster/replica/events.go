@@ -2,6 +2,7 @@ package replica
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -47,4 +48,25 @@ func (s *stateMachine) appendEvents(previous, index uint64, events []byte) {
 	if err := s.events.Append(previous, index, s.journal.Generation(), s.journal.Now(), events); err != nil {
 		s.fatal.stop(fmt.Errorf("replica: the feed of events cannot be written: %w; no event was skipped; %s", err, remedyDisk))
 	}
+}
+
+// copyEvents gives the restored node the events of the entries before the restore.
+func (r *restore) copyEvents() error {
+	if r.cfg.Events == "" {
+		return nil
+	}
+	dir := filepath.Join(r.cfg.Dir, eventsName)
+	if err := makeDirectory(dir); err != nil {
+		return err
+	}
+	return filepath.WalkDir(r.cfg.Events, func(path string, file fs.DirEntry, err error) error {
+		if err != nil || file.IsDir() {
+			return err
+		}
+		text, err := os.ReadFile(path) // a few MiB
+		if err != nil {
+			return err
+		}
+		return writeWhole(dir, file.Name(), text)
+	})
 }

@@ -174,9 +174,5 @@ func (c *eventsCommand) readArchive(t *terminal, after journal.Cursor) error {
 	if err != nil {
 		return usage("--from: %w", err)
 	}
-	others, err := a.WriteEvents(context.Background(), t.out, c.Generation, after)
-	if err == nil && len(others) > 0 {
-		fmt.Fprintf(t.err, "netbank: the bank was restored, so the archive has further events; read them with --generation: %s\n", strings.Join(others, ", "))
-	}
-	return err
+	return a.WriteEvents(context.Background(), t.out, c.Generation, after)
 }

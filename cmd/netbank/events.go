@@ -29,7 +29,7 @@ type eventsCommand struct {
 
 	From       string `help:"Read an archive instead of a node: a directory, or s3://BUCKET/PREFIX." placeholder:"ARCHIVE" xor:"source" group:"Archive:"`
 	KEKFile    string `name:"kek-file" help:"With --from: file with the key-encryption key." type:"path" group:"Archive:"`
-	Generation string `help:"With --from: the generation to read. Default: that of --after, or else the newest." group:"Archive:"`
+	Generation string `help:"With --from: read only this generation. Default: all, oldest first." group:"Archive:"`
 	archive.S3
 }
 

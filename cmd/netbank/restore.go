@@ -35,6 +35,7 @@ type restore struct {
 	archive.S3
 
 	source *archiveSource // nil: a backup is restored
+	events string         // a temporary directory with the events of the replay
 }
 
 // Help is shown by `netbank restore --help`.
@@ -51,7 +52,7 @@ key-encryption key. All other nodes, also workers, join it with new tokens and e
 An archive is replayed up to its last second or two; a backup lacks everything after it. The core may have debited what is missing, so debits and
 refunds are held until "netbank reconcile" has found it in the core's file. "netbank hold show" names the next step; docs/backup.md has them all.
 
-An archive is replayed beside --data-dir, or in --temp-dir. That needs room for twice the size of the journal.
+An archive is replayed beside --data-dir, or in --temp-dir. That needs room for twice the size of the journal, and for the events since the snapshot.
 
 Exit codes: 0 done; 1 the source cannot be read; 64 it is damaged or incomplete, or a flag is wrong; 73 the directory is not empty or cannot be
 written; 78 a newer version of netbank wrote the source.`
@@ -68,6 +69,7 @@ type plan struct {
 // Run restores, or says what it would do.
 func (r *restore) Run(t *terminal) error {
 	backup, err := r.open(t)
+	defer os.RemoveAll(r.events)
 	if err != nil {
 		return err
 	}
@@ -82,7 +84,7 @@ func (r *restore) Run(t *terminal) error {
 			return err
 		}
 	}
-	cfg.DryRun = r.DryRun
+	cfg.DryRun, cfg.Events = r.DryRun, r.events
 	restored, err := replica.Restore(cfg)
 	if err != nil {
 		return withExitCode(err)

@@ -58,9 +58,7 @@ func (r *restore) replayArchive(to io.Writer) error {
 	if err != nil {
 		return usage("%w. Nothing was written", err)
 	}
-	snapshot := p.Snapshot(ctx)
-	defer snapshot.Close()
-	replayed, err := replica.Replay(ctx, cfg, snapshot, p.Entries(ctx), to)
+	replayed, err := r.replayWithEvents(ctx, cfg, p, to)
 	if broken, ok := errors.AsType[*replica.BrokenLogError](err); ok {
 		err = broken.Err
 	}

@@ -494,7 +494,7 @@ paths:
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}
         '404': {$ref: '#/components/responses/NoJournal'}
-        '410': {description: "The events after the cursor are not kept (code too-old), or the cursor is from before a restore (code restored). The feed continues after `next`.", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
+        '410': {description: "The events after the cursor are not kept (code too-old), or a restore may have undone the events before it (code restored). The feed continues after `next`.", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
         '503': {description: "There are too many readers, or a coordinator that may have the events does not answer. Ask again with the same cursor.", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
   /api/v1/payments:
     get:

@@ -4,7 +4,7 @@
 //	GENERATION/head                               how far the log has been written
 //	GENERATION/snapshots/INDEX-FROM-TO-KEYS       an ordinary backup, made between two times of the journal
 //	GENERATION/log/HOUR-KEY/FIRST-LAST-TIME       committed entries; TIME is the journal's after the last one
-//	GENERATION/events/HOUR-KEY/FIRST-LAST-TIME    lines of the feed of events
+//	GENERATION/events/HOUR-KEY/FIRST-LAST-TIME    lines of the feed of events; empty if these entries have none
 //
 // GENERATION is the time of the latest restore and the journal's random id, so no two histories share a name. Within a
 // generation, committed entries are the same at every leader. Parts may therefore overlap, and writers need no lock and no

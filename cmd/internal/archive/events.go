@@ -2,10 +2,12 @@ package archive
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"slices"
 	"time"
 
@@ -22,12 +24,17 @@ type Feed interface {
 	End() journal.Cursor
 }
 
-// eventsCopy is how far a term has copied the feed.
+// eventsCopy is how far a term has copied the feed. The parts cover all entries, also those without events, so that missing
+// ones show.
 type eventsCopy struct {
 	*term
-	resumed bool
-	first   uint64 // the entry with which the next part begins; 0: that of its first event, because none precedes it
-	next    uint64 // the entries from first to here have no events
+	open []eventsOf // nil: not known yet
+}
+
+// eventsOf is a generation whose events the feed may have: the term's own, or one whose last events a restore has brought back.
+type eventsOf struct {
+	generation
+	next uint64 // the entry with which the next part begins; 0: the feed has no more
 }
 
 // copyEvents follows the feed until ctx is done.
@@ -44,60 +51,75 @@ func (t *term) copyEvents(ctx context.Context) {
 	}
 }
 
-// flush writes the events that the archive lacks.
-func (c *eventsCopy) flush(ctx context.Context) error {
-	if !c.resumed {
-		last, err := c.archive.lastPart(ctx, c.generation.file(eventsName))
+// resume finds out where the events of this generation, and of those before it, end in the archive.
+func (c *eventsCopy) resume(ctx context.Context) (open []eventsOf, err error) {
+	all, err := c.archive.generations(ctx)
+	if err != nil {
+		return nil, err
+	}
+	all = slices.DeleteFunc(all, func(g generation) bool { return g.journal != c.generation.journal || g.began >= c.generation.began })
+	for _, g := range slices.Insert(all, 0, c.generation) {
+		last, err := c.archive.lastPart(ctx, g.file(eventsName))
 		if err != nil {
-			return err
+			return nil, err
 		}
-		if c.resumed = true; last.last != 0 {
-			c.first, c.next = last.last+1, last.last+1
-		}
+		open = append(open, eventsOf{g, last.last + 1})
 	}
-	for end := c.Feed.End().Index; c.next < end; {
-		before := c.next
-		if err := c.putPart(ctx, end); err != nil || c.next == before {
-			return err
-		}
-	}
-	return nil
+	return open, nil
 }
 
-// putPart writes the next events, or skips what the feed does not have.
-func (c *eventsCopy) putPart(ctx context.Context, end uint64) error {
+// flush writes the events that the archive lacks.
+func (c *eventsCopy) flush(ctx context.Context) (err error) {
+	if c.open == nil {
+		c.open, err = c.resume(ctx)
+	}
+	now, end := c.Node.LogPosition().Stamp, c.Feed.End()
+	for i := range c.open {
+		for before, of := uint64(0), &c.open[i]; err == nil && of.next != 0 && of.next != before; {
+			before = of.next
+			err = c.putPart(ctx, of, end, now)
+		}
+	}
+	return err
+}
+
+// putPart writes the next events, or skips what the feed does not have. A part without events gets the stamp.
+func (c *eventsCopy) putPart(ctx context.Context, of *eventsOf, end journal.Cursor, stamp journal.Millis) error {
 	var lines []byte
-	var stamp journal.Millis
-	first, next := c.first, c.next
-	for next < end && len(lines) < PartBytesMax/2 {
-		page, err := c.Feed.Read(ctx, journal.Cursor{Generation: c.generation.began, Index: next})
-		if err != nil && len(lines) > 0 || err == nil && page.Next.Index <= next {
+	at, ended := journal.Cursor{Generation: of.began, Index: of.next}, false
+	for !ended && at.Compare(end) < 0 && len(lines) < PartBytesMax/2 {
+		page, err := c.Feed.Read(ctx, at)
+		if err != nil && at.Index > of.next || err == nil && page.Next.Compare(at) <= 0 {
 			break
 		}
-		if gap := (*feed.GapError)(nil); errors.As(err, &gap) && len(gap.Silent) == 0 {
-			if c.first != 0 {
-				c.Logger.Error("archive: it lacks events that no coordinator has any more", "from_entry", next, "before_entry", gap.Next.Index)
+		if gap, ok := errors.AsType[*feed.GapError](err); ok && len(gap.Silent) == 0 {
+			if of.next > 1 && !gap.Restored {
+				c.Logger.Error("archive: it lacks events that no coordinator has any more", "from", at, "to", gap.Next)
 			}
-			c.first, c.next = 0, gap.Next.Index
+			if of.next = gap.Next.Index; gap.Restored {
+				of.next = 0
+			}
 			return nil
 		}
 		if err != nil {
 			return fmt.Errorf("read the events: %w", err)
 		}
-		if next = page.Next.Index; len(page.Events) > 0 {
-			if first == 0 {
-				first = page.Events[0].Cursor.Index
-			}
+		at.Index = page.Next.Index
+		if i := slices.IndexFunc(page.Events, func(e journal.Event) bool { return e.Cursor.Generation != of.began }); i >= 0 {
+			at.Index, ended, stamp, page.Events = page.Events[i].Cursor.Index, true, page.Events[i].At, page.Events[:i] // journal.restored
+		}
+		if len(page.Events) > 0 {
 			lines, stamp = page.AppendJSON(lines), page.Events[len(page.Events)-1].At
 		}
 	}
-	if len(lines) > 0 {
-		if err := c.archive.putPart(ctx, c.archive.newPart(c.generation.file(eventsName), first, next-1, stamp), lines); err != nil {
+	if at.Index > of.next {
+		if err := c.archive.putPart(ctx, c.archive.newPart(of.file(eventsName), of.next, at.Index-1, stamp), lines); err != nil {
 			return err
 		}
-		c.first = next
 	}
-	c.next = next
+	if of.next = at.Index; ended {
+		of.next = 0
+	}
 	return nil
 }
 
@@ -110,50 +132,97 @@ func (a *Archive) eventsMissing(g generation, due, first uint64) error {
 		due, first-1, a.path(g.file(eventsName)), journal.Cursor{Generation: g.began, Index: first})
 }
 
-// WriteEvents writes a generation's events after a cursor as JSON lines, and returns the names of the other generations. Without
-// a name, it reads that of the cursor. The zero cursor begins with the oldest event that is kept, of the generation that Plan chooses.
-func (a *Archive) WriteEvents(ctx context.Context, to io.Writer, name string, after journal.Cursor) (others []string, err error) {
+// FirstEvent returns the cursor before the events that a replay of the plan yields.
+func (p *Plan) FirstEvent() journal.Cursor {
+	return journal.Cursor{Generation: p.base.generation.began, Index: p.base.index + 1}
+}
+
+// WriteEvents writes the events after a cursor as JSON lines: those of the named generation, or else of all, oldest first. The
+// zero cursor begins with the oldest event that is kept. It stops at a gap within a generation. If one lacks its last events,
+// as it may after a disaster, it goes on with the next, and returns that error at the end.
+func (a *Archive) WriteEvents(ctx context.Context, to io.Writer, name string, after journal.Cursor) error {
+	all, err := a.generationsFrom(ctx, name, after)
+	if err != nil {
+		return err
+	}
+	var lacking error
 	fromOldest := after == journal.Cursor{}
-	if name == "" && !fromOldest {
-		name = fmt.Sprint(int64(after.Generation))
-	}
-	g, err := a.choose(ctx, name, never)
-	if err != nil {
-		return nil, err
-	}
-	if !fromOldest && after.Generation != g.began {
-		return nil, fmt.Errorf("the cursor %v is not of generation %s; leave out --after or --generation", after, g)
-	}
-	parts, err := a.stream(ctx, g.file(eventsName))
-	if err != nil {
-		return nil, err
-	}
-	due := after.Index
-	for f := range a.fetch(ctx, slices.DeleteFunc(parts, func(p part) bool { return p.last < after.Index })) {
-		if fromOldest {
-			due, fromOldest = f.first, false
+	for i, g := range all {
+		if i > 0 {
+			after = journal.Cursor{Generation: g.began}
 		}
-		if err := errors.Join(a.eventsMissing(g, due, f.first), f.err); err != nil {
-			return nil, err
-		}
-		lines, err := linesAfter(f.body, after)
+		parts, last, err := a.eventParts(ctx, g)
 		if err != nil {
-			return nil, a.damaged(f.name(), err)
+			return errors.Join(lacking, err)
 		}
-		if _, err := to.Write(lines); err != nil {
-			return nil, err
+		due := max(after.Index, 1)
+		for f := range a.fetch(ctx, slices.DeleteFunc(parts, func(p part) bool { return p.last < due })) {
+			if fromOldest {
+				due, fromOldest, lacking = f.first, false, nil
+			}
+			lines, err := linesAfter(f.body, after)
+			if err != nil {
+				err = a.damaged(f.name(), err)
+			}
+			if err = cmp.Or(a.eventsMissing(g, due, f.first), f.err, err); err == nil {
+				_, err = to.Write(lines)
+			}
+			if err != nil {
+				return errors.Join(lacking, err)
+			}
+			if f.last >= due { // parts may overlap
+				due, after = f.last+1, journal.Cursor{Generation: g.began, Index: f.last + 1}
+			}
 		}
-		if f.last >= due { // parts may overlap
-			due, after = f.last+1, journal.Cursor{Generation: g.began, Index: f.last + 1}
+		if due <= last {
+			lacking = errors.Join(lacking, fmt.Errorf("the events of the last entries, %d to %d, are not under %s, because they are too old, were lost, "+
+				"or were not written before the bank stopped; a restore from the archive brings back the newest", due, last, a.path(g.file(eventsName))))
 		}
 	}
+	return lacking
+}
+
+// generationsFrom returns the named generation or, without a name, those of the journal from the cursor's on.
+func (a *Archive) generationsFrom(ctx context.Context, name string, after journal.Cursor) ([]generation, error) {
 	all, err := a.generations(ctx)
-	for _, other := range all {
-		if other != g {
-			others = append(others, other.String())
+	if err != nil {
+		return nil, err
+	}
+	first, fromOldest := cmp.Or(name, fmt.Sprint(int64(after.Generation))), after == journal.Cursor{}
+	if name == "" && fromOldest {
+		if len(all) > 0 && !slices.ContainsFunc(all, func(g generation) bool { return g.journal != all[0].journal }) {
+			return all, nil
+		}
+		first = "" // choose refuses
+	}
+	g, err := a.choose(ctx, first, never)
+	switch {
+	case err != nil:
+		return nil, err
+	case !fromOldest && after.Generation != g.began:
+		return nil, fmt.Errorf("the cursor %v is not of generation %s; leave out --after or --generation", after, g)
+	case name != "":
+		return []generation{g}, nil
+	}
+	return slices.DeleteFunc(all, func(other generation) bool { return other.journal != g.journal || other.began < g.began }), nil
+}
+
+// eventParts lists the parts of a generation's events, and returns the last entry of its log. A running bank writes the events
+// a second later than the log, so they get some time to reach it.
+func (a *Archive) eventParts(ctx context.Context, g generation) (parts []part, last uint64, err error) {
+	h, err := a.getHead(ctx, g)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, ErrDamaged) {
+		return nil, 0, err
+	}
+	log, err := a.lastPart(ctx, g.file(logName))
+	last = max(h.Index, log.last)
+	for began := time.Now(); err == nil; time.Sleep(a.timeout / 100) {
+		parts, err = a.stream(ctx, g.file(eventsName))
+		if slices.ContainsFunc(parts, func(p part) bool { return p.last >= last }) || max(time.Since(began), time.Since(h.At.Time())) > a.timeout/3 {
+			break
 		}
 	}
-	return others, err
+	return parts, last, err
 }
 
 // linesAfter skips the lines up to a cursor.

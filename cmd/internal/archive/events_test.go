@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -20,11 +21,14 @@ func (b *bank) End() journal.Cursor {
 
 // Read is a feed with two events for each entry that has a time, in small pages.
 func (b *bank) Read(_ context.Context, after journal.Cursor) (feed.Page, error) {
-	if lost := b.forgotten.Load(); after.Index <= lost {
+	if now := b.End().Generation; after.Generation < now {
+		return feed.Page{}, &feed.GapError{Next: journal.Cursor{Generation: now}, Restored: true}
+	}
+	if lost := b.forgotten.Load(); after.Generation == 0 && after.Index <= lost {
 		return feed.Page{}, &feed.GapError{Next: journal.Cursor{Generation: after.Generation, Index: lost + 1}}
 	}
 	page := feed.Page{Next: after}
-	entries, err := b.Replica.Committed(after.Index-1, 300)
+	entries, err := b.Replica.Committed(max(after.Index-1, b.forgotten.Load()), 300)
 	for _, e := range entries {
 		for position := uint32(1); position <= 2 && stampOf(e.Data) != 0; position++ {
 			cursor := journal.Cursor{Generation: after.Generation, Index: e.Index, Position: position}
@@ -38,7 +42,7 @@ func (b *bank) Read(_ context.Context, after journal.Cursor) (feed.Page, error) 
 // feedFrom returns the lines of the feed from an entry on.
 func (b *bank) feedFrom(index uint64) string {
 	var lines []byte
-	for at := (journal.Cursor{Index: index}); at != b.End(); {
+	for at := (journal.Cursor{Generation: b.End().Generation, Index: index}); at != b.End(); {
 		page := must(b.Read(context.Background(), at))
 		lines, at = page.AppendJSON(lines), page.Next
 	}
@@ -47,7 +51,7 @@ func (b *bank) feedFrom(index uint64) string {
 
 func archivedEvents(a *Archive, after journal.Cursor) (string, error) {
 	var lines bytes.Buffer
-	_, err := a.WriteEvents(context.Background(), &lines, "", after)
+	err := a.WriteEvents(context.Background(), &lines, "", after)
 	return lines.String(), err
 }
 
@@ -57,9 +61,10 @@ func (c *coordinator) eventParts(t *testing.T, a *Archive, n int) {
 	c.caughtUp(t)
 	for range n {
 		c.commit(3)
-		last := fmt.Sprintf(`"0-%d-2"`, c.LogPosition().Applied)
+		at := c.LogPosition()
+		last := fmt.Sprintf(`"%d-%d-2"`, at.Generation, at.Applied)
 		eventually(t, "the events", func() bool {
-			lines, _ := archivedEvents(a, journal.Cursor{Index: c.LogPosition().Applied})
+			lines, _ := archivedEvents(a, journal.Cursor{Generation: at.Generation, Index: at.Applied})
 			return strings.Contains(lines, last)
 		})
 	}
@@ -130,4 +135,39 @@ func TestEventsOutliveTheLog(t *testing.T) {
 		_, err := archivedEvents(a, journal.Cursor{Index: 1})
 		return err != nil && strings.Contains(err.Error(), "too old")
 	})
+}
+
+func TestEventsOfAllGenerationsArePrintedAndAMissingEndIsNamed(t *testing.T) {
+	t.Parallel()
+	a, b := inDirectory(t), newBank(t)
+	c := b.start(t, a, true)
+	c.eventParts(t, a, 2)
+	c.stop()
+	old, parts := b.feedFrom(1), files(a, "events/*/*")
+	restored := b.restored(t)
+	c = restored.start(t, a, true)
+	c.eventParts(t, a, 1)
+	c.stop()
+	a.timeout = time.Second
+	first, rest, _ := strings.Cut(old, "\n")
+	after, later := must(journal.ParseCursor(strings.Split(first, `"`)[3])), restored.feedFrom(1)
+	for cursor, want := range map[journal.Cursor]string{{}: old + later, after: rest + later, {Generation: restored.End().Generation}: later} {
+		if got, err := archivedEvents(a, cursor); err != nil || got != want {
+			t.Errorf("after %v: %v\n%s\nwant\n%s", cursor, err, got, want)
+		}
+	}
+	var only bytes.Buffer
+	if err := a.WriteEvents(t.Context(), &only, "0", journal.Cursor{}); err != nil || only.String() != old {
+		t.Errorf("one generation: %v\n%s", err, &only)
+	}
+	for _, part := range slices.Backward(parts) { // in the end, all are gone
+		os.Remove(part)
+		got, err := archivedEvents(a, after)
+		if wantError(t, err, "last entries", "too old"); !strings.HasSuffix(got, later) {
+			t.Errorf("the later generation is not printed:\n%s", got)
+		}
+	}
+	if got, err := archivedEvents(a, journal.Cursor{}); err != nil || got != later {
+		t.Errorf("from the oldest that is kept: %v\n%s", err, got)
+	}
 }

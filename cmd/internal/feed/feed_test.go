@@ -38,6 +38,7 @@ type node struct {
 	dir        string
 	events     []byte
 	generation journal.Millis
+	restored   uint64 // the first entry of that generation
 }
 
 func newNode(t *testing.T) *node {
@@ -84,7 +85,11 @@ func (n *node) has(after Cursor, first, last uint64, gap *GapError) {
 	var got, want []Cursor
 	for i := first; i <= last; i++ {
 		for position := range 2 * uint32(min(i%3, 1)) {
-			if c := (Cursor{Generation: n.generation, Index: i, Position: position + 1}); c.Compare(after) > 0 {
+			c := Cursor{Index: i, Position: position + 1}
+			if i >= n.restored {
+				c.Generation = n.generation
+			}
+			if c.Compare(after) > 0 {
 				want = append(want, c)
 			}
 		}
@@ -227,15 +232,26 @@ func TestPrune_RemovesByAgeAndSizeAndTheReaderIsTold(t *testing.T) {
 	}
 }
 
-func TestRead_TellsACursorFromBeforeARestoreWhereToContinue(t *testing.T) {
-	n := newNode(t)
+func TestRead_GoesOnAcrossARestoreUnlessItHasUndoneTheCursor(t *testing.T) {
+	n, joined := newNode(t), newNode(t)
+	n.snapshot(10)
+	n.apply(11, 20)
+	n.must(n.Close())
+	n.open()
 	n.snapshot(20)
-	n.generation = 77
+	n.generation, n.restored, joined.generation, joined.restored = 77, 21, 77, 21
 	n.apply(21, 30)
-	for _, after := range []Cursor{{}, at(10), at(25), at(900)} {
-		n.has(after, 1, 0, &GapError{Next: Cursor{Generation: 77}, Restored: true})
+	joined.snapshot(30)
+	joined.config.Peers = others{n}
+	for _, n := range []*node{n, joined} {
+		n.has(at(5), 1, 0, &GapError{Next: at(11)})
+		for _, after := range []Cursor{at(11), {Index: 20, Position: 1}, at(21), {Generation: 77}} {
+			n.has(after, 11, 30, nil)
+		}
+		for _, after := range []Cursor{{Index: 21, Position: 1}, at(25), at(900), {Generation: 50, Index: 21}} {
+			n.has(after, 1, 0, &GapError{Next: Cursor{Generation: 77}, Restored: true})
+		}
 	}
-	n.has(Cursor{Generation: 77}, 21, 30, nil)
 }
 
 func TestAppend_FailsForGoodOnceAWriteHasFailed(t *testing.T) {

@@ -25,7 +25,7 @@ type Page struct {
 // GapError means that the events right after a cursor cannot be read.
 type GapError struct {
 	Next     Cursor           // the first cursor after which there are events again
-	Restored bool             // the cursor is from before a restore, and Next is the beginning of the present generation
+	Restored bool             // Next is in a later generation, so the restore may have undone events before the cursor
 	Silent   []journal.NodeID // coordinators that may have the events, but have not answered or are behind
 }
 
@@ -42,13 +42,13 @@ func (e *GapError) Error() string {
 // Read returns the next events after a cursor, or none if this node has applied no more. It gets a range that this node
 // lacks from another coordinator, and otherwise returns a *GapError.
 func (f *Feed) Read(ctx context.Context, after Cursor) (Page, error) {
-	if generation := f.End().Generation; after.Generation < generation {
-		return Page{}, &GapError{Next: Cursor{Generation: generation}, Restored: true}
-	}
 	for ctx.Err() == nil {
 		c, err := f.readOwn(after)
 		if err == nil && c.Missing {
 			c, err = f.readOthers(ctx, after, c.Next)
+		}
+		if gap, ok := errors.AsType[*GapError](err); ok {
+			gap.Restored = gap.Next.Generation > after.Generation && len(gap.Silent) == 0
 		}
 		if err != nil {
 			return Page{}, err
@@ -76,25 +76,26 @@ func (f *Feed) readOwn(after Cursor) (chunk, error) {
 		return c, nil
 	}
 	var (
-		s      segment
-		offset int64
-		next   Cursor // where the segment should end
+		s    segment
+		from mark
+		next Cursor // where the segment should end
 	)
 	err := f.locked(func() error {
 		err := f.flush()
 		i := sort.Search(len(f.segments), func(i int) bool { return f.segments[i].start.Compare(after) > 0 })
+		if i > 0 {
+			s = f.segments[i-1]
+			from.cursor = s.start
+		}
 		if next = f.written; i < len(f.segments) {
 			next = f.segments[i].start
 		} else if m := sort.Search(len(f.marks), func(m int) bool { return f.marks[m].cursor.Compare(after) > 0 }); m > 0 {
-			offset = f.marks[m-1].offset
-		}
-		if i > 0 {
-			s = f.segments[i-1]
+			from = f.marks[m-1]
 		}
 		return err
 	})
 	if err == nil && s.bytes > 0 {
-		err = c.fill(f.path(s.start), offset, s.bytes-offset)
+		err = c.fill(f.path(s.start), from, s.bytes-from.offset)
 	}
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return c, fmt.Errorf("feed: %w", err)
@@ -106,14 +107,18 @@ func (f *Feed) readOwn(after Cursor) (chunk, error) {
 }
 
 // fill adds the records after c.Next in a part of a file.
-func (c *chunk) fill(path string, offset, size int64) error {
+func (c *chunk) fill(path string, from mark, size int64) error {
 	file, err := os.Open(path)
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	return scan(io.NewSectionReader(file, offset, size), size, func(r *record) bool {
-		if r.end().Compare(c.Next) > 0 {
+	return scan(io.NewSectionReader(file, from.offset, size), size, func(r *record) bool {
+		if c.Next.Generation < r.generation && c.Next.Compare(from.cursor) > 0 { // beyond the entry to which a restore went back
+			c.Next, c.Missing = Cursor{Generation: r.generation}, true
+			return false
+		}
+		if from.cursor = r.end(); r.end().Compare(c.Next) > 0 {
 			if c.Next = r.end(); len(r.events()) > 0 {
 				c.Records = append(c.Records, r.raw...)
 			}

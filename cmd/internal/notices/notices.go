@@ -110,6 +110,16 @@ func New(c Config) *Sender {
 	return s
 }
 
+// SentBefore reports whether a journal needs no event before a cursor for its notices.
+func SentBefore(m *journal.Machine, cursor feed.Cursor) bool {
+	for queue := range len(Sender{}.queues) {
+		if sent, recorded := m.NoticesSent(uint32(queue)); recorded && sent.Compare(cursor) < 0 {
+			return false
+		}
+	}
+	return true
+}
+
 // Run sends until ctx is done. The node must have caught up with the journal.
 func (s *Sender) Run(ctx context.Context) {
 	var running sync.WaitGroup
@@ -129,8 +139,8 @@ func (s *Sender) Lag() (lag time.Duration) {
 	return lag
 }
 
-// Gaps returns how often a queue has had to pass over events that no coordinator had, and when it last did so for another
-// reason than a restore.
+// Gaps returns how often a queue has had to pass over events that no coordinator had, apart from those that a restore
+// lacks, and when it last did so.
 func (s *Sender) Gaps() (n uint64, last journal.Millis) {
 	return s.gaps.Load(), journal.Millis(s.lastGap.Load())
 }
@@ -244,13 +254,14 @@ func (t *term) read(ctx context.Context) bool {
 	case !errors.As(err, &gap), len(gap.Silent) > 0 && now-t.stuck < journal.Millis(SilentWaitMax.Milliseconds()):
 		t.warn("notices: the feed cannot be read, so customers' notices wait", "error", err)
 		sleep(ctx, CommitEvery)
+	case t.page.Next.Generation < t.Feed.End().Generation: // no alert: every restore of a backup leaves such a gap, mostly without notices
+		t.Logger.Warn("notices: the restore lacks the events between two cursors; those of their notices that still waited are not sent",
+			"from", t.page.Next, "to", gap.Next, "list", "netbank events --from ARCHIVE --kek-file FILE --after "+t.page.Next.String())
+		t.page.Next, t.stuck = gap.Next, 0
 	default:
-		level := slog.LevelWarn // every restore leaves a gap, usually without notices
-		if t.gaps.Add(1); !gap.Restored {
-			level = slog.LevelError
-			t.lastGap.Store(int64(now))
-		}
-		t.Logger.Log(ctx, level, "notices: customers get no notices of the events between two cursors, if there were any",
+		t.gaps.Add(1)
+		t.lastGap.Store(int64(now))
+		t.Logger.Error("notices: customers get no notices of the events between two cursors, if there were any",
 			"from", t.page.Next, "to", gap.Next, "error", err)
 		t.page.Next, t.stuck = gap.Next, 0
 	}

@@ -28,6 +28,8 @@ type world struct {
 	gap     *feed.GapError
 	cursors map[uint32]feed.Cursor
 	told    map[string]int
+
+	generation journal.Millis // of the feed's end
 }
 
 func test(t *testing.T, f func(w *world)) {
@@ -104,7 +106,7 @@ func (w *world) Submit(cmd *journal.Command, _ time.Time) (_ journal.Result, err
 func (w *world) End() feed.Cursor {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return feed.Cursor{Index: uint64(len(w.events))}
+	return feed.Cursor{Generation: w.generation, Index: uint64(len(w.events))}
 }
 
 func (w *world) Read(_ context.Context, after feed.Cursor) (feed.Page, error) {
@@ -243,6 +245,19 @@ func TestSender_WaitsForASilentCoordinatorAndThenCountsTheGap(t *testing.T) {
 		}
 		w.after(2*time.Minute, 3)
 		if n, last := s.Gaps(); n != 1 || last == 0 {
+			w.t.Errorf("%d gaps, the last at %d", n, last)
+		}
+	})
+}
+
+func TestSender_AfterARestoreSendsWhatTheFeedHasAndRaisesNoAlert(t *testing.T) {
+	test(t, func(w *world) {
+		w.commit(8, debit)
+		w.cursors[0], w.cursors[1] = feed.Cursor{}, feed.Cursor{}
+		w.generation, w.gap = 77, &feed.GapError{Next: feed.Cursor{Index: 5}}
+		s, _ := w.start()
+		w.after(time.Second, 3)
+		if n, last := s.Gaps(); n != 0 || last != 0 {
 			w.t.Errorf("%d gaps, the last at %d", n, last)
 		}
 	})

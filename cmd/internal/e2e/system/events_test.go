@@ -8,12 +8,14 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"netbank/cluster/journal"
 	"netbank/cmd/internal/e2e/programs"
@@ -191,4 +193,68 @@ func TestEventsAndNotices(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestARestoreBringsBackEventsAndNotices(t *testing.T) {
+	t.Parallel()
+	d := &disaster{expressRig: &expressRig{testCluster: prepareCluster(t, 2)}, archive: t.TempDir()}
+	c := d.testCluster
+	inbox, gateway := c.openGateway(), c.openBusyGateway()
+	c.open(c.addFounders("--archive", d.archive, "--archive-snapshot-every=1s")...)
+	files := func(pattern string) []string {
+		all, _ := filepath.Glob(filepath.Join(d.archive, pattern))
+		return slices.DeleteFunc(all, func(path string) bool { return strings.Contains(filepath.Base(path), ".") })
+	}
+	c.await("a snapshot", func() bool { return len(files("0-*/snapshots/*")) > 0 })
+	mandate, _ := c.link("restored", inbox)
+	gateway.busy.Store(true)
+	var debits []string
+	for i := range 5 {
+		debits = append(debits, c.mustEnd(transfer{parent: mandate, key: fmt.Sprint("notice-", i), minor: 1}, "").PaymentID)
+	}
+	twoMore := func(pattern string) int {
+		want := len(files(pattern)) + 2
+		c.await(pattern, func() bool {
+			c.mustEnd(transfer{parent: mandate, key: fmt.Sprint("later-", time.Now().UnixNano()), minor: 1}, "")
+			return len(files(pattern)) >= want
+		})
+		return want - 1
+	}
+	later := twoMore("0-*/snapshots/*")
+	twoMore("0-*/log/*/*") // so the log reaches that snapshot
+	for _, n := range c.nodes {
+		n.Kill()
+	}
+	// Two snapshots are left, with the waiting notices between them. The events are behind the log.
+	snapshots, parts := files("0-*/snapshots/*"), files("0-*/events/*/*")
+	parts, lost := parts[:len(parts)-2], parts[len(parts)-2:]
+	for _, path := range slices.Concat(snapshots[1:later], snapshots[later+1:], lost) {
+		if err := os.Remove(path); err != nil {
+			t.Fatal(err)
+		}
+	}
+	archived := []string{"events", "--from", d.archive, "--kek-file", d.demo.Path("kek")}
+	if said := c.command(1, archived...); !strings.Contains(said, "last entries") {
+		t.Errorf("the gap is not named:\n%s", said)
+	}
+	gateway.busy.Store(false)
+	d.restore("restored", "--archive", d.archive)
+	c.await("the notices", func() bool {
+		return !slices.ContainsFunc(debits, func(id string) bool { _, ok := gateway.taken.Load("debit-" + id); return !ok })
+	})
+	c.await("the events of both generations", func() bool {
+		return len(files("0-*/events/*/*")) > len(parts) && len(files("[1-9]*/events/*/*")) > 0
+	})
+	for _, args := range [][]string{archived, {"events", "--operator", "http://" + c.nodes[0].Operator, "--operator-token-file", c.dev.OperatorTokenFile()}} {
+		var settled []string
+		all := eventsIn(t, c.command(0, args...))
+		for _, e := range all {
+			if e.Type == "payment.settled" && slices.Contains(debits, e.Payment) {
+				settled = append(settled, e.Payment)
+			}
+		}
+		if !slices.Equal(settled, debits) || !slices.ContainsFunc(all, func(e feedEvent) bool { return e.Type == "journal.restored" }) {
+			t.Errorf("%v prints %+v", args, all)
+		}
+	}
 }
