@@ -283,11 +283,11 @@ func (c *reconcileCommand) suggest(t *terminal, doubtful *reconcile.Findings) {
 			t.say("If they stay in doubt, have the core's operators confirm that the file is still right, then run:")
 			told = true
 		}
-		outcome := "--not-charged"
+		advice := `netbank payments resolve %s --not-charged --reason "end-of-day file: %s"`
 		if f.Said == journal.SaidDebited || f.Said == journal.SaidRefunded {
-			outcome = "--paid"
+			advice = `netbank payments resolve %s --paid --reason "end-of-day file: %s"`
 		}
-		c.command(t, fmt.Sprintf(`netbank payments resolve %s %s --reason "end-of-day file: %s"`, f.Payment, outcome, f.Said))
+		c.command(t, fmt.Sprintf(advice, f.Payment, f.Said))
 	}
 }
 
