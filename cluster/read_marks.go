@@ -82,6 +82,11 @@ func (r *remoteReader) handleMarks(w *wire.Marks) error {
 	for ; len(ids) > 0; ids = ids[size:] {
 		now.disputed[journal.PaymentID(ids)] = true
 	}
+	for id := range r.marks.Load().disputed {
+		if !now.disputed[id] { // closing may have changed the payment
+			r.cache.distrust(id)
+		}
+	}
 	r.marks.Store(now)
 	return nil
 }

@@ -12,22 +12,25 @@ func TestMarks_ReachNodesThatHaveCachedThePayment(t *testing.T) {
 	withWorkers(t, func(t *testing.T, r *testCluster) {
 		x := r.order()
 		r.confirmAt(firstWorker, x)
-		f := func(cmd *journal.Command, disputed, held bool) {
+		f := func(cmd *journal.Command, disputed, contradicted, held bool) {
 			t.Helper()
 			r.submit(1, cmd)
 			time.Sleep(2 * marksEvery)
 			for i, n := range r.nodes {
 				p, _, _ := n.CachedPayment(x.Payment)
-				if n.Disputed(p.ID) != disputed || (n.Status().Counts.Restored != 0) != held || held && !n.LostIDs().Has(p.ID) {
-					t.Errorf("node %d after %T: disputed %v, lost %v", i+1, cmd.Body, n.Disputed(p.ID), n.LostIDs())
+				if n.Disputed(p.ID) != disputed || p.Contradicted != contradicted ||
+					(n.Status().Counts.Restored != 0) != held || held && !n.LostIDs().Has(p.ID) {
+					t.Errorf("node %d after %T: disputed %v, contradicted %v, lost %v", i+1, cmd.Body, n.Disputed(p.ID), p.Contradicted, n.LostIDs())
 				}
 			}
 		}
 		said := &command.Contradiction{PaymentId: x.Payment[:], Outcome: command.Outcome_OUTCOME_REVERSED}
-		f(&journal.Command{Body: &command.Command_Contradiction{Contradiction: said}}, true, false)
+		f(&journal.Command{Body: &command.Command_Contradiction{Contradiction: said}}, true, false, false)
 		closing := &command.CloseContradictions{PaymentId: x.Payment[:], Reason: "booked again", Operator: "ann"}
-		f(&journal.Command{Body: &command.Command_CloseContradictions{CloseContradictions: closing}}, false, false)
-		f(&journal.Command{Body: &command.Command_BumpEpoch{BumpEpoch: &command.BumpEpoch{Restored: true}}}, false, true)
-		f(&journal.Command{Body: &command.Command_ReleaseHold{ReleaseHold: &command.ReleaseHold{Reason: "checked", Operator: "ann"}}}, false, false)
+		f(&journal.Command{Body: &command.Command_CloseContradictions{CloseContradictions: closing}}, false, true, false)
+		closing = &command.CloseContradictions{PaymentId: x.Payment[:], StateStands: true, Reason: "booked again", Operator: "ann"}
+		f(&journal.Command{Body: &command.Command_CloseContradictions{CloseContradictions: closing}}, false, false, false)
+		f(&journal.Command{Body: &command.Command_BumpEpoch{BumpEpoch: &command.BumpEpoch{Restored: true}}}, false, false, true)
+		f(&journal.Command{Body: &command.Command_ReleaseHold{ReleaseHold: &command.ReleaseHold{Reason: "checked", Operator: "ann"}}}, false, false, false)
 	})
 }

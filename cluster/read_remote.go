@@ -75,7 +75,7 @@ func newRemoteReader(coordinators func() []journal.NodeID) *remoteReader {
 // payment looks a payment up at another node. If that fails, it returns the payment as last seen, with ErrStale. A payment
 // that this node has seen may still be unknown to the other one, or not be kept any more.
 func (r *remoteReader) payment(id journal.PaymentID) (journal.Payment, bool, error) {
-	if seen, ok := r.cache.get(id); ok && seen.State.Final() {
+	if seen, ok := r.cache.get(id); ok && seen.State.Final() && !seen.Contradicted {
 		return seen, true, nil
 	}
 	t, err := r.request(&wire.Ask{What: wire.What_WHAT_PAYMENT, Key: id[:]})
@@ -327,6 +327,16 @@ func (k *paymentCache) put(p *journal.Payment) bool {
 	}
 	k.young[p.ID] = *p
 	return true
+}
+
+// distrust makes a finished payment Contradicted. Such a copy is used only while no coordinator can be asked.
+func (k *paymentCache) distrust(id journal.PaymentID) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if p, ok := k.getLocked(id); ok && p.State.Final() {
+		p.Contradicted = true
+		k.young[id] = p
+	}
 }
 
 func (k *paymentCache) get(id journal.PaymentID) (journal.Payment, bool) {

@@ -38,7 +38,7 @@ func (r *resolver) runRechecks() {
 				next := r.recheck(due[i])
 				r.commit(&journal.Command{Body: &command.Command_Recheck{Recheck: &command.Recheck{
 					PaymentId: due[i].Payment[:], DueMs: int64(due[i].Due), NextMs: int64(next.Due),
-					FailingSinceMs: int64(next.FailingSince), Approved: next.Approved,
+					FailingSinceMs: int64(next.FailingSince), Approved: next.Approved, Confirmed: next.confirmed, Undone: next.undone,
 				}}})
 			})
 		}
@@ -46,15 +46,21 @@ func (r *resolver) runRechecks() {
 	}
 }
 
-// recheck asks about one payment, and returns the next entry of the schedule, which is due at 0 if there is to be none.
-func (r *resolver) recheck(e journal.Recheck) (next journal.Recheck) {
+// rechecked is the next entry of the schedule, which is due at 0 if there is to be none, and what closes a disagreement.
+type rechecked struct {
+	journal.Recheck
+	confirmed, undone bool // see command.Recheck
+}
+
+// recheck asks about one payment.
+func (r *resolver) recheck(e journal.Recheck) (next rechecked) {
 	p, ok := r.n.payment(e.Payment)
 	switch {
 	case !ok:
 		return next
 	case !p.State.Final(): // the approval came during the reversal, whose answer may be older than the booking
 		e.Due = r.recheckDue(max(r.since(p.Changed)/2, recheckEvery))
-		return e
+		return rechecked{Recheck: e}
 	case p.Reason == journal.ReasonReversed:
 		return r.recheckReversed(&p, e)
 	}
@@ -95,19 +101,21 @@ func (r *resolver) list(p *journal.Payment, said command.Outcome, a *Answer) boo
 
 // recheckReversed repeats a reversal until the core confirms it, the payment is pruned, or a person closes its disagreement: that
 // person may have returned the money in another way.
-func (r *resolver) recheckReversed(p *journal.Payment, e journal.Recheck) journal.Recheck {
+func (r *resolver) recheckReversed(p *journal.Payment, e journal.Recheck) rechecked {
 	var listed, open bool
 	r.n.log.View(func(m *journal.Machine) { listed, open = m.Listed(p.ID) })
 	if listed && !open {
-		return journal.Recheck{}
+		return rechecked{}
 	}
 	a, confirmed := r.confirmReversal(p, &e)
 	if confirmed {
+		next := rechecked{confirmed: open, undone: a.Word == Reversed || e.Approved && a.ResponseCode != codeNotFound}
 		if e.Approved {
 			r.n.logger.Warn("the core approved a payment after the decision to reverse it, and has confirmed the reversal since", "payment", p.ID.String())
-			return journal.Recheck{} // a debit is booked only once
+			return next // a debit is booked only once
 		}
-		return journal.Recheck{Due: r.lastRecheckDue(p)}
+		next.Due = r.lastRecheckDue(p)
+		return next
 	}
 	// The customer is certainly charged if an inquiry finds the debit, or if it came after the reversal had found none.
 	charged := booked(&a) || e.Approved && p.ResponseCode == codeNotFound
@@ -123,7 +131,7 @@ func (r *resolver) recheckReversed(p *journal.Payment, e journal.Recheck) journa
 		r.list(p, command.Outcome_OUTCOME_IN_DOUBT, &a)
 	}
 	e.Due = r.recheckDue(min(max(r.since(e.FailingSince)/2, r.n.cfg.recheckAfter()/6), UnacknowledgedMax/2))
-	return e
+	return rechecked{Recheck: e}
 }
 
 // confirmReversal reports whether the core confirms that nothing remains charged, and returns the answer that this rests on.

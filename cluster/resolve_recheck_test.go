@@ -51,6 +51,9 @@ func TestRule6_AReversalIsRepeatedUntilItIsAcknowledged(t *testing.T) {
 			time.Sleep(UnacknowledgedMax / 2)
 			r.is(x, journal.StateRejected, 0)
 			r.wantListed(x, want...)
+			if r.node.Disputed(x.Payment) {
+				t.Error("the disagreement is open although the core has confirmed the reversal")
+			}
 		})
 	}
 	refused := Answer{Word: InDoubt, ResponseCode: "96", Elapsed: 1}
@@ -123,5 +126,21 @@ func TestRule6_ADebitThatALaterInquiryFindsIsReversed(t *testing.T) {
 		time.Sleep(time.Minute)
 		r.is(x, journal.StateRejected, 0)
 		r.wantListed(x)
+	})
+}
+
+func TestRule6_AConfirmedReversalClosesTheDisagreementOfALateApproval(t *testing.T) {
+	withNode(t, func(t *testing.T, r *testNode) {
+		heals := time.Now().Add(2 * time.Minute)
+		x := r.forgetful(script{drift: 50 * time.Second, late: true}, codeNotFound, func() (Answer, bool) {
+			return Answer{Word: InDoubt, ResponseCode: "96"}, time.Now().Before(heals)
+		})
+		time.Sleep(time.Until(heals) - time.Second)
+		before := r.node.Disputed(x.Payment)
+		time.Sleep(2 * time.Minute)
+		r.is(x, journal.StateRejected, 0)
+		if p, _ := r.node.payment(x.Payment); !before || r.node.Disputed(x.Payment) || p.Contradicted {
+			t.Errorf("disputed before: %v, afterwards: %v; %+v", before, r.node.Disputed(x.Payment), p)
+		}
 	})
 }

@@ -12,7 +12,7 @@ import (
 
 // closeContradictions closes all entries of the reconciliation list about a payment, which may have been pruned, or about
 // a reference that no payment has. With neither it clears the count of those for which the list had no room, because
-// nobody can name them.
+// nobody can name them. That the state stands can also be said when nothing is open any more.
 func (m *Machine) closeContradictions(c *command.CloseContradictions, out *Result) {
 	id := c.GetPaymentId()
 	reference := c.GetReference()
@@ -38,7 +38,13 @@ func (m *Machine) closeContradictions(c *command.CloseContradictions, out *Resul
 			}
 			act.Detail += ", a refund of " + PaymentID(c.RefundOf).String()
 		}
-		some = m.closeWhere(about, &act) > 0
+		some = len(m.closeWhere(about, &act)) > 0
+		if (some || c.StateStands) && m.markContradicted(payment, !c.StateStands) {
+			some = true
+		}
+		if c.StateStands {
+			act.Detail += detailStands
+		}
 	}
 	if !some {
 		out.Verdict = NotFound
@@ -47,16 +53,58 @@ func (m *Machine) closeContradictions(c *command.CloseContradictions, out *Resul
 	m.audit(act)
 }
 
-// closeWhere closes the open entries that match, and returns how many there were.
-func (m *Machine) closeWhere(match func(*Contradiction) bool, by *Act) (n int) {
+const (
+	detailStands = ", state stands"
+	// byRecheck is the operator of what the core's own confirmation has closed.
+	byRecheck = "netbank recheck"
+)
+
+// closeWhere closes the open entries that match, and returns the payment of each.
+func (m *Machine) closeWhere(match func(*Contradiction) bool, by *Act) (closed []PaymentID) {
 	for i := range m.contradictions {
 		if d := &m.contradictions[i]; d.Closed == 0 && match(d) {
 			d.Closed, d.Reason, d.Operator = max(m.now, 1), by.Reason, by.Operator
-			n++
+			closed = append(closed, d.Payment)
 		}
 	}
-	m.closed += n
-	return n
+	m.closed += len(closed)
+	return closed
+}
+
+// markContradicted sets or clears the mark of a finished payment, and reports whether that changed it. The mark is in the payment's
+// record, and that of a refund is counted in its original's, because closed entries leave the list long before refunds end.
+func (m *Machine) markContradicted(id PaymentID, mark bool) bool {
+	if m.version < VersionArchive {
+		return false
+	}
+	r, ok := m.original(id)
+	if !ok || !r.state.Final() || r.reason == ReasonRestored || r.contradicted == mark { // what a restore has cancelled claims nothing
+		return false
+	}
+	m.needs(VersionArchive)
+	r.contradicted = mark
+	m.putFinished(&r, m.text)
+	m.touch(Touch{Part: PartFinished, Payment: id})
+	if original, ok := m.original(r.parent); ok && r.kind == KindRefund && original.state == StateSettled {
+		if mark {
+			original.contradictedRefunds++
+		} else if original.contradictedRefunds > 0 {
+			original.contradictedRefunds--
+		}
+		m.putFinished(&original, m.text)
+	}
+	return true
+}
+
+// closeReversed closes what a confirmed reversal has settled, so that nobody returns the money a second time.
+func (m *Machine) closeReversed(id PaymentID, undone bool) {
+	act := Act{Verb: VerbClose, Operator: byRecheck, Reason: "the core has confirmed the reversal", Detail: "payment " + id.String()}
+	settled := func(d *Contradiction) bool {
+		return d.Payment == id && (d.Said == SaidApproved || d.Said == SaidInDoubt || undone && (d.Said == SaidDebited || d.Said == SaidRefunded))
+	}
+	if len(m.closeWhere(settled, &act)) > 0 {
+		m.audit(act)
+	}
 }
 
 // countLostRefund counts the open lost refund that matches against its original, so that the amount cannot be refunded again.
@@ -86,13 +134,19 @@ func (m *Machine) closeManyContradictions(c *command.CloseManyContradictions, ou
 		return
 	}
 	act := Act{Verb: VerbClose, Reason: strings.Clone(c.Reason), Operator: strings.Clone(c.Operator)}
-	n := m.closeWhere(func(d *Contradiction) bool { return d.Among(c) && !d.LostRefund() }, &act)
-	if n == 0 {
+	closed := m.closeWhere(func(d *Contradiction) bool { return d.Among(c) && !d.LostRefund() }, &act)
+	if len(closed) == 0 {
 		out.Verdict = NotFound
 		return
 	}
-	if act.Detail = fmt.Sprintf("%d at once", n); c.Lost {
+	for _, id := range closed {
+		m.markContradicted(id, !c.StateStands)
+	}
+	if act.Detail = fmt.Sprintf("%d at once", len(closed)); c.Lost {
 		act.Detail += ", of lost payments"
+	}
+	if c.StateStands {
+		act.Detail += detailStands
 	}
 	m.audit(act)
 }

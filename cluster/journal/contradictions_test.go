@@ -148,3 +148,73 @@ func TestClosingNeedsAReasonAndAPayment(t *testing.T) {
 	f(NotFound, func(c *command.CloseContradictions) { c.PaymentId = make([]byte, 16) })
 	f(NotFound, func(c *command.CloseContradictions) { c.PaymentId = nil })
 }
+
+func standing(id PaymentID) *command.CloseContradictions {
+	return &command.CloseContradictions{PaymentId: id[:], StateStands: true, Reason: "booked again", Operator: "ann"}
+}
+
+func TestBoundConsent_ClosingAllowsNoRefundUnlessTheStateStands(t *testing.T) {
+	for i, d := range []*command.Difference{
+		{Said: SaidReversed}, {Said: SaidDeclined}, {Said: SaidMissing}, {Said: SaidOtherDebit, DebitedMinor: 5, Currency: "CNY"},
+	} {
+		b, mandate := withMandate(t)
+		paid := b.settled(b.debit(mandate, 100, ReasonNone))
+		d.PaymentId = paid[:]
+		b.must(Done, &command.ListDifferences{Differences: []*command.Difference{d}})
+		b.must(Done, []any{closing(paid[:]), b.closingAll()}[i%2])
+		b.refund(paid, 1, ReasonDisputed)
+		b.now += 10 * day
+		b.must(Done, &command.Prune{ByRetention: true})
+		if b.restart(); len(b.m.contradictions) > 0 || !b.state(paid, StateSettled).Contradicted {
+			t.Fatalf("%s: %+v, listed: %+v", d.Said, b.state(paid, StateSettled), b.m.contradictions)
+		}
+		b.refund(paid, 1, ReasonDisputed)
+		b.must(Done, standing(paid))
+		if act := b.m.Acts(1)[0]; !strings.HasSuffix(act.Detail, "state stands") {
+			t.Errorf("the audit has %+v", act)
+		}
+		b.must(NotFound, standing(paid))
+		b.refund(paid, 100, ReasonNone)
+	}
+}
+
+func TestBoundConsent_NoRefundWhileAnotherMayHaveBeenPaidOut(t *testing.T) {
+	b, mandate := withMandate(t)
+	paid := b.settled(b.debit(mandate, 100, ReasonNone))
+	refunds := []PaymentID{b.doubted(b.refund(paid, 50, ReasonNone)), b.doubted(b.refund(paid, 50, ReasonNone))}
+	for _, id := range refunds {
+		b.reverse(id) // and its repeats are not acknowledged
+		b.must(Done, &command.Contradiction{PaymentId: id[:], Outcome: command.Outcome_OUTCOME_IN_DOUBT, ResponseCode: "96"})
+	}
+	b.refund(paid, 100, ReasonDisputed)
+	b.must(Done, b.closingAll())
+	for _, id := range refunds {
+		b.restart()
+		b.refund(paid, 100, ReasonDisputed)
+		b.must(Done, standing(id))
+	}
+	b.refund(paid, 100, ReasonNone)
+}
+
+func TestRule6_AConfirmedReversalClosesOnlyWhatItSettles(t *testing.T) {
+	b := newBank(t, DefaultLimits())
+	id := b.inDoubt(1)
+	b.reverse(id)
+	confirm := func(undone bool, open int) {
+		t.Helper()
+		b.must(Done, &command.Settle{PaymentId: id[:], Outcome: command.Outcome_OUTCOME_APPROVED, ResponseCode: "00", Late: true})
+		b.must(Done, &command.Recheck{PaymentId: id[:], DueMs: 1, Confirmed: true, Undone: undone})
+		if got := b.m.Counts().Contradictions; got != open {
+			t.Fatalf("%d are open, want %d: %+v", got, open, b.m.contradictions)
+		}
+	}
+	b.must(Done, &command.Contradiction{PaymentId: id[:], Outcome: command.Outcome_OUTCOME_APPROVED, ResponseCode: "00"})
+	confirm(false, 0)
+	if listed, _ := b.m.Listed(id); listed || b.m.Acts(1)[0].Operator != byRecheck {
+		t.Errorf("listed: %v; the audit has %+v", listed, b.m.Acts(1))
+	}
+	b.must(Done, finding(id[:], SaidDebited, 5)) // the file still has the debit
+	confirm(false, 1)
+	b.must(Done, finding(id[:], SaidTwice, 5))
+	confirm(true, 1)
+}

@@ -91,8 +91,9 @@
 // never into rejected, even if the proposer calls them a refusal. A payment leaves this state when the core gives a
 // definite answer, or by BeginReversal; after BeginReversal only Reversed ends it. If the core contradicts a final
 // state, the state stays as it is and the reconciliation list gets an entry for a person to examine. CloseContradictions
-// marks the entries as settled with the core's operators. It changes no payment, and an entry opens again if the core
-// repeats it. A reversed payment is scheduled for a recheck, because a core may acknowledge a reversal, forget it, and
+// marks the entries as settled with the core's operators. The payment is then Contradicted and cannot be refunded, unless
+// the operator says that its state stands. An entry opens again if the core repeats it.
+// A reversed payment is scheduled for a recheck, because a core may acknowledge a reversal, forget it, and
 // book the debit later.
 //
 // Resolve is the one exception: an operator ends a payment that is in doubt or being reversed, in either way, and

@@ -221,7 +221,7 @@ func (m *Machine) prepareRefund(c *command.Express) (Verdict, Reason) {
 	switch {
 	case original.state != StateSettled || m.now >= original.granted+RefundFor:
 		return Done, ReasonNotRefundable
-	case m.version >= VersionArchive && m.refundDisputed(original.id):
+	case original.contradicted, original.contradictedRefunds > 0, m.version >= VersionArchive && m.refundDisputed(original.id):
 		m.needs(VersionArchive)
 		return Done, ReasonDisputed
 	case r.minor > original.minor-original.refunded:

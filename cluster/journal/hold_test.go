@@ -247,7 +247,9 @@ func TestBoundConsent_NoRefundWhileADisagreementIsOpen(t *testing.T) {
 	if v := b.inBatchOf(VersionSecurity, b.refunding(paid, 1)); v != Done {
 		t.Errorf("a batch of an earlier version gives %v", v)
 	}
-	b.must(Done, b.closingAll())
+	all := b.closingAll()
+	all.StateStands = true
+	b.must(Done, all)
 	disputed(paid, false)
 
 	refund := b.doubted(b.refund(paid, 99, ReasonNone))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"errors"
+	"slices"
 
 	"netbank/cluster/journal/command"
 )
@@ -54,13 +55,13 @@ func (m *Machine) reverseAgain(c *command.Settle) bool {
 	return true
 }
 
-// Listed reports whether the reconciliation list has an entry about a payment, and whether one is open.
+// Listed reports whether the reconciliation list has an entry about a payment that no recheck has closed, and whether one is open.
 func (m *Machine) Listed(id PaymentID) (listed, open bool) {
-	return len(m.contradictionsOf[id]) > 0, m.Disputed(id)
+	return slices.ContainsFunc(m.contradictionsOf[id], func(i int) bool { return m.contradictions[i].Operator != byRecheck }), m.Disputed(id)
 }
 
 func recheckNeeds(c *command.Recheck) versions {
-	if c.GetFailingSinceMs() != 0 || c.GetApproved() {
+	if c.GetFailingSinceMs() != 0 || c.GetApproved() || c.GetConfirmed() {
 		return effectiveFrom(VersionArchive)
 	}
 	return firstVersion
@@ -81,6 +82,9 @@ func (m *Machine) recheck(c *command.Recheck, out *Result) {
 	next := Recheck{Payment: id, Due: Millis(c.NextMs)}
 	if m.version >= VersionArchive {
 		next.FailingSince, next.Approved = Millis(c.FailingSinceMs), c.Approved
+		if c.Confirmed {
+			m.closeReversed(id, c.Undone)
+		}
 	}
 	m.scheduleRecheck(next)
 }

@@ -78,6 +78,9 @@ type Listing struct {
 func NewListing(all []Contradiction) Listing {
 	l := Listing{make(map[discrepancyKey]*Contradiction, len(all))}
 	for i := range all {
+		if all[i].Operator == byRecheck && !all[i].FromFile {
+			continue // the core has taken that answer back, so the same in its file is news
+		}
 		key := all[i].key()
 		if key.code = ""; key.outcome == SaidApproved {
 			key.outcome = SaidDebited

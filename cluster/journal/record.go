@@ -44,6 +44,9 @@ type extension struct {
 	kind     Kind
 	receipt  bool
 	refused  bool // the bank has refused its customer; of received payments only
+
+	contradicted        bool   // see Payment.Contradicted
+	contradictedRefunds uint32 // how many of its refunds are
 }
 
 // short is a text of a few bytes, stored in place.
@@ -143,7 +146,7 @@ func (r *paymentRecord) payment(text []byte) Payment {
 		ID: r.id, Partner: r.partner, State: r.state, Reason: r.reason, Version: r.version,
 		Created: r.created, Expires: r.expires, Changed: r.changed, Granted: r.granted,
 		Customer: r.customer, SessionEpoch: r.sessionEpoch, Executor: r.executor(),
-		Kind: r.kind, Parent: r.parent, Refunded: r.refunded, Receipt: r.receipt,
+		Kind: r.kind, Parent: r.parent, Refunded: r.refunded, Receipt: r.receipt, Contradicted: r.contradicted,
 	}
 	var parts [textCount]string
 	rest := all
@@ -225,7 +228,11 @@ func appendRecord(to []byte, r *paymentRecord, text []byte) []byte {
 		}
 	}
 	if format == recordFormatKinds {
-		to = binary.AppendUvarint(append(to, byte(r.kind), bit(r.receipt)|bit(r.refused)<<1|bit(r.host != hostReference{})<<2), uint64(r.refunded))
+		flags := bit(r.receipt) | bit(r.refused)<<1 | bit(r.host != hostReference{})<<2 | bit(r.contradicted)<<3 | bit(r.contradictedRefunds > 0)<<4
+		to = binary.AppendUvarint(append(to, byte(r.kind), flags), uint64(r.refunded))
+		if r.contradictedRefunds > 0 {
+			to = binary.AppendUvarint(to, uint64(r.contradictedRefunds))
+		}
 		to = append(to, r.host.bytes()...)
 		if r.kind.Express() {
 			to = append(to, r.parent[:]...)
@@ -284,8 +291,12 @@ func readRecord(b []byte) (r paymentRecord, text []byte, ok bool) {
 	}
 	if format == recordFormatKinds {
 		r.kind = Kind(p.atMost(uint64(KindMandate)))
-		flags := p.atMost(7)
+		flags := p.atMost(31)
 		r.receipt, r.refused, r.refunded = flags&1 != 0, flags&2 != 0, int64(p.atMost(uint64(r.minor)))
+		if r.contradicted = flags&8 != 0; flags&16 != 0 {
+			r.contradictedRefunds = uint32(p.atMost(math.MaxUint32))
+			p.bad = p.bad || r.contradictedRefunds == 0
+		}
 		if flags&4 != 0 {
 			copy(r.host[:], p.bytes(len(r.host)))
 			p.bad = p.bad || !ValidReference(string(r.host[:]))

@@ -173,7 +173,7 @@ const (
 	ReasonNoAccount     // the customer no longer has the mandate's account
 	ReasonNotRefundable // the original is not settled, or older than RefundFor
 	ReasonRefundLimit   // above what is left of the original
-	ReasonDisputed      // a disagreement about the original, or about one of its refunds, is open
+	ReasonDisputed      // a disagreement about the original, or about one of its refunds, is open or has left it Contradicted
 
 	lastReason = ReasonDisputed
 )
@@ -258,6 +258,9 @@ type Payment struct {
 	// version, so a worker's copy may be old.
 	Refunded int64
 	Receipt  bool // only the receipt is left: Remittance and the URIs are gone
+	// Contradicted says that a disagreement about it was closed without the operator's word that its state stands. The state then
+	// says nothing about the money. It changes without a new version.
+	Contradicted bool
 }
 
 // Answers holds the last response code of each kind of request, as the core has sent it. All are empty if the answer to

@@ -186,13 +186,13 @@ func contradictionNeeds(c *command.Contradiction) versions {
 }
 
 func closeContradictionsNeeds(c *command.CloseContradictions) versions {
-	if len(c.GetRefundOf()) > 0 {
+	if len(c.GetRefundOf()) > 0 || c.GetStateStands() {
 		return knownFrom(VersionArchive)
 	}
 	if c.GetReference() != "" {
 		return knownFrom(VersionCores)
 	}
-	return firstVersion
+	return effectiveFrom(VersionArchive)
 }
 
 func createNeeds(c *command.CreatePayment) versions {

@@ -27,7 +27,7 @@ func PutPayment(p *journal.Payment) *wire.Payment {
 		ids = ids[:16]
 	}
 	return &wire.Payment{
-		Kind: uint32(p.Kind), Parent: ids[16:], RefundedMinor: p.Refunded, Receipt: p.Receipt,
+		Kind: uint32(p.Kind), Parent: ids[16:], RefundedMinor: p.Refunded, Receipt: p.Receipt, Contradicted: p.Contradicted,
 		ParentTransmission: p.ParentWire.Transmission, ParentStan: p.ParentWire.STAN, ParentRrn: p.ParentWire.RRN,
 		Id: ids[:16], Partner: uint32(p.Partner), State: uint32(p.State), Reason: uint32(p.Reason), Version: p.Version,
 		AmountMinor: p.Amount.Minor, Currency: p.Amount.Currency,
@@ -56,7 +56,7 @@ func TakePayment(w *wire.Payment) (journal.Payment, error) {
 		return journal.Payment{}, fmt.Errorf("%w: a payment of kind %d, which this version does not know", ErrFrame, w.Kind)
 	}
 	return journal.Payment{
-		Kind: journal.Kind(w.Kind), Parent: parent, Refunded: w.RefundedMinor, Receipt: w.Receipt,
+		Kind: journal.Kind(w.Kind), Parent: parent, Refunded: w.RefundedMinor, Receipt: w.Receipt, Contradicted: w.Contradicted,
 		ParentWire: journal.WireIdentity{Transmission: w.ParentTransmission, STAN: w.ParentStan, RRN: w.ParentRrn},
 		ID:         journal.PaymentID(w.Id), Partner: journal.PartnerID(w.Partner),
 		State: journal.State(w.State), Reason: journal.Reason(w.Reason), Version: w.Version,

@@ -33,7 +33,9 @@ func (j *judge) excessDeclines(w window) (excess int, code string) {
 	high := func(n int, w window) bool {
 		return n >= few && float64(n) >= (usual+farAbove)*float64(n+w.sum(settled))
 	}
-	if !high(w.sum(byCore), w) || w.tail(longWindow).sum(byCore) == 0 {
+	// Silence is no recovery: old declines count until a later payment is settled.
+	quiet := j.all.tail(j.all.silence(byCore))
+	if !high(w.sum(byCore), w) || len(quiet) >= longWindow && quiet.sum(settled) > 0 {
 		return 0, ""
 	}
 	n, _, code := j.suspectDeclines(w)
@@ -41,7 +43,7 @@ func (j *judge) excessDeclines(w window) (excess int, code string) {
 		return 0, ""
 	}
 	// With little traffic it takes longer to tell an outage from chance.
-	for _, span := range []window{w, j.all.tail(longWindow), j.all.tail(4 * longWindow), j.all.tail(j.all.silence(settled))} {
+	for _, span := range []window{w, j.all.tail(len(quiet) + longWindow), j.all.tail(len(quiet) + 4*longWindow), j.all.tail(j.all.silence(settled))} {
 		all, customers, _ := j.suspectDeclines(span)
 		if customers >= declinedCustomersMin && high(all, span) && chanceOf(all, span.sum(settled), usual) < unlikely {
 			return n - int(float64(w.sum(settled))*usual/(1-usual)), code
@@ -63,7 +65,7 @@ func (j *judge) suspectDeclines(w window) (n, customers int, code string) {
 		return 0, 0, ""
 	}
 	known := slices.DeleteFunc(slices.Clone(j.facts.Declines), func(d Decline) bool { return d.At.Before(w[0].At) })
-	lacksFunds := func(d Decline) bool { return d.Code == "51" || d.Code == "61" || d.Code == "65" } // or is over a limit
+	lacksFunds := func(d Decline) bool { return d.Code == "51" }
 	empty, times, codes := map[uint32]int{}, map[uint64]int{}, map[string]int{}
 	for _, d := range known {
 		empty[d.Partner] += count(lacksFunds(d))

@@ -85,6 +85,19 @@ func TestDeclinesAcrossCustomersAreAnOutage(t *testing.T) {
 	f(0, declines(2, "05", 1, 1000), "05")
 	f(120, declines(3, "05", 1, 20), "05")
 	f(120, declines(10, "51", 6, 1000), "51")
+	f(120, declines(3, "61", 1, 1000), "61")
+	f(0, declines(2, "65", 1, 1000), "65")
+}
+
+func TestDeclinesCountUntilSomebodyPays(t *testing.T) {
+	b := newBank(1)
+	for range 25 {
+		b.step(declines(1, "05", 1, 1e6))
+	}
+	b.stays(t, CoreDeclines, 600)
+	b.says(t, Failing, "code is 05")
+	b.reaches(t, None, 1, debits(1))
+	b.stays(t, None, 120)
 }
 
 func TestDeclinesOfTheCustomersOwnAreNoOutage(t *testing.T) {

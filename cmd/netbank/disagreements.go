@@ -83,15 +83,19 @@ type disagreementsClose struct {
 	All      bool   `help:"Close all that are on the list, except lost refunds."`
 	Lost     bool   `help:"Close all debits and payments that the core has booked and the journal lacks, as after a restore."`
 	RefundOf string `help:"Of a lost refund: the number of its original payment, against which it is then counted." placeholder:"PAYMENT"`
+
+	StateStands bool `help:"The core's books agree with the payment's state in netbank, so it can be refunded. Can also be given after closing."`
 }
 
 // Help is what `netbank disagreements close --help` says first.
 func (*disagreementsClose) Help() string {
 	return `Examples:
   netbank disagreements close 019ab0c4-5b7e-7c3a-9d2f-0123456789ab --reason "refunded by the core, ticket 4711"
+  netbank disagreements close 019ab0c4-5b7e-7c3a-9d2f-0123456789ab --state-stands --reason "booked again by the core"
   netbank disagreements close --lost --reason "the partners have confirmed their orders" --dry-run
 
-The payment itself does not change, and no money is moved. "netbank disagreements --all" shows who closed it, when and why. If an answer of the core contradicts
+Without --state-stands, the payment cannot be refunded afterwards, and the customer is referred to the account statement.
+The payment's state does not change, and no money is moved. "netbank disagreements --all" shows who closed it, when and why. If an answer of the core contradicts
 the payment again, it is open again; the same end-of-day file does not reopen it. Any coordinator can be asked.`
 }
 
@@ -102,7 +106,7 @@ func (c *disagreementsClose) Run(t *terminal) error {
 	case many == (name != ""), c.All && c.Lost:
 		return usage("give exactly one of a payment, --all and --lost")
 	case !many:
-		body := ops.CloseRequest{Reason: c.Reason, RefundOf: strings.TrimSpace(c.RefundOf)}
+		body := ops.CloseRequest{Reason: c.Reason, RefundOf: strings.TrimSpace(c.RefundOf), StateStands: c.StateStands}
 		return c.change(t, "/api/v1/disagreements/"+url.PathEscape(name)+"/close", body, nil)
 	case c.RefundOf != "":
 		return usage("--refund-of is about one refund; name that instead of --all or --lost")
@@ -120,5 +124,5 @@ func (c *disagreementsClose) Run(t *terminal) error {
 	}
 	// What the core says while the operator reads the question stays open.
 	latest := slices.MaxFunc(open.Disagreements, func(a, b ops.Disagreement) int { return a.Last.Compare(b.Last) })
-	return c.change(t, "/api/v1/disagreements/close", ops.CloseManyRequest{Until: latest.Last, Lost: c.Lost, Reason: c.Reason}, nil)
+	return c.change(t, "/api/v1/disagreements/close", ops.CloseManyRequest{Until: latest.Last, Lost: c.Lost, StateStands: c.StateStands, Reason: c.Reason}, nil)
 }

@@ -720,7 +720,7 @@ paths:
       - {name: payment, in: path, required: true, description: "The payment's number; a reference that a reconciliation has listed; or `unlisted` for all answers of the core for which the list had no room.", schema: {type: string, maxLength: 36}}
     post:
       operationId: closeDisagreement
-      summary: Close what the core said about a payment, once it is settled with the core's operators. It no longer counts in status and metrics. The payment does not change. It is idempotent.
+      summary: Close what the core said about a payment, once it is settled with the core's operators. It no longer counts in status and metrics. The payment's state does not change. It is idempotent.
       parameters: [{$ref: '#/components/parameters/DryRun'}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/CloseRequest'}}}}
       responses:
@@ -1914,6 +1914,7 @@ components:
       required: [until, reason]
       properties:
         until: {type: string, format: date-time, description: "The latest `last` of the disagreements that you have seen. Later ones stay open."}
+        stateStands: {type: boolean, description: "As in CloseRequest, for each of them."}
         lost: {type: boolean, description: "Only what the core has booked and the journal lacks, or has cancelled."}
         reason: {$ref: '#/components/schemas/Reason'}
     CloseRequest:
@@ -1921,6 +1922,7 @@ components:
       additionalProperties: false
       required: [reason]
       properties:
+        stateStands: {type: boolean, description: "The core's books agree with the payment's state. Without it, refunds are rejected, and customers are referred to their statement. It can also be given after closing."}
         refundOf: {type: string, description: "Of a lost refund: its original payment, against which it is then counted."}
         reason: {$ref: '#/components/schemas/Reason'}
     Audit:

@@ -158,10 +158,10 @@ func (c *Pages) explain(e *Explanation, id journal.PaymentID) (bool, error) {
 		return true, nil
 	}
 	v := c.verdictOn(&p)
-	if v == verdictDisputed {
+	if v.marked() {
 		e.Code = v.page
 	}
-	e.Uncertain = v.short == "state-unknown"
+	e.Uncertain = v.short == "state-unknown" || v.marked()
 	if v.text == "" {
 		v.text = v.page + "-text"
 	}

@@ -17,17 +17,24 @@ var _ marks = (*cluster.Node)(nil)
 
 // The verdicts on payments about which the journal may be wrong.
 var (
-	verdictDisputed = verdict{tone: "wait", page: "disputed", short: "state-unknown"}
-	verdictRestored = verdict{tone: "wait", page: "restored", text: "cancelled-restored", short: "state-unknown"}
+	verdictDisputed     = verdict{tone: "wait", page: "disputed", short: "state-unknown"}
+	verdictContradicted = verdict{tone: "info", page: "contradicted", short: "state-contradicted"}
+	verdictRestored     = verdict{tone: "wait", page: "restored", text: "cancelled-restored", short: "state-unknown"}
 )
 
-// verdictOn is verdictOf, unless a disagreement about the payment is open.
+// verdictOn is verdictOf, unless a disagreement about the payment is open, or has left it contradicted.
 func (c *Pages) verdictOn(p *journal.Payment) verdict {
 	if c.disputed(p) {
 		return verdictDisputed
 	}
+	if p.Contradicted {
+		return verdictContradicted
+	}
 	return verdictOf(p)
 }
+
+// marked reports whether the verdict takes the place of the one that the payment's state gives.
+func (v verdict) marked() bool { return v == verdictDisputed || v == verdictContradicted }
 
 func (c *Pages) disputed(p *journal.Payment) bool {
 	bank, ok := c.Bank.(marks)

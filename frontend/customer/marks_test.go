@@ -34,6 +34,14 @@ func TestUnknownIsNotFailed_WhileTheCoreContradictsAPayment(t *testing.T) {
 	}
 	closing := &command.CloseContradictions{PaymentId: id[:], Reason: "refunded", Operator: "ann"}
 	h.bank.must(t, &journal.Command{Body: &command.Command_CloseContradictions{CloseContradictions: closing}})
+	p = h.browser().open(link)
+	p.want(t, 200, h.says("contradicted-text"))
+	p.wantNot(t, h.says("cancelled-text"))
+	if e := h.why(id.String()); e.Code != "contradicted" || !e.Uncertain || e.Tell["en"][1] != h.says("contradicted-text") {
+		t.Errorf("support is told %+v", e)
+	}
+	closing.StateStands = true
+	h.bank.must(t, &journal.Command{Body: &command.Command_CloseContradictions{CloseContradictions: closing}})
 	h.browser().open(link).want(t, 200, h.says("cancelled-text"))
 }
 
@@ -50,6 +58,11 @@ func TestMyPayments_MarkWhatIsDisputedAndSayThatSomeMayBeLost(t *testing.T) {
 	list.want(t, 200, h.says("state-unknown"), "may be missing here")
 	list.wantNot(t, ">Charged<")
 	v.open("/payments/"+debit.ID.String()).want(t, 200, h.says("disputed-text"))
+	closing := &command.CloseContradictions{PaymentId: debit.ID[:], Reason: "not booked", Operator: "ann"}
+	h.bank.must(t, &journal.Command{Body: &command.Command_CloseContradictions{CloseContradictions: closing}})
+	list = v.open("/payments")
+	list.want(t, 200, h.says("state-contradicted"))
+	list.wantNot(t, ">Charged<")
 }
 
 func TestUnknownIsNotFailed_APaymentThatARestoreHasLost(t *testing.T) {

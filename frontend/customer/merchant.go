@@ -21,9 +21,9 @@ func (c *Pages) back(q *request) string {
 	return c.wayBack(&q.payment, q.unsure || q.stale || c.paying.any(q.payment.ID) || c.isQueued(&q.payment))
 }
 
-// wayBack is merchantURL, unless a disagreement about the payment is open.
+// wayBack is merchantURL, unless the core has contradicted the payment.
 func (c *Pages) wayBack(p *journal.Payment, unsure bool) string {
-	if c.disputed(p) {
+	if c.verdictOn(p).marked() {
 		return returnURL(p, "pending", "")
 	}
 	return merchantURL(p, unsure)

@@ -37,7 +37,7 @@ func (c *Pages) result(q *request) {
 	}
 	v := c.verdictOn(&q.payment)
 	t := messagePage{tone: v.tone, page: v.page, text: v.text, order: true, still: true}
-	if v == verdictDisputed {
+	if v.marked() {
 		t.more = []string{"doubt-keep"}
 		c.showMessage(q, fasthttp.StatusOK, t)
 		return

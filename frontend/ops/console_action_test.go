@@ -391,3 +391,19 @@ func TestForms_AnOldPreviewDoesNotLiftANewerBlock(t *testing.T) {
 		t.Errorf("%d commands", len(bank.commands))
 	}
 }
+
+func TestActions_TheStateCanBeConfirmedAfterClosing(t *testing.T) {
+	a := newActionBank(t)
+	id := a.paymentIn(journal.StateInDoubt).ID
+	a.must(&journal.Command{Body: &command.Command_Settle{Settle: &command.Settle{PaymentId: id[:], Outcome: command.Outcome_OUTCOME_APPROVED, ResponseCode: "00"}}})
+	a.must(&journal.Command{Body: &command.Command_Contradiction{Contradiction: &command.Contradiction{PaymentId: id[:], Outcome: command.Outcome_OUTCOME_REVERSED}}})
+	f := func(fields, preview string, contradicted bool) {
+		t.Helper()
+		a.ann.preview("close-disagreement?payment="+id.String()+fields).shows(200, preview).confirm("checked").shows(200, "Done.")
+		if p, _ := a.m.Payment(id); p.Contradicted != contradicted {
+			t.Errorf("after %q: %+v", fields, p)
+		}
+	}
+	f("", "are rejected", true)
+	f("&state-stands=yes", "refunds are possible", false)
+}

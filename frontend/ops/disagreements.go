@@ -48,7 +48,7 @@ func (p *port) closeDisagreement(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	name := r.PathValue("payment")
-	closing := &command.CloseContradictions{Reason: in.Reason, Operator: caller(r)}
+	closing := &command.CloseContradictions{StateStands: in.StateStands, Reason: in.Reason, Operator: caller(r)}
 	if reference := strings.ToUpper(name); journal.ValidReference(reference) {
 		name = reference
 		closing.PaymentId, closing.Reference = p.listedAs(reference)
@@ -91,6 +91,14 @@ func (p *port) closeDisagreement(w http.ResponseWriter, r *http.Request) {
 	p.perform(w, r, a)
 }
 
+// markEffect says what closing means for a payment's refunds, and for what is said about it.
+func markEffect(stateStands bool) *phrase.Phrase {
+	if stateStands {
+		return phrase.New("effect.state-stands")
+	}
+	return phrase.New("effect.stays-contradicted")
+}
+
 func errRefundOf(value string) error {
 	return api.Invalid("problem.refund-of", "value", api.Quote(value))
 }
@@ -128,7 +136,7 @@ func (p *port) listedAs(reference string) (payment []byte, unknown string) {
 	return nil, reference
 }
 
-// previewClose describes what closing the disagreements about a payment or a reference does, and whether any is open. With
+// previewClose describes what closing the disagreements about a payment or a reference does, and whether it changes anything. With
 // neither it is about those for which the list had no room. An error other than ErrWorker means that there are none.
 func (p *port) previewClose(closing *command.CloseContradictions) (open bool, effect sentences, err error) {
 	var payment journal.PaymentID
@@ -169,6 +177,15 @@ func (p *port) previewClose(closing *command.CloseContradictions) (open bool, ef
 				phrase.New("effect.contradicted", "state", phrase.Word("word.state", c.State.String()), "said", said, "time", timeOf(c.Last)))
 		}
 	}
+	var now journal.Payment
+	if p.Records != nil && payment != (journal.PaymentID{}) {
+		if now, _, err = p.Records.Payment(payment); err != nil && !now.State.Final() {
+			return false, nil, readFailed(err)
+		}
+	}
+	if now.Contradicted && !open {
+		return closing.StateStands, append(effect, markEffect(closing.StateStands)), nil
+	}
 	switch {
 	case len(effect) == 0:
 		return false, nil, phrase.Error("error.not-contradicted")
@@ -178,6 +195,9 @@ func (p *port) previewClose(closing *command.CloseContradictions) (open bool, ef
 			return false, nil, err
 		}
 		effect = append(append(effect, phrase.New("effect.payment-stays")), counted...)
+		if now.State.Final() && now.Reason != journal.ReasonRestored {
+			effect = append(effect, markEffect(closing.StateStands))
+		}
 	}
 	return open, effect, nil
 }

@@ -170,7 +170,7 @@ func (p *port) closeDisagreements(w http.ResponseWriter, r *http.Request) {
 		failWith(w, api.Invalid("problem.close-until"))
 		return
 	}
-	many := &command.CloseManyContradictions{UntilMs: in.Until.UnixMilli(), Lost: in.Lost, Reason: in.Reason, Operator: caller(r)}
+	many := &command.CloseManyContradictions{UntilMs: in.Until.UnixMilli(), Lost: in.Lost, StateStands: in.StateStands, Reason: in.Reason, Operator: caller(r)}
 	p.perform(w, r, action{
 		name: journal.VerbClose, reason: in.Reason, attributes: []any{"until", in.Until, "lost", in.Lost}, selfAudited: true, concurrent: true,
 		preview:  func(*Members) (sentences, error) { return p.previewCloseMany(many) },
@@ -184,14 +184,14 @@ func (p *port) previewCloseMany(many *command.CloseManyContradictions) (effect s
 		return nil, err
 	}
 	all, _, err := p.Bank.Contradictions()
-	closing, refunds := 0, 0
+	closing, refunds, known := 0, 0, false
 	for i := range all {
 		switch c := &all[i]; {
 		case c.Closed != 0 || !c.Among(many):
 		case c.LostRefund():
 			refunds++
 		default:
-			closing++
+			closing, known = closing+1, known || c.State != journal.StateNone
 		}
 	}
 	switch {
@@ -203,6 +203,9 @@ func (p *port) previewCloseMany(many *command.CloseManyContradictions) (effect s
 		return nil, api.NotFound("problem.no-disagreement", "error", phrase.New("error.none-open"))
 	}
 	effect = sentences{phrase.New("effect.close-many", "n", closing)}
+	if known && !many.Lost {
+		effect = append(effect, markEffect(many.StateStands))
+	}
 	if refunds > 0 {
 		effect = append(effect, phrase.Warning(phrase.New("effect.lost-refunds-stay", "n", refunds)))
 	}

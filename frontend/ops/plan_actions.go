@@ -158,7 +158,8 @@ func (p *port) previewActivation(plan *journal.Plan, put *command.ActivatePlan) 
 	effect := append(p.effectOf(plan), activeText(plan, start, end))
 	for i := range s.Campaigns {
 		if c := &s.Campaigns[i]; plan.Outage() && c.Start() < end && start < c.End {
-			effect = append(effect, phrase.Warning(phrase.New("effect.plan-campaign", "partner", c.Partner, "start", timeOf(c.Start()), "end", timeOf(c.End))))
+			effect = append(effect, phrase.Warning(phrase.New("effect.plan-campaign",
+				"partner", c.Partner, "name", api.Quote(c.Name), "id", c.ID, "start", timeOf(c.Start()), "end", timeOf(c.End))))
 		}
 	}
 	if a := &s.Pending; a.Number > 0 {

@@ -3462,8 +3462,11 @@ type Recheck struct {
 	// What the next one has to know; see journal.Recheck. Both ignored before Batch.version 20.
 	FailingSinceMs int64 `protobuf:"varint,4,opt,name=failing_since_ms,json=failingSinceMs,proto3" json:"failing_since_ms,omitempty"`
 	Approved       bool  `protobuf:"varint,5,opt,name=approved,proto3" json:"approved,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The core has confirmed the reversal, which closes what its earlier answers have listed. Ignored before Batch.version 20.
+	Confirmed     bool `protobuf:"varint,6,opt,name=confirmed,proto3" json:"confirmed,omitempty"`
+	Undone        bool `protobuf:"varint,7,opt,name=undone,proto3" json:"undone,omitempty"` // it has also said that it undid a booking, which closes that booking's line of its file
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Recheck) Reset() {
@@ -3527,6 +3530,20 @@ func (x *Recheck) GetFailingSinceMs() int64 {
 func (x *Recheck) GetApproved() bool {
 	if x != nil {
 		return x.Approved
+	}
+	return false
+}
+
+func (x *Recheck) GetConfirmed() bool {
+	if x != nil {
+		return x.Confirmed
+	}
+	return false
+}
+
+func (x *Recheck) GetUndone() bool {
+	if x != nil {
+		return x.Undone
 	}
 	return false
 }
@@ -7014,7 +7031,9 @@ type CloseContradictions struct {
 	// Instead of payment_id: a reference in the core's file that no payment has. From Batch.version 14 on.
 	Reference string `protobuf:"bytes,4,opt,name=reference,proto3" json:"reference,omitempty"`
 	// The payment that a lost refund belongs to. The refund is then counted against it. From Batch.version 20 on.
-	RefundOf      []byte `protobuf:"bytes,30,opt,name=refund_of,json=refundOf,proto3" json:"refund_of,omitempty"`
+	RefundOf []byte `protobuf:"bytes,30,opt,name=refund_of,json=refundOf,proto3" json:"refund_of,omitempty"`
+	// The core's books agree with the payment's state. Otherwise it becomes journal.Payment.Contradicted. From Batch.version 20 on.
+	StateStands   bool `protobuf:"varint,31,opt,name=state_stands,json=stateStands,proto3" json:"state_stands,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7084,6 +7103,13 @@ func (x *CloseContradictions) GetRefundOf() []byte {
 	return nil
 }
 
+func (x *CloseContradictions) GetStateStands() bool {
+	if x != nil {
+		return x.StateStands
+	}
+	return false
+}
+
 // CloseManyContradictions closes the entries of the reconciliation list that journal.Contradiction.Among selects.
 type CloseManyContradictions struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7091,6 +7117,7 @@ type CloseManyContradictions struct {
 	Lost          bool                   `protobuf:"varint,2,opt,name=lost,proto3" json:"lost,omitempty"`                      // only payments that a restore has lost
 	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	Operator      string                 `protobuf:"bytes,4,opt,name=operator,proto3" json:"operator,omitempty"`
+	StateStands   bool                   `protobuf:"varint,5,opt,name=state_stands,json=stateStands,proto3" json:"state_stands,omitempty"` // see CloseContradictions
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7151,6 +7178,13 @@ func (x *CloseManyContradictions) GetOperator() string {
 		return x.Operator
 	}
 	return ""
+}
+
+func (x *CloseManyContradictions) GetStateStands() bool {
+	if x != nil {
+		return x.StateStands
+	}
+	return false
 }
 
 // ReleaseHold lets debits and refunds through again after a restore, whatever reconciliation has found.
@@ -9946,14 +9980,16 @@ const file_journal_proto_rawDesc = "" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\x12/\n" +
 	"\x06source\x18\x02 \x01(\x0e2\x17.netbank.journal.SourceR\x06source\x12\x1b\n" +
-	"\tcore_code\x18\x03 \x01(\tR\bcoreCode\"\x9e\x01\n" +
+	"\tcore_code\x18\x03 \x01(\tR\bcoreCode\"\xd4\x01\n" +
 	"\aRecheck\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\x12\x15\n" +
 	"\x06due_ms\x18\x02 \x01(\x03R\x05dueMs\x12\x17\n" +
 	"\anext_ms\x18\x03 \x01(\x03R\x06nextMs\x12(\n" +
 	"\x10failing_since_ms\x18\x04 \x01(\x03R\x0efailingSinceMs\x12\x1a\n" +
-	"\bapproved\x18\x05 \x01(\bR\bapproved\",\n" +
+	"\bapproved\x18\x05 \x01(\bR\bapproved\x12\x1c\n" +
+	"\tconfirmed\x18\x06 \x01(\bR\tconfirmed\x12\x16\n" +
+	"\x06undone\x18\a \x01(\bR\x06undone\",\n" +
 	"\vMarkInDoubt\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\".\n" +
@@ -10222,19 +10258,21 @@ const file_journal_proto_rawDesc = "" +
 	"\x0fpassword_sealed\x18\x04 \x01(\fR\x0epasswordSealed\x12!\n" +
 	"\fknown_device\x18\x05 \x01(\bR\vknownDevice\x12\x18\n" +
 	"\asubject\x18\x06 \x01(\fR\asubject\x12,\n" +
-	"\x05proof\x18\a \x01(\v2\x16.netbank.journal.ProofR\x05proof\"\xa3\x01\n" +
+	"\x05proof\x18\a \x01(\v2\x16.netbank.journal.ProofR\x05proof\"\xc6\x01\n" +
 	"\x13CloseContradictions\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1a\n" +
 	"\boperator\x18\x03 \x01(\tR\boperator\x12\x1c\n" +
 	"\treference\x18\x04 \x01(\tR\treference\x12\x1b\n" +
-	"\trefund_of\x18\x1e \x01(\fR\brefundOf\"|\n" +
+	"\trefund_of\x18\x1e \x01(\fR\brefundOf\x12!\n" +
+	"\fstate_stands\x18\x1f \x01(\bR\vstateStands\"\x9f\x01\n" +
 	"\x17CloseManyContradictions\x12\x19\n" +
 	"\buntil_ms\x18\x01 \x01(\x03R\auntilMs\x12\x12\n" +
 	"\x04lost\x18\x02 \x01(\bR\x04lost\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1a\n" +
-	"\boperator\x18\x04 \x01(\tR\boperator\"A\n" +
+	"\boperator\x18\x04 \x01(\tR\boperator\x12!\n" +
+	"\fstate_stands\x18\x05 \x01(\bR\vstateStands\"A\n" +
 	"\vReleaseHold\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x1a\n" +
 	"\boperator\x18\x02 \x01(\tR\boperator\"\x8b\x01\n" +

@@ -2097,6 +2097,7 @@ type Payment struct {
 	ParentRrn           string                 `protobuf:"bytes,36,opt,name=parent_rrn,json=parentRrn,proto3" json:"parent_rrn,omitempty"`
 	RefundedMinor       int64                  `protobuf:"varint,37,opt,name=refunded_minor,json=refundedMinor,proto3" json:"refunded_minor,omitempty"`
 	Receipt             bool                   `protobuf:"varint,38,opt,name=receipt,proto3" json:"receipt,omitempty"`
+	Contradicted        bool                   `protobuf:"varint,45,opt,name=contradicted,proto3" json:"contradicted,omitempty"`
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
 }
@@ -2400,6 +2401,13 @@ func (x *Payment) GetRefundedMinor() int64 {
 func (x *Payment) GetReceipt() bool {
 	if x != nil {
 		return x.Receipt
+	}
+	return false
+}
+
+func (x *Payment) GetContradicted() bool {
+	if x != nil {
+		return x.Contradicted
 	}
 	return false
 }
@@ -4661,7 +4669,7 @@ const file_stream_proto_rawDesc = "" +
 	"\aLeaving\"\x1c\n" +
 	"\n" +
 	"Connection\x12\x0e\n" +
-	"\x02up\x18\x01 \x01(\bR\x02up\"\x8d\n" +
+	"\x02up\x18\x01 \x01(\bR\x02up\"\xb1\n" +
 	"\n" +
 	"\aPayment\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x18\n" +
@@ -4712,7 +4720,8 @@ const file_stream_proto_rawDesc = "" +
 	"\n" +
 	"parent_rrn\x18$ \x01(\tR\tparentRrn\x12%\n" +
 	"\x0erefunded_minor\x18% \x01(\x03R\rrefundedMinor\x12\x18\n" +
-	"\areceipt\x18& \x01(\bR\areceipt\"\xb1\x06\n" +
+	"\areceipt\x18& \x01(\bR\areceipt\x12\"\n" +
+	"\fcontradicted\x18- \x01(\bR\fcontradicted\"\xb1\x06\n" +
 	"\aMandate\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x18\n" +
 	"\apartner\x18\x02 \x01(\rR\apartner\x12\x16\n" +

@@ -1697,6 +1697,18 @@ func (m *Payment) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Contradicted {
+		i--
+		if m.Contradicted {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x2
+		i--
+		dAtA[i] = 0xe8
+	}
 	if len(m.HostReference) > 0 {
 		i -= len(m.HostReference)
 		copy(dAtA[i:], m.HostReference)
@@ -4764,6 +4776,9 @@ func (m *Payment) SizeVT() (n int) {
 	l = len(m.HostReference)
 	if l > 0 {
 		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
+	}
+	if m.Contradicted {
+		n += 3
 	}
 	n += len(m.unknownFields)
 	return n
@@ -10475,6 +10490,26 @@ func (m *Payment) UnmarshalVT(dAtA []byte) error {
 			}
 			m.HostReference = string(dAtA[iNdEx:postIndex])
 			iNdEx = postIndex
+		case 45:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Contradicted", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Contradicted = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -38,4 +38,6 @@ type CloseManyRequest struct {
 	Until  time.Time `json:"until"`          // what the core has said later stays open
 	Lost   bool      `json:"lost,omitempty"` // only payments that a restore has lost
 	Reason string    `json:"reason"`
+	// StateStands is CloseRequest.StateStands for each of them.
+	StateStands bool `json:"stateStands,omitempty"`
 }

@@ -101,6 +101,8 @@ type CloseRequest struct {
 	Reason string `json:"reason"`
 	// RefundOf is the payment that a lost refund belongs to. The refund is then counted against it.
 	RefundOf string `json:"refundOf,omitempty"`
+	// StateStands says that the core's books agree with the payment's state. Without it, the payment cannot be refunded.
+	StateStands bool `json:"stateStands,omitempty"`
 }
 
 // Unlisted stands in the place of a payment for the disagreements for which the list had no room.

@@ -97,9 +97,13 @@ func planCloseDisagreement(in *actionInput) (*actionPlan, *api.Problem) {
 		return nil, wrong
 	}
 	name, open, closed := in.Get("payment"), localize("doubts.open"), localize("doubts.closed")
+	stands := in.Has("state-stands")
 	plan := &actionPlan{
 		path: "/api/v1/disagreements/" + url.PathEscape(name) + "/close", command: []string{"disagreements", "close", name},
-		body: func(reason string) any { return api.CloseRequest{Reason: reason} },
+		body: func(reason string) any { return api.CloseRequest{Reason: reason, StateStands: stands} },
+	}
+	if stands {
+		plan.command = append(plan.command, "--state-stands")
 	}
 	if name == api.Unlisted && now.Unlisted > 0 {
 		plan.changes = []beforeAfter{{localize("doubts.unlisted-count", "n", now.Unlisted), open, closed}}
@@ -112,6 +116,9 @@ func planCloseDisagreement(in *actionInput) (*actionPlan, *api.Problem) {
 				"said", localized(func(l locale) string { return l.coreSaid(&d) }))
 			plan.changes = append(plan.changes, beforeAfter{what, open, closed})
 		}
+	}
+	if plan.changes == nil && stands && name != api.Unlisted { // the API knows whether an earlier closing has left a mark
+		plan.changes = []beforeAfter{{localize("action.close-disagreement.state"), localize("action.resolve.unknown"), localize("action.close-disagreement.stands")}}
 	}
 	if plan.changes == nil {
 		return nil, in.cannot("action.close-disagreement.none", "payment", name)

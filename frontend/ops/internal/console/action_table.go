@@ -29,7 +29,7 @@ var actions = []action{
 	{name: "resend-webhook", page: "/partners", plan: planResend, fields: []field{partnerField, {name: "id", kind: fieldText}}},
 	{name: "resume-webhooks", page: "/partners", plan: planResume, fields: []field{partnerField}},
 	{name: "recover", page: "/support", plan: planRecover, fields: recoverFields, danger: true, button: true},
-	{name: "close-disagreement", page: "/doubts", plan: planCloseDisagreement, fields: []field{paymentField}},
+	{name: "close-disagreement", page: "/doubts", plan: planCloseDisagreement, fields: []field{paymentField, {name: "state-stands", kind: fieldCheckbox}}},
 }
 
 // Fields of several actions.
