@@ -40,11 +40,12 @@ func (b *bank) refused(n int) PaymentID {
 	return id
 }
 
-func TestStatusNeverGoesBack_ClosingAContradictionChangesNoPayment(t *testing.T) {
+func TestStatusNeverGoesBack_ClosingAContradictionOnlyMarksThePayment(t *testing.T) {
 	b := newBank(t, DefaultLimits())
 	id := b.refused(1)
 	before := b.state(id, StateRejected)
 	b.must(Done, closing(id[:]))
+	before.Contradicted = true
 	if after := b.state(id, StateRejected); after != before {
 		t.Errorf("%+v became %+v", before, after)
 	}
@@ -122,7 +123,7 @@ func TestSnapshotKeepsClosedContradictions(t *testing.T) {
 	if v := version(); v != 1 {
 		t.Errorf("the snapshot has version %d, want 1", v)
 	}
-	b.must(Done, closing(second[:]))
+	b.inBatchOf(VersionSecurity, closing(second[:])) // it marks no payment
 	if v := version(); v != 7 {
 		t.Errorf("the snapshot has version %d, want 7", v)
 	}

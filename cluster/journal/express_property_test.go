@@ -21,7 +21,8 @@ type expressHistory struct {
 	byKey    map[PaymentID]PaymentID // the payment of each Request, until it is a receipt
 	payments []Payment               // as granted
 	rejected map[PaymentID]bool
-	disputed []PaymentID // originals about which, or about whose refunds, a disagreement is open
+	disputed []Payment // about which a disagreement is open
+	marked   []Payment // closed without the word that the state stands
 	blocked  bool
 	limit    int64 // the customer's own; -1: none
 	past     []*Command
@@ -156,21 +157,29 @@ func (h *expressHistory) step() {
 		c := b.expressWith(key, p.ID, minor/4)
 		c.Refund = true
 		refunded := h.sum(func(x *Payment) bool { return x.Parent == p.ID })
-		h.express(c, p.State == StateSettled && b.now-p.Granted < 90*day && refunded+c.AmountMinor <= p.Amount.Minor && !slices.Contains(h.disputed, p.ID))
+		blocks := func(x Payment) bool { return x.ID == p.ID || x.Parent == p.ID && x.State == StateRejected }
+		blocked := slices.ContainsFunc(h.disputed, blocks) || slices.ContainsFunc(h.marked, func(x Payment) bool { return x.ID == p.ID || x.Parent == p.ID })
+		h.express(c, p.State == StateSettled && b.now-p.Granted < 90*day && refunded+c.AmountMinor <= p.Amount.Minor && !blocked)
 	case what < 18:
 		outcome := command.Outcome(h.number(1, 3, "outcome"))
-		if p.State == StateSettled && outcome == command.Outcome_OUTCOME_DECLINED {
-			h.disputed = append(h.disputed, p.ID)
-		} else if p.State == StateRejected && outcome == approved {
-			h.disputed = append(h.disputed, p.Parent)
+		if p.State == StateSettled && outcome == command.Outcome_OUTCOME_DECLINED || p.State == StateRejected && outcome == approved {
+			h.disputed = append(h.disputed, p)
 		}
 		h.apply(settle(p.ID, outcome, "05"))
 	case what < 19 && len(h.disputed) > 0:
-		h.apply(b.closingAll())
+		all := b.closingAll()
+		if all.StateStands = h.number(0, 1, "stands") == 1; all.StateStands {
+			h.marked = slices.DeleteFunc(h.marked, func(x Payment) bool {
+				return slices.ContainsFunc(h.disputed, func(y Payment) bool { return x.ID == y.ID })
+			})
+		} else {
+			h.marked = append(h.marked, h.disputed...)
+		}
+		h.apply(all)
 		h.disputed = nil
 	case what < 19:
 		if p.State == StateSettled {
-			h.disputed = append(h.disputed, p.ID)
+			h.disputed = append(h.disputed, p)
 		}
 		h.apply(&command.BeginReversal{PaymentId: p.ID[:]})
 		h.apply(&command.Reversed{PaymentId: p.ID[:]})
