@@ -95,8 +95,8 @@ func (*disagreementsClose) Help() string {
   netbank disagreements close --lost --reason "the partners have confirmed their orders" --dry-run
 
 Without --state-stands, the payment cannot be refunded afterwards, and the customer is referred to the account statement.
-The payment's state does not change, and no money is moved. "netbank disagreements --all" shows who closed it, when and why. If an answer of the core contradicts
-the payment again, it is open again; the same end-of-day file does not reopen it. Any coordinator can be asked.`
+The payment's state does not change, and no money is moved. "netbank disagreements --all" shows who closed it, when and why. If an answer of the core
+contradicts the payment again, it is open again; the same end-of-day file does not reopen it. Any coordinator can be asked.`
 }
 
 // Run closes what the core said about one payment, or about many.

@@ -43,6 +43,7 @@ var shownPages = strings.Fields(`/
 	link-elsewhere/- link-return/- link-late/-
 	restored/cancelled-restored disputed/-
 	link-stopped/-
+	contradicted/-
 `)
 
 // shownPositions has the position of each entry of shownPages, by heading and sentence.

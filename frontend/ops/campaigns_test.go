@@ -201,5 +201,6 @@ func TestCampaign_ALaterOutageSaysHowToGrantAnew(t *testing.T) {
 	h, j := campaignPort(t)
 	j.stateCapacity(1000)
 	j.announce(saleID, time.Hour, 100)
-	sendAs(t, h, "ann", "POST", "/api/v1/plans/maintenance/activate?dryRun=1", `{"fence":0,"forSeconds":7200,"reason":"core"}`, 200, "双11", "netbank campaign grant "+saleID+" --anew")
+	sendAs(t, h, "ann", "POST", "/api/v1/plans/maintenance/activate?dryRun=1", `{"fence":0,"forSeconds":7200,"reason":"core"}`,
+		200, "双11", "netbank campaign grant "+saleID+" --anew")
 }

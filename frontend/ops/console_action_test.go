@@ -395,8 +395,12 @@ func TestForms_AnOldPreviewDoesNotLiftANewerBlock(t *testing.T) {
 func TestActions_TheStateCanBeConfirmedAfterClosing(t *testing.T) {
 	a := newActionBank(t)
 	id := a.paymentIn(journal.StateInDoubt).ID
-	a.must(&journal.Command{Body: &command.Command_Settle{Settle: &command.Settle{PaymentId: id[:], Outcome: command.Outcome_OUTCOME_APPROVED, ResponseCode: "00"}}})
-	a.must(&journal.Command{Body: &command.Command_Contradiction{Contradiction: &command.Contradiction{PaymentId: id[:], Outcome: command.Outcome_OUTCOME_REVERSED}}})
+	a.must(&journal.Command{Body: &command.Command_Settle{Settle: &command.Settle{
+		PaymentId: id[:], Outcome: command.Outcome_OUTCOME_APPROVED, ResponseCode: "00",
+	}}})
+	a.must(&journal.Command{Body: &command.Command_Contradiction{Contradiction: &command.Contradiction{
+		PaymentId: id[:], Outcome: command.Outcome_OUTCOME_REVERSED,
+	}}})
 	f := func(fields, preview string, contradicted bool) {
 		t.Helper()
 		a.ann.preview("close-disagreement?payment="+id.String()+fields).shows(200, preview).confirm("checked").shows(200, "Done.")

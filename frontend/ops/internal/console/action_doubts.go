@@ -118,7 +118,8 @@ func planCloseDisagreement(in *actionInput) (*actionPlan, *api.Problem) {
 		}
 	}
 	if plan.changes == nil && stands && name != api.Unlisted { // the API knows whether an earlier closing has left a mark
-		plan.changes = []beforeAfter{{localize("action.close-disagreement.state"), localize("action.resolve.unknown"), localize("action.close-disagreement.stands")}}
+		state := localize("action.close-disagreement.state")
+		plan.changes = []beforeAfter{{state, localize("action.resolve.unknown"), localize("action.close-disagreement.stands")}}
 	}
 	if plan.changes == nil {
 		return nil, in.cannot("action.close-disagreement.none", "payment", name)
