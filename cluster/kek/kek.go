@@ -274,6 +274,16 @@ func (k *Key) Open(purpose string, sealed []byte) ([]byte, error) {
 	return nil, ErrSealed
 }
 
+// SealedUnder returns the id of the key under which a value was sealed; empty: none of these.
+func (k *Key) SealedUnder(purpose string, sealed []byte) string {
+	for _, one := range k.ring.Load().all {
+		if _, err := one.open(purpose, sealed); err == nil {
+			return one.id
+		}
+	}
+	return ""
+}
+
 // Follow seals secrets from now on under the key that has sealed this one, and reports whether that is another one than
 // before. All nodes follow the newest root key in the journal, so none seals anything under a key that others do not have
 // yet.

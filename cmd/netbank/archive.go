@@ -38,7 +38,7 @@ func (*archiveStatus) Help() string {
   netbank archive status /mnt/netbank-archive
   netbank archive status s3://bank/netbank --archive-endpoint https://s3.bank.example --archive-credentials /etc/netbank/s3
 
-With a place, it needs no node and no key. It reads only names, so it finds missing parts, but not damaged ones.
+With a place, it needs no node and no key. It reads no part, so it finds missing parts, but not damaged ones.
 It exits with 1 if a restore would fail or need --generation, or if the node reports a problem.`
 }
 

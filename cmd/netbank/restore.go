@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -8,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/alecthomas/kong"
 
@@ -25,6 +27,7 @@ type restore struct {
 	DataDir string `help:"Data directory to create; it must not exist or must be empty." required:"" type:"path" placeholder:"NEW"`
 	KEKFile string `name:"kek-file" help:"The key-encryption key. An archive needs it; for a backup it is checked." type:"path"`
 	DryRun  bool   `help:"Read and check everything, and show what would happen; write only temporary files."`
+	Drill   bool   `help:"Restore for practice, although the bank may be running. The node must then be cut off from the core, the archive, customers and partners."`
 	Accept  bool   `name:"accept-clock" help:"Restore although this machine's clock is behind the journal's time. First check that the clock is right."`
 	Yes     bool   `help:"Do not ask for confirmation."`
 	JSON    bool   `name:"json" help:"Print JSON."`
@@ -34,9 +37,15 @@ type restore struct {
 	SkipSnapshots uint   `help:"Begin so many snapshots earlier, because the newest are damaged. The log makes up for them." group:"Archive:" placeholder:"N"`
 	archive.S3
 
-	source *archiveSource // nil: a backup is restored
-	events string         // a temporary directory with the events of the replay
+	source    *archiveSource // nil: a backup is restored
+	sealing   *agent.Sealing // nil: the secrets were not looked at
+	heldSince journal.Millis // the start of the gap of an earlier restore whose hold has not ended; 0: none
+	events    string         // a temporary directory with the events of the replay
 }
+
+const drillWarning = `THIS IS A DRILL.
+With the bank's configuration, this node would reverse payments at the real core, and write to real partners and customers.
+Start it only with a simulated core, another --archive or none, no --message-gateway, and no way out to partners. Then delete it. See docs/backup.md.`
 
 // Help is shown by `netbank restore --help`.
 func (restore) Help() string {
@@ -49,13 +58,15 @@ func (restore) Help() string {
 First stop every old node, and never start one again. Then restore, and start the new node with "netbank serve --data-dir NEW" and the same
 key-encryption key. All other nodes, also workers, join it with new tokens and empty data directories.
 
+An archive that is still being written is refused, except with --dry-run or --drill.
+
 An archive is replayed up to its last second or two; a backup lacks everything after it. The core may have debited what is missing, so debits and
 refunds are held until "netbank reconcile" has found it in the core's file. "netbank hold show" names the next step; docs/backup.md has them all.
 
 An archive is replayed beside --data-dir, or in --temp-dir. That needs room for twice the size of the journal, and for the events since the snapshot.
 
-Exit codes: 0 done; 1 the source cannot be read; 64 it is damaged or incomplete, or a flag is wrong; 73 the directory is not empty or cannot be
-written; 78 a newer version of netbank wrote the source.`
+Exit codes: 0 done; 1 the source cannot be read; 64 it is damaged, incomplete or still being written, or a flag is wrong; 73 the directory is not
+empty or cannot be written; 78 a newer version of netbank wrote the source.`
 }
 
 // plan is what `netbank restore --json` prints.
@@ -63,7 +74,9 @@ type plan struct {
 	Done    bool   `json:"done"`
 	DataDir string `json:"dataDir"`
 	replica.Restored
-	Archive *archiveSource `json:"archive,omitempty"`
+	Archive   *archiveSource `json:"archive,omitempty"`
+	LostAfter time.Time      `json:"lostAfter"`
+	Keys      []string       `json:"keys,omitempty"` // the key-encryption keys that it needs
 }
 
 // Run restores, or says what it would do.
@@ -74,9 +87,13 @@ func (r *restore) Run(t *terminal) error {
 		return err
 	}
 	defer backup.Close()
-	check, err := r.checkKey(backup)
+	checkRoot, err := r.checkKey(backup)
 	if err != nil {
 		return err
+	}
+	check := func(m *journal.Machine) error {
+		r.heldSince = m.Counts().Restored
+		return checkRoot(m)
 	}
 	cfg := replica.RestoreConfig{From: backup, Name: r.name(), Dir: r.DataDir, DryRun: true, AcceptClock: r.Accept, Check: check, Logger: cli.Logger(r.Verbose)}
 	if !r.DryRun && !r.Yes {
@@ -89,9 +106,12 @@ func (r *restore) Run(t *terminal) error {
 	if err != nil {
 		return withExitCode(err)
 	}
-	text, err := marshal(plan{!r.DryRun, r.DataDir, restored, r.source})
+	text, err := marshal(plan{!r.DryRun, r.DataDir, restored, r.source, r.lostAfter(&restored).Time().UTC(), r.keys(&restored)})
 	if err != nil {
 		return err
+	}
+	if r.Drill {
+		defer fmt.Fprintln(t.err, drillWarning)
 	}
 	return t.print(r.JSON, text, func() {
 		r.describe(t.out, &restored)
@@ -99,9 +119,14 @@ func (r *restore) Run(t *terminal) error {
 			t.say("nothing was written")
 			return
 		}
+		if r.Drill {
+			t.say("restored into %s", r.DataDir)
+			return
+		}
 		t.say("restored into %s; debits and refunds are held until the bank is reconciled. Next steps (docs/backup.md):", r.DataDir)
 		t.say("  1. make sure that no old node runs or will be started again; then start this one, where only you can reach it")
-		t.say("  2. repeat the blocks, locks and revocations made since %s, such as `netbank mandates revoke ID --reason restored`", clock(restored.Stamp))
+		t.say("  2. repeat the blocks, locks and revocations made since %s, such as `netbank mandates revoke ID --reason restored`",
+			clock(r.lostAfter(&restored)))
 		t.say("  3. run `netbank hold show`: it says which of the core's files to reconcile, and what else keeps the hold")
 	})
 }
@@ -170,11 +195,11 @@ func (r *restore) keep(write func(io.Writer) error) (*os.File, error) {
 	return file, err
 }
 
-// checkKey checks that --kek-file, if given, has the keys that the backup names. A backup of a data directory names none, so
-// it returns a check of the secrets themselves.
-func (r *restore) checkKey(backup io.Reader) (func(*journal.Machine) error, error) {
+// checkKey checks that --kek-file, if given, lacks no key that a secret needs. The source names the keys that may be needed,
+// and the secrets decide. A backup of a data directory names none, so it returns a check of the root key too.
+func (r *restore) checkKey(backup io.ReadSeeker) (func(*journal.Machine) error, error) {
 	if r.KEKFile == "" {
-		return nil, nil
+		return func(*journal.Machine) error { return nil }, nil
 	}
 	key, err := kek.Load(r.KEKFile)
 	if err != nil {
@@ -185,13 +210,21 @@ func (r *restore) checkKey(backup io.Reader) (func(*journal.Machine) error, erro
 		return nil, withExitCode(fmt.Errorf("%s: %w", r.name(), err))
 	}
 	wrong := func(needed string) error {
-		return usage("--kek-file %s has key %s, but the backup needs %s; find that key file: without it nobody can sign in",
-			r.KEKFile, strings.Join(key.IDs(), " and "), needed)
+		return usage("--kek-file %s has key %s, but %s needs %s; find that key file: without it nobody can sign in",
+			r.KEKFile, strings.Join(key.IDs(), " and "), r.name(), needed)
 	}
-	for id := range strings.SplitSeq(header.KEK, ",") { // two while the key was being replaced
-		if id != "" && !slices.Contains(key.IDs(), id) {
-			return nil, wrong("key " + id)
+	named := strings.Split(header.KEK, ",")
+	if r.source != nil {
+		_, named = r.source.plan.Keys()
+	}
+	absent := slices.DeleteFunc(named, func(id string) bool { return id == "" || slices.Contains(key.IDs(), id) })
+	if len(absent) > 0 && r.sealing == nil {
+		if err := r.inspectBackup(backup, key); err != nil {
+			return nil, err
 		}
+	}
+	if len(absent) > 0 && r.sealing.Unopened > 0 {
+		return nil, wrong("key " + strings.Join(absent, " or "))
 	}
 	return func(m *journal.Machine) error {
 		if roots := m.Keys(); len(roots) > 0 {
@@ -213,21 +246,49 @@ func (r *restore) ask(cfg replica.RestoreConfig, t *terminal) error {
 		return usage("cannot ask for confirmation, because standard input is not a terminal; add --yes to restore, or --dry-run to see what would happen. Nothing was written")
 	}
 	r.describe(t.err, &restored)
+	if r.Drill {
+		return t.agree(fmt.Sprintf("Restore into %s, for a drill?", r.DataDir))
+	}
 	return t.agree(fmt.Sprintf("Restore into %s? All old nodes must be stopped and never started again.", r.DataDir))
 }
 
+// lostAfter returns the moment up to which the restored bank has everything.
+func (r *restore) lostAfter(done *replica.Restored) journal.Millis {
+	if r.heldSince == 0 && r.source != nil {
+		return max(done.Stamp, journal.MillisOf(r.source.Reaches))
+	}
+	return cmp.Or(r.heldSince, done.Stamp)
+}
+
+// keys returns the key-encryption keys that the restore needs.
+func (r *restore) keys(done *replica.Restored) []string {
+	if r.sealing == nil {
+		return strings.Fields(strings.ReplaceAll(done.Header.KEK, ",", " "))
+	}
+	var parts []string
+	if r.source != nil {
+		parts, _ = r.source.plan.Keys()
+	}
+	return slices.Compact(slices.Sorted(slices.Values(append(parts, r.sealing.Keys...))))
+}
+
 func (r *restore) describe(out io.Writer, done *replica.Restored) {
-	h, whole := &done.Header, done.Stamp
+	h := &done.Header
 	if a := r.source; a != nil {
-		whole = max(whole, journal.MillisOf(a.Reaches))
+		if !a.Until.IsZero() {
+			fmt.Fprintf(out, "--until is %s, which is %s\n", a.Until.Format("2006-01-02T15:04:05.999-07:00"), exactly(journal.MillisOf(a.Until)))
+		}
 		fmt.Fprintf(out, "archive %s, generation %s\n", a.Location, a.Generation)
 		fmt.Fprintf(out, "snapshot at journal entry %d, and the log up to entry %d at %s\n", a.Snapshot, h.Index, clock(done.Stamp))
 	} else {
 		fmt.Fprintf(out, "backup of node %d%s, up to journal entry %d at %s, written by %s\n",
 			h.Node, inCluster(h.Cluster), h.Index, clock(done.Stamp), h.Writer)
 	}
-	if h.KEK != "" {
-		fmt.Fprintf(out, "needs key-encryption key %s\n", strings.ReplaceAll(h.KEK, ",", " and "))
+	if keys := r.keys(done); len(keys) > 0 {
+		fmt.Fprintf(out, "needs key-encryption key %s\n", strings.Join(keys, " and "))
+	}
+	if r.sealing != nil && r.sealing.Unopened > 0 {
+		fmt.Fprintf(out, "%d secrets open under no key of --kek-file; put older keys back, or import those customers and partners again\n", r.sealing.Unopened)
 	}
 	fmt.Fprintf(out, "%d partners, %d customers, %d finished payments\n", done.Partners, done.Customers, done.Finished)
 	fmt.Fprintf(out, "%d payments with an unknown outcome: the node will ask the core about them\n", done.Unresolved)
@@ -238,7 +299,16 @@ func (r *restore) describe(out io.Writer, done *replica.Restored) {
 			done.Node, done.NodesAbove)
 	}
 	fmt.Fprintf(out, "payment references continue in epoch %d\n", done.Epoch)
-	fmt.Fprintf(out, "lost is whatever happened after %s: payments, idempotency keys, revocations, blocks, locks and new passwords\n", exactly(whole))
+	fmt.Fprintf(out, "lost is whatever happened after %s: payments, idempotency keys, revocations, blocks, locks and new passwords\n",
+		exactly(r.lostAfter(done)))
+	if r.heldSince != 0 {
+		fmt.Fprintln(out, "the gap begins there because the hold of an earlier restore had not ended; what was done during that hold is kept")
+	}
+	if r.source != nil {
+		for _, name := range r.source.LeftBehind {
+			fmt.Fprintf(out, "generation %s has entries that the earlier restore left out; read its events, or restore it instead, with --generation\n", name)
+		}
+	}
 }
 
 // withExitCode adds the exit code to an error of a restore.

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"netbank/cluster/journal"
 	"netbank/cluster/kek"
 	"netbank/cluster/replica"
 	"netbank/cmd/internal/agent"
@@ -20,8 +21,13 @@ import (
 type archiveSource struct {
 	Location   string    `json:"location"`
 	Generation string    `json:"generation"`
-	Snapshot   uint64    `json:"snapshotIndex"` // the entry after which the log was replayed
-	Reaches    time.Time `json:"reaches"`       // the archive has everything up to then, or up to --until
+	Snapshot   uint64    `json:"snapshotIndex"`  // the entry after which the log was replayed
+	Reaches    time.Time `json:"reaches"`        // the archive has everything up to then, or up to --until
+	Until      time.Time `json:"until,omitzero"` // with the offset in which it was understood
+	// LeftBehind are the generations with entries from the gap of an earlier restore, whose hold has not ended.
+	LeftBehind []string `json:"leftBehind,omitempty"`
+
+	plan *archive.Plan
 }
 
 // replayArchive makes a backup from the archive's snapshot and log.
@@ -33,10 +39,8 @@ func (r *restore) replayArchive(to io.Writer) error {
 		return err
 	}
 	// The archive's reader stops at that time, and knows how to get around a damaged part.
-	var until time.Time
-	if cfg.Until != 0 {
-		until, cfg.Until = cfg.Until.Time(), 0
-	}
+	until, _ := timeFlag("--until", r.Until) // config has checked it
+	cfg.Until = 0
 	if r.KEKFile == "" {
 		return usage("--from %s names an archive, which is encrypted; add --kek-file with the cluster's key-encryption key", r.From)
 	}
@@ -55,9 +59,14 @@ func (r *restore) replayArchive(to io.Writer) error {
 	if err == nil {
 		err = p.Missing // before the long work
 	}
+	if err == nil && !r.DryRun && !r.Drill {
+		err = refuseRunning(ctx, p)
+	}
 	if err != nil {
 		return usage("%w. Nothing was written", err)
 	}
+	r.source = &archiveSource{Location: a.String(), Generation: p.Generation, Reaches: p.Reaches, Until: until, plan: p}
+	cfg.Inspect = r.inspector(ctx, key)
 	replayed, err := r.replayWithEvents(ctx, cfg, p, to)
 	if broken, ok := errors.AsType[*replica.BrokenLogError](err); ok {
 		err = broken.Err
@@ -65,6 +74,43 @@ func (r *restore) replayArchive(to io.Writer) error {
 	if errors.Is(err, archive.ErrDamaged) || errors.Is(err, replica.ErrBackup) {
 		return &agent.Error{Code: agent.ExitUsage, Err: fmt.Errorf("%w. Nothing was written", err)}
 	}
-	r.source = &archiveSource{Location: a.String(), Generation: p.Generation, Snapshot: replayed.Snapshot, Reaches: p.Reaches}
+	if r.source.Snapshot = replayed.Snapshot; err == nil && r.heldSince != 0 {
+		r.source.LeftBehind, err = p.LeftBehind(ctx, r.heldSince)
+	}
+	return explainReplay(err)
+}
+
+// refuseRunning keeps a second bank from being made while the first one runs.
+func refuseRunning(ctx context.Context, p *archive.Plan) error {
+	name, err := p.Running(ctx, archive.WatchFor)
+	if err == nil && name != "" {
+		err = fmt.Errorf("generation %s is still being written, so its cluster is running; stop all its nodes, or to practise, add --dry-run or --drill", name)
+	}
+	return err
+}
+
+// inspector notes what only a replay shows, because it has the customers too.
+func (r *restore) inspector(ctx context.Context, key *kek.Key) func(*journal.Machine) {
+	return func(m *journal.Machine) {
+		sealing, _ := agent.SealingOf(ctx, m, key) // fails only with ctx, and then the replay does
+		r.sealing, r.heldSince = &sealing, m.Counts().Restored
+	}
+}
+
+// inspectBackup unpacks a backup to look at its secrets.
+func (r *restore) inspectBackup(backup io.ReadSeeker, key *kek.Key) error {
+	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer cancel()
+	cfg, err := r.config(r.DataDir, r.Verbose)
+	if err == nil {
+		_, err = backup.Seek(0, io.SeekStart)
+	}
+	if err != nil {
+		return err
+	}
+	cfg.Inspect = r.inspector(ctx, key)
+	if _, err = replica.Replay(ctx, cfg, backup, func(func(replica.LogEntry, error) bool) {}, io.Discard); errors.Is(err, replica.ErrBackup) {
+		return withExitCode(fmt.Errorf("%s: %w", r.name(), err))
+	}
 	return explainReplay(err)
 }

@@ -21,8 +21,11 @@ func (r *restore) replayWithEvents(ctx context.Context, cfg replica.ReplayConfig
 	if r.events, err = os.MkdirTemp(cfg.Scratch, "netbank-replay-events-"); err != nil {
 		return replica.Replayed{}, fmt.Errorf("%w: %w", replica.ErrScratch, err)
 	}
-	first, sent := p.FirstEvent(), false
-	cfg.Inspect = func(m *journal.Machine) { sent = notices.SentBefore(m, first) }
+	first, sent, inspect := p.FirstEvent(), false, cfg.Inspect
+	cfg.Inspect = func(m *journal.Machine) {
+		inspect(m)
+		sent = notices.SentBefore(m, first)
+	}
 	replayed, err := replayInto(ctx, cfg, p, math.MaxUint64, filepath.Join(r.events, "log"), to)
 	if err != nil || sent {
 		return replayed, err

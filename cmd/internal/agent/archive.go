@@ -79,7 +79,7 @@ func (a *Agent) openArchive() error {
 	a.archive = archive.NewWriter(opened, archive.Config{
 		Node: a.node, Feed: a.feed, DataDir: c.DataDir, Program: c.Version,
 		SnapshotEvery: c.ArchiveSnapshotEvery, Keep: c.ArchiveKeep, KeepEvents: c.ArchiveEventsKeep,
-		Resealed: func() bool { return a.rekeying.Load().Is("node.rekey.done") }, Logger: a.logger,
+		SealedUnder: a.sealedUnder, Logger: a.logger,
 	})
 	lag := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "netbank_archive_lag_seconds", Help: "How much a restore from the archive would lack now. 0 unless this node leads.",
@@ -147,14 +147,17 @@ func (a *Agent) archiveKeepsKeys() *phrase.Phrase {
 	if a.archive == nil {
 		return nil
 	}
-	used := a.archive.Status().Keys
-	if used == nil {
+	s := a.archive.Status()
+	switch old := strings.Join(without(s.Keys, []string{a.key.Seals()}), ", "); {
+	case s.Keys == nil:
 		return phrase.New("node.rekey.archive-unknown")
+	case old == "":
+		return nil
+	case len(s.Ended) > 0:
+		return phrase.New("node.rekey.archive-ended", "key", a.key.Seals(), "keys", old, "folders", strings.Join(s.Ended, ", "))
+	default:
+		return phrase.New("node.rekey.archive", "key", a.key.Seals(), "keys", old)
 	}
-	if old := without(used, []string{a.key.Seals()}); len(old) > 0 {
-		return phrase.New("node.rekey.archive", "key", a.key.Seals(), "keys", strings.Join(old, ", "))
-	}
-	return nil
 }
 
 func without(all, some []string) []string {

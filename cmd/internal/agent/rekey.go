@@ -16,7 +16,6 @@ import (
 	"netbank/cluster/journal/command"
 	"netbank/cluster/peer"
 	"netbank/cluster/phrase"
-	"netbank/frontend/partner/webhook"
 	"netbank/session"
 )
 
@@ -127,9 +126,6 @@ func (a *Agent) resealAll(ctx context.Context) (int, error) {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(RekeyParallel)
 	seal := func(secret command.Secret, id uint64, purpose string, sealed []byte) {
-		if len(sealed) == 0 {
-			return
-		}
 		group.Go(func() error {
 			was, err := a.reseal(secret, id, purpose, sealed)
 			if was {
@@ -138,27 +134,7 @@ func (a *Agent) resealAll(ctx context.Context) (int, error) {
 			return err
 		})
 	}
-	for _, k := range a.node.Keys() {
-		seal(command.Secret_SECRET_ROOT_KEY, uint64(k.ID), session.RootKeyPurpose, k.Sealed)
-	}
-	for _, authority := range a.node.Membership().Authorities {
-		seal(command.Secret_SECRET_AUTHORITY, uint64(authority.ID), peer.AuthorityPurpose, authority.Sealed)
-	}
-	for _, p := range a.node.Partners() {
-		seal(command.Secret_SECRET_WEBHOOK, uint64(p.ID), webhook.SecretPurpose(p.ID), p.WebhookSecretSealed)
-	}
-	page, err := a.node.Customers(0)
-	for len(page) > 0 && err == nil {
-		for i := range page {
-			c := &page[i]
-			seal(command.Secret_SECRET_PASSWORD, uint64(c.ID), session.PasswordPurpose(c.ID), c.PasswordSealed)
-			seal(command.Secret_SECRET_TOTP, uint64(c.ID), session.TOTPPurpose(c.ID), c.TOTPSealed)
-			seal(command.Secret_SECRET_PHONE, uint64(c.ID), session.PhonePurpose(c.ID), c.PhoneSealed)
-		}
-		if err = ctx.Err(); err == nil {
-			page, err = a.node.Customers(page[len(page)-1].ID)
-		}
-	}
+	err := eachSecret(ctx, a.node, seal)
 	err = cmp.Or(group.Wait(), err) // the first failure has ended ctx
 	return int(old.Load()), err
 }

@@ -65,6 +65,13 @@ func TestTheKeyEncryptionKeyIsReplacedWhileTheBankIsOpen(t *testing.T) {
 	next, err := kek.Add(path)
 	must(err)
 	must(key.Reload(path))
+	sealedUnder := func(want string) {
+		t.Helper()
+		if got, err := a.sealedUnder(t.Context()); err != nil || strings.Join(got, ",") != want {
+			t.Errorf("the secrets are said to be under %v, want %s: %v", got, want, err)
+		}
+	}
+	sealedUnder(key.Seals())
 	var said *phrase.Phrase
 	whole := false
 	for steps := 0; !whole; steps++ {
@@ -78,6 +85,7 @@ func TestTheKeyEncryptionKeyIsReplacedWhileTheBankIsOpen(t *testing.T) {
 	if !strings.Contains(said.Text, next) || key.Seals() != next {
 		t.Errorf("%s seals, and operators read: %s", key.Seals(), said)
 	}
+	sealedUnder(next) // as at a new leader, which has made no pass yet
 	ended, end := context.WithCancel(t.Context())
 	end()
 	if _, whole, err := a.rekeyOnce(ended, next); whole || err == nil {

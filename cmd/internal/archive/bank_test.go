@@ -147,7 +147,7 @@ func (b *bank) start(t *testing.T, a *Archive, leads bool, adjust ...func(*Confi
 	c.leads.Store(leads)
 	config := Config{
 		Node: c, Feed: b, DataDir: b.dir, Program: "test", SnapshotEvery: 6 * time.Hour, Keep: 72 * time.Hour, KeepEvents: 720 * time.Hour,
-		Resealed: func() bool { return true }, Logger: quiet,
+		SealedUnder: func(context.Context) ([]string, error) { return nil, nil }, Logger: quiet,
 	}
 	for _, f := range adjust {
 		f(&config)

@@ -93,6 +93,9 @@ func (a *Archive) decrypt(name string, to io.Writer, from io.Reader) error {
 
 // putPart writes a part of the log or of the events.
 func (a *Archive) putPart(ctx context.Context, p part, body []byte) error {
+	if _, err := a.admit(ctx, generationOf(p.stream).journal); err != nil {
+		return err
+	}
 	body = s2.Encode(nil, body)
 	encrypted, _, err := a.encrypt(p.name(), p.key, bytes.NewReader(body), int64(len(body)))
 	if err != nil {
@@ -170,6 +173,7 @@ type head struct {
 	Needs uint64         `json:"needs,omitempty"`   // a restore does not get there before a snapshot has this entry
 	Reach journal.Millis `json:"reachMs,omitempty"` // a restore has all that was committed until then, which is later than Stamp in an idle bank
 	At    journal.Millis `json:"atMs"`              // when it was written
+	Keys  []string       `json:"keys,omitempty"`    // presentKeys at that time
 }
 
 const headBytesMax = 4096

@@ -3,7 +3,9 @@ package archive
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 	"time"
@@ -30,18 +32,56 @@ type generation struct {
 func (g generation) String() string          { return fmt.Sprintf("%d-%016x", g.began, g.journal) }
 func (g generation) file(name string) string { return g.String() + "/" + name }
 
+// generationOf returns the generation with which a name begins.
+func generationOf(name string) (g generation) {
+	_, _ = fmt.Sscanf(name, "%d-%x", &g.began, &g.journal)
+	return g
+}
+
 // generations lists the generations, oldest first.
 func (a *Archive) generations(ctx context.Context) (all []generation, err error) {
 	names, err := a.list(ctx, "")
 	for _, name := range names {
-		var g generation
-		if _, err := fmt.Sscanf(name, "%d-%x", &g.began, &g.journal); err == nil && g.String() == name {
+		if g := generationOf(name); g.String() == name {
 			all = append(all, g)
 		}
 	}
 	slices.SortFunc(all, func(a, b generation) int {
 		return cmp.Or(cmp.Compare(a.began, b.began), cmp.Compare(a.journal, b.journal))
 	})
+	return all, err
+}
+
+// rightful leaves out strays: the generations of a journal that has no snapshot here, although another journal has one.
+func (a *Archive) rightful(ctx context.Context, all []generation) ([]generation, error) {
+	if !slices.ContainsFunc(all, func(g generation) bool { return g.journal != all[0].journal }) {
+		return all, nil
+	}
+	owners := make(map[uint64]bool)
+	for _, g := range all {
+		snapshots, err := a.snapshots(ctx, g)
+		if err != nil {
+			return nil, err
+		}
+		if len(snapshots) > 0 {
+			owners[g.journal] = true
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(all), func(g generation) bool { return len(owners) > 0 && !owners[g.journal] }), nil
+}
+
+var errForeign = errors.New("belongs to another journal")
+
+// admit returns the rightful generations, or errForeign if none of them is a journal's. It precedes every part and
+// snapshot, because other storage may be mounted at any time.
+func (a *Archive) admit(ctx context.Context, journal uint64) ([]generation, error) {
+	all, err := a.generations(ctx)
+	if err == nil {
+		all, err = a.rightful(ctx, all)
+	}
+	if err == nil && len(all) > 0 && !slices.ContainsFunc(all, func(g generation) bool { return g.journal == journal }) {
+		err = fmt.Errorf("%s %w; if this bank has lost its disks, stop it and restore it from there, or else name another place in --archive", a, errForeign)
+	}
 	return all, err
 }
 
@@ -154,6 +194,11 @@ func (a *Archive) keys(ctx context.Context, g generation) (ids []string, err err
 	if err != nil {
 		return nil, err
 	}
+	h, err := a.getHead(ctx, g)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, ErrDamaged) {
+		return nil, err
+	}
+	ids = h.Keys
 	for _, s := range snapshots {
 		ids = append(ids, s.keys...)
 	}
@@ -166,8 +211,18 @@ func (a *Archive) keys(ctx context.Context, g generation) (ids []string, err err
 			ids = append(ids, f.key)
 		}
 	}
-	slices.Sort(ids)
-	return slices.Compact(ids), nil
+	return union(ids), nil
+}
+
+// presentKeys returns the key that seals now, and those that are to replace it. The log has a secret under the next one
+// before any part is encrypted under it.
+func (a *Archive) presentKeys() []string {
+	ids := a.key.IDs()
+	return ids[max(slices.Index(ids, a.key.Seals()), 0):]
+}
+
+func union(lists ...[]string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(lists...))))
 }
 
 // moment shows a time as --until takes it.

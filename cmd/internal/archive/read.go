@@ -19,6 +19,9 @@ import (
 // ReadParallel is how many parts a reader fetches ahead.
 const ReadParallel = 16
 
+// WatchFor is how long a restore watches for a cluster that still writes. A leader does so every IdleHeadEvery.
+const WatchFor = 3 * time.Second
+
 // never is later than every time of the journal.
 const never = journal.Millis(math.MaxInt64)
 
@@ -81,6 +84,62 @@ func (p *Plan) Earlier(ctx context.Context) (*Plan, error) {
 	h := p.head
 	h.Index = max(h.Index, p.base.index) // the log must make up for all that the snapshot had
 	return p.archive.planFrom(ctx, p.earlier, h, p.until)
+}
+
+// Keys returns the keys under which the plan's parts are encrypted, and those under which secrets in them may be sealed.
+func (p *Plan) Keys() (parts, secrets []string) {
+	parts = []string{p.base.keys[0]}
+	for _, one := range p.log {
+		parts = append(parts, one.key)
+	}
+	return union(parts), union(p.base.keys, p.head.Keys)
+}
+
+// history lists the generations of the plan's journal.
+func (p *Plan) history(ctx context.Context) ([]generation, error) {
+	all, err := p.archive.generations(ctx)
+	return slices.DeleteFunc(all, func(g generation) bool { return g.journal != p.base.generation.journal }), err
+}
+
+// Running returns a generation of the plan's journal that is written within a time; empty: there is none. It trusts no clock.
+func (p *Plan) Running(ctx context.Context, within time.Duration) (string, error) {
+	first := make(map[generation]journal.Millis)
+	for again := false; ; again = true {
+		all, err := p.history(ctx)
+		if err != nil {
+			return "", err
+		}
+		for _, g := range all {
+			at, err := p.archive.lastWritten(ctx, g)
+			if err != nil || again && at != first[g] {
+				return g.String(), err
+			}
+			first[g] = at
+		}
+		if again {
+			return "", nil
+		}
+		select {
+		case <-ctx.Done():
+			return "", ctx.Err()
+		case <-time.After(within):
+		}
+	}
+}
+
+// LeftBehind returns the older generations that went on after the moment to which an earlier restore has gone back.
+func (p *Plan) LeftBehind(ctx context.Context, after journal.Millis) (names []string, err error) {
+	all, err := p.history(ctx)
+	for _, g := range all {
+		last, err := p.archive.lastPart(ctx, g.file(logName))
+		if err != nil {
+			return nil, err
+		}
+		if g != p.base.generation && g.began <= after && last.stamp > after {
+			names = append(names, g.String())
+		}
+	}
+	return names, err
 }
 
 // planFrom begins with the last of the snapshots.
@@ -175,6 +234,9 @@ func (a *Archive) choose(ctx context.Context, name string, until journal.Millis)
 			return refuse("has %d generations of the name %q", len(all), name)
 		}
 		return all[0], nil
+	}
+	if all, err = a.rightful(ctx, all); err != nil {
+		return generation{}, err
 	}
 	chosen := all[0]
 	for _, g := range all {

@@ -71,10 +71,15 @@ func (t *term) upkeep(ctx context.Context) {
 }
 
 func (t *term) putSnapshot(ctx context.Context) (snapshot, error) {
-	keys := []string{t.archive.key.Seals()}
-	if !t.Resealed() {
-		keys = append(keys, slices.DeleteFunc(t.archive.key.IDs(), func(id string) bool { return id == keys[0] })...)
+	used, err := t.SealedUnder(ctx)
+	if err == nil {
+		_, err = t.archive.admit(ctx, t.generation.journal)
 	}
+	if err != nil {
+		return snapshot{}, err
+	}
+	keys := []string{t.archive.key.Seals()}
+	keys = append(keys, slices.DeleteFunc(used, func(id string) bool { return id == keys[0] })...)
 	backup, err := t.Node.Backup(t.Program, strings.Join(keys, ","))
 	if err != nil {
 		return snapshot{}, fmt.Errorf("take a snapshot: %w", err)
@@ -129,15 +134,15 @@ func (t *term) survey(ctx context.Context, newest *snapshot) error {
 	default:
 		*newest = p.base
 	}
-	all, err := t.archive.generations(ctx)
+	all, err := t.archive.admit(ctx, t.generation.journal)
 	if err != nil {
 		return err
 	}
-	keys := []string{under}
+	var keys, ended []string
 	var failures []error
 	for _, g := range all {
-		if g.journal != t.generation.journal { // both have found the archive empty at the same moment
-			failures = append(failures, fmt.Errorf("another journal writes generation %s there; give each bank its own --archive", g))
+		if g.journal != t.generation.journal {
+			failures = append(failures, t.rival(ctx, g))
 			continue
 		}
 		failures = append(failures, t.prune(ctx, g))
@@ -145,11 +150,24 @@ func (t *term) survey(ctx context.Context, newest *snapshot) error {
 		if err != nil {
 			return err
 		}
+		if g != t.generation && slices.ContainsFunc(more, func(id string) bool { return id != under }) {
+			ended = append(ended, t.archive.path(g.String()))
+		}
 		keys = append(keys, more...)
 	}
-	slices.Sort(keys)
-	t.locked(func() { t.keys, t.keysUnder = slices.Compact(keys), under })
+	t.locked(func() { t.keys, t.ended, t.keysUnder = keys, ended, under })
 	return cmp.Or(failures...)
+}
+
+// rival returns an error if another journal's generation is still written: both have found the archive empty at the same moment.
+func (t *term) rival(ctx context.Context, g generation) error {
+	at, err := t.archive.lastWritten(ctx, g)
+	since := t.Node.Now() - millis(SeenAgeMax)
+	t.locked(func() { since = max(since, t.leadsSince) })
+	if err == nil && at > since {
+		err = fmt.Errorf("another journal writes generation %s there; give each bank its own --archive", g)
+	}
+	return err
 }
 
 // prune removes what no restore to a moment within Keep needs. So the newest snapshot and the log after it always stay. It

@@ -10,7 +10,6 @@ import (
 	"io/fs"
 	"log/slog"
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"time"
 
@@ -55,9 +54,9 @@ type Config struct {
 	SnapshotEvery time.Duration // between two snapshots
 	Keep          time.Duration // how far a restore can go back
 	KeepEvents    time.Duration
-	// Resealed reports whether all secrets in the journal are sealed under the key that seals now.
-	Resealed func() bool
-	Logger   *slog.Logger
+	// SealedUnder returns the keys under which the secrets in the journal are sealed.
+	SealedUnder func(context.Context) ([]string, error)
+	Logger      *slog.Logger
 }
 
 // Status is what a coordinator knows of the archive.
@@ -70,6 +69,8 @@ type Status struct {
 	Err error
 	// Keys are the key-encryption keys that parts of the archive need; nil: not known yet.
 	Keys []string
+	// Ended are the folders of other generations that need an old key. Pruning never removes all of them.
+	Ended []string
 	// SharesDisk says that the archive is in the file system of the data directory.
 	SharesDisk bool
 }
@@ -93,16 +94,16 @@ type Writer struct {
 	location uint64        // journal.ArchiveNote.Location
 	every    time.Duration // PartEvery, except in tests
 
-	mu         sync.Mutex
-	leadsSince journal.Millis // 0: it does not lead
-	generation generation
-	reach      journal.Millis
-	needs      uint64 // see head
-	keys       []string
-	keysUnder  string // the key that sealed when they were listed
-	sharesDisk bool
-	failures   [tasks]error
-	logged     [tasks]time.Time
+	mu          sync.Mutex
+	leadsSince  journal.Millis // 0: it does not lead
+	generation  generation
+	reach       journal.Millis
+	needs       uint64 // see head
+	keys, ended []string
+	keysUnder   string // the key that sealed when they were listed
+	sharesDisk  bool
+	failures    [tasks]error
+	logged      [tasks]time.Time
 }
 
 // NewWriter returns the writer of a coordinator.
@@ -126,7 +127,7 @@ func (w *Writer) Status() Status {
 		s.Lag = max(time.Duration(w.Node.Now()-cmp.Or(w.reach, w.leadsSince))*time.Millisecond, 0)
 	}
 	if w.keysUnder == w.archive.key.Seals() {
-		s.Keys = w.keys
+		s.Keys, s.Ended = union(w.keys, w.archive.presentKeys()), w.ended
 	}
 	return s
 }
@@ -223,6 +224,7 @@ type term struct {
 	*Writer
 	generation generation
 	head       head          // as last written, or about to be; owned by lead
+	written    uint64        // the Index of the head in the storage; 0: there is none
 	resurvey   chan struct{} // asks upkeep for a survey
 }
 
@@ -240,8 +242,17 @@ func (w *Writer) lead(ctx context.Context) {
 			return false
 		}
 		var err error
-		if !well { // after a failure, other storage may be mounted there
+		if t != nil {
+			if err = t.checkHead(ctx); errors.Is(err, errSwapped) {
+				well = false
+				return false // Run begins a new term
+			}
+		}
+		if err == nil && !well {
 			err = w.claim(ctx)
+		}
+		if errors.Is(err, errForeign) {
+			w.locked(func() { w.reach = 0 })
 		}
 		if err == nil && t == nil {
 			if t, err = w.resume(ctx); err == nil {
@@ -263,7 +274,11 @@ func (w *Writer) lead(ctx context.Context) {
 	if well && w.Node.Leading() {
 		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), StopWait)
 		defer cancel()
-		if err := t.flush(last); err != nil && !errors.Is(err, replica.ErrNotLeader) {
+		err := t.checkHead(last)
+		if err == nil {
+			err = t.flush(last)
+		}
+		if err != nil && !errors.Is(err, replica.ErrNotLeader) {
 			w.Logger.Warn("archive: the last entries were not written; the next leader writes them", "error", err)
 		}
 	}
@@ -272,13 +287,9 @@ func (w *Writer) lead(ctx context.Context) {
 // claim makes sure that the archive is this journal's or nobody's, and that the journal knows of it.
 func (w *Writer) claim(ctx context.Context) error {
 	at := w.Node.LogPosition()
-	all, err := w.archive.generations(ctx)
+	all, err := w.archive.admit(ctx, at.Journal)
 	if err != nil {
 		return err
-	}
-	if len(all) > 0 && !slices.ContainsFunc(all, func(g generation) bool { return g.journal == at.Journal }) {
-		return fmt.Errorf("%s belongs to another journal; if this bank has lost its disks, stop it and restore it from there, "+
-			"or else name another place in --archive", w.archive)
 	}
 	if err := w.prepare(ctx, at.Location != w.location || len(all) > 0); err != nil || at.Location == w.location {
 		return err
@@ -308,12 +319,27 @@ func (w *Writer) resume(ctx context.Context) (*term, error) {
 	if err != nil && !fresh {
 		return nil, err
 	}
-	t.head = h
+	t.head, t.written = h, h.Index
 	w.locked(func() { w.generation, w.reach, w.needs = t.generation, h.Reach, h.Needs })
 	if fresh {
 		t.skip()
 	}
 	return t, nil
+}
+
+var errSwapped = errors.New("the archive's head is not the one that was written")
+
+// checkHead notices that the storage was emptied, or swapped for another archive or another copy of this one.
+func (t *term) checkHead(ctx context.Context) error {
+	h, err := t.archive.getHead(ctx, t.generation)
+	switch {
+	case errors.Is(err, ErrDamaged): // the next one replaces it
+	case err != nil && !errors.Is(err, fs.ErrNotExist):
+		return err
+	case h.Index < t.written || h.Index > t.written && t.continues(h) != nil:
+		return errSwapped
+	}
+	return nil
 }
 
 // continues checks that the log has the archive's last entry. It has not if the disks were set back to an earlier state.
@@ -380,11 +406,11 @@ func (t *term) advance(ctx context.Context, until journal.Millis) error {
 		}
 	})
 	if time.Duration(now-h.At)*time.Millisecond >= t.every*(IdleHeadEvery/PartEvery) || h.Needs != t.head.Needs { // At is 0 after new entries
-		h.At = now
+		h.At, h.Keys = now, t.archive.presentKeys()
 		if err := t.archive.putHead(ctx, t.generation, h); err != nil {
 			return err
 		}
-		t.head = h
+		t.head, t.written = h, h.Index
 	}
 	t.locked(func() {
 		if t.needs == 0 && h.Needs == 0 {

@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -99,6 +100,106 @@ func TestNewEmptyJournalIsRefused(t *testing.T) {
 		}
 		b.holds(t, a, "")
 	})
+}
+
+// mount puts other storage in the place of an archive's, in one step.
+func mount(t *testing.T, at *Archive, storage string) {
+	t.Helper()
+	if err := errors.Join(os.Symlink(storage, at.location+".new"), os.Rename(at.location+".new", at.location)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestArchiveMountedUnderAnEmptyBankIsLeftAlone(t *testing.T) {
+	t.Parallel()
+	a, b := inDirectory(t), newBank(t)
+	real := b.start(t, a, true)
+	real.parts(t, 1)
+	real.stop()
+	point := inDirectory(t)
+	mount(t, point, t.TempDir())
+	empty := newBank(t).start(t, point, true)
+	empty.parts(t, 1)
+	mount(t, point, a.location)
+	empty.commit(3)
+	empty.fails(t, "belongs to another journal")
+	eventually(t, "the status promises nothing", func() bool { return empty.writer.Status().Reaches.IsZero() })
+	g := empty.writer.Status().Generation
+	wantError(t, point.putPart(t.Context(), point.newPart(g+"/"+eventsName, 1, 1, 1), nil), "belongs to another journal")
+	empty.stop()
+	if written := must(filepath.Glob(a.path(g + "/*/*"))); len(written) > 0 {
+		t.Errorf("the empty bank has written %v", written)
+	}
+	b.holds(t, a, "")
+}
+
+func TestOlderCopyOfTheArchiveIsNoticedAtOnce(t *testing.T) {
+	t.Parallel()
+	a, b, older := inDirectory(t), newBank(t), t.TempDir()
+	mount(t, a, t.TempDir())
+	c := b.start(t, a, true)
+	c.parts(t, 1)
+	c.stop()
+	if err := os.CopyFS(older, os.DirFS(a.location)); err != nil {
+		t.Fatal(err)
+	}
+	c = b.start(t, a, true)
+	c.parts(t, 2)
+	mount(t, a, older)
+	c.parts(t, 1)
+	eventually(t, "it is whole", func() bool { _, _, err := replay(a, "", time.Time{}); return err == nil })
+	b.holds(t, a, "")
+}
+
+func TestStrayGenerationStopsNobodyButItself(t *testing.T) {
+	for _, snapshot := range []bool{false, true} {
+		a, b, elsewhere, other := inDirectory(t), newBank(t), inDirectory(t), newBank(t)
+		for archive, bank := range map[*Archive]*bank{a: b, elsewhere: other} {
+			c := bank.start(t, archive, true)
+			c.parts(t, 1)
+			c.stop()
+		}
+		if !snapshot {
+			os.Remove(files(elsewhere, "snapshots/*")[0])
+		}
+		stray := filepath.Dir(files(elsewhere, headName)[0])
+		if err := os.CopyFS(a.path(filepath.Base(stray)), os.DirFS(stray)); err != nil {
+			t.Fatal(err)
+		}
+		b.pass(time.Second)
+		c := b.start(t, a, true)
+		c.parts(t, 1)
+		if !snapshot {
+			other.start(t, a, true).fails(t, "belongs to another journal")
+			b.holds(t, a, "")
+		}
+	}
+}
+
+func TestRunningClusterIsSeenFromEveryGeneration(t *testing.T) {
+	t.Parallel()
+	a, b := inDirectory(t), newBank(t)
+	old := b.start(t, a, true)
+	old.parts(t, 1)
+	next, gap := b.restored(t), b.LogPosition().Stamp
+	old.parts(t, 1)
+	old.stop()
+	c := next.start(t, a, true)
+	c.parts(t, 1)
+	p := must(a.Plan(t.Context(), "0", time.Time{}))
+	eventually(t, "it is seen", func() bool { return must(p.Running(t.Context(), 100*time.Millisecond)) == c.writer.Status().Generation })
+	c.stop()
+	time.Sleep(100 * time.Millisecond) // a call that was under way
+	if name := must(p.Running(t.Context(), 100*time.Millisecond)); name != "" {
+		t.Errorf("%s is said to be running", name)
+	}
+	newest := must(a.Plan(t.Context(), c.writer.Status().Generation, time.Time{}))
+	if got := must(newest.LeftBehind(t.Context(), gap)); !slices.Equal(got, []string{p.Generation}) {
+		t.Errorf("what the restore has left out is said to be in %v", got)
+	}
+	if got := must(newest.LeftBehind(t.Context(), b.LogPosition().Stamp)); got != nil {
+		t.Errorf("after its last entry, %v is said to have more", got)
+	}
 }
 
 func TestOlderCopyOfTheDisksIsRefused(t *testing.T) {
@@ -281,6 +382,9 @@ func TestOldKeyIsNeededUntilItsPartsArePruned(t *testing.T) {
 	a, b := must(Open(t.TempDir(), S3{}, key)), newBank(t)
 	c := b.start(t, a, true, func(c *Config) { c.Keep, c.KeepEvents = time.Hour, time.Hour })
 	c.parts(t, 1)
+	if node, place := c.writer.Status().Keys, must(a.Inspect(t.Context(), "", false)).Generations[0].Keys; len(node) != 2 || len(place) != 2 {
+		t.Errorf("the log may have a secret under the next key, but the keys are %v and %v", node, place)
+	}
 	key.Follow("root", key.SealNewest("root", nil))
 	c.parts(t, 1)
 	if keys := c.writer.Status().Keys; len(keys) != 2 {
@@ -295,4 +399,17 @@ func TestOldKeyIsNeededUntilItsPartsArePruned(t *testing.T) {
 	c.age(t, a)
 	eventually(t, "the old key is free", func() bool { return slices.Equal(c.writer.Status().Keys, []string{newID}) })
 	b.holds(t, onlyNew, "")
+}
+
+func TestEndedGenerationThatNeedsAnOldKeyIsNamed(t *testing.T) {
+	t.Parallel()
+	a, b := inDirectory(t), newBank(t)
+	old := b.start(t, a, true)
+	old.parts(t, 1)
+	old.stop()
+	c := b.restored(t).start(t, must(Open(a.location, S3{}, must(kek.New(make([]byte, kek.Size))))), true)
+	c.caughtUp(t)
+	if got := c.writer.Status().Ended; !slices.Equal(got, []string{a.path(old.writer.Status().Generation)}) {
+		t.Errorf("the folders to delete are %v", got)
+	}
 }

@@ -72,6 +72,9 @@ func TestAtMostOneDebit_EveryDiskIsLost(t *testing.T) {
 			}
 			d.withoutPaymentIDsTheHoldStays(began)
 			restored := d.restore("restored", "--archive", d.archive)
+			if !full {
+				d.secondRestore(restored.Stamp)
+			}
 			lost := d.reconciliationListsWhatIsLost(began)
 			repeated := d.partnersRepeat(lost)
 			kept := d.restrictionsAreBack(restored.Stamp.Time())
@@ -259,6 +262,24 @@ func (d *disaster) withoutPaymentIDsTheHoldStays(from time.Time) {
 	}
 }
 
+// secondRestore restores again while the restored bank runs and is held.
+func (d *disaster) secondRestore(gap journal.Millis) {
+	d.await("the new generation's snapshot", func() bool {
+		all, _ := filepath.Glob(filepath.Join(d.archive, "[1-9]*", "snapshots", "*"))
+		return len(all) > 0
+	})
+	says := func(code int, text string, flags ...string) {
+		d.t.Helper()
+		if said := d.command(code, d.restoreArgs("second", flags...)...); !strings.Contains(said, text) {
+			d.t.Errorf("%v does not say %q:\n%s", flags, text, said)
+		}
+	}
+	says(agent.ExitUsage, "still being written", "--yes")
+	says(0, "lost is whatever happened after "+gap.Time().UTC().Format(time.RFC3339Nano), "--dry-run")
+	says(0, "--until is 2100-01-01T08:00:00+08:00, which is 2100-01-01T00:00:00Z", "--dry-run", "--until", "2100-01-01T08:00:00+08:00")
+	says(0, "simulated core", "--yes", "--drill")
+}
+
 // standing returns the debits that the core has booked and not reversed.
 func (d *disaster) standing() []entry {
 	return slices.DeleteFunc(readLines[entry](d.rig, d.demo.Core.Admin+"/ledger/references"), func(e entry) bool { return e.Debits == 0 || e.Reversed })
@@ -365,7 +386,7 @@ func (d *disaster) damageIsNamed() {
 	parts = slices.DeleteFunc(parts, func(part string) bool {
 		return !strings.HasPrefix(part, generation) || strings.Contains(filepath.Base(part), ".")
 	})
-	args, part := d.restoreArgs("damaged", "--yes", "--generation", filepath.Base(generation)), parts[len(parts)-2]
+	args, part := d.restoreArgs("damaged", "--yes", "--drill", "--generation", filepath.Base(generation)), parts[len(parts)-2]
 	f := func(err error, names string) {
 		d.t.Helper()
 		if err != nil {
