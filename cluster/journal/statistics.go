@@ -111,7 +111,7 @@ func causeOf(r *paymentRecord) Cause {
 		return CauseReversed
 	case ReasonDeclined:
 		return CauseDeclined
-	case ReasonSingleLimit, ReasonPeriodLimit, ReasonCustomerLimit, ReasonRefundLimit:
+	case ReasonSingleLimit, ReasonPeriodLimit, ReasonCustomerLimit, ReasonRefundLimit, ReasonBankPaymentLimit, ReasonBankDayLimit, ReasonBankMandateLimit:
 		return CauseOverLimit
 	case ReasonNoMandate:
 		return CauseNoMandate

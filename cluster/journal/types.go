@@ -174,8 +174,12 @@ const (
 	ReasonNotRefundable // the original is not settled, or older than RefundFor
 	ReasonRefundLimit   // above what is left of the original
 	ReasonDisputed      // a disagreement about the original, or about one of its refunds, is open or has left it Contradicted
+	// The reasons for a debit above one of the bank's own limits; see TierLimits.
+	ReasonBankPaymentLimit
+	ReasonBankDayLimit
+	ReasonBankMandateLimit
 
-	lastReason = ReasonDisputed
+	lastReason = ReasonBankMandateLimit
 )
 
 func (r Reason) String() string {
@@ -183,7 +187,7 @@ func (r Reason) String() string {
 		"", "declined", "not-sent", "expired", "cancelled-by-partner", "cancelled-by-customer", "reversed", "no-answer", "core-uncertain",
 		"core-unavailable", "restored", "core-differs", "resolved-by-operator",
 		"mandate-not-in-force", "single-limit", "period-limit", "customer-limit", "customer-blocked", "account-removed", "not-refundable", "refund-limit",
-		"original-disputed",
+		"original-disputed", "bank-payment-limit", "bank-day-limit", "bank-mandate-day-limit",
 	}
 	if int(r) < len(names) {
 		return names[r]
