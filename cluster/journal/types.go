@@ -178,8 +178,9 @@ const (
 	ReasonBankPaymentLimit
 	ReasonBankDayLimit
 	ReasonBankMandateLimit
+	ReasonRiskDenied // by the bank's risk check, of a payment, a debit or a consent; see Denial
 
-	lastReason = ReasonBankMandateLimit
+	lastReason = ReasonRiskDenied
 )
 
 func (r Reason) String() string {
@@ -187,7 +188,7 @@ func (r Reason) String() string {
 		"", "declined", "not-sent", "expired", "cancelled-by-partner", "cancelled-by-customer", "reversed", "no-answer", "core-uncertain",
 		"core-unavailable", "restored", "core-differs", "resolved-by-operator",
 		"mandate-not-in-force", "single-limit", "period-limit", "customer-limit", "customer-blocked", "account-removed", "not-refundable", "refund-limit",
-		"original-disputed", "bank-payment-limit", "bank-day-limit", "bank-mandate-day-limit",
+		"original-disputed", "bank-payment-limit", "bank-day-limit", "bank-mandate-day-limit", "risk-denied",
 	}
 	if int(r) < len(names) {
 		return names[r]
