@@ -103,13 +103,14 @@ func (l Listing) Find(difference *Contradiction) *Contradiction {
 }
 
 // listDifferences adds what is not on the list yet, as far as there is room. Unlike an answer of the core, a difference
-// neither reopens a closed entry nor takes its place: a file that is read again says nothing new.
+// reopens a closed entry only if the command says so: a file that is read again says nothing new.
 func (m *Machine) listDifferences(c *command.ListDifferences, out *Result) {
 	if len(c.GetDifferences()) > m.limits.Differences {
 		out.Verdict = BadCommand
 		return
 	}
 	var fresh, known []Contradiction
+	var refuted []*Contradiction
 	listed := NewListing(m.contradictions)
 	for _, d := range c.GetDifferences() {
 		entry, ok := DifferenceOf(d)
@@ -117,11 +118,17 @@ func (m *Machine) listDifferences(c *command.ListDifferences, out *Result) {
 			out.Verdict = BadCommand
 			return
 		}
-		if listed.Find(&entry) == nil {
+		same := listed.Find(&entry)
+		if same == nil {
 			fresh = append(fresh, entry)
-		} else {
-			known = append(known, entry)
+			continue
 		}
+		if known = append(known, entry); d.Reopens && same.Closed != 0 && m.version >= VersionArchive {
+			refuted = append(refuted, same)
+		}
+	}
+	for _, same := range refuted {
+		m.repeated(same)
 	}
 	for i := range known {
 		m.noteLost(&known[i], true)

@@ -121,7 +121,7 @@ func (t *terminal) printHoldAfter(r *reconciliation) {
 		t.say("")
 		t.printHold(l.Hold)
 		if r.InPeriod == 0 {
-			t.say("A file without lines in its period covers nothing, because an older file would look the same.")
+			t.say("A file without a line from the gap or later covers nothing, because an older file would look the same.")
 			t.say(`If it was exported after the gap, the core has booked nothing in that time: end the hold with "netbank hold release".`)
 		} else if !comparedInFull(r.Report) {
 			t.say(`This file covers nothing, because some lines were not compared or have warnings. Get a better one, or use "netbank hold release".`)

@@ -86,7 +86,7 @@ func (c *reconcileCommand) Run(t *terminal) error {
 		return usage("%s: %w. Nothing was changed", c.name(), err)
 	}
 	if err == nil {
-		err = c.list(&done, period, basis.Restored)
+		err = c.list(&done, period, basis)
 	}
 	if err != nil {
 		return err
@@ -195,14 +195,17 @@ func (c *reconcileCommand) payments(since, until time.Time, f func(*ops.Payment)
 }
 
 // list reports the differences to the node.
-func (c *reconcileCommand) list(done *reconciliation, period reconcile.Period, restored bool) error {
+func (c *reconcileCommand) list(done *reconciliation, period reconcile.Period, basis *ops.ReconciliationBasis) error {
 	all := &done.Differences
 	body := ops.ReconciliationRequest{File: c.name(), Lines: uint32(done.Lines), Until: period.End(), Differences: []ops.Difference{}, Reason: c.Reason}
 	for _, f := range all.List[:min(len(all.List), ops.DifferencesMax)] {
 		body.Differences = append(body.Differences, f.Difference)
 	}
 	body.Further = uint32(all.Count - len(body.Differences))
-	if restored {
+	if basis.Reopens {
+		body.Written = period.Written
+	}
+	if basis.Restored {
 		if err := c.afterRestore(&body, period, done.Report); err != nil {
 			return err
 		}

@@ -1674,6 +1674,8 @@ components:
         now: {type: string, format: date-time, description: "The journal's time."}
         clockAheadMs: {type: integer, description: "Add it to a time of the journal to get the time of day."}
         restored: {type: boolean, description: "The bank was restored lately, and takes covers, keysOnly and sent."}
+        gapFromMs: {type: integer, description: "The journal's time at which the gap of a hold begins. Missing: there is no hold."}
+        reopens: {type: boolean, description: "The node takes written."}
         prunedReference: {type: string, description: "The highest reference of a payment that the journal has dropped. An unknown reference up to this one is too old to be compared. Missing: none was dropped."}
         receiptsKeptMs: {type: integer, description: "How long a granted payment is kept after its end."}
         from: {type: string, format: date-time, description: "The query's from in the bank's time zone. Missing: the query has none, or a malformed one."}
@@ -1686,6 +1688,7 @@ components:
         file: {type: string, description: "The file's name, for the audit."}
         lines: {type: integer, minimum: 0}
         until: {type: string, format: date-time, description: "When the file ends."}
+        written: {type: string, format: date-time, description: "When the file was made. If this and until are after a closing with stateStands, the same difference reopens the entry, and counts as new."}
         covers:
           type: object
           description: The period that was named for the file, up to when it was written. Without it, or without lines, the file does not help to end a hold.

@@ -58,7 +58,7 @@ func (p *port) reconciliationBasis(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	basis := ReconciliationBasis{Now: timeOf(p.Bank.Now()), ClockAheadMs: p.Bank.Status().Clock.Deviation.Milliseconds(), PrunedReference: p.Records.PrunedReference()}
-	basis.Restored = p.lostIDs().To != 0
+	basis.Restored, basis.GapFromMs, basis.Reopens = p.lostIDs().To != 0, int64(p.Bank.Status().Counts.Restored), true
 	if p.Archive != nil {
 		basis.ReceiptsKeptMs = int64(p.Archive.Retention().Receipts)
 	}
@@ -87,7 +87,7 @@ func (p *port) reconcile(w http.ResponseWriter, r *http.Request) {
 		attributes: []any{"lines", in.Lines, "differences", len(differences) + int(in.Further)},
 		preview: func(*Members) (_ sentences, err error) {
 			if err = p.catchUp(); err == nil {
-				out, fresh, err = p.previewReconciliation(differences)
+				out, fresh, err = p.previewReconciliation(&in, differences)
 				out.Unlisted, held = out.Unlisted+int(in.Further), p.hold() != nil
 			}
 			return nil, err
@@ -131,15 +131,20 @@ func readReconciliation(in *ReconciliationRequest, body io.Reader) (differences 
 	return differences, nil
 }
 
-// previewReconciliation says where the differences will be on the list, and returns those that are not on it yet.
-func (p *port) previewReconciliation(differences []*command.Difference) (out Reconciled, fresh []*command.Difference, err error) {
+// previewReconciliation says where the differences will be on the list, and returns those that are not on it yet, after
+// those that reopen an entry.
+func (p *port) previewReconciliation(in *ReconciliationRequest, differences []*command.Difference) (out Reconciled, fresh []*command.Difference, err error) {
 	all, _, err := p.Bank.Contradictions()
 	listed := journal.NewListing(all)
+	var reopening []*command.Difference
 	for _, d := range differences {
 		entry, _ := journal.DifferenceOf(d)
 		switch c := listed.Find(&entry); {
 		case c == nil:
 			fresh = append(fresh, d)
+		case c.Closed != 0 && p.refutes(in, c):
+			d.Reopens = true
+			reopening = append(reopening, d)
 		case c.Closed != 0:
 			out.Closed++
 		default:
@@ -148,7 +153,18 @@ func (p *port) previewReconciliation(differences []*command.Difference) (out Rec
 	}
 	out.New = min(len(fresh), journal.DefaultLimits().Contradictions-len(all))
 	out.Unlisted = len(fresh) - out.New
-	return out, fresh, err
+	out.New += len(reopening)
+	return out, append(reopening, fresh...), err
+}
+
+// refutes reports whether the file is newer than an operator's word that the payment's state stands.
+func (p *port) refutes(in *ReconciliationRequest, c *journal.Contradiction) bool {
+	closed := c.Closed.Time().Add(p.Bank.Status().Clock.Deviation)
+	if !in.Until.After(closed) || !in.Written.After(closed) {
+		return false
+	}
+	payment, found, _ := p.Records.Payment(c.Payment)
+	return found && !payment.Contradicted && payment.Reason != journal.ReasonRestored
 }
 
 func (p *port) commitReconciliation(r *http.Request, in *ReconciliationRequest, all, fresh []*command.Difference, out *Reconciled) error {
@@ -169,7 +185,7 @@ func (p *port) commitReconciliation(r *http.Request, in *ReconciliationRequest, 
 		if err := p.Records.Current(); err != nil {
 			return fmt.Errorf("%w: %w", cluster.ErrUnknown, err)
 		}
-		_, left, err := p.previewReconciliation(fresh[:out.New])
+		_, left, err := p.previewReconciliation(in, fresh[:out.New])
 		if err != nil {
 			return err
 		}

@@ -79,6 +79,29 @@ func TestReconcile_ListsEachDifferenceOnceAndReopensNone(t *testing.T) {
 	}
 }
 
+func TestReconcile_ANewerFileRefutesThatTheStateStands(t *testing.T) {
+	j := newJournalBank(t)
+	p := j.paymentIn(journal.StateAuthorised)
+	j.must(&journal.Command{Body: &command.Command_Settle{Settle: &command.Settle{PaymentId: p.ID[:], Outcome: command.Outcome_OUTCOME_APPROVED}}})
+	h, closing := j.port(nil), "/api/v1/disagreements/"+p.ID.String()+"/close"
+	f := func(until, written time.Duration, want string) {
+		t.Helper()
+		now, reversed := j.m.Now().Time(), Difference{Payment: p.ID.String(), Reference: p.Wire.RRN, Said: journal.SaidReversed}
+		body, _ := json.Marshal(ReconciliationRequest{Until: now.Add(until), Written: now.Add(written), Differences: []Difference{reversed}})
+		sendAs(t, h, "ann", "POST", reconciliationPath, string(body), 200, want)
+	}
+	f(0, 0, `"new":1`)
+	sendAs(t, h, "ann", "POST", closing, `{"reason":"booked again","stateStands":true}`, 200)
+	f(-time.Hour, time.Hour, `"closed":1`) // a copy of yesterday's file
+	f(time.Hour, -time.Hour, `"closed":1`) // the same file, with --date today
+	f(time.Hour, time.Hour, `"new":1,"open":0,"closed":0,"unlisted":0`)
+	if !j.m.Disputed(p.ID) {
+		t.Error("the payment can be refunded")
+	}
+	sendAs(t, h, "ann", "POST", closing, `{"reason":"it stays reversed"}`, 200)
+	f(time.Hour, time.Hour, `"closed":1`)
+}
+
 func TestReconcile_CountsWhatTheListHasNoRoomForOnce(t *testing.T) {
 	j := newJournalBank(t)
 	h := j.port(nil)

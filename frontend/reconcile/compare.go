@@ -51,7 +51,7 @@ func (all *Findings) add(f Finding) {
 type Report struct {
 	Lines    int       `json:"lines"`         // of the file, without header and blank ones
 	Matched  int       `json:"matched"`       // payments about which file and journal agree
-	InPeriod int       `json:"inPeriod"`      // payments with a line that were not granted before the period
+	InPeriod int       `json:"inPeriod"`      // payments with a line that were granted neither before the period nor before a hold's gap
 	TooOld   int       `json:"tooOld"`        // lines about payments that the journal has dropped
 	From     time.Time `json:"from,omitzero"` // missing: the journal's first payment
 	To       time.Time `json:"to"`
@@ -197,7 +197,7 @@ func (c *comparison) payment(p *ops.Payment, lines []line) {
 	b := bookingOf(lines, direction)
 	c.totals.addLines(lines)
 	c.fitness.add(p, b)
-	if len(lines) > 0 && (p.RRN == "" || p.Granted+c.basis.ClockAheadMs > c.widest.from) {
+	if len(lines) > 0 && (p.RRN == "" && p.Changed >= c.basis.GapFromMs || p.Granted+c.basis.ClockAheadMs > c.widest.from && p.Granted > c.basis.GapFromMs) {
 		c.InPeriod++
 	}
 	unordered := c.file.unordered(lines)
@@ -254,19 +254,25 @@ func (c *comparison) payment(p *ops.Payment, lines []line) {
 	}
 }
 
+// grantedWithin is how soon after its ID was made a debit is usually granted.
+const grantedWithin = time.Second
+
 // withoutPayment handles the lines about a reference or id that no payment has.
 func (c *comparison) withoutPayment(lines []line) {
 	p := ops.Payment{State: journal.StateNone.String(), RRN: c.file.referenceOf(lines[0])}
 	// A host's references say nothing of their age.
 	old := p.RRN <= c.basis.PrunedReference && (c.owners == nil || c.basis.Now.Sub(cmp.Or(c.given.From, c.given.End())) > c.kept())
+	earlier := false // lost by an earlier restore
 	if id := journal.PaymentID(lines[0].key); lines[0].key.reference() == "" {
-		p.ID, old = id.String(), c.dropped(id)
+		p.ID, old, earlier = id.String(), c.dropped(id), int64(id.Made())+grantedWithin.Milliseconds() < c.basis.GapFromMs
 	}
 	if old {
 		c.TooOld += len(lines)
 		return
 	}
-	c.InPeriod++
+	if !earlier {
+		c.InPeriod++
+	}
 	c.totals.addLines(lines)
 	for _, direction := range [...]state{debited, refunded} {
 		if b := sumOf(lines, direction); b.postings > 0 {

@@ -205,6 +205,22 @@ func TestAnOldFileHasNoLineInALaterPeriod(t *testing.T) {
 	}
 }
 
+func TestAFileFromBeforeTheGapHasNoLineInItsOwnDay(t *testing.T) {
+	all := series(3, time.Minute, time.Minute)
+	day := Period{From: time.UnixMilli(all[0].Granted).Add(-time.Hour), To: time.UnixMilli(all[0].Granted).Add(time.Hour)}
+	f := func(lines string, gapFrom int64, want int) {
+		t.Helper()
+		if r, err := compare(t, lines, day, ops.ReconciliationBasis{GapFromMs: gapFrom}, all...); err != nil || r.InPeriod != want {
+			t.Errorf("gap from %d: %+v, %v", gapFrom, r, err)
+		}
+	}
+	f(linesFor(1, 3), all[2].Granted, 0)
+	f(linesFor(1, 3), all[2].Granted-1, 1)
+	lost, _ := journal.ParsePaymentID("01a2b7dd-112b-7f00-b698-002919a9321d")
+	f(linesFor(1, 3)+lost.String()+",12.34,CNY,debited\n", int64(lost.Made()), 1)
+	f(linesFor(1, 3)+lost.String()+",12.34,CNY,debited\n", int64(lost.Made())+60_000, 0) // an earlier restore lost it
+}
+
 func TestAnIncompleteListOfPaymentsGivesNoReport(t *testing.T) {
 	broken := errors.New("broken")
 	file, err := Read(strings.NewReader(header + linesFor(1, 2)))

@@ -84,6 +84,9 @@ func TestAColumnThatMayChangeALineIsReadOrRefusesTheFile(t *testing.T) {
 	f("交易类型", "消费冲正", "消费", "成功,退货", reversedA)
 	f("交易类型", "预授权", "消费", "成功,退款",
 		allAgree+`; ignored 交易类型; warning the column "交易类型" is not read, but only 1 of 2 comparable lines have "预授权" (first in line 2)…`)
+	for _, name := range []string{"error message", "Fail Reason", "resp_msg", "失败原因", "返回信息"} {
+		f(name, "no funds left", "", "退款,", allAgree+`; ignored `+name+`; warning the column "`+name+`" is not read, but only 1 of 2 comparable lines have…`)
+	}
 	f("交易类型", "消费", "消费", "已扣款,退款", `line 4: the column "交易类型" has "退款", which contradicts…`)
 	f("借贷标志", "借", "D", "成功,贷", allAgree)
 	f("DR/CR", "C", "C", "成功,D", "…the opposite of the journal's, for 3 of 3 payments; give --view payee…")

@@ -131,7 +131,7 @@ const (
 	roleTime                  // with or without a date
 	roleFlag                  // whether the line is reversed
 	roleDirection             // debit or credit
-	roleWords                 // a kind, or another state; values that are not known are surveyed
+	roleWords                 // a kind, another state or an error's text; values that are not known are surveyed
 	roleOutcome               // surveyed, and a failure refuses the file
 	roleReversal              // a debit or a refund with a value refuses the file
 )
@@ -156,7 +156,8 @@ var roles = []struct {
 		`(账户|银行卡|卡|证件|客户|[付收]款[人方]|商户|商品|(交易)?渠道|终端|机构|网点|柜员|手续费|批次|钞汇|对账|通知)(类型|种类|状态|标志|编?号|名称?|代码)?|[户姓]名|支付方式)$`)},
 	{roleOutcome, regexp.MustCompile(`(response|resp|result|return|error|status|action)code$|^(rc|response)$|(应答|响应|返回|错误|状态)代?码$|` +
 		`^(is|是否)?(success(ful)?|valid|approved|成功|有效)(flag|标志)?$`)},
-	{roleWords, regexp.MustCompile(`(type?|kind|status|state|result|operation|类型|种类|类别|状态|结果|交易名称|(processing|proc|transaction|txn)code|^mti|(处理|交易)代?码)$`)},
+	{roleWords, regexp.MustCompile(`(type?|kind|status|state|result|operation|类型|种类|类别|状态|结果|交易名称|(processing|proc|transaction|txn)code|^mti|(处理|交易)代?码)$|` +
+		`^err|error|fail|reject|declin|(response|resp|result|return|status)(message|msg|text|desc|description|reason)$|错误|失败|拒绝|异常|(应答|响应|返回|结果)(信息|描述|说明)`)},
 }
 
 // kindOfEntry matches the columns in which "credit" is a side of the account, and no kind of card.

@@ -7318,7 +7318,7 @@ func (x *Coverage) GetUnreported() bool {
 }
 
 // ListDifferences adds differences between the core's end-of-day file and the journal to the reconciliation list. Those
-// that are on it, open or closed, stay as they are.
+// that are on it, open or closed, stay as they are, unless Difference.reopens is set.
 type ListDifferences struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Differences []*Difference          `protobuf:"bytes,1,rep,name=differences,proto3" json:"differences,omitempty"`
@@ -7378,8 +7378,10 @@ type Difference struct {
 	Reference string                 `protobuf:"bytes,2,opt,name=reference,proto3" json:"reference,omitempty"`                  // field 37; may be empty if there is a payment_id
 	Said      string                 `protobuf:"bytes,3,opt,name=said,proto3" json:"said,omitempty"`                            // debited, other-debit, debited-twice, reversed, declined or missing
 	// What the core has debited; 0 and empty if nothing.
-	DebitedMinor  int64  `protobuf:"varint,4,opt,name=debited_minor,json=debitedMinor,proto3" json:"debited_minor,omitempty"`
-	Currency      string `protobuf:"bytes,5,opt,name=currency,proto3" json:"currency,omitempty"`
+	DebitedMinor int64  `protobuf:"varint,4,opt,name=debited_minor,json=debitedMinor,proto3" json:"debited_minor,omitempty"`
+	Currency     string `protobuf:"bytes,5,opt,name=currency,proto3" json:"currency,omitempty"`
+	// The file is newer than the closing of the same difference, which is therefore open again. From Batch.version 20 on.
+	Reopens       bool `protobuf:"varint,30,opt,name=reopens,proto3" json:"reopens,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7447,6 +7449,13 @@ func (x *Difference) GetCurrency() string {
 		return x.Currency
 	}
 	return ""
+}
+
+func (x *Difference) GetReopens() bool {
+	if x != nil {
+		return x.Reopens
+	}
+	return false
 }
 
 // Reconciled ends a reconciliation whose differences have been listed, and enters it into the audit.
@@ -10286,7 +10295,7 @@ const file_journal_proto_rawDesc = "" +
 	"unreported\"m\n" +
 	"\x0fListDifferences\x12=\n" +
 	"\vdifferences\x18\x01 \x03(\v2\x1b.netbank.journal.DifferenceR\vdifferences\x12\x1b\n" +
-	"\tkeys_only\x18\x1e \x01(\bR\bkeysOnly\"\x9e\x01\n" +
+	"\tkeys_only\x18\x1e \x01(\bR\bkeysOnly\"\xb8\x01\n" +
 	"\n" +
 	"Difference\x12\x1d\n" +
 	"\n" +
@@ -10294,7 +10303,8 @@ const file_journal_proto_rawDesc = "" +
 	"\treference\x18\x02 \x01(\tR\treference\x12\x12\n" +
 	"\x04said\x18\x03 \x01(\tR\x04said\x12#\n" +
 	"\rdebited_minor\x18\x04 \x01(\x03R\fdebitedMinor\x12\x1a\n" +
-	"\bcurrency\x18\x05 \x01(\tR\bcurrency\"\xde\x01\n" +
+	"\bcurrency\x18\x05 \x01(\tR\bcurrency\x12\x18\n" +
+	"\areopens\x18\x1e \x01(\bR\areopens\"\xde\x01\n" +
 	"\n" +
 	"Reconciled\x12\x19\n" +
 	"\buntil_ms\x18\x01 \x01(\x03R\auntilMs\x12\x1a\n" +

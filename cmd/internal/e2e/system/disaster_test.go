@@ -257,8 +257,8 @@ func (d *disaster) withoutPaymentIDsTheHoldStays(from time.Time) {
 	d.reconcile(file, from, len(lost))
 	d.closeAll()
 	d.reconcile(file, from, len(lost))
-	if d.held() != (len(lost) > 0) {
-		d.t.Errorf("with %d lost debits and no payment IDs, the hold is %v", len(lost), d.held())
+	if !d.held() {
+		d.t.Errorf("with %d lost debits and no payment IDs, the hold has ended", len(lost))
 	}
 }
 
@@ -292,11 +292,14 @@ func (d *disaster) reconciliationListsWhatIsLost(from time.Time) map[string]stri
 	}
 	d.refusesFor("held", debitOf(d.partner, d.mandates[len(d.mandates)-1], "0.01", "during-the-hold"))
 	d.reconcile(file, from, len(lost))
-	if d.held() != (len(lost) > 0) {
-		d.t.Errorf("with %d open disagreements, the hold is %v", len(lost), d.held())
+	if !d.held() {
+		d.t.Errorf("with %d open disagreements, the hold has ended", len(lost))
 	}
 	if listed, want := d.closeAll(), slices.Sorted(maps.Values(lost)); !slices.Equal(listed, want) {
 		d.t.Errorf("reconciliation lists %v, but lost are %v", listed, want)
+	}
+	if len(lost) == 0 { // the file looks like one from before the gap
+		d.operates(0, []string{"hold", "release", "--reason", "nothing was lost", "--yes"})
 	}
 	if said := d.reconcile(file, from, len(lost)); d.held() {
 		d.t.Fatalf("the hold has not ended:\n%s", said)

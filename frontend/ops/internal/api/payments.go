@@ -115,8 +115,12 @@ type ReconciliationBasis struct {
 	ClockAheadMs int64 `json:"clockAheadMs"`
 	// Restored says that the bank was restored lately, and takes the fields of ReconciliationRequest that are about that.
 	Restored bool `json:"restored,omitempty"`
+	// GapFromMs is the journal's time at which the gap of a hold begins; missing: there is no hold.
+	GapFromMs int64 `json:"gapFromMs,omitempty"`
 	// PrunedReference is the highest reference of a payment that the journal has dropped; missing: it has dropped none.
 	PrunedReference string `json:"prunedReference,omitempty"`
+	// Reopens says that the node takes ReconciliationRequest.Written.
+	Reopens bool `json:"reopens,omitempty"`
 	// ReceiptsKeptMs is how long a granted payment is kept after its end; missing: cluster.PaymentsKept.
 	ReceiptsKeptMs int64 `json:"receiptsKeptMs,omitempty"`
 	// From and To are the query's times of day in the bank's time zone; missing if the query has none.
@@ -141,6 +145,8 @@ type ReconciliationRequest struct {
 	Differences []Difference `json:"differences"`
 	Further     uint32       `json:"further,omitzero"` // differences beyond DifferencesMax
 	Reason      string       `json:"reason,omitempty"`
+	// Written is when the file was made. A file that ends and was made after a closing can refute that the state stands.
+	Written time.Time `json:"written,omitzero"`
 	// After a restore:
 	Covers   *Coverage `json:"covers,omitempty"`  // missing: the file does not help to end the hold
 	KeysOnly bool      `json:"keysOnly,omitzero"` // only block the keys of the lost payments among Differences
