@@ -169,6 +169,9 @@ type Config struct {
 	SendBy time.Duration
 	// CloseWait is how long Close lets running calls finish: up to a minute; 0 means CloseWaitDefault.
 	CloseWait time.Duration
+	// ReferenceRange, 0 to journal.ReferenceRanges-1, keeps this cluster's references apart from those of others on the same
+	// core. When this node leads, it moves a journal from a lower range to this one.
+	ReferenceRange int
 	// AcceptClock says that an operator has checked the machine's clock and accepts it, although it is far from the
 	// journal's last stamp.
 	AcceptClock bool

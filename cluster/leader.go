@@ -62,6 +62,7 @@ type leader struct {
 	pruned          gate.Time // last check of what is past its retention
 	pruning         bool
 	sincePrune      int    // commands committed since the last Prune was queued
+	rangedIn        uint64 // the last term in which it was made sure that the journal has reached Config.ReferenceRange
 	countingIn      uint64 // the last term in which it was made sure that the journal counts payments
 	limit           storedLimit
 	expiringTargets bool
@@ -371,6 +372,7 @@ func (l *leader) establishLeadership(term uint64) {
 	if last == 0 {
 		l.queue(newReferencesCall(l.n.clock.now()))
 	}
+	l.raiseReferenceRange()
 	l.startStatistics()
 	parked := l.parked
 	l.parked = nil
@@ -497,6 +499,7 @@ func (l *leader) tickCoarse() {
 	}
 	l.checkSessions()
 	l.negotiateVersion()
+	l.raiseReferenceRange()
 	l.startStatistics()
 	l.listFollowers()
 	if l.n.clock.check(); !l.n.clock.stopped.Load() {

@@ -179,6 +179,19 @@ func newReferencesCall(stamp journal.Millis) *call {
 	return c
 }
 
+// raiseReferenceRange moves the journal to the configured range, as soon as all coordinators know how.
+func (l *leader) raiseReferenceRange() {
+	if l.n.cfg.ReferenceRange == 0 || l.rangedIn == l.term || l.version < journal.VersionArchive {
+		return
+	}
+	l.rangedIn = l.term
+	c := internalCall(&journal.Command{Body: &command.Command_RaiseReferenceRange{RaiseReferenceRange: &command.RaiseReferenceRange{
+		Range: uint32(l.n.cfg.ReferenceRange), ReferencesAbove: uint64(l.n.clock.now()) * replica.ReferencesPerMilli,
+	}}})
+	c.urgent, c.onlyInTerm = true, l.term // before every grant
+	l.queue(c)
+}
+
 // internalCall returns a call for a command that nobody waits for. It is repeated until its result is definite.
 func internalCall(cmd *journal.Command) *call {
 	cmd.Id = newCommandID()

@@ -48,10 +48,11 @@ type Factors struct {
 	ByTOTP []journal.Money
 	// DailyLimits are the customer's own limits, which are in the same record.
 	DailyLimits []journal.DailyLimit
+	Headroom    []journal.Headroom // under the bank's limits
 }
 
 func (s *Store) factorsOf(c *journal.Customer) (Factors, error) {
-	f := Factors{TOTP: len(c.TOTPSealed) > 0, totp: c.TOTPSealed, Passkeys: c.Passkeys, ByTOTP: c.ByTOTP, DailyLimits: c.DailyLimits}
+	f := Factors{TOTP: len(c.TOTPSealed) > 0, totp: c.TOTPSealed, Passkeys: c.Passkeys, ByTOTP: c.ByTOTP, DailyLimits: c.DailyLimits, Headroom: c.Headroom}
 	if len(c.PhoneSealed) > 0 {
 		number, err := s.phone(c)
 		if err != nil {

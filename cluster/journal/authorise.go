@@ -55,7 +55,7 @@ func (m *Machine) authorise(c *command.Authorise, out *Result) {
 			m.answer(TooMany, out)
 			return
 		}
-		if !m.withinDaily(customer, r) {
+		if _, over := m.exceedsBankLimit(customer, Epoch(c.SessionEpoch), r); over || !m.withinDaily(customer, r) {
 			m.answer(OverLimit, out)
 			return
 		}
@@ -108,6 +108,7 @@ func (m *Machine) grant(slot uint32, c *command.Authorise, proof *Proof, out *Re
 		m.countTOTP(slot, r)
 	}
 	m.countDaily(r)
+	m.countSpent(r)
 	m.move(StateAuthorised, ReasonNone)
 	m.answer(Done, out)
 }

@@ -18,6 +18,7 @@ var commandTable = indexByBody(
 	row((*Command).GetAuthorise, (*Machine).authorise, Version, authoriseNeeds, ofPaymentAndCustomer),
 	row((*Command).GetNotSent, (*Machine).notSent, Version, needsNothing, ofPayment),
 	row((*Command).GetSettle, (*Machine).settle, Version, settleNeeds, ofPayment),
+	row((*Command).GetSetBankLimits, (*Machine).setBankLimits, VersionArchive, needsNothing, noSubject),
 	row((*Command).GetExpire, (*Machine).expire, Version, needsNothing, noSubject),
 
 	// Mandates, their debits, and refunds.
@@ -77,6 +78,7 @@ var commandTable = indexByBody(
 	row((*Command).GetPrune, (*Machine).prune, Version, pruneNeeds, noSubject),
 	row((*Command).GetPutRetention, (*Machine).putRetention, VersionMandates, needsNothing, noSubject),
 	row((*Command).GetBumpEpoch, (*Machine).bumpEpoch, Version, bumpEpochNeeds, noSubject),
+	row((*Command).GetRaiseReferenceRange, (*Machine).raiseReferenceRange, VersionArchive, needsNothing, noSubject),
 
 	// Admission: the waiting room's line and the concurrency limit.
 	row((*Command).GetArrive, (*Machine).arrive, Version, needsNothing, ofPayment),

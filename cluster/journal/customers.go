@@ -535,6 +535,7 @@ func (m *Machine) putRecord(c *Customer) {
 		m.needs(VersionSecurity)
 	}
 	m.touchCustomer(PartRecord, c.ID)
+	m.noteTier(c)
 	m.key = appendCustomerKey(m.key[:0], c.ID)
 	m.value = appendCustomer(m.value[:0], c)
 	m.set(m.key, m.value)
@@ -581,7 +582,7 @@ func (m *Machine) customer(id CustomerID) (c Customer, ok bool) {
 		if err == nil && !whole {
 			err = errFactors
 		}
-		c.ByTOTP, c.DailyLimits = m.sumsByTOTP(id), m.dailyLimits.of(id)
+		c.ByTOTP, c.DailyLimits, c.Headroom = m.sumsByTOTP(id), m.dailyLimits.of(id), m.headroomOf(&c)
 	}
 	if err != nil {
 		m.fail(err)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
-	"math"
 	"slices"
 
 	"netbank/cluster/journal/command"
@@ -26,8 +25,8 @@ func (l *DailyLimit) Left(at Millis) int64 {
 	return max(l.Minor-l.Used, 0)
 }
 
-// DailyPaymentsMax is how many of the day's payments are added up when a customer sets a limit. If there are more, the
-// limit counts as used up for that day.
+// DailyPaymentsMax is how many of the day's payments are added up when a limit is set in the course of a day. If there are
+// more, the limit counts as used up for that day.
 const DailyPaymentsMax = 2048
 
 // dailyLimitTable holds the limits. Payments are counted only for customers who have one.
@@ -170,13 +169,13 @@ func (m *Machine) setDailyLimit(c *command.SetDailyLimit, out *Result) {
 	}
 	if t.drop(customer, currency); !c.Remove {
 		today := DayOf(m.now, offset)
-		used := m.paidSince(customer, c.Currency, today.Start(offset))
+		used := m.paidSince(customer, c.Currency, today.Start(offset)).Paid
 		t.add(dailyLimitRecord{customer: customer, currency: currency, minor: c.Minor, offset: offset, day: today, used: used})
 	}
 }
 
 // paidSince adds up the customer's payments that were granted since a moment and have not been rejected.
-func (m *Machine) paidSince(customer CustomerID, currency string, since Millis) (sum int64) {
+func (m *Machine) paidSince(customer CustomerID, currency string, since Millis) (sum Spent) {
 	const atOnce = 32
 	var before PaymentID
 	for range DailyPaymentsMax / atOnce {
@@ -187,14 +186,14 @@ func (m *Machine) paidSince(customer CustomerID, currency string, since Millis) 
 				return sum
 			}
 			if before = p.ID; p.Amount.Currency == currency && p.Kind != KindRefund && p.State != StateRejected {
-				sum += p.Amount.Minor
+				sum.add(p.Kind, p.Amount.Minor)
 			}
 		}
 		if len(page) < atOnce {
 			return sum
 		}
 	}
-	return math.MaxInt64 / 2
+	return Spent{spentMax, spentMax}
 }
 
 func writeDailyLimits(w *snapshotWriter, cells *slab[dailyLimitRecord]) {

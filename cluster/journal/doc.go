@@ -60,7 +60,7 @@
 //   - the one-time code has not been used (FactorUsed), or the passkey is still valid (FactorRefused);
 //   - together with what authenticator codes alone have confirmed for this customer within 24 hours, the payment does
 //     not exceed the limit that the command names (TooMany);
-//   - it does not exceed the customer's own daily limit (OverLimit).
+//   - it exceeds neither the bank's limits nor the customer's own daily limit (OverLimit).
 //
 // A confirmation may have waited for its seat. So the age of the session and of a code count as of the customer's click,
 // at most ClickAgeMax ago. Everything else counts as of the grant: the payment's expiry, and whatever has ended the session
@@ -69,7 +69,8 @@
 // The grant names the payment's executor, and no second one is ever named: every later Authorise of the same customer
 // is answered with Attached, and its sender follows the first one's outcome. The payment's identity on the wire (fields
 // 7, 11 and 37) comes from counters in the journal, so any node can build the reversal later. The first two characters
-// of field 37 are an epoch, which BumpEpoch raises at the beginning and after a restore from a backup.
+// of field 37 are an epoch, which BumpEpoch raises at the beginning and after a restore from a backup. Clusters that
+// share a core keep to different ranges of epochs (RaiseReferenceRange).
 //
 // # Commands and versions
 //

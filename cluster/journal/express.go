@@ -155,6 +155,7 @@ func (m *Machine) prepareDebit(c *command.Express, partner *partnerRecord) (Verd
 		}
 	}
 	m.countDaily(r)
+	m.countSpent(r)
 	return Done, ReasonNone
 }
 
@@ -164,7 +165,7 @@ func (m *Machine) endedMandate(id MandateID) (found *mandateRecord) {
 	return found
 }
 
-// rejectsDebit returns why the customer's consent does not cover a debit, if it does not (BoundConsent).
+// rejectsDebit returns why the customer's consent (BoundConsent) or the bank's limits do not cover a debit, if they do not.
 func (m *Machine) rejectsDebit(mandate *mandateRecord, r *paymentRecord, partnerMax int64) Reason {
 	today := DayOf(m.now, mandate.Offset)
 	switch {
@@ -181,6 +182,9 @@ func (m *Machine) rejectsDebit(mandate *mandateRecord, r *paymentRecord, partner
 		if a, ok := mandate.Allowance(p, m.now); ok && r.minor > a.Left {
 			return ReasonPeriodLimit
 		}
+	}
+	if limit, over := m.exceedsBankLimit(r.customer, r.sessionEpoch, r); over {
+		return [...]Reason{ReasonBankPaymentLimit, ReasonBankDayLimit, ReasonBankMandateLimit}[limit]
 	}
 	if !m.withinDaily(mandate.customer, r) {
 		return ReasonCustomerLimit

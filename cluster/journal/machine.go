@@ -61,6 +61,10 @@ type tables struct {
 	retention   retentionState
 	statistics  statisticsState
 
+	bankLimits BankLimits // immutable; each change replaces it
+	spending   spendingTable
+	tiers      []uint8 // a cache by slot of access: 1 + the customer's tier, or 0 if it has not been read since the start
+
 	partners     []*partnerRecord // by id
 	partnerIndex map[PartnerID]*partnerRecord
 	fingerprints map[[32]byte]PartnerID
@@ -168,8 +172,10 @@ func (m *Machine) Apply(entryTerm uint64, b *Batch, results []Result, changes []
 	m.events = m.events[:0]
 	if stamp := Millis(b.StampMs); stamp > m.now && stamp <= stampMax {
 		m.extendGap(stamp)
+		last := m.now
 		m.now = stamp
 		m.closeMinute()
+		m.turnDay(last)
 		m.advanceIfDue()
 	}
 	m.version, m.termHolds, m.changes = b.Version, entryTerm == b.Term, changes
@@ -324,9 +330,11 @@ func (m *Machine) release(r *paymentRecord) {
 	case KindRedirect:
 		m.uncountTOTP(r)
 		m.uncountDaily(r)
+		m.uncountSpent(r)
 	case KindDebit:
 		m.uncountDebit(r)
 		m.uncountDaily(r)
+		m.uncountSpent(r)
 	case KindRefund:
 		m.uncountRefund(r)
 	}

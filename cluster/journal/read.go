@@ -186,6 +186,7 @@ func (m *Machine) Counts() Counts {
 		Outbox:                int(m.outbox),
 		Partners:              len(m.partners),
 		Customers:             m.access.len(),
+		BankLimits:            len(m.bankLimits),
 		OldHashes:             m.oldHashes,
 		Contradictions:        len(m.contradictions) - m.closed,
 		ContradictionsDropped: m.dropped,

@@ -34,7 +34,7 @@ const (
 	FactorRefused          // the passkey was removed, or its signature counter has not advanced
 	Full                   // CreatePayment: a limit on the payments of all partners together is reached
 	Rejected               // Express: the payment is stored as rejected, with its reason; no seat was taken
-	OverLimit              // Authorise: the payment exceeds the customer's own daily limit
+	OverLimit              // Authorise: the payment exceeds a limit of the bank, or the customer's own daily limit
 	Held                   // Express: the journal was restored from a backup, and its Hold has not ended
 	NotUpgraded            // the cluster has nodes that do not know the command yet; see VerdictBeforeUpgrade
 	PartnerLocked          // operators have locked the partner, or taken away its last certificate
@@ -131,6 +131,7 @@ type Counts struct {
 	Outbox                int
 	Partners              int
 	Customers             int
+	BankLimits            int    // limits that operators have set
 	OldHashes             int    // customers whose password has another system's hash
 	Contradictions        int    // open ones on the reconciliation list
 	ContradictionsDropped uint64 // contradictions for which the list had no room, since an operator last cleared them

@@ -81,6 +81,10 @@ const (
 	kindCapacity
 	// Since version 13.
 	kindOldHashes
+	// Since version 16.
+	kindBankLimit
+	kindSpendingDay
+	kindSpending
 )
 
 // placeOf returns the rank of a kind in a snapshot.
@@ -117,6 +121,8 @@ type Live struct {
 	proposals      []Proposal
 	mandates       mandateState
 	dailyLimits    slab[dailyLimitRecord]
+	bankLimits     BankLimits
+	spending       spendingState
 	retention      retentionState
 	statistics     statisticsState
 	schedule       *Schedule
@@ -131,7 +137,7 @@ func (m *Machine) Live() *Live {
 	l.open, l.texts.blocks = m.open.cells.share(), m.open.texts.blocks.share()
 	l.access, l.totp, l.dedup = m.access.cells.share(), m.totp.cells.share(), m.dedup.cells.share()
 	l.mandates.cells, l.mandates.texts.blocks = m.mandates.cells.share(), m.mandates.texts.blocks.share()
-	l.dailyLimits = m.dailyLimits.cells.share()
+	l.dailyLimits, l.spending.cells = m.dailyLimits.cells.share(), m.spending.cells.share()
 	return l
 }
 
@@ -142,7 +148,7 @@ func (m *Machine) view() *Live {
 		mandates: m.mandates.mandateState, dailyLimits: m.dailyLimits.cells, retention: m.retention, statistics: m.statistics, schedule: m.schedule,
 		keys: m.keys, contradictions: slices.Clone(m.contradictions), closed: m.closed, blocked: m.blocked, members: m.members,
 		targets: m.targets, policy: m.policy, auditLog: m.auditLog, line: m.line, limit: m.limit, profile: m.profile, newest: m.newest, counters: m.counters,
-		reconciliation: m.reconciliation, proposals: m.proposals, oldHashes: m.oldHashes,
+		reconciliation: m.reconciliation, proposals: m.proposals, oldHashes: m.oldHashes, bankLimits: m.bankLimits, spending: m.spending.spendingState,
 	}
 	for _, p := range m.partners {
 		l.partners = append(l.partners, *p)
@@ -250,6 +256,8 @@ func (l *Live) write(w *snapshotWriter, byTOTP []countedTOTP) {
 	l.schedule.write(w)
 	writeCapacity(w, l.policy.CoreCapacity, l.profile)
 	writeOldHashes(w, l.oldHashes)
+	l.bankLimits.write(w)
+	l.spending.write(w)
 	w.record(kindEnd, nil)
 }
 

@@ -211,6 +211,8 @@ func (t *tables) read(r *snapshotReader) {
 			ok = t.readCapacity(&p) && ok
 		case kindOldHashes:
 			ok = t.readOldHashes(&p) && ok
+		case kindBankLimit, kindSpendingDay, kindSpending:
+			ok = t.readLimits(kind, &p) && ok
 		case kindEnd:
 			ok = t.requestsMatch() && t.enqueueAll() && t.enlistAll(granted) && t.outboxAddsUp() && ok
 		default:

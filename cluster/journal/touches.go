@@ -10,7 +10,7 @@ type Part uint8
 const (
 	PartAccess   Part = iota + 1 // a customer's Access
 	PartRecord                   // a Customer, apart from PartFactors
-	PartFactors                  // a Customer's Passkeys, ByTOTP and DailyLimits
+	PartFactors                  // a Customer's Passkeys, ByTOTP, DailyLimits and Headroom
 	PartReceived                 // a payment in StateReceived, apart from its Executor
 	PartFinished                 // a finished payment, until it is pruned or reduced to a receipt
 )
@@ -57,6 +57,9 @@ func (m *Machine) touch(t Touch) {
 	}
 	log.count++
 }
+
+// touchAll says that any part may have changed: no mark belongs to the new log.
+func (m *Machine) touchAll() { m.touches = new(touchLog) }
 
 func (m *Machine) touchCustomer(part Part, id CustomerID) { m.touch(Touch{Part: part, Customer: id}) }
 

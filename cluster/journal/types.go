@@ -310,8 +310,9 @@ type Customer struct {
 	Accounts        []Account
 	PasswordChanged Millis // when the customer last chose the password; 0 if it is the bank's
 	DailyLimits     []DailyLimit
-	OldHash         bool   // the password's hash is another system's, and the next sign-in replaces it
-	RehashedFrom    []byte // SHA-256 of the sealed password before that happened; empty if it has not
+	Headroom        []Headroom // under the bank's limits, by currency
+	OldHash         bool       // the password's hash is another system's, and the next sign-in replaces it
+	RehashedFrom    []byte     // SHA-256 of the sealed password before that happened; empty if it has not
 	Protection
 }
 

@@ -201,6 +201,10 @@ func (r *restore) entries() ([]*raft.Log, error) {
 	rest := append(r.removals(), &journal.Command{Body: &command.Command_PutWish{PutWish: &command.PutWish{
 		Lever: command.Lever_LEVER_WORKERS, Fence: r.machine.Wishes().Workers.Fence, Reason: "restored from a backup", Operator: "netbank restore",
 	}}})
+	if r.cfg.Drill && r.RangeBefore < journal.ReferenceRanges {
+		raise := &command.RaiseReferenceRange{Range: uint32(r.Range)}
+		rest = append(rest, &journal.Command{Body: &command.Command_RaiseReferenceRange{RaiseReferenceRange: raise}})
+	}
 	for i := range r.open {
 		rest = append(rest, &journal.Command{Body: &command.Command_CancelPayment{
 			CancelPayment: &command.CancelPayment{PaymentId: r.open[i].ID[:], Restored: true},

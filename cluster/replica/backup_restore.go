@@ -38,6 +38,8 @@ type RestoreConfig struct {
 	DryRun bool           // check everything, write nothing
 	// Events is a directory with the files of an EventLog up to the backup's last entry, at any depth. Empty: there is none.
 	Events string
+	// Drill moves the references to the range of the cluster's drills, because the cluster itself goes on.
+	Drill bool
 	// AcceptClock says that an operator has checked the machine's clock, and accepts it although it is behind the journal.
 	AcceptClock bool
 	// Check is called with the backup's live set before anything is written, and its error ends the restore. It may be nil.
@@ -63,6 +65,9 @@ type Restored struct {
 	// ReferencesAbove.
 	Epoch           uint16 `json:"referenceEpoch"`
 	ReferencesAbove uint64 `json:"referencesAbove"`
+	// Range is the range of those references, and RangeBefore that of the backup.
+	Range       int `json:"referenceRange"`
+	RangeBefore int `json:"referenceRangeBefore"`
 	// NodesAbove is the number above which new nodes get theirs. 0 means that the node was alone.
 	NodesAbove journal.NodeID `json:"nodesAbove,omitempty"`
 }
@@ -211,7 +216,10 @@ func (r *restore) decide() error {
 		}
 	}
 	r.Epoch = counts.ReferenceEpoch + 1
-	if r.Epoch > journal.ReferenceEpochMax {
+	if r.RangeBefore = counts.ReferenceRange(); r.cfg.Drill && r.RangeBefore < journal.ReferenceRanges {
+		r.Epoch = uint16(r.RangeBefore+journal.ReferenceRanges) * journal.EpochsPerRange
+	}
+	if r.Range = int(r.Epoch) / journal.EpochsPerRange; r.Epoch > journal.ReferenceEpochMax {
 		return fmt.Errorf("replica: the journal was restored %d times, and payment references allow no more; ask the maintainers of netbank", counts.ReferenceEpoch)
 	}
 	return nil

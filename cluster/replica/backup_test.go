@@ -225,6 +225,26 @@ func TestRule5_EpochIsRaisedOnceHoweverOftenTheFirstStartFails(t *testing.T) {
 	}
 }
 
+func TestRule5_ADrillHasARangeOfItsOwn_AlsoWhenItIsRestored(t *testing.T) {
+	_, backup := backedUp(t)
+	for _, want := range []uint16{360, 361} {
+		cfg := restoring(t, backup)
+		cfg.Drill, cfg.AcceptClock = true, true
+		restored, err := Restore(cfg)
+		if err != nil || restored.Epoch != want || restored.Range != journal.ReferenceRanges {
+			t.Fatalf("%+v: %v", restored, err)
+		}
+		config, _ := testConfig(t, cfg.Dir)
+		drill := start(t, config)
+		drill.View(func(m *journal.Machine) {
+			if c := m.Counts(); c.ReferenceEpoch != want || c.References != restored.ReferencesAbove {
+				t.Errorf("epoch %d, references above %d", c.ReferenceEpoch, c.References)
+			}
+		})
+		backup = take(t, drill)
+	}
+}
+
 // If a backup is restored twice, both nodes have the same epoch, but the second one's reference numbers are above those
 // of the first.
 func TestRule5_TwoRestoresOfABackupShareNoReference(t *testing.T) {

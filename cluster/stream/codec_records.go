@@ -27,6 +27,12 @@ func PutCustomer(c *journal.Customer) *wire.Customer {
 	for _, sum := range c.ByTOTP {
 		w.ByTotp = append(w.ByTotp, putMoney(sum))
 	}
+	for _, h := range c.Headroom {
+		w.Headroom = append(w.Headroom, &wire.Headroom{
+			Currency: h.Currency, Payment: h.Limits[journal.LimitPayment], Day: h.Limits[journal.LimitDay], MandateDay: h.Limits[journal.LimitMandateDay],
+			Paid: h.Spent.Paid, Debited: h.Spent.Debited, UntilMs: int64(h.Until),
+		})
+	}
 	for _, l := range c.DailyLimits {
 		w.DailyLimits = append(w.DailyLimits, &wire.DailyLimit{Most: putMoney(l.Money), Used: l.Used, Day: int32(l.Day), UtcOffsetS: int32(l.Offset)})
 	}
@@ -56,6 +62,12 @@ func TakeCustomer(w *wire.Customer) (c journal.Customer) {
 	}
 	for _, sum := range w.ByTotp {
 		c.ByTOTP = append(c.ByTOTP, takeMoney(sum))
+	}
+	for _, h := range w.Headroom {
+		c.Headroom = append(c.Headroom, journal.Headroom{
+			Currency: h.GetCurrency(), Limits: journal.TierLimits{h.GetPayment(), h.GetDay(), h.GetMandateDay()},
+			Spent: journal.Spent{Paid: h.GetPaid(), Debited: h.GetDebited()}, Until: journal.Millis(h.GetUntilMs()),
+		})
 	}
 	for _, l := range w.DailyLimits {
 		c.DailyLimits = append(c.DailyLimits, journal.DailyLimit{

@@ -116,6 +116,9 @@ func (c *customerShow) Run(t *terminal) error {
 		if v.OldHash {
 			t.say("%-9s has the hash of another system, which the next sign-in replaces", "password")
 		}
+		for _, l := range v.BankLimits {
+			t.say("%-9s %s (%s), set by the bank; %s possible now", "limit", amountText(l.Minor, l.Currency), l.Kind, amountText(l.LeftMinor, l.Currency))
+		}
 		for _, l := range v.DailyLimits {
 			t.say("%-9s %s a day, set by the customer; %s left today", "limit", amountText(l.Minor, l.Currency), amountText(l.LeftMinor, l.Currency))
 		}

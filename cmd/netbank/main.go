@@ -58,6 +58,7 @@ type program struct {
 	Why           why              `cmd:"" help:"Explain the state of a payment or a mandate, and what to tell the customer."`
 	Scale         scaleCommand     `cmd:"" help:"Add or remove workers; change how many calls the core gets at once."`
 	Policy        policyCommand    `cmd:"" help:"Show or change the admission policy: guaranteed shares, partner weights, seats, closed classes."`
+	Limits        limitsCommand    `cmd:"" help:"Show or set the bank's limits on a payment, a day, and a day's debits."`
 	Plan          planCommand      `cmd:"" help:"List, store, preview, activate and end contingency plans."`
 	Campaign      campaignCommand  `cmd:"" help:"List the sales that partners have announced; change or cancel their grants."`
 	Operators     operatorsCommand `cmd:"" help:"List, issue and end personal tokens."`

@@ -96,6 +96,7 @@ func (r *restore) Run(t *terminal) error {
 		return checkRoot(m)
 	}
 	cfg := replica.RestoreConfig{From: backup, Name: r.name(), Dir: r.DataDir, DryRun: true, AcceptClock: r.Accept, Check: check, Logger: cli.Logger(r.Verbose)}
+	cfg.Drill = r.Drill
 	if !r.DryRun && !r.Yes {
 		if err := r.ask(cfg, t); err != nil {
 			return err
@@ -298,7 +299,11 @@ func (r *restore) describe(out io.Writer, done *replica.Restored) {
 		fmt.Fprintf(out, "node %d is the only member; all others, also workers, must join again with empty data directories, and get numbers above %d\n",
 			done.Node, done.NodesAbove)
 	}
-	fmt.Fprintf(out, "payment references continue in epoch %d\n", done.Epoch)
+	fmt.Fprintf(out, "payment references continue in epoch %d, range %d\n", done.Epoch, done.Range)
+	if done.Range != done.RangeBefore && !r.Drill {
+		fmt.Fprintf(out, "range %d has no epoch left; if another cluster on the same core has range %d, start this one with a higher --reference-range\n",
+			done.RangeBefore, done.Range)
+	}
 	fmt.Fprintf(out, "lost is whatever happened after %s: payments, idempotency keys, revocations, blocks, locks and new passwords\n",
 		exactly(r.lostAfter(done)))
 	if r.heldSince != 0 {

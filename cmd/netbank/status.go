@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
@@ -99,6 +101,12 @@ func (t *terminal) printStatus(v *ops.Status, asked *operator) {
 	if v.Storage != nil {
 		t.say("mandates  %d in force", v.Mandates)
 		t.say("stored    %s", v.Storage.Usage())
+	}
+	if v.NoLimits {
+		t.say("limits    %s", noLimits)
+	}
+	if v.ReferenceRange > 0 {
+		t.say("range     %d: references at the core begin with %s", v.ReferenceRange, strings.ToUpper(strconv.FormatInt(int64(v.ReferenceRange), 36)))
 	}
 	if v.OldHashes > 0 {
 		t.say("passwords %d with the hash of another system, which the customer's next sign-in replaces", v.OldHashes)

@@ -930,7 +930,8 @@ components:
       type: string
       description: Why the payment has its status. Reasons may be added, so accept those that you do not know.
       examples: [declined, not-sent, expired, cancelled-by-partner, cancelled-by-customer, reversed, no-answer, core-uncertain, core-unavailable, restored, core-differs, resolved-by-operator,
-        mandate-not-in-force, single-limit, period-limit, customer-limit, customer-blocked, account-removed, not-refundable, refund-limit, original-disputed]
+        mandate-not-in-force, single-limit, period-limit, customer-limit, customer-blocked, account-removed, not-refundable, refund-limit, original-disputed,
+        bank-payment-limit, bank-day-limit, bank-mandate-day-limit]
     RequestID: {type: string, minLength: 8, maxLength: 128, pattern: '^[!-~]+$', description: Usually a UUID.}
     Currency: {type: string, pattern: '^[A-Z]{3}$', description: ISO 4217. The bank decides which it accepts.}
     Amount:

@@ -373,6 +373,30 @@ paths:
       parameters: [{$ref: '#/components/parameters/DryRun'}]
       requestBody: *planReason
       responses: *campaignChanged
+  /api/v1/limits:
+    get:
+      operationId: limits
+      summary: The bank's limits that apply to each tier, and how many customers it has.
+      responses:
+        '200': {description: "The limits in force.", content: {application/json: {schema: {$ref: '#/components/schemas/BankLimits'}}}}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/NoJournal'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+    post:
+      operationId: setLimits
+      summary: Set, change or remove limits. What is missing stays. It is idempotent.
+      description: While approval is on, a change that allows any tier more waits for a second operator.
+      parameters: [{$ref: '#/components/parameters/DryRun'}]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/BankLimitsRequest'}}}}
+      responses:
+        '200': {description: "Done, or waiting; with dryRun, what would happen.", content: {application/json: {schema: {$ref: '#/components/schemas/Change'}}}}
+        '400': {$ref: '#/components/responses/Invalid'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/NoJournal'}
+        '409': {description: "Nothing was changed: nobody could approve it, or a coordinator is still to be upgraded (code not-allowed).", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
+        '503': {$ref: '#/components/responses/Unavailable'}
   /api/v1/retention:
     get:
       operationId: retention
@@ -1294,7 +1318,7 @@ components:
       additionalProperties: false
       required: [verb, dryRun, effect]
       properties:
-        verb: {type: string, enum: [operator-add, operator-remove, approval-on, approval-off, request-approve, request-reject, token, remove, promote, drain, undrain, lead, rotate-authority, scale-workers, scale-level, scale-approve, policy, reset-factors, close-disagreement, release-hold, block, unblock, recover, lock-partner, unlock-partner, resolve, resolve-approve, revoke-mandate, retention, plan-put, plan-delete, plan-activate, plan-approve, plan-deactivate, campaign-grant, campaign-cancel, resend-webhook, resume-webhooks]}
+        verb: {type: string, enum: [operator-add, operator-remove, approval-on, approval-off, request-approve, request-reject, token, remove, promote, drain, undrain, lead, rotate-authority, scale-workers, scale-level, scale-approve, policy, limits, reset-factors, close-disagreement, release-hold, block, unblock, recover, lock-partner, unlock-partner, resolve, resolve-approve, revoke-mandate, retention, plan-put, plan-delete, plan-activate, plan-approve, plan-deactivate, campaign-grant, campaign-cancel, resend-webhook, resume-webhooks]}
         dryRun: {type: boolean}
         effect: {type: array, items: {type: string}, description: "What happens, in sentences."}
         recovery:
@@ -1777,6 +1801,18 @@ components:
             properties: {name: {type: string}, added: {type: string, format: date-time}, used: {type: string, format: date-time}}
         protected: {type: array, items: {type: string, enum: [password, authenticator, phone]}, description: "Set by a reset or a recovery. An import replaces them only if its line resets them."}
         oldHash: {type: boolean, description: "The password still has the hash of another system, which the next sign-in replaces."}
+        bankLimits:
+          type: array
+          description: The bank's limits for the customer's tier, and the largest amount that each allows now.
+          items:
+            type: object
+            additionalProperties: false
+            required: [kind, currency, minor, leftMinor]
+            properties:
+              kind: {$ref: '#/components/schemas/LimitKind'}
+              currency: {type: string}
+              minor: {type: integer}
+              leftMinor: {type: integer}
         dailyLimits:
           type: array
           description: The customer's own limits on the payments and debits of one day.
@@ -1859,6 +1895,49 @@ components:
       properties:
         mandates: {type: array, items: {$ref: '#/components/schemas/Mandate'}}
         stale: {type: boolean, description: "The last known state; there is no leader to confirm it."}
+    LimitKind: {type: string, enum: [payment, day, mandate-day]}
+    BankLimits:
+      type: object
+      additionalProperties: false
+      required: [tiers]
+      properties:
+        partial: {type: boolean, description: "There are more customers than could be counted in 10 seconds."}
+        tiers:
+          type: array
+          items:
+            type: object
+            additionalProperties: false
+            required: [tier, customers, limits]
+            properties:
+              tier: {type: integer}
+              customers: {type: integer}
+              limits:
+                type: array
+                items:
+                  type: object
+                  additionalProperties: false
+                  required: [kind, currency, amount]
+                  properties:
+                    kind: {$ref: '#/components/schemas/LimitKind'}
+                    currency: {type: string}
+                    amount: {type: string, description: "Such as 5000.00."}
+                    own: {type: boolean, description: "It was set for this tier, and not for all."}
+    LimitAmounts:
+      type: object
+      description: For each currency an amount, such as "5000.00" or "0", or "none" to remove the limit.
+      maxProperties: 32
+      additionalProperties: {type: string}
+    BankLimitsRequest:
+      type: object
+      additionalProperties: false
+      required: [reason]
+      minProperties: 2
+      properties:
+        tier: {type: integer, minimum: 0, maximum: 3, description: "Missing: all tiers that have no such limit of their own."}
+        payment: {$ref: '#/components/schemas/LimitAmounts'}
+        day: {$ref: '#/components/schemas/LimitAmounts'}
+        mandateDay: {$ref: '#/components/schemas/LimitAmounts'}
+        reason: {$ref: '#/components/schemas/Reason'}
     Retention:
       type: object
       additionalProperties: false
@@ -2343,6 +2422,8 @@ components:
         storage: {type: object, description: "Missing on workers.", additionalProperties: false, required: [stored, storedMax], properties: {stored: *stored, storedMax: *storedMax}}
         mandates: {type: integer, description: "Mandates in force. Missing: none, or a worker."}
         oldHashes: {type: integer, description: "Customers whose password still has the hash of another system. Missing: none, or a worker."}
+        noLimits: {type: boolean, description: "The bank has set no limit on payments."}
+        referenceRange: {type: integer, description: "The range of new references at the core. Missing: 0."}
         archive:
           type: object
           description: As the leader knows it, if figuresFrom is set. Missing if there is no archive.

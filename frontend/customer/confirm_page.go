@@ -54,8 +54,8 @@ func (c *Pages) confirm(q *request) {
 		})
 		return
 	}
-	// After an error, a later step tells.
-	if have, _ := c.Sessions.Factors(q.session); !c.checkDailyLimit(q, have.DailyLimits) {
+	have, _ := c.Sessions.Factors(q.session) // after an error, a later step tells
+	if !c.checkLimits(q, &have) {
 		return
 	}
 	view := web.Confirm{
@@ -70,6 +70,7 @@ func (c *Pages) confirm(q *request) {
 	if q.linking() {
 		debits := c.text(q, "consent-debits", "Payee", q.payment.CreditorName, "Partner", view.Order.Partner)
 		view.Meaning = []string{debits, c.text(q, "consent-no-password"), c.text(q, "consent-revoke")}
+		view.Meaning = append(view.Meaning, c.limitsOnDebits(q, have.Headroom)...)
 	} else if !q.QueryArgs().Has("balances") {
 		view.Balances = q.step("confirm") + "&balances=1"
 	} else if all, refused := c.balances(accounts, view.Accounts); !all {

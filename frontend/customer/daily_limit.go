@@ -1,6 +1,7 @@
 package customer
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -85,6 +86,7 @@ func (c *Pages) addLimits(q *request, view *web.Security) {
 		}
 		return
 	}
+	view.BankLimits = c.bankLimitRows(q, have.Headroom)
 	for _, currency := range q.limitable(have.DailyLimits) {
 		number := func(minor int64) string { return strings.TrimPrefix(money.Show(minor, currency), currency+"\u00a0") }
 		args := []string{"Currency", currency, "Example", number(500_000), "Max", number(money.MinorMax), "Zone", c.at(c.Bank.Now(), "UTC-07:00")}
@@ -135,11 +137,23 @@ func (c *Pages) changeLimit(q *request) {
 	}
 }
 
-// checkDailyLimit tells a customer early that a payment is above what is left of the customer's own limit. Only the
-// journal enforces the limit. If it returns false, it has answered the request.
-func (c *Pages) checkDailyLimit(q *request, limits []journal.DailyLimit) bool {
+// overOwnLimit returns the page for a payment above what is left of the customer's own limit, or nil.
+func (c *Pages) overOwnLimit(q *request, limits []journal.DailyLimit) *messagePage {
 	limit := limitIn(limits, q.payment.Amount.Currency)
-	if limit == nil || q.linking() || q.payment.Amount.Minor <= limit.Left(c.Bank.Now()) {
+	if limit == nil || q.payment.Amount.Minor <= limit.Left(c.Bank.Now()) {
+		return nil
+	}
+	return &messagePage{
+		page: "over-limit", args: c.limitArgs(limit), more: []string{"over-limit-next"},
+		primary: &web.Link{Href: "/security#limit", Text: c.text(q, "over-limit-go")},
+	}
+}
+
+// checkLimits tells a customer early that a payment is above a limit. The bank's come first, because raising the own one would
+// not help. Only the journal enforces them. If it returns false, it has answered the request.
+func (c *Pages) checkLimits(q *request, have *session.Factors) bool {
+	t := cmp.Or(c.overBankLimit(q, have.Headroom), c.overOwnLimit(q, have.DailyLimits))
+	if t == nil || q.linking() {
 		return true
 	}
 	// This very payment may have used up the limit, from another tab (invariant RefusedMeansNotCharged).
@@ -151,9 +165,7 @@ func (c *Pages) checkDailyLimit(q *request, limits []journal.DailyLimit) bool {
 		c.redirectToStep(q, "result", "")
 		return false
 	}
-	c.showMessage(q, fasthttp.StatusOK, messagePage{
-		tone: "bad", page: "over-limit", args: c.limitArgs(limit), more: []string{outcome, "over-limit-next"}, order: true, cancel: true,
-		primary: &web.Link{Href: "/security#limit", Text: c.text(q, "over-limit-go")},
-	})
+	t.tone, t.more, t.order, t.cancel = "bad", append([]string{outcome}, t.more...), true, true
+	c.showMessage(q, fasthttp.StatusOK, *t)
 	return false
 }

@@ -213,7 +213,7 @@ func (c *Pages) askAgain(q *request) {
 	var customer journal.CustomerID
 	if q.session != nil {
 		customer = q.session.Customer
-		if have, _ := c.Sessions.Factors(q.session); !c.checkDailyLimit(q, have.DailyLimits) {
+		if have, _ := c.Sessions.Factors(q.session); !c.checkLimits(q, &have) {
 			return
 		}
 	} else if len(q.Request.Header.Cookie(c.sessionCookie)) > 0 {

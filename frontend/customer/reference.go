@@ -44,6 +44,7 @@ var shownPages = strings.Fields(`/
 	restored/cancelled-restored disputed/-
 	link-stopped/-
 	contradicted/-
+	bank-limit/- bank-limit/bank-limit-day rejected/rejected-bank-limit
 `)
 
 // shownPositions has the position of each entry of shownPages, by heading and sentence.

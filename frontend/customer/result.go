@@ -135,6 +135,8 @@ func rejection(p *journal.Payment) string {
 		return "rejected-no-mandate"
 	case journal.ReasonSingleLimit, journal.ReasonPeriodLimit:
 		return "rejected-mandate-limit"
+	case journal.ReasonBankPaymentLimit, journal.ReasonBankDayLimit, journal.ReasonBankMandateLimit:
+		return "rejected-bank-limit"
 	case journal.ReasonCustomerLimit:
 		return "rejected-own-limit"
 	case journal.ReasonBlocked:

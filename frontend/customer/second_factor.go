@@ -154,7 +154,7 @@ func (c *Pages) showChallenge(q *request, a *challenge) {
 		c.answerFactorsUnknown(q, a, err)
 		return
 	}
-	if a.consent != nil && !c.checkDailyLimit(q, have.DailyLimits) {
+	if a.consent != nil && !c.checkLimits(q, &have) {
 		return
 	}
 	challenge := a.bytes() // of what is sealed, and will be confirmed

@@ -39,6 +39,7 @@ type (
 	CustomerRequest       = api.CustomerRequest
 	CustomerState         = api.CustomerState
 	DailyLimit            = api.DailyLimit
+	CustomerLimit         = api.CustomerLimit
 	Difference            = api.Difference
 	Disagreement          = api.Disagreement
 	Disagreements         = api.Disagreements
@@ -96,6 +97,10 @@ type (
 	ResolveRequest        = api.ResolveRequest
 	ResumeRequest         = api.ResumeRequest
 	Retention             = api.Retention
+	BankLimits            = api.BankLimits
+	TierLimits            = api.TierLimits
+	BankLimit             = api.BankLimit
+	BankLimitsRequest     = api.BankLimitsRequest
 	RetentionRequest      = api.RetentionRequest
 	RevokeRequest         = api.RevokeRequest
 	RotateRequest         = api.RotateRequest

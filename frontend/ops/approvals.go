@@ -135,6 +135,9 @@ func (p *port) decideRequest(approve bool) http.HandlerFunc {
 					if c := q.Command.GetRecoverCustomer(); approve && c != nil {
 						more, approved, err = p.approveRecovery(c)
 					}
+					if c := q.Command.GetSetBankLimits(); approve && c != nil {
+						more, err = p.approveLimits(r.Context(), c)
+					}
 					return append(sentences{phrase.New(effect, "number", number, "what", what, "operator", q.Operator, "reason", q.Reason)}, more...), err
 				}
 				return nil, api.NotFound("problem.request-unknown", "value", api.Quote(r.PathValue("request")))

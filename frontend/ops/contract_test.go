@@ -216,6 +216,7 @@ func TestPortKeepsTheDocumentedContract(t *testing.T) {
 	checkCustomerContract(c)
 	checkMandateContract(c)
 	checkRetentionContract(c)
+	checkLimitsContract(c)
 	checkReportContract(c)
 	checkPlanContract(c)
 	checkOperatorContract(c)

@@ -71,6 +71,14 @@ func (p *port) customer(w http.ResponseWriter, r *http.Request) {
 	for _, limit := range customer.DailyLimits {
 		out.DailyLimits = append(out.DailyLimits, DailyLimit{Currency: limit.Currency, Minor: limit.Minor, LeftMinor: limit.Left(now)})
 	}
+	for _, h := range customer.Headroom {
+		for i, minor := range h.Limits {
+			if kind := journal.LimitKind(i); minor != journal.NoLimit {
+				left := DailyLimit{Currency: h.Currency, Minor: minor, LeftMinor: h.Left(kind, now)}
+				out.BankLimits = append(out.BankLimits, CustomerLimit{Kind: kind.String(), DailyLimit: left})
+			}
+		}
+	}
 	if block.At != 0 {
 		b := blockOf(customer.ID, customer.Username, &block)
 		out.Block = &b

@@ -193,6 +193,8 @@ func (p *port) routes() []route {
 			{pattern: "GET /api/v1/support/{reference}", handle: p.support, token: true, local: true, support: true},
 			{pattern: "GET /api/v1/policy", handle: p.policy, token: true},
 			{pattern: "POST /api/v1/policy", handle: p.setPolicy, token: true},
+			{pattern: "GET /api/v1/limits", handle: p.limits, token: true},
+			{pattern: "POST /api/v1/limits", handle: p.setLimits, token: true},
 			{pattern: "GET /api/v1/retention", handle: p.retention, token: true},
 			{pattern: "POST /api/v1/retention", handle: p.setRetention, token: true},
 			{pattern: "GET /api/v1/audit", handle: p.auditEvents, token: true},

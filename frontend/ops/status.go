@@ -260,6 +260,7 @@ func (p *port) statusOf(s cluster.Status) nodeStatus {
 		Seats: s.Gate.Taken, Limit: s.Gate.Limit, Stalled: s.Gate.Stalled, Open: s.Counts.Open - s.Counts.MandatesAwaiting,
 		Storage: storageOf(&s.Counts), Mandates: s.Counts.Mandates - s.Counts.MandatesAwaiting - s.Counts.MandatesToActivate,
 		Upgrade: UpgradeOf(s.Upgrade), OldHashes: s.Counts.OldHashes,
+		NoLimits: s.Counts.StoredMax > 0 && s.Counts.BankLimits == 0, ReferenceRange: s.Counts.ReferenceRange(),
 		Obstacle: s.Obstacle, InDoubt: s.Counts.ByState[journal.StateInDoubt] + s.Counts.ByState[journal.StateReversing],
 		Outbox: s.Counts.Outbox, Disagreements: s.Counts.Contradictions + int(s.Counts.ContradictionsDropped), Waiting: s.Waiting,
 		Core: CoreStatusOf(s.Core), Disk: DiskStatusOf(&s.Replica), ObstaclePhrase: s.ObstaclePhrase,

@@ -126,7 +126,7 @@ func TestWebhooksOfMandatesDebitsAndRefundsAreAsDocumented(t *testing.T) {
 
 func TestEveryRejectionAndRefusalOfADebitIsDocumented(t *testing.T) {
 	schemas, guide := newContract(t).spec.Components.Schemas, mandatesGuide(t)
-	for r := journal.ReasonNoMandate; r <= journal.ReasonDisputed; r++ {
+	for r := journal.ReasonNoMandate; r <= journal.ReasonBankMandateLimit; r++ {
 		if !strings.Contains(guide, "| `"+r.String()+"` |") || !slices.Contains(schemas["Reason"].Value.Examples, any(r.String())) {
 			t.Errorf("%s is not explained in docs/mandates.md, or not in docs/reference/openapi.yaml", r)
 		}

@@ -321,6 +321,8 @@ type Security struct {
 	Since    string // how old the present password is
 	Min      int    // smallest number of characters of a new password
 	Limits   []DailyLimit
+	// BankLimits are the limits that the bank has set for the customer, and what is left of them today.
+	BankLimits []Row
 }
 
 // DailyLimit is the customer's own daily limit in one currency, with its form.

@@ -612,6 +612,7 @@ type Command struct {
 	//	*Command_Prune
 	//	*Command_Contradiction
 	//	*Command_BumpEpoch
+	//	*Command_RaiseReferenceRange
 	//	*Command_FactorPassed
 	//	*Command_PutAuthority
 	//	*Command_IssueFrom
@@ -663,6 +664,7 @@ type Command struct {
 	//	*Command_ExpireMandates
 	//	*Command_Express
 	//	*Command_SetDailyLimit
+	//	*Command_SetBankLimits
 	//	*Command_PutRetention
 	//	*Command_StartStatistics
 	//	*Command_CountRefusals
@@ -932,6 +934,15 @@ func (x *Command) GetBumpEpoch() *BumpEpoch {
 	if x != nil {
 		if x, ok := x.Body.(*Command_BumpEpoch); ok {
 			return x.BumpEpoch
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetRaiseReferenceRange() *RaiseReferenceRange {
+	if x != nil {
+		if x, ok := x.Body.(*Command_RaiseReferenceRange); ok {
+			return x.RaiseReferenceRange
 		}
 	}
 	return nil
@@ -1396,6 +1407,15 @@ func (x *Command) GetSetDailyLimit() *SetDailyLimit {
 	return nil
 }
 
+func (x *Command) GetSetBankLimits() *SetBankLimits {
+	if x != nil {
+		if x, ok := x.Body.(*Command_SetBankLimits); ok {
+			return x.SetBankLimits
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetPutRetention() *PutRetention {
 	if x != nil {
 		if x, ok := x.Body.(*Command_PutRetention); ok {
@@ -1654,6 +1674,10 @@ type Command_BumpEpoch struct {
 	BumpEpoch *BumpEpoch `protobuf:"bytes,21,opt,name=bump_epoch,json=bumpEpoch,proto3,oneof"`
 }
 
+type Command_RaiseReferenceRange struct {
+	RaiseReferenceRange *RaiseReferenceRange `protobuf:"bytes,201,opt,name=raise_reference_range,json=raiseReferenceRange,proto3,oneof"`
+}
+
 type Command_FactorPassed struct {
 	FactorPassed *FactorPassed `protobuf:"bytes,22,opt,name=factor_passed,json=factorPassed,proto3,oneof"`
 }
@@ -1858,6 +1882,10 @@ type Command_SetDailyLimit struct {
 	SetDailyLimit *SetDailyLimit `protobuf:"bytes,105,opt,name=set_daily_limit,json=setDailyLimit,proto3,oneof"`
 }
 
+type Command_SetBankLimits struct {
+	SetBankLimits *SetBankLimits `protobuf:"bytes,200,opt,name=set_bank_limits,json=setBankLimits,proto3,oneof"`
+}
+
 type Command_PutRetention struct {
 	PutRetention *PutRetention `protobuf:"bytes,106,opt,name=put_retention,json=putRetention,proto3,oneof"`
 }
@@ -1976,6 +2004,8 @@ func (*Command_Contradiction) isCommand_Body() {}
 
 func (*Command_BumpEpoch) isCommand_Body() {}
 
+func (*Command_RaiseReferenceRange) isCommand_Body() {}
+
 func (*Command_FactorPassed) isCommand_Body() {}
 
 func (*Command_PutAuthority) isCommand_Body() {}
@@ -2077,6 +2107,8 @@ func (*Command_ExpireMandates) isCommand_Body() {}
 func (*Command_Express) isCommand_Body() {}
 
 func (*Command_SetDailyLimit) isCommand_Body() {}
+
+func (*Command_SetBankLimits) isCommand_Body() {}
 
 func (*Command_PutRetention) isCommand_Body() {}
 
@@ -4886,6 +4918,59 @@ func (x *BumpEpoch) GetRestoredAtMs() int64 {
 	return 0
 }
 
+// RaiseReferenceRange moves new references to a range, unless they are in that or a higher one.
+type RaiseReferenceRange struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Range           uint32                 `protobuf:"varint,1,opt,name=range,proto3" json:"range,omitempty"`
+	ReferencesAbove uint64                 `protobuf:"varint,2,opt,name=references_above,json=referencesAbove,proto3" json:"references_above,omitempty"` // as in BumpEpoch: an earlier cluster may have used the range
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *RaiseReferenceRange) Reset() {
+	*x = RaiseReferenceRange{}
+	mi := &file_journal_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RaiseReferenceRange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RaiseReferenceRange) ProtoMessage() {}
+
+func (x *RaiseReferenceRange) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RaiseReferenceRange.ProtoReflect.Descriptor instead.
+func (*RaiseReferenceRange) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *RaiseReferenceRange) GetRange() uint32 {
+	if x != nil {
+		return x.Range
+	}
+	return 0
+}
+
+func (x *RaiseReferenceRange) GetReferencesAbove() uint64 {
+	if x != nil {
+		return x.ReferencesAbove
+	}
+	return 0
+}
+
 // PutAuthority adds a certificate authority of the cluster. The first one issues certificates at once. Further ones are
 // only trusted, until IssueFrom names them.
 type PutAuthority struct {
@@ -4899,7 +4984,7 @@ type PutAuthority struct {
 
 func (x *PutAuthority) Reset() {
 	*x = PutAuthority{}
-	mi := &file_journal_proto_msgTypes[37]
+	mi := &file_journal_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4911,7 +4996,7 @@ func (x *PutAuthority) String() string {
 func (*PutAuthority) ProtoMessage() {}
 
 func (x *PutAuthority) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[37]
+	mi := &file_journal_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4924,7 +5009,7 @@ func (x *PutAuthority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAuthority.ProtoReflect.Descriptor instead.
 func (*PutAuthority) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{37}
+	return file_journal_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *PutAuthority) GetId() uint32 {
@@ -4958,7 +5043,7 @@ type IssueFrom struct {
 
 func (x *IssueFrom) Reset() {
 	*x = IssueFrom{}
-	mi := &file_journal_proto_msgTypes[38]
+	mi := &file_journal_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4970,7 +5055,7 @@ func (x *IssueFrom) String() string {
 func (*IssueFrom) ProtoMessage() {}
 
 func (x *IssueFrom) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[38]
+	mi := &file_journal_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4983,7 +5068,7 @@ func (x *IssueFrom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueFrom.ProtoReflect.Descriptor instead.
 func (*IssueFrom) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{38}
+	return file_journal_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *IssueFrom) GetId() uint32 {
@@ -5003,7 +5088,7 @@ type DropAuthority struct {
 
 func (x *DropAuthority) Reset() {
 	*x = DropAuthority{}
-	mi := &file_journal_proto_msgTypes[39]
+	mi := &file_journal_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5015,7 +5100,7 @@ func (x *DropAuthority) String() string {
 func (*DropAuthority) ProtoMessage() {}
 
 func (x *DropAuthority) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[39]
+	mi := &file_journal_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5028,7 +5113,7 @@ func (x *DropAuthority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropAuthority.ProtoReflect.Descriptor instead.
 func (*DropAuthority) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{39}
+	return file_journal_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *DropAuthority) GetId() uint32 {
@@ -5052,7 +5137,7 @@ type PutToken struct {
 
 func (x *PutToken) Reset() {
 	*x = PutToken{}
-	mi := &file_journal_proto_msgTypes[40]
+	mi := &file_journal_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5064,7 +5149,7 @@ func (x *PutToken) String() string {
 func (*PutToken) ProtoMessage() {}
 
 func (x *PutToken) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[40]
+	mi := &file_journal_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5077,7 +5162,7 @@ func (x *PutToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutToken.ProtoReflect.Descriptor instead.
 func (*PutToken) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{40}
+	return file_journal_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *PutToken) GetId() []byte {
@@ -5128,7 +5213,7 @@ type Enrol struct {
 
 func (x *Enrol) Reset() {
 	*x = Enrol{}
-	mi := &file_journal_proto_msgTypes[41]
+	mi := &file_journal_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5140,7 +5225,7 @@ func (x *Enrol) String() string {
 func (*Enrol) ProtoMessage() {}
 
 func (x *Enrol) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[41]
+	mi := &file_journal_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5153,7 +5238,7 @@ func (x *Enrol) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enrol.ProtoReflect.Descriptor instead.
 func (*Enrol) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{41}
+	return file_journal_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Enrol) GetToken() []byte {
@@ -5189,7 +5274,7 @@ type PutNode struct {
 
 func (x *PutNode) Reset() {
 	*x = PutNode{}
-	mi := &file_journal_proto_msgTypes[42]
+	mi := &file_journal_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5201,7 +5286,7 @@ func (x *PutNode) String() string {
 func (*PutNode) ProtoMessage() {}
 
 func (x *PutNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[42]
+	mi := &file_journal_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5214,7 +5299,7 @@ func (x *PutNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutNode.ProtoReflect.Descriptor instead.
 func (*PutNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{42}
+	return file_journal_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *PutNode) GetNode() uint32 {
@@ -5248,7 +5333,7 @@ type RemoveNode struct {
 
 func (x *RemoveNode) Reset() {
 	*x = RemoveNode{}
-	mi := &file_journal_proto_msgTypes[43]
+	mi := &file_journal_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5260,7 +5345,7 @@ func (x *RemoveNode) String() string {
 func (*RemoveNode) ProtoMessage() {}
 
 func (x *RemoveNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[43]
+	mi := &file_journal_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5273,7 +5358,7 @@ func (x *RemoveNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNode.ProtoReflect.Descriptor instead.
 func (*RemoveNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{43}
+	return file_journal_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *RemoveNode) GetNode() uint32 {
@@ -5304,7 +5389,7 @@ type PutWish struct {
 
 func (x *PutWish) Reset() {
 	*x = PutWish{}
-	mi := &file_journal_proto_msgTypes[44]
+	mi := &file_journal_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5316,7 +5401,7 @@ func (x *PutWish) String() string {
 func (*PutWish) ProtoMessage() {}
 
 func (x *PutWish) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[44]
+	mi := &file_journal_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5329,7 +5414,7 @@ func (x *PutWish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutWish.ProtoReflect.Descriptor instead.
 func (*PutWish) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{44}
+	return file_journal_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *PutWish) GetLever() Lever {
@@ -5400,7 +5485,7 @@ type ApproveWish struct {
 
 func (x *ApproveWish) Reset() {
 	*x = ApproveWish{}
-	mi := &file_journal_proto_msgTypes[45]
+	mi := &file_journal_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5412,7 +5497,7 @@ func (x *ApproveWish) String() string {
 func (*ApproveWish) ProtoMessage() {}
 
 func (x *ApproveWish) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[45]
+	mi := &file_journal_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5425,7 +5510,7 @@ func (x *ApproveWish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveWish.ProtoReflect.Descriptor instead.
 func (*ApproveWish) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{45}
+	return file_journal_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ApproveWish) GetLever() Lever {
@@ -5458,7 +5543,7 @@ type LapseWishes struct {
 
 func (x *LapseWishes) Reset() {
 	*x = LapseWishes{}
-	mi := &file_journal_proto_msgTypes[46]
+	mi := &file_journal_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5470,7 +5555,7 @@ func (x *LapseWishes) String() string {
 func (*LapseWishes) ProtoMessage() {}
 
 func (x *LapseWishes) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[46]
+	mi := &file_journal_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5483,7 +5568,7 @@ func (x *LapseWishes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LapseWishes.ProtoReflect.Descriptor instead.
 func (*LapseWishes) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{46}
+	return file_journal_proto_rawDescGZIP(), []int{47}
 }
 
 // DrainNode stops sending customers to a member, or resumes it.
@@ -5499,7 +5584,7 @@ type DrainNode struct {
 
 func (x *DrainNode) Reset() {
 	*x = DrainNode{}
-	mi := &file_journal_proto_msgTypes[47]
+	mi := &file_journal_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5511,7 +5596,7 @@ func (x *DrainNode) String() string {
 func (*DrainNode) ProtoMessage() {}
 
 func (x *DrainNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[47]
+	mi := &file_journal_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5524,7 +5609,7 @@ func (x *DrainNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainNode.ProtoReflect.Descriptor instead.
 func (*DrainNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{47}
+	return file_journal_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *DrainNode) GetNode() uint32 {
@@ -5568,7 +5653,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_journal_proto_msgTypes[48]
+	mi := &file_journal_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5580,7 +5665,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[48]
+	mi := &file_journal_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5593,7 +5678,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{48}
+	return file_journal_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Note) GetVerb() string {
@@ -5638,7 +5723,7 @@ type AddOperator struct {
 
 func (x *AddOperator) Reset() {
 	*x = AddOperator{}
-	mi := &file_journal_proto_msgTypes[49]
+	mi := &file_journal_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5650,7 +5735,7 @@ func (x *AddOperator) String() string {
 func (*AddOperator) ProtoMessage() {}
 
 func (x *AddOperator) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[49]
+	mi := &file_journal_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5663,7 +5748,7 @@ func (x *AddOperator) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddOperator.ProtoReflect.Descriptor instead.
 func (*AddOperator) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{49}
+	return file_journal_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *AddOperator) GetName() string {
@@ -5713,7 +5798,7 @@ type RemoveOperator struct {
 
 func (x *RemoveOperator) Reset() {
 	*x = RemoveOperator{}
-	mi := &file_journal_proto_msgTypes[50]
+	mi := &file_journal_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5725,7 +5810,7 @@ func (x *RemoveOperator) String() string {
 func (*RemoveOperator) ProtoMessage() {}
 
 func (x *RemoveOperator) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[50]
+	mi := &file_journal_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5738,7 +5823,7 @@ func (x *RemoveOperator) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveOperator.ProtoReflect.Descriptor instead.
 func (*RemoveOperator) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{50}
+	return file_journal_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *RemoveOperator) GetName() string {
@@ -5774,7 +5859,7 @@ type SetApprovalRule struct {
 
 func (x *SetApprovalRule) Reset() {
 	*x = SetApprovalRule{}
-	mi := &file_journal_proto_msgTypes[51]
+	mi := &file_journal_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5786,7 +5871,7 @@ func (x *SetApprovalRule) String() string {
 func (*SetApprovalRule) ProtoMessage() {}
 
 func (x *SetApprovalRule) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[51]
+	mi := &file_journal_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5799,7 +5884,7 @@ func (x *SetApprovalRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetApprovalRule.ProtoReflect.Descriptor instead.
 func (*SetApprovalRule) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{51}
+	return file_journal_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *SetApprovalRule) GetOn() bool {
@@ -5836,7 +5921,7 @@ type DecideRequest struct {
 
 func (x *DecideRequest) Reset() {
 	*x = DecideRequest{}
-	mi := &file_journal_proto_msgTypes[52]
+	mi := &file_journal_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5848,7 +5933,7 @@ func (x *DecideRequest) String() string {
 func (*DecideRequest) ProtoMessage() {}
 
 func (x *DecideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[52]
+	mi := &file_journal_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5861,7 +5946,7 @@ func (x *DecideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideRequest.ProtoReflect.Descriptor instead.
 func (*DecideRequest) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{52}
+	return file_journal_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *DecideRequest) GetNumber() uint64 {
@@ -5905,7 +5990,7 @@ type SignOutOfConsole struct {
 
 func (x *SignOutOfConsole) Reset() {
 	*x = SignOutOfConsole{}
-	mi := &file_journal_proto_msgTypes[53]
+	mi := &file_journal_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5917,7 +6002,7 @@ func (x *SignOutOfConsole) String() string {
 func (*SignOutOfConsole) ProtoMessage() {}
 
 func (x *SignOutOfConsole) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[53]
+	mi := &file_journal_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5930,7 +6015,7 @@ func (x *SignOutOfConsole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignOutOfConsole.ProtoReflect.Descriptor instead.
 func (*SignOutOfConsole) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{53}
+	return file_journal_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *SignOutOfConsole) GetToken() string {
@@ -5970,7 +6055,7 @@ type NoteBackup struct {
 
 func (x *NoteBackup) Reset() {
 	*x = NoteBackup{}
-	mi := &file_journal_proto_msgTypes[54]
+	mi := &file_journal_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5982,7 +6067,7 @@ func (x *NoteBackup) String() string {
 func (*NoteBackup) ProtoMessage() {}
 
 func (x *NoteBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[54]
+	mi := &file_journal_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5995,7 +6080,7 @@ func (x *NoteBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteBackup.ProtoReflect.Descriptor instead.
 func (*NoteBackup) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{54}
+	return file_journal_proto_rawDescGZIP(), []int{55}
 }
 
 // NoteArchive records that the leader has opened an archive.
@@ -6009,7 +6094,7 @@ type NoteArchive struct {
 
 func (x *NoteArchive) Reset() {
 	*x = NoteArchive{}
-	mi := &file_journal_proto_msgTypes[55]
+	mi := &file_journal_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6021,7 +6106,7 @@ func (x *NoteArchive) String() string {
 func (*NoteArchive) ProtoMessage() {}
 
 func (x *NoteArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[55]
+	mi := &file_journal_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6034,7 +6119,7 @@ func (x *NoteArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteArchive.ProtoReflect.Descriptor instead.
 func (*NoteArchive) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{55}
+	return file_journal_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *NoteArchive) GetJournalId() uint64 {
@@ -6061,7 +6146,7 @@ type Arrive struct {
 
 func (x *Arrive) Reset() {
 	*x = Arrive{}
-	mi := &file_journal_proto_msgTypes[56]
+	mi := &file_journal_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6073,7 +6158,7 @@ func (x *Arrive) String() string {
 func (*Arrive) ProtoMessage() {}
 
 func (x *Arrive) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[56]
+	mi := &file_journal_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6086,7 +6171,7 @@ func (x *Arrive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Arrive.ProtoReflect.Descriptor instead.
 func (*Arrive) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{56}
+	return file_journal_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Arrive) GetPaymentId() []byte {
@@ -6108,7 +6193,7 @@ type Enter struct {
 
 func (x *Enter) Reset() {
 	*x = Enter{}
-	mi := &file_journal_proto_msgTypes[57]
+	mi := &file_journal_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6120,7 +6205,7 @@ func (x *Enter) String() string {
 func (*Enter) ProtoMessage() {}
 
 func (x *Enter) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[57]
+	mi := &file_journal_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6133,7 +6218,7 @@ func (x *Enter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enter.ProtoReflect.Descriptor instead.
 func (*Enter) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{57}
+	return file_journal_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Enter) GetPaymentId() []byte {
@@ -6162,7 +6247,7 @@ type MoveLine struct {
 
 func (x *MoveLine) Reset() {
 	*x = MoveLine{}
-	mi := &file_journal_proto_msgTypes[58]
+	mi := &file_journal_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6174,7 +6259,7 @@ func (x *MoveLine) String() string {
 func (*MoveLine) ProtoMessage() {}
 
 func (x *MoveLine) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[58]
+	mi := &file_journal_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6187,7 +6272,7 @@ func (x *MoveLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveLine.ProtoReflect.Descriptor instead.
 func (*MoveLine) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{58}
+	return file_journal_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *MoveLine) GetClosed() bool {
@@ -6215,7 +6300,7 @@ type FindLimit struct {
 
 func (x *FindLimit) Reset() {
 	*x = FindLimit{}
-	mi := &file_journal_proto_msgTypes[59]
+	mi := &file_journal_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6227,7 +6312,7 @@ func (x *FindLimit) String() string {
 func (*FindLimit) ProtoMessage() {}
 
 func (x *FindLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[59]
+	mi := &file_journal_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6240,7 +6325,7 @@ func (x *FindLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindLimit.ProtoReflect.Descriptor instead.
 func (*FindLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{59}
+	return file_journal_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *FindLimit) GetSeats() uint32 {
@@ -6266,7 +6351,7 @@ type RecordCoreProfile struct {
 
 func (x *RecordCoreProfile) Reset() {
 	*x = RecordCoreProfile{}
-	mi := &file_journal_proto_msgTypes[60]
+	mi := &file_journal_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6278,7 +6363,7 @@ func (x *RecordCoreProfile) String() string {
 func (*RecordCoreProfile) ProtoMessage() {}
 
 func (x *RecordCoreProfile) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[60]
+	mi := &file_journal_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6291,7 +6376,7 @@ func (x *RecordCoreProfile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordCoreProfile.ProtoReflect.Descriptor instead.
 func (*RecordCoreProfile) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{60}
+	return file_journal_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *RecordCoreProfile) GetAlone() uint32 {
@@ -6345,7 +6430,7 @@ type PutPolicy struct {
 
 func (x *PutPolicy) Reset() {
 	*x = PutPolicy{}
-	mi := &file_journal_proto_msgTypes[61]
+	mi := &file_journal_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6357,7 +6442,7 @@ func (x *PutPolicy) String() string {
 func (*PutPolicy) ProtoMessage() {}
 
 func (x *PutPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[61]
+	mi := &file_journal_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6370,7 +6455,7 @@ func (x *PutPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPolicy.ProtoReflect.Descriptor instead.
 func (*PutPolicy) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{61}
+	return file_journal_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *PutPolicy) GetFence() uint64 {
@@ -6454,7 +6539,7 @@ type Weight struct {
 
 func (x *Weight) Reset() {
 	*x = Weight{}
-	mi := &file_journal_proto_msgTypes[62]
+	mi := &file_journal_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6466,7 +6551,7 @@ func (x *Weight) String() string {
 func (*Weight) ProtoMessage() {}
 
 func (x *Weight) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[62]
+	mi := &file_journal_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6479,7 +6564,7 @@ func (x *Weight) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Weight.ProtoReflect.Descriptor instead.
 func (*Weight) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{62}
+	return file_journal_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Weight) GetPartner() uint32 {
@@ -6510,7 +6595,7 @@ type SendCode struct {
 
 func (x *SendCode) Reset() {
 	*x = SendCode{}
-	mi := &file_journal_proto_msgTypes[63]
+	mi := &file_journal_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6522,7 +6607,7 @@ func (x *SendCode) String() string {
 func (*SendCode) ProtoMessage() {}
 
 func (x *SendCode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[63]
+	mi := &file_journal_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6535,7 +6620,7 @@ func (x *SendCode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendCode.ProtoReflect.Descriptor instead.
 func (*SendCode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{63}
+	return file_journal_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *SendCode) GetCustomer() uint64 {
@@ -6584,7 +6669,7 @@ type PutPasskey struct {
 
 func (x *PutPasskey) Reset() {
 	*x = PutPasskey{}
-	mi := &file_journal_proto_msgTypes[64]
+	mi := &file_journal_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6596,7 +6681,7 @@ func (x *PutPasskey) String() string {
 func (*PutPasskey) ProtoMessage() {}
 
 func (x *PutPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[64]
+	mi := &file_journal_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6609,7 +6694,7 @@ func (x *PutPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPasskey.ProtoReflect.Descriptor instead.
 func (*PutPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{64}
+	return file_journal_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *PutPasskey) GetCustomer() uint64 {
@@ -6690,7 +6775,7 @@ type SignInByPasskey struct {
 
 func (x *SignInByPasskey) Reset() {
 	*x = SignInByPasskey{}
-	mi := &file_journal_proto_msgTypes[65]
+	mi := &file_journal_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6702,7 +6787,7 @@ func (x *SignInByPasskey) String() string {
 func (*SignInByPasskey) ProtoMessage() {}
 
 func (x *SignInByPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[65]
+	mi := &file_journal_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6715,7 +6800,7 @@ func (x *SignInByPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInByPasskey.ProtoReflect.Descriptor instead.
 func (*SignInByPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{65}
+	return file_journal_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *SignInByPasskey) GetCustomer() uint64 {
@@ -6802,7 +6887,7 @@ type DropPasskey struct {
 
 func (x *DropPasskey) Reset() {
 	*x = DropPasskey{}
-	mi := &file_journal_proto_msgTypes[66]
+	mi := &file_journal_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6814,7 +6899,7 @@ func (x *DropPasskey) String() string {
 func (*DropPasskey) ProtoMessage() {}
 
 func (x *DropPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[66]
+	mi := &file_journal_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6827,7 +6912,7 @@ func (x *DropPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropPasskey.ProtoReflect.Descriptor instead.
 func (*DropPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{66}
+	return file_journal_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *DropPasskey) GetCustomer() uint64 {
@@ -6878,7 +6963,7 @@ type ResetFactors struct {
 
 func (x *ResetFactors) Reset() {
 	*x = ResetFactors{}
-	mi := &file_journal_proto_msgTypes[67]
+	mi := &file_journal_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6890,7 +6975,7 @@ func (x *ResetFactors) String() string {
 func (*ResetFactors) ProtoMessage() {}
 
 func (x *ResetFactors) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[67]
+	mi := &file_journal_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6903,7 +6988,7 @@ func (x *ResetFactors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetFactors.ProtoReflect.Descriptor instead.
 func (*ResetFactors) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{67}
+	return file_journal_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *ResetFactors) GetCustomer() uint64 {
@@ -6944,7 +7029,7 @@ type ReplacePassword struct {
 
 func (x *ReplacePassword) Reset() {
 	*x = ReplacePassword{}
-	mi := &file_journal_proto_msgTypes[68]
+	mi := &file_journal_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6956,7 +7041,7 @@ func (x *ReplacePassword) String() string {
 func (*ReplacePassword) ProtoMessage() {}
 
 func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[68]
+	mi := &file_journal_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6969,7 +7054,7 @@ func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplacePassword.ProtoReflect.Descriptor instead.
 func (*ReplacePassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{68}
+	return file_journal_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *ReplacePassword) GetCustomer() uint64 {
@@ -7040,7 +7125,7 @@ type CloseContradictions struct {
 
 func (x *CloseContradictions) Reset() {
 	*x = CloseContradictions{}
-	mi := &file_journal_proto_msgTypes[69]
+	mi := &file_journal_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7052,7 +7137,7 @@ func (x *CloseContradictions) String() string {
 func (*CloseContradictions) ProtoMessage() {}
 
 func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[69]
+	mi := &file_journal_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7065,7 +7150,7 @@ func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseContradictions.ProtoReflect.Descriptor instead.
 func (*CloseContradictions) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{69}
+	return file_journal_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *CloseContradictions) GetPaymentId() []byte {
@@ -7124,7 +7209,7 @@ type CloseManyContradictions struct {
 
 func (x *CloseManyContradictions) Reset() {
 	*x = CloseManyContradictions{}
-	mi := &file_journal_proto_msgTypes[70]
+	mi := &file_journal_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7136,7 +7221,7 @@ func (x *CloseManyContradictions) String() string {
 func (*CloseManyContradictions) ProtoMessage() {}
 
 func (x *CloseManyContradictions) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[70]
+	mi := &file_journal_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7149,7 +7234,7 @@ func (x *CloseManyContradictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseManyContradictions.ProtoReflect.Descriptor instead.
 func (*CloseManyContradictions) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{70}
+	return file_journal_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *CloseManyContradictions) GetUntilMs() int64 {
@@ -7198,7 +7283,7 @@ type ReleaseHold struct {
 
 func (x *ReleaseHold) Reset() {
 	*x = ReleaseHold{}
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7210,7 +7295,7 @@ func (x *ReleaseHold) String() string {
 func (*ReleaseHold) ProtoMessage() {}
 
 func (x *ReleaseHold) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7223,7 +7308,7 @@ func (x *ReleaseHold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseHold.ProtoReflect.Descriptor instead.
 func (*ReleaseHold) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{71}
+	return file_journal_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ReleaseHold) GetReason() string {
@@ -7254,7 +7339,7 @@ type Coverage struct {
 
 func (x *Coverage) Reset() {
 	*x = Coverage{}
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7266,7 +7351,7 @@ func (x *Coverage) String() string {
 func (*Coverage) ProtoMessage() {}
 
 func (x *Coverage) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7279,7 +7364,7 @@ func (x *Coverage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Coverage.ProtoReflect.Descriptor instead.
 func (*Coverage) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{72}
+	return file_journal_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Coverage) GetFromMs() int64 {
@@ -7330,7 +7415,7 @@ type ListDifferences struct {
 
 func (x *ListDifferences) Reset() {
 	*x = ListDifferences{}
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7342,7 +7427,7 @@ func (x *ListDifferences) String() string {
 func (*ListDifferences) ProtoMessage() {}
 
 func (x *ListDifferences) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7355,7 +7440,7 @@ func (x *ListDifferences) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDifferences.ProtoReflect.Descriptor instead.
 func (*ListDifferences) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{73}
+	return file_journal_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *ListDifferences) GetDifferences() []*Difference {
@@ -7388,7 +7473,7 @@ type Difference struct {
 
 func (x *Difference) Reset() {
 	*x = Difference{}
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7400,7 +7485,7 @@ func (x *Difference) String() string {
 func (*Difference) ProtoMessage() {}
 
 func (x *Difference) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7413,7 +7498,7 @@ func (x *Difference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Difference.ProtoReflect.Descriptor instead.
 func (*Difference) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{74}
+	return file_journal_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Difference) GetPaymentId() []byte {
@@ -7474,7 +7559,7 @@ type Reconciled struct {
 
 func (x *Reconciled) Reset() {
 	*x = Reconciled{}
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7486,7 +7571,7 @@ func (x *Reconciled) String() string {
 func (*Reconciled) ProtoMessage() {}
 
 func (x *Reconciled) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7499,7 +7584,7 @@ func (x *Reconciled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reconciled.ProtoReflect.Descriptor instead.
 func (*Reconciled) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{75}
+	return file_journal_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Reconciled) GetUntilMs() int64 {
@@ -7566,7 +7651,7 @@ type Resolve struct {
 
 func (x *Resolve) Reset() {
 	*x = Resolve{}
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7578,7 +7663,7 @@ func (x *Resolve) String() string {
 func (*Resolve) ProtoMessage() {}
 
 func (x *Resolve) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7591,7 +7676,7 @@ func (x *Resolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resolve.ProtoReflect.Descriptor instead.
 func (*Resolve) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{76}
+	return file_journal_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Resolve) GetPaymentId() []byte {
@@ -7649,7 +7734,7 @@ type ApproveResolution struct {
 
 func (x *ApproveResolution) Reset() {
 	*x = ApproveResolution{}
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7661,7 +7746,7 @@ func (x *ApproveResolution) String() string {
 func (*ApproveResolution) ProtoMessage() {}
 
 func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7674,7 +7759,7 @@ func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveResolution.ProtoReflect.Descriptor instead.
 func (*ApproveResolution) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{77}
+	return file_journal_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *ApproveResolution) GetPaymentId() []byte {
@@ -7719,7 +7804,7 @@ type BlockCustomer struct {
 
 func (x *BlockCustomer) Reset() {
 	*x = BlockCustomer{}
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7731,7 +7816,7 @@ func (x *BlockCustomer) String() string {
 func (*BlockCustomer) ProtoMessage() {}
 
 func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7744,7 +7829,7 @@ func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockCustomer.ProtoReflect.Descriptor instead.
 func (*BlockCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{78}
+	return file_journal_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *BlockCustomer) GetCustomer() uint64 {
@@ -7795,7 +7880,7 @@ type RecoverCustomer struct {
 
 func (x *RecoverCustomer) Reset() {
 	*x = RecoverCustomer{}
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7807,7 +7892,7 @@ func (x *RecoverCustomer) String() string {
 func (*RecoverCustomer) ProtoMessage() {}
 
 func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7820,7 +7905,7 @@ func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverCustomer.ProtoReflect.Descriptor instead.
 func (*RecoverCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{79}
+	return file_journal_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *RecoverCustomer) GetCustomer() uint64 {
@@ -7913,7 +7998,7 @@ type Reseal struct {
 
 func (x *Reseal) Reset() {
 	*x = Reseal{}
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7925,7 +8010,7 @@ func (x *Reseal) String() string {
 func (*Reseal) ProtoMessage() {}
 
 func (x *Reseal) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7938,7 +8023,7 @@ func (x *Reseal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reseal.ProtoReflect.Descriptor instead.
 func (*Reseal) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{80}
+	return file_journal_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Reseal) GetSecret() Secret {
@@ -7986,7 +8071,7 @@ type CreateMandate struct {
 
 func (x *CreateMandate) Reset() {
 	*x = CreateMandate{}
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7998,7 +8083,7 @@ func (x *CreateMandate) String() string {
 func (*CreateMandate) ProtoMessage() {}
 
 func (x *CreateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8011,7 +8096,7 @@ func (x *CreateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateMandate.ProtoReflect.Descriptor instead.
 func (*CreateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{81}
+	return file_journal_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *CreateMandate) GetRequest() *CreatePayment {
@@ -8067,7 +8152,7 @@ type PeriodicLimit struct {
 
 func (x *PeriodicLimit) Reset() {
 	*x = PeriodicLimit{}
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8079,7 +8164,7 @@ func (x *PeriodicLimit) String() string {
 func (*PeriodicLimit) ProtoMessage() {}
 
 func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8092,7 +8177,7 @@ func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeriodicLimit.ProtoReflect.Descriptor instead.
 func (*PeriodicLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{82}
+	return file_journal_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *PeriodicLimit) GetPeriod() uint32 {
@@ -8134,7 +8219,7 @@ type ConsentMandate struct {
 
 func (x *ConsentMandate) Reset() {
 	*x = ConsentMandate{}
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8146,7 +8231,7 @@ func (x *ConsentMandate) String() string {
 func (*ConsentMandate) ProtoMessage() {}
 
 func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8159,7 +8244,7 @@ func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsentMandate.ProtoReflect.Descriptor instead.
 func (*ConsentMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{83}
+	return file_journal_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *ConsentMandate) GetMandateId() []byte {
@@ -8237,7 +8322,7 @@ type ActivateMandate struct {
 
 func (x *ActivateMandate) Reset() {
 	*x = ActivateMandate{}
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8249,7 +8334,7 @@ func (x *ActivateMandate) String() string {
 func (*ActivateMandate) ProtoMessage() {}
 
 func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8262,7 +8347,7 @@ func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateMandate.ProtoReflect.Descriptor instead.
 func (*ActivateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{84}
+	return file_journal_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *ActivateMandate) GetMandateId() []byte {
@@ -8301,7 +8386,7 @@ type RevokeMandate struct {
 
 func (x *RevokeMandate) Reset() {
 	*x = RevokeMandate{}
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8313,7 +8398,7 @@ func (x *RevokeMandate) String() string {
 func (*RevokeMandate) ProtoMessage() {}
 
 func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8326,7 +8411,7 @@ func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeMandate.ProtoReflect.Descriptor instead.
 func (*RevokeMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{85}
+	return file_journal_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *RevokeMandate) GetMandateId() []byte {
@@ -8380,7 +8465,7 @@ type ExpireMandates struct {
 
 func (x *ExpireMandates) Reset() {
 	*x = ExpireMandates{}
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8392,7 +8477,7 @@ func (x *ExpireMandates) String() string {
 func (*ExpireMandates) ProtoMessage() {}
 
 func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8405,7 +8490,7 @@ func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireMandates.ProtoReflect.Descriptor instead.
 func (*ExpireMandates) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{86}
+	return file_journal_proto_rawDescGZIP(), []int{87}
 }
 
 // Express creates and grants a payment in one step: a debit under a mandate, or a refund. Like Authorise, it needs a seat.
@@ -8428,7 +8513,7 @@ type Express struct {
 
 func (x *Express) Reset() {
 	*x = Express{}
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8440,7 +8525,7 @@ func (x *Express) String() string {
 func (*Express) ProtoMessage() {}
 
 func (x *Express) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8453,7 +8538,7 @@ func (x *Express) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Express.ProtoReflect.Descriptor instead.
 func (*Express) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{87}
+	return file_journal_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *Express) GetPaymentId() []byte {
@@ -8551,7 +8636,7 @@ type SetDailyLimit struct {
 
 func (x *SetDailyLimit) Reset() {
 	*x = SetDailyLimit{}
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8563,7 +8648,7 @@ func (x *SetDailyLimit) String() string {
 func (*SetDailyLimit) ProtoMessage() {}
 
 func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8576,7 +8661,7 @@ func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDailyLimit.ProtoReflect.Descriptor instead.
 func (*SetDailyLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{88}
+	return file_journal_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *SetDailyLimit) GetCustomer() uint64 {
@@ -8635,6 +8720,151 @@ func (x *SetDailyLimit) GetProof() *Proof {
 	return nil
 }
 
+// SetBankLimits changes some of the bank's limits on payments. The others stay.
+type SetBankLimits struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Changes       []*BankLimit           `protobuf:"bytes,1,rep,name=changes,proto3" json:"changes,omitempty"`
+	Tier          *uint32                `protobuf:"varint,2,opt,name=tier,proto3,oneof" json:"tier,omitempty"` // missing: all tiers that have no such limit of their own
+	Detail        string                 `protobuf:"bytes,3,opt,name=detail,proto3" json:"detail,omitempty"`    // the changes in words, for the audit and the second operator
+	Reason        string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	Operator      string                 `protobuf:"bytes,5,opt,name=operator,proto3" json:"operator,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetBankLimits) Reset() {
+	*x = SetBankLimits{}
+	mi := &file_journal_proto_msgTypes[90]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetBankLimits) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetBankLimits) ProtoMessage() {}
+
+func (x *SetBankLimits) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[90]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetBankLimits.ProtoReflect.Descriptor instead.
+func (*SetBankLimits) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{90}
+}
+
+func (x *SetBankLimits) GetChanges() []*BankLimit {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+func (x *SetBankLimits) GetTier() uint32 {
+	if x != nil && x.Tier != nil {
+		return *x.Tier
+	}
+	return 0
+}
+
+func (x *SetBankLimits) GetDetail() string {
+	if x != nil {
+		return x.Detail
+	}
+	return ""
+}
+
+func (x *SetBankLimits) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *SetBankLimits) GetOperator() string {
+	if x != nil {
+		return x.Operator
+	}
+	return ""
+}
+
+type BankLimit struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Kind          uint32                 `protobuf:"varint,1,opt,name=kind,proto3" json:"kind,omitempty"` // a journal.LimitKind
+	Currency      string                 `protobuf:"bytes,2,opt,name=currency,proto3" json:"currency,omitempty"`
+	Minor         int64                  `protobuf:"varint,3,opt,name=minor,proto3" json:"minor,omitempty"` // 0 allows no payment
+	Remove        bool                   `protobuf:"varint,4,opt,name=remove,proto3" json:"remove,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BankLimit) Reset() {
+	*x = BankLimit{}
+	mi := &file_journal_proto_msgTypes[91]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BankLimit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BankLimit) ProtoMessage() {}
+
+func (x *BankLimit) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[91]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BankLimit.ProtoReflect.Descriptor instead.
+func (*BankLimit) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{91}
+}
+
+func (x *BankLimit) GetKind() uint32 {
+	if x != nil {
+		return x.Kind
+	}
+	return 0
+}
+
+func (x *BankLimit) GetCurrency() string {
+	if x != nil {
+		return x.Currency
+	}
+	return ""
+}
+
+func (x *BankLimit) GetMinor() int64 {
+	if x != nil {
+		return x.Minor
+	}
+	return 0
+}
+
+func (x *BankLimit) GetRemove() bool {
+	if x != nil {
+		return x.Remove
+	}
+	return false
+}
+
 // PutRetention sets how long finished payments are kept, and how many at most.
 type PutRetention struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8649,7 +8879,7 @@ type PutRetention struct {
 
 func (x *PutRetention) Reset() {
 	*x = PutRetention{}
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8661,7 +8891,7 @@ func (x *PutRetention) String() string {
 func (*PutRetention) ProtoMessage() {}
 
 func (x *PutRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8674,7 +8904,7 @@ func (x *PutRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRetention.ProtoReflect.Descriptor instead.
 func (*PutRetention) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{89}
+	return file_journal_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *PutRetention) GetPaymentsMs() int64 {
@@ -8731,7 +8961,7 @@ type Plan struct {
 
 func (x *Plan) Reset() {
 	*x = Plan{}
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8743,7 +8973,7 @@ func (x *Plan) String() string {
 func (*Plan) ProtoMessage() {}
 
 func (x *Plan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8756,7 +8986,7 @@ func (x *Plan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Plan.ProtoReflect.Descriptor instead.
 func (*Plan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{90}
+	return file_journal_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Plan) GetName() string {
@@ -8842,7 +9072,7 @@ type PutPlan struct {
 
 func (x *PutPlan) Reset() {
 	*x = PutPlan{}
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8854,7 +9084,7 @@ func (x *PutPlan) String() string {
 func (*PutPlan) ProtoMessage() {}
 
 func (x *PutPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8867,7 +9097,7 @@ func (x *PutPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPlan.ProtoReflect.Descriptor instead.
 func (*PutPlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{91}
+	return file_journal_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *PutPlan) GetPlan() *Plan {
@@ -8914,7 +9144,7 @@ type ActivatePlan struct {
 
 func (x *ActivatePlan) Reset() {
 	*x = ActivatePlan{}
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8926,7 +9156,7 @@ func (x *ActivatePlan) String() string {
 func (*ActivatePlan) ProtoMessage() {}
 
 func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8939,7 +9169,7 @@ func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivatePlan.ProtoReflect.Descriptor instead.
 func (*ActivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{92}
+	return file_journal_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *ActivatePlan) GetPlan() *Plan {
@@ -9002,7 +9232,7 @@ type ApprovePlan struct {
 
 func (x *ApprovePlan) Reset() {
 	*x = ApprovePlan{}
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9014,7 +9244,7 @@ func (x *ApprovePlan) String() string {
 func (*ApprovePlan) ProtoMessage() {}
 
 func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9027,7 +9257,7 @@ func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApprovePlan.ProtoReflect.Descriptor instead.
 func (*ApprovePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{93}
+	return file_journal_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *ApprovePlan) GetNumber() uint64 {
@@ -9056,7 +9286,7 @@ type DeactivatePlan struct {
 
 func (x *DeactivatePlan) Reset() {
 	*x = DeactivatePlan{}
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9068,7 +9298,7 @@ func (x *DeactivatePlan) String() string {
 func (*DeactivatePlan) ProtoMessage() {}
 
 func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9081,7 +9311,7 @@ func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeactivatePlan.ProtoReflect.Descriptor instead.
 func (*DeactivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{94}
+	return file_journal_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *DeactivatePlan) GetNumber() uint64 {
@@ -9121,7 +9351,7 @@ type NoticeCampaign struct {
 
 func (x *NoticeCampaign) Reset() {
 	*x = NoticeCampaign{}
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9133,7 +9363,7 @@ func (x *NoticeCampaign) String() string {
 func (*NoticeCampaign) ProtoMessage() {}
 
 func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9146,7 +9376,7 @@ func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoticeCampaign.ProtoReflect.Descriptor instead.
 func (*NoticeCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{95}
+	return file_journal_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *NoticeCampaign) GetCampaignId() []byte {
@@ -9208,7 +9438,7 @@ type CampaignStep struct {
 
 func (x *CampaignStep) Reset() {
 	*x = CampaignStep{}
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9220,7 +9450,7 @@ func (x *CampaignStep) String() string {
 func (*CampaignStep) ProtoMessage() {}
 
 func (x *CampaignStep) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9233,7 +9463,7 @@ func (x *CampaignStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CampaignStep.ProtoReflect.Descriptor instead.
 func (*CampaignStep) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{96}
+	return file_journal_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *CampaignStep) GetFromMs() int64 {
@@ -9263,7 +9493,7 @@ type DecideCampaign struct {
 
 func (x *DecideCampaign) Reset() {
 	*x = DecideCampaign{}
-	mi := &file_journal_proto_msgTypes[97]
+	mi := &file_journal_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9275,7 +9505,7 @@ func (x *DecideCampaign) String() string {
 func (*DecideCampaign) ProtoMessage() {}
 
 func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[97]
+	mi := &file_journal_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9288,7 +9518,7 @@ func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideCampaign.ProtoReflect.Descriptor instead.
 func (*DecideCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{97}
+	return file_journal_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *DecideCampaign) GetCampaignId() []byte {
@@ -9332,7 +9562,7 @@ type CancelCampaign struct {
 
 func (x *CancelCampaign) Reset() {
 	*x = CancelCampaign{}
-	mi := &file_journal_proto_msgTypes[98]
+	mi := &file_journal_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9344,7 +9574,7 @@ func (x *CancelCampaign) String() string {
 func (*CancelCampaign) ProtoMessage() {}
 
 func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[98]
+	mi := &file_journal_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9357,7 +9587,7 @@ func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelCampaign.ProtoReflect.Descriptor instead.
 func (*CancelCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{98}
+	return file_journal_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *CancelCampaign) GetCampaignId() []byte {
@@ -9401,7 +9631,7 @@ type RecordNodeCapacity struct {
 
 func (x *RecordNodeCapacity) Reset() {
 	*x = RecordNodeCapacity{}
-	mi := &file_journal_proto_msgTypes[99]
+	mi := &file_journal_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9413,7 +9643,7 @@ func (x *RecordNodeCapacity) String() string {
 func (*RecordNodeCapacity) ProtoMessage() {}
 
 func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[99]
+	mi := &file_journal_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9426,7 +9656,7 @@ func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordNodeCapacity.ProtoReflect.Descriptor instead.
 func (*RecordNodeCapacity) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{99}
+	return file_journal_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *RecordNodeCapacity) GetSignIns() uint32 {
@@ -9467,7 +9697,7 @@ type StartStatistics struct {
 
 func (x *StartStatistics) Reset() {
 	*x = StartStatistics{}
-	mi := &file_journal_proto_msgTypes[100]
+	mi := &file_journal_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9479,7 +9709,7 @@ func (x *StartStatistics) String() string {
 func (*StartStatistics) ProtoMessage() {}
 
 func (x *StartStatistics) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[100]
+	mi := &file_journal_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9492,7 +9722,7 @@ func (x *StartStatistics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartStatistics.ProtoReflect.Descriptor instead.
 func (*StartStatistics) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{100}
+	return file_journal_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *StartStatistics) GetUtcOffset() int32 {
@@ -9513,7 +9743,7 @@ type CountRefusals struct {
 
 func (x *CountRefusals) Reset() {
 	*x = CountRefusals{}
-	mi := &file_journal_proto_msgTypes[101]
+	mi := &file_journal_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9525,7 +9755,7 @@ func (x *CountRefusals) String() string {
 func (*CountRefusals) ProtoMessage() {}
 
 func (x *CountRefusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[101]
+	mi := &file_journal_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9538,7 +9768,7 @@ func (x *CountRefusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRefusals.ProtoReflect.Descriptor instead.
 func (*CountRefusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{101}
+	return file_journal_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *CountRefusals) GetCounts() []*Refusals {
@@ -9568,7 +9798,7 @@ type Refusals struct {
 
 func (x *Refusals) Reset() {
 	*x = Refusals{}
-	mi := &file_journal_proto_msgTypes[102]
+	mi := &file_journal_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9580,7 +9810,7 @@ func (x *Refusals) String() string {
 func (*Refusals) ProtoMessage() {}
 
 func (x *Refusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[102]
+	mi := &file_journal_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9593,7 +9823,7 @@ func (x *Refusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusals.ProtoReflect.Descriptor instead.
 func (*Refusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{102}
+	return file_journal_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Refusals) GetPartner() uint32 {
@@ -9647,7 +9877,7 @@ type RecordMinute struct {
 
 func (x *RecordMinute) Reset() {
 	*x = RecordMinute{}
-	mi := &file_journal_proto_msgTypes[103]
+	mi := &file_journal_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9659,7 +9889,7 @@ func (x *RecordMinute) String() string {
 func (*RecordMinute) ProtoMessage() {}
 
 func (x *RecordMinute) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[103]
+	mi := &file_journal_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9672,7 +9902,7 @@ func (x *RecordMinute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordMinute.ProtoReflect.Descriptor instead.
 func (*RecordMinute) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{103}
+	return file_journal_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *RecordMinute) GetStartMs() int64 {
@@ -9733,7 +9963,7 @@ const file_journal_proto_rawDesc = "" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x19\n" +
 	"\bstamp_ms\x18\x03 \x01(\x03R\astampMs\x124\n" +
-	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\"\xd30\n" +
+	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\"\xfb1\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12>\n" +
 	"\vput_partner\x18\x02 \x01(\v2\x1b.netbank.journal.PutPartnerH\x00R\n" +
@@ -9763,7 +9993,8 @@ const file_journal_proto_rawDesc = "" +
 	"\x05prune\x18\x13 \x01(\v2\x16.netbank.journal.PruneH\x00R\x05prune\x12F\n" +
 	"\rcontradiction\x18\x14 \x01(\v2\x1e.netbank.journal.ContradictionH\x00R\rcontradiction\x12;\n" +
 	"\n" +
-	"bump_epoch\x18\x15 \x01(\v2\x1a.netbank.journal.BumpEpochH\x00R\tbumpEpoch\x12D\n" +
+	"bump_epoch\x18\x15 \x01(\v2\x1a.netbank.journal.BumpEpochH\x00R\tbumpEpoch\x12[\n" +
+	"\x15raise_reference_range\x18\xc9\x01 \x01(\v2$.netbank.journal.RaiseReferenceRangeH\x00R\x13raiseReferenceRange\x12D\n" +
 	"\rfactor_passed\x18\x16 \x01(\v2\x1d.netbank.journal.FactorPassedH\x00R\ffactorPassed\x12D\n" +
 	"\rput_authority\x18\x17 \x01(\v2\x1d.netbank.journal.PutAuthorityH\x00R\fputAuthority\x12;\n" +
 	"\n" +
@@ -9822,7 +10053,8 @@ const file_journal_proto_rawDesc = "" +
 	"\x0erevoke_mandate\x18f \x01(\v2\x1e.netbank.journal.RevokeMandateH\x00R\rrevokeMandate\x12J\n" +
 	"\x0fexpire_mandates\x18g \x01(\v2\x1f.netbank.journal.ExpireMandatesH\x00R\x0eexpireMandates\x124\n" +
 	"\aexpress\x18h \x01(\v2\x18.netbank.journal.ExpressH\x00R\aexpress\x12H\n" +
-	"\x0fset_daily_limit\x18i \x01(\v2\x1e.netbank.journal.SetDailyLimitH\x00R\rsetDailyLimit\x12D\n" +
+	"\x0fset_daily_limit\x18i \x01(\v2\x1e.netbank.journal.SetDailyLimitH\x00R\rsetDailyLimit\x12I\n" +
+	"\x0fset_bank_limits\x18\xc8\x01 \x01(\v2\x1e.netbank.journal.SetBankLimitsH\x00R\rsetBankLimits\x12D\n" +
 	"\rput_retention\x18j \x01(\v2\x1d.netbank.journal.PutRetentionH\x00R\fputRetention\x12M\n" +
 	"\x10start_statistics\x18k \x01(\v2 .netbank.journal.StartStatisticsH\x00R\x0fstartStatistics\x12G\n" +
 	"\x0ecount_refusals\x18l \x01(\v2\x1e.netbank.journal.CountRefusalsH\x00R\rcountRefusals\x12D\n" +
@@ -10097,7 +10329,10 @@ const file_journal_proto_rawDesc = "" +
 	"\tBumpEpoch\x12)\n" +
 	"\x10references_above\x18\x01 \x01(\x04R\x0freferencesAbove\x12\x1a\n" +
 	"\brestored\x18\x02 \x01(\bR\brestored\x12$\n" +
-	"\x0erestored_at_ms\x18\x03 \x01(\x03R\frestoredAtMs\"X\n" +
+	"\x0erestored_at_ms\x18\x03 \x01(\x03R\frestoredAtMs\"V\n" +
+	"\x13RaiseReferenceRange\x12\x14\n" +
+	"\x05range\x18\x01 \x01(\rR\x05range\x12)\n" +
+	"\x10references_above\x18\x02 \x01(\x04R\x0freferencesAbove\"X\n" +
 	"\fPutAuthority\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12 \n" +
 	"\vfingerprint\x18\x02 \x01(\fR\vfingerprint\x12\x16\n" +
@@ -10424,7 +10659,19 @@ const file_journal_proto_rawDesc = "" +
 	"\futc_offset_s\x18\x06 \x01(\x11R\n" +
 	"utcOffsetS\x12\x18\n" +
 	"\asubject\x18\a \x01(\fR\asubject\x12,\n" +
-	"\x05proof\x18\b \x01(\v2\x16.netbank.journal.ProofR\x05proof\"\xa3\x01\n" +
+	"\x05proof\x18\b \x01(\v2\x16.netbank.journal.ProofR\x05proof\"\xb3\x01\n" +
+	"\rSetBankLimits\x124\n" +
+	"\achanges\x18\x01 \x03(\v2\x1a.netbank.journal.BankLimitR\achanges\x12\x17\n" +
+	"\x04tier\x18\x02 \x01(\rH\x00R\x04tier\x88\x01\x01\x12\x16\n" +
+	"\x06detail\x18\x03 \x01(\tR\x06detail\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x1a\n" +
+	"\boperator\x18\x05 \x01(\tR\boperatorB\a\n" +
+	"\x05_tier\"i\n" +
+	"\tBankLimit\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\rR\x04kind\x12\x1a\n" +
+	"\bcurrency\x18\x02 \x01(\tR\bcurrency\x12\x14\n" +
+	"\x05minor\x18\x03 \x01(\x03R\x05minor\x12\x16\n" +
+	"\x06remove\x18\x04 \x01(\bR\x06remove\"\xa3\x01\n" +
 	"\fPutRetention\x12\x1f\n" +
 	"\vpayments_ms\x18\x01 \x01(\x03R\n" +
 	"paymentsMs\x12\x1f\n" +
@@ -10580,7 +10827,7 @@ func file_journal_proto_rawDescGZIP() []byte {
 }
 
 var file_journal_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 104)
+var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 107)
 var file_journal_proto_goTypes = []any{
 	(WebhookEvents)(0),              // 0: netbank.journal.WebhookEvents
 	(Person)(0),                     // 1: netbank.journal.Person
@@ -10628,73 +10875,76 @@ var file_journal_proto_goTypes = []any{
 	(*Prune)(nil),                   // 43: netbank.journal.Prune
 	(*Contradiction)(nil),           // 44: netbank.journal.Contradiction
 	(*BumpEpoch)(nil),               // 45: netbank.journal.BumpEpoch
-	(*PutAuthority)(nil),            // 46: netbank.journal.PutAuthority
-	(*IssueFrom)(nil),               // 47: netbank.journal.IssueFrom
-	(*DropAuthority)(nil),           // 48: netbank.journal.DropAuthority
-	(*PutToken)(nil),                // 49: netbank.journal.PutToken
-	(*Enrol)(nil),                   // 50: netbank.journal.Enrol
-	(*PutNode)(nil),                 // 51: netbank.journal.PutNode
-	(*RemoveNode)(nil),              // 52: netbank.journal.RemoveNode
-	(*PutWish)(nil),                 // 53: netbank.journal.PutWish
-	(*ApproveWish)(nil),             // 54: netbank.journal.ApproveWish
-	(*LapseWishes)(nil),             // 55: netbank.journal.LapseWishes
-	(*DrainNode)(nil),               // 56: netbank.journal.DrainNode
-	(*Note)(nil),                    // 57: netbank.journal.Note
-	(*AddOperator)(nil),             // 58: netbank.journal.AddOperator
-	(*RemoveOperator)(nil),          // 59: netbank.journal.RemoveOperator
-	(*SetApprovalRule)(nil),         // 60: netbank.journal.SetApprovalRule
-	(*DecideRequest)(nil),           // 61: netbank.journal.DecideRequest
-	(*SignOutOfConsole)(nil),        // 62: netbank.journal.SignOutOfConsole
-	(*NoteBackup)(nil),              // 63: netbank.journal.NoteBackup
-	(*NoteArchive)(nil),             // 64: netbank.journal.NoteArchive
-	(*Arrive)(nil),                  // 65: netbank.journal.Arrive
-	(*Enter)(nil),                   // 66: netbank.journal.Enter
-	(*MoveLine)(nil),                // 67: netbank.journal.MoveLine
-	(*FindLimit)(nil),               // 68: netbank.journal.FindLimit
-	(*RecordCoreProfile)(nil),       // 69: netbank.journal.RecordCoreProfile
-	(*PutPolicy)(nil),               // 70: netbank.journal.PutPolicy
-	(*Weight)(nil),                  // 71: netbank.journal.Weight
-	(*SendCode)(nil),                // 72: netbank.journal.SendCode
-	(*PutPasskey)(nil),              // 73: netbank.journal.PutPasskey
-	(*SignInByPasskey)(nil),         // 74: netbank.journal.SignInByPasskey
-	(*DropPasskey)(nil),             // 75: netbank.journal.DropPasskey
-	(*ResetFactors)(nil),            // 76: netbank.journal.ResetFactors
-	(*ReplacePassword)(nil),         // 77: netbank.journal.ReplacePassword
-	(*CloseContradictions)(nil),     // 78: netbank.journal.CloseContradictions
-	(*CloseManyContradictions)(nil), // 79: netbank.journal.CloseManyContradictions
-	(*ReleaseHold)(nil),             // 80: netbank.journal.ReleaseHold
-	(*Coverage)(nil),                // 81: netbank.journal.Coverage
-	(*ListDifferences)(nil),         // 82: netbank.journal.ListDifferences
-	(*Difference)(nil),              // 83: netbank.journal.Difference
-	(*Reconciled)(nil),              // 84: netbank.journal.Reconciled
-	(*Resolve)(nil),                 // 85: netbank.journal.Resolve
-	(*ApproveResolution)(nil),       // 86: netbank.journal.ApproveResolution
-	(*BlockCustomer)(nil),           // 87: netbank.journal.BlockCustomer
-	(*RecoverCustomer)(nil),         // 88: netbank.journal.RecoverCustomer
-	(*Reseal)(nil),                  // 89: netbank.journal.Reseal
-	(*CreateMandate)(nil),           // 90: netbank.journal.CreateMandate
-	(*PeriodicLimit)(nil),           // 91: netbank.journal.PeriodicLimit
-	(*ConsentMandate)(nil),          // 92: netbank.journal.ConsentMandate
-	(*ActivateMandate)(nil),         // 93: netbank.journal.ActivateMandate
-	(*RevokeMandate)(nil),           // 94: netbank.journal.RevokeMandate
-	(*ExpireMandates)(nil),          // 95: netbank.journal.ExpireMandates
-	(*Express)(nil),                 // 96: netbank.journal.Express
-	(*SetDailyLimit)(nil),           // 97: netbank.journal.SetDailyLimit
-	(*PutRetention)(nil),            // 98: netbank.journal.PutRetention
-	(*Plan)(nil),                    // 99: netbank.journal.Plan
-	(*PutPlan)(nil),                 // 100: netbank.journal.PutPlan
-	(*ActivatePlan)(nil),            // 101: netbank.journal.ActivatePlan
-	(*ApprovePlan)(nil),             // 102: netbank.journal.ApprovePlan
-	(*DeactivatePlan)(nil),          // 103: netbank.journal.DeactivatePlan
-	(*NoticeCampaign)(nil),          // 104: netbank.journal.NoticeCampaign
-	(*CampaignStep)(nil),            // 105: netbank.journal.CampaignStep
-	(*DecideCampaign)(nil),          // 106: netbank.journal.DecideCampaign
-	(*CancelCampaign)(nil),          // 107: netbank.journal.CancelCampaign
-	(*RecordNodeCapacity)(nil),      // 108: netbank.journal.RecordNodeCapacity
-	(*StartStatistics)(nil),         // 109: netbank.journal.StartStatistics
-	(*CountRefusals)(nil),           // 110: netbank.journal.CountRefusals
-	(*Refusals)(nil),                // 111: netbank.journal.Refusals
-	(*RecordMinute)(nil),            // 112: netbank.journal.RecordMinute
+	(*RaiseReferenceRange)(nil),     // 46: netbank.journal.RaiseReferenceRange
+	(*PutAuthority)(nil),            // 47: netbank.journal.PutAuthority
+	(*IssueFrom)(nil),               // 48: netbank.journal.IssueFrom
+	(*DropAuthority)(nil),           // 49: netbank.journal.DropAuthority
+	(*PutToken)(nil),                // 50: netbank.journal.PutToken
+	(*Enrol)(nil),                   // 51: netbank.journal.Enrol
+	(*PutNode)(nil),                 // 52: netbank.journal.PutNode
+	(*RemoveNode)(nil),              // 53: netbank.journal.RemoveNode
+	(*PutWish)(nil),                 // 54: netbank.journal.PutWish
+	(*ApproveWish)(nil),             // 55: netbank.journal.ApproveWish
+	(*LapseWishes)(nil),             // 56: netbank.journal.LapseWishes
+	(*DrainNode)(nil),               // 57: netbank.journal.DrainNode
+	(*Note)(nil),                    // 58: netbank.journal.Note
+	(*AddOperator)(nil),             // 59: netbank.journal.AddOperator
+	(*RemoveOperator)(nil),          // 60: netbank.journal.RemoveOperator
+	(*SetApprovalRule)(nil),         // 61: netbank.journal.SetApprovalRule
+	(*DecideRequest)(nil),           // 62: netbank.journal.DecideRequest
+	(*SignOutOfConsole)(nil),        // 63: netbank.journal.SignOutOfConsole
+	(*NoteBackup)(nil),              // 64: netbank.journal.NoteBackup
+	(*NoteArchive)(nil),             // 65: netbank.journal.NoteArchive
+	(*Arrive)(nil),                  // 66: netbank.journal.Arrive
+	(*Enter)(nil),                   // 67: netbank.journal.Enter
+	(*MoveLine)(nil),                // 68: netbank.journal.MoveLine
+	(*FindLimit)(nil),               // 69: netbank.journal.FindLimit
+	(*RecordCoreProfile)(nil),       // 70: netbank.journal.RecordCoreProfile
+	(*PutPolicy)(nil),               // 71: netbank.journal.PutPolicy
+	(*Weight)(nil),                  // 72: netbank.journal.Weight
+	(*SendCode)(nil),                // 73: netbank.journal.SendCode
+	(*PutPasskey)(nil),              // 74: netbank.journal.PutPasskey
+	(*SignInByPasskey)(nil),         // 75: netbank.journal.SignInByPasskey
+	(*DropPasskey)(nil),             // 76: netbank.journal.DropPasskey
+	(*ResetFactors)(nil),            // 77: netbank.journal.ResetFactors
+	(*ReplacePassword)(nil),         // 78: netbank.journal.ReplacePassword
+	(*CloseContradictions)(nil),     // 79: netbank.journal.CloseContradictions
+	(*CloseManyContradictions)(nil), // 80: netbank.journal.CloseManyContradictions
+	(*ReleaseHold)(nil),             // 81: netbank.journal.ReleaseHold
+	(*Coverage)(nil),                // 82: netbank.journal.Coverage
+	(*ListDifferences)(nil),         // 83: netbank.journal.ListDifferences
+	(*Difference)(nil),              // 84: netbank.journal.Difference
+	(*Reconciled)(nil),              // 85: netbank.journal.Reconciled
+	(*Resolve)(nil),                 // 86: netbank.journal.Resolve
+	(*ApproveResolution)(nil),       // 87: netbank.journal.ApproveResolution
+	(*BlockCustomer)(nil),           // 88: netbank.journal.BlockCustomer
+	(*RecoverCustomer)(nil),         // 89: netbank.journal.RecoverCustomer
+	(*Reseal)(nil),                  // 90: netbank.journal.Reseal
+	(*CreateMandate)(nil),           // 91: netbank.journal.CreateMandate
+	(*PeriodicLimit)(nil),           // 92: netbank.journal.PeriodicLimit
+	(*ConsentMandate)(nil),          // 93: netbank.journal.ConsentMandate
+	(*ActivateMandate)(nil),         // 94: netbank.journal.ActivateMandate
+	(*RevokeMandate)(nil),           // 95: netbank.journal.RevokeMandate
+	(*ExpireMandates)(nil),          // 96: netbank.journal.ExpireMandates
+	(*Express)(nil),                 // 97: netbank.journal.Express
+	(*SetDailyLimit)(nil),           // 98: netbank.journal.SetDailyLimit
+	(*SetBankLimits)(nil),           // 99: netbank.journal.SetBankLimits
+	(*BankLimit)(nil),               // 100: netbank.journal.BankLimit
+	(*PutRetention)(nil),            // 101: netbank.journal.PutRetention
+	(*Plan)(nil),                    // 102: netbank.journal.Plan
+	(*PutPlan)(nil),                 // 103: netbank.journal.PutPlan
+	(*ActivatePlan)(nil),            // 104: netbank.journal.ActivatePlan
+	(*ApprovePlan)(nil),             // 105: netbank.journal.ApprovePlan
+	(*DeactivatePlan)(nil),          // 106: netbank.journal.DeactivatePlan
+	(*NoticeCampaign)(nil),          // 107: netbank.journal.NoticeCampaign
+	(*CampaignStep)(nil),            // 108: netbank.journal.CampaignStep
+	(*DecideCampaign)(nil),          // 109: netbank.journal.DecideCampaign
+	(*CancelCampaign)(nil),          // 110: netbank.journal.CancelCampaign
+	(*RecordNodeCapacity)(nil),      // 111: netbank.journal.RecordNodeCapacity
+	(*StartStatistics)(nil),         // 112: netbank.journal.StartStatistics
+	(*CountRefusals)(nil),           // 113: netbank.journal.CountRefusals
+	(*Refusals)(nil),                // 114: netbank.journal.Refusals
+	(*RecordMinute)(nil),            // 115: netbank.journal.RecordMinute
 }
 var file_journal_proto_depIdxs = []int32{
 	10,  // 0: netbank.journal.Batch.commands:type_name -> netbank.journal.Command
@@ -10721,115 +10971,118 @@ var file_journal_proto_depIdxs = []int32{
 	43,  // 21: netbank.journal.Command.prune:type_name -> netbank.journal.Prune
 	44,  // 22: netbank.journal.Command.contradiction:type_name -> netbank.journal.Contradiction
 	45,  // 23: netbank.journal.Command.bump_epoch:type_name -> netbank.journal.BumpEpoch
-	32,  // 24: netbank.journal.Command.factor_passed:type_name -> netbank.journal.FactorPassed
-	46,  // 25: netbank.journal.Command.put_authority:type_name -> netbank.journal.PutAuthority
-	47,  // 26: netbank.journal.Command.issue_from:type_name -> netbank.journal.IssueFrom
-	48,  // 27: netbank.journal.Command.drop_authority:type_name -> netbank.journal.DropAuthority
-	49,  // 28: netbank.journal.Command.put_token:type_name -> netbank.journal.PutToken
-	50,  // 29: netbank.journal.Command.enrol:type_name -> netbank.journal.Enrol
-	51,  // 30: netbank.journal.Command.put_node:type_name -> netbank.journal.PutNode
-	52,  // 31: netbank.journal.Command.remove_node:type_name -> netbank.journal.RemoveNode
-	53,  // 32: netbank.journal.Command.put_wish:type_name -> netbank.journal.PutWish
-	54,  // 33: netbank.journal.Command.approve_wish:type_name -> netbank.journal.ApproveWish
-	55,  // 34: netbank.journal.Command.lapse_wishes:type_name -> netbank.journal.LapseWishes
-	56,  // 35: netbank.journal.Command.drain_node:type_name -> netbank.journal.DrainNode
-	57,  // 36: netbank.journal.Command.note:type_name -> netbank.journal.Note
-	58,  // 37: netbank.journal.Command.add_operator:type_name -> netbank.journal.AddOperator
-	59,  // 38: netbank.journal.Command.remove_operator:type_name -> netbank.journal.RemoveOperator
-	60,  // 39: netbank.journal.Command.set_approval_rule:type_name -> netbank.journal.SetApprovalRule
-	61,  // 40: netbank.journal.Command.decide_request:type_name -> netbank.journal.DecideRequest
-	62,  // 41: netbank.journal.Command.sign_out_of_console:type_name -> netbank.journal.SignOutOfConsole
-	65,  // 42: netbank.journal.Command.arrive:type_name -> netbank.journal.Arrive
-	66,  // 43: netbank.journal.Command.enter:type_name -> netbank.journal.Enter
-	69,  // 44: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
-	67,  // 45: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
-	68,  // 46: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
-	72,  // 47: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
-	73,  // 48: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
-	75,  // 49: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
-	76,  // 50: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
-	77,  // 51: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
-	35,  // 52: netbank.journal.Command.reset_password:type_name -> netbank.journal.ResetPassword
-	36,  // 53: netbank.journal.Command.freeze:type_name -> netbank.journal.Freeze
-	34,  // 54: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
-	70,  // 55: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
-	78,  // 56: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
-	87,  // 57: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
-	88,  // 58: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
-	89,  // 59: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
-	23,  // 60: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
-	24,  // 61: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
-	82,  // 62: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
-	84,  // 63: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
-	80,  // 64: netbank.journal.Command.release_hold:type_name -> netbank.journal.ReleaseHold
-	79,  // 65: netbank.journal.Command.close_many_contradictions:type_name -> netbank.journal.CloseManyContradictions
-	85,  // 66: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
-	86,  // 67: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
-	90,  // 68: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
-	92,  // 69: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
-	93,  // 70: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
-	94,  // 71: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
-	95,  // 72: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
-	96,  // 73: netbank.journal.Command.express:type_name -> netbank.journal.Express
-	97,  // 74: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
-	98,  // 75: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
-	109, // 76: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
-	110, // 77: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
-	112, // 78: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
-	100, // 79: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
-	101, // 80: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
-	102, // 81: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
-	103, // 82: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
-	104, // 83: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
-	106, // 84: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
-	107, // 85: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
-	108, // 86: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
-	63,  // 87: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
-	64,  // 88: netbank.journal.Command.note_archive:type_name -> netbank.journal.NoteArchive
-	41,  // 89: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
-	42,  // 90: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
-	37,  // 91: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
-	74,  // 92: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
-	13,  // 93: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
-	0,   // 94: netbank.journal.PutPartner.webhook_events:type_name -> netbank.journal.WebhookEvents
-	15,  // 95: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
-	1,   // 96: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
-	2,   // 97: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
-	2,   // 98: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
-	3,   // 99: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
-	4,   // 100: netbank.journal.Settle.source:type_name -> netbank.journal.Source
-	4,   // 101: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
-	2,   // 102: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
-	29,  // 103: netbank.journal.NoteFailures.failures:type_name -> netbank.journal.Attempt
-	2,   // 104: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
-	74,  // 105: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
-	5,   // 106: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
-	3,   // 107: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
-	6,   // 108: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
-	6,   // 109: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
-	7,   // 110: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
-	7,   // 111: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
-	71,  // 112: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
-	20,  // 113: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
-	20,  // 114: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
-	20,  // 115: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
-	83,  // 116: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
-	81,  // 117: netbank.journal.Reconciled.coverage:type_name -> netbank.journal.Coverage
-	8,   // 118: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
-	17,  // 119: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
-	91,  // 120: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
-	20,  // 121: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
-	20,  // 122: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
-	71,  // 123: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
-	99,  // 124: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
-	99,  // 125: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
-	105, // 126: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
-	111, // 127: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
-	128, // [128:128] is the sub-list for method output_type
-	128, // [128:128] is the sub-list for method input_type
-	128, // [128:128] is the sub-list for extension type_name
-	128, // [128:128] is the sub-list for extension extendee
-	0,   // [0:128] is the sub-list for field type_name
+	46,  // 24: netbank.journal.Command.raise_reference_range:type_name -> netbank.journal.RaiseReferenceRange
+	32,  // 25: netbank.journal.Command.factor_passed:type_name -> netbank.journal.FactorPassed
+	47,  // 26: netbank.journal.Command.put_authority:type_name -> netbank.journal.PutAuthority
+	48,  // 27: netbank.journal.Command.issue_from:type_name -> netbank.journal.IssueFrom
+	49,  // 28: netbank.journal.Command.drop_authority:type_name -> netbank.journal.DropAuthority
+	50,  // 29: netbank.journal.Command.put_token:type_name -> netbank.journal.PutToken
+	51,  // 30: netbank.journal.Command.enrol:type_name -> netbank.journal.Enrol
+	52,  // 31: netbank.journal.Command.put_node:type_name -> netbank.journal.PutNode
+	53,  // 32: netbank.journal.Command.remove_node:type_name -> netbank.journal.RemoveNode
+	54,  // 33: netbank.journal.Command.put_wish:type_name -> netbank.journal.PutWish
+	55,  // 34: netbank.journal.Command.approve_wish:type_name -> netbank.journal.ApproveWish
+	56,  // 35: netbank.journal.Command.lapse_wishes:type_name -> netbank.journal.LapseWishes
+	57,  // 36: netbank.journal.Command.drain_node:type_name -> netbank.journal.DrainNode
+	58,  // 37: netbank.journal.Command.note:type_name -> netbank.journal.Note
+	59,  // 38: netbank.journal.Command.add_operator:type_name -> netbank.journal.AddOperator
+	60,  // 39: netbank.journal.Command.remove_operator:type_name -> netbank.journal.RemoveOperator
+	61,  // 40: netbank.journal.Command.set_approval_rule:type_name -> netbank.journal.SetApprovalRule
+	62,  // 41: netbank.journal.Command.decide_request:type_name -> netbank.journal.DecideRequest
+	63,  // 42: netbank.journal.Command.sign_out_of_console:type_name -> netbank.journal.SignOutOfConsole
+	66,  // 43: netbank.journal.Command.arrive:type_name -> netbank.journal.Arrive
+	67,  // 44: netbank.journal.Command.enter:type_name -> netbank.journal.Enter
+	70,  // 45: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
+	68,  // 46: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
+	69,  // 47: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
+	73,  // 48: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
+	74,  // 49: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
+	76,  // 50: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
+	77,  // 51: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
+	78,  // 52: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
+	35,  // 53: netbank.journal.Command.reset_password:type_name -> netbank.journal.ResetPassword
+	36,  // 54: netbank.journal.Command.freeze:type_name -> netbank.journal.Freeze
+	34,  // 55: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
+	71,  // 56: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
+	79,  // 57: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
+	88,  // 58: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
+	89,  // 59: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
+	90,  // 60: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
+	23,  // 61: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
+	24,  // 62: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
+	83,  // 63: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
+	85,  // 64: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
+	81,  // 65: netbank.journal.Command.release_hold:type_name -> netbank.journal.ReleaseHold
+	80,  // 66: netbank.journal.Command.close_many_contradictions:type_name -> netbank.journal.CloseManyContradictions
+	86,  // 67: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
+	87,  // 68: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
+	91,  // 69: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
+	93,  // 70: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
+	94,  // 71: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
+	95,  // 72: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
+	96,  // 73: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
+	97,  // 74: netbank.journal.Command.express:type_name -> netbank.journal.Express
+	98,  // 75: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
+	99,  // 76: netbank.journal.Command.set_bank_limits:type_name -> netbank.journal.SetBankLimits
+	101, // 77: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
+	112, // 78: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
+	113, // 79: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
+	115, // 80: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
+	103, // 81: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
+	104, // 82: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
+	105, // 83: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
+	106, // 84: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
+	107, // 85: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
+	109, // 86: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
+	110, // 87: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
+	111, // 88: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
+	64,  // 89: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
+	65,  // 90: netbank.journal.Command.note_archive:type_name -> netbank.journal.NoteArchive
+	41,  // 91: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
+	42,  // 92: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
+	37,  // 93: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
+	75,  // 94: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
+	13,  // 95: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
+	0,   // 96: netbank.journal.PutPartner.webhook_events:type_name -> netbank.journal.WebhookEvents
+	15,  // 97: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
+	1,   // 98: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
+	2,   // 99: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
+	2,   // 100: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
+	3,   // 101: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
+	4,   // 102: netbank.journal.Settle.source:type_name -> netbank.journal.Source
+	4,   // 103: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
+	2,   // 104: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
+	29,  // 105: netbank.journal.NoteFailures.failures:type_name -> netbank.journal.Attempt
+	2,   // 106: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
+	75,  // 107: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
+	5,   // 108: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
+	3,   // 109: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
+	6,   // 110: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
+	6,   // 111: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
+	7,   // 112: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
+	7,   // 113: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
+	72,  // 114: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
+	20,  // 115: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
+	20,  // 116: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
+	20,  // 117: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
+	84,  // 118: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
+	82,  // 119: netbank.journal.Reconciled.coverage:type_name -> netbank.journal.Coverage
+	8,   // 120: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
+	17,  // 121: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
+	92,  // 122: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
+	20,  // 123: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
+	20,  // 124: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
+	100, // 125: netbank.journal.SetBankLimits.changes:type_name -> netbank.journal.BankLimit
+	72,  // 126: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
+	102, // 127: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
+	102, // 128: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
+	108, // 129: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
+	114, // 130: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
+	131, // [131:131] is the sub-list for method output_type
+	131, // [131:131] is the sub-list for method input_type
+	131, // [131:131] is the sub-list for extension type_name
+	131, // [131:131] is the sub-list for extension extendee
+	0,   // [0:131] is the sub-list for field type_name
 }
 
 func init() { file_journal_proto_init() }
@@ -10861,6 +11114,7 @@ func file_journal_proto_init() {
 		(*Command_Prune)(nil),
 		(*Command_Contradiction)(nil),
 		(*Command_BumpEpoch)(nil),
+		(*Command_RaiseReferenceRange)(nil),
 		(*Command_FactorPassed)(nil),
 		(*Command_PutAuthority)(nil),
 		(*Command_IssueFrom)(nil),
@@ -10912,6 +11166,7 @@ func file_journal_proto_init() {
 		(*Command_ExpireMandates)(nil),
 		(*Command_Express)(nil),
 		(*Command_SetDailyLimit)(nil),
+		(*Command_SetBankLimits)(nil),
 		(*Command_PutRetention)(nil),
 		(*Command_StartStatistics)(nil),
 		(*Command_CountRefusals)(nil),
@@ -10932,14 +11187,15 @@ func file_journal_proto_init() {
 		(*Command_SignInByPasskey)(nil),
 	}
 	file_journal_proto_msgTypes[5].OneofWrappers = []any{}
-	file_journal_proto_msgTypes[61].OneofWrappers = []any{}
+	file_journal_proto_msgTypes[62].OneofWrappers = []any{}
+	file_journal_proto_msgTypes[90].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_journal_proto_rawDesc), len(file_journal_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   104,
+			NumMessages:   107,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -2785,6 +2785,99 @@ func (x *DailyLimit) GetUtcOffsetS() int32 {
 	return 0
 }
 
+// Headroom is a journal.Headroom.
+type Headroom struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Currency      string                 `protobuf:"bytes,1,opt,name=currency,proto3" json:"currency,omitempty"`
+	Payment       int64                  `protobuf:"varint,2,opt,name=payment,proto3" json:"payment,omitempty"`
+	Day           int64                  `protobuf:"varint,3,opt,name=day,proto3" json:"day,omitempty"`
+	MandateDay    int64                  `protobuf:"varint,4,opt,name=mandate_day,json=mandateDay,proto3" json:"mandate_day,omitempty"`
+	Paid          int64                  `protobuf:"varint,5,opt,name=paid,proto3" json:"paid,omitempty"`
+	Debited       int64                  `protobuf:"varint,6,opt,name=debited,proto3" json:"debited,omitempty"`
+	UntilMs       int64                  `protobuf:"varint,7,opt,name=until_ms,json=untilMs,proto3" json:"until_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Headroom) Reset() {
+	*x = Headroom{}
+	mi := &file_stream_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Headroom) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Headroom) ProtoMessage() {}
+
+func (x *Headroom) ProtoReflect() protoreflect.Message {
+	mi := &file_stream_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Headroom.ProtoReflect.Descriptor instead.
+func (*Headroom) Descriptor() ([]byte, []int) {
+	return file_stream_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *Headroom) GetCurrency() string {
+	if x != nil {
+		return x.Currency
+	}
+	return ""
+}
+
+func (x *Headroom) GetPayment() int64 {
+	if x != nil {
+		return x.Payment
+	}
+	return 0
+}
+
+func (x *Headroom) GetDay() int64 {
+	if x != nil {
+		return x.Day
+	}
+	return 0
+}
+
+func (x *Headroom) GetMandateDay() int64 {
+	if x != nil {
+		return x.MandateDay
+	}
+	return 0
+}
+
+func (x *Headroom) GetPaid() int64 {
+	if x != nil {
+		return x.Paid
+	}
+	return 0
+}
+
+func (x *Headroom) GetDebited() int64 {
+	if x != nil {
+		return x.Debited
+	}
+	return 0
+}
+
+func (x *Headroom) GetUntilMs() int64 {
+	if x != nil {
+		return x.UntilMs
+	}
+	return 0
+}
+
 // Access is a customer's sign-in state.
 type Access struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2800,7 +2893,7 @@ type Access struct {
 
 func (x *Access) Reset() {
 	*x = Access{}
-	mi := &file_stream_proto_msgTypes[23]
+	mi := &file_stream_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2812,7 +2905,7 @@ func (x *Access) String() string {
 func (*Access) ProtoMessage() {}
 
 func (x *Access) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[23]
+	mi := &file_stream_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2825,7 +2918,7 @@ func (x *Access) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Access.ProtoReflect.Descriptor instead.
 func (*Access) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{23}
+	return file_stream_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Access) GetEpoch() uint64 {
@@ -2881,7 +2974,7 @@ type Lane struct {
 
 func (x *Lane) Reset() {
 	*x = Lane{}
-	mi := &file_stream_proto_msgTypes[24]
+	mi := &file_stream_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2893,7 +2986,7 @@ func (x *Lane) String() string {
 func (*Lane) ProtoMessage() {}
 
 func (x *Lane) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[24]
+	mi := &file_stream_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2906,7 +2999,7 @@ func (x *Lane) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lane.ProtoReflect.Descriptor instead.
 func (*Lane) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{24}
+	return file_stream_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Lane) GetFailures() uint32 {
@@ -2944,7 +3037,7 @@ type Ask struct {
 
 func (x *Ask) Reset() {
 	*x = Ask{}
-	mi := &file_stream_proto_msgTypes[25]
+	mi := &file_stream_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2956,7 +3049,7 @@ func (x *Ask) String() string {
 func (*Ask) ProtoMessage() {}
 
 func (x *Ask) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[25]
+	mi := &file_stream_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2969,7 +3062,7 @@ func (x *Ask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ask.ProtoReflect.Descriptor instead.
 func (*Ask) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{25}
+	return file_stream_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Ask) GetId() uint64 {
@@ -3063,7 +3156,7 @@ type Campaigns struct {
 
 func (x *Campaigns) Reset() {
 	*x = Campaigns{}
-	mi := &file_stream_proto_msgTypes[26]
+	mi := &file_stream_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3075,7 +3168,7 @@ func (x *Campaigns) String() string {
 func (*Campaigns) ProtoMessage() {}
 
 func (x *Campaigns) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[26]
+	mi := &file_stream_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3088,7 +3181,7 @@ func (x *Campaigns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Campaigns.ProtoReflect.Descriptor instead.
 func (*Campaigns) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{26}
+	return file_stream_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Campaigns) GetPartner() uint32 {
@@ -3138,7 +3231,7 @@ type Days struct {
 
 func (x *Days) Reset() {
 	*x = Days{}
-	mi := &file_stream_proto_msgTypes[27]
+	mi := &file_stream_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3150,7 +3243,7 @@ func (x *Days) String() string {
 func (*Days) ProtoMessage() {}
 
 func (x *Days) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[27]
+	mi := &file_stream_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3163,7 +3256,7 @@ func (x *Days) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Days.ProtoReflect.Descriptor instead.
 func (*Days) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{27}
+	return file_stream_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Days) GetPartner() uint32 {
@@ -3209,7 +3302,7 @@ type Told struct {
 
 func (x *Told) Reset() {
 	*x = Told{}
-	mi := &file_stream_proto_msgTypes[28]
+	mi := &file_stream_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3221,7 +3314,7 @@ func (x *Told) String() string {
 func (*Told) ProtoMessage() {}
 
 func (x *Told) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[28]
+	mi := &file_stream_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3234,7 +3327,7 @@ func (x *Told) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Told.ProtoReflect.Descriptor instead.
 func (*Told) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{28}
+	return file_stream_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Told) GetId() uint64 {
@@ -3341,7 +3434,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_stream_proto_msgTypes[29]
+	mi := &file_stream_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3353,7 +3446,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[29]
+	mi := &file_stream_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3366,7 +3459,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{29}
+	return file_stream_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Place) GetAtMs() int64 {
@@ -3407,7 +3500,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_stream_proto_msgTypes[30]
+	mi := &file_stream_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3419,7 +3512,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[30]
+	mi := &file_stream_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3432,7 +3525,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{30}
+	return file_stream_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Forget) GetId() uint64 {
@@ -3457,7 +3550,7 @@ type Touched struct {
 
 func (x *Touched) Reset() {
 	*x = Touched{}
-	mi := &file_stream_proto_msgTypes[31]
+	mi := &file_stream_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3469,7 +3562,7 @@ func (x *Touched) String() string {
 func (*Touched) ProtoMessage() {}
 
 func (x *Touched) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[31]
+	mi := &file_stream_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3482,7 +3575,7 @@ func (x *Touched) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Touched.ProtoReflect.Descriptor instead.
 func (*Touched) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{31}
+	return file_stream_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Touched) GetAll() bool {
@@ -3534,7 +3627,7 @@ type Marks struct {
 
 func (x *Marks) Reset() {
 	*x = Marks{}
-	mi := &file_stream_proto_msgTypes[32]
+	mi := &file_stream_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3546,7 +3639,7 @@ func (x *Marks) String() string {
 func (*Marks) ProtoMessage() {}
 
 func (x *Marks) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[32]
+	mi := &file_stream_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3559,7 +3652,7 @@ func (x *Marks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Marks.ProtoReflect.Descriptor instead.
 func (*Marks) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{32}
+	return file_stream_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Marks) GetDisputed() []byte {
@@ -3603,7 +3696,7 @@ type Touch struct {
 
 func (x *Touch) Reset() {
 	*x = Touch{}
-	mi := &file_stream_proto_msgTypes[33]
+	mi := &file_stream_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3615,7 +3708,7 @@ func (x *Touch) String() string {
 func (*Touch) ProtoMessage() {}
 
 func (x *Touch) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[33]
+	mi := &file_stream_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3628,7 +3721,7 @@ func (x *Touch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Touch.ProtoReflect.Descriptor instead.
 func (*Touch) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{33}
+	return file_stream_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Touch) GetPart() uint32 {
@@ -3675,7 +3768,7 @@ type Settings struct {
 
 func (x *Settings) Reset() {
 	*x = Settings{}
-	mi := &file_stream_proto_msgTypes[34]
+	mi := &file_stream_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3687,7 +3780,7 @@ func (x *Settings) String() string {
 func (*Settings) ProtoMessage() {}
 
 func (x *Settings) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[34]
+	mi := &file_stream_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3700,7 +3793,7 @@ func (x *Settings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settings.ProtoReflect.Descriptor instead.
 func (*Settings) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{34}
+	return file_stream_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Settings) GetFirst() bool {
@@ -3755,7 +3848,7 @@ type Draining struct {
 
 func (x *Draining) Reset() {
 	*x = Draining{}
-	mi := &file_stream_proto_msgTypes[35]
+	mi := &file_stream_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3767,7 +3860,7 @@ func (x *Draining) String() string {
 func (*Draining) ProtoMessage() {}
 
 func (x *Draining) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[35]
+	mi := &file_stream_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3780,7 +3873,7 @@ func (x *Draining) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Draining.ProtoReflect.Descriptor instead.
 func (*Draining) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{35}
+	return file_stream_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Draining) GetSinceMs() int64 {
@@ -3808,7 +3901,7 @@ type About struct {
 
 func (x *About) Reset() {
 	*x = About{}
-	mi := &file_stream_proto_msgTypes[36]
+	mi := &file_stream_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3820,7 +3913,7 @@ func (x *About) String() string {
 func (*About) ProtoMessage() {}
 
 func (x *About) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[36]
+	mi := &file_stream_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3833,7 +3926,7 @@ func (x *About) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use About.ProtoReflect.Descriptor instead.
 func (*About) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{36}
+	return file_stream_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *About) GetText() []byte {
@@ -3855,7 +3948,7 @@ type Key struct {
 
 func (x *Key) Reset() {
 	*x = Key{}
-	mi := &file_stream_proto_msgTypes[37]
+	mi := &file_stream_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3867,7 +3960,7 @@ func (x *Key) String() string {
 func (*Key) ProtoMessage() {}
 
 func (x *Key) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[37]
+	mi := &file_stream_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3880,7 +3973,7 @@ func (x *Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Key.ProtoReflect.Descriptor instead.
 func (*Key) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{37}
+	return file_stream_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Key) GetId() uint32 {
@@ -3933,7 +4026,7 @@ type Partner struct {
 
 func (x *Partner) Reset() {
 	*x = Partner{}
-	mi := &file_stream_proto_msgTypes[38]
+	mi := &file_stream_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3945,7 +4038,7 @@ func (x *Partner) String() string {
 func (*Partner) ProtoMessage() {}
 
 func (x *Partner) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[38]
+	mi := &file_stream_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3958,7 +4051,7 @@ func (x *Partner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Partner.ProtoReflect.Descriptor instead.
 func (*Partner) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{38}
+	return file_stream_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Partner) GetId() uint32 {
@@ -4074,6 +4167,7 @@ type Customer struct {
 	Passkeys          []*Passkey             `protobuf:"bytes,11,rep,name=passkeys,proto3" json:"passkeys,omitempty"`
 	ByTotp            []*Money               `protobuf:"bytes,12,rep,name=by_totp,json=byTotp,proto3" json:"by_totp,omitempty"`
 	DailyLimits       []*DailyLimit          `protobuf:"bytes,13,rep,name=daily_limits,json=dailyLimits,proto3" json:"daily_limits,omitempty"`
+	Headroom          []*Headroom            `protobuf:"bytes,60,rep,name=headroom,proto3" json:"headroom,omitempty"`
 	PasswordChangedMs int64                  `protobuf:"varint,20,opt,name=password_changed_ms,json=passwordChangedMs,proto3" json:"password_changed_ms,omitempty"`
 	OldHash           bool                   `protobuf:"varint,21,opt,name=old_hash,json=oldHash,proto3" json:"old_hash,omitempty"`
 	RehashedFrom      []byte                 `protobuf:"bytes,22,opt,name=rehashed_from,json=rehashedFrom,proto3" json:"rehashed_from,omitempty"`
@@ -4087,7 +4181,7 @@ type Customer struct {
 
 func (x *Customer) Reset() {
 	*x = Customer{}
-	mi := &file_stream_proto_msgTypes[39]
+	mi := &file_stream_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4099,7 +4193,7 @@ func (x *Customer) String() string {
 func (*Customer) ProtoMessage() {}
 
 func (x *Customer) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[39]
+	mi := &file_stream_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4112,7 +4206,7 @@ func (x *Customer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Customer.ProtoReflect.Descriptor instead.
 func (*Customer) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{39}
+	return file_stream_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Customer) GetId() uint64 {
@@ -4206,6 +4300,13 @@ func (x *Customer) GetDailyLimits() []*DailyLimit {
 	return nil
 }
 
+func (x *Customer) GetHeadroom() []*Headroom {
+	if x != nil {
+		return x.Headroom
+	}
+	return nil
+}
+
 func (x *Customer) GetPasswordChangedMs() int64 {
 	if x != nil {
 		return x.PasswordChangedMs
@@ -4260,7 +4361,7 @@ type Block struct {
 
 func (x *Block) Reset() {
 	*x = Block{}
-	mi := &file_stream_proto_msgTypes[40]
+	mi := &file_stream_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4272,7 +4373,7 @@ func (x *Block) String() string {
 func (*Block) ProtoMessage() {}
 
 func (x *Block) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[40]
+	mi := &file_stream_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4285,7 +4386,7 @@ func (x *Block) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Block.ProtoReflect.Descriptor instead.
 func (*Block) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{40}
+	return file_stream_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Block) GetAtMs() int64 {
@@ -4319,7 +4420,7 @@ type Money struct {
 
 func (x *Money) Reset() {
 	*x = Money{}
-	mi := &file_stream_proto_msgTypes[41]
+	mi := &file_stream_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4331,7 +4432,7 @@ func (x *Money) String() string {
 func (*Money) ProtoMessage() {}
 
 func (x *Money) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[41]
+	mi := &file_stream_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4344,7 +4445,7 @@ func (x *Money) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Money.ProtoReflect.Descriptor instead.
 func (*Money) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{41}
+	return file_stream_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Money) GetMinor() int64 {
@@ -4375,7 +4476,7 @@ type Passkey struct {
 
 func (x *Passkey) Reset() {
 	*x = Passkey{}
-	mi := &file_stream_proto_msgTypes[42]
+	mi := &file_stream_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4387,7 +4488,7 @@ func (x *Passkey) String() string {
 func (*Passkey) ProtoMessage() {}
 
 func (x *Passkey) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[42]
+	mi := &file_stream_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4400,7 +4501,7 @@ func (x *Passkey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Passkey.ProtoReflect.Descriptor instead.
 func (*Passkey) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{42}
+	return file_stream_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Passkey) GetId() []byte {
@@ -4457,7 +4558,7 @@ type Account struct {
 
 func (x *Account) Reset() {
 	*x = Account{}
-	mi := &file_stream_proto_msgTypes[43]
+	mi := &file_stream_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4469,7 +4570,7 @@ func (x *Account) String() string {
 func (*Account) ProtoMessage() {}
 
 func (x *Account) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[43]
+	mi := &file_stream_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4482,7 +4583,7 @@ func (x *Account) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Account.ProtoReflect.Descriptor instead.
 func (*Account) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{43}
+	return file_stream_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Account) GetNumber() string {
@@ -4768,7 +4869,16 @@ const file_stream_proto_rawDesc = "" +
 	"\x04used\x18\x02 \x01(\x03R\x04used\x12\x10\n" +
 	"\x03day\x18\x03 \x01(\x05R\x03day\x12 \n" +
 	"\futc_offset_s\x18\x04 \x01(\x11R\n" +
-	"utcOffsetS\"\xb9\x01\n" +
+	"utcOffsetS\"\xbc\x01\n" +
+	"\bHeadroom\x12\x1a\n" +
+	"\bcurrency\x18\x01 \x01(\tR\bcurrency\x12\x18\n" +
+	"\apayment\x18\x02 \x01(\x03R\apayment\x12\x10\n" +
+	"\x03day\x18\x03 \x01(\x03R\x03day\x12\x1f\n" +
+	"\vmandate_day\x18\x04 \x01(\x03R\n" +
+	"mandateDay\x12\x12\n" +
+	"\x04paid\x18\x05 \x01(\x03R\x04paid\x12\x18\n" +
+	"\adebited\x18\x06 \x01(\x03R\adebited\x12\x19\n" +
+	"\buntil_ms\x18\a \x01(\x03R\auntilMs\"\xb9\x01\n" +
 	"\x06Access\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12 \n" +
 	"\fsigned_in_ms\x18\x02 \x01(\x03R\n" +
@@ -4881,7 +4991,7 @@ const file_stream_proto_rawDesc = "" +
 	"\x11debits_per_second\x18\v \x01(\rR\x0fdebitsPerSecond\x12-\n" +
 	"\x12require_activation\x18\x19 \x01(\bR\x11requireActivation\x12)\n" +
 	"\x04lock\x18\x1a \x01(\v2\x15.netbank.stream.BlockR\x04lock\x12%\n" +
-	"\x0efinal_webhooks\x18\x1b \x01(\bR\rfinalWebhooks\"\xa3\x05\n" +
+	"\x0efinal_webhooks\x18\x1b \x01(\bR\rfinalWebhooks\"\xd9\x05\n" +
 	"\bCustomer\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1a\n" +
 	"\busername\x18\x02 \x01(\tR\busername\x12'\n" +
@@ -4897,7 +5007,8 @@ const file_stream_proto_rawDesc = "" +
 	" \x01(\fR\vphoneSealed\x123\n" +
 	"\bpasskeys\x18\v \x03(\v2\x17.netbank.stream.PasskeyR\bpasskeys\x12.\n" +
 	"\aby_totp\x18\f \x03(\v2\x15.netbank.stream.MoneyR\x06byTotp\x12=\n" +
-	"\fdaily_limits\x18\r \x03(\v2\x1a.netbank.stream.DailyLimitR\vdailyLimits\x12.\n" +
+	"\fdaily_limits\x18\r \x03(\v2\x1a.netbank.stream.DailyLimitR\vdailyLimits\x124\n" +
+	"\bheadroom\x18< \x03(\v2\x18.netbank.stream.HeadroomR\bheadroom\x12.\n" +
 	"\x13password_changed_ms\x18\x14 \x01(\x03R\x11passwordChangedMs\x12\x19\n" +
 	"\bold_hash\x18\x15 \x01(\bR\aoldHash\x12#\n" +
 	"\rrehashed_from\x18\x16 \x01(\fR\frehashedFrom\x12\x1c\n" +
@@ -4971,7 +5082,7 @@ func file_stream_proto_rawDescGZIP() []byte {
 }
 
 var file_stream_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_stream_proto_msgTypes = make([]protoimpl.MessageInfo, 44)
+var file_stream_proto_msgTypes = make([]protoimpl.MessageInfo, 45)
 var file_stream_proto_goTypes = []any{
 	(Role)(0),             // 0: netbank.stream.Role
 	(Kind)(0),             // 1: netbank.stream.Kind
@@ -5000,27 +5111,28 @@ var file_stream_proto_goTypes = []any{
 	(*Mandate)(nil),       // 24: netbank.stream.Mandate
 	(*PeriodicLimit)(nil), // 25: netbank.stream.PeriodicLimit
 	(*DailyLimit)(nil),    // 26: netbank.stream.DailyLimit
-	(*Access)(nil),        // 27: netbank.stream.Access
-	(*Lane)(nil),          // 28: netbank.stream.Lane
-	(*Ask)(nil),           // 29: netbank.stream.Ask
-	(*Campaigns)(nil),     // 30: netbank.stream.Campaigns
-	(*Days)(nil),          // 31: netbank.stream.Days
-	(*Told)(nil),          // 32: netbank.stream.Told
-	(*Place)(nil),         // 33: netbank.stream.Place
-	(*Forget)(nil),        // 34: netbank.stream.Forget
-	(*Touched)(nil),       // 35: netbank.stream.Touched
-	(*Marks)(nil),         // 36: netbank.stream.Marks
-	(*Touch)(nil),         // 37: netbank.stream.Touch
-	(*Settings)(nil),      // 38: netbank.stream.Settings
-	(*Draining)(nil),      // 39: netbank.stream.Draining
-	(*About)(nil),         // 40: netbank.stream.About
-	(*Key)(nil),           // 41: netbank.stream.Key
-	(*Partner)(nil),       // 42: netbank.stream.Partner
-	(*Customer)(nil),      // 43: netbank.stream.Customer
-	(*Block)(nil),         // 44: netbank.stream.Block
-	(*Money)(nil),         // 45: netbank.stream.Money
-	(*Passkey)(nil),       // 46: netbank.stream.Passkey
-	(*Account)(nil),       // 47: netbank.stream.Account
+	(*Headroom)(nil),      // 27: netbank.stream.Headroom
+	(*Access)(nil),        // 28: netbank.stream.Access
+	(*Lane)(nil),          // 29: netbank.stream.Lane
+	(*Ask)(nil),           // 30: netbank.stream.Ask
+	(*Campaigns)(nil),     // 31: netbank.stream.Campaigns
+	(*Days)(nil),          // 32: netbank.stream.Days
+	(*Told)(nil),          // 33: netbank.stream.Told
+	(*Place)(nil),         // 34: netbank.stream.Place
+	(*Forget)(nil),        // 35: netbank.stream.Forget
+	(*Touched)(nil),       // 36: netbank.stream.Touched
+	(*Marks)(nil),         // 37: netbank.stream.Marks
+	(*Touch)(nil),         // 38: netbank.stream.Touch
+	(*Settings)(nil),      // 39: netbank.stream.Settings
+	(*Draining)(nil),      // 40: netbank.stream.Draining
+	(*About)(nil),         // 41: netbank.stream.About
+	(*Key)(nil),           // 42: netbank.stream.Key
+	(*Partner)(nil),       // 43: netbank.stream.Partner
+	(*Customer)(nil),      // 44: netbank.stream.Customer
+	(*Block)(nil),         // 45: netbank.stream.Block
+	(*Money)(nil),         // 46: netbank.stream.Money
+	(*Passkey)(nil),       // 47: netbank.stream.Passkey
+	(*Account)(nil),       // 48: netbank.stream.Account
 }
 var file_stream_proto_depIdxs = []int32{
 	5,  // 0: netbank.stream.Frame.messages:type_name -> netbank.stream.Message
@@ -5036,20 +5148,20 @@ var file_stream_proto_depIdxs = []int32{
 	17, // 10: netbank.stream.Message.heartbeat:type_name -> netbank.stream.Heartbeat
 	19, // 11: netbank.stream.Message.open:type_name -> netbank.stream.Open
 	21, // 12: netbank.stream.Message.leaving:type_name -> netbank.stream.Leaving
-	29, // 13: netbank.stream.Message.ask:type_name -> netbank.stream.Ask
-	32, // 14: netbank.stream.Message.told:type_name -> netbank.stream.Told
-	34, // 15: netbank.stream.Message.forget:type_name -> netbank.stream.Forget
-	38, // 16: netbank.stream.Message.settings:type_name -> netbank.stream.Settings
-	40, // 17: netbank.stream.Message.about:type_name -> netbank.stream.About
+	30, // 13: netbank.stream.Message.ask:type_name -> netbank.stream.Ask
+	33, // 14: netbank.stream.Message.told:type_name -> netbank.stream.Told
+	35, // 15: netbank.stream.Message.forget:type_name -> netbank.stream.Forget
+	39, // 16: netbank.stream.Message.settings:type_name -> netbank.stream.Settings
+	41, // 17: netbank.stream.Message.about:type_name -> netbank.stream.About
 	22, // 18: netbank.stream.Message.connection:type_name -> netbank.stream.Connection
-	35, // 19: netbank.stream.Message.touched:type_name -> netbank.stream.Touched
-	36, // 20: netbank.stream.Message.marks:type_name -> netbank.stream.Marks
+	36, // 19: netbank.stream.Message.touched:type_name -> netbank.stream.Touched
+	37, // 20: netbank.stream.Message.marks:type_name -> netbank.stream.Marks
 	0,  // 21: netbank.stream.Hello.role:type_name -> netbank.stream.Role
 	14, // 22: netbank.stream.Welcome.levels:type_name -> netbank.stream.Levels
 	1,  // 23: netbank.stream.Call.kind:type_name -> netbank.stream.Kind
 	2,  // 24: netbank.stream.Result.error:type_name -> netbank.stream.Error
 	23, // 25: netbank.stream.Result.payment:type_name -> netbank.stream.Payment
-	27, // 26: netbank.stream.Result.access:type_name -> netbank.stream.Access
+	28, // 26: netbank.stream.Result.access:type_name -> netbank.stream.Access
 	23, // 27: netbank.stream.Go.payment:type_name -> netbank.stream.Payment
 	9,  // 28: netbank.stream.Answered.next:type_name -> netbank.stream.Call
 	15, // 29: netbank.stream.Levels.line:type_name -> netbank.stream.Line
@@ -5057,34 +5169,35 @@ var file_stream_proto_depIdxs = []int32{
 	18, // 31: netbank.stream.Heartbeat.attendance:type_name -> netbank.stream.Attendance
 	20, // 32: netbank.stream.Open.seats:type_name -> netbank.stream.Seat
 	25, // 33: netbank.stream.Mandate.limits:type_name -> netbank.stream.PeriodicLimit
-	45, // 34: netbank.stream.DailyLimit.most:type_name -> netbank.stream.Money
-	28, // 35: netbank.stream.Access.lanes:type_name -> netbank.stream.Lane
+	46, // 34: netbank.stream.DailyLimit.most:type_name -> netbank.stream.Money
+	29, // 35: netbank.stream.Access.lanes:type_name -> netbank.stream.Lane
 	3,  // 36: netbank.stream.Ask.what:type_name -> netbank.stream.What
-	31, // 37: netbank.stream.Ask.days:type_name -> netbank.stream.Days
-	30, // 38: netbank.stream.Ask.campaigns:type_name -> netbank.stream.Campaigns
+	32, // 37: netbank.stream.Ask.days:type_name -> netbank.stream.Days
+	31, // 38: netbank.stream.Ask.campaigns:type_name -> netbank.stream.Campaigns
 	23, // 39: netbank.stream.Told.payment:type_name -> netbank.stream.Payment
-	43, // 40: netbank.stream.Told.customer:type_name -> netbank.stream.Customer
-	27, // 41: netbank.stream.Told.access:type_name -> netbank.stream.Access
+	44, // 40: netbank.stream.Told.customer:type_name -> netbank.stream.Customer
+	28, // 41: netbank.stream.Told.access:type_name -> netbank.stream.Access
 	23, // 42: netbank.stream.Told.payments:type_name -> netbank.stream.Payment
-	33, // 43: netbank.stream.Told.place:type_name -> netbank.stream.Place
-	44, // 44: netbank.stream.Told.block:type_name -> netbank.stream.Block
+	34, // 43: netbank.stream.Told.place:type_name -> netbank.stream.Place
+	45, // 44: netbank.stream.Told.block:type_name -> netbank.stream.Block
 	24, // 45: netbank.stream.Told.mandates:type_name -> netbank.stream.Mandate
-	37, // 46: netbank.stream.Touched.touches:type_name -> netbank.stream.Touch
-	27, // 47: netbank.stream.Touch.access:type_name -> netbank.stream.Access
-	41, // 48: netbank.stream.Settings.keys:type_name -> netbank.stream.Key
-	42, // 49: netbank.stream.Settings.partners:type_name -> netbank.stream.Partner
-	39, // 50: netbank.stream.Settings.draining:type_name -> netbank.stream.Draining
-	45, // 51: netbank.stream.Partner.debit_max:type_name -> netbank.stream.Money
-	44, // 52: netbank.stream.Partner.lock:type_name -> netbank.stream.Block
-	47, // 53: netbank.stream.Customer.accounts:type_name -> netbank.stream.Account
-	46, // 54: netbank.stream.Customer.passkeys:type_name -> netbank.stream.Passkey
-	45, // 55: netbank.stream.Customer.by_totp:type_name -> netbank.stream.Money
+	38, // 46: netbank.stream.Touched.touches:type_name -> netbank.stream.Touch
+	28, // 47: netbank.stream.Touch.access:type_name -> netbank.stream.Access
+	42, // 48: netbank.stream.Settings.keys:type_name -> netbank.stream.Key
+	43, // 49: netbank.stream.Settings.partners:type_name -> netbank.stream.Partner
+	40, // 50: netbank.stream.Settings.draining:type_name -> netbank.stream.Draining
+	46, // 51: netbank.stream.Partner.debit_max:type_name -> netbank.stream.Money
+	45, // 52: netbank.stream.Partner.lock:type_name -> netbank.stream.Block
+	48, // 53: netbank.stream.Customer.accounts:type_name -> netbank.stream.Account
+	47, // 54: netbank.stream.Customer.passkeys:type_name -> netbank.stream.Passkey
+	46, // 55: netbank.stream.Customer.by_totp:type_name -> netbank.stream.Money
 	26, // 56: netbank.stream.Customer.daily_limits:type_name -> netbank.stream.DailyLimit
-	57, // [57:57] is the sub-list for method output_type
-	57, // [57:57] is the sub-list for method input_type
-	57, // [57:57] is the sub-list for extension type_name
-	57, // [57:57] is the sub-list for extension extendee
-	0,  // [0:57] is the sub-list for field type_name
+	27, // 57: netbank.stream.Customer.headroom:type_name -> netbank.stream.Headroom
+	58, // [58:58] is the sub-list for method output_type
+	58, // [58:58] is the sub-list for method input_type
+	58, // [58:58] is the sub-list for extension type_name
+	58, // [58:58] is the sub-list for extension extendee
+	0,  // [0:58] is the sub-list for field type_name
 }
 
 func init() { file_stream_proto_init() }
@@ -5121,7 +5234,7 @@ func file_stream_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_stream_proto_rawDesc), len(file_stream_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   44,
+			NumMessages:   45,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -241,7 +241,7 @@ func (a *Agent) openJournal(ctx context.Context) (err error) {
 		Replica: replica.Config{Dir: filepath.Clean(c.DataDir), Node: 1, Logger: a.logger, SnapshotBytes: c.SnapshotBytes, Memory: machineMemory(meminfo, ownCgroup())},
 		Core:    core{a.link}, Connection: a.link, Gate: c.gate(seats), Reserve: c.CoreReserve, Emergency: c.CoreEmergency, CoreLimit: c.CoreLimit, AcceptClock: c.AcceptClock,
 		AdmissionOff: c.Lab.AdmissionOff, Wall: c.Lab.Wall, Line: c.hasLine(), SignIns: a.signIns, Statistics: true, CacheEntries: c.SessionCache,
-		Registerer: a.registry, Logger: a.logger,
+		ReferenceRange: c.ReferenceRange, Registerer: a.registry, Logger: a.logger,
 	}
 	if a.member == nil || !a.member.Worker() {
 		a.feed = a.newFeed()

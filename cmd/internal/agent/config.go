@@ -92,15 +92,16 @@ type Config struct {
 	ArchiveFlags
 
 	CoreConnection
-	CoreSeats     int           `help:"Maximum concurrent calls to the core (seats), 1 to 4096." default:"64" group:"Core banking system:"`
-	CoreReserve   int           `name:"core-seats-reserve" help:"Maximum concurrent calls to the core while the level is 'reserve' (see 'netbank scale level'). Default: --core-seats." group:"Core banking system:"`
-	CoreEmergency int           `name:"core-seats-emergency" help:"Maximum concurrent calls to the core while the level is 'emergency'. Default: --core-seats-reserve." group:"Core banking system:"`
-	CoreFixed     bool          `help:"Use --core-seats as a fixed concurrency limit. By default netbank measures at which concurrency the core works best, and allows no more." group:"Core banking system:"`
-	NoLine        bool          `help:"Refuse new customers when too many come, instead of holding them in the waiting room. The same on every node." group:"Customer pages:"`
-	ConfirmWait   time.Duration `help:"How long a confirmed payment may wait in the queue for the core, 5s to 2m; 0 turns the queue off. A node that is being stopped serves its queue first. No effect with --no-line." default:"60s" group:"Customer pages:"`
-	SessionCache  int           `help:"For how many signed-in customers the node caches what their pages show, at about 2 kB each. 0 turns the cache off." default:"100000" group:"Customer pages:"`
-	AcceptClock   bool          `help:"Start although this machine's clock and the journal's time are more than 5 s apart. First check that the clock is right."`
-	SnapshotBytes int64         `help:"Write a snapshot each time the log has grown by this many bytes, or by as much as the last one copied from memory, if that is more." default:"67108864"`
+	CoreSeats      int           `help:"Maximum concurrent calls to the core (seats), 1 to 4096." default:"64" group:"Core banking system:"`
+	CoreReserve    int           `name:"core-seats-reserve" help:"Maximum concurrent calls to the core while the level is 'reserve' (see 'netbank scale level'). Default: --core-seats." group:"Core banking system:"`
+	CoreEmergency  int           `name:"core-seats-emergency" help:"Maximum concurrent calls to the core while the level is 'emergency'. Default: --core-seats-reserve." group:"Core banking system:"`
+	CoreFixed      bool          `help:"Use --core-seats as a fixed concurrency limit. By default netbank measures at which concurrency the core works best, and allows no more." group:"Core banking system:"`
+	ReferenceRange int           `help:"First character of this cluster's references at the core, 0 to 9. Give each cluster on the same core its own. It can be raised, but never lowered." group:"Core banking system:"`
+	NoLine         bool          `help:"Refuse new customers when too many come, instead of holding them in the waiting room. The same on every node." group:"Customer pages:"`
+	ConfirmWait    time.Duration `help:"How long a confirmed payment may wait in the queue for the core, 5s to 2m; 0 turns the queue off. A node that is being stopped serves its queue first. No effect with --no-line." default:"60s" group:"Customer pages:"`
+	SessionCache   int           `help:"For how many signed-in customers the node caches what their pages show, at about 2 kB each. 0 turns the cache off." default:"100000" group:"Customer pages:"`
+	AcceptClock    bool          `help:"Start although this machine's clock and the journal's time are more than 5 s apart. First check that the clock is right."`
+	SnapshotBytes  int64         `help:"Write a snapshot each time the log has grown by this many bytes, or by as much as the last one copied from memory, if that is more." default:"67108864"`
 
 	SecondFactors
 
@@ -197,6 +198,9 @@ func (c *Config) mistakes() []error {
 	}
 	if c.DataDir == "" && c.Role != peer.Worker.String() {
 		refuse("--data-dir is missing; name a directory for this node's journal (only a worker can run without one)")
+	}
+	if c.ReferenceRange < 0 || c.ReferenceRange >= journal.ReferenceRanges {
+		refuse("--reference-range is %d; it must be 0 to %d", c.ReferenceRange, journal.ReferenceRanges-1)
 	}
 	if c.SessionCache < 0 || c.SessionCache > cluster.CacheEntriesMax {
 		refuse("--session-cache is %d; it must be 0 (no cache) to %d", c.SessionCache, cluster.CacheEntriesMax)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"netbank/cluster/journal"
 	"netbank/cluster/peer"
 	"netbank/cluster/phrase"
 )
@@ -33,10 +34,26 @@ func (c *Config) settingChecksums() map[string]uint32 {
 	}
 	if c.Role != peer.Worker.String() { // a leader without it would write nothing, and one with less time would prune early
 		all["--archive"] = crc32.ChecksumIEEE([]byte(strings.TrimRight(c.Archive, "/")))
+		all["--reference-range"] = uint32(c.ReferenceRange)
 		all["--archive-keep"] = crc32.ChecksumIEEE(fmt.Append(nil, c.ArchiveKeep))
 		all["--archive-events-keep"] = crc32.ChecksumIEEE(fmt.Append(nil, c.ArchiveEventsKeep))
 	}
 	return all
+}
+
+// referenceRangeAdvice says that --reference-range is not in force, which its operator would not expect.
+func (a *Agent) referenceRangeAdvice() []*phrase.Phrase {
+	want := a.config.ReferenceRange
+	if want == 0 || a.node.Worker() {
+		return nil
+	}
+	switch now := int(a.node.Epoch()) / journal.EpochsPerRange; {
+	case now < want:
+		return []*phrase.Phrase{phrase.New("node.reference-range-waits", "want", want, "now", now)}
+	case now > want:
+		return []*phrase.Phrase{phrase.New("node.reference-range-lower", "want", want, "now", now)}
+	}
+	return nil
 }
 
 // configDrift says which of its settings a node must have in common with the leader and has not. During an upgrade, one of them

@@ -54,7 +54,7 @@ func (a *Agent) openOperator(ctx context.Context) error {
 		Search: a.node, Partners: a.node, Webhooks: &a.hookHistory, Operators: operators, Started: func() bool { return a.pages.Load() != nil },
 		Extra: c.Lab.Operator, Backup: a.backup, LeaderAdvicePhrases: a.leaderAdvice, AdvicePhrases: func() []*phrase.Phrase {
 			return slices.Concat(a.coreAdvice(), a.gatewayAdvice(), a.certificateAdvice(), a.joinTokenAdvice(), a.sheddingAdvice(),
-				a.contentionAdvice(), a.proxyAdvice(), a.approvalAdvice(), a.archiveAdvice())
+				a.contentionAdvice(), a.proxyAdvice(), a.approvalAdvice(), a.referenceRangeAdvice(), a.archiveAdvice())
 		},
 	})
 	if err != nil {

@@ -45,6 +45,7 @@ type Dev struct {
 	CoreSeats    int    `help:"The most calls that may be inside the core at once." default:"64"`
 	NoCache      bool   `help:"Turn the nodes' session cache off."`
 	NoLine       bool   `help:"Refuse new customers when too many come, instead of letting them wait in line."`
+	NoLimits     bool   `help:"Set no limits of the bank at the first start, as for load tests."`
 	CoreFixed    bool   `help:"Always allow that many calls. Without this flag netbank measures with how many calls the core works best, and allows no more."`
 	Admission    string `help:"on, or off to send every confirmation to the core at once and see what happens without admission control." enum:"on,off" default:"on"`
 	Currencies   string `help:"Currencies in which partners can create payments, such as CNY,HKD,KWD. The demo customers have only CNY. Default: those of 'netbank serve'."`
@@ -344,6 +345,11 @@ func (d *Dev) Seed(ctx context.Context) error {
 			return err
 		}
 	}
+	if done.Partners == "" { // only once, so that an operator's changes last
+		if err := d.seedLimits(ctx); err != nil {
+			return err
+		}
+	}
 	if done.Customers < d.Customers {
 		if err := d.seedCustomers(ctx, done.Customers); err != nil {
 			return err
@@ -354,6 +360,40 @@ func (d *Dev) Seed(ctx context.Context) error {
 		return fmt.Errorf("lab: %w", err)
 	}
 	return os.WriteFile(d.path("seeded.json"), text, 0o600)
+}
+
+// seedLimits sets the bank's limits, with higher ones for the professional edition. Simulated customers get none.
+func (d *Dev) seedLimits(ctx context.Context) error {
+	if d.NoLimits || d.TOTPMax == TOTPMaxForLoads {
+		return nil
+	}
+	token, err := d.OperatorToken()
+	if err != nil {
+		return err
+	}
+	cny := func(amount string) map[string]string { return map[string]string{"CNY": amount} }
+	for _, set := range []ops.BankLimitsRequest{
+		{Tier: new(0), Payment: cny("200000"), Day: cny("500000"), Reason: "demo data"},
+		{Payment: cny("20000"), Day: cny("50000"), MandateDay: cny("5000"), Reason: "demo data"},
+	} {
+		if err := SetLimits(ctx, harness.Client{URL: "http://" + d.OperatorAddr, Token: token}, &set); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// SetLimits sets limits of the bank. A new cluster refuses that until its leader knows the versions of all coordinators.
+func SetLimits(ctx context.Context, at harness.Client, set *ops.BankLimitsRequest) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, harness.ReadyLimit)
+	defer cancel()
+	if harness.Poll(ctx, func() (bool, error) {
+		err = at.Call(ctx, http.MethodPost, "/api/v1/limits", set, nil)
+		return err == nil, nil
+	}) != nil {
+		return fmt.Errorf("lab: setting the bank's limits: %w", cmp.Or(err, ctx.Err()))
+	}
+	return nil
 }
 
 // seedCustomers imports the customers after the first few, which the bank has, and their accounts.

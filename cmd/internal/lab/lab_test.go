@@ -184,7 +184,7 @@ func TestAnotherStartImportsNothingAgain(t *testing.T) {
 			t.Errorf("%q, want %q: %v", asked, want, err)
 		}
 	}
-	f("/api/v1/partners", "/accounts", "/api/v1/customers")
+	f("/api/v1/partners", "/api/v1/limits", "/api/v1/limits", "/accounts", "/api/v1/customers")
 	f()
 	d.ShopAddr = "127.0.0.1:8091"
 	f("/api/v1/partners")

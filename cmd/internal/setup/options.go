@@ -15,6 +15,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"netbank/cluster/journal"
 	"netbank/cluster/peer"
 	"netbank/cmd/internal/agent"
 )
@@ -31,10 +32,11 @@ type Options struct {
 	Archive     string   `help:"Directory for the archive, on storage that all machines share. Default: /mnt/netbank-archive; on loopback, one in --dir."`
 	FirstPort   int      `help:"Number all ports consecutively from this one: four for each node, and three more. Default: 8080 for customers, 8443 for partners, 9090 for operators, 7000 between nodes."`
 
-	CoreAddr    string `help:"host:port of your core banking system (ISO 8583). Default: a simulated core on the first machine." group:"Core banking system:"`
-	CorePin     string `help:"Certificate of your core (PEM file). Needed unless the core is on loopback." type:"path" group:"Core banking system:"`
-	TestAccount string `help:"Account of the test customer, in CNY." default:"9999000000000000001" group:"Core banking system:"`
-	TestPayee   string `help:"Account to which test payments go." default:"9999000000000000002" group:"Core banking system:"`
+	CoreAddr       string `help:"host:port of your core banking system (ISO 8583). Default: a simulated core on the first machine." group:"Core banking system:"`
+	CorePin        string `help:"Certificate of your core (PEM file). Needed unless the core is on loopback." type:"path" group:"Core banking system:"`
+	TestAccount    string `help:"Account of the test customer, in CNY." default:"9999000000000000001" group:"Core banking system:"`
+	TestPayee      string `help:"Account to which test payments go." default:"9999000000000000002" group:"Core banking system:"`
+	ReferenceRange int    `help:"First character of the references at the core, 0 to 9. Give each cluster on the same core its own." group:"Core banking system:"`
 
 	Replace string `help:"Replace a coordinator of the bank in --dir: OLD=NEW with their machines, or OLD alone for a new node on the same machine." placeholder:"OLD=NEW" group:"Changing a bank:"`
 	Add     string `help:"Add a coordinator on this machine to the bank in --dir." placeholder:"HOST" group:"Changing a bank:"`
@@ -178,6 +180,9 @@ func (o *Options) checkTexts() error {
 	}
 	if _, err := time.LoadLocation(o.TimeZone); o.TimeZone != "" && (err != nil || o.TimeZone == "Local" || !zoneName.MatchString(o.TimeZone)) {
 		return fmt.Errorf("--time-zone is %.80q, which is no time zone; write it like Asia/Shanghai", o.TimeZone)
+	}
+	if o.ReferenceRange < 0 || o.ReferenceRange >= journal.ReferenceRanges {
+		return fmt.Errorf("--reference-range is %d; it must be 0 to %d", o.ReferenceRange, journal.ReferenceRanges-1)
 	}
 	if o.Archive != "" && !plainPath.MatchString(o.Archive) {
 		return fmt.Errorf("--archive is %.80q; write an absolute path of letters, digits and _.+-, or change netbank.yaml later, as for S3", o.Archive)

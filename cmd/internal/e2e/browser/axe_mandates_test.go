@@ -30,6 +30,11 @@ func (i *inspector) mandates() {
 		"maximumIndividualAmount": cny("200.00"), "periodicLimits": []any{limit("day", "500.00"), limit("week", "1400.00"), limit("month", "3000.00")},
 		"activation": "code",
 	}, &m)
+	setBankLimits := func(payment, day, debits string) {
+		lab.netbank(t, "limits", "set", "--payment", "CNY="+payment, "--day", "CNY="+day, "--mandate-day", "CNY="+debits, "--reason", "test", "--yes")
+	}
+	setBankLimits("20000", "50000", "400")
+	defer setBankLimits("none", "none", "none")
 	i.who = lab.somebody()
 	i.open(m.Links.Redirect.Href)
 	i.signIn()
@@ -75,6 +80,8 @@ func (i *inspector) mandates() {
 	i.open(i.host() + "/security")
 	setLimit("12,50", "#alert", "limit-wrong")
 	setLimit("200", ".done", "limit-set")
+	_, large := lab.pay(t, "CNY", "20000.01", "Demo Shop 示例商店", "Reading lamp", 15*time.Minute)
+	i.at("bank-limit", large)
 	_, link := lab.pay(t, "CNY", "200.01", "Demo Shop 示例商店", "Reading lamp", 15*time.Minute)
 	i.at("over-limit", link)
 	i.sees(`a[href="/security#limit"]`)

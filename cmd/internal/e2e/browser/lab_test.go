@@ -47,7 +47,7 @@ func startLab(t *testing.T, more ...string) *bankLab {
 	webhooks := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	t.Cleanup(webhooks.Close)
 	args := []string{
-		"dev", "--alone", "--data-dir", data, "--customers", "40", "--password-hash", "cheap",
+		"dev", "--alone", "--data-dir", data, "--customers", "40", "--password-hash", "cheap", "--no-limits",
 		// Another name than the shop's, so that the two are other sites to a browser, as they are in life.
 		"--customer-addr", "localhost:" + strconv.Itoa(reserved.First), "--partner-addr", reserved.Addrs[1], "--operator-addr", reserved.Addrs[2],
 		"--shop-addr", reserved.Addrs[3], "--core-addr", reserved.Addrs[4], "--core-admin", reserved.Addrs[5],

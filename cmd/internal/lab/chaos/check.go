@@ -96,7 +96,7 @@ func Check(all []Operation, rules Rules) *Verdict {
 			v.add(Violation{Parent: part[0].Parent, What: "no order of these operations explains what was granted", Operations: shrinkLimit(part)})
 		}
 	}
-	for _, one := range append(backwards(all), despiteLocks(all)...) {
+	for _, one := range slices.Concat(backwards(all), despiteLocks(all), overBankLimit(all)) {
 		v.add(one)
 	}
 	return v

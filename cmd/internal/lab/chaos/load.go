@@ -207,6 +207,8 @@ type visit struct {
 	key    string
 	id     string // of the payment or mandate
 	minor  int64
+	limit  int64  // of the mandate
+	debtor string // who is asked to consent to it
 	link   string
 }
 

@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -41,6 +42,9 @@ func (e *visit) useMandate() {
 	}
 	defer func() { e.load.people <- p }()
 	activation := e.load.rng.IntN(2) == 0
+	if e.debtor = p.who.Username; e.load.rng.IntN(3) == 0 {
+		e.limit = generousLimit
+	}
 	if !e.createMandate(activation) {
 		return
 	}
@@ -69,10 +73,11 @@ func (e *visit) useMandate() {
 }
 
 func (e *visit) createMandate(activation bool) bool {
+	e.limit = cmp.Or(e.limit, mandateLimit)
 	terms := &flow.Terms{
 		CreditorAccount: shopAccount, CreditorName: shopName, ValidTo: time.Now().AddDate(0, 1, 0).Format(time.DateOnly), Currency: "CNY",
 		DebitMax: decimal(debitMax), Activation: activation,
-		Limits: []flow.Limit{{Period: "day", Amount: decimal(mandateLimit)}, {Period: "week", Alignment: "consent", Amount: decimal(mandateLimit)}},
+		Limits: []flow.Limit{{Period: "day", Amount: decimal(e.limit)}, {Period: "week", Alignment: "consent", Amount: decimal(e.limit)}},
 	}
 	for range patience {
 		via := e.anyEndpoint()
@@ -147,7 +152,7 @@ func (e *visit) burst(name string, do func(name string)) {
 }
 
 func (e *visit) debit(name string, minor int64) *transfer {
-	return e.transfer(name, Operation{Kind: Debit, Parent: e.id, Minor: minor, Max: debitMax, Limit: mandateLimit})
+	return e.transfer(name, Operation{Kind: Debit, Parent: e.id, Minor: minor, Max: debitMax, Limit: e.limit, Debtor: debtorNow(e.debtor)})
 }
 
 // smallDebit is seldom stopped by a limit, so only a revocation stands in its way.

@@ -52,6 +52,7 @@ func (x *transfer) call() bool {
 	e, via := x.visit, x.visit.anyEndpoint()
 	o := e.begin(x.request.Kind, via)
 	o.Parent, o.Minor, o.Max, o.Limit = x.request.Parent, x.request.Minor, x.request.Max, x.request.Limit
+	o.Debtor = x.request.Debtor
 	var answer flow.Express
 	var err error
 	if partner := e.load.endpoints[via].partner; o.Kind == Debit {

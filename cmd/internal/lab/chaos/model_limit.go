@@ -90,6 +90,8 @@ func (a allowance) decide(o Operation) (allowance, bool) {
 		return a, !o.granted() && o.Reason == closed
 	case o.Kind == Debit && o.Minor > o.Max:
 		return a, !o.granted() && o.Reason == singleLimit
+	case o.Kind == Debit && o.Reason == bankLimit: // that sum is over several mandates; see overBankLimit
+		return a, !o.granted() && a.used+o.Minor <= o.Limit
 	case !o.granted():
 		return a, o.Reason == over && a.used+a.unknown+o.Minor > o.Limit
 	case o.Status == settled || o.Status == rejected:

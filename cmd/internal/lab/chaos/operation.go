@@ -68,8 +68,9 @@ type Operation struct {
 	Parent string `json:"parent,omitempty"` // the mandate, or the payment to refund
 	Reason string `json:"reason,omitempty"` // of a rejection
 	Minor  int64  `json:"minor,omitempty"`
-	Max    int64  `json:"max,omitempty"`   // of one debit
-	Limit  int64  `json:"limit,omitempty"` // of the sum: the mandate's, or the original's amount if it is settled
+	Max    int64  `json:"max,omitempty"`    // of one debit
+	Limit  int64  `json:"limit,omitempty"`  // of the sum: the mandate's, or the original's amount if it is settled
+	Debtor string `json:"debtor,omitempty"` // of a debit: the customer and the day, if they are certain
 }
 
 // String describes the operation in one line.

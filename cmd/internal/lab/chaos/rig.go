@@ -230,6 +230,10 @@ func (r *rig) start(ctx context.Context) error {
 	if err := r.devAt(leader).Seed(ctx); err != nil {
 		return err
 	}
+	limits := ops.BankLimitsRequest{MandateDay: map[string]string{"CNY": decimal(bankDebitsMax)}, Reason: "chaos"}
+	if err := lab.SetLimits(ctx, r.cluster.At(leader), &limits); err != nil {
+		return err
+	}
 	return r.cluster.Start(ctx, ops.RoleWorker, runNode, ctx.Err)
 }
 

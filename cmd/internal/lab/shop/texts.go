@@ -158,6 +158,12 @@ var texts = map[string]struct{ english, chinese string }{
 		"This costs more than is left of your limit for the day or the month. Nothing was charged. You can pay it by net-banking.",
 		"金额超过了每日或每月限额的剩余额度，本次未扣款。您可以使用网银支付。",
 	},
+	"reason-bank-payment-limit": {"This costs more than your bank allows for one payment. Nothing was charged.", "金额超过了银行的单笔限额，本次未扣款。"},
+	"reason-bank-day-limit":     {"This would exceed what your bank allows in a day. Nothing was charged.", "这笔付款会超过银行的每日限额，本次未扣款。"},
+	"reason-bank-mandate-day-limit": {
+		"This would exceed what your bank allows by one-click payments in a day. Nothing was charged. You can pay it by net-banking.",
+		"这笔付款会超过银行的每日代扣限额，本次未扣款。您可以使用网银支付。",
+	},
 	"reason-customer-limit": {
 		"This would exceed the daily limit that you have set at your bank. Nothing was charged. You can change it on the bank's Security page.",
 		"这笔付款会超过您在银行设置的每日限额，本次未扣款。您可以在银行的安全设置中修改限额。",

@@ -32,6 +32,8 @@ core-addr: {{printf "%q" .CoreAddress}}
 {{- if .Pinned}}
 core-pin: core.pem
 {{- end}}
+# Each cluster on the same core needs its own range, 0 to 9. It can be raised, but never lowered.
+{{if not .ReferenceRange}}# {{end}}reference-range: {{.ReferenceRange}}
 
 # The first nodes, which find each other and know each other by the key in kek. Ignored once there is a journal.
 bootstrap-expect: {{len .Nodes}}

@@ -72,9 +72,11 @@ type CustomerState struct {
 	Session     bool         `json:"session,omitempty"`  // it has not been ended
 	Mandates    []Mandate    `json:"mandates,omitempty"` // those in force, and those that await activation
 	DailyLimits []DailyLimit `json:"dailyLimits,omitempty"`
-	OldHash     bool         `json:"oldHash,omitempty"` // the password still has the hash of another system
-	Passkeys    []Passkey    `json:"passkeys,omitempty"`
-	Protected   []string     `json:"protected,omitempty"` // from imports: password, authenticator, phone
+	// BankLimits are those of the customer's tier.
+	BankLimits []CustomerLimit `json:"bankLimits,omitempty"`
+	OldHash    bool            `json:"oldHash,omitempty"` // the password still has the hash of another system
+	Passkeys   []Passkey       `json:"passkeys,omitempty"`
+	Protected  []string        `json:"protected,omitempty"` // from imports: password, authenticator, phone
 }
 
 // Passkey is one of a customer's passkeys.

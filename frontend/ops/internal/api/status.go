@@ -51,6 +51,10 @@ type Status struct {
 	Archive *ArchiveStatus `json:"archive,omitempty"`
 	// OldHashes is the number of customers whose password still has the hash of another system.
 	OldHashes int `json:"oldHashes,omitempty"`
+	// NoLimits says that the bank has set no limit on payments.
+	NoLimits bool `json:"noLimits,omitempty"`
+	// ReferenceRange is the range of new references at the core.
+	ReferenceRange int `json:"referenceRange,omitempty"`
 	// FiguresFrom is the leader, if another node was asked and has got the figures that only the leader has.
 	FiguresFrom uint32 `json:"figuresFrom,omitempty"`
 	// LeaderAdvice is the part of Advice that the leader gives for the whole cluster.
