@@ -191,7 +191,8 @@ installation:
 
 screenshots: go-version needs ## save pictures of the customer pages and the console in results/screenshots, in both languages, light and dark
 	@mkdir -p results/screenshots
-	NETBANK_SCREENSHOTS=$(CURDIR)/results/screenshots $(GO) test -count=1 -run 'TestAxeFindsNothingOnAnyPage|TestTheLineInABrowser|TestConsole|TestNow' ./cmd/internal/e2e/browser
+	NETBANK_SCREENSHOTS=$(CURDIR)/results/screenshots $(GO) test -count=1 \
+		-run 'TestAxeFindsNothingOnAnyPage|TestTheLineInABrowser|TestComputerAndPhone|TestConsole|TestNow' ./cmd/internal/e2e/browser
 
 console-picture: go-version needs ## take docs/img/console.png again, of a demo cluster under load (two minutes)
 	NETBANK_CONSOLE_PICTURE=$(CURDIR)/docs/img/console.png $(GO) test -count=1 -run TestPictureOfTheConsole ./cmd/internal/e2e/browser

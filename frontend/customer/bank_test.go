@@ -548,6 +548,9 @@ func (v *browser) check(p page) {
 		}
 		if m := scriptTag.FindStringSubmatch(p.body); m != nil && name == "Content-Security-Policy" {
 			want += "; script-src 'nonce-" + m[1] + "'; require-trusted-types-for 'script'; trusted-types 'none'"
+			if strings.Contains(p.body, `class="scan"`) {
+				want += "; connect-src 'self'"
+			}
 		}
 		if got != want {
 			t.Errorf("%s: %s is %q, want %q", p.address, name, got, want)
@@ -558,7 +561,8 @@ func (v *browser) check(p page) {
 			t.Errorf("%s holds an account number in full", p.address)
 		}
 	}
-	if p.status == fasthttp.StatusSeeOther || strings.HasPrefix(p.address, "/static/") {
+	if p.status == fasthttp.StatusSeeOther || strings.HasPrefix(p.address, "/static/") ||
+		strings.Contains(p.address, "/qr?") || strings.HasPrefix(p.body, "{") {
 		return
 	}
 	if m := rawKey.FindString(p.body); m != "" {
@@ -578,7 +582,7 @@ func (v *browser) check(p page) {
 	}
 	// Without a payment, or if it cannot be looked up, the page does not know the shop. No page leads to a partner that was locked out.
 	lost := p.status == fasthttp.StatusTooManyRequests || v.h.bank.LockedOut(1) || strings.Contains(p.body, v.h.pages.site.Text("en", "unseen-title")) ||
-		strings.Contains(p.body, "Have it ready when you ask us") ||
+		strings.Contains(p.body, "Have it ready when you ask us") || strings.Contains(p.address, "&scan=") ||
 		strings.Contains(p.body, v.h.pages.site.Text("en", "not-found-title")) || strings.Contains(p.body, v.h.pages.site.Text("zh-CN", "not-found-title"))
 	if strings.HasPrefix(p.address, "/pay/") && !lost && p.status != fasthttp.StatusMethodNotAllowed && !strings.Contains(p.body, `href="https://shop.example/`) {
 		t.Errorf("%s has no way back to the merchant:\n%s", p.address, p.body)

@@ -44,7 +44,7 @@ func (q *request) accountOf(number, currency string) string {
 }
 
 func (c *Pages) confirm(q *request) {
-	if !c.requireDueStep(q) || !c.requireAdmission(q) || !c.findTerms(q) || !c.checkMandateLimit(q) {
+	if !c.requireDueStep(q) || !c.requireUnlocked(q) || !c.requireAdmission(q) || !c.findTerms(q) || !c.checkMandateLimit(q) {
 		return
 	}
 	accounts := q.payable(q.session.Profile)
@@ -65,8 +65,9 @@ func (c *Pages) confirm(q *request) {
 	c.alert(q, &view.Frame, "account", "consent-old", "cancel-unknown", "passkey-later")
 	for i := range accounts {
 		a := &accounts[i]
-		view.Accounts = append(view.Accounts, web.Account{Value: q.choice(i, a), Label: a.Label, Masked: mask(a.Number), Checked: len(accounts) == 1})
+		view.Accounts = append(view.Accounts, web.Account{Value: q.choice(i, a), Label: a.Label, Masked: mask(a.Number)})
 	}
+	view.Accounts[c.lastAccount(q, accounts)].Checked = true
 	if q.linking() {
 		debits := c.text(q, "consent-debits", "Payee", q.payment.CreditorName, "Partner", view.Order.Partner)
 		view.Meaning = []string{debits, c.text(q, "consent-no-password"), c.text(q, "consent-revoke")}

@@ -3,6 +3,8 @@
 //
 //	GET  /pay/{id}?s=…           the partner's link; leads to the step that is due
 //	POST /pay/{id}/sign-in       user name and password
+//	GET  /pay/{id}/qr            the link as a QR code, for a phone to pay
+//	GET  /pay/{id}/return        leads the computer to the merchant when the phone has paid
 //	GET  /pay/{id}/confirm       reserved message, payee, amount, account
 //	POST /pay/{id}/confirm
 //	GET  /pay/{id}/code          one-time code, for exactly what was shown (a sealed consent)
@@ -20,6 +22,8 @@
 //
 // A mandate's link takes the same way in other words (web.Site.ForMandates), and ends in mandate_consent.go instead of
 // at the core. mandates.go lists and revokes mandates, and notifier.go reports them and their debits by message.
+//
+// scan.go lets a phone pay what a computer shows.
 //
 // reset_password.go sets a forgotten password, and freeze.go lets customers block their own online access.
 //

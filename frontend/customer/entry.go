@@ -22,7 +22,10 @@ const typingTime = 10 * time.Second
 // entry handles the partner's link. It leads to the step that is due, or shows the sign-in page or, on a
 // device that a passkey has made known, the payment itself.
 func (c *Pages) entry(q *request) {
-	if !c.find(q) || !c.requireOpenPayment(q) {
+	if !c.find(q) {
+		return
+	}
+	if c.adoptPass(q); !c.requireOpenPayment(q) {
 		return
 	}
 	s, err := c.openSession(q)
@@ -44,7 +47,7 @@ func (c *Pages) entry(q *request) {
 	if q.byPasskey = own != nil && !q.prefersPassword(); !c.requireAdmission(q) {
 		return
 	}
-	oneTouch := q.byPasskey && !q.linking() && len(q.payable(&own.Profile)) > 0
+	oneTouch := q.byPasskey && !q.linking() && len(q.payable(&own.Profile)) > 0 && (s == nil || s.LockedUntil.IsZero())
 	if err == nil && !oneTouch {
 		if why != "cancel-unknown" && why != "passkey-later" {
 			why = ""
@@ -70,6 +73,10 @@ func (c *Pages) entry(q *request) {
 		// Only a customer who was sent here from a later step had been signed in for this payment.
 		view.Alert = c.text(q, "alert-"+reason)
 		c.noteShown(q, &view.Frame, trace{text: "alert-" + reason, code: reason})
+	}
+	if view.Scan = q.scanOffer(); view.Scan != nil {
+		view.Scan.Unpaid = why == "not-paid"
+		q.Response.Header.Set("Content-Security-Policy", scriptPolicy(view.Script)+"; connect-src 'self'")
 	}
 	c.noteLastRefusal(q, &view.Frame, "sign-in")
 	c.render(q, fasthttp.StatusOK, &view)
@@ -141,6 +148,7 @@ func (c *Pages) beginSession(q *request, signed *session.SignedIn, next string) 
 		early := q.byPasskey && c.Bank.Line().Closed && (!had.In || had.PasskeyOnly)
 		c.storePass(q, session.Pass{In: true, PasskeyOnly: early, Began: c.Bank.Now().Time()})
 	}
+	c.dropName(q)
 	c.setCookie(q.RequestCtx, c.sessionCookie, signed.Cookie, 0)
 	c.redirect(q, withSignInTime(next))
 }
@@ -161,6 +169,9 @@ func (c *Pages) check(q *request, next string) {
 		return
 	}
 	signed, err := c.Sessions.SignIn(c.client(q), q.field("username"), q.field("password"), time.Now().Add(SignInBudget))
+	if err != nil {
+		c.keepName(q, q.field("username"))
+	}
 	var locked *session.LockedError
 	var busy *session.BusyError
 	var crowded *session.AddressError

@@ -350,7 +350,7 @@ func TestLockedCode_HasItsPageThatSaysUntilWhenAndLeadsBack(t *testing.T) {
 	locked.want(t, 403, h.says("locked-code"), h.says("locked-out"))
 	v.open(link).want(t, 200, `name="password"`)
 	// Signing in again does not help, and is not called being signed out.
-	locked = v.toCode(link)
+	locked = v.signIn(link, "anna")
 	locked.want(t, 403, h.says("locked-code"), "15 min")
 	locked.wantNot(t, h.says("locked-out"))
 	if h.state(id) != journal.StateReceived {

@@ -26,7 +26,7 @@ import (
 // slash.
 var fuzzed = []string{
 	"", "sign-in", "confirm", "code", "message", "result", "busy", "wait", "locked", "cancel", "sign-out", "signed-out", "session", "x",
-	"forget", "add-passkey", "/forget",
+	"qr", "return", "forget", "add-passkey", "/forget",
 	"/", "/sign-in", "/sign-out", "/session", "/wait", "/mandates", "/payments", "/payments/{payment}", "/security", passwordAction,
 	"/factors", "/factors/new", "/factors/remove", "/factors/code", "/factors/message", "/mandates/{payment}", limitAction,
 	"reset", "new-password", "password-set", "/reset", "/new-password", "/freeze", "/frozen",
@@ -91,6 +91,9 @@ func FuzzPages(f *testing.F) {
 	seed("message", false, "{link}&c={consent}&f=message", "csrf={csrf}", "", "en", "")
 	seed("result", true, "{link}&sent=1&stay="+odd, "", "", "en", "")
 	seed("busy", true, "{link}&reason="+odd+"&wait=99999999999999999999", "", "", "en", "")
+	seed("", true, "{link}&scan="+odd+"&why=wrong", "", "__Host-netbank-name=Ij48aW1nIHNyYz14Pg", "en", "")
+	seed("qr", true, "{link}", "", "netbank-pass="+marker, "en", "")
+	seed("return", true, "{link}&seen="+odd, "", "", "en", "")
 	seed("wait", true, "{link}", "", "", "en", "")
 	seed("locked", true, "{link}&until=9223372036854775807&what="+odd, "", "", "en", "")
 	seed("cancel", false, "{link}", "csrf="+odd, "netbank="+marker, "en", "cross-site")
@@ -169,10 +172,12 @@ func checkAnswer(t *testing.T, ctx *fasthttp.RequestCtx) {
 		t.Fatalf("status %d: %s", status, body)
 	}
 	to, _, _ := strings.Cut(location, "?")
-	if !strings.HasPrefix(to, "/pay/") && !strings.HasPrefix(to, "/mandates") && to != "" && !slices.Contains(places, to) {
+	if !strings.HasPrefix(to, "/pay/") && !strings.HasPrefix(to, "/mandates") && to != "" && !strings.HasPrefix(to, "https://shop.example/") &&
+		!slices.Contains(places, to) {
 		t.Fatalf("leads to %q", location)
 	}
-	scripts := scriptTag.ReplaceAll(body, nil) // except the one with a nonce
+	scripts := scriptTag.ReplaceAll(body, nil)                                  // except the one with a nonce
+	scripts = bytes.Replace(scripts, []byte(`<img src="/static/icon.`), nil, 1) // and the QR code
 	for _, never := range []string{"<img", "<script", "javascript:", account, second} {
 		if bytes.Contains(scripts, []byte(never)) || strings.Contains(location, never) {
 			t.Fatalf("%q in the answer: %s\n%s", never, location, body)

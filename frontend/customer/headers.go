@@ -10,8 +10,8 @@ import (
 	"netbank/frontend/edge"
 )
 
-// policy is the content security policy: our own style sheet and images, no scripts, no frames. On pages that use a
-// passkey, allowScript adds our one script, by a nonce. Forms can be sent only to this site. The way to the merchant is
+// policy is the content security policy: our own style sheet and images, no scripts, no frames. On pages that need
+// it, allowScript adds our one script, by a nonce. Forms can be sent only to this site. The way to the merchant is
 // a link, to which the rule for forms does not apply.
 const policy = "default-src 'none'; style-src 'self'; img-src 'self'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'"
 

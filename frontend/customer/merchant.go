@@ -7,11 +7,11 @@ import (
 	"netbank/cluster/journal"
 )
 
-// back returns the way back to the shop, or "" if no page may lead there, because the partner was locked out. The shop hears
+// back returns the way back to the shop, or "" if the partner was locked out, or if the order is in another browser. The shop hears
 // that a payment was not completed only if no confirmation is known to be under way, and if the state that says so is not out
 // of date.
 func (c *Pages) back(q *request) string {
-	if q.lockedOut || c.Bank.LockedOut(q.payment.Partner) {
+	if q.lockedOut || q.scanned() || c.Bank.LockedOut(q.payment.Partner) {
 		return ""
 	}
 	if q.consented() {

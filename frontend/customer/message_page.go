@@ -87,7 +87,9 @@ func (c *Pages) showMessage(q *request, status int, t messagePage) {
 	if t.bilingual {
 		c.inBothLanguages(q, &view, t.page+"-title", text)
 	}
-	if view.Primary == nil && view.Back == "" && view.Cancel == nil && t.page != "home" {
+	if q.scanned() && q.payment.State.Final() {
+		c.sendToComputer(q, &view)
+	} else if view.Primary == nil && view.Back == "" && view.Cancel == nil && t.page != "home" {
 		view.Primary = &web.Link{Href: "/", Text: c.text(q, "home-go")}
 	}
 	if t.follow != "" {
@@ -294,7 +296,8 @@ func (c *Pages) showLocked(q *request) {
 	t.sentences = append(t.sentences, c.text(q, "locked-until", "Minutes", minutes(until.Sub(now)), "Time", c.at(journal.MillisOf(until), "15:04 MST")))
 	if p := &q.payment; p.State == journal.StateReceived && p.Expires.Time().Before(until) {
 		t.sentences = append(t.sentences, c.text(q, "locked-expires"))
-		if back := c.back(q); back != "" && t.text == "locked-code" {
+		t.still = true
+		if back := c.back(q); back != "" {
 			t.primary = &web.Link{Href: back, Text: c.text(q, "back-to-merchant")}
 		}
 	}

@@ -174,6 +174,7 @@ type Pages struct {
 	flows            *edge.Rates // which payments or customers have been counted as let in
 	codes            *edge.Rates // which codes have been handed to the message gateway
 	revokers         *edge.Rates // how often somebody may go ahead of everybody else; see urgentRefusal
+	qrCodes, qrLinks *edge.Rates // how many QR codes are made: in all, and for each payment
 	paying           inFlightPayments
 	queued           atomic.Int64 // confirmations that run in goroutines of their own
 	held             atomic.Int64 // queue pages that wait for news
@@ -184,6 +185,8 @@ type Pages struct {
 	hardening        edge.Headers
 	origin           string
 	secure           bool // customers use https, so cookies are bound to it
+	// See remembered_fields.go.
+	nameCookie, accountCookie string
 	// Names of cookies. That of the waiting room is passCookie.
 	sessionCookie, deviceCookie, passkeyCookie, languageCookie, calmCookie, resetCookie string
 }
@@ -216,7 +219,7 @@ func New(c Config) (*Pages, error) {
 	}
 	p := &Pages{
 		Config: c, site: site, traces: edge.NewRecent[trace](TracesMax),
-		origin: originOf(u), secure: secure, hardening: securityHeaders(secure),
+		origin: originOf(u), secure: secure, hardening: securityHeaders(secure), nameCookie: name + "-name", accountCookie: name + "-account",
 		sessionCookie: name, deviceCookie: name + "-device", passkeyCookie: name + "-passkey", languageCookie: name + "-lang", calmCookie: name + "-calm",
 		resetCookie: name + "-reset",
 	}
@@ -257,6 +260,8 @@ func (c *Pages) Handler() (fasthttp.RequestHandler, error) {
 	on("GET", "/", "read", c.home)
 	on("GET", "/pay/{id}", "read", c.entry)
 	on("POST", "/pay/{id}/sign-in", "sign-in", c.signIn)
+	on("GET", "/pay/{id}/qr", "static", c.qrCode)
+	on("GET", "/pay/{id}/return", "line", c.returnAfterScan)
 	on("GET", "/pay/{id}/confirm", "read", c.confirm)
 	on("POST", "/pay/{id}/confirm", "read", c.chooseAccount)
 	on("GET", "/pay/{id}/code", "read", c.code)

@@ -71,7 +71,7 @@ func (c *Pages) forget(q *request) {
 	if q.session, _ = c.openSession(q); q.session != nil && !c.checkCSRF(q) {
 		return
 	}
-	for _, name := range [...]string{c.passkeyCookie, c.deviceCookie} {
+	for _, name := range [...]string{c.passkeyCookie, c.deviceCookie, c.accountCookie} {
 		c.setCookie(q.RequestCtx, name, "", -time.Second)
 	}
 	if q.session != nil {
@@ -91,11 +91,15 @@ func (c *Pages) signInView(q *request, own *session.PasskeyDevice) web.SignIn {
 		order := c.order(q)
 		view = web.SignIn{Frame: c.frame(q, "sign-in-title"), Order: &order, Action: q.step("sign-in"), Cancel: &web.Form{Action: q.step("cancel")}}
 	}
-	view.Reset = q.step("reset")
+	view.Reset, view.Username = q.step("reset"), c.keptName(q)
 	if c.Sessions.PasskeySite().On() {
 		c.alert(q, &view.Frame, passkeyAlerts...)
 	}
 	view.Passkey, view.Forget = c.askPasskey(q, &view.Frame, session.ToSignIn, own, view.Action)
+	view.Returning = view.Forget == nil && len(q.Request.Header.Cookie(c.deviceCookie)) > 0
+	if view.Script == "" { // it shows the password, and polls beside a QR code
+		c.allowScript(q, &view.Frame)
+	}
 	return view
 }
 

@@ -40,6 +40,7 @@ func (c *Pages) initRateLimits() {
 	c.links = edge.NewRates(LinkEvery, LinkBurstMax, RatesMax)
 	c.customers = edge.NewRates(CustomerEvery, CustomerBurstMax, RatesMax)
 	c.news = edge.NewRates(NewsEvery, NewsBurstMax, RatesMax)
+	c.qrCodes, c.qrLinks = edge.NewRates(qrEvery, qrBurstMax, 1), edge.NewRates(qrLinkEvery, qrLinkBurstMax, RatesMax)
 	c.flows = edge.NewRates(PassIdle, 1, RatesMax)
 	c.codes = edge.NewRates(time.Duration(journal.CodeFor)*time.Millisecond, 1, RatesMax)
 }
@@ -72,5 +73,14 @@ func seconds(wait time.Duration) int { return min(max(int(math.Ceil(wait.Seconds
 
 // sameLink returns the address of a payment's link, to look the payment up again.
 func (c *Pages) sameLink(q *request, id string) string {
-	return "/pay/" + url.PathEscape(id) + "?s=" + url.QueryEscape(string(q.QueryArgs().Peek("s")))
+	return "/pay/" + url.PathEscape(id) + q.linkQuery()
+}
+
+// linkQuery returns the part of the request's query that every step of its payment carries.
+func (q *request) linkQuery() string {
+	query := "?s=" + url.QueryEscape(string(q.QueryArgs().Peek("s")))
+	if q.QueryArgs().Has(scanParameter) {
+		return with(query, scanParameter, "1")
+	}
+	return query
 }

@@ -114,7 +114,7 @@ func (c *Pages) locate(q *request, id string) bool {
 	}
 	found, ok, err := c.shownPayment(payment)
 	if ok {
-		q.payment, q.place, q.link = found, "/pay/"+payment.String(), "?s="+url.QueryEscape(string(s))
+		q.payment, q.place, q.link = found, "/pay/"+payment.String(), q.linkQuery()
 	}
 	q.stale, q.lookupFailed = ok && err != nil, !ok && err != nil
 	return ok
@@ -267,7 +267,9 @@ func (c *Pages) redirect(q *request, address string) {
 }
 
 // shownParameters are the parameters that a page's links to other languages keep.
-var shownParameters = [...]string{"s", "c", "f", "why", "reason", "wait", "balances", "what", "until", "sent", "stay", "before", "line", "to", "currency", "way", "account"}
+var shownParameters = [...]string{
+	"s", scanParameter, "c", "f", "why", "reason", "wait", "balances", "what", "until", "sent", "stay", "before", "line", "to", "currency", "way", "account",
+}
 
 // here returns the address of this page, for its links to other languages.
 func (q *request) here() string {

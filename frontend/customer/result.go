@@ -18,9 +18,7 @@ func (c *Pages) result(q *request) {
 	if s, err := c.openSession(q); err == nil {
 		q.session = s
 	}
-	if seen, err := strconv.ParseUint(string(q.QueryArgs().Peek("seen")), 10, 32); err == nil && uint32(seen) > q.payment.Version {
-		c.awaitUpdate(q, uint32(seen)-1)
-	}
+	c.awaitSeen(q)
 	sent, offered := c.sent(q)
 	switch received := q.payment.State == journal.StateReceived; {
 	case received && offered && c.queue != nil && !q.linking():
@@ -31,6 +29,9 @@ func (c *Pages) result(q *request) {
 		c.awaitUpdate(q, q.payment.Version)
 	}
 	c.rememberQueued(q)
+	if q.payment.State == journal.StateSettled {
+		c.rememberAccount(q)
+	}
 	if q.session != nil && q.payment.Customer != 0 && !q.payment.ConfirmedBy(q.session.Customer, q.session.Epoch) {
 		c.showMessage(q, fasthttp.StatusForbidden, messagePage{tone: "bad", page: "other", still: true})
 		return
@@ -79,6 +80,13 @@ func (c *Pages) result(q *request) {
 		c.await(q, v.page, 2)
 	default: // in doubt, reversing
 		c.await(q, v.page, doubtPollSeconds(c.Bank.Now()-q.payment.Granted))
+	}
+}
+
+// awaitSeen waits for the version of the payment that another node has seen, as the address says.
+func (c *Pages) awaitSeen(q *request) {
+	if seen, err := strconv.ParseUint(string(q.QueryArgs().Peek("seen")), 10, 32); err == nil && uint32(seen) > q.payment.Version {
+		c.awaitUpdate(q, uint32(seen)-1)
 	}
 }
 

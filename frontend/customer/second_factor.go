@@ -139,14 +139,22 @@ var factorAlerts = []string{
 	"over-limit",
 }
 
+// requireUnlocked reports whether the customer's second factors are accepted. If not, it leads to the page that says until when.
+func (c *Pages) requireUnlocked(q *request) bool {
+	switch until := q.session.LockedUntil; {
+	case until.IsZero():
+		return true
+	case c.paying.any(q.payment.ID): // the last attempt may be the right one, and be paying now
+		c.redirectOutcomeUnknown(q)
+	default:
+		c.redirect(q, q.lockedAt("code", until))
+	}
+	return false
+}
+
 // showChallenge shows the page that asks for a second factor, or says that none is accepted for now.
 func (c *Pages) showChallenge(q *request, a *challenge) {
-	if until := q.session.LockedUntil; !until.IsZero() {
-		if a.consent != nil && c.paying.any(q.payment.ID) { // the last attempt may be the right one, and be paying now
-			c.redirectOutcomeUnknown(q)
-			return
-		}
-		c.redirect(q, q.lockedAt("code", until))
+	if !c.requireUnlocked(q) {
 		return
 	}
 	have, err := c.Sessions.Factors(q.session)
@@ -291,7 +299,11 @@ func (c *Pages) allowScript(q *request, f *web.Frame) {
 	var nonce [16]byte
 	rand.Read(nonce[:])
 	f.Script = base64.RawURLEncoding.EncodeToString(nonce[:])
-	q.Response.Header.Set("Content-Security-Policy", policy+"; script-src 'nonce-"+f.Script+"'; require-trusted-types-for 'script'; trusted-types 'none'")
+	q.Response.Header.Set("Content-Security-Policy", scriptPolicy(f.Script))
+}
+
+func scriptPolicy(nonce string) string {
+	return policy + "; script-src 'nonce-" + nonce + "'; require-trusted-types-for 'script'; trusted-types 'none'"
 }
 
 // proofMethod returns the way that a form uses: the one in its address or, if there is none, the one that it must mean.

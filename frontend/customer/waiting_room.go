@@ -109,7 +109,10 @@ func (c *Pages) admittedAt(q *request) journal.Millis {
 
 // pass opens the pass or ticket in the browser's cookie, if it is valid and belongs to this payment.
 func (c *Pages) pass(q *request) (session.Pass, bool) {
-	token := q.Request.Header.Cookie(passCookie)
+	return c.openPass(q, q.Request.Header.Cookie(passCookie))
+}
+
+func (c *Pages) openPass(q *request, token []byte) (session.Pass, bool) {
 	if len(token) == 0 {
 		return session.Pass{}, false
 	}

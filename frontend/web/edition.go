@@ -16,7 +16,8 @@ type edition struct {
 	sentences map[string]sentence
 	written   map[string]markup // the sentences without arguments, escaped
 	links     markup            // links to the icon and the style sheet
-	script    string            // address of the script for passkeys
+	script    string            // address of the script
+	icon      string            // address of the icon
 	logo      string            // address of the bank's logo; empty if it has none
 }
 
@@ -37,7 +38,7 @@ func newEdition(locale Locale, assets map[string]string, brand *Brand) (*edition
 		}
 	}
 	e := &edition{sentences: make(map[string]sentence, len(all)), written: make(map[string]markup, len(all)), script: assets["passkey.js"]}
-	e.logo = assets[brand.Logo.name]
+	e.icon, e.logo = assets["icon.svg"], assets[brand.Logo.name]
 	if brand.Hotline.shown != "" {
 		brand.Hotline.insert(all)
 	}

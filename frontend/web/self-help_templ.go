@@ -93,7 +93,7 @@ func (v *Reset) content(e *edition) templ.Component {
 		if templ_7745c5c3_Err != nil {
 			return templ_7745c5c3_Err
 		}
-		templ_7745c5c3_Err = username(e, &v.Frame).Render(ctx, templ_7745c5c3_Buffer)
+		templ_7745c5c3_Err = username(e, &v.Frame, "", false).Render(ctx, templ_7745c5c3_Buffer)
 		if templ_7745c5c3_Err != nil {
 			return templ_7745c5c3_Err
 		}
@@ -436,7 +436,7 @@ func (v *Freeze) content(e *edition) templ.Component {
 			if templ_7745c5c3_Err != nil {
 				return templ_7745c5c3_Err
 			}
-			templ_7745c5c3_Err = username(e, &v.Frame).Render(ctx, templ_7745c5c3_Buffer)
+			templ_7745c5c3_Err = username(e, &v.Frame, "", false).Render(ctx, templ_7745c5c3_Buffer)
 			if templ_7745c5c3_Err != nil {
 				return templ_7745c5c3_Err
 			}

@@ -92,6 +92,17 @@ type SignIn struct {
 	// ByPassword replaces the form for the password, if only a passkey may sign in now. It is nil otherwise.
 	ByPassword *Link
 	Forget     *Form // makes the browser forget its customer; nil if it knows none
+
+	Username  string // as it was typed for the sign-in that has failed
+	Returning bool   // somebody has paid in this browser before, so the form has the focus
+	Scan      *Scan  // nil if the payment cannot be passed to a phone
+}
+
+// Scan offers to pay on a phone. Only wide screens show it, fetch the image and poll.
+type Scan struct {
+	Image  string // address of the QR code
+	Return string // address that leads on when the phone has paid, and tells the script whether it has
+	Unpaid bool   // the customer has followed that link too early
 }
 
 // Reset asks a customer who has forgotten the password for a passkey, or for the code from the bank's hotline.
@@ -236,6 +247,7 @@ type Message struct {
 	Frame
 	Tone        string // good, bad, wait or info: selects the sign next to the heading
 	Heading     string
+	Elsewhere   string // tells a phone's user to go back to the computer; otherwise empty
 	Paragraphs  []string
 	Translation *Translation // nil if the page has one language
 	Line        *Line        // nil if the page is not about a place in the waiting room

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"regexp"
 	"strings"
 
 	"github.com/a-h/templ"
@@ -100,6 +101,9 @@ var contentTypes = map[string]string{
 	".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8", ".svg": "image/svg+xml", ".png": "image/png", ".jpeg": "image/jpeg",
 }
 
+// styleComment matches what browsers need not be sent.
+var styleComment = regexp.MustCompile(`(?s)/\*.*?\*/`)
+
 func (s *Site) loadAssets(brand *Brand) error {
 	entries, err := files.ReadDir("static")
 	if err != nil {
@@ -111,7 +115,7 @@ func (s *Site) loadAssets(brand *Brand) error {
 			return fmt.Errorf("web: %w", err)
 		}
 	}
-	bodies["style.css"], bodies["icon.svg"] = brand.Colour.paint(bodies["style.css"], bodies["icon.svg"])
+	bodies["style.css"], bodies["icon.svg"] = brand.Colour.paint(styleComment.ReplaceAll(bodies["style.css"], nil), bodies["icon.svg"])
 	if brand.Logo.name != "" {
 		bodies[brand.Logo.name] = brand.Logo.body
 	}

@@ -1,5 +1,5 @@
-// The one script of the pages: it asks the browser for a passkey and sends the page's form with what comes. Without it the form's button stays
-// hidden, and the page offers the other ways.
+// The one script of the pages. Its first part asks the browser for a passkey and sends the page's form with what comes. Without it the form's
+// button stays hidden, and the page offers the other ways.
 "use strict";
 (() => {
   const form = document.querySelector("form[data-passkey]");
@@ -59,4 +59,38 @@
       button.disabled = false;
     }
   });
+})();
+
+// The sign-in page can show the password. It is hidden again before it is sent, or browsers would keep it as ordinary text.
+(() => {
+  const reveal = document.getElementById("reveal");
+  if (!reveal) return;
+  const show = (shown) => {
+    reveal.checked = shown;
+    document.getElementById("password").type = shown ? "text" : "password";
+  };
+  reveal.parentNode.hidden = false;
+  reveal.addEventListener("change", () => show(reveal.checked));
+  reveal.form.addEventListener("submit", () => show(false));
+  addEventListener("pagehide", () => show(false));
+})();
+
+// A page that has shown the QR code asks whether the phone has paid, for as long as somebody can see it.
+(() => {
+  const link = document.querySelector(".scan a");
+  if (!link) return;
+  let shown = false;
+  async function poll() {
+    let pause = 1500;
+    shown = shown || link.offsetParent !== null;
+    if (shown && !document.hidden) {
+      const request = new AbortController();
+      setTimeout(() => request.abort(), 10000);
+      const answer = await fetch(link.href, { headers: { Accept: "application/json" }, signal: request.signal }).then((r) => r.json()).catch(() => ({}));
+      if (answer.open) return location.replace(answer.open);
+      if (answer.state !== "waiting") pause += 3000 * Math.random();
+    }
+    setTimeout(poll, pause);
+  }
+  setTimeout(poll, 1000);
 })();

@@ -85,8 +85,6 @@ func (i *inspector) forTheReadme() {
 	i.click("ul.items li:first-child button")
 	i.sees("#password")
 	i.signIn()
-	i.click(`input[name="account"]`)
-	i.run(chromedp.Blur(chromedp.CSS(`input[name="account"]`)))
 	beyond := true
 	png := call(i.visitor, page.CaptureScreenshot, page.CaptureScreenshotParams{CaptureBeyondViewport: &beyond}).Data
 	if err := os.WriteFile(filepath.Join(i.pictures, "readme-confirm-"+i.language+".png"), png, 0o644); err != nil {
@@ -288,15 +286,13 @@ func (i *inspector) at(name, address string) {
 	i.look(name)
 }
 
-// look lets axe-core look at the page in light and dark, sees that it fits 320 pixels, and takes pictures if asked to.
-func (i *inspector) look(name string) {
+// audit lets axe-core look at the page at its present size, in light and dark.
+func (i *inspector) audit(name string) {
 	i.t.Helper()
 	run := func(options string) string {
 		return evaluate[string](i.visitor, `axe.run(document, `+options+`).then(r => JSON.stringify(r.violations.map(v => [v.id, v.help, v.nodes.map(n => n.html + ' ' + n.failureSummary)])))`, chromedp.EvalAwaitPromise)
 	}
-	i.run(chromedp.EmulateViewport(320, 700, chromedp.EmulateMobile))
 	i.scheme("light")
-	i.fits(name)
 	evaluate[float64](i.visitor, i.axe+";0")
 	first := run(`{}`)
 	i.scheme("dark")
@@ -310,14 +306,23 @@ func (i *inspector) look(name string) {
 			i.t.Errorf("%s in %s: axe-core finds %v", name, i.language, f)
 		}
 	}
+}
+
+// look audits the page at a width of 320 pixels, sees that it fits, and takes pictures if asked to.
+func (i *inspector) look(name string) {
+	i.t.Helper()
+	i.run(chromedp.EmulateViewport(320, 700, chromedp.EmulateMobile))
+	i.scheme("light")
+	i.fits(name)
+	i.audit(name)
 	if text := i.text(); !strings.HasPrefix(i.where(), i.lab.Shop.URL) && !strings.Contains(text, map[string]string{"en": "Reference", "zh-CN": "参考号"}[i.language]) {
 		i.t.Errorf("%s in %s bears no reference:\n%s", name, i.language, text)
 	}
 	if i.pictures != "" {
 		i.source(name)
-		i.picture(name, "phone", 390, 740, "light")
+		i.picture(name, "phone", phoneWidth, phoneHeight, "light")
 		i.picture(name, "desk", 1280, 900, "light")
-		i.picture(name, "phone-dark", 390, 740, "dark")
+		i.picture(name, "phone-dark", phoneWidth, phoneHeight, "dark")
 		i.picture(name, "desk-dark", 1280, 900, "dark")
 		i.picture(name, "print", 700, 900, "light")
 	}

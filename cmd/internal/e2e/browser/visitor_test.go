@@ -26,6 +26,7 @@ type visitor struct {
 	who demo.Identity
 
 	typed    int                     // characters
+	taps     int                     // see tap
 	merchant *atomic.Pointer[string] // where the page wanted to go on to
 }
 
@@ -314,6 +315,9 @@ func (v *visitor) focus() (name string, visible bool) {
 // tabTo presses Tab until something has the focus. Whatever has it on the way can be seen to have it.
 func (v *visitor) tabTo(name string) {
 	v.t.Helper()
+	if got, _ := v.focus(); got == name {
+		return
+	}
 	for range 20 {
 		v.press("\t")
 		got, visible := v.focus()
