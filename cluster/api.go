@@ -155,7 +155,10 @@ type Debit struct {
 	CreditorName    string
 	EndToEndID      string
 	Remittance      string
-	Differed        bool // the core has named another debit before, so an approval must name this one
+	Partner         journal.PartnerID
+	Kind            journal.Kind
+	Factor          string // that has authorised it: journal.FactorName or FactorMandate. Only Core.Debit is told.
+	Differed        bool   // the core has named another debit before, so an approval must name this one
 	// Original is set for a refund: the debit whose money goes back to Account.
 	Original Reference
 }

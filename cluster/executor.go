@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -83,7 +84,9 @@ func (n *Node) send(c *call, term uint64, p *journal.Payment) Answer {
 	if p.Kind == journal.KindRefund { // only a node whose core has refunds asks for one
 		return n.refunder.Refund(ctx, debitOf(p), sendBefore)
 	}
-	return n.core.Debit(ctx, debitOf(p), sendBefore)
+	d := debitOf(p)
+	d.Factor = cmp.Or(journal.FactorName(c.cmd.GetAuthorise().GetFactor()), journal.FactorMandate)
+	return n.core.Debit(ctx, d, sendBefore)
 }
 
 // sharedContext is the context of the debits that are sent until a certain time.
@@ -172,6 +175,8 @@ func debitOf(p *journal.Payment) Debit {
 		CreditorName:    p.CreditorName,
 		EndToEndID:      p.EndToEndID,
 		Remittance:      p.Remittance,
+		Partner:         p.Partner,
+		Kind:            p.Kind,
 		Differed:        p.Reason == journal.ReasonCoreDiffers,
 	}
 }

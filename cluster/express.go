@@ -13,7 +13,8 @@ type ExpressRequest struct {
 	Partner         journal.PartnerID
 	Parent          journal.PaymentID // the mandate, or the payment to refund
 	Refund          bool
-	Key             []byte // the partner's idempotency key; it counts within Parent
+	Check           RiskCheck // of a debit; nil: there is none
+	Key             []byte    // the partner's idempotency key; it counts within Parent
 	Amount          journal.Money
 	EndToEndID      string // of a debit
 	Remittance      string
@@ -27,6 +28,8 @@ type ExpressResult struct {
 	// Refusal is set if the gate refused, or the partner's quota is used up. Then no payment has the key, and no call
 	// with it is waiting at the leader.
 	Refusal *Refusal
+	// Unchecked says that the debit was refused in the same way because the risk engine is silent. Verdict is then NotAllowed.
+	Unchecked bool
 	// Verdict is Done if this call has created the payment, even as rejected, and Exists if an earlier one has. Any other
 	// verdict says why nothing was stored: KeyConflict, NotFound (the parent), ConsentDiffers (the currency), NotAllowed
 	// (too late), TooMany, Full, Held, PartnerLocked, NotUpgraded or BadCommand.
@@ -43,7 +46,7 @@ func (n *Node) Refunds() bool { return n.refunder != nil && n.refunder.Refunds()
 //
 // After an error for which NothingDone is true, this call has done nothing; an earlier one with the same key may have.
 // After ErrUnknown, ask ExpressPayment or repeat the request.
-func (n *Node) Express(x ExpressRequest) (ExpressResult, error) {
+func (n *Node) Express(x ExpressRequest) (result ExpressResult, err error) {
 	if x.Refund && !n.Refunds() {
 		return ExpressResult{}, ErrNoRefunds
 	}
@@ -58,8 +61,12 @@ func (n *Node) Express(x ExpressRequest) (ExpressResult, error) {
 		Partner: uint32(x.Partner), Parent: x.Parent[:], Refund: x.Refund, AmountMinor: x.Amount.Minor, Currency: x.Amount.Currency,
 		EndToEndId: x.EndToEndID, Remittance: x.Remittance, NotificationUri: x.NotificationURI,
 	}}}
-	result, err := n.awaitExpress(c)
-	if result.Refusal != nil && n.restored() != 0 { // a refusal would promise that no payment has the key
+	if x.Check != nil {
+		result, err = n.checkedExpress(c, &x)
+	} else {
+		result, err = n.awaitExpress(c)
+	}
+	if (result.Refusal != nil || result.Unchecked) && n.restored() != 0 { // a refusal would promise that no payment has the key
 		result = ExpressResult{Verdict: journal.Held}
 	}
 	result.ID = c.payment

@@ -62,6 +62,7 @@ type Node struct {
 	flowsLost      atomic.Uint64 // how many these were when this node last lost its leader
 	presence       presenceTracker
 	refusals       refusalCounts
+	debitRefusals  lastRefusals
 	executors      atomic.Int64 // payments between their permission to be sent and the end of their call
 	queued         atomic.Int64 // confirmations in Confirm that have a Wait
 	noticed        chan struct{}

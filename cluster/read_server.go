@@ -264,7 +264,7 @@ func (r *readSession) handleRequest(a *wire.Ask) error {
 			t.Mandates = append(t.Mandates, stream.PutMandate(&all[i]))
 		}
 	case wire.What_WHAT_STATISTICS:
-		t.Statistics = r.statistics(a.Days)
+		r.statistics(a.Days, t)
 	case wire.What_WHAT_CAMPAIGNS:
 		t.Campaigns, t.Found = r.campaigns(a.Campaigns)
 	case wire.What_WHAT_USERNAME, wire.What_WHAT_CUSTOMER:

@@ -45,11 +45,12 @@ func (r *remoteReader) extract(partner journal.PartnerID, first, next journal.Da
 	if err != nil {
 		return x, errors.Join(ErrUnavailable, err)
 	}
+	copy(x.Denied[:], t.Denied)
 	return x, nil
 }
 
 // statistics answers a worker's PartnerExtract.
-func (r *readSession) statistics(days *wire.Days) []byte {
+func (r *readSession) statistics(days *wire.Days, t *wire.Told) {
 	x, _ := r.n.reader.extract(journal.PartnerID(days.GetPartner()), journal.Day(days.GetFirst()), journal.Day(days.GetNext()))
-	return x.Encode()
+	t.Statistics, t.Denied = x.Encode(), x.Denied[:]
 }

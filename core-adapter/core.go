@@ -67,6 +67,10 @@ type Debit struct {
 	CreditorName    string
 	EndToEndID      string
 	Remittance      string // up to 140 characters; the built-in dialect does not send it
+	// Partner is the payment platform's number, and Channel is redirect, debit or refund. Factor has authorised the payment:
+	// authenticator, message, passkey or mandate; it is empty for a refund and a reversal. Only the JSON connector sends these.
+	Partner         uint32
+	Channel, Factor string
 	// Differed means that the core has named another account, amount or currency for this payment before. Inquire then takes
 	// an approval only if it names all three.
 	Differed bool

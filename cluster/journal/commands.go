@@ -15,6 +15,7 @@ var commandTable = indexByBody(
 	// Payments.
 	row((*Command).GetCreatePayment, (*Machine).create, Version, createNeeds, ofPayment),
 	row((*Command).GetCancelPayment, (*Machine).cancel, Version, cancelNeeds, ofPayment),
+	row((*Command).GetDeny, (*Machine).deny, VersionArchive, needsNothing, ofPayment),
 	row((*Command).GetAuthorise, (*Machine).authorise, Version, authoriseNeeds, ofPaymentAndCustomer),
 	row((*Command).GetNotSent, (*Machine).notSent, Version, needsNothing, ofPayment),
 	row((*Command).GetSettle, (*Machine).settle, Version, settleNeeds, ofPayment),

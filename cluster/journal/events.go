@@ -24,6 +24,7 @@ type Event struct {
 	Kind    string // of a payment
 	Factor  string // or credential
 	Reason  string
+	Rule    string // of a Denial: the one text that comes from outside
 
 	Payment, Mandate, Original PaymentID
 	Customer                   CustomerID
@@ -45,8 +46,10 @@ func (m *Machine) Events() []byte { return m.events }
 
 // An encoded event has a bit for each of its fields, in the order of this method, followed by those that are not zero.
 // The order is stored in files: add fields only at the end of a list.
-func (e *Event) fields() (texts [11]*string, ids [3]*PaymentID, numbers [9]uint64) {
-	return [...]*string{&e.Subject, &e.Action, &e.Kind, &e.Reason, &e.Amount.Currency, &e.Reference, &e.Factor, &e.Verb, &e.Operator, &e.Approver, &e.Holder},
+func (e *Event) fields() (texts [12]*string, ids [3]*PaymentID, numbers [9]uint64) {
+	return [...]*string{
+			&e.Subject, &e.Action, &e.Kind, &e.Reason, &e.Amount.Currency, &e.Reference, &e.Factor, &e.Verb, &e.Operator, &e.Approver, &e.Holder, &e.Rule,
+		},
 		[...]*PaymentID{&e.Payment, &e.Mandate, &e.Original},
 		[...]uint64{
 			uint64(e.Customer), uint64(e.Partner), uint64(e.Version), uint64(e.Amount.Minor),
@@ -140,8 +143,7 @@ func (m *Machine) emitMandate(r *mandateRecord, action string) {
 
 // emitTry records a step in the check of a factor. Passwords belong to the subject sign-in.
 func (m *Machine) emitTry(id CustomerID, factor command.Factor, action, reason string) {
-	e := Event{Subject: "factor", Action: action, Reason: reason, Customer: id}
-	e.Factor = [...]string{"", "password", "authenticator", "message", "passkey"}[factor]
+	e := Event{Subject: "factor", Action: action, Factor: FactorName(factor), Reason: reason, Customer: id}
 	if factor == command.Factor_FACTOR_PASSWORD {
 		e.Subject = "sign-in"
 	}

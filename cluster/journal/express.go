@@ -78,6 +78,7 @@ func (m *Machine) express(c *command.Express, out *Result) {
 func (m *Machine) wellFormedExpress(c *command.Express) bool {
 	l := &m.limits
 	return len(c.GetPaymentId()) == len(PaymentID{}) && PaymentID(c.PaymentId).MayBeExpress() && len(c.Parent) == len(PaymentID{}) &&
+		(!c.Denied || !c.Refund) && readable(c.Rule, 0, RuleRunesMax) &&
 		c.Node != 0 && c.Incarnation != 0 && validCurrency(c.Currency) && c.AmountMinor >= 1 && c.AmountMinor <= l.AmountMinorMax &&
 		readable(c.EndToEndId, 0, l.EndToEndRunes) && readable(c.Remittance, 0, l.TextRunes) && visible(c.NotificationUri, 0, l.URIBytes)
 }
@@ -120,6 +121,9 @@ func (m *Machine) storeExpress(c *command.Express, partner *partnerRecord, reaso
 	}
 	m.changes = append(m.changes, Change{Payment: r.id, To: r.state, Version: 1, Kind: r.kind})
 	m.emitPayment(r)
+	if reason == ReasonRiskDenied {
+		m.keepDenial(&Denial{ID: r.id, Kind: CheckedDebit, Customer: r.customer, Factor: FactorMandate, Rule: c.Rule}, r)
+	}
 	out.Payment = f.payment()
 }
 
@@ -146,6 +150,9 @@ func (m *Machine) prepareDebit(c *command.Express, partner *partnerRecord) (Verd
 	r.kind, r.customer, r.sessionEpoch, r.debtor = KindDebit, mandate.customer, mandate.sessionEpoch, mandate.debtor
 	if reason := m.rejectsDebit(mandate, r, partner.DebitMaxIn(c.Currency)); reason != ReasonNone {
 		return Done, reason
+	}
+	if c.Denied {
+		return Done, ReasonRiskDenied
 	}
 	mandate = m.mandates.cells.edit(slot)
 	mandate.lastUsed = m.now

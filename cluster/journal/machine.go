@@ -303,7 +303,7 @@ func (m *Machine) move(to State, reason Reason) {
 	if from == StateReceived {
 		m.touch(Touch{Part: PartReceived, Payment: f.rec.id})
 	}
-	if to == StateRejected {
+	if to == StateRejected && from != StateReceived {
 		m.release(&f.rec)
 	}
 	if f.rec.kind == KindMandate {
@@ -358,6 +358,7 @@ const (
 	keyBlock       = 'b' // + customer: why the online access is blocked
 	keyCustomer    = 'c' // + id: a customer
 	keyDay         = 'd' // + day + partner: statistics
+	keyDenial      = 'D' // denials of the risk check, and their counts; see denials.go
 	keyCodes       = 'e' // + customer: the one-time codes sent before the last one, for other payments and changes
 	keyNoticesSent = 'E' // + queue: the cursor of customers' notices
 	keyResetCode   = 'P' // + customer: the one-time code for a new password

@@ -19,7 +19,7 @@ type MandateStatus uint8
 const (
 	MandateAwaiting MandateStatus = iota + 1 // AWAU: awaits the customer's consent, or after that its activation
 	MandateInForce                           // AUTH
-	MandateDeclined                          // RJCT: the customer declined, or a restore ended the request; final
+	MandateDeclined                          // RJCT: the customer declined, or the risk check or a restore ended the request; final
 	MandateRevoked                           // CANC: final
 	MandateExpired                           // EXPD: not consented to or not activated in time, or the last day is over; final
 )

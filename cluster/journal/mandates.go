@@ -141,7 +141,7 @@ func (m *Machine) requestEnded(request *paymentRecord) {
 		m.moveMandate(slot, MandateExpired, ByNobody)
 	case request.reason == ReasonByCustomer:
 		m.moveMandate(slot, MandateDeclined, ByCustomer)
-	case request.reason == ReasonRestored:
+	case request.reason == ReasonRestored, request.reason == ReasonRiskDenied:
 		m.moveMandate(slot, MandateDeclined, ByBank)
 	case request.reason == ReasonByPartner:
 		m.moveMandate(slot, MandateRevoked, ByPartner)

@@ -23,6 +23,7 @@ func (m *Machine) prune(c *command.Prune, out *Result) {
 	}
 	more = m.pruneContradictions(finished) || more
 	m.pruneLost(finished)
+	m.pruneDenials(finished)
 	more = m.pruneKeys(min(Millis(c.GetIdempotencyBeforeMs()), latest)) || more
 	more = m.pruneOutbox(Millis(c.GetOutboxBeforeMs())) || more
 	if more {

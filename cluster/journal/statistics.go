@@ -115,7 +115,7 @@ func causeOf(r *paymentRecord) Cause {
 		return CauseOverLimit
 	case ReasonNoMandate:
 		return CauseNoMandate
-	case ReasonBlocked, ReasonNoAccount:
+	case ReasonBlocked, ReasonNoAccount, ReasonRiskDenied:
 		return CauseBlocked
 	case ReasonNotRefundable, ReasonDisputed:
 		return CauseNotRefundable
@@ -232,6 +232,9 @@ func (m *Machine) pruneStatistics() {
 		if err := m.store.DeleteRange(end[:1], end); err != nil {
 			m.fail(err)
 		}
+	}
+	if err := m.store.DeleteRange([]byte{keyDenial, keyDenialByDay}, denialsKey(Day(before(DaysKept)/day), 0)); err != nil {
+		m.fail(err)
 	}
 }
 

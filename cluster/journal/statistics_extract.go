@@ -27,6 +27,8 @@ type Extract struct {
 	Hours []Row
 	// Recent has the starts of the recorded minutes among those that begin at RecordableFrom(At) or later.
 	Recent []Millis
+	// Denied counts what the risk check has denied on these days. Payments and debits are among CauseBlocked, too. Encode leaves it out.
+	Denied Denials
 }
 
 // RecordableFrom returns the start of the earliest minute whose condition may still be recorded at a moment.
@@ -51,6 +53,9 @@ func (s Statistics) Extract(partner PartnerID, first, next Day) Extract {
 		bank, _ := s.row(WholeBank, dayKey(d, WholeBank), dayKey(s.Today(), WholeBank))
 		if own.Minutes = bank.Minutes; counted || own.Minutes != [Conditions]uint64{} {
 			x.Days = append(x.Days, own)
+		}
+		for kind, n := range s.denials(d, partner) {
+			x.Denied[kind] += n
 		}
 		if created := own.Channels.Sum().Created; created > most {
 			most, x.Busiest = created, d

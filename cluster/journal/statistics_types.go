@@ -37,7 +37,7 @@ const (
 	CauseDeclined
 	CauseOverLimit
 	CauseNoMandate
-	CauseBlocked // the customer is blocked, or no longer has the account
+	CauseBlocked // the customer is blocked or no longer has the account, or the risk check has denied it; see Extract.Denied
 	CauseNotRefundable
 	CauseExpired
 	CauseByCustomer

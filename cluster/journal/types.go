@@ -107,7 +107,7 @@ const (
 	StateReceived         // RCVD: created, not yet confirmed
 	StateAuthorised       // ACSP: granted; it may be inside the core
 	StateSettled          // ACSC: the core has moved the money; final
-	StateRejected         // RJCT: refused by the core, never sent, or reversed; final
+	StateRejected         // RJCT: refused by the core or the bank, never sent, or reversed; final
 	StateCancelled        // CANC: cancelled by the partner or the customer before confirmation; final
 	StateExpired          // RJCT: nobody confirmed it in time; final
 	StateInDoubt          // PDNG: the core may or may not have moved the money

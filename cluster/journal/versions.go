@@ -103,6 +103,9 @@ func knownFrom(version uint32) versions { return versions{batch: version, known:
 func needsNothing[B proto.Message](B) versions { return firstVersion }
 
 func expressNeeds(c *command.Express) versions {
+	if c.GetDenied() {
+		return knownFrom(VersionArchive)
+	}
 	if c.GetRefund() {
 		return effectiveFrom(VersionArchive)
 	}

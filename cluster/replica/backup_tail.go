@@ -69,7 +69,7 @@ func (r *replay) readTail(entries []LogEntry) error {
 
 func grantIn(c *journal.Command) (TailGrant, bool) {
 	grant := journal.GrantOf(c)
-	if grant == nil || len(grant.GetPaymentId()) != len(journal.PaymentID{}) {
+	if grant == nil || c.GetExpress().GetDenied() || len(grant.GetPaymentId()) != len(journal.PaymentID{}) {
 		return TailGrant{}, false
 	}
 	id := journal.PaymentID(grant.GetPaymentId()).String()

@@ -167,6 +167,7 @@ func (c *Client) debitRequest(d *coreadapter.Debit, repeat bool) DebitRequest {
 		Account:        d.Account, AmountMinor: d.Minor, Currency: d.Currency,
 		Creditor:   Creditor{Account: d.CreditorAccount, Name: d.CreditorName},
 		EndToEndID: d.EndToEndID, Remittance: d.Remittance, Transmission: d.Transmission, STAN: d.STAN, Repeat: repeat,
+		Partner: d.Partner, Channel: d.Channel, Factor: d.Factor,
 		Original: Original{Reference: d.Original.RRN, PaymentID: d.Original.PaymentID, Transmission: d.Original.Transmission, STAN: d.Original.STAN},
 	}
 }

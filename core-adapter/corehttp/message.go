@@ -43,6 +43,10 @@ type DebitRequest struct {
 	Creditor    Creditor `json:"creditor"`
 	EndToEndID  string   `json:"endToEndId,omitempty"`
 	Remittance  string   `json:"remittance,omitempty"`
+	// Partner, Channel and Factor are for the core's own limits and monitoring; see coreadapter.Debit.
+	Partner uint32 `json:"partner,omitempty"`
+	Channel string `json:"channel,omitempty"`
+	Factor  string `json:"factor,omitempty"`
 	// Transmission and STAN are ISO 8583's fields 7 and 11, for adapters in front of a host that needs them in a reversal.
 	Transmission string `json:"transmission,omitempty"`
 	STAN         uint32 `json:"stan,omitempty"`

@@ -142,6 +142,13 @@ groups:
         annotations:
           summary: Customers do not get codes by message
           action: Check the message gateway. The log says what is wrong
+      - alert: NetbankRiskEngineSilent
+        expr: netbank_risk_engine_silent == 1
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: The risk engine gives no decisions, so small payments pass unchecked and large ones are refused
+          action: Check the risk engine. The log says what is wrong
       - alert: NetbankNoticesLate
         expr: netbank_customer_notices_lag_seconds > 900
         labels: {severity: ticket}

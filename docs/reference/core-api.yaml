@@ -248,6 +248,9 @@ components:
                 name: {type: string}
             endToEndId: {type: string, description: The shop's own ID of the order.}
             remittance: {type: string, maxLength: 140, description: Text for the statement.}
+            partner: {type: integer, minimum: 1, description: The payment platform's number in netbank.}
+            channel: {type: string, description: "`redirect` (confirmed in the browser), `debit` (under a mandate) or `refund`."}
+            factor: {type: string, description: "What has authorised it: `authenticator`, `message`, `passkey` or `mandate`. A refund and a reversal have none."}
             transmission:
               type: string
               pattern: '^[0-9]{10}$'

@@ -931,7 +931,7 @@ components:
       description: Why the payment has its status. Reasons may be added, so accept those that you do not know.
       examples: [declined, not-sent, expired, cancelled-by-partner, cancelled-by-customer, reversed, no-answer, core-uncertain, core-unavailable, restored, core-differs, resolved-by-operator,
         mandate-not-in-force, single-limit, period-limit, customer-limit, customer-blocked, account-removed, not-refundable, refund-limit, original-disputed,
-        bank-payment-limit, bank-day-limit, bank-mandate-day-limit]
+        bank-payment-limit, bank-day-limit, bank-mandate-day-limit, risk-denied]
     RequestID: {type: string, minLength: 8, maxLength: 128, pattern: '^[!-~]+$', description: Usually a UUID.}
     Currency: {type: string, pattern: '^[A-Z]{3}$', description: ISO 4217. The bank decides which it accepts.}
     Amount:
@@ -1333,6 +1333,10 @@ components:
         closed: {type: boolean, description: "No figure will change any more. A month closes five minutes after its end."}
         asOf: {type: string, format: date-time, description: "How recent the figures are. Only while the month is open."}
         countedSince: {type: string, format: date-time, description: "When the bank began to count. If this is after from, the month is incomplete."}
+        denials:
+          type: object
+          description: What the bank's risk check has denied. Passkeys belong to no partner.
+          properties: {payments: {type: integer}, debits: {type: integer}, consents: {type: integer}, passkeys: {type: integer}}
         total: {$ref: '#/components/schemas/ReportOutcomes'}
         causes:
           type: array
@@ -1342,7 +1346,7 @@ components:
             properties:
               cause:
                 enum: [settled, not-sent, core-unavailable, reversed, ended-by-operator, left-in-line, left-after-refusal, declined, over-limit,
-                  mandate-not-in-force, customer-blocked, not-refundable, expired, cancelled-by-customer, cancelled-by-partner]
+                  mandate-not-in-force, customer-blocked, risk-denied, not-refundable, expired, cancelled-by-customer, cancelled-by-partner]
               group: {enum: [settled, technical, held-up, business, abandoned]}
         channels:
           type: array
@@ -1532,7 +1536,7 @@ components:
           enum: [FORMAT_ERROR, PARAMETER_NOT_SUPPORTED, CERTIFICATE_MISSING, CERTIFICATE_INVALID, RESOURCE_UNKNOWN, SERVICE_INVALID, STATUS_INVALID, IDEMPOTENCY_CONFLICT, ACCESS_EXCEEDED, INTERNAL_SERVER_ERROR, SERVICE_UNAVAILABLE, PRODUCT_INVALID, CODE_INVALID, PERIOD_INVALID, REQUESTED_FORMATS_INVALID, SERVICE_BLOCKED]
         reason:
           type: string
-          enum: [quota, no-leader, open-payments, bank-full, capacity, error, queue-full, too-late, stalled, breaker, plan, upgrading, held, partner-locked]
+          enum: [quota, no-leader, open-payments, bank-full, capacity, error, queue-full, too-late, stalled, breaker, plan, upgrading, held, unchecked, partner-locked]
           description: Only in a 429, 500 or 503, and with SERVICE_BLOCKED. Why nothing was done, or error if something went wrong at the bank.
         detail: {type: string}
         requestId: {$ref: '#/components/schemas/RequestID'}

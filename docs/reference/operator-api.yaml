@@ -499,6 +499,17 @@ paths:
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}
         '404': {$ref: '#/components/responses/NoJournal'}
+  /api/v1/denials:
+    get:
+      operationId: denials
+      summary: The latest 100 denials of the risk check, newest first.
+      responses:
+        '200':
+          description: The denials.
+          content: {application/json: {schema: {type: object, required: [denials], properties: {denials: {type: array, items: {$ref: '#/components/schemas/Denial'}}}}}}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/NoJournal'}
   /api/v1/events:
     get:
       operationId: events
@@ -1109,8 +1120,23 @@ components:
         endToEndIdentification: {type: string}
         rrn: {type: string}
         hostReference: {type: string, description: "Field 37 of the core's answer, if that is not rrn. Other payments may have the same."}
+        denial: {$ref: '#/components/schemas/Denial'}
         matches: {type: array, items: {type: string, format: uuid}, description: "Only if several payments or mandates share the reference. None of them is explained."}
         payments: {type: array, items: {$ref: '#/components/schemas/Match'}, description: "The payments among matches."}
+    Denial:
+      type: object
+      description: Something that the risk check has denied.
+      required: [id, at, kind, customer, factor]
+      additionalProperties: false
+      properties:
+        id: {type: string, format: uuid, description: "Of the payment, the debit or the mandate. The denial of a passkey has its own."}
+        at: {type: string, format: date-time}
+        kind: {enum: [payment, debit, consent, passkey]}
+        customer: {type: integer}
+        partner: {type: integer}
+        amount: {type: string, description: "With its currency. Of a consent, the largest debit."}
+        factor: {enum: [authenticator, message, passkey, mandate]}
+        rule: {type: string, description: "The engine's reason. Do not tell it to the customer."}
     PartnerList:
       type: object
       additionalProperties: false
@@ -2115,6 +2141,10 @@ components:
         closed: {type: boolean, description: "No figure will change any more. A month closes five minutes after its end."}
         asOf: {type: string, format: date-time, description: "How recent the figures are. Only while the month is open."}
         countedSince: {type: string, format: date-time, description: "When the bank began to count. If this is after from, the month is incomplete."}
+        denials:
+          type: object
+          description: What the bank's risk check has denied. Passkeys belong to no partner.
+          properties: {payments: {type: integer}, debits: {type: integer}, consents: {type: integer}, passkeys: {type: integer}}
         total: {$ref: '#/components/schemas/ReportOutcomes'}
         causes:
           type: array
@@ -2124,7 +2154,7 @@ components:
             properties:
               cause:
                 enum: [settled, not-sent, core-unavailable, reversed, ended-by-operator, left-in-line, left-after-refusal, declined, over-limit,
-                  mandate-not-in-force, customer-blocked, not-refundable, expired, cancelled-by-customer, cancelled-by-partner]
+                  mandate-not-in-force, customer-blocked, risk-denied, not-refundable, expired, cancelled-by-customer, cancelled-by-partner]
               group: {enum: [settled, technical, held-up, business, abandoned]}
         channels:
           type: array

@@ -83,6 +83,9 @@ func (c *Pages) pay(q *request) {
 
 // authorise confirms a payment with a factor that was found right at about the time started, and leads to the outcome.
 func (c *Pages) authorise(q *request, a *challenge, proof *journal.Proof, started time.Time) {
+	if !c.passesRisk(q, a, proof.Factor) {
+		return
+	}
 	consent := a.consent
 	var totpMax int64
 	if proof.Factor == command.Factor_FACTOR_TOTP {

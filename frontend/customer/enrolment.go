@@ -235,6 +235,9 @@ func (c *Pages) applyChange(q *request) {
 	}
 	deadline := time.Now().Add(SubmitBudget)
 	proof, err := c.verifyFactor(q, &a, deadline)
+	if err == nil && a.change.Kind == session.AddPasskey && !c.passesRisk(q, &a, proof.Factor) {
+		return
+	}
 	if err == nil && a.change.Kind == session.PutPassword {
 		c.applyPasswordChange(q, &a, &proof, deadline)
 		return

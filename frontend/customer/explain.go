@@ -35,7 +35,7 @@ func (c *Pages) recordTrace(q *request, reference string, t trace) {
 	if t.code == "" {
 		t.code = t.page
 	}
-	t.at, t.payment, t.kind = c.Bank.Now(), q.subject(), q.payment.Kind
+	t.at, t.payment, t.kind = c.Bank.Now(), cmp.Or(q.subject(), q.denial), q.payment.Kind
 	c.traces.Add(reference, t)
 }
 

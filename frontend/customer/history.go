@@ -21,6 +21,9 @@ type verdict struct {
 }
 
 func verdictOf(p *journal.Payment) verdict {
+	if p.Reason == journal.ReasonRiskDenied { // also a request for consent, which is cancelled
+		return verdict{tone: "bad", page: "rejected", text: "rejected-risk", short: "state-not-charged"}
+	}
 	switch p.State {
 	case journal.StateSettled:
 		if p.Kind == journal.KindDebit {

@@ -61,6 +61,9 @@ func (c *Pages) consentToMandate(q *request, a *challenge) {
 		c.answerFactorRefused(q, a, err)
 		return
 	}
+	if !c.passesRisk(q, a, proof.Factor) {
+		return
+	}
 	result, err := c.Bank.Submit(&journal.Command{Body: &command.Command_ConsentMandate{ConsentMandate: &command.ConsentMandate{
 		MandateId: a.consent.Payment[:], TermsHash: a.consent.Terms[:], DebtorAccount: a.consent.DebtorAccount, UtcOffsetS: int32(c.offset()),
 		Customer: uint64(q.session.Customer), SessionEpoch: uint64(q.session.Epoch), SessionExpiresMs: int64(q.session.Expires()),

@@ -100,6 +100,9 @@ func plain(address string) bool {
 }
 
 func failureOf(p *journal.Payment) string {
+	if p.Reason == journal.ReasonRiskDenied {
+		return "rejected"
+	}
 	switch p.State {
 	case journal.StateCancelled:
 		return "cancelled"

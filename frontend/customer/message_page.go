@@ -159,7 +159,11 @@ func (c *Pages) addLinks(q *request, view *web.Message, t *messagePage) {
 // refuse leads to the page that says why the request was refused and that nothing was charged. The payment stays as it
 // is. If a consent is given, the address contains it, so that the next try begins with the code.
 func (c *Pages) refuse(q *request, refusal cluster.Refusal, consent string) {
-	code := refusal.Reason.String()
+	c.refuseAs(q, refusal.Reason.String(), refusal, consent)
+}
+
+// refuseAs is refuse for any of the RefusalCodes.
+func (c *Pages) refuseAs(q *request, code string, refusal cluster.Refusal, consent string) {
 	c.countRefusal(q, code)
 	if q.link == "" { // a sign-in without a payment
 		c.redirect(q, with(with(q.step(""), "why", "away"), "reason", code))
@@ -188,7 +192,7 @@ func (c *Pages) refuse(q *request, refusal cluster.Refusal, consent string) {
 // closed reports whether a reason for a refusal means that nobody can pay now, and not only that too many want to.
 func closed(reason string) bool {
 	switch reason {
-	case gate.NoLeader.String(), gate.Breaker.String(), gate.Stalled.String(), gate.Plan.String():
+	case gate.NoLeader.String(), gate.Breaker.String(), gate.Stalled.String(), gate.Plan.String(), CodeUnchecked:
 		return true
 	}
 	return false

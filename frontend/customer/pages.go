@@ -19,6 +19,7 @@ import (
 	"netbank/cluster/journal"
 	"netbank/frontend/edge"
 	"netbank/frontend/money"
+	"netbank/frontend/risk"
 	"netbank/frontend/web"
 	"netbank/session"
 )
@@ -141,6 +142,7 @@ type Config struct {
 	Registerer prometheus.Registerer
 	Logger     *slog.Logger
 	Location   *time.Location // the bank's time zone, for the times that pages show and the days of limits; nil means UTC
+	Risk       *risk.Engine   // nil means that there is no risk check
 	Messages   Messenger      // nil means that no codes are sent
 	// TOTPMax is, for each currency, how much a customer can confirm within journal.TOTPMaxFor with the codes of an
 	// authenticator alone, in minor units. In a currency that is not listed, such codes confirm nothing. nil means that

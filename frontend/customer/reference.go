@@ -15,7 +15,9 @@ import (
 const shownCodeBits = 4
 
 // shownCodes are the codes of refusals.
-var shownCodes = []string{"", "rate", "busy", "address", "unseen", "capacity", "queue-full", "too-late", "quota", "stalled", "breaker", "plan", "no-leader"}
+var shownCodes = []string{
+	"", "rate", "busy", "address", "unseen", "capacity", "queue-full", "too-late", "quota", "stalled", "breaker", "plan", "no-leader", "unchecked",
+}
 
 // shownPages are the headings and sentences of a trace, as "page/text". A text of "-" is the page's own.
 var shownPages = strings.Fields(`/
@@ -45,6 +47,7 @@ var shownPages = strings.Fields(`/
 	link-stopped/-
 	contradicted/-
 	bank-limit/- bank-limit/bank-limit-day rejected/rejected-bank-limit
+	rejected/rejected-risk no-way/no-way-step-up /alert-step-up /alert-unchecked
 `)
 
 // shownPositions has the position of each entry of shownPages, by heading and sentence.

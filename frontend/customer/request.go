@@ -22,6 +22,7 @@ type request struct {
 	locale        web.Locale
 	payment       journal.Payment
 	linked        journal.PaymentID // that a genuine link names, whether it was found or not
+	denial        journal.PaymentID // of the new passkey that the page is about
 	mandate       *journal.Mandate  // that the page is about, if it was looked up
 	outcome       *consentOutcome   // see outcomeOfConsent
 	place         string            // path of the payment's link; the paths of its steps begin with it

@@ -70,7 +70,7 @@ func (c *Pages) result(q *request) {
 		}
 		c.showMessage(q, fasthttp.StatusOK, t)
 	case journal.StateCancelled:
-		if p := &q.payment; p.Reason != journal.ReasonRestored {
+		if p := &q.payment; p.Reason != journal.ReasonRestored && p.Reason != journal.ReasonRiskDenied {
 			t = c.returning(q, t)
 		}
 		c.showMessage(q, fasthttp.StatusOK, t)

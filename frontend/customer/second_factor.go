@@ -42,6 +42,7 @@ type challenge struct {
 	change  *session.Change
 	token   string // the consent or the change, sealed
 	method  method // the way that the customer chose
+	stepUp  bool   // the risk check has found an authenticator too weak
 }
 
 func (a *challenge) bond() *session.Bond {
@@ -118,13 +119,13 @@ func (c *Pages) methods(a *challenge, have *session.Factors) []method {
 		if sends {
 			all = append(all, byMessage)
 		}
-		if have.TOTP && len(all) == 0 {
+		if have.TOTP && !a.stepUp && len(all) == 0 {
 			all = append(all, byTOTP)
 		}
 		return all
 	}
 	// The customer has this code at hand, and it costs no message. But a mandate's debits would bypass its limit.
-	if have.TOTP && !a.consent.ToMandate() && c.withinTOTP(a.consent.Amount, have.ByTOTP) {
+	if have.TOTP && !a.stepUp && !a.consent.ToMandate() && c.withinTOTP(a.consent.Amount, have.ByTOTP) {
 		all = append(all, byTOTP)
 	}
 	if sends {
@@ -137,6 +138,7 @@ func (c *Pages) methods(a *challenge, have *session.Factors) []method {
 var factorAlerts = []string{
 	"code-wrong", "code-used", "code-malformed", "code-old", "code-spent", "message-wrong", "message-soon", "message-elsewhere", "message-down", "passkey-wrong", "passkey-gone", "way", "totp-max", "later",
 	"over-limit",
+	whyStepUp, CodeUnchecked,
 }
 
 // requireUnlocked reports whether the customer's second factors are accepted. If not, it leads to the page that says until when.
@@ -154,6 +156,7 @@ func (c *Pages) requireUnlocked(q *request) bool {
 
 // showChallenge shows the page that asks for a second factor, or says that none is accepted for now.
 func (c *Pages) showChallenge(q *request, a *challenge) {
+	a.stepUp = string(q.QueryArgs().Peek("why")) == whyStepUp
 	if !c.requireUnlocked(q) {
 		return
 	}
@@ -289,6 +292,11 @@ func (c *Pages) showNoMethod(q *request, a *challenge, have *session.Factors) {
 		if c.Sessions.PasskeySite().On() {
 			t.more = []string{"no-way-passkey"}
 			t.primary = &web.Link{Href: "/factors", Text: c.text(q, "way-factors")}
+		}
+	}
+	if a.stepUp && len(c.methods(a, have)) == 0 { // a thief who has the authenticator must not be advised to add a passkey
+		if t.text, t.args, t.more = "no-way-step-up", nil, nil; a.consent != nil {
+			t.primary = nil
 		}
 	}
 	c.showMessage(q, fasthttp.StatusOK, t)

@@ -28,7 +28,7 @@ func (c *Pages) countInStatistics(q *request, code string) {
 	case CodeBusy:
 		c.signInsRefused.Add(1)
 		refusal = journal.RefusedSignIn
-	case CodeUnseen:
+	case CodeUnseen, CodeUnchecked:
 		refusal = journal.RefusedUnavailable
 	}
 	counter, ok := c.Bank.(RefusalCounter)

@@ -2,6 +2,7 @@ package egress
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -77,4 +78,21 @@ func (t *Transport) CloseIdleConnections() {
 	t.plain.CloseIdleConnections()
 	t.secure.CloseIdleConnections()
 	t.tunnel.CloseIdleConnections()
+}
+
+// Failure describes an error of RoundTrip for the log. It passes on only errors of the connection: others may quote what the
+// server sent, and this may contain the request.
+func Failure(err error) string {
+	var certificate *tls.CertificateVerificationError
+	var connection *net.OpError
+	var proxy *RefusedError
+	switch {
+	case errors.As(err, &proxy):
+		return proxy.Error()
+	case errors.As(err, &certificate):
+		return certificate.Error()
+	case errors.As(err, &connection):
+		return connection.Error()
+	}
+	return "no proper answer"
 }

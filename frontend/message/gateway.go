@@ -10,7 +10,6 @@ import (
 	"io"
 	"log/slog"
 	"maps"
-	"net"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -351,23 +350,12 @@ func (g *Gateway) try(ctx context.Context, body []byte, id string) Answer {
 	return Answer{Why: why} // only this message is rejected, for example because the gateway does not serve the number
 }
 
-// unanswered returns why a try got no answer. It passes on only errors of the connection: others may quote what the
-// gateway sent, and this may contain the message.
+// unanswered returns why a try got no answer.
 func unanswered(err error) string {
-	var certificate *tls.CertificateVerificationError
-	var connection *net.OpError
-	var proxy *egress.RefusedError
-	switch {
-	case errors.As(err, &proxy):
-		return proxy.Error()
-	case errors.As(err, &certificate):
-		return certificate.Error()
-	case errors.Is(err, context.DeadlineExceeded):
+	if errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Sprintf("no answer within %v", TryTimeout)
-	case errors.As(err, &connection):
-		return connection.Error()
 	}
-	return "no proper answer"
+	return egress.Failure(err)
 }
 
 // failed counts a try that failed because of the gateway and not because of the message.

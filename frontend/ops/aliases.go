@@ -36,6 +36,7 @@ type (
 	CloseRequest          = api.CloseRequest
 	CoreStatus            = api.CoreStatus
 	Customer              = api.Customer
+	Denial                = api.Denial
 	CustomerRequest       = api.CustomerRequest
 	CustomerState         = api.CustomerState
 	DailyLimit            = api.DailyLimit

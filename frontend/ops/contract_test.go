@@ -264,6 +264,7 @@ func TestPortKeepsTheDocumentedContract(t *testing.T) {
 
 	c.checkSearch()
 	c.checkEvents()
+	c.checkDenials()
 	c.checkPartners()
 
 	const support = "/api/v1/support/{reference}"

@@ -35,6 +35,9 @@ func explain(prefix, code string) *phrase.Phrase {
 // meaningOf explains the code of a case: a reason of the gate, a reason or state of a payment, or the name of a page. Debits and
 // refunds have their own words where the usual ones speak of a confirmation or a charge.
 func meaningOf(c *Case) *phrase.Phrase {
+	if c.Denial != nil && c.Kind != "" {
+		return explain("meaning", journal.ReasonRiskDenied.String())
+	}
 	usual := explain("meaning", c.Code)
 	switch c.Kind {
 	case journal.KindMandate.String():

@@ -87,6 +87,7 @@ type Config struct {
 	Partners           PartnerReader    // nil: partners can only be imported here
 	Webhooks           *webhook.History // of this node's dispatcher; nil: it has none
 	Search             Searcher         // nil: payments cannot be searched for here
+	Denials            DenialReader     // nil: there are none
 	Operators          OperatorReader   // nil: a worker, or there are no personal tokens
 	BankName           string
 	ChineseBankName    string         // empty: BankName
@@ -198,6 +199,7 @@ func (p *port) routes() []route {
 			{pattern: "GET /api/v1/retention", handle: p.retention, token: true},
 			{pattern: "POST /api/v1/retention", handle: p.setRetention, token: true},
 			{pattern: "GET /api/v1/audit", handle: p.auditEvents, token: true},
+			{pattern: "GET /api/v1/denials", handle: p.denials, token: true},
 			{pattern: "GET /api/v1/events", handle: p.events, token: true, local: !p.worker(), long: true},
 			{pattern: "GET /api/v1/reports", handle: p.reportIndex, token: true},
 			{pattern: "GET /api/v1/reports/{month}", handle: p.report, token: true},

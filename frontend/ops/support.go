@@ -30,6 +30,13 @@ func (p *port) caseOf(reference string) (*Case, bool, error) {
 		number, c.Matches = e.Matches[0], nil
 	}
 	p.addMatches(c)
+	denial, err := p.findDenial(number)
+	if err != nil {
+		return nil, false, err
+	}
+	if denial != nil && !ok && denial.Kind == journal.CheckedPasskey.String() {
+		c.Code, ok = "passkey-denied", true
+	}
 	if id, err := journal.ParsePaymentID(number); err == nil && p.Records != nil {
 		switch payment, found, err := p.Records.Payment(id); {
 		case found && payment.Kind != journal.KindMandate:
@@ -46,6 +53,7 @@ func (p *port) caseOf(reference string) (*Case, bool, error) {
 			ok = true
 		}
 	}
+	c.Denial = denial
 	c.MeaningPhrase = p.withLock(c, meaningOf(c))
 	c.Meaning = c.MeaningPhrase.String()
 	return c, ok, nil

@@ -20,6 +20,7 @@ import (
 	"netbank/cluster/verdict"
 	"netbank/frontend/edge"
 	"netbank/frontend/report"
+	"netbank/frontend/risk"
 )
 
 // Bank is the part of the cluster that the API uses. *cluster.Node implements it. Its methods are safe for concurrent
@@ -131,6 +132,8 @@ type Config struct {
 	Mandates Mandates
 	// Campaigns serves campaigns and the capacity feed; nil means that their paths do not exist.
 	Campaigns Campaigns
+	// Risk is asked before each debit; nil means that there is no risk check.
+	Risk *risk.Engine
 	// Reports makes monthly reports; nil means that their path does not exist.
 	Reports *report.Source
 	// Currencies are the codes of ISO 4217 in which payments and mandates can be created; empty means CNY, EUR, GBP, JPY
@@ -161,6 +164,7 @@ type API struct {
 	location   *time.Location
 	currencies []string
 	links      Links
+	risk       *risk.Engine
 	keys       PartnerKeys
 	logger     *slog.Logger
 	clock      func() time.Time
@@ -204,7 +208,7 @@ func New(cfg Config) (*API, error) {
 		clock = time.Now
 	}
 	a := &API{
-		bank: cfg.Bank, links: cfg.Links, keys: cfg.PartnerKeys, logger: cfg.Logger, clock: clock,
+		bank: cfg.Bank, links: cfg.Links, risk: cfg.Risk, keys: cfg.PartnerKeys, logger: cfg.Logger, clock: clock,
 		limits: cfg.Limits.withDefaults(), mandates: cfg.Mandates, reports: cfg.Reports, location: cmp.Or(cfg.Location, time.UTC),
 		payURL: publicURL + "/pay/", outages: cfg.Outages, sheds: cfg.Sheds, verdict: cfg.Verdict, hardening: newSecurityHeaders(),
 		campaigns: cfg.Campaigns, currencies: slices.Clone(cfg.Currencies),

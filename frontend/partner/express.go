@@ -71,6 +71,7 @@ func (a *API) express(route *expressRoute) partnerHandler {
 		if !ok {
 			return
 		}
+		x.Check = a.riskCheck(&x)
 		res, err := a.mandates.Express(x)
 		switch {
 		case errors.Is(err, cluster.ErrNoRefunds):
@@ -82,6 +83,8 @@ func (a *API) express(route *expressRoute) partnerHandler {
 			writeExpressCreated(ctx, route, x.Parent, res.ID, journal.Standing{State: journal.StateInDoubt})
 		case res.Refusal != nil:
 			a.refuseAtGate(ctx, p, res.Refusal)
+		case res.Unchecked:
+			a.refuseBusy(ctx, problemUnchecked, capacityWait)
 		case res.Verdict == journal.Exists:
 			ctx.Response.Header.Set(headerReplayed, "true")
 			fallthrough

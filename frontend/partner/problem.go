@@ -68,6 +68,7 @@ var (
 	problemWrongCode  = &problemKind{400, typeBlank, "Bad Request", "CODE_INVALID", "code: is wrong; send the one that the consenting browser brought", ""}
 	problemUpgrading  = unavailable(CodeUpgrading, "the bank is being upgraded, and takes this call once all its nodes are new; nothing was done for it")
 	problemHeld       = unavailable(CodeHeld, "the bank has gone back to a backup, and takes no debits or refunds until it has reconciled"+repeatWithKey)
+	problemUnchecked  = unavailable(CodeUnchecked, "the bank cannot check the debit now"+repeatWithKey)
 	// problemGate has the gate's refusals by their reason. The leader gives them only if no payment has the key.
 	problemGate = func() (all [gate.Reasons]*problemKind) {
 		for reason := gate.QueueFull; reason < gate.Reasons; reason++ {
@@ -98,6 +99,7 @@ const (
 	CodeCapacity     = "capacity"      // this node has no connection or no place in the journal left
 	CodeUpgrading    = "upgrading"     // a node of the cluster is too old for the call
 	CodeHeld         = "held"          // the journal was restored from a backup, and has not been reconciled
+	CodeUnchecked    = "unchecked"     // the risk engine is silent, and the debit is too large to pass without it
 )
 
 // codeError is the code of a fault at the bank.
@@ -111,7 +113,7 @@ func RefusalCodes() []string {
 	for reason := gate.QueueFull; reason < gate.Reasons; reason++ {
 		codes = append(codes, reason.String())
 	}
-	return append(codes, CodeOpenPayments, CodeBankFull, CodeCapacity, CodeUpgrading, CodeHeld)
+	return append(codes, CodeOpenPayments, CodeBankFull, CodeCapacity, CodeUpgrading, CodeHeld, CodeUnchecked)
 }
 
 // problem answers with a problem document and its default detail.

@@ -37,7 +37,7 @@ func refusalOf(code string) journal.Refusal {
 	switch code {
 	case CodeOpenPayments:
 		return journal.RefusedQuota
-	case CodeBankFull, CodeUpgrading, CodeHeld:
+	case CodeBankFull, CodeUpgrading, CodeHeld, CodeUnchecked:
 		return journal.RefusedUnavailable
 	}
 	return refusals.OfGate(code)

@@ -36,6 +36,7 @@ func build(m Month, x *journal.Extract, zone *time.Location) *Report {
 	}
 	total := month.Sum()
 	r.Total, r.Causes, r.Refusals, r.Latency = outcomesOf(total), causesOf(&month), refusalsOf(&month), latencyOf(&total)
+	r.addDenials(x.Denied)
 	for kind, t := range month {
 		r.Channels = append(r.Channels, ChannelOutcomes{journal.Kind(kind).String(), outcomesOf(t)})
 	}
@@ -78,6 +79,18 @@ func causesOf(b *journal.ByChannel) (all []Cause) {
 		all = append(all, Cause{c.String(), c.Group().String(), countOf(b, func(t *journal.Tally) uint64 { return t.Ended[c] })})
 	}
 	return all
+}
+
+// addDenials gives denied payments and debits a cause of their own. The journal counts them as CauseBlocked.
+func (r *Report) addDenials(d journal.Denials) {
+	r.Denials = Denials{d[journal.CheckedPayment], d[journal.CheckedDebit], d[journal.CheckedConsent], d[journal.CheckedPasskey]}
+	denied := Count{Count: r.Denials.Payments + r.Denials.Debits, Redirect: r.Denials.Payments, Debit: r.Denials.Debits}
+	if denied.Count == 0 {
+		return
+	}
+	blocked := &r.Causes[journal.CauseBlocked].Count
+	blocked.Count, blocked.Redirect, blocked.Debit = blocked.Count-denied.Count, blocked.Redirect-denied.Redirect, blocked.Debit-denied.Debit
+	r.Causes = append(r.Causes, Cause{journal.ReasonRiskDenied.String(), journal.GroupBusiness.String(), denied})
 }
 
 func refusalsOf(b *journal.ByChannel) Refusals {

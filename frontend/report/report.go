@@ -21,6 +21,7 @@ type Report struct {
 	Channels     []ChannelOutcomes `json:"channels"`
 	Days         []Day             `json:"days"` // from the first that was counted, until AsOf
 	Refusals     Refusals          `json:"refusals"`
+	Denials      Denials           `json:"denials"`
 	Latency      Latency           `json:"latency"`
 	Availability Availability      `json:"availability"` // of the bank, also in a partner's report
 	PeakOffered  *Peak             `json:"peakOffered,omitempty"`
@@ -95,6 +96,14 @@ type Cause struct {
 	Cause string `json:"cause"`
 	Group string `json:"group"`
 	Count
+}
+
+// Denials counts what the bank's risk check has denied. Passkeys belong to no partner.
+type Denials struct {
+	Payments uint64 `json:"payments"`
+	Debits   uint64 `json:"debits"`
+	Consents uint64 `json:"consents"`
+	Passkeys uint64 `json:"passkeys"`
 }
 
 // Refusals counts refused requests. They are in no success rate, because each retry counts again.

@@ -7,7 +7,7 @@ import (
 )
 
 // sections lists the sections in their order. A function returns nil if the report has nothing for it.
-var sections = []func(*Report, words) *section{summary, days, channels, causes, partners, campaigns, refusals, latency, availability, busiestDay}
+var sections = []func(*Report, words) *section{summary, days, channels, causes, denials, partners, campaigns, refusals, latency, availability, busiestDay}
 
 func (r *Report) document(l Language) *document {
 	w := words{l}
@@ -128,6 +128,22 @@ func causes(r *Report, w words) *section {
 		return &section{ID: "causes", Notes: w.all("causes.none")}
 	}
 	return &section{ID: "causes", Tables: []*table{t}, Notes: w.all("causes.held-up")}
+}
+
+func denials(r *Report, w words) *section {
+	d := r.Denials
+	if d == (Denials{}) {
+		return nil
+	}
+	s := &section{ID: "denials", Figures: []figure{
+		{Label: w.T("denials.payments"), Value: count(d.Payments)},
+		{Label: w.T("denials.debits"), Value: count(d.Debits)},
+		{Label: w.T("denials.consents"), Value: count(d.Consents)},
+	}}
+	if r.Partner == nil {
+		s.Figures = append(s.Figures, figure{Label: w.T("denials.passkeys"), Value: count(d.Passkeys)})
+	}
+	return s
 }
 
 func partners(r *Report, w words) *section {

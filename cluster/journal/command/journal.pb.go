@@ -654,6 +654,7 @@ type Command struct {
 	//	*Command_ListDifferences
 	//	*Command_Reconciled
 	//	*Command_ReleaseHold
+	//	*Command_Deny
 	//	*Command_CloseManyContradictions
 	//	*Command_Resolve
 	//	*Command_ApproveResolution
@@ -1317,6 +1318,15 @@ func (x *Command) GetReleaseHold() *ReleaseHold {
 	return nil
 }
 
+func (x *Command) GetDeny() *Deny {
+	if x != nil {
+		if x, ok := x.Body.(*Command_Deny); ok {
+			return x.Deny
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetCloseManyContradictions() *CloseManyContradictions {
 	if x != nil {
 		if x, ok := x.Body.(*Command_CloseManyContradictions); ok {
@@ -1842,6 +1852,10 @@ type Command_ReleaseHold struct {
 	ReleaseHold *ReleaseHold `protobuf:"bytes,177,opt,name=release_hold,json=releaseHold,proto3,oneof"`
 }
 
+type Command_Deny struct {
+	Deny *Deny `protobuf:"bytes,204,opt,name=deny,proto3,oneof"`
+}
+
 type Command_CloseManyContradictions struct {
 	CloseManyContradictions *CloseManyContradictions `protobuf:"bytes,178,opt,name=close_many_contradictions,json=closeManyContradictions,proto3,oneof"`
 }
@@ -2087,6 +2101,8 @@ func (*Command_ListDifferences) isCommand_Body() {}
 func (*Command_Reconciled) isCommand_Body() {}
 
 func (*Command_ReleaseHold) isCommand_Body() {}
+
+func (*Command_Deny) isCommand_Body() {}
 
 func (*Command_CloseManyContradictions) isCommand_Body() {}
 
@@ -2952,6 +2968,83 @@ func (x *CancelPayment) GetRestored() bool {
 	return false
 }
 
+// Deny records that the bank's risk check has denied a payment, a consent or a new passkey. It ends the first two.
+type Deny struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	PaymentId     []byte                 `protobuf:"bytes,1,opt,name=payment_id,json=paymentId,proto3" json:"payment_id,omitempty"` // or the mandate's; for a passkey, a new id of the same form
+	Passkey       bool                   `protobuf:"varint,2,opt,name=passkey,proto3" json:"passkey,omitempty"`
+	Customer      uint64                 `protobuf:"varint,3,opt,name=customer,proto3" json:"customer,omitempty"`
+	Factor        Factor                 `protobuf:"varint,4,opt,name=factor,proto3,enum=netbank.journal.Factor" json:"factor,omitempty"` // that was found right
+	Rule          string                 `protobuf:"bytes,5,opt,name=rule,proto3" json:"rule,omitempty"`                                  // the engine's reason
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Deny) Reset() {
+	*x = Deny{}
+	mi := &file_journal_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Deny) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Deny) ProtoMessage() {}
+
+func (x *Deny) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Deny.ProtoReflect.Descriptor instead.
+func (*Deny) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *Deny) GetPaymentId() []byte {
+	if x != nil {
+		return x.PaymentId
+	}
+	return nil
+}
+
+func (x *Deny) GetPasskey() bool {
+	if x != nil {
+		return x.Passkey
+	}
+	return false
+}
+
+func (x *Deny) GetCustomer() uint64 {
+	if x != nil {
+		return x.Customer
+	}
+	return 0
+}
+
+func (x *Deny) GetFactor() Factor {
+	if x != nil {
+		return x.Factor
+	}
+	return Factor_FACTOR_UNSPECIFIED
+}
+
+func (x *Deny) GetRule() string {
+	if x != nil {
+		return x.Rule
+	}
+	return ""
+}
+
 // Authorise is the grant. It takes a seat in the core for the payment, and records the customer's consent with what the
 // customer saw.
 type Authorise struct {
@@ -2991,7 +3084,7 @@ type Authorise struct {
 
 func (x *Authorise) Reset() {
 	*x = Authorise{}
-	mi := &file_journal_proto_msgTypes[10]
+	mi := &file_journal_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3003,7 +3096,7 @@ func (x *Authorise) String() string {
 func (*Authorise) ProtoMessage() {}
 
 func (x *Authorise) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[10]
+	mi := &file_journal_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3016,7 +3109,7 @@ func (x *Authorise) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Authorise.ProtoReflect.Descriptor instead.
 func (*Authorise) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{10}
+	return file_journal_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Authorise) GetPaymentId() []byte {
@@ -3177,7 +3270,7 @@ type Proof struct {
 
 func (x *Proof) Reset() {
 	*x = Proof{}
-	mi := &file_journal_proto_msgTypes[11]
+	mi := &file_journal_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3189,7 +3282,7 @@ func (x *Proof) String() string {
 func (*Proof) ProtoMessage() {}
 
 func (x *Proof) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[11]
+	mi := &file_journal_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3202,7 +3295,7 @@ func (x *Proof) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Proof.ProtoReflect.Descriptor instead.
 func (*Proof) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{11}
+	return file_journal_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Proof) GetFactor() Factor {
@@ -3260,7 +3353,7 @@ type NotSent struct {
 
 func (x *NotSent) Reset() {
 	*x = NotSent{}
-	mi := &file_journal_proto_msgTypes[12]
+	mi := &file_journal_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3272,7 +3365,7 @@ func (x *NotSent) String() string {
 func (*NotSent) ProtoMessage() {}
 
 func (x *NotSent) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[12]
+	mi := &file_journal_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3285,7 +3378,7 @@ func (x *NotSent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotSent.ProtoReflect.Descriptor instead.
 func (*NotSent) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{12}
+	return file_journal_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *NotSent) GetPaymentId() []byte {
@@ -3333,7 +3426,7 @@ type Settle struct {
 
 func (x *Settle) Reset() {
 	*x = Settle{}
-	mi := &file_journal_proto_msgTypes[13]
+	mi := &file_journal_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3345,7 +3438,7 @@ func (x *Settle) String() string {
 func (*Settle) ProtoMessage() {}
 
 func (x *Settle) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[13]
+	mi := &file_journal_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3358,7 +3451,7 @@ func (x *Settle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settle.ProtoReflect.Descriptor instead.
 func (*Settle) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{13}
+	return file_journal_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Settle) GetPaymentId() []byte {
@@ -3436,7 +3529,7 @@ type RecordAnswer struct {
 
 func (x *RecordAnswer) Reset() {
 	*x = RecordAnswer{}
-	mi := &file_journal_proto_msgTypes[14]
+	mi := &file_journal_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3448,7 +3541,7 @@ func (x *RecordAnswer) String() string {
 func (*RecordAnswer) ProtoMessage() {}
 
 func (x *RecordAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[14]
+	mi := &file_journal_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3461,7 +3554,7 @@ func (x *RecordAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordAnswer.ProtoReflect.Descriptor instead.
 func (*RecordAnswer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{14}
+	return file_journal_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RecordAnswer) GetPaymentId() []byte {
@@ -3503,7 +3596,7 @@ type Recheck struct {
 
 func (x *Recheck) Reset() {
 	*x = Recheck{}
-	mi := &file_journal_proto_msgTypes[15]
+	mi := &file_journal_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3515,7 +3608,7 @@ func (x *Recheck) String() string {
 func (*Recheck) ProtoMessage() {}
 
 func (x *Recheck) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[15]
+	mi := &file_journal_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3528,7 +3621,7 @@ func (x *Recheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recheck.ProtoReflect.Descriptor instead.
 func (*Recheck) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{15}
+	return file_journal_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Recheck) GetPaymentId() []byte {
@@ -3590,7 +3683,7 @@ type MarkInDoubt struct {
 
 func (x *MarkInDoubt) Reset() {
 	*x = MarkInDoubt{}
-	mi := &file_journal_proto_msgTypes[16]
+	mi := &file_journal_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3602,7 +3695,7 @@ func (x *MarkInDoubt) String() string {
 func (*MarkInDoubt) ProtoMessage() {}
 
 func (x *MarkInDoubt) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[16]
+	mi := &file_journal_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3615,7 +3708,7 @@ func (x *MarkInDoubt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkInDoubt.ProtoReflect.Descriptor instead.
 func (*MarkInDoubt) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{16}
+	return file_journal_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *MarkInDoubt) GetPaymentId() []byte {
@@ -3636,7 +3729,7 @@ type BeginReversal struct {
 
 func (x *BeginReversal) Reset() {
 	*x = BeginReversal{}
-	mi := &file_journal_proto_msgTypes[17]
+	mi := &file_journal_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3648,7 +3741,7 @@ func (x *BeginReversal) String() string {
 func (*BeginReversal) ProtoMessage() {}
 
 func (x *BeginReversal) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[17]
+	mi := &file_journal_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3661,7 +3754,7 @@ func (x *BeginReversal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginReversal.ProtoReflect.Descriptor instead.
 func (*BeginReversal) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{17}
+	return file_journal_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *BeginReversal) GetPaymentId() []byte {
@@ -3685,7 +3778,7 @@ type Reversed struct {
 
 func (x *Reversed) Reset() {
 	*x = Reversed{}
-	mi := &file_journal_proto_msgTypes[18]
+	mi := &file_journal_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3697,7 +3790,7 @@ func (x *Reversed) String() string {
 func (*Reversed) ProtoMessage() {}
 
 func (x *Reversed) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[18]
+	mi := &file_journal_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3710,7 +3803,7 @@ func (x *Reversed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reversed.ProtoReflect.Descriptor instead.
 func (*Reversed) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{18}
+	return file_journal_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Reversed) GetPaymentId() []byte {
@@ -3750,7 +3843,7 @@ type Expire struct {
 
 func (x *Expire) Reset() {
 	*x = Expire{}
-	mi := &file_journal_proto_msgTypes[19]
+	mi := &file_journal_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3762,7 +3855,7 @@ func (x *Expire) String() string {
 func (*Expire) ProtoMessage() {}
 
 func (x *Expire) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[19]
+	mi := &file_journal_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3775,7 +3868,7 @@ func (x *Expire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expire.ProtoReflect.Descriptor instead.
 func (*Expire) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{19}
+	return file_journal_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Expire) GetPaymentIds() [][]byte {
@@ -3803,7 +3896,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_journal_proto_msgTypes[20]
+	mi := &file_journal_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3815,7 +3908,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[20]
+	mi := &file_journal_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3828,7 +3921,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{20}
+	return file_journal_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Attempt) GetCustomer() uint64 {
@@ -3883,7 +3976,7 @@ type NoteFailures struct {
 
 func (x *NoteFailures) Reset() {
 	*x = NoteFailures{}
-	mi := &file_journal_proto_msgTypes[21]
+	mi := &file_journal_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3895,7 +3988,7 @@ func (x *NoteFailures) String() string {
 func (*NoteFailures) ProtoMessage() {}
 
 func (x *NoteFailures) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[21]
+	mi := &file_journal_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3908,7 +4001,7 @@ func (x *NoteFailures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteFailures.ProtoReflect.Descriptor instead.
 func (*NoteFailures) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{21}
+	return file_journal_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *NoteFailures) GetFailures() []*Attempt {
@@ -3929,7 +4022,7 @@ type NoticesSent struct {
 
 func (x *NoticesSent) Reset() {
 	*x = NoticesSent{}
-	mi := &file_journal_proto_msgTypes[22]
+	mi := &file_journal_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3941,7 +4034,7 @@ func (x *NoticesSent) String() string {
 func (*NoticesSent) ProtoMessage() {}
 
 func (x *NoticesSent) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[22]
+	mi := &file_journal_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3954,7 +4047,7 @@ func (x *NoticesSent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoticesSent.ProtoReflect.Descriptor instead.
 func (*NoticesSent) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{22}
+	return file_journal_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *NoticesSent) GetQueue() uint32 {
@@ -3994,7 +4087,7 @@ type FactorPassed struct {
 
 func (x *FactorPassed) Reset() {
 	*x = FactorPassed{}
-	mi := &file_journal_proto_msgTypes[23]
+	mi := &file_journal_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4006,7 +4099,7 @@ func (x *FactorPassed) String() string {
 func (*FactorPassed) ProtoMessage() {}
 
 func (x *FactorPassed) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[23]
+	mi := &file_journal_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4019,7 +4112,7 @@ func (x *FactorPassed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FactorPassed.ProtoReflect.Descriptor instead.
 func (*FactorPassed) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{23}
+	return file_journal_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *FactorPassed) GetCustomer() uint64 {
@@ -4085,7 +4178,7 @@ type SignIn struct {
 
 func (x *SignIn) Reset() {
 	*x = SignIn{}
-	mi := &file_journal_proto_msgTypes[24]
+	mi := &file_journal_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4097,7 +4190,7 @@ func (x *SignIn) String() string {
 func (*SignIn) ProtoMessage() {}
 
 func (x *SignIn) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[24]
+	mi := &file_journal_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4110,7 +4203,7 @@ func (x *SignIn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignIn.ProtoReflect.Descriptor instead.
 func (*SignIn) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{24}
+	return file_journal_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SignIn) GetCustomer() uint64 {
@@ -4150,7 +4243,7 @@ type ChangePassword struct {
 
 func (x *ChangePassword) Reset() {
 	*x = ChangePassword{}
-	mi := &file_journal_proto_msgTypes[25]
+	mi := &file_journal_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4162,7 +4255,7 @@ func (x *ChangePassword) String() string {
 func (*ChangePassword) ProtoMessage() {}
 
 func (x *ChangePassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[25]
+	mi := &file_journal_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4175,7 +4268,7 @@ func (x *ChangePassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangePassword.ProtoReflect.Descriptor instead.
 func (*ChangePassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{25}
+	return file_journal_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ChangePassword) GetCustomer() uint64 {
@@ -4226,7 +4319,7 @@ type ResetPassword struct {
 
 func (x *ResetPassword) Reset() {
 	*x = ResetPassword{}
-	mi := &file_journal_proto_msgTypes[26]
+	mi := &file_journal_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4238,7 +4331,7 @@ func (x *ResetPassword) String() string {
 func (*ResetPassword) ProtoMessage() {}
 
 func (x *ResetPassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[26]
+	mi := &file_journal_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4251,7 +4344,7 @@ func (x *ResetPassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetPassword.ProtoReflect.Descriptor instead.
 func (*ResetPassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{26}
+	return file_journal_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ResetPassword) GetCustomer() uint64 {
@@ -4298,7 +4391,7 @@ type Freeze struct {
 
 func (x *Freeze) Reset() {
 	*x = Freeze{}
-	mi := &file_journal_proto_msgTypes[27]
+	mi := &file_journal_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4310,7 +4403,7 @@ func (x *Freeze) String() string {
 func (*Freeze) ProtoMessage() {}
 
 func (x *Freeze) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[27]
+	mi := &file_journal_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4323,7 +4416,7 @@ func (x *Freeze) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Freeze.ProtoReflect.Descriptor instead.
 func (*Freeze) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{27}
+	return file_journal_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Freeze) GetCustomer() uint64 {
@@ -4380,7 +4473,7 @@ type RehashPassword struct {
 
 func (x *RehashPassword) Reset() {
 	*x = RehashPassword{}
-	mi := &file_journal_proto_msgTypes[28]
+	mi := &file_journal_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4392,7 +4485,7 @@ func (x *RehashPassword) String() string {
 func (*RehashPassword) ProtoMessage() {}
 
 func (x *RehashPassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[28]
+	mi := &file_journal_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4405,7 +4498,7 @@ func (x *RehashPassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RehashPassword.ProtoReflect.Descriptor instead.
 func (*RehashPassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{28}
+	return file_journal_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *RehashPassword) GetCustomer() uint64 {
@@ -4439,7 +4532,7 @@ type EndSession struct {
 
 func (x *EndSession) Reset() {
 	*x = EndSession{}
-	mi := &file_journal_proto_msgTypes[29]
+	mi := &file_journal_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4451,7 +4544,7 @@ func (x *EndSession) String() string {
 func (*EndSession) ProtoMessage() {}
 
 func (x *EndSession) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[29]
+	mi := &file_journal_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4464,7 +4557,7 @@ func (x *EndSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndSession.ProtoReflect.Descriptor instead.
 func (*EndSession) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{29}
+	return file_journal_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *EndSession) GetCustomer() uint64 {
@@ -4490,7 +4583,7 @@ type Unlock struct {
 
 func (x *Unlock) Reset() {
 	*x = Unlock{}
-	mi := &file_journal_proto_msgTypes[30]
+	mi := &file_journal_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4502,7 +4595,7 @@ func (x *Unlock) String() string {
 func (*Unlock) ProtoMessage() {}
 
 func (x *Unlock) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[30]
+	mi := &file_journal_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4515,7 +4608,7 @@ func (x *Unlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unlock.ProtoReflect.Descriptor instead.
 func (*Unlock) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{30}
+	return file_journal_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Unlock) GetCustomer() uint64 {
@@ -4537,7 +4630,7 @@ type OutboxDone struct {
 
 func (x *OutboxDone) Reset() {
 	*x = OutboxDone{}
-	mi := &file_journal_proto_msgTypes[31]
+	mi := &file_journal_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4549,7 +4642,7 @@ func (x *OutboxDone) String() string {
 func (*OutboxDone) ProtoMessage() {}
 
 func (x *OutboxDone) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[31]
+	mi := &file_journal_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4562,7 +4655,7 @@ func (x *OutboxDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxDone.ProtoReflect.Descriptor instead.
 func (*OutboxDone) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{31}
+	return file_journal_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *OutboxDone) GetPartner() uint32 {
@@ -4599,7 +4692,7 @@ type ResendNotice struct {
 
 func (x *ResendNotice) Reset() {
 	*x = ResendNotice{}
-	mi := &file_journal_proto_msgTypes[32]
+	mi := &file_journal_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4611,7 +4704,7 @@ func (x *ResendNotice) String() string {
 func (*ResendNotice) ProtoMessage() {}
 
 func (x *ResendNotice) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[32]
+	mi := &file_journal_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4624,7 +4717,7 @@ func (x *ResendNotice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResendNotice.ProtoReflect.Descriptor instead.
 func (*ResendNotice) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{32}
+	return file_journal_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ResendNotice) GetPartner() uint32 {
@@ -4667,7 +4760,7 @@ type ResumeWebhooks struct {
 
 func (x *ResumeWebhooks) Reset() {
 	*x = ResumeWebhooks{}
-	mi := &file_journal_proto_msgTypes[33]
+	mi := &file_journal_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4679,7 +4772,7 @@ func (x *ResumeWebhooks) String() string {
 func (*ResumeWebhooks) ProtoMessage() {}
 
 func (x *ResumeWebhooks) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[33]
+	mi := &file_journal_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4692,7 +4785,7 @@ func (x *ResumeWebhooks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeWebhooks.ProtoReflect.Descriptor instead.
 func (*ResumeWebhooks) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{33}
+	return file_journal_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ResumeWebhooks) GetPartner() uint32 {
@@ -4732,7 +4825,7 @@ type Prune struct {
 
 func (x *Prune) Reset() {
 	*x = Prune{}
-	mi := &file_journal_proto_msgTypes[34]
+	mi := &file_journal_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4744,7 +4837,7 @@ func (x *Prune) String() string {
 func (*Prune) ProtoMessage() {}
 
 func (x *Prune) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[34]
+	mi := &file_journal_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4757,7 +4850,7 @@ func (x *Prune) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prune.ProtoReflect.Descriptor instead.
 func (*Prune) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{34}
+	return file_journal_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Prune) GetFinishedBeforeMs() int64 {
@@ -4801,7 +4894,7 @@ type Contradiction struct {
 
 func (x *Contradiction) Reset() {
 	*x = Contradiction{}
-	mi := &file_journal_proto_msgTypes[35]
+	mi := &file_journal_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4813,7 +4906,7 @@ func (x *Contradiction) String() string {
 func (*Contradiction) ProtoMessage() {}
 
 func (x *Contradiction) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[35]
+	mi := &file_journal_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4826,7 +4919,7 @@ func (x *Contradiction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Contradiction.ProtoReflect.Descriptor instead.
 func (*Contradiction) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{35}
+	return file_journal_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Contradiction) GetPaymentId() []byte {
@@ -4869,7 +4962,7 @@ type BumpEpoch struct {
 
 func (x *BumpEpoch) Reset() {
 	*x = BumpEpoch{}
-	mi := &file_journal_proto_msgTypes[36]
+	mi := &file_journal_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4881,7 +4974,7 @@ func (x *BumpEpoch) String() string {
 func (*BumpEpoch) ProtoMessage() {}
 
 func (x *BumpEpoch) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[36]
+	mi := &file_journal_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4894,7 +4987,7 @@ func (x *BumpEpoch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BumpEpoch.ProtoReflect.Descriptor instead.
 func (*BumpEpoch) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{36}
+	return file_journal_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *BumpEpoch) GetReferencesAbove() uint64 {
@@ -4929,7 +5022,7 @@ type RaiseReferenceRange struct {
 
 func (x *RaiseReferenceRange) Reset() {
 	*x = RaiseReferenceRange{}
-	mi := &file_journal_proto_msgTypes[37]
+	mi := &file_journal_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4941,7 +5034,7 @@ func (x *RaiseReferenceRange) String() string {
 func (*RaiseReferenceRange) ProtoMessage() {}
 
 func (x *RaiseReferenceRange) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[37]
+	mi := &file_journal_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4954,7 +5047,7 @@ func (x *RaiseReferenceRange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseReferenceRange.ProtoReflect.Descriptor instead.
 func (*RaiseReferenceRange) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{37}
+	return file_journal_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *RaiseReferenceRange) GetRange() uint32 {
@@ -4984,7 +5077,7 @@ type PutAuthority struct {
 
 func (x *PutAuthority) Reset() {
 	*x = PutAuthority{}
-	mi := &file_journal_proto_msgTypes[38]
+	mi := &file_journal_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4996,7 +5089,7 @@ func (x *PutAuthority) String() string {
 func (*PutAuthority) ProtoMessage() {}
 
 func (x *PutAuthority) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[38]
+	mi := &file_journal_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5009,7 +5102,7 @@ func (x *PutAuthority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAuthority.ProtoReflect.Descriptor instead.
 func (*PutAuthority) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{38}
+	return file_journal_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *PutAuthority) GetId() uint32 {
@@ -5043,7 +5136,7 @@ type IssueFrom struct {
 
 func (x *IssueFrom) Reset() {
 	*x = IssueFrom{}
-	mi := &file_journal_proto_msgTypes[39]
+	mi := &file_journal_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5055,7 +5148,7 @@ func (x *IssueFrom) String() string {
 func (*IssueFrom) ProtoMessage() {}
 
 func (x *IssueFrom) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[39]
+	mi := &file_journal_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5068,7 +5161,7 @@ func (x *IssueFrom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueFrom.ProtoReflect.Descriptor instead.
 func (*IssueFrom) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{39}
+	return file_journal_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *IssueFrom) GetId() uint32 {
@@ -5088,7 +5181,7 @@ type DropAuthority struct {
 
 func (x *DropAuthority) Reset() {
 	*x = DropAuthority{}
-	mi := &file_journal_proto_msgTypes[40]
+	mi := &file_journal_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5100,7 +5193,7 @@ func (x *DropAuthority) String() string {
 func (*DropAuthority) ProtoMessage() {}
 
 func (x *DropAuthority) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[40]
+	mi := &file_journal_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5113,7 +5206,7 @@ func (x *DropAuthority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropAuthority.ProtoReflect.Descriptor instead.
 func (*DropAuthority) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{40}
+	return file_journal_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *DropAuthority) GetId() uint32 {
@@ -5137,7 +5230,7 @@ type PutToken struct {
 
 func (x *PutToken) Reset() {
 	*x = PutToken{}
-	mi := &file_journal_proto_msgTypes[41]
+	mi := &file_journal_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5149,7 +5242,7 @@ func (x *PutToken) String() string {
 func (*PutToken) ProtoMessage() {}
 
 func (x *PutToken) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[41]
+	mi := &file_journal_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5162,7 +5255,7 @@ func (x *PutToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutToken.ProtoReflect.Descriptor instead.
 func (*PutToken) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{41}
+	return file_journal_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *PutToken) GetId() []byte {
@@ -5213,7 +5306,7 @@ type Enrol struct {
 
 func (x *Enrol) Reset() {
 	*x = Enrol{}
-	mi := &file_journal_proto_msgTypes[42]
+	mi := &file_journal_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5225,7 +5318,7 @@ func (x *Enrol) String() string {
 func (*Enrol) ProtoMessage() {}
 
 func (x *Enrol) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[42]
+	mi := &file_journal_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5238,7 +5331,7 @@ func (x *Enrol) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enrol.ProtoReflect.Descriptor instead.
 func (*Enrol) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{42}
+	return file_journal_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Enrol) GetToken() []byte {
@@ -5274,7 +5367,7 @@ type PutNode struct {
 
 func (x *PutNode) Reset() {
 	*x = PutNode{}
-	mi := &file_journal_proto_msgTypes[43]
+	mi := &file_journal_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5286,7 +5379,7 @@ func (x *PutNode) String() string {
 func (*PutNode) ProtoMessage() {}
 
 func (x *PutNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[43]
+	mi := &file_journal_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5299,7 +5392,7 @@ func (x *PutNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutNode.ProtoReflect.Descriptor instead.
 func (*PutNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{43}
+	return file_journal_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *PutNode) GetNode() uint32 {
@@ -5333,7 +5426,7 @@ type RemoveNode struct {
 
 func (x *RemoveNode) Reset() {
 	*x = RemoveNode{}
-	mi := &file_journal_proto_msgTypes[44]
+	mi := &file_journal_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5345,7 +5438,7 @@ func (x *RemoveNode) String() string {
 func (*RemoveNode) ProtoMessage() {}
 
 func (x *RemoveNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[44]
+	mi := &file_journal_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5358,7 +5451,7 @@ func (x *RemoveNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNode.ProtoReflect.Descriptor instead.
 func (*RemoveNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{44}
+	return file_journal_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *RemoveNode) GetNode() uint32 {
@@ -5389,7 +5482,7 @@ type PutWish struct {
 
 func (x *PutWish) Reset() {
 	*x = PutWish{}
-	mi := &file_journal_proto_msgTypes[45]
+	mi := &file_journal_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5401,7 +5494,7 @@ func (x *PutWish) String() string {
 func (*PutWish) ProtoMessage() {}
 
 func (x *PutWish) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[45]
+	mi := &file_journal_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5414,7 +5507,7 @@ func (x *PutWish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutWish.ProtoReflect.Descriptor instead.
 func (*PutWish) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{45}
+	return file_journal_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *PutWish) GetLever() Lever {
@@ -5485,7 +5578,7 @@ type ApproveWish struct {
 
 func (x *ApproveWish) Reset() {
 	*x = ApproveWish{}
-	mi := &file_journal_proto_msgTypes[46]
+	mi := &file_journal_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5497,7 +5590,7 @@ func (x *ApproveWish) String() string {
 func (*ApproveWish) ProtoMessage() {}
 
 func (x *ApproveWish) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[46]
+	mi := &file_journal_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5510,7 +5603,7 @@ func (x *ApproveWish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveWish.ProtoReflect.Descriptor instead.
 func (*ApproveWish) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{46}
+	return file_journal_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ApproveWish) GetLever() Lever {
@@ -5543,7 +5636,7 @@ type LapseWishes struct {
 
 func (x *LapseWishes) Reset() {
 	*x = LapseWishes{}
-	mi := &file_journal_proto_msgTypes[47]
+	mi := &file_journal_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5555,7 +5648,7 @@ func (x *LapseWishes) String() string {
 func (*LapseWishes) ProtoMessage() {}
 
 func (x *LapseWishes) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[47]
+	mi := &file_journal_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5568,7 +5661,7 @@ func (x *LapseWishes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LapseWishes.ProtoReflect.Descriptor instead.
 func (*LapseWishes) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{47}
+	return file_journal_proto_rawDescGZIP(), []int{48}
 }
 
 // DrainNode stops sending customers to a member, or resumes it.
@@ -5584,7 +5677,7 @@ type DrainNode struct {
 
 func (x *DrainNode) Reset() {
 	*x = DrainNode{}
-	mi := &file_journal_proto_msgTypes[48]
+	mi := &file_journal_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5596,7 +5689,7 @@ func (x *DrainNode) String() string {
 func (*DrainNode) ProtoMessage() {}
 
 func (x *DrainNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[48]
+	mi := &file_journal_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5609,7 +5702,7 @@ func (x *DrainNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainNode.ProtoReflect.Descriptor instead.
 func (*DrainNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{48}
+	return file_journal_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *DrainNode) GetNode() uint32 {
@@ -5653,7 +5746,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_journal_proto_msgTypes[49]
+	mi := &file_journal_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5665,7 +5758,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[49]
+	mi := &file_journal_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5678,7 +5771,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{49}
+	return file_journal_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Note) GetVerb() string {
@@ -5723,7 +5816,7 @@ type AddOperator struct {
 
 func (x *AddOperator) Reset() {
 	*x = AddOperator{}
-	mi := &file_journal_proto_msgTypes[50]
+	mi := &file_journal_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5735,7 +5828,7 @@ func (x *AddOperator) String() string {
 func (*AddOperator) ProtoMessage() {}
 
 func (x *AddOperator) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[50]
+	mi := &file_journal_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5748,7 +5841,7 @@ func (x *AddOperator) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddOperator.ProtoReflect.Descriptor instead.
 func (*AddOperator) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{50}
+	return file_journal_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *AddOperator) GetName() string {
@@ -5798,7 +5891,7 @@ type RemoveOperator struct {
 
 func (x *RemoveOperator) Reset() {
 	*x = RemoveOperator{}
-	mi := &file_journal_proto_msgTypes[51]
+	mi := &file_journal_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5810,7 +5903,7 @@ func (x *RemoveOperator) String() string {
 func (*RemoveOperator) ProtoMessage() {}
 
 func (x *RemoveOperator) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[51]
+	mi := &file_journal_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5823,7 +5916,7 @@ func (x *RemoveOperator) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveOperator.ProtoReflect.Descriptor instead.
 func (*RemoveOperator) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{51}
+	return file_journal_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *RemoveOperator) GetName() string {
@@ -5859,7 +5952,7 @@ type SetApprovalRule struct {
 
 func (x *SetApprovalRule) Reset() {
 	*x = SetApprovalRule{}
-	mi := &file_journal_proto_msgTypes[52]
+	mi := &file_journal_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5871,7 +5964,7 @@ func (x *SetApprovalRule) String() string {
 func (*SetApprovalRule) ProtoMessage() {}
 
 func (x *SetApprovalRule) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[52]
+	mi := &file_journal_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5884,7 +5977,7 @@ func (x *SetApprovalRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetApprovalRule.ProtoReflect.Descriptor instead.
 func (*SetApprovalRule) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{52}
+	return file_journal_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *SetApprovalRule) GetOn() bool {
@@ -5921,7 +6014,7 @@ type DecideRequest struct {
 
 func (x *DecideRequest) Reset() {
 	*x = DecideRequest{}
-	mi := &file_journal_proto_msgTypes[53]
+	mi := &file_journal_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5933,7 +6026,7 @@ func (x *DecideRequest) String() string {
 func (*DecideRequest) ProtoMessage() {}
 
 func (x *DecideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[53]
+	mi := &file_journal_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5946,7 +6039,7 @@ func (x *DecideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideRequest.ProtoReflect.Descriptor instead.
 func (*DecideRequest) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{53}
+	return file_journal_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *DecideRequest) GetNumber() uint64 {
@@ -5990,7 +6083,7 @@ type SignOutOfConsole struct {
 
 func (x *SignOutOfConsole) Reset() {
 	*x = SignOutOfConsole{}
-	mi := &file_journal_proto_msgTypes[54]
+	mi := &file_journal_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6002,7 +6095,7 @@ func (x *SignOutOfConsole) String() string {
 func (*SignOutOfConsole) ProtoMessage() {}
 
 func (x *SignOutOfConsole) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[54]
+	mi := &file_journal_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6015,7 +6108,7 @@ func (x *SignOutOfConsole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignOutOfConsole.ProtoReflect.Descriptor instead.
 func (*SignOutOfConsole) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{54}
+	return file_journal_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *SignOutOfConsole) GetToken() string {
@@ -6055,7 +6148,7 @@ type NoteBackup struct {
 
 func (x *NoteBackup) Reset() {
 	*x = NoteBackup{}
-	mi := &file_journal_proto_msgTypes[55]
+	mi := &file_journal_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6067,7 +6160,7 @@ func (x *NoteBackup) String() string {
 func (*NoteBackup) ProtoMessage() {}
 
 func (x *NoteBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[55]
+	mi := &file_journal_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6080,7 +6173,7 @@ func (x *NoteBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteBackup.ProtoReflect.Descriptor instead.
 func (*NoteBackup) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{55}
+	return file_journal_proto_rawDescGZIP(), []int{56}
 }
 
 // NoteArchive records that the leader has opened an archive.
@@ -6094,7 +6187,7 @@ type NoteArchive struct {
 
 func (x *NoteArchive) Reset() {
 	*x = NoteArchive{}
-	mi := &file_journal_proto_msgTypes[56]
+	mi := &file_journal_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6106,7 +6199,7 @@ func (x *NoteArchive) String() string {
 func (*NoteArchive) ProtoMessage() {}
 
 func (x *NoteArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[56]
+	mi := &file_journal_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6119,7 +6212,7 @@ func (x *NoteArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteArchive.ProtoReflect.Descriptor instead.
 func (*NoteArchive) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{56}
+	return file_journal_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *NoteArchive) GetJournalId() uint64 {
@@ -6146,7 +6239,7 @@ type Arrive struct {
 
 func (x *Arrive) Reset() {
 	*x = Arrive{}
-	mi := &file_journal_proto_msgTypes[57]
+	mi := &file_journal_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6158,7 +6251,7 @@ func (x *Arrive) String() string {
 func (*Arrive) ProtoMessage() {}
 
 func (x *Arrive) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[57]
+	mi := &file_journal_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6171,7 +6264,7 @@ func (x *Arrive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Arrive.ProtoReflect.Descriptor instead.
 func (*Arrive) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{57}
+	return file_journal_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Arrive) GetPaymentId() []byte {
@@ -6193,7 +6286,7 @@ type Enter struct {
 
 func (x *Enter) Reset() {
 	*x = Enter{}
-	mi := &file_journal_proto_msgTypes[58]
+	mi := &file_journal_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6205,7 +6298,7 @@ func (x *Enter) String() string {
 func (*Enter) ProtoMessage() {}
 
 func (x *Enter) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[58]
+	mi := &file_journal_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6218,7 +6311,7 @@ func (x *Enter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enter.ProtoReflect.Descriptor instead.
 func (*Enter) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{58}
+	return file_journal_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Enter) GetPaymentId() []byte {
@@ -6247,7 +6340,7 @@ type MoveLine struct {
 
 func (x *MoveLine) Reset() {
 	*x = MoveLine{}
-	mi := &file_journal_proto_msgTypes[59]
+	mi := &file_journal_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6259,7 +6352,7 @@ func (x *MoveLine) String() string {
 func (*MoveLine) ProtoMessage() {}
 
 func (x *MoveLine) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[59]
+	mi := &file_journal_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6272,7 +6365,7 @@ func (x *MoveLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveLine.ProtoReflect.Descriptor instead.
 func (*MoveLine) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{59}
+	return file_journal_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *MoveLine) GetClosed() bool {
@@ -6300,7 +6393,7 @@ type FindLimit struct {
 
 func (x *FindLimit) Reset() {
 	*x = FindLimit{}
-	mi := &file_journal_proto_msgTypes[60]
+	mi := &file_journal_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6312,7 +6405,7 @@ func (x *FindLimit) String() string {
 func (*FindLimit) ProtoMessage() {}
 
 func (x *FindLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[60]
+	mi := &file_journal_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6325,7 +6418,7 @@ func (x *FindLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindLimit.ProtoReflect.Descriptor instead.
 func (*FindLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{60}
+	return file_journal_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *FindLimit) GetSeats() uint32 {
@@ -6351,7 +6444,7 @@ type RecordCoreProfile struct {
 
 func (x *RecordCoreProfile) Reset() {
 	*x = RecordCoreProfile{}
-	mi := &file_journal_proto_msgTypes[61]
+	mi := &file_journal_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6363,7 +6456,7 @@ func (x *RecordCoreProfile) String() string {
 func (*RecordCoreProfile) ProtoMessage() {}
 
 func (x *RecordCoreProfile) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[61]
+	mi := &file_journal_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6376,7 +6469,7 @@ func (x *RecordCoreProfile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordCoreProfile.ProtoReflect.Descriptor instead.
 func (*RecordCoreProfile) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{61}
+	return file_journal_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *RecordCoreProfile) GetAlone() uint32 {
@@ -6430,7 +6523,7 @@ type PutPolicy struct {
 
 func (x *PutPolicy) Reset() {
 	*x = PutPolicy{}
-	mi := &file_journal_proto_msgTypes[62]
+	mi := &file_journal_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6442,7 +6535,7 @@ func (x *PutPolicy) String() string {
 func (*PutPolicy) ProtoMessage() {}
 
 func (x *PutPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[62]
+	mi := &file_journal_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6455,7 +6548,7 @@ func (x *PutPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPolicy.ProtoReflect.Descriptor instead.
 func (*PutPolicy) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{62}
+	return file_journal_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *PutPolicy) GetFence() uint64 {
@@ -6539,7 +6632,7 @@ type Weight struct {
 
 func (x *Weight) Reset() {
 	*x = Weight{}
-	mi := &file_journal_proto_msgTypes[63]
+	mi := &file_journal_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6551,7 +6644,7 @@ func (x *Weight) String() string {
 func (*Weight) ProtoMessage() {}
 
 func (x *Weight) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[63]
+	mi := &file_journal_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6564,7 +6657,7 @@ func (x *Weight) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Weight.ProtoReflect.Descriptor instead.
 func (*Weight) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{63}
+	return file_journal_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Weight) GetPartner() uint32 {
@@ -6595,7 +6688,7 @@ type SendCode struct {
 
 func (x *SendCode) Reset() {
 	*x = SendCode{}
-	mi := &file_journal_proto_msgTypes[64]
+	mi := &file_journal_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6607,7 +6700,7 @@ func (x *SendCode) String() string {
 func (*SendCode) ProtoMessage() {}
 
 func (x *SendCode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[64]
+	mi := &file_journal_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6620,7 +6713,7 @@ func (x *SendCode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendCode.ProtoReflect.Descriptor instead.
 func (*SendCode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{64}
+	return file_journal_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *SendCode) GetCustomer() uint64 {
@@ -6669,7 +6762,7 @@ type PutPasskey struct {
 
 func (x *PutPasskey) Reset() {
 	*x = PutPasskey{}
-	mi := &file_journal_proto_msgTypes[65]
+	mi := &file_journal_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6681,7 +6774,7 @@ func (x *PutPasskey) String() string {
 func (*PutPasskey) ProtoMessage() {}
 
 func (x *PutPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[65]
+	mi := &file_journal_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6694,7 +6787,7 @@ func (x *PutPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPasskey.ProtoReflect.Descriptor instead.
 func (*PutPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{65}
+	return file_journal_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *PutPasskey) GetCustomer() uint64 {
@@ -6775,7 +6868,7 @@ type SignInByPasskey struct {
 
 func (x *SignInByPasskey) Reset() {
 	*x = SignInByPasskey{}
-	mi := &file_journal_proto_msgTypes[66]
+	mi := &file_journal_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6787,7 +6880,7 @@ func (x *SignInByPasskey) String() string {
 func (*SignInByPasskey) ProtoMessage() {}
 
 func (x *SignInByPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[66]
+	mi := &file_journal_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6800,7 +6893,7 @@ func (x *SignInByPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInByPasskey.ProtoReflect.Descriptor instead.
 func (*SignInByPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{66}
+	return file_journal_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *SignInByPasskey) GetCustomer() uint64 {
@@ -6887,7 +6980,7 @@ type DropPasskey struct {
 
 func (x *DropPasskey) Reset() {
 	*x = DropPasskey{}
-	mi := &file_journal_proto_msgTypes[67]
+	mi := &file_journal_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6899,7 +6992,7 @@ func (x *DropPasskey) String() string {
 func (*DropPasskey) ProtoMessage() {}
 
 func (x *DropPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[67]
+	mi := &file_journal_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6912,7 +7005,7 @@ func (x *DropPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropPasskey.ProtoReflect.Descriptor instead.
 func (*DropPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{67}
+	return file_journal_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *DropPasskey) GetCustomer() uint64 {
@@ -6963,7 +7056,7 @@ type ResetFactors struct {
 
 func (x *ResetFactors) Reset() {
 	*x = ResetFactors{}
-	mi := &file_journal_proto_msgTypes[68]
+	mi := &file_journal_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6975,7 +7068,7 @@ func (x *ResetFactors) String() string {
 func (*ResetFactors) ProtoMessage() {}
 
 func (x *ResetFactors) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[68]
+	mi := &file_journal_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6988,7 +7081,7 @@ func (x *ResetFactors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetFactors.ProtoReflect.Descriptor instead.
 func (*ResetFactors) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{68}
+	return file_journal_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *ResetFactors) GetCustomer() uint64 {
@@ -7029,7 +7122,7 @@ type ReplacePassword struct {
 
 func (x *ReplacePassword) Reset() {
 	*x = ReplacePassword{}
-	mi := &file_journal_proto_msgTypes[69]
+	mi := &file_journal_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7041,7 +7134,7 @@ func (x *ReplacePassword) String() string {
 func (*ReplacePassword) ProtoMessage() {}
 
 func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[69]
+	mi := &file_journal_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7054,7 +7147,7 @@ func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplacePassword.ProtoReflect.Descriptor instead.
 func (*ReplacePassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{69}
+	return file_journal_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *ReplacePassword) GetCustomer() uint64 {
@@ -7125,7 +7218,7 @@ type CloseContradictions struct {
 
 func (x *CloseContradictions) Reset() {
 	*x = CloseContradictions{}
-	mi := &file_journal_proto_msgTypes[70]
+	mi := &file_journal_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7137,7 +7230,7 @@ func (x *CloseContradictions) String() string {
 func (*CloseContradictions) ProtoMessage() {}
 
 func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[70]
+	mi := &file_journal_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7150,7 +7243,7 @@ func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseContradictions.ProtoReflect.Descriptor instead.
 func (*CloseContradictions) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{70}
+	return file_journal_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *CloseContradictions) GetPaymentId() []byte {
@@ -7209,7 +7302,7 @@ type CloseManyContradictions struct {
 
 func (x *CloseManyContradictions) Reset() {
 	*x = CloseManyContradictions{}
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7221,7 +7314,7 @@ func (x *CloseManyContradictions) String() string {
 func (*CloseManyContradictions) ProtoMessage() {}
 
 func (x *CloseManyContradictions) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7234,7 +7327,7 @@ func (x *CloseManyContradictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseManyContradictions.ProtoReflect.Descriptor instead.
 func (*CloseManyContradictions) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{71}
+	return file_journal_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *CloseManyContradictions) GetUntilMs() int64 {
@@ -7283,7 +7376,7 @@ type ReleaseHold struct {
 
 func (x *ReleaseHold) Reset() {
 	*x = ReleaseHold{}
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7295,7 +7388,7 @@ func (x *ReleaseHold) String() string {
 func (*ReleaseHold) ProtoMessage() {}
 
 func (x *ReleaseHold) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7308,7 +7401,7 @@ func (x *ReleaseHold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseHold.ProtoReflect.Descriptor instead.
 func (*ReleaseHold) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{72}
+	return file_journal_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *ReleaseHold) GetReason() string {
@@ -7339,7 +7432,7 @@ type Coverage struct {
 
 func (x *Coverage) Reset() {
 	*x = Coverage{}
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7351,7 +7444,7 @@ func (x *Coverage) String() string {
 func (*Coverage) ProtoMessage() {}
 
 func (x *Coverage) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7364,7 +7457,7 @@ func (x *Coverage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Coverage.ProtoReflect.Descriptor instead.
 func (*Coverage) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{73}
+	return file_journal_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Coverage) GetFromMs() int64 {
@@ -7415,7 +7508,7 @@ type ListDifferences struct {
 
 func (x *ListDifferences) Reset() {
 	*x = ListDifferences{}
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7427,7 +7520,7 @@ func (x *ListDifferences) String() string {
 func (*ListDifferences) ProtoMessage() {}
 
 func (x *ListDifferences) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7440,7 +7533,7 @@ func (x *ListDifferences) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDifferences.ProtoReflect.Descriptor instead.
 func (*ListDifferences) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{74}
+	return file_journal_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *ListDifferences) GetDifferences() []*Difference {
@@ -7473,7 +7566,7 @@ type Difference struct {
 
 func (x *Difference) Reset() {
 	*x = Difference{}
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7485,7 +7578,7 @@ func (x *Difference) String() string {
 func (*Difference) ProtoMessage() {}
 
 func (x *Difference) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7498,7 +7591,7 @@ func (x *Difference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Difference.ProtoReflect.Descriptor instead.
 func (*Difference) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{75}
+	return file_journal_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Difference) GetPaymentId() []byte {
@@ -7559,7 +7652,7 @@ type Reconciled struct {
 
 func (x *Reconciled) Reset() {
 	*x = Reconciled{}
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7571,7 +7664,7 @@ func (x *Reconciled) String() string {
 func (*Reconciled) ProtoMessage() {}
 
 func (x *Reconciled) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7584,7 +7677,7 @@ func (x *Reconciled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reconciled.ProtoReflect.Descriptor instead.
 func (*Reconciled) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{76}
+	return file_journal_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Reconciled) GetUntilMs() int64 {
@@ -7651,7 +7744,7 @@ type Resolve struct {
 
 func (x *Resolve) Reset() {
 	*x = Resolve{}
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7663,7 +7756,7 @@ func (x *Resolve) String() string {
 func (*Resolve) ProtoMessage() {}
 
 func (x *Resolve) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7676,7 +7769,7 @@ func (x *Resolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resolve.ProtoReflect.Descriptor instead.
 func (*Resolve) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{77}
+	return file_journal_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Resolve) GetPaymentId() []byte {
@@ -7734,7 +7827,7 @@ type ApproveResolution struct {
 
 func (x *ApproveResolution) Reset() {
 	*x = ApproveResolution{}
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7746,7 +7839,7 @@ func (x *ApproveResolution) String() string {
 func (*ApproveResolution) ProtoMessage() {}
 
 func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7759,7 +7852,7 @@ func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveResolution.ProtoReflect.Descriptor instead.
 func (*ApproveResolution) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{78}
+	return file_journal_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *ApproveResolution) GetPaymentId() []byte {
@@ -7804,7 +7897,7 @@ type BlockCustomer struct {
 
 func (x *BlockCustomer) Reset() {
 	*x = BlockCustomer{}
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7816,7 +7909,7 @@ func (x *BlockCustomer) String() string {
 func (*BlockCustomer) ProtoMessage() {}
 
 func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7829,7 +7922,7 @@ func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockCustomer.ProtoReflect.Descriptor instead.
 func (*BlockCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{79}
+	return file_journal_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *BlockCustomer) GetCustomer() uint64 {
@@ -7880,7 +7973,7 @@ type RecoverCustomer struct {
 
 func (x *RecoverCustomer) Reset() {
 	*x = RecoverCustomer{}
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7892,7 +7985,7 @@ func (x *RecoverCustomer) String() string {
 func (*RecoverCustomer) ProtoMessage() {}
 
 func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7905,7 +7998,7 @@ func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverCustomer.ProtoReflect.Descriptor instead.
 func (*RecoverCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{80}
+	return file_journal_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *RecoverCustomer) GetCustomer() uint64 {
@@ -7998,7 +8091,7 @@ type Reseal struct {
 
 func (x *Reseal) Reset() {
 	*x = Reseal{}
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8010,7 +8103,7 @@ func (x *Reseal) String() string {
 func (*Reseal) ProtoMessage() {}
 
 func (x *Reseal) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8023,7 +8116,7 @@ func (x *Reseal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reseal.ProtoReflect.Descriptor instead.
 func (*Reseal) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{81}
+	return file_journal_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Reseal) GetSecret() Secret {
@@ -8071,7 +8164,7 @@ type CreateMandate struct {
 
 func (x *CreateMandate) Reset() {
 	*x = CreateMandate{}
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8083,7 +8176,7 @@ func (x *CreateMandate) String() string {
 func (*CreateMandate) ProtoMessage() {}
 
 func (x *CreateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8096,7 +8189,7 @@ func (x *CreateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateMandate.ProtoReflect.Descriptor instead.
 func (*CreateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{82}
+	return file_journal_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *CreateMandate) GetRequest() *CreatePayment {
@@ -8152,7 +8245,7 @@ type PeriodicLimit struct {
 
 func (x *PeriodicLimit) Reset() {
 	*x = PeriodicLimit{}
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8164,7 +8257,7 @@ func (x *PeriodicLimit) String() string {
 func (*PeriodicLimit) ProtoMessage() {}
 
 func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8177,7 +8270,7 @@ func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeriodicLimit.ProtoReflect.Descriptor instead.
 func (*PeriodicLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{83}
+	return file_journal_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *PeriodicLimit) GetPeriod() uint32 {
@@ -8219,7 +8312,7 @@ type ConsentMandate struct {
 
 func (x *ConsentMandate) Reset() {
 	*x = ConsentMandate{}
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8231,7 +8324,7 @@ func (x *ConsentMandate) String() string {
 func (*ConsentMandate) ProtoMessage() {}
 
 func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8244,7 +8337,7 @@ func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsentMandate.ProtoReflect.Descriptor instead.
 func (*ConsentMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{84}
+	return file_journal_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *ConsentMandate) GetMandateId() []byte {
@@ -8322,7 +8415,7 @@ type ActivateMandate struct {
 
 func (x *ActivateMandate) Reset() {
 	*x = ActivateMandate{}
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8334,7 +8427,7 @@ func (x *ActivateMandate) String() string {
 func (*ActivateMandate) ProtoMessage() {}
 
 func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8347,7 +8440,7 @@ func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateMandate.ProtoReflect.Descriptor instead.
 func (*ActivateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{85}
+	return file_journal_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *ActivateMandate) GetMandateId() []byte {
@@ -8386,7 +8479,7 @@ type RevokeMandate struct {
 
 func (x *RevokeMandate) Reset() {
 	*x = RevokeMandate{}
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8398,7 +8491,7 @@ func (x *RevokeMandate) String() string {
 func (*RevokeMandate) ProtoMessage() {}
 
 func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8411,7 +8504,7 @@ func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeMandate.ProtoReflect.Descriptor instead.
 func (*RevokeMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{86}
+	return file_journal_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *RevokeMandate) GetMandateId() []byte {
@@ -8465,7 +8558,7 @@ type ExpireMandates struct {
 
 func (x *ExpireMandates) Reset() {
 	*x = ExpireMandates{}
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8477,7 +8570,7 @@ func (x *ExpireMandates) String() string {
 func (*ExpireMandates) ProtoMessage() {}
 
 func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8490,30 +8583,33 @@ func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireMandates.ProtoReflect.Descriptor instead.
 func (*ExpireMandates) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{87}
+	return file_journal_proto_rawDescGZIP(), []int{88}
 }
 
 // Express creates and grants a payment in one step: a debit under a mandate, or a refund. Like Authorise, it needs a seat.
 type Express struct {
-	state           protoimpl.MessageState `protogen:"open.v1"`
-	PaymentId       []byte                 `protobuf:"bytes,1,opt,name=payment_id,json=paymentId,proto3" json:"payment_id,omitempty"` // from NewExpressID, so it contains the idempotency key
-	Node            uint32                 `protobuf:"varint,2,opt,name=node,proto3" json:"node,omitempty"`                           // the executor, as in Authorise
-	Incarnation     uint64                 `protobuf:"varint,3,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
-	Partner         uint32                 `protobuf:"varint,4,opt,name=partner,proto3" json:"partner,omitempty"`
-	Parent          []byte                 `protobuf:"bytes,5,opt,name=parent,proto3" json:"parent,omitempty"` // 16 bytes: the mandate, or the payment to refund
-	Refund          bool                   `protobuf:"varint,6,opt,name=refund,proto3" json:"refund,omitempty"`
-	AmountMinor     int64                  `protobuf:"varint,7,opt,name=amount_minor,json=amountMinor,proto3" json:"amount_minor,omitempty"`
-	Currency        string                 `protobuf:"bytes,8,opt,name=currency,proto3" json:"currency,omitempty"`
-	EndToEndId      string                 `protobuf:"bytes,9,opt,name=end_to_end_id,json=endToEndId,proto3" json:"end_to_end_id,omitempty"` // of a debit; a refund has that of its original
-	Remittance      string                 `protobuf:"bytes,10,opt,name=remittance,proto3" json:"remittance,omitempty"`
-	NotificationUri string                 `protobuf:"bytes,11,opt,name=notification_uri,json=notificationUri,proto3" json:"notification_uri,omitempty"` // empty: that of the parent
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	PaymentId   []byte                 `protobuf:"bytes,1,opt,name=payment_id,json=paymentId,proto3" json:"payment_id,omitempty"` // from NewExpressID, so it contains the idempotency key
+	Node        uint32                 `protobuf:"varint,2,opt,name=node,proto3" json:"node,omitempty"`                           // the executor, as in Authorise
+	Incarnation uint64                 `protobuf:"varint,3,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
+	Partner     uint32                 `protobuf:"varint,4,opt,name=partner,proto3" json:"partner,omitempty"`
+	Parent      []byte                 `protobuf:"bytes,5,opt,name=parent,proto3" json:"parent,omitempty"` // 16 bytes: the mandate, or the payment to refund
+	Refund      bool                   `protobuf:"varint,6,opt,name=refund,proto3" json:"refund,omitempty"`
+	AmountMinor int64                  `protobuf:"varint,7,opt,name=amount_minor,json=amountMinor,proto3" json:"amount_minor,omitempty"`
+	Currency    string                 `protobuf:"bytes,8,opt,name=currency,proto3" json:"currency,omitempty"`
+	EndToEndId  string                 `protobuf:"bytes,9,opt,name=end_to_end_id,json=endToEndId,proto3" json:"end_to_end_id,omitempty"` // of a debit; a refund has that of its original
+	Remittance  string                 `protobuf:"bytes,10,opt,name=remittance,proto3" json:"remittance,omitempty"`
+	// The risk check has denied the debit. It is stored as rejected, unless its key is known.
+	Denied          bool   `protobuf:"varint,64,opt,name=denied,proto3" json:"denied,omitempty"`
+	Rule            string `protobuf:"bytes,65,opt,name=rule,proto3" json:"rule,omitempty"`                                              // as in Deny
+	NotificationUri string `protobuf:"bytes,11,opt,name=notification_uri,json=notificationUri,proto3" json:"notification_uri,omitempty"` // empty: that of the parent
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Express) Reset() {
 	*x = Express{}
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8525,7 +8621,7 @@ func (x *Express) String() string {
 func (*Express) ProtoMessage() {}
 
 func (x *Express) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8538,7 +8634,7 @@ func (x *Express) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Express.ProtoReflect.Descriptor instead.
 func (*Express) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{88}
+	return file_journal_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Express) GetPaymentId() []byte {
@@ -8611,6 +8707,20 @@ func (x *Express) GetRemittance() string {
 	return ""
 }
 
+func (x *Express) GetDenied() bool {
+	if x != nil {
+		return x.Denied
+	}
+	return false
+}
+
+func (x *Express) GetRule() string {
+	if x != nil {
+		return x.Rule
+	}
+	return ""
+}
+
 func (x *Express) GetNotificationUri() string {
 	if x != nil {
 		return x.NotificationUri
@@ -8636,7 +8746,7 @@ type SetDailyLimit struct {
 
 func (x *SetDailyLimit) Reset() {
 	*x = SetDailyLimit{}
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8648,7 +8758,7 @@ func (x *SetDailyLimit) String() string {
 func (*SetDailyLimit) ProtoMessage() {}
 
 func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8661,7 +8771,7 @@ func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDailyLimit.ProtoReflect.Descriptor instead.
 func (*SetDailyLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{89}
+	return file_journal_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *SetDailyLimit) GetCustomer() uint64 {
@@ -8734,7 +8844,7 @@ type SetBankLimits struct {
 
 func (x *SetBankLimits) Reset() {
 	*x = SetBankLimits{}
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8746,7 +8856,7 @@ func (x *SetBankLimits) String() string {
 func (*SetBankLimits) ProtoMessage() {}
 
 func (x *SetBankLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8759,7 +8869,7 @@ func (x *SetBankLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBankLimits.ProtoReflect.Descriptor instead.
 func (*SetBankLimits) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{90}
+	return file_journal_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *SetBankLimits) GetChanges() []*BankLimit {
@@ -8809,7 +8919,7 @@ type BankLimit struct {
 
 func (x *BankLimit) Reset() {
 	*x = BankLimit{}
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8821,7 +8931,7 @@ func (x *BankLimit) String() string {
 func (*BankLimit) ProtoMessage() {}
 
 func (x *BankLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8834,7 +8944,7 @@ func (x *BankLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BankLimit.ProtoReflect.Descriptor instead.
 func (*BankLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{91}
+	return file_journal_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *BankLimit) GetKind() uint32 {
@@ -8879,7 +8989,7 @@ type PutRetention struct {
 
 func (x *PutRetention) Reset() {
 	*x = PutRetention{}
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8891,7 +9001,7 @@ func (x *PutRetention) String() string {
 func (*PutRetention) ProtoMessage() {}
 
 func (x *PutRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8904,7 +9014,7 @@ func (x *PutRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRetention.ProtoReflect.Descriptor instead.
 func (*PutRetention) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{92}
+	return file_journal_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *PutRetention) GetPaymentsMs() int64 {
@@ -8961,7 +9071,7 @@ type Plan struct {
 
 func (x *Plan) Reset() {
 	*x = Plan{}
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8973,7 +9083,7 @@ func (x *Plan) String() string {
 func (*Plan) ProtoMessage() {}
 
 func (x *Plan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8986,7 +9096,7 @@ func (x *Plan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Plan.ProtoReflect.Descriptor instead.
 func (*Plan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{93}
+	return file_journal_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Plan) GetName() string {
@@ -9072,7 +9182,7 @@ type PutPlan struct {
 
 func (x *PutPlan) Reset() {
 	*x = PutPlan{}
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9084,7 +9194,7 @@ func (x *PutPlan) String() string {
 func (*PutPlan) ProtoMessage() {}
 
 func (x *PutPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9097,7 +9207,7 @@ func (x *PutPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPlan.ProtoReflect.Descriptor instead.
 func (*PutPlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{94}
+	return file_journal_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *PutPlan) GetPlan() *Plan {
@@ -9144,7 +9254,7 @@ type ActivatePlan struct {
 
 func (x *ActivatePlan) Reset() {
 	*x = ActivatePlan{}
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9156,7 +9266,7 @@ func (x *ActivatePlan) String() string {
 func (*ActivatePlan) ProtoMessage() {}
 
 func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9169,7 +9279,7 @@ func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivatePlan.ProtoReflect.Descriptor instead.
 func (*ActivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{95}
+	return file_journal_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *ActivatePlan) GetPlan() *Plan {
@@ -9232,7 +9342,7 @@ type ApprovePlan struct {
 
 func (x *ApprovePlan) Reset() {
 	*x = ApprovePlan{}
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9244,7 +9354,7 @@ func (x *ApprovePlan) String() string {
 func (*ApprovePlan) ProtoMessage() {}
 
 func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9257,7 +9367,7 @@ func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApprovePlan.ProtoReflect.Descriptor instead.
 func (*ApprovePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{96}
+	return file_journal_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *ApprovePlan) GetNumber() uint64 {
@@ -9286,7 +9396,7 @@ type DeactivatePlan struct {
 
 func (x *DeactivatePlan) Reset() {
 	*x = DeactivatePlan{}
-	mi := &file_journal_proto_msgTypes[97]
+	mi := &file_journal_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9298,7 +9408,7 @@ func (x *DeactivatePlan) String() string {
 func (*DeactivatePlan) ProtoMessage() {}
 
 func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[97]
+	mi := &file_journal_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9311,7 +9421,7 @@ func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeactivatePlan.ProtoReflect.Descriptor instead.
 func (*DeactivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{97}
+	return file_journal_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *DeactivatePlan) GetNumber() uint64 {
@@ -9351,7 +9461,7 @@ type NoticeCampaign struct {
 
 func (x *NoticeCampaign) Reset() {
 	*x = NoticeCampaign{}
-	mi := &file_journal_proto_msgTypes[98]
+	mi := &file_journal_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9363,7 +9473,7 @@ func (x *NoticeCampaign) String() string {
 func (*NoticeCampaign) ProtoMessage() {}
 
 func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[98]
+	mi := &file_journal_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9376,7 +9486,7 @@ func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoticeCampaign.ProtoReflect.Descriptor instead.
 func (*NoticeCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{98}
+	return file_journal_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *NoticeCampaign) GetCampaignId() []byte {
@@ -9438,7 +9548,7 @@ type CampaignStep struct {
 
 func (x *CampaignStep) Reset() {
 	*x = CampaignStep{}
-	mi := &file_journal_proto_msgTypes[99]
+	mi := &file_journal_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9450,7 +9560,7 @@ func (x *CampaignStep) String() string {
 func (*CampaignStep) ProtoMessage() {}
 
 func (x *CampaignStep) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[99]
+	mi := &file_journal_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9463,7 +9573,7 @@ func (x *CampaignStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CampaignStep.ProtoReflect.Descriptor instead.
 func (*CampaignStep) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{99}
+	return file_journal_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *CampaignStep) GetFromMs() int64 {
@@ -9493,7 +9603,7 @@ type DecideCampaign struct {
 
 func (x *DecideCampaign) Reset() {
 	*x = DecideCampaign{}
-	mi := &file_journal_proto_msgTypes[100]
+	mi := &file_journal_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9505,7 +9615,7 @@ func (x *DecideCampaign) String() string {
 func (*DecideCampaign) ProtoMessage() {}
 
 func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[100]
+	mi := &file_journal_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9518,7 +9628,7 @@ func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideCampaign.ProtoReflect.Descriptor instead.
 func (*DecideCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{100}
+	return file_journal_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *DecideCampaign) GetCampaignId() []byte {
@@ -9562,7 +9672,7 @@ type CancelCampaign struct {
 
 func (x *CancelCampaign) Reset() {
 	*x = CancelCampaign{}
-	mi := &file_journal_proto_msgTypes[101]
+	mi := &file_journal_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9574,7 +9684,7 @@ func (x *CancelCampaign) String() string {
 func (*CancelCampaign) ProtoMessage() {}
 
 func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[101]
+	mi := &file_journal_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9587,7 +9697,7 @@ func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelCampaign.ProtoReflect.Descriptor instead.
 func (*CancelCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{101}
+	return file_journal_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *CancelCampaign) GetCampaignId() []byte {
@@ -9631,7 +9741,7 @@ type RecordNodeCapacity struct {
 
 func (x *RecordNodeCapacity) Reset() {
 	*x = RecordNodeCapacity{}
-	mi := &file_journal_proto_msgTypes[102]
+	mi := &file_journal_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9643,7 +9753,7 @@ func (x *RecordNodeCapacity) String() string {
 func (*RecordNodeCapacity) ProtoMessage() {}
 
 func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[102]
+	mi := &file_journal_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9656,7 +9766,7 @@ func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordNodeCapacity.ProtoReflect.Descriptor instead.
 func (*RecordNodeCapacity) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{102}
+	return file_journal_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *RecordNodeCapacity) GetSignIns() uint32 {
@@ -9697,7 +9807,7 @@ type StartStatistics struct {
 
 func (x *StartStatistics) Reset() {
 	*x = StartStatistics{}
-	mi := &file_journal_proto_msgTypes[103]
+	mi := &file_journal_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9709,7 +9819,7 @@ func (x *StartStatistics) String() string {
 func (*StartStatistics) ProtoMessage() {}
 
 func (x *StartStatistics) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[103]
+	mi := &file_journal_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9722,7 +9832,7 @@ func (x *StartStatistics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartStatistics.ProtoReflect.Descriptor instead.
 func (*StartStatistics) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{103}
+	return file_journal_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *StartStatistics) GetUtcOffset() int32 {
@@ -9743,7 +9853,7 @@ type CountRefusals struct {
 
 func (x *CountRefusals) Reset() {
 	*x = CountRefusals{}
-	mi := &file_journal_proto_msgTypes[104]
+	mi := &file_journal_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9755,7 +9865,7 @@ func (x *CountRefusals) String() string {
 func (*CountRefusals) ProtoMessage() {}
 
 func (x *CountRefusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[104]
+	mi := &file_journal_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9768,7 +9878,7 @@ func (x *CountRefusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRefusals.ProtoReflect.Descriptor instead.
 func (*CountRefusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{104}
+	return file_journal_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *CountRefusals) GetCounts() []*Refusals {
@@ -9798,7 +9908,7 @@ type Refusals struct {
 
 func (x *Refusals) Reset() {
 	*x = Refusals{}
-	mi := &file_journal_proto_msgTypes[105]
+	mi := &file_journal_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9810,7 +9920,7 @@ func (x *Refusals) String() string {
 func (*Refusals) ProtoMessage() {}
 
 func (x *Refusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[105]
+	mi := &file_journal_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9823,7 +9933,7 @@ func (x *Refusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusals.ProtoReflect.Descriptor instead.
 func (*Refusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{105}
+	return file_journal_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Refusals) GetPartner() uint32 {
@@ -9877,7 +9987,7 @@ type RecordMinute struct {
 
 func (x *RecordMinute) Reset() {
 	*x = RecordMinute{}
-	mi := &file_journal_proto_msgTypes[106]
+	mi := &file_journal_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9889,7 +9999,7 @@ func (x *RecordMinute) String() string {
 func (*RecordMinute) ProtoMessage() {}
 
 func (x *RecordMinute) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[106]
+	mi := &file_journal_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9902,7 +10012,7 @@ func (x *RecordMinute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordMinute.ProtoReflect.Descriptor instead.
 func (*RecordMinute) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{106}
+	return file_journal_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *RecordMinute) GetStartMs() int64 {
@@ -9963,7 +10073,7 @@ const file_journal_proto_rawDesc = "" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x19\n" +
 	"\bstamp_ms\x18\x03 \x01(\x03R\astampMs\x124\n" +
-	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\"\xfb1\n" +
+	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\"\xa92\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12>\n" +
 	"\vput_partner\x18\x02 \x01(\v2\x1b.netbank.journal.PutPartnerH\x00R\n" +
@@ -10043,7 +10153,8 @@ const file_journal_proto_rawDesc = "" +
 	"\n" +
 	"reconciled\x18] \x01(\v2\x1b.netbank.journal.ReconciledH\x00R\n" +
 	"reconciled\x12B\n" +
-	"\frelease_hold\x18\xb1\x01 \x01(\v2\x1c.netbank.journal.ReleaseHoldH\x00R\vreleaseHold\x12g\n" +
+	"\frelease_hold\x18\xb1\x01 \x01(\v2\x1c.netbank.journal.ReleaseHoldH\x00R\vreleaseHold\x12,\n" +
+	"\x04deny\x18\xcc\x01 \x01(\v2\x15.netbank.journal.DenyH\x00R\x04deny\x12g\n" +
 	"\x19close_many_contradictions\x18\xb2\x01 \x01(\v2(.netbank.journal.CloseManyContradictionsH\x00R\x17closeManyContradictions\x124\n" +
 	"\aresolve\x18^ \x01(\v2\x18.netbank.journal.ResolveH\x00R\aresolve\x12S\n" +
 	"\x12approve_resolution\x18_ \x01(\v2\".netbank.journal.ApproveResolutionH\x00R\x11approveResolution\x12G\n" +
@@ -10162,7 +10273,14 @@ const file_journal_proto_rawDesc = "" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\x12\x18\n" +
 	"\apartner\x18\x02 \x01(\rR\apartner\x12\x1a\n" +
-	"\brestored\x18\x03 \x01(\bR\brestored\"\xaf\x05\n" +
+	"\brestored\x18\x03 \x01(\bR\brestored\"\xa0\x01\n" +
+	"\x04Deny\x12\x1d\n" +
+	"\n" +
+	"payment_id\x18\x01 \x01(\fR\tpaymentId\x12\x18\n" +
+	"\apasskey\x18\x02 \x01(\bR\apasskey\x12\x1a\n" +
+	"\bcustomer\x18\x03 \x01(\x04R\bcustomer\x12/\n" +
+	"\x06factor\x18\x04 \x01(\x0e2\x17.netbank.journal.FactorR\x06factor\x12\x12\n" +
+	"\x04rule\x18\x05 \x01(\tR\x04rule\"\xaf\x05\n" +
 	"\tAuthorise\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\x12\x12\n" +
@@ -10632,7 +10750,7 @@ const file_journal_proto_rawDesc = "" +
 	"\rsession_epoch\x18\x04 \x01(\x04R\fsessionEpoch\x12\x1a\n" +
 	"\boperator\x18\x05 \x01(\tR\boperator\x12\x16\n" +
 	"\x06reason\x18\x06 \x01(\tR\x06reason\"\x10\n" +
-	"\x0eExpireMandates\"\xd5\x02\n" +
+	"\x0eExpireMandates\"\x81\x03\n" +
 	"\aExpress\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\x12\x12\n" +
@@ -10648,7 +10766,9 @@ const file_journal_proto_rawDesc = "" +
 	"\n" +
 	"remittance\x18\n" +
 	" \x01(\tR\n" +
-	"remittance\x12)\n" +
+	"remittance\x12\x16\n" +
+	"\x06denied\x18@ \x01(\bR\x06denied\x12\x12\n" +
+	"\x04rule\x18A \x01(\tR\x04rule\x12)\n" +
 	"\x10notification_uri\x18\v \x01(\tR\x0fnotificationUri\"\x84\x02\n" +
 	"\rSetDailyLimit\x12\x1a\n" +
 	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12#\n" +
@@ -10827,7 +10947,7 @@ func file_journal_proto_rawDescGZIP() []byte {
 }
 
 var file_journal_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 107)
+var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 108)
 var file_journal_proto_goTypes = []any{
 	(WebhookEvents)(0),              // 0: netbank.journal.WebhookEvents
 	(Person)(0),                     // 1: netbank.journal.Person
@@ -10848,103 +10968,104 @@ var file_journal_proto_goTypes = []any{
 	(*PutKey)(nil),                  // 16: netbank.journal.PutKey
 	(*CreatePayment)(nil),           // 17: netbank.journal.CreatePayment
 	(*CancelPayment)(nil),           // 18: netbank.journal.CancelPayment
-	(*Authorise)(nil),               // 19: netbank.journal.Authorise
-	(*Proof)(nil),                   // 20: netbank.journal.Proof
-	(*NotSent)(nil),                 // 21: netbank.journal.NotSent
-	(*Settle)(nil),                  // 22: netbank.journal.Settle
-	(*RecordAnswer)(nil),            // 23: netbank.journal.RecordAnswer
-	(*Recheck)(nil),                 // 24: netbank.journal.Recheck
-	(*MarkInDoubt)(nil),             // 25: netbank.journal.MarkInDoubt
-	(*BeginReversal)(nil),           // 26: netbank.journal.BeginReversal
-	(*Reversed)(nil),                // 27: netbank.journal.Reversed
-	(*Expire)(nil),                  // 28: netbank.journal.Expire
-	(*Attempt)(nil),                 // 29: netbank.journal.Attempt
-	(*NoteFailures)(nil),            // 30: netbank.journal.NoteFailures
-	(*NoticesSent)(nil),             // 31: netbank.journal.NoticesSent
-	(*FactorPassed)(nil),            // 32: netbank.journal.FactorPassed
-	(*SignIn)(nil),                  // 33: netbank.journal.SignIn
-	(*ChangePassword)(nil),          // 34: netbank.journal.ChangePassword
-	(*ResetPassword)(nil),           // 35: netbank.journal.ResetPassword
-	(*Freeze)(nil),                  // 36: netbank.journal.Freeze
-	(*RehashPassword)(nil),          // 37: netbank.journal.RehashPassword
-	(*EndSession)(nil),              // 38: netbank.journal.EndSession
-	(*Unlock)(nil),                  // 39: netbank.journal.Unlock
-	(*OutboxDone)(nil),              // 40: netbank.journal.OutboxDone
-	(*ResendNotice)(nil),            // 41: netbank.journal.ResendNotice
-	(*ResumeWebhooks)(nil),          // 42: netbank.journal.ResumeWebhooks
-	(*Prune)(nil),                   // 43: netbank.journal.Prune
-	(*Contradiction)(nil),           // 44: netbank.journal.Contradiction
-	(*BumpEpoch)(nil),               // 45: netbank.journal.BumpEpoch
-	(*RaiseReferenceRange)(nil),     // 46: netbank.journal.RaiseReferenceRange
-	(*PutAuthority)(nil),            // 47: netbank.journal.PutAuthority
-	(*IssueFrom)(nil),               // 48: netbank.journal.IssueFrom
-	(*DropAuthority)(nil),           // 49: netbank.journal.DropAuthority
-	(*PutToken)(nil),                // 50: netbank.journal.PutToken
-	(*Enrol)(nil),                   // 51: netbank.journal.Enrol
-	(*PutNode)(nil),                 // 52: netbank.journal.PutNode
-	(*RemoveNode)(nil),              // 53: netbank.journal.RemoveNode
-	(*PutWish)(nil),                 // 54: netbank.journal.PutWish
-	(*ApproveWish)(nil),             // 55: netbank.journal.ApproveWish
-	(*LapseWishes)(nil),             // 56: netbank.journal.LapseWishes
-	(*DrainNode)(nil),               // 57: netbank.journal.DrainNode
-	(*Note)(nil),                    // 58: netbank.journal.Note
-	(*AddOperator)(nil),             // 59: netbank.journal.AddOperator
-	(*RemoveOperator)(nil),          // 60: netbank.journal.RemoveOperator
-	(*SetApprovalRule)(nil),         // 61: netbank.journal.SetApprovalRule
-	(*DecideRequest)(nil),           // 62: netbank.journal.DecideRequest
-	(*SignOutOfConsole)(nil),        // 63: netbank.journal.SignOutOfConsole
-	(*NoteBackup)(nil),              // 64: netbank.journal.NoteBackup
-	(*NoteArchive)(nil),             // 65: netbank.journal.NoteArchive
-	(*Arrive)(nil),                  // 66: netbank.journal.Arrive
-	(*Enter)(nil),                   // 67: netbank.journal.Enter
-	(*MoveLine)(nil),                // 68: netbank.journal.MoveLine
-	(*FindLimit)(nil),               // 69: netbank.journal.FindLimit
-	(*RecordCoreProfile)(nil),       // 70: netbank.journal.RecordCoreProfile
-	(*PutPolicy)(nil),               // 71: netbank.journal.PutPolicy
-	(*Weight)(nil),                  // 72: netbank.journal.Weight
-	(*SendCode)(nil),                // 73: netbank.journal.SendCode
-	(*PutPasskey)(nil),              // 74: netbank.journal.PutPasskey
-	(*SignInByPasskey)(nil),         // 75: netbank.journal.SignInByPasskey
-	(*DropPasskey)(nil),             // 76: netbank.journal.DropPasskey
-	(*ResetFactors)(nil),            // 77: netbank.journal.ResetFactors
-	(*ReplacePassword)(nil),         // 78: netbank.journal.ReplacePassword
-	(*CloseContradictions)(nil),     // 79: netbank.journal.CloseContradictions
-	(*CloseManyContradictions)(nil), // 80: netbank.journal.CloseManyContradictions
-	(*ReleaseHold)(nil),             // 81: netbank.journal.ReleaseHold
-	(*Coverage)(nil),                // 82: netbank.journal.Coverage
-	(*ListDifferences)(nil),         // 83: netbank.journal.ListDifferences
-	(*Difference)(nil),              // 84: netbank.journal.Difference
-	(*Reconciled)(nil),              // 85: netbank.journal.Reconciled
-	(*Resolve)(nil),                 // 86: netbank.journal.Resolve
-	(*ApproveResolution)(nil),       // 87: netbank.journal.ApproveResolution
-	(*BlockCustomer)(nil),           // 88: netbank.journal.BlockCustomer
-	(*RecoverCustomer)(nil),         // 89: netbank.journal.RecoverCustomer
-	(*Reseal)(nil),                  // 90: netbank.journal.Reseal
-	(*CreateMandate)(nil),           // 91: netbank.journal.CreateMandate
-	(*PeriodicLimit)(nil),           // 92: netbank.journal.PeriodicLimit
-	(*ConsentMandate)(nil),          // 93: netbank.journal.ConsentMandate
-	(*ActivateMandate)(nil),         // 94: netbank.journal.ActivateMandate
-	(*RevokeMandate)(nil),           // 95: netbank.journal.RevokeMandate
-	(*ExpireMandates)(nil),          // 96: netbank.journal.ExpireMandates
-	(*Express)(nil),                 // 97: netbank.journal.Express
-	(*SetDailyLimit)(nil),           // 98: netbank.journal.SetDailyLimit
-	(*SetBankLimits)(nil),           // 99: netbank.journal.SetBankLimits
-	(*BankLimit)(nil),               // 100: netbank.journal.BankLimit
-	(*PutRetention)(nil),            // 101: netbank.journal.PutRetention
-	(*Plan)(nil),                    // 102: netbank.journal.Plan
-	(*PutPlan)(nil),                 // 103: netbank.journal.PutPlan
-	(*ActivatePlan)(nil),            // 104: netbank.journal.ActivatePlan
-	(*ApprovePlan)(nil),             // 105: netbank.journal.ApprovePlan
-	(*DeactivatePlan)(nil),          // 106: netbank.journal.DeactivatePlan
-	(*NoticeCampaign)(nil),          // 107: netbank.journal.NoticeCampaign
-	(*CampaignStep)(nil),            // 108: netbank.journal.CampaignStep
-	(*DecideCampaign)(nil),          // 109: netbank.journal.DecideCampaign
-	(*CancelCampaign)(nil),          // 110: netbank.journal.CancelCampaign
-	(*RecordNodeCapacity)(nil),      // 111: netbank.journal.RecordNodeCapacity
-	(*StartStatistics)(nil),         // 112: netbank.journal.StartStatistics
-	(*CountRefusals)(nil),           // 113: netbank.journal.CountRefusals
-	(*Refusals)(nil),                // 114: netbank.journal.Refusals
-	(*RecordMinute)(nil),            // 115: netbank.journal.RecordMinute
+	(*Deny)(nil),                    // 19: netbank.journal.Deny
+	(*Authorise)(nil),               // 20: netbank.journal.Authorise
+	(*Proof)(nil),                   // 21: netbank.journal.Proof
+	(*NotSent)(nil),                 // 22: netbank.journal.NotSent
+	(*Settle)(nil),                  // 23: netbank.journal.Settle
+	(*RecordAnswer)(nil),            // 24: netbank.journal.RecordAnswer
+	(*Recheck)(nil),                 // 25: netbank.journal.Recheck
+	(*MarkInDoubt)(nil),             // 26: netbank.journal.MarkInDoubt
+	(*BeginReversal)(nil),           // 27: netbank.journal.BeginReversal
+	(*Reversed)(nil),                // 28: netbank.journal.Reversed
+	(*Expire)(nil),                  // 29: netbank.journal.Expire
+	(*Attempt)(nil),                 // 30: netbank.journal.Attempt
+	(*NoteFailures)(nil),            // 31: netbank.journal.NoteFailures
+	(*NoticesSent)(nil),             // 32: netbank.journal.NoticesSent
+	(*FactorPassed)(nil),            // 33: netbank.journal.FactorPassed
+	(*SignIn)(nil),                  // 34: netbank.journal.SignIn
+	(*ChangePassword)(nil),          // 35: netbank.journal.ChangePassword
+	(*ResetPassword)(nil),           // 36: netbank.journal.ResetPassword
+	(*Freeze)(nil),                  // 37: netbank.journal.Freeze
+	(*RehashPassword)(nil),          // 38: netbank.journal.RehashPassword
+	(*EndSession)(nil),              // 39: netbank.journal.EndSession
+	(*Unlock)(nil),                  // 40: netbank.journal.Unlock
+	(*OutboxDone)(nil),              // 41: netbank.journal.OutboxDone
+	(*ResendNotice)(nil),            // 42: netbank.journal.ResendNotice
+	(*ResumeWebhooks)(nil),          // 43: netbank.journal.ResumeWebhooks
+	(*Prune)(nil),                   // 44: netbank.journal.Prune
+	(*Contradiction)(nil),           // 45: netbank.journal.Contradiction
+	(*BumpEpoch)(nil),               // 46: netbank.journal.BumpEpoch
+	(*RaiseReferenceRange)(nil),     // 47: netbank.journal.RaiseReferenceRange
+	(*PutAuthority)(nil),            // 48: netbank.journal.PutAuthority
+	(*IssueFrom)(nil),               // 49: netbank.journal.IssueFrom
+	(*DropAuthority)(nil),           // 50: netbank.journal.DropAuthority
+	(*PutToken)(nil),                // 51: netbank.journal.PutToken
+	(*Enrol)(nil),                   // 52: netbank.journal.Enrol
+	(*PutNode)(nil),                 // 53: netbank.journal.PutNode
+	(*RemoveNode)(nil),              // 54: netbank.journal.RemoveNode
+	(*PutWish)(nil),                 // 55: netbank.journal.PutWish
+	(*ApproveWish)(nil),             // 56: netbank.journal.ApproveWish
+	(*LapseWishes)(nil),             // 57: netbank.journal.LapseWishes
+	(*DrainNode)(nil),               // 58: netbank.journal.DrainNode
+	(*Note)(nil),                    // 59: netbank.journal.Note
+	(*AddOperator)(nil),             // 60: netbank.journal.AddOperator
+	(*RemoveOperator)(nil),          // 61: netbank.journal.RemoveOperator
+	(*SetApprovalRule)(nil),         // 62: netbank.journal.SetApprovalRule
+	(*DecideRequest)(nil),           // 63: netbank.journal.DecideRequest
+	(*SignOutOfConsole)(nil),        // 64: netbank.journal.SignOutOfConsole
+	(*NoteBackup)(nil),              // 65: netbank.journal.NoteBackup
+	(*NoteArchive)(nil),             // 66: netbank.journal.NoteArchive
+	(*Arrive)(nil),                  // 67: netbank.journal.Arrive
+	(*Enter)(nil),                   // 68: netbank.journal.Enter
+	(*MoveLine)(nil),                // 69: netbank.journal.MoveLine
+	(*FindLimit)(nil),               // 70: netbank.journal.FindLimit
+	(*RecordCoreProfile)(nil),       // 71: netbank.journal.RecordCoreProfile
+	(*PutPolicy)(nil),               // 72: netbank.journal.PutPolicy
+	(*Weight)(nil),                  // 73: netbank.journal.Weight
+	(*SendCode)(nil),                // 74: netbank.journal.SendCode
+	(*PutPasskey)(nil),              // 75: netbank.journal.PutPasskey
+	(*SignInByPasskey)(nil),         // 76: netbank.journal.SignInByPasskey
+	(*DropPasskey)(nil),             // 77: netbank.journal.DropPasskey
+	(*ResetFactors)(nil),            // 78: netbank.journal.ResetFactors
+	(*ReplacePassword)(nil),         // 79: netbank.journal.ReplacePassword
+	(*CloseContradictions)(nil),     // 80: netbank.journal.CloseContradictions
+	(*CloseManyContradictions)(nil), // 81: netbank.journal.CloseManyContradictions
+	(*ReleaseHold)(nil),             // 82: netbank.journal.ReleaseHold
+	(*Coverage)(nil),                // 83: netbank.journal.Coverage
+	(*ListDifferences)(nil),         // 84: netbank.journal.ListDifferences
+	(*Difference)(nil),              // 85: netbank.journal.Difference
+	(*Reconciled)(nil),              // 86: netbank.journal.Reconciled
+	(*Resolve)(nil),                 // 87: netbank.journal.Resolve
+	(*ApproveResolution)(nil),       // 88: netbank.journal.ApproveResolution
+	(*BlockCustomer)(nil),           // 89: netbank.journal.BlockCustomer
+	(*RecoverCustomer)(nil),         // 90: netbank.journal.RecoverCustomer
+	(*Reseal)(nil),                  // 91: netbank.journal.Reseal
+	(*CreateMandate)(nil),           // 92: netbank.journal.CreateMandate
+	(*PeriodicLimit)(nil),           // 93: netbank.journal.PeriodicLimit
+	(*ConsentMandate)(nil),          // 94: netbank.journal.ConsentMandate
+	(*ActivateMandate)(nil),         // 95: netbank.journal.ActivateMandate
+	(*RevokeMandate)(nil),           // 96: netbank.journal.RevokeMandate
+	(*ExpireMandates)(nil),          // 97: netbank.journal.ExpireMandates
+	(*Express)(nil),                 // 98: netbank.journal.Express
+	(*SetDailyLimit)(nil),           // 99: netbank.journal.SetDailyLimit
+	(*SetBankLimits)(nil),           // 100: netbank.journal.SetBankLimits
+	(*BankLimit)(nil),               // 101: netbank.journal.BankLimit
+	(*PutRetention)(nil),            // 102: netbank.journal.PutRetention
+	(*Plan)(nil),                    // 103: netbank.journal.Plan
+	(*PutPlan)(nil),                 // 104: netbank.journal.PutPlan
+	(*ActivatePlan)(nil),            // 105: netbank.journal.ActivatePlan
+	(*ApprovePlan)(nil),             // 106: netbank.journal.ApprovePlan
+	(*DeactivatePlan)(nil),          // 107: netbank.journal.DeactivatePlan
+	(*NoticeCampaign)(nil),          // 108: netbank.journal.NoticeCampaign
+	(*CampaignStep)(nil),            // 109: netbank.journal.CampaignStep
+	(*DecideCampaign)(nil),          // 110: netbank.journal.DecideCampaign
+	(*CancelCampaign)(nil),          // 111: netbank.journal.CancelCampaign
+	(*RecordNodeCapacity)(nil),      // 112: netbank.journal.RecordNodeCapacity
+	(*StartStatistics)(nil),         // 113: netbank.journal.StartStatistics
+	(*CountRefusals)(nil),           // 114: netbank.journal.CountRefusals
+	(*Refusals)(nil),                // 115: netbank.journal.Refusals
+	(*RecordMinute)(nil),            // 116: netbank.journal.RecordMinute
 }
 var file_journal_proto_depIdxs = []int32{
 	10,  // 0: netbank.journal.Batch.commands:type_name -> netbank.journal.Command
@@ -10954,135 +11075,137 @@ var file_journal_proto_depIdxs = []int32{
 	16,  // 4: netbank.journal.Command.put_key:type_name -> netbank.journal.PutKey
 	17,  // 5: netbank.journal.Command.create_payment:type_name -> netbank.journal.CreatePayment
 	18,  // 6: netbank.journal.Command.cancel_payment:type_name -> netbank.journal.CancelPayment
-	19,  // 7: netbank.journal.Command.authorise:type_name -> netbank.journal.Authorise
-	21,  // 8: netbank.journal.Command.not_sent:type_name -> netbank.journal.NotSent
-	22,  // 9: netbank.journal.Command.settle:type_name -> netbank.journal.Settle
-	25,  // 10: netbank.journal.Command.mark_in_doubt:type_name -> netbank.journal.MarkInDoubt
-	26,  // 11: netbank.journal.Command.begin_reversal:type_name -> netbank.journal.BeginReversal
-	27,  // 12: netbank.journal.Command.reversed:type_name -> netbank.journal.Reversed
-	28,  // 13: netbank.journal.Command.expire:type_name -> netbank.journal.Expire
-	29,  // 14: netbank.journal.Command.attempt:type_name -> netbank.journal.Attempt
-	30,  // 15: netbank.journal.Command.note_failures:type_name -> netbank.journal.NoteFailures
-	31,  // 16: netbank.journal.Command.notices_sent:type_name -> netbank.journal.NoticesSent
-	33,  // 17: netbank.journal.Command.sign_in:type_name -> netbank.journal.SignIn
-	38,  // 18: netbank.journal.Command.end_session:type_name -> netbank.journal.EndSession
-	39,  // 19: netbank.journal.Command.unlock:type_name -> netbank.journal.Unlock
-	40,  // 20: netbank.journal.Command.outbox_done:type_name -> netbank.journal.OutboxDone
-	43,  // 21: netbank.journal.Command.prune:type_name -> netbank.journal.Prune
-	44,  // 22: netbank.journal.Command.contradiction:type_name -> netbank.journal.Contradiction
-	45,  // 23: netbank.journal.Command.bump_epoch:type_name -> netbank.journal.BumpEpoch
-	46,  // 24: netbank.journal.Command.raise_reference_range:type_name -> netbank.journal.RaiseReferenceRange
-	32,  // 25: netbank.journal.Command.factor_passed:type_name -> netbank.journal.FactorPassed
-	47,  // 26: netbank.journal.Command.put_authority:type_name -> netbank.journal.PutAuthority
-	48,  // 27: netbank.journal.Command.issue_from:type_name -> netbank.journal.IssueFrom
-	49,  // 28: netbank.journal.Command.drop_authority:type_name -> netbank.journal.DropAuthority
-	50,  // 29: netbank.journal.Command.put_token:type_name -> netbank.journal.PutToken
-	51,  // 30: netbank.journal.Command.enrol:type_name -> netbank.journal.Enrol
-	52,  // 31: netbank.journal.Command.put_node:type_name -> netbank.journal.PutNode
-	53,  // 32: netbank.journal.Command.remove_node:type_name -> netbank.journal.RemoveNode
-	54,  // 33: netbank.journal.Command.put_wish:type_name -> netbank.journal.PutWish
-	55,  // 34: netbank.journal.Command.approve_wish:type_name -> netbank.journal.ApproveWish
-	56,  // 35: netbank.journal.Command.lapse_wishes:type_name -> netbank.journal.LapseWishes
-	57,  // 36: netbank.journal.Command.drain_node:type_name -> netbank.journal.DrainNode
-	58,  // 37: netbank.journal.Command.note:type_name -> netbank.journal.Note
-	59,  // 38: netbank.journal.Command.add_operator:type_name -> netbank.journal.AddOperator
-	60,  // 39: netbank.journal.Command.remove_operator:type_name -> netbank.journal.RemoveOperator
-	61,  // 40: netbank.journal.Command.set_approval_rule:type_name -> netbank.journal.SetApprovalRule
-	62,  // 41: netbank.journal.Command.decide_request:type_name -> netbank.journal.DecideRequest
-	63,  // 42: netbank.journal.Command.sign_out_of_console:type_name -> netbank.journal.SignOutOfConsole
-	66,  // 43: netbank.journal.Command.arrive:type_name -> netbank.journal.Arrive
-	67,  // 44: netbank.journal.Command.enter:type_name -> netbank.journal.Enter
-	70,  // 45: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
-	68,  // 46: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
-	69,  // 47: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
-	73,  // 48: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
-	74,  // 49: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
-	76,  // 50: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
-	77,  // 51: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
-	78,  // 52: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
-	35,  // 53: netbank.journal.Command.reset_password:type_name -> netbank.journal.ResetPassword
-	36,  // 54: netbank.journal.Command.freeze:type_name -> netbank.journal.Freeze
-	34,  // 55: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
-	71,  // 56: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
-	79,  // 57: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
-	88,  // 58: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
-	89,  // 59: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
-	90,  // 60: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
-	23,  // 61: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
-	24,  // 62: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
-	83,  // 63: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
-	85,  // 64: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
-	81,  // 65: netbank.journal.Command.release_hold:type_name -> netbank.journal.ReleaseHold
-	80,  // 66: netbank.journal.Command.close_many_contradictions:type_name -> netbank.journal.CloseManyContradictions
-	86,  // 67: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
-	87,  // 68: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
-	91,  // 69: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
-	93,  // 70: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
-	94,  // 71: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
-	95,  // 72: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
-	96,  // 73: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
-	97,  // 74: netbank.journal.Command.express:type_name -> netbank.journal.Express
-	98,  // 75: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
-	99,  // 76: netbank.journal.Command.set_bank_limits:type_name -> netbank.journal.SetBankLimits
-	101, // 77: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
-	112, // 78: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
-	113, // 79: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
-	115, // 80: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
-	103, // 81: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
-	104, // 82: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
-	105, // 83: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
-	106, // 84: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
-	107, // 85: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
-	109, // 86: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
-	110, // 87: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
-	111, // 88: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
-	64,  // 89: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
-	65,  // 90: netbank.journal.Command.note_archive:type_name -> netbank.journal.NoteArchive
-	41,  // 91: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
-	42,  // 92: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
-	37,  // 93: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
-	75,  // 94: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
-	13,  // 95: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
-	0,   // 96: netbank.journal.PutPartner.webhook_events:type_name -> netbank.journal.WebhookEvents
-	15,  // 97: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
-	1,   // 98: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
-	2,   // 99: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
-	2,   // 100: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
-	3,   // 101: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
-	4,   // 102: netbank.journal.Settle.source:type_name -> netbank.journal.Source
-	4,   // 103: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
-	2,   // 104: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
-	29,  // 105: netbank.journal.NoteFailures.failures:type_name -> netbank.journal.Attempt
-	2,   // 106: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
-	75,  // 107: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
-	5,   // 108: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
-	3,   // 109: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
-	6,   // 110: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
-	6,   // 111: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
-	7,   // 112: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
-	7,   // 113: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
-	72,  // 114: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
-	20,  // 115: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
-	20,  // 116: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
-	20,  // 117: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
-	84,  // 118: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
-	82,  // 119: netbank.journal.Reconciled.coverage:type_name -> netbank.journal.Coverage
-	8,   // 120: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
-	17,  // 121: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
-	92,  // 122: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
-	20,  // 123: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
-	20,  // 124: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
-	100, // 125: netbank.journal.SetBankLimits.changes:type_name -> netbank.journal.BankLimit
-	72,  // 126: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
-	102, // 127: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
-	102, // 128: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
-	108, // 129: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
-	114, // 130: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
-	131, // [131:131] is the sub-list for method output_type
-	131, // [131:131] is the sub-list for method input_type
-	131, // [131:131] is the sub-list for extension type_name
-	131, // [131:131] is the sub-list for extension extendee
-	0,   // [0:131] is the sub-list for field type_name
+	20,  // 7: netbank.journal.Command.authorise:type_name -> netbank.journal.Authorise
+	22,  // 8: netbank.journal.Command.not_sent:type_name -> netbank.journal.NotSent
+	23,  // 9: netbank.journal.Command.settle:type_name -> netbank.journal.Settle
+	26,  // 10: netbank.journal.Command.mark_in_doubt:type_name -> netbank.journal.MarkInDoubt
+	27,  // 11: netbank.journal.Command.begin_reversal:type_name -> netbank.journal.BeginReversal
+	28,  // 12: netbank.journal.Command.reversed:type_name -> netbank.journal.Reversed
+	29,  // 13: netbank.journal.Command.expire:type_name -> netbank.journal.Expire
+	30,  // 14: netbank.journal.Command.attempt:type_name -> netbank.journal.Attempt
+	31,  // 15: netbank.journal.Command.note_failures:type_name -> netbank.journal.NoteFailures
+	32,  // 16: netbank.journal.Command.notices_sent:type_name -> netbank.journal.NoticesSent
+	34,  // 17: netbank.journal.Command.sign_in:type_name -> netbank.journal.SignIn
+	39,  // 18: netbank.journal.Command.end_session:type_name -> netbank.journal.EndSession
+	40,  // 19: netbank.journal.Command.unlock:type_name -> netbank.journal.Unlock
+	41,  // 20: netbank.journal.Command.outbox_done:type_name -> netbank.journal.OutboxDone
+	44,  // 21: netbank.journal.Command.prune:type_name -> netbank.journal.Prune
+	45,  // 22: netbank.journal.Command.contradiction:type_name -> netbank.journal.Contradiction
+	46,  // 23: netbank.journal.Command.bump_epoch:type_name -> netbank.journal.BumpEpoch
+	47,  // 24: netbank.journal.Command.raise_reference_range:type_name -> netbank.journal.RaiseReferenceRange
+	33,  // 25: netbank.journal.Command.factor_passed:type_name -> netbank.journal.FactorPassed
+	48,  // 26: netbank.journal.Command.put_authority:type_name -> netbank.journal.PutAuthority
+	49,  // 27: netbank.journal.Command.issue_from:type_name -> netbank.journal.IssueFrom
+	50,  // 28: netbank.journal.Command.drop_authority:type_name -> netbank.journal.DropAuthority
+	51,  // 29: netbank.journal.Command.put_token:type_name -> netbank.journal.PutToken
+	52,  // 30: netbank.journal.Command.enrol:type_name -> netbank.journal.Enrol
+	53,  // 31: netbank.journal.Command.put_node:type_name -> netbank.journal.PutNode
+	54,  // 32: netbank.journal.Command.remove_node:type_name -> netbank.journal.RemoveNode
+	55,  // 33: netbank.journal.Command.put_wish:type_name -> netbank.journal.PutWish
+	56,  // 34: netbank.journal.Command.approve_wish:type_name -> netbank.journal.ApproveWish
+	57,  // 35: netbank.journal.Command.lapse_wishes:type_name -> netbank.journal.LapseWishes
+	58,  // 36: netbank.journal.Command.drain_node:type_name -> netbank.journal.DrainNode
+	59,  // 37: netbank.journal.Command.note:type_name -> netbank.journal.Note
+	60,  // 38: netbank.journal.Command.add_operator:type_name -> netbank.journal.AddOperator
+	61,  // 39: netbank.journal.Command.remove_operator:type_name -> netbank.journal.RemoveOperator
+	62,  // 40: netbank.journal.Command.set_approval_rule:type_name -> netbank.journal.SetApprovalRule
+	63,  // 41: netbank.journal.Command.decide_request:type_name -> netbank.journal.DecideRequest
+	64,  // 42: netbank.journal.Command.sign_out_of_console:type_name -> netbank.journal.SignOutOfConsole
+	67,  // 43: netbank.journal.Command.arrive:type_name -> netbank.journal.Arrive
+	68,  // 44: netbank.journal.Command.enter:type_name -> netbank.journal.Enter
+	71,  // 45: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
+	69,  // 46: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
+	70,  // 47: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
+	74,  // 48: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
+	75,  // 49: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
+	77,  // 50: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
+	78,  // 51: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
+	79,  // 52: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
+	36,  // 53: netbank.journal.Command.reset_password:type_name -> netbank.journal.ResetPassword
+	37,  // 54: netbank.journal.Command.freeze:type_name -> netbank.journal.Freeze
+	35,  // 55: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
+	72,  // 56: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
+	80,  // 57: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
+	89,  // 58: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
+	90,  // 59: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
+	91,  // 60: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
+	24,  // 61: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
+	25,  // 62: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
+	84,  // 63: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
+	86,  // 64: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
+	82,  // 65: netbank.journal.Command.release_hold:type_name -> netbank.journal.ReleaseHold
+	19,  // 66: netbank.journal.Command.deny:type_name -> netbank.journal.Deny
+	81,  // 67: netbank.journal.Command.close_many_contradictions:type_name -> netbank.journal.CloseManyContradictions
+	87,  // 68: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
+	88,  // 69: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
+	92,  // 70: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
+	94,  // 71: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
+	95,  // 72: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
+	96,  // 73: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
+	97,  // 74: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
+	98,  // 75: netbank.journal.Command.express:type_name -> netbank.journal.Express
+	99,  // 76: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
+	100, // 77: netbank.journal.Command.set_bank_limits:type_name -> netbank.journal.SetBankLimits
+	102, // 78: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
+	113, // 79: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
+	114, // 80: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
+	116, // 81: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
+	104, // 82: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
+	105, // 83: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
+	106, // 84: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
+	107, // 85: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
+	108, // 86: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
+	110, // 87: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
+	111, // 88: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
+	112, // 89: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
+	65,  // 90: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
+	66,  // 91: netbank.journal.Command.note_archive:type_name -> netbank.journal.NoteArchive
+	42,  // 92: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
+	43,  // 93: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
+	38,  // 94: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
+	76,  // 95: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
+	13,  // 96: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
+	0,   // 97: netbank.journal.PutPartner.webhook_events:type_name -> netbank.journal.WebhookEvents
+	15,  // 98: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
+	1,   // 99: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
+	2,   // 100: netbank.journal.Deny.factor:type_name -> netbank.journal.Factor
+	2,   // 101: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
+	2,   // 102: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
+	3,   // 103: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
+	4,   // 104: netbank.journal.Settle.source:type_name -> netbank.journal.Source
+	4,   // 105: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
+	2,   // 106: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
+	30,  // 107: netbank.journal.NoteFailures.failures:type_name -> netbank.journal.Attempt
+	2,   // 108: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
+	76,  // 109: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
+	5,   // 110: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
+	3,   // 111: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
+	6,   // 112: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
+	6,   // 113: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
+	7,   // 114: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
+	7,   // 115: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
+	73,  // 116: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
+	21,  // 117: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
+	21,  // 118: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
+	21,  // 119: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
+	85,  // 120: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
+	83,  // 121: netbank.journal.Reconciled.coverage:type_name -> netbank.journal.Coverage
+	8,   // 122: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
+	17,  // 123: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
+	93,  // 124: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
+	21,  // 125: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
+	21,  // 126: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
+	101, // 127: netbank.journal.SetBankLimits.changes:type_name -> netbank.journal.BankLimit
+	73,  // 128: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
+	103, // 129: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
+	103, // 130: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
+	109, // 131: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
+	115, // 132: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
+	133, // [133:133] is the sub-list for method output_type
+	133, // [133:133] is the sub-list for method input_type
+	133, // [133:133] is the sub-list for extension type_name
+	133, // [133:133] is the sub-list for extension extendee
+	0,   // [0:133] is the sub-list for field type_name
 }
 
 func init() { file_journal_proto_init() }
@@ -11156,6 +11279,7 @@ func file_journal_proto_init() {
 		(*Command_ListDifferences)(nil),
 		(*Command_Reconciled)(nil),
 		(*Command_ReleaseHold)(nil),
+		(*Command_Deny)(nil),
 		(*Command_CloseManyContradictions)(nil),
 		(*Command_Resolve)(nil),
 		(*Command_ApproveResolution)(nil),
@@ -11187,15 +11311,15 @@ func file_journal_proto_init() {
 		(*Command_SignInByPasskey)(nil),
 	}
 	file_journal_proto_msgTypes[5].OneofWrappers = []any{}
-	file_journal_proto_msgTypes[62].OneofWrappers = []any{}
-	file_journal_proto_msgTypes[90].OneofWrappers = []any{}
+	file_journal_proto_msgTypes[63].OneofWrappers = []any{}
+	file_journal_proto_msgTypes[91].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_journal_proto_rawDesc), len(file_journal_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   107,
+			NumMessages:   108,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

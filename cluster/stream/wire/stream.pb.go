@@ -3295,6 +3295,7 @@ type Told struct {
 	Mandates      []*Mandate             `protobuf:"bytes,10,rep,name=mandates,proto3" json:"mandates,omitempty"`
 	StampMs       int64                  `protobuf:"varint,11,opt,name=stamp_ms,json=stampMs,proto3" json:"stamp_ms,omitempty"` // for WHAT_EXPRESS: the journal's time at the lookup
 	Statistics    []byte                 `protobuf:"bytes,12,opt,name=statistics,proto3" json:"statistics,omitempty"`           // an encoded journal.Extract
+	Denied        []uint64               `protobuf:"varint,64,rep,packed,name=denied,proto3" json:"denied,omitempty"`           // its field Denied
 	Campaigns     [][]byte               `protobuf:"bytes,13,rep,name=campaigns,proto3" json:"campaigns,omitempty"`             // encoded, by id
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3410,6 +3411,13 @@ func (x *Told) GetStampMs() int64 {
 func (x *Told) GetStatistics() []byte {
 	if x != nil {
 		return x.Statistics
+	}
+	return nil
+}
+
+func (x *Told) GetDenied() []uint64 {
+	if x != nil {
+		return x.Denied
 	}
 	return nil
 }
@@ -4912,7 +4920,7 @@ const file_stream_proto_rawDesc = "" +
 	"\x04Days\x12\x18\n" +
 	"\apartner\x18\x01 \x01(\rR\apartner\x12\x14\n" +
 	"\x05first\x18\x02 \x01(\x05R\x05first\x12\x12\n" +
-	"\x04next\x18\x03 \x01(\x05R\x04next\"\xfc\x03\n" +
+	"\x04next\x18\x03 \x01(\x05R\x04next\"\x94\x04\n" +
 	"\x04Told\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12\x14\n" +
@@ -4928,7 +4936,8 @@ const file_stream_proto_rawDesc = "" +
 	"\bstamp_ms\x18\v \x01(\x03R\astampMs\x12\x1e\n" +
 	"\n" +
 	"statistics\x18\f \x01(\fR\n" +
-	"statistics\x12\x1c\n" +
+	"statistics\x12\x16\n" +
+	"\x06denied\x18@ \x03(\x04R\x06denied\x12\x1c\n" +
 	"\tcampaigns\x18\r \x03(\fR\tcampaigns\"i\n" +
 	"\x05Place\x12\x13\n" +
 	"\x05at_ms\x18\x01 \x01(\x03R\x04atMs\x12\x14\n" +

@@ -35,6 +35,7 @@ import (
 	"netbank/frontend/ops"
 	"netbank/frontend/partner"
 	"netbank/frontend/partner/webhook"
+	"netbank/frontend/risk"
 	"netbank/frontend/web"
 	"netbank/session"
 	"netbank/session/breached"
@@ -95,6 +96,7 @@ type Agent struct {
 
 	reloaders    []*reloader
 	gateway      atomic.Pointer[message.Gateway]   // nil: there is none
+	risk         atomic.Pointer[risk.Engine]       // nil: there is none
 	notifier     atomic.Pointer[customer.Notifier] // nil until the node serves, and without a gateway
 	notices      atomic.Pointer[notices.Sender]    // the same, and on a worker
 	certificates []*certificate                    // those that the bank renews

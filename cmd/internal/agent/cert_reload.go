@@ -253,7 +253,7 @@ func (a *Agent) reloadFiles() {
 
 // warnings lists what needs an operator's attention at this node, for the list of nodes at the leader.
 func (a *Agent) warnings(s *cluster.Status) []*phrase.Phrase {
-	all := slices.Concat(a.coreAdvice(), a.gatewayAdvice(), a.certificateAdvice(), a.archiveWarnings(), ops.DiskStatusOf(&s.Replica).Phrases())
+	all := slices.Concat(a.coreAdvice(), a.gatewayAdvice(), a.riskAdvice(), a.certificateAdvice(), a.archiveWarnings(), ops.DiskStatusOf(&s.Replica).Phrases())
 	if s.Role == "leader" { // so that every node shows it, also an old one
 		all = append(all, ops.UpgradeOf(s.Upgrade).Phrases()...)
 	}

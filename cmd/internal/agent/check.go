@@ -123,7 +123,9 @@ func (k *checker) checkSecrets() {
 	} else if c.SupportTokenFile == "" && k.config.SupportTokenFile != "" && k.config.SupportTokenFile == k.config.OperatorTokenFile {
 		k.add(SeverityError, "--support-token-file is the same as --operator-token-file; name another file")
 	}
-	_, err := c.gatewayToken()
+	_, err := c.riskToken()
+	k.failed(err)
+	_, err = c.gatewayToken()
 	k.failed(err)
 }
 

@@ -120,7 +120,9 @@ func (k *checker) checkNames(ctx context.Context) {
 		host, _, _ := net.SplitHostPort(address)
 		return host
 	}
-	all := [][2]string{{"--core-oauth-url", c.CoreOAuthURL}, {"--peer-advertise", c.PeerAdvertise}, {"--message-gateway", c.MessageGateway}}
+	all := [][2]string{
+		{"--core-oauth-url", c.CoreOAuthURL}, {"--peer-advertise", c.PeerAdvertise}, {"--message-gateway", c.MessageGateway}, {"--risk-url", c.RiskURL},
+	}
 	for _, one := range c.Each() {
 		all = append(all, [2]string{c.addressFlag(), one.CoreAddress()})
 	}

@@ -105,6 +105,8 @@ type Config struct {
 
 	SecondFactors
 
+	RiskFlags
+
 	EventFlags
 
 	OutboundProxyFlags
@@ -190,7 +192,7 @@ func (c *Config) mistakes() []error {
 	wrong := []error{
 		checkHostPort("--customer-addr", c.CustomerAddr), checkHostPort("--partner-addr", c.PartnerAddr), checkHostPort("--operator-addr", c.OperatorAddr),
 		c.checkOperator(), c.checkCustomerURL(), flagError("--proxy-from", proxies), c.checkCluster(), c.checkAutoscaler(), c.checkFactors(),
-		c.checkPartners(), c.checkEvents(), c.checkArchive(), c.CoreConnection.Check(),
+		c.checkPartners(), c.checkRisk(), c.checkEvents(), c.checkArchive(), c.CoreConnection.Check(),
 	}
 	refuse := func(format string, args ...any) { wrong = append(wrong, Usage(format, args...)) }
 	if c.MetricsAddr != "" {

@@ -28,6 +28,7 @@ func (c *Config) settingChecksums() map[string]uint32 {
 		"--core-acquirer": c.CoreAcquirer, "--core-terminal": c.CoreTerminal, "--core-acceptor": c.CoreAcceptor, coreTimeoutKey: c.CoreLimit,
 		"--core-dialect": c.dialectChecksum(), "--core-url": c.CoreURL != "", "--core-refunds": c.refundSettings(),
 		"--message-gateway": c.MessageGateway, "--passkey-domain": c.PasskeyDomain, "--totp-max": totpMax,
+		"--risk-url": c.RiskURL != "", "--risk-timeout": c.RiskTimeout, "--risk-silent-max": c.riskSilentMax(),
 		"--currencies": currencies, "TZ": time.Now().Format("-0700"),
 	} {
 		all[flag] = crc32.ChecksumIEEE(fmt.Append(nil, value))

@@ -55,6 +55,7 @@ func debitOf(d cluster.Debit) coreadapter.Debit {
 		Original:  original,
 		Reference: referenceOf(d.Reference), Account: d.Account, Minor: d.Amount.Minor, Currency: d.Amount.Currency,
 		CreditorAccount: d.CreditorAccount, CreditorName: d.CreditorName, EndToEndID: d.EndToEndID, Remittance: d.Remittance, Differed: d.Differed,
+		Partner: uint32(d.Partner), Channel: d.Kind.String(), Factor: d.Factor,
 	}
 }
 

@@ -34,19 +34,22 @@ func (c *Config) checkFactors() error {
 }
 
 // totpMax returns the limits in minor units. nil means no limits; it occurs only if the flag's default was not applied.
-func (c *Config) totpMax() (map[string]int64, error) {
-	if c.TOTPMax == nil {
+func (c *Config) totpMax() (map[string]int64, error) { return amountsOf("--totp-max", c.TOTPMax) }
+
+// amountsOf reads a flag with amounts by currency into minor units. nil stays nil.
+func amountsOf(flag string, amounts []string) (map[string]int64, error) {
+	if amounts == nil {
 		return nil, nil
 	}
-	most := make(map[string]int64, len(c.TOTPMax))
-	for _, one := range c.TOTPMax {
+	most := make(map[string]int64, len(amounts))
+	for _, one := range amounts {
 		currency, amount, _ := strings.Cut(one, "=")
 		if _, ok := money.Exponent(currency); !ok {
-			return nil, Usage("--totp-max: %.40q has no supported currency; write for example CNY=1000.00,EUR=30.00", one)
+			return nil, Usage("%s: %.40q has no supported currency; write for example CNY=1000.00,EUR=30.00", flag, one)
 		}
 		minor, err := money.Parse(amount, currency)
 		if err != nil && amount != "0" {
-			return nil, Usage("--totp-max: %w", err)
+			return nil, flagError(flag, err)
 		}
 		most[currency] = minor
 	}

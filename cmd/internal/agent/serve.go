@@ -27,9 +27,13 @@ func (a *Agent) serve(ctx context.Context, d *listeners, ready func()) error {
 	if err != nil {
 		return err
 	}
+	if err := a.openRisk(); err != nil {
+		return err
+	}
 	pages, err := customer.New(customer.Config{
 		Bank: a.node, Sessions: a.sessions, BankName: c.BankName, Brand: a.brand, PublicURL: c.CustomerURL, Registerer: a.registry, Logger: a.logger, Location: time.Local, Line: c.hasLine(),
 		Messages: messages, TOTPMax: totpMax, Hidden: c.hidesCustomers(), Maintenance: a.maintenanceEnds, ConfirmWait: c.ConfirmWait,
+		Risk: a.risk.Load(),
 	})
 	if err != nil {
 		return &Error{Code: ExitUsage, Err: err}
@@ -136,7 +140,7 @@ func (a *Agent) openPartner() (err error) {
 	a.api, err = partner.New(partner.Config{
 		Bank: a.node, Links: a.sessions, PartnerKeys: a.signer, Logger: a.logger, Registerer: a.registry, PublicURL: a.config.CustomerURL,
 		Outages: a.plannedOutages, Sheds: a.shedder.Sheds, Verdict: a.monitor.Verdict, Mandates: a.node, Campaigns: a.node, Reports: a.reports(), Location: time.Local,
-		Currencies: currencies,
+		Currencies: currencies, Risk: a.risk.Load(),
 	})
 	return err
 }

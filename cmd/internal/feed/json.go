@@ -25,7 +25,7 @@ func (p *Page) AppendJSON(to []byte) []byte {
 			l = strconv.AppendInt(l.key("amountMinor"), e.Amount.Minor, 10)
 		}
 		l = l.word("currency", e.Amount.Currency).number("partner", uint64(e.Partner)).number("customer", uint64(e.Customer))
-		l = l.word("reference", e.Reference).word("factor", e.Factor).word("reason", e.Reason)
+		l = l.word("reference", e.Reference).word("factor", e.Factor).word("reason", e.Reason).text("rule", e.Rule)
 		l = l.text("verb", e.Verb).text("operator", e.Operator).text("approver", e.Approver).text("holder", e.Holder)
 		l = l.number("number", e.Number).number("request", e.Request).number("node", uint64(e.Node))
 		if e.From != 0 || e.To != 0 {

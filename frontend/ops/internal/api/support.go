@@ -74,15 +74,20 @@ type Case struct {
 	RRN       string   `json:"rrn,omitempty"`                    // the core's reference
 	Payments  []Match  `json:"payments,omitempty"`               // those among Matches
 	// HostReference is field 37 of the core's answer, if that is not RRN.
-	HostReference string `json:"hostReference,omitempty"`
+	HostReference string  `json:"hostReference,omitempty"`
+	Denial        *Denial `json:"denial,omitempty"` // by the risk check
 
 	MeaningPhrase *phrase.Phrase `json:"meaningPhrase,omitempty"`
 }
 
 // Facts says what a payment has beyond Explained, or describes the mandate that was looked up.
 func (c *Case) Facts() (all []Fact) {
+	if d := c.Denial; d != nil {
+		all = append(all, Fact{"Risk check", fmt.Sprintf("denied the %s of customer %d (factor: %s)", d.Kind, d.Customer, d.Factor)})
+		all = append(all, Fact{"Rule", cmp.Or(d.Rule, "none was given")})
+	}
 	if c.Kind == journal.KindMandate.String() && c.Mandate != nil {
-		return c.Mandate.Facts()
+		return append(all, c.Mandate.Facts()...)
 	}
 	if c.Order != "" {
 		all = append(all, Fact{"Order", c.Order})

@@ -16,9 +16,10 @@ const eventsPerPage = 100
 type eventsView struct {
 	Problem *api.Problem
 	Search  string
-	Events  []eventView // newest first
-	Older   string      // the address of the next page; empty: there is none
-	Capped  bool        // the API has left out older events
+	Events  []eventView  // newest first
+	Older   string       // the address of the next page; empty: there is none
+	Denials []api.Denial // on the first page, unless it shows a search
+	Capped  bool         // the API has left out older events
 }
 
 type eventView struct {
@@ -45,6 +46,11 @@ func (p *Console) eventsPage(w http.ResponseWriter, r *http.Request) {
 		v.Events = append(v.Events, e)
 	}
 	v.Capped = v.Older == "" && len(log.Acts) >= api.ActsMax
+	if v.Problem == nil && before == 0 && v.Search == "" {
+		var latest api.Denials
+		v.Problem = p.get(r, "/api/v1/denials", &latest)
+		v.Denials = latest.Denials
+	}
 	p.render(w, r, statusCode(v.Problem), "events", &v)
 }
 
