@@ -26,6 +26,8 @@ type Demo struct {
 	Core      Core       `json:"core"`
 	Shop      Shop       `json:"shop"`
 	Customers []Identity `json:"customers"`
+	// Sandbox is missing if the bank is none.
+	Sandbox Sandbox `json:"sandbox,omitzero"`
 	// Balancer and Nodes are present only for a cluster.
 	Balancer *Balancer `json:"balancer,omitempty"`
 	Nodes    []Node    `json:"nodes,omitempty"`
@@ -68,6 +70,13 @@ type Partner struct {
 	Key             string `json:"key"`  // PEM file with the key of that certificate
 	RedirectURI     string `json:"redirectURI"`
 	NotificationURI string `json:"notificationURI"` // an address at which the reader of this file may listen
+	// WebhookSecret verifies the signatures v1 of Standard Webhooks. Only a sandbox has one.
+	WebhookSecret string `json:"webhookSecret,omitempty"`
+}
+
+// Sandbox is what the bank offers to partners' developers: see docs/sandbox.md.
+type Sandbox struct {
+	URL string `json:"url"` // of the API reference; it ends with a slash, and the call "confirm" is below it
 }
 
 // Operator is the operator's port.

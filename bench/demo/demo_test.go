@@ -45,7 +45,7 @@ func TestSchemaNamesEveryField(t *testing.T) {
 	if err := json.Unmarshal(text, &schema); err != nil {
 		t.Fatal(err)
 	}
-	written, err := json.Marshal(Demo{Balancer: new(Balancer), Nodes: []Node{{}}})
+	written, err := json.Marshal(Demo{Balancer: new(Balancer), Nodes: []Node{{}}, Sandbox: Sandbox{URL: "/"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,8 +54,8 @@ func TestSchemaNamesEveryField(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name := range fields {
-		ofClusters := name == "balancer" || name == "nodes"
-		if _, ok := schema.Properties[name]; !ok || slices.Contains(schema.Required, name) == ofClusters {
+		optional := name == "balancer" || name == "nodes" || name == "sandbox"
+		if _, ok := schema.Properties[name]; !ok || slices.Contains(schema.Required, name) == optional {
 			t.Errorf("schema.json does not require %q as the file has it", name)
 		}
 	}

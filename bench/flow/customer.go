@@ -94,6 +94,8 @@ type Customer struct {
 	Last     string // status and path of the last page shown, such as "503 /pay/…/busy", without the query
 	// ActivationCode is the code in the way back to the merchant where Consent has last ended; empty if there was none.
 	ActivationCode string
+	// Back is the way back to the merchant on the last page that has told an outcome.
+	Back string
 	// Consent needs one of these two. Pay uses the passkey wherever a page asks for one.
 	Inbox   Inbox
 	Passkey PasskeyDevice
@@ -461,7 +463,7 @@ func (c *Customer) told(p *Page) Told {
 		if err != nil || u.Query().Get("paymentId") == "" {
 			continue
 		}
-		c.ActivationCode = u.Query().Get("code")
+		c.Back, c.ActivationCode = link, u.Query().Get("code")
 		switch failure := u.Query().Get("error"); failure {
 		case "":
 			return ToldSettled

@@ -22,6 +22,7 @@ import (
 	"netbank/cmd/internal/lab/benchmark"
 	"netbank/cmd/internal/lab/chaos"
 	"netbank/cmd/internal/lab/rush"
+	"netbank/cmd/internal/lab/sandbox"
 	"netbank/cmd/internal/lab/simulate"
 	"netbank/core-adapter/simulated"
 	"netbank/frontend/ops"
@@ -149,6 +150,7 @@ type labBank struct {
 	DemoFile      string  `help:"File with the customers whose codes the demo phone shows." type:"path"`
 	ClockFile     string  `help:"File with the error of the bank's clock, such as 8s; it can be changed at any time." type:"path"`
 	WorkerSignIns float64 `help:"The most passwords that a worker checks per second, to simulate separate machines. 0: no limit."`
+	Sandbox       bool    `help:"Give the sandbox's amounts their special meaning, and accept return addresses on localhost."`
 	WhileLocked   string  `help:"Stop this node when nobody holds the lock on this file any more." type:"path"`
 	Verbose       bool    `help:"Also log debug messages."`
 }
@@ -178,6 +180,10 @@ func (b *labBank) Run() error {
 		b.Lab.Operator["/demo-phone"] = phone
 	}
 	again := []string{"bank", "--password-hash=" + b.PasswordHash, "--admission=" + b.Admission, fmt.Sprintf("--verbose=%v", b.Verbose), fmt.Sprintf("--worker-sign-ins=%v", b.WorkerSignIns)}
+	if b.Sandbox {
+		sandbox.Configure(&b.Lab)
+		again = append(again, "--sandbox")
+	}
 	for flag, file := range map[string]string{"--demo-file": b.DemoFile, "--clock-file": b.ClockFile, "--while-locked": b.WhileLocked} {
 		if file != "" {
 			again = append(again, flag+"="+file)

@@ -19,6 +19,7 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/verdict"
 	"netbank/frontend/edge"
+	"netbank/frontend/partner/callback"
 	"netbank/frontend/report"
 	"netbank/frontend/risk"
 )
@@ -143,6 +144,8 @@ type Config struct {
 	Location *time.Location
 	// PublicURL is the address of the customer pages, such as https://pay.bank.example. A slash at its end is ignored.
 	PublicURL string
+	// RedirectURIs are return addresses that every partner may use besides its own. They are meant for a sandbox.
+	RedirectURIs callback.Registered
 	// Outages returns the planned outages; nil means that there are none.
 	Outages func() []Outage
 	// Sheds reports whether to refuse a payment because this node's processors are needed for customers who are already
@@ -222,7 +225,7 @@ func New(cfg Config) (*API, error) {
 	if a.outages == nil {
 		a.outages = func() []Outage { return nil }
 	}
-	a.partners = newRegistry(cfg.Bank, a.limits, cfg.Logger)
+	a.partners = newRegistry(cfg.Bank, a.limits, cfg.RedirectURIs, cfg.Logger)
 	a.creates = newSingleflight(a.limits)
 	a.fingerprint = tlsCaller
 	a.uncertain, a.stop = context.WithCancel(context.Background())

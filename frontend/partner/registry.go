@@ -31,6 +31,7 @@ type partner struct {
 type registry struct {
 	bank   Bank
 	limits Limits
+	shared callback.Registered // Config.RedirectURIs
 	logger *slog.Logger
 
 	mu       sync.Mutex
@@ -38,8 +39,8 @@ type registry struct {
 	quotas   map[journal.PartnerID]*quotas // kept when a record is replaced, and shared by a partner's certificates
 }
 
-func newRegistry(bank Bank, limits Limits, logger *slog.Logger) *registry {
-	return &registry{bank: bank, limits: limits, logger: logger, partners: map[[32]byte]*partner{}, quotas: map[journal.PartnerID]*quotas{}}
+func newRegistry(bank Bank, limits Limits, shared callback.Registered, logger *slog.Logger) *registry {
+	return &registry{bank: bank, limits: limits, shared: shared, logger: logger, partners: map[[32]byte]*partner{}, quotas: map[journal.PartnerID]*quotas{}}
 }
 
 // find returns the caller's partner, as it was registered at most PartnerFresh ago. It returns nil if the certificate
@@ -81,6 +82,7 @@ func (r *registry) readLocked(fingerprint [32]byte, before *partner, now time.Ti
 	}
 	var errs [2]error
 	p.redirects, errs[0] = callback.ParseAll(record.RedirectURIs)
+	p.redirects = append(p.redirects, r.shared...)
 	p.notifications, errs[1] = callback.ParseAll(record.NotificationURIs)
 	for _, err := range errs {
 		if err != nil && before == nil {

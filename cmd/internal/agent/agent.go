@@ -245,6 +245,9 @@ func (a *Agent) openJournal(ctx context.Context) (err error) {
 		AdmissionOff: c.Lab.AdmissionOff, Wall: c.Lab.Wall, Line: c.hasLine(), SignIns: a.signIns, Statistics: true, CacheEntries: c.SessionCache,
 		ReferenceRange: c.ReferenceRange, Registerer: a.registry, Logger: a.logger,
 	}
+	if c.Lab.Core != nil {
+		config.Core = c.Lab.Core(config.Core)
+	}
 	if a.member == nil || !a.member.Worker() {
 		a.feed = a.newFeed()
 		config.Replica.Events = a.feed

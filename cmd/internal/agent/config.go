@@ -26,6 +26,7 @@ import (
 	"netbank/cluster/scaling/expansion"
 	"netbank/frontend/customer"
 	"netbank/frontend/edge"
+	"netbank/frontend/partner"
 	"netbank/session"
 	"netbank/session/derive"
 )
@@ -137,6 +138,18 @@ type Lab struct {
 	WorkerAway time.Duration
 	Wall       func() time.Time        // a clock that may be wrong; nil: time.Now
 	Operator   map[string]http.Handler // further pages of the operator's port
+	// Core, if set, wraps the connection to the core.
+	Core func(cluster.Core) cluster.Core
+	// Partner, if set, changes the configuration of the partner API.
+	Partner func(*partner.Config, *cluster.Node)
+}
+
+// partnerAPI returns the partner API, as the lab wants it.
+func (l *Lab) partnerAPI(node *cluster.Node, c partner.Config) (*partner.API, error) {
+	if l.Partner != nil {
+		l.Partner(&c, node)
+	}
+	return partner.New(c)
 }
 
 // Derive is the hidden command of the process that hashes passwords for the node that started it.

@@ -137,7 +137,7 @@ func (a *Agent) openPartner() (err error) {
 	if err != nil {
 		return err
 	}
-	a.api, err = partner.New(partner.Config{
+	a.api, err = a.config.Lab.partnerAPI(a.node, partner.Config{
 		Bank: a.node, Links: a.sessions, PartnerKeys: a.signer, Logger: a.logger, Registerer: a.registry, PublicURL: a.config.CustomerURL,
 		Outages: a.plannedOutages, Sheds: a.shedder.Sheds, Verdict: a.monitor.Verdict, Mandates: a.node, Campaigns: a.node, Reports: a.reports(), Location: time.Local,
 		Currencies: currencies, Risk: a.risk.Load(),

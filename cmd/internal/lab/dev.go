@@ -52,6 +52,8 @@ type Dev struct {
 	Customers    int    `help:"Number of demo customers." default:"100"`
 	PasswordHash string `help:"standard (argon2id, 19 MiB), or cheap for measurements in which sign-ins should cost little." enum:"standard,cheap" default:"standard"`
 
+	Sandbox bool `help:"Be a sandbox for partners: CNY 5.01 to 5.05 are declined, slow, refused or in doubt, and a call confirms without a browser. Turn it off for loads with random amounts. See docs/sandbox.md." default:"true" negatable:""`
+
 	CoreURL      string        `name:"core-url" help:"Start no core, because your own speaks JSON over HTTP at this URL. See docs/reference/core-http.md."`
 	CorePin      string        `help:"For your own core with TLS: its certificate (PEM file)." type:"path"`
 	CoreCA       string        `name:"core-ca" help:"With --core-url, instead of --core-pin: the authority that signs the core's certificate (PEM file)." type:"path"`
@@ -88,6 +90,8 @@ type Dev struct {
 	BehindAddr string `kong:"-"`
 	// BalancerLog takes the balancer's warnings; nil: standard error.
 	BalancerLog io.Writer `kong:"-"`
+
+	webhookSecret string // of the demo partner; Prepare sets it for a sandbox
 }
 
 // Run runs the bank until it is interrupted.
@@ -203,6 +207,9 @@ func (d *Dev) Prepare() error {
 	if err := agent.EnsureToken(d.path(gatewayToken)); err != nil {
 		return err
 	}
+	if err := d.prepareSandbox(); err != nil {
+		return err
+	}
 	if d.onPostgres() {
 		if err := makeCorePKI(d.path(corePKIDir)); err != nil {
 			return err
@@ -238,6 +245,9 @@ func (d *Dev) NodeArgs(n *harness.Node) []string {
 	}
 	if os.Getenv("NETBANK_LAB_ARCHIVE") == "1" { // not a flag, which the older program of a comparison would refuse
 		args = append(args, "--archive", d.path("archive"))
+	}
+	if d.Sandbox {
+		args = append(args, "--sandbox")
 	}
 	if d.CoreFixed {
 		args = append(args, "--core-fixed")
@@ -309,8 +319,9 @@ func (d *Dev) demoFile() *demo.Demo {
 		Version: demo.Version, Customer: demo.Customer{URL: "http://" + d.CustomerAddr},
 		Partner: demo.Partner{
 			URL: "https://" + d.PartnerAddr, CA: "pki/" + caFile, Cert: "pki/" + programCert, Key: "pki/" + programKey,
-			RedirectURI: site + "/return", NotificationURI: "http://" + d.NotifyAddr + "/webhook",
+			RedirectURI: site + "/return", NotificationURI: "http://" + d.NotifyAddr + "/webhook", WebhookSecret: d.webhookSecret,
 		},
+		Sandbox:  demo.Sandbox{URL: d.sandboxURL()},
 		Operator: demo.Operator{URL: "http://" + d.OperatorAddr, TokenFile: "operator.token"},
 		Core:     demo.Core{Addr: d.CoreAddr, Admin: "http://" + d.CoreAdmin}, Shop: demo.Shop{URL: site}, Customers: people,
 	}
@@ -424,17 +435,20 @@ func (d *Dev) seedCustomers(ctx context.Context, there int) error {
 func (d *Dev) partners() (string, error) {
 	site := "http://" + d.ShopAddr
 	lines := new(strings.Builder)
-	for id, p := range []struct{ name, cert, notify string }{
-		{shop.Name, shopCertFile, site + "/webhook"},
-		{"Demo partner", programCert, "http://" + d.NotifyAddr + "/webhook"},
+	for id, p := range []struct {
+		name, cert, secret string
+		notify             []string
+	}{
+		{shop.Name, shopCertFile, "", []string{site + "/webhook"}},
+		{"Demo partner", programCert, d.webhookSecret, d.notificationURIs()},
 	} {
 		sum, err := fingerprint(d.path("pki", p.cert))
 		if err != nil {
 			return "", err
 		}
 		err = json.NewEncoder(lines).Encode(ops.Partner{
-			ID: uint32(id + 1), Name: p.name, Fingerprints: []string{sum}, RedirectURIs: []string{site + "/return"}, NotificationURIs: []string{p.notify},
-			OpenPaymentsMax: 1_000_000, CreatesPerSecond: 100_000, PollsPerSecond: 1_000_000,
+			ID: uint32(id + 1), Name: p.name, Fingerprints: []string{sum}, RedirectURIs: []string{site + "/return"}, NotificationURIs: p.notify,
+			OpenPaymentsMax: 1_000_000, CreatesPerSecond: 100_000, PollsPerSecond: 1_000_000, WebhookSecret: p.secret,
 			DebitMax: []ops.Amount{{Currency: "CNY", Amount: "1000.00"}}, DebitsPerSecond: 1_000_000,
 		})
 		if err != nil {
@@ -491,7 +505,7 @@ func (d *Dev) welcome(w io.Writer, people []demo.Identity) {
     Partner API                 https://%s
     Certificates for it         %s
     Addresses and keys (JSON)   %s
-
+%s
   In the shop, pay by net-banking, or link your account and pay with one click.
   An order's page refunds it; the bank's My mandates revokes the link.
   Add a passkey on the bank's result page, and pay the next in one touch.
@@ -508,5 +522,5 @@ func (d *Dev) welcome(w io.Writer, people []demo.Identity) {
 %s  Ctrl-C stops everything. Payments are kept in %s.
 
 `, d.asCluster(), d.ShopAddr, people[0].Username, people[1].Username, Password, d.OperatorAddr, d.CustomerAddr, d.OperatorAddr, d.PartnerAddr, shown(d.path("pki")),
-		shown(d.path(demo.Name)), d.SignInLink(), wire, core, d.PasswordHash, d.Admission, d.aboutNodes(), shown(d.DataDir))
+		shown(d.path(demo.Name)), d.aboutSandbox(), d.SignInLink(), wire, core, d.PasswordHash, d.Admission, d.aboutNodes(), shown(d.DataDir))
 }

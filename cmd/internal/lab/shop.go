@@ -44,6 +44,9 @@ func (d *Dev) startShop(failures chan error) (*http.Server, error) {
 	mux := http.NewServeMux() // the message gateway shares the shop's listener
 	mux.Handle("/", pages.Handler())
 	mux.Handle(messagesPath, &gateway{token: token})
+	if err := d.mountSandbox(mux); err != nil {
+		return nil, err
+	}
 	return serve(d.ShopAddr, "--shop-addr", mux, 30*time.Second, func(err error) { failures <- fmt.Errorf("lab: the shop: %w", err) })
 }
 

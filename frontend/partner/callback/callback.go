@@ -26,7 +26,7 @@ var (
 type Address struct {
 	Scheme string // https, or http for a loopback host
 	Host   string // lower case; an IPv6 address keeps its brackets
-	Port   uint16 // 443 or 80 if the text has none
+	Port   uint16 // 443 or 80 if the text has none; in a registered Address, 0 covers every port, and no text gives that
 	Path   string // starts with a slash
 }
 
@@ -178,7 +178,7 @@ func (a Address) Loopback() bool {
 
 // Covers reports whether other has the same origin as a, and a path that is equal to a's or continues it at a slash.
 func (a Address) Covers(other Address) bool {
-	if a.Scheme != other.Scheme || a.Host != other.Host || a.Port != other.Port {
+	if a.Scheme != other.Scheme || a.Host != other.Host || a.Port != other.Port && a.Port != 0 {
 		return false
 	}
 	rest, ok := strings.CutPrefix(other.Path, a.Path)

@@ -59,7 +59,7 @@ const yamlReader = "core-adapter/yamlfile"
 // layer names the part of the house that a package belongs to.
 func layer(path string) string {
 	path = strings.TrimPrefix(path, "netbank/")
-	for _, l := range []string{"cluster/journal", "cluster/gate", "cluster", "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "cmd"} {
+	for _, l := range []string{"cluster/journal", "cluster/gate", "cluster", "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "docs", "cmd"} {
 		if path == l || strings.HasPrefix(path, l+"/") {
 			return l
 		}
@@ -77,14 +77,15 @@ func TestImportsRunOneWay(t *testing.T) {
 		yamlReader:        {},
 		"core-adapter":    {yamlReader},
 		"deploy":          {},
+		"docs":            {},
 		"bench":           {"core-adapter", "cluster/gate"}, // the congestion models and the gate, for simulations in virtual time
-		"cmd":             {"frontend", "session", "cluster", "cluster/journal", "cluster/gate", "core-adapter", "bench", "deploy", yamlReader},
+		"cmd":             {"frontend", "session", "cluster", "cluster/journal", "cluster/gate", "core-adapter", "bench", "deploy", "docs", yamlReader},
 	}
 	for _, p := range list(t, "./...") {
 		from := layer(p.ImportPath)
 		rules, ok := allowed[from]
 		if !ok {
-			t.Errorf("%s belongs to no part of the house; the parts are cmd, frontend, session, cluster, core-adapter, bench and deploy", p.ImportPath)
+			t.Errorf("%s belongs to no part of the house; the parts are cmd, frontend, session, cluster, core-adapter, bench, deploy and docs", p.ImportPath)
 			continue
 		}
 		for _, i := range p.Imports {

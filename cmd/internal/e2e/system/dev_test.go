@@ -53,7 +53,7 @@ func (r *rig) devArgs(room int) []string {
 		"dev", "--node-port=" + strconv.Itoa(ports.ForTest(r.t, room).First), "--control-addr=" + ports.ForTest(r.t, 1).Addrs[0], "--data-dir=" + r.dev.DataDir,
 		"--customer-addr=" + r.dev.CustomerAddr, "--partner-addr=" + r.dev.PartnerAddr, "--operator-addr=" + r.dev.OperatorAddr, "--shop-addr=" + r.dev.ShopAddr,
 		"--notify-addr=" + r.dev.NotifyAddr, "--core-addr=" + r.dev.CoreAddr, "--core-admin=" + r.dev.CoreAdmin, "--core-model=" + r.dev.CoreModel,
-		"--customers=" + strconv.Itoa(r.dev.Customers), "--password-hash=cheap",
+		"--customers=" + strconv.Itoa(r.dev.Customers), "--password-hash=cheap", "--no-sandbox", // loads have all amounts
 	}
 }
 

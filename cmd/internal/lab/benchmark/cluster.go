@@ -58,7 +58,7 @@ func (r *rig) raiseCluster(ctx context.Context, d *lab.Dev, coreCapacity int) (s
 		"--balancer", d.Balancer, "--worker-sign-ins", fmt.Sprint(d.WorkerSignIns), "--totp-max", d.TOTPMax, "--gateway=" + d.Gateway,
 		"--scale-auto=" + d.ScaleAuto, "--campaign-lead=" + d.CampaignLead.String(),
 		fmt.Sprint("--workers-first=", d.WorkersFirst), fmt.Sprint("--core-no-sync=", d.CoreNoSync), fmt.Sprint("--tiers=", d.Tiers),
-		fmt.Sprint("--core-fixed=", d.CoreFixed), fmt.Sprint("--no-cache=", d.NoCache), fmt.Sprint("--no-line=", d.NoLine),
+		fmt.Sprint("--core-fixed=", d.CoreFixed), fmt.Sprint("--no-cache=", d.NoCache), fmt.Sprint("--no-line=", d.NoLine), "--no-sandbox",
 	}
 	// The shop opens last, after the import.
 	limit := harness.ReadyLimit + time.Duration(d.Customers)*importEach
