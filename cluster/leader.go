@@ -63,7 +63,7 @@ type leader struct {
 	pruning         bool
 	sincePrune      int    // commands committed since the last Prune was queued
 	rangedIn        uint64 // the last term in which it was made sure that the journal has reached Config.ReferenceRange
-	countingIn      uint64 // the last term in which it was made sure that the journal counts payments
+	startingIn      uint64 // the term in which a StartStatistics is under way
 	limit           storedLimit
 	expiringTargets bool
 	ceiling         int // the gate's, for the level in force

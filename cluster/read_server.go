@@ -265,6 +265,8 @@ func (r *readSession) handleRequest(a *wire.Ask) error {
 		}
 	case wire.What_WHAT_STATISTICS:
 		r.statistics(a.Days, t)
+	case wire.What_WHAT_STATEMENT, wire.What_WHAT_STATEMENT_PAGE:
+		t.Statement = r.statement(a)
 	case wire.What_WHAT_CAMPAIGNS:
 		t.Campaigns, t.Found = r.campaigns(a.Campaigns)
 	case wire.What_WHAT_USERNAME, wire.What_WHAT_CUSTOMER:

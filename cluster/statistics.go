@@ -31,20 +31,22 @@ func (n *Node) Statistics(f func(journal.Statistics)) error {
 	return err
 }
 
-// startStatistics makes the journal count payments, as soon as all nodes know how.
+// startStatistics makes the journal count payments, and keep statements, each as soon as all nodes know how.
 func (l *leader) startStatistics() {
-	if !l.n.cfg.Statistics || l.countingIn == l.term || l.version < journal.VersionStatistics {
+	if !l.n.cfg.Statistics || l.startingIn == l.term || l.version < journal.VersionStatistics {
 		return
 	}
-	l.countingIn = l.term
-	var since journal.Millis
-	l.n.log.View(func(m *journal.Machine) { since = m.Statistics().Since() })
-	if since == 0 {
-		start := &command.StartStatistics{UtcOffset: int32(journal.OffsetOf(l.n.cfg.Wall()))}
-		c := internalCall(&journal.Command{Body: &command.Command_StartStatistics{StartStatistics: start}})
-		c.urgent, c.onlyInTerm = true, l.term
-		l.queue(c)
+	var counts, keeps bool
+	l.n.log.View(func(m *journal.Machine) { counts, keeps = m.Statistics().Since() != 0, m.KeepsStatements() })
+	statements := l.version >= journal.VersionArchive
+	if counts && (keeps || !statements) {
+		return
 	}
+	start := &command.StartStatistics{UtcOffset: int32(journal.OffsetOf(l.n.cfg.Wall())), Statements: statements}
+	c := internalCall(&journal.Command{Body: &command.Command_StartStatistics{StartStatistics: start}})
+	c.urgent, c.onlyInTerm, l.startingIn = true, l.term, l.term
+	c.done = func(l *leader) { l.startingIn = 0 }
+	l.queue(c)
 }
 
 // refusalCounts holds the refusals that this node has not committed yet.

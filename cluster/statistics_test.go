@@ -23,6 +23,9 @@ func TestStatistics_RefusalsOfAnOutageAreCountedOnceWhenItEnds(t *testing.T) {
 		}
 		r.node.CountRefusal(0, journal.KindRedirect, journal.RefusedBusy, journal.PaymentID{})
 		counted(1)
+		if h, err := r.node.StatementHeadSeen(1, 0); err != nil || h.Since == 0 {
+			t.Errorf("the leader has not begun the statements: %v", err)
+		}
 		r.log.depose(vanishes)
 		for i := range 3000 { // more payments than one command holds
 			r.node.CountRefusal(1, journal.KindRedirect, journal.RefusedUnavailable, journal.PaymentID{1, byte(i), byte(i >> 8)})

@@ -124,6 +124,7 @@ func (r *Report) find(rule, payment, format string, args ...any) {
 // payment is one line of the journal, with what the core and the clients say about it.
 type payment struct {
 	ID       string `json:"paymentId"`
+	Partner  uint32 `json:"partner"`
 	State    string `json:"state"`
 	Status   string `json:"transactionStatus"`
 	Reason   string `json:"reason"`

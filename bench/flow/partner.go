@@ -37,6 +37,7 @@ type Options struct {
 	Conns   int
 	Timeout time.Duration
 	Idle    time.Duration // how long an unused connection is kept
+	BodyMax int           // bytes of a response
 	// ConnectTo is the host:port to connect to instead of the URL's. The certificate must still be for the URL's host.
 	ConnectTo string
 	// Roots are the authorities of customer pages with https; nil: this machine's.
@@ -59,7 +60,7 @@ func (o Options) client(address string, config *tls.Config) *fasthttp.HostClient
 	dialer := &net.Dialer{Timeout: o.Timeout}
 	return &fasthttp.HostClient{
 		Addr: address, IsTLS: config != nil, TLSConfig: config, MaxConns: o.Conns, MaxConnWaitTimeout: o.Timeout,
-		ReadTimeout: o.Timeout, WriteTimeout: o.Timeout, MaxIdleConnDuration: o.Idle, MaxResponseBodySize: BodyMax,
+		ReadTimeout: o.Timeout, WriteTimeout: o.Timeout, MaxIdleConnDuration: o.Idle, MaxResponseBodySize: cmp.Or(o.BodyMax, BodyMax),
 		Dial:                     func(addr string) (net.Conn, error) { return dialer.Dial("tcp", cmp.Or(o.ConnectTo, addr)) },
 		NoDefaultUserAgentHeader: true, DisablePathNormalizing: true,
 	}
@@ -342,6 +343,9 @@ func (p *Partner) delete(path string) (certain bool, err error) {
 
 // Report fetches the report of a month, written as YYYY-MM, and decodes it.
 func (p *Partner) Report(month string, into any) error { return p.get("/v1/reports/"+month, into) }
+
+// Statement decodes the partner's statement of a day, such as 2026-11-11. A long one needs Options.BodyMax.
+func (p *Partner) Statement(date string, into any) error { return p.get("/v1/statements/"+date, into) }
 
 // Keys returns the public keys for the signatures of webhooks.
 func (p *Partner) Keys() ([]ed25519.PublicKey, error) {

@@ -99,7 +99,7 @@ var commandTable = indexByBody(
 	row((*Command).GetRecordNodeCapacity, (*Machine).recordNodeCapacity, VersionStatistics, needsNothing, noSubject),
 
 	// Statistics.
-	row((*Command).GetStartStatistics, (*Machine).startStatistics, VersionStatistics, needsNothing, noSubject),
+	row((*Command).GetStartStatistics, (*Machine).startStatistics, VersionStatistics, startStatisticsNeeds, noSubject),
 	row((*Command).GetCountRefusals, (*Machine).countRefusals, VersionStatistics, needsNothing, noSubject),
 	row((*Command).GetNoteBackup, (*Machine).noteBackup, VersionStatistics, needsNothing, noSubject),
 	row((*Command).GetNoteArchive, (*Machine).noteArchive, VersionArchive, needsNothing, noSubject),

@@ -45,6 +45,9 @@ func (m *Machine) closeContradictions(c *command.CloseContradictions, out *Resul
 		if c.StateStands {
 			act.Detail += detailStands
 		}
+		if some {
+			m.enterDispute(payment)
+		}
 	}
 	if !some {
 		out.Verdict = NotFound
@@ -103,6 +106,7 @@ func (m *Machine) closeReversed(id PaymentID, undone bool) {
 		return d.Payment == id && (d.Said == SaidApproved || d.Said == SaidInDoubt || undone && (d.Said == SaidDebited || d.Said == SaidRefunded))
 	}
 	if len(m.closeWhere(settled, &act)) > 0 {
+		m.enterDispute(id)
 		m.audit(act)
 	}
 }
@@ -141,6 +145,7 @@ func (m *Machine) closeManyContradictions(c *command.CloseManyContradictions, ou
 	}
 	for _, id := range closed {
 		m.markContradicted(id, !c.StateStands)
+		m.enterDispute(id)
 	}
 	if act.Detail = fmt.Sprintf("%d at once", len(closed)); c.Lost {
 		act.Detail += ", of lost payments"

@@ -60,6 +60,7 @@ type tables struct {
 	dailyLimits dailyLimitTable
 	retention   retentionState
 	statistics  statisticsState
+	book        book
 
 	bankLimits BankLimits // immutable; each change replaces it
 	spending   spendingTable
@@ -176,6 +177,7 @@ func (m *Machine) Apply(entryTerm uint64, b *Batch, results []Result, changes []
 		m.now = stamp
 		m.closeMinute()
 		m.turnDay(last)
+		m.closeDays(last)
 		m.advanceIfDue()
 	}
 	m.version, m.termHolds, m.changes = b.Version, entryTerm == b.Term, changes
@@ -313,6 +315,7 @@ func (m *Machine) move(to State, reason Reason) {
 		m.emitPayment(&f.rec)
 		m.announce(&f.rec, from)
 	}
+	m.enterChange(from)
 	if !to.Final() {
 		return
 	}
@@ -321,6 +324,9 @@ func (m *Machine) move(to State, reason Reason) {
 	m.open.remove(f.slot)
 	if p := m.partnerIndex[f.rec.partner]; p != nil {
 		p.open--
+	}
+	if m.Disputed(f.rec.id) {
+		m.enterDispute(f.rec.id)
 	}
 }
 
@@ -383,6 +389,12 @@ const (
 	keyTime        = 't' // + time + key: empty value; sorts the idempotency keys by time
 	keyUsername    = 'u' // + name: a customer's id
 	keyMandateDue  = 'x' // + time + id: empty value; a mandate to expire, or an ended one to drop, at that time
+)
+
+// The keys of statements are described in statement.go.
+const (
+	keyStatementLine = 'J'
+	keyStatement     = 'Y'
 )
 
 // MayBeMissing reports whether look-ups of such a key of the Store often find nothing. The record of a customer is there,
@@ -467,6 +479,7 @@ func (m *Machine) bumpEpoch(c *command.BumpEpoch, out *Result) {
 	if m.version >= VersionCores && c.GetRestored() {
 		m.needs(VersionCores)
 		m.beginHold(at)
+		m.markGap()
 	}
 }
 

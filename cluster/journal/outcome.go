@@ -271,6 +271,7 @@ func outcomeName(o command.Outcome) string {
 // entries make room.
 func (m *Machine) reconcile(word, code string) bool {
 	key := discrepancyKey{payment: m.found.rec.id, outcome: word, code: code}
+	defer m.enterDispute(key.payment)
 	if i, ok := m.contradictionIndex[key]; ok {
 		m.repeated(&m.contradictions[i])
 		return true

@@ -82,6 +82,7 @@ func (m *Machine) unindex(r *paymentRecord) {
 		m.notePruned(r)
 	}
 	m.dropExpressKey(r)
+	m.forgetDispute(r)
 	if r.kind == KindMandate {
 		m.mandates.requests[r.state]--
 	}

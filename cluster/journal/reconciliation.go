@@ -129,6 +129,7 @@ func (m *Machine) listDifferences(c *command.ListDifferences, out *Result) {
 	}
 	for _, same := range refuted {
 		m.repeated(same)
+		m.enterDispute(same.Payment)
 	}
 	for i := range known {
 		m.noteLost(&known[i], true)
@@ -142,6 +143,7 @@ func (m *Machine) listDifferences(c *command.ListDifferences, out *Result) {
 		entry.State, entry.First, entry.Last, entry.Times = standing.State, m.now, m.now, 1
 		m.needs(VersionCores)
 		m.addContradiction(entry)
+		m.enterDispute(entry.Payment)
 	}
 }
 

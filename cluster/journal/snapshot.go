@@ -87,6 +87,12 @@ const (
 	kindSpending
 )
 
+// The records of the statements, since version 16.
+const (
+	kindBook = iota + 90
+	kindBookTotal
+)
+
 // placeOf returns the rank of a kind in a snapshot.
 func placeOf(kind byte) int {
 	if kind == kindEnd {
@@ -125,6 +131,7 @@ type Live struct {
 	spending       spendingState
 	retention      retentionState
 	statistics     statisticsState
+	book           book
 	schedule       *Schedule
 	profile        CoreProfile
 	counters
@@ -153,6 +160,8 @@ func (m *Machine) view() *Live {
 	for _, p := range m.partners {
 		l.partners = append(l.partners, *p)
 	}
+	l.book = m.book
+	l.book.totals = slices.Clone(m.book.totals)
 	return l
 }
 
@@ -258,6 +267,7 @@ func (l *Live) write(w *snapshotWriter, byTOTP []countedTOTP) {
 	writeOldHashes(w, l.oldHashes)
 	l.bankLimits.write(w)
 	l.spending.write(w)
+	l.book.write(w)
 	w.record(kindEnd, nil)
 }
 

@@ -203,6 +203,8 @@ func (t *tables) read(r *snapshotReader) {
 			ok = t.readRedirectShare(&p) && ok
 		case kindStatistics:
 			ok = t.readStatistics(&p) && ok
+		case kindBook, kindBookTotal:
+			ok = t.readBook(kind, &p) && ok
 		case kindPartnerCounts:
 			ok = t.readPartnerCounts(&p, &counted) && ok
 		case kindSchedule, kindPlan, kindActivation, kindCampaign:

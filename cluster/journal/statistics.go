@@ -52,9 +52,13 @@ func (m *Machine) startStatistics(c *command.StartStatistics, out *Result) {
 	switch {
 	case !offset.valid() || m.now == 0:
 		out.Verdict = BadCommand
+		return
 	case m.statistics.since == 0:
 		m.needs(VersionStatistics)
 		m.statistics = statisticsState{since: m.now, offset: offset, minute: m.now - m.now%minute}
+	}
+	if m.version >= VersionArchive && c.GetStatements() && m.book.since == 0 {
+		m.startStatements()
 	}
 }
 

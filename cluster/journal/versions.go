@@ -155,6 +155,13 @@ func authoriseNeeds(c *command.Authorise) versions {
 	return v
 }
 
+func startStatisticsNeeds(c *command.StartStatistics) versions {
+	if c.GetStatements() {
+		return effectiveFrom(VersionArchive)
+	}
+	return firstVersion
+}
+
 func coreProfileNeeds(c *command.RecordCoreProfile) versions {
 	if c.GetTypingMs() != 0 {
 		return effectiveFrom(VersionQueue)

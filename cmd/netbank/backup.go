@@ -225,6 +225,7 @@ func (k *errWriter) Write(p []byte) (int, error) {
 // reply is a response body with a timeout for each read.
 type reply struct {
 	io.ReadCloser
+	header  http.Header
 	timer   *time.Timer
 	stalled *atomic.Bool
 }
@@ -257,7 +258,7 @@ func (o *operator) open(ctx context.Context, path string, cancel func()) (*reply
 		text, _ := io.ReadAll(io.LimitReader(resp.Body, 1<<16))
 		return nil, refusalOf(resp.StatusCode, text)
 	}
-	return &reply{resp.Body, timer, stalled}, nil
+	return &reply{resp.Body, resp.Header, timer, stalled}, nil
 }
 
 func usage(format string, args ...any) error { return agent.Usage(format, args...) }

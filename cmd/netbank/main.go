@@ -65,7 +65,8 @@ type program struct {
 	Approvals     approvalsCommand `cmd:"" help:"List, approve and reject changes that wait for a second operator; turn that rule on or off."`
 	Audit         auditCommand     `cmd:"" help:"List what operators have done, with time and reason."`
 	Events        eventsCommand    `cmd:"" help:"Print or follow the feed of what was committed, as JSON lines."`
-	Report        reportCommand    `cmd:"" help:"Print a month's report: success rates, refusals, latency, availability."`
+	Report        reportCommand    `cmd:"" help:"Print a month's report: amounts, success rates, refusals, latency, availability."`
+	Statement     statementCommand `cmd:"" help:"Print a day's statement: every payment that moved money or is in doubt, with totals."`
 	Payments      payments         `cmd:"" help:"List payments, debits and refunds as JSON, and end those that stay in doubt."`
 	Mandates      mandatesCommand  `cmd:"" help:"List a customer's mandates; show or revoke one."`
 	Retention     retentionCommand `cmd:"" help:"Show or change how long payments and receipts are kept, and how many at most."`

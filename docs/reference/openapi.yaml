@@ -590,6 +590,36 @@ paths:
         '431': {$ref: '#/components/responses/Problem'}
         '500': {$ref: '#/components/responses/Problem'}
         '503': {$ref: '#/components/responses/Refused'}
+  /v1/statements/{date}:
+    get:
+      operationId: getStatement
+      summary: The calling partner's payments, debits and refunds of a day that moved money or are in doubt.
+      description: >
+        Accept chooses JSON (the default), CSV or camt.053. A final day never changes; what becomes known later is a correction on that later day. The
+        answer is streamed, and the connection is cut if it cannot be completed. A day that has not begun, is from before statements began or is no longer
+        kept gets 400 with PERIOD_INVALID. Until all the bank's coordinators are upgraded, the answer is 503 with the reason upgrading.
+      parameters:
+        - {name: date, in: path, required: true, description: "In the bank's time zone.", schema: {type: string, format: date}}
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        '200':
+          description: The statement.
+          headers:
+            Netbank-Statement-Status: {required: true, schema: {type: string, enum: [open, final, incomplete]}}
+            X-Request-ID: {$ref: '#/components/headers/RequestID'}
+            RateLimit: {$ref: '#/components/headers/RateLimit'}
+            RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Statement'}}
+            text/csv: {schema: {type: string, description: "UTF-8 with a byte order mark. The last record is end."}}
+            application/xml: {schema: {type: string, description: "camt.053.001.08."}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '406': {$ref: '#/components/responses/Problem'}
+        '429': {$ref: '#/components/responses/Refused'}
+        '431': {$ref: '#/components/responses/Problem'}
+        '500': {$ref: '#/components/responses/Problem'}
+        '503': {$ref: '#/components/responses/Refused'}
   /v1/reports/{month}:
     get:
       operationId: getReport
@@ -1320,6 +1350,75 @@ components:
       type: object
       required: [minute, count]
       properties: {minute: {type: string, format: date-time}, count: {type: integer, minimum: 1}}
+    ReportAmounts:
+      type: object
+      description: The sums of the month's daily statements in one currency. refund is negative, and net is the sum of the other four.
+      required: [currency, redirect, debit, refund, corrections, net]
+      additionalProperties: false
+      properties:
+        partner: {$ref: '#/components/schemas/ReportPartner'}
+        currency: {type: string}
+        redirect: {$ref: '#/components/schemas/SignedAmount'}
+        debit: {$ref: '#/components/schemas/SignedAmount'}
+        refund: {$ref: '#/components/schemas/SignedAmount'}
+        corrections: {$ref: '#/components/schemas/SignedAmount'}
+        net: {$ref: '#/components/schemas/SignedAmount'}
+    SignedAmount: {type: string, pattern: '^-?[0-9]+(\.[0-9]+)?$', description: "With all decimal places of its currency."}
+    Statement:
+      type: object
+      required: [date, status, final, from, lines, totals, lineCount]
+      additionalProperties: false
+      properties:
+        date: {type: string, format: date}
+        status: {enum: [open, final, incomplete]}
+        final: {type: boolean, description: "The statement never changes."}
+        partnerId: {type: integer}
+        gap: {enum: [upgrade, restore], description: "Why payments may be missing. Such a day does not become final."}
+        from: {type: string, format: date-time}
+        to: {type: string, format: date-time, description: "Exclusive. Only once the day is closed."}
+        asOf: {type: string, format: date-time, description: "How recent the lines are. Only while the day is open."}
+        lines:
+          type: array
+          items:
+            type: object
+            required: [partnerId, time, paymentId, kind, status, correction, currency, amount, net, payeeAccount]
+            additionalProperties: false
+            properties:
+              partnerId: {type: integer}
+              time: {type: string, format: date-time}
+              paymentId: {type: string}
+              kind: {enum: [redirect, debit, refund]}
+              status: {enum: [settled, in-doubt, not-charged, disputed]}
+              reason: {type: string}
+              correction: {type: boolean, description: "The line replaces what was known about the payment before."}
+              currency: {type: string}
+              amount: {type: string, description: "Of the payment; never negative."}
+              net: {$ref: '#/components/schemas/SignedAmount'}
+              endToEndIdentification: {type: string}
+              mandateId: {type: string}
+              originalPaymentId: {type: string}
+              bankReference: {type: string}
+              payeeAccount: {type: string}
+        totals:
+          type: array
+          items:
+            type: object
+            required: [currency, redirect, debit, refund, corrections, net, inDoubt]
+            additionalProperties: false
+            properties:
+              currency: {type: string}
+              redirect: {$ref: '#/components/schemas/StatementSum'}
+              debit: {$ref: '#/components/schemas/StatementSum'}
+              refund: {$ref: '#/components/schemas/StatementSum'}
+              corrections: {$ref: '#/components/schemas/StatementSum'}
+              net: {$ref: '#/components/schemas/StatementSum'}
+              inDoubt: {$ref: '#/components/schemas/StatementSum'}
+        lineCount: {type: integer}
+    StatementSum:
+      type: object
+      required: [count, amount]
+      additionalProperties: false
+      properties: {count: {type: integer}, amount: {$ref: '#/components/schemas/SignedAmount'}}
     Report:
       type: object
       required: [month, bank, from, to, closed, countedSince, total, causes, channels, days, refusals, latency, availability]
@@ -1337,6 +1436,9 @@ components:
           type: object
           description: What the bank's risk check has denied. Passkeys belong to no partner.
           properties: {payments: {type: integer}, debits: {type: integer}, consents: {type: integer}, passkeys: {type: integer}}
+        amountsSince: {type: string, format: date-time, description: "When the daily statements began, which the amounts come from."}
+        amounts: {type: array, items: {$ref: '#/components/schemas/ReportAmounts'}}
+        partnerAmounts: {type: array, description: "Only in the whole bank's report.", items: {$ref: '#/components/schemas/ReportAmounts'}}
         total: {$ref: '#/components/schemas/ReportOutcomes'}
         causes:
           type: array

@@ -648,6 +648,30 @@ paths:
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}
         '503': {$ref: '#/components/responses/Unavailable'}
+  /api/v1/statements/{date}:
+    get:
+      operationId: statement
+      summary: A day's statement of the whole bank, or of one partner. It is streamed, and the connection is cut if it cannot be completed.
+      parameters:
+        - {name: date, in: path, required: true, description: "In the bank's time zone.", schema: {type: string, format: date}}
+        - {name: partner, in: query, description: "Only this partner's lines.", schema: {type: integer, minimum: 1}}
+        - {name: format, in: query, schema: {type: string, enum: [json, csv, camt.053], default: json}}
+      responses:
+        '200':
+          description: The statement.
+          headers:
+            Netbank-Statement-Status: {required: true, schema: {type: string, enum: [open, final, incomplete]}}
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Statement'}}
+            text/csv: {schema: {type: string, description: "UTF-8 with a byte order mark. The last record is end."}}
+            application/xml: {schema: {type: string, description: "camt.053.001.08."}}
+        '400': {$ref: '#/components/responses/Invalid'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404':
+          description: There is no such partner, or no statement for this day (code not-found); or this node is a worker that cannot reach the leader (no-journal).
+          content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
+        '503': {$ref: '#/components/responses/Unavailable'}
   /api/v1/reports/{month}:
     get:
       operationId: report
@@ -2128,6 +2152,75 @@ components:
       type: object
       required: [minute, count]
       properties: {minute: {type: string, format: date-time}, count: {type: integer, minimum: 1}}
+    ReportAmounts:
+      type: object
+      description: The sums of the month's daily statements in one currency. refund is negative, and net is the sum of the other four.
+      required: [currency, redirect, debit, refund, corrections, net]
+      additionalProperties: false
+      properties:
+        partner: {$ref: '#/components/schemas/ReportPartner'}
+        currency: {type: string}
+        redirect: {$ref: '#/components/schemas/SignedAmount'}
+        debit: {$ref: '#/components/schemas/SignedAmount'}
+        refund: {$ref: '#/components/schemas/SignedAmount'}
+        corrections: {$ref: '#/components/schemas/SignedAmount'}
+        net: {$ref: '#/components/schemas/SignedAmount'}
+    SignedAmount: {type: string, pattern: '^-?[0-9]+(\.[0-9]+)?$', description: "With all decimal places of its currency."}
+    Statement:
+      type: object
+      required: [date, status, final, from, lines, totals, lineCount]
+      additionalProperties: false
+      properties:
+        date: {type: string, format: date}
+        status: {enum: [open, final, incomplete]}
+        final: {type: boolean, description: "The statement never changes."}
+        partnerId: {type: integer}
+        gap: {enum: [upgrade, restore], description: "Why payments may be missing. Such a day does not become final."}
+        from: {type: string, format: date-time}
+        to: {type: string, format: date-time, description: "Exclusive. Only once the day is closed."}
+        asOf: {type: string, format: date-time, description: "How recent the lines are. Only while the day is open."}
+        lines:
+          type: array
+          items:
+            type: object
+            required: [partnerId, time, paymentId, kind, status, correction, currency, amount, net, payeeAccount]
+            additionalProperties: false
+            properties:
+              partnerId: {type: integer}
+              time: {type: string, format: date-time}
+              paymentId: {type: string}
+              kind: {enum: [redirect, debit, refund]}
+              status: {enum: [settled, in-doubt, not-charged, disputed]}
+              reason: {type: string}
+              correction: {type: boolean, description: "The line replaces what was known about the payment before."}
+              currency: {type: string}
+              amount: {type: string, description: "Of the payment; never negative."}
+              net: {$ref: '#/components/schemas/SignedAmount'}
+              endToEndIdentification: {type: string}
+              mandateId: {type: string}
+              originalPaymentId: {type: string}
+              bankReference: {type: string}
+              payeeAccount: {type: string}
+        totals:
+          type: array
+          items:
+            type: object
+            required: [currency, redirect, debit, refund, corrections, net, inDoubt]
+            additionalProperties: false
+            properties:
+              currency: {type: string}
+              redirect: {$ref: '#/components/schemas/StatementSum'}
+              debit: {$ref: '#/components/schemas/StatementSum'}
+              refund: {$ref: '#/components/schemas/StatementSum'}
+              corrections: {$ref: '#/components/schemas/StatementSum'}
+              net: {$ref: '#/components/schemas/StatementSum'}
+              inDoubt: {$ref: '#/components/schemas/StatementSum'}
+        lineCount: {type: integer}
+    StatementSum:
+      type: object
+      required: [count, amount]
+      additionalProperties: false
+      properties: {count: {type: integer}, amount: {$ref: '#/components/schemas/SignedAmount'}}
     Report:
       type: object
       required: [month, bank, from, to, closed, countedSince, total, causes, channels, days, refusals, latency, availability]
@@ -2145,6 +2238,9 @@ components:
           type: object
           description: What the bank's risk check has denied. Passkeys belong to no partner.
           properties: {payments: {type: integer}, debits: {type: integer}, consents: {type: integer}, passkeys: {type: integer}}
+        amountsSince: {type: string, format: date-time, description: "When the daily statements began, which the amounts come from."}
+        amounts: {type: array, items: {$ref: '#/components/schemas/ReportAmounts'}}
+        partnerAmounts: {type: array, description: "Only in the whole bank's report.", items: {$ref: '#/components/schemas/ReportAmounts'}}
         total: {$ref: '#/components/schemas/ReportOutcomes'}
         causes:
           type: array

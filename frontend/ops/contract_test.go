@@ -91,6 +91,7 @@ func (c *contract) check(h http.Handler, method, template, query, body string, s
 	c.t.Helper()
 	path := strings.NewReplacer("{node}", "2", "{partner}", cmp.Or(c.partner, "1"), "{name}", "wang", "{lever}", "workers", "{plan}", cmp.Or(c.reference, "spare-core"), "{activation}", cmp.Or(c.reference, "2"), "{month}", "2026-11", "{campaign}", cmp.Or(c.reference, saleID), "{reference}", cmp.Or(c.reference, "known"), "{payment}", disputed, "{mandate}", cmp.Or(c.reference, disputed)).Replace(template) + query
 	path = strings.Replace(path, "{request}", cmp.Or(c.reference, "2"), 1)
+	path = strings.Replace(path, "{date}", "2026-11-11", 1)
 	if strings.Contains(template, "{name}") && status == http.StatusNotFound {
 		path = strings.Replace(template, "{name}", "nobody", 1) + query
 	}
@@ -124,6 +125,8 @@ func (c *contract) check(h http.Handler, method, template, query, body string, s
 	for _, name := range parameter.FindAllStringSubmatch(template, -1) {
 		if input.PathParams[name[1]] = "2"; name[1] == "lever" {
 			input.PathParams[name[1]] = "workers"
+		} else if name[1] == "date" {
+			input.PathParams[name[1]] = "2026-11-11"
 		} else if name[1] == "month" {
 			input.PathParams[name[1]] = "2026-11"
 		}
@@ -218,6 +221,7 @@ func TestPortKeepsTheDocumentedContract(t *testing.T) {
 	checkRetentionContract(c)
 	checkLimitsContract(c)
 	checkReportContract(c)
+	checkStatementContract(c)
 	checkPlanContract(c)
 	checkOperatorContract(c)
 	checkCampaignContract(c)

@@ -21,6 +21,7 @@ import (
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/phrase"
+	"netbank/frontend/internal/statement"
 	"netbank/frontend/ops/internal/api"
 	"netbank/frontend/ops/internal/console"
 	"netbank/frontend/ops/internal/imports"
@@ -105,6 +106,8 @@ type Config struct {
 	Events func(ctx context.Context, after journal.Cursor) (EventPage, error)
 	// Reports makes monthly reports; nil: nothing is counted.
 	Reports *report.Source
+	// Statements serves the daily statements; nil: there are none. *cluster.Node implements it.
+	Statements statement.Journal
 	// Backup begins a backup of this node; nil: the node has no journal.
 	Backup func() (Backup, error)
 	// Started reports whether the node has caught up with the journal since its start; nil: it has.
@@ -157,6 +160,7 @@ type port struct {
 	importer imports.Importer
 
 	eventReaders atomic.Int32 // that are being answered
+	statements   *statement.Source
 
 	silence     atomic.Pointer[silence]
 	quorumProbe probe[quorumCheck]
@@ -203,6 +207,7 @@ func (p *port) routes() []route {
 			{pattern: "GET /api/v1/events", handle: p.events, token: true, local: !p.worker(), long: true},
 			{pattern: "GET /api/v1/reports", handle: p.reportIndex, token: true},
 			{pattern: "GET /api/v1/reports/{month}", handle: p.report, token: true},
+			{pattern: "GET /api/v1/statements/{date}", handle: p.statement, token: true, local: !p.worker(), long: true},
 			{pattern: "GET /api/v1/mandates/{mandate}", handle: p.mandate, token: true},
 			{pattern: "POST /api/v1/mandates/{mandate}/revoke", handle: p.revokeMandate, token: true},
 			{pattern: "GET /api/v1/reconciliation", handle: p.reconciliationBasis, token: true},
@@ -231,6 +236,7 @@ func New(c Config) (http.Handler, error) {
 	}
 	p := &port{Config: c, opened: time.Now(), changing: make(chan struct{}, 1), lookUps: make(chan struct{}, ConnectionsMax), checkers: newCheckers(c.Checks)}
 	p.importer = imports.Importer{Bank: c.Bank, Credentials: c.Credentials, Partners: c.Partners, Mandates: c.Mandates}
+	p.statements = statement.NewSource(c.Statements)
 	var err error
 	if p.metrics, err = newMetrics(c.Registerer); err != nil {
 		return nil, err

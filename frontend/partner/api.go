@@ -19,6 +19,7 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/verdict"
 	"netbank/frontend/edge"
+	"netbank/frontend/internal/statement"
 	"netbank/frontend/partner/callback"
 	"netbank/frontend/report"
 	"netbank/frontend/risk"
@@ -137,6 +138,8 @@ type Config struct {
 	Risk *risk.Engine
 	// Reports makes monthly reports; nil means that their path does not exist.
 	Reports *report.Source
+	// Statements serves the daily statements; nil means that their path does not exist. *cluster.Node implements it.
+	Statements statement.Journal
 	// Currencies are the codes of ISO 4217 in which payments and mandates can be created; empty means CNY, EUR, GBP, JPY
 	// and USD.
 	Currencies []string
@@ -164,6 +167,7 @@ type API struct {
 	mandates   Mandates
 	campaigns  Campaigns
 	reports    *report.Source
+	statements *statement.Source
 	location   *time.Location
 	currencies []string
 	links      Links
@@ -218,6 +222,9 @@ func New(cfg Config) (*API, error) {
 	}
 	if len(a.currencies) == 0 {
 		a.currencies = defaultCurrencies
+	}
+	if cfg.Statements != nil {
+		a.statements = statement.NewSource(cfg.Statements)
 	}
 	if a.sheds == nil {
 		a.sheds = func() bool { return false }
@@ -286,6 +293,9 @@ func (a *API) routes() fasthttp.RequestHandler {
 	}
 	if a.reports != nil {
 		handle(fasthttp.MethodGet, pathReport, "report", a.authenticated(func(p *partner) *bucket { return p.quotas.reports }, a.report))
+	}
+	if a.statements != nil {
+		handle(fasthttp.MethodGet, pathStatement, "report", a.authenticated(func(p *partner) *bucket { return p.quotas.statements }, a.statement))
 	}
 	if a.campaigns != nil {
 		campaigns := func(p *partner) *bucket { return p.quotas.campaigns }

@@ -25,6 +25,7 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 	"netbank/frontend/edge"
+	"netbank/frontend/internal/statement/statementtest"
 	"netbank/frontend/report/reporttest"
 )
 
@@ -235,6 +236,7 @@ func newFixture(t testing.TB, b *fakeBank, change func(*Config), limits edge.Lim
 	cfg := Config{
 		Bank: b, Links: links{}, Keys: keys{}, Logger: slog.New(slog.NewJSONHandler(h.logs, nil)), Registerer: h.gather,
 		PublicURL: "https://pay.bank.example/", Mandates: b, Campaigns: b, Reports: new(reporttest.Bank).Source(), Location: bankZone,
+		Statements: statementtest.New(t),
 	}
 	if change != nil {
 		change(&cfg)

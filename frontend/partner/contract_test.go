@@ -114,6 +114,7 @@ func TestServerKeepsTheDocumentedContract(t *testing.T) {
 	c.activations()
 	c.campaigns()
 	c.reports()
+	c.statements()
 	for _, o := range []struct{ method, template string }{
 		{"POST", pathPayments},
 		{"GET", pathPayment},
@@ -245,6 +246,7 @@ func (c *contract) uncertain(b *fakeBank) {
 // everywhere gets the answers that every route can give.
 func (c *contract) everywhere(method, template string) {
 	path := strings.NewReplacer("{id}", someUUID, "{authId}", someUUID, "{paymentId}", someUUID, "{refundId}", someUUID, "{month}", "2026-11").Replace(template)
+	path = strings.Replace(path, "{date}", "2026-11-11", 1)
 	public := strings.HasPrefix(template, "/discovery")
 	b := newBank(c.t)
 	h := newFixture(c.t, b, nil, edge.Limits{})

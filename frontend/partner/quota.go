@@ -16,6 +16,7 @@ type quotas struct {
 	open                             *retryEstimator
 	campaigns, feed                  *bucket
 	grant                            *grantBucket
+	statements                       *bucket
 }
 
 // set adjusts the quotas to the partner's record. It replaces a bucket only if its rate has changed, so that a partner
@@ -33,6 +34,7 @@ func (q *quotas) set(record journal.Partner, limits Limits) {
 	fresh(&q.polls, "polls", polls)
 	fresh(&q.cancels, "cancels", creates)
 	fresh(&q.reports, "reports", ReportsPerSecond)
+	fresh(&q.statements, "statements", statementsPerSecondMax)
 	fresh(&q.campaigns, "campaigns", CampaignCallsPerSecond)
 	fresh(&q.feed, "feed", polls)
 	if q.open == nil {

@@ -34,7 +34,7 @@ func (a *API) report(ctx *fasthttp.RequestCtx, p *partner) {
 		return
 	}
 	request, header := &ctx.Request.Header, &ctx.Response.Header
-	format, ok := formatFor(string(bytes.Join(request.PeekAll(fasthttp.HeaderAccept), []byte(","))))
+	format, ok := formatFor(acceptOf(ctx))
 	if !ok {
 		a.problem(ctx, problemNotAcceptable)
 		return
@@ -67,16 +67,24 @@ func (a *API) report(ctx *fasthttp.RequestCtx, p *partner) {
 	ctx.Response.SetBodyRaw(body)
 }
 
-// formatFor returns the format that an Accept header prefers. Each format has the weight of the most specific range that
+func formatFor(accept string) (report.Format, bool) {
+	return preferred(accept, report.JSON, report.CSV, report.HTML)
+}
+
+func acceptOf(ctx *fasthttp.RequestCtx) string {
+	return string(bytes.Join(ctx.Request.Header.PeekAll(fasthttp.HeaderAccept), []byte(",")))
+}
+
+// preferred returns the format that an Accept header prefers. Each format has the weight of the most specific range that
 // matches it (RFC 9110, section 12.5.1); goautoneg.Negotiate would take q=0 for consent.
-func formatFor(accept string) (best report.Format, ok bool) {
+func preferred[F interface{ MediaType() string }](accept string, formats ...F) (best F, ok bool) {
 	if strings.TrimSpace(accept) == "" {
-		return report.JSON, true
+		return formats[0], true
 	}
 	ranges := goautoneg.ParseAccept(strings.ToLower(accept))
 	var bestWeight float64
 	var bestRank int
-	for _, f := range []report.Format{report.JSON, report.CSV, report.HTML} {
+	for _, f := range formats {
 		media, _, _ := strings.Cut(f.MediaType(), ";")
 		kind, _, _ := strings.Cut(media, "/")
 		for rank, name := range []string{media, kind + "/*", "*/*"} {

@@ -143,7 +143,9 @@ func (b *bank) Partner(id journal.PartnerID) (journal.Partner, bool) { return b.
 func (b *bank) Partners() []journal.Partner                          { return b.m.Partners() }
 func (b *bank) Now() journal.Millis                                  { return b.now }
 
-func (b *bank) source() *Source { return &Source{Statistics: b, BankName: "Bank", Location: b.zone} }
+func (b *bank) source() *Source {
+	return &Source{Statistics: b, Statements: b, BankName: "Bank", Location: b.zone}
+}
 
 func (b *bank) ask(month string, partner journal.PartnerID) (*Report, error) {
 	m, err := ParseMonth(month)

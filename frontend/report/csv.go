@@ -3,9 +3,10 @@ package report
 import (
 	"bytes"
 	"encoding/csv"
-	"regexp"
 	"unicode"
 	"unicode/utf8"
+
+	"netbank/frontend/internal/spreadsheet"
 )
 
 // csv writes the tables one below the other. The first field of a row names its section, and all rows have the same
@@ -51,21 +52,17 @@ func (d *document) csv() ([]byte, error) {
 	for i, row := range rows {
 		rows[i] = append(row, make([]string, fields-len(row))...)
 	}
-	b := bytes.NewBufferString("\ufeff") // without a byte order mark, Excel assumes the system's code page
+	b := bytes.NewBufferString(spreadsheet.ByteOrderMark)
 	w := csv.NewWriter(b)
 	w.UseCRLF = true
 	err := w.WriteAll(rows)
 	return b.Bytes(), err
 }
 
-// formulaAfterSeparator finds where a formula would begin in a spreadsheet that splits fields at semicolons or tabs.
-var formulaAfterSeparator = regexp.MustCompile(`([;\t\r\n])([\s\p{Zs}"]*[-=+@－＝＋＠])`)
-
-// asText keeps a spreadsheet from taking a name for a formula or a number, by an apostrophe (CWE-1236).
+// asText keeps a spreadsheet from taking a name for a formula or a number. One that begins with a letter needs no apostrophe there.
 func asText(name string) string {
-	name = formulaAfterSeparator.ReplaceAllString(name, "$1'$2")
-	if first, _ := utf8.DecodeRuneInString(name); name != "" && !unicode.IsLetter(first) {
-		return "'" + name
+	if first, _ := utf8.DecodeRuneInString(name); unicode.IsLetter(first) {
+		return spreadsheet.Text(name)[1:]
 	}
-	return name
+	return spreadsheet.Text(name)
 }

@@ -16,6 +16,11 @@ type Report struct {
 	// CountedSince is when the bank began to count. If that is after From, the month is not complete.
 	CountedSince time.Time `json:"countedSince"`
 
+	// AmountsSince is when the daily statements began, which the amounts come from; zero if they have not.
+	AmountsSince   time.Time `json:"amountsSince,omitzero"`
+	Amounts        []Amounts `json:"amounts,omitempty"`        // by currency
+	PartnerAmounts []Amounts `json:"partnerAmounts,omitempty"` // of the whole bank: by partner and currency
+
 	Total        Outcomes          `json:"total"`
 	Causes       []Cause           `json:"causes"`
 	Channels     []ChannelOutcomes `json:"channels"`

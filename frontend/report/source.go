@@ -22,6 +22,7 @@ type Statistics interface {
 // Source makes a bank's reports. It is safe for concurrent use.
 type Source struct {
 	Statistics      Statistics
+	Statements      Statements // nil: reports have no amounts
 	BankName        string
 	ChineseBankName string // empty: BankName
 	// Location is the bank's time zone. If it is nil, or not the leader's, the leader's present offset is used.
@@ -109,6 +110,9 @@ func (s *Source) report(m Month, partner journal.PartnerID, x *journal.Extract) 
 		return nil, withRemedy("problem.month-gone", "error", ErrPeriod, "month", m, "first", first)
 	}
 	r := build(m, x, zoneOf(x, s.Location))
+	if err := s.addAmounts(r, partner); err != nil {
+		return nil, err
+	}
 	campaigns, err := s.campaigns(r, partner, x.At)
 	if err != nil {
 		return nil, err

@@ -9801,6 +9801,7 @@ func (x *RecordNodeCapacity) GetLeadMs() int64 {
 type StartStatistics struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	UtcOffset     int32                  `protobuf:"zigzag32,1,opt,name=utc_offset,json=utcOffset,proto3" json:"utc_offset,omitempty"` // of the bank, in seconds
+	Statements    bool                   `protobuf:"varint,74,opt,name=statements,proto3" json:"statements,omitempty"`                 // also begin the daily statements, even if counting has begun
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9840,6 +9841,13 @@ func (x *StartStatistics) GetUtcOffset() int32 {
 		return x.UtcOffset
 	}
 	return 0
+}
+
+func (x *StartStatistics) GetStatements() bool {
+	if x != nil {
+		return x.Statements
+	}
+	return false
 }
 
 // CountRefusals adds the requests that one node has refused since its last such command.
@@ -10862,10 +10870,13 @@ const file_journal_proto_rawDesc = "" +
 	"\x05fixed\x18\x02 \x01(\rR\x05fixed\x12\x1f\n" +
 	"\vworkers_max\x18\x03 \x01(\rR\n" +
 	"workersMax\x12\x17\n" +
-	"\alead_ms\x18\x04 \x01(\x03R\x06leadMs\"0\n" +
+	"\alead_ms\x18\x04 \x01(\x03R\x06leadMs\"P\n" +
 	"\x0fStartStatistics\x12\x1d\n" +
 	"\n" +
-	"utc_offset\x18\x01 \x01(\x11R\tutcOffset\"c\n" +
+	"utc_offset\x18\x01 \x01(\x11R\tutcOffset\x12\x1e\n" +
+	"\n" +
+	"statements\x18J \x01(\bR\n" +
+	"statements\"c\n" +
 	"\rCountRefusals\x121\n" +
 	"\x06counts\x18\x01 \x03(\v2\x19.netbank.journal.RefusalsR\x06counts\x12\x1f\n" +
 	"\vpayment_ids\x18\x02 \x03(\fR\n" +

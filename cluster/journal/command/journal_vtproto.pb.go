@@ -8760,6 +8760,18 @@ func (m *StartStatistics) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Statements {
+		i--
+		if m.Statements {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x4
+		i--
+		dAtA[i] = 0xd0
+	}
 	if m.UtcOffset != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64((uint32(m.UtcOffset)<<1)^uint32((m.UtcOffset>>31))))
 		i--
@@ -12841,6 +12853,9 @@ func (m *StartStatistics) SizeVT() (n int) {
 	_ = l
 	if m.UtcOffset != 0 {
 		n += 1 + protohelpers.SizeOfZigzag(uint64(m.UtcOffset))
+	}
+	if m.Statements {
+		n += 3
 	}
 	n += len(m.unknownFields)
 	return n
@@ -34618,6 +34633,26 @@ func (m *StartStatistics) UnmarshalVT(dAtA []byte) error {
 			}
 			v = int32((uint32(v) >> 1) ^ uint32(((v&1)<<31)>>31))
 			m.UtcOffset = v
+		case 74:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Statements", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Statements = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -194,19 +194,21 @@ func (Error) EnumDescriptor() ([]byte, []int) {
 type What int32
 
 const (
-	What_WHAT_UNSPECIFIED What = 0
-	What_WHAT_PAYMENT     What = 1 // key: the payment's id
-	What_WHAT_CHANGE      What = 2 // the same, answered once its version is above `above` and, with `outcome`, its outcome is known
-	What_WHAT_USERNAME    What = 3 // key: the user name of a customer
-	What_WHAT_CUSTOMER    What = 4
-	What_WHAT_ACCESS      What = 5  // a customer's session, failed attempts and block
-	What_WHAT_PAYMENTS    What = 6  // a page of a customer's payments, newest first; key: the last id of the previous page, or empty
-	What_WHAT_PLACE       What = 7  // a place in the waiting line; key: the payment's id, or zeros for the place of a visitor at `at_ms`
-	What_WHAT_MANDATE     What = 8  // key: the mandate's id
-	What_WHAT_MANDATES    What = 9  // a customer's mandates that are in force or await activation
-	What_WHAT_EXPRESS     What = 10 // a debit or refund of `parent`; key: the id of any request for it
-	What_WHAT_STATISTICS  What = 11 // a partner's statistics of `days`
-	What_WHAT_CAMPAIGNS   What = 12 // `campaigns`; not found: the cluster has none before its upgrade
+	What_WHAT_UNSPECIFIED    What = 0
+	What_WHAT_PAYMENT        What = 1 // key: the payment's id
+	What_WHAT_CHANGE         What = 2 // the same, answered once its version is above `above` and, with `outcome`, its outcome is known
+	What_WHAT_USERNAME       What = 3 // key: the user name of a customer
+	What_WHAT_CUSTOMER       What = 4
+	What_WHAT_ACCESS         What = 5  // a customer's session, failed attempts and block
+	What_WHAT_PAYMENTS       What = 6  // a page of a customer's payments, newest first; key: the last id of the previous page, or empty
+	What_WHAT_PLACE          What = 7  // a place in the waiting line; key: the payment's id, or zeros for the place of a visitor at `at_ms`
+	What_WHAT_MANDATE        What = 8  // key: the mandate's id
+	What_WHAT_MANDATES       What = 9  // a customer's mandates that are in force or await activation
+	What_WHAT_EXPRESS        What = 10 // a debit or refund of `parent`; key: the id of any request for it
+	What_WHAT_STATEMENT      What = 74 // the head of a partner's statement, of the first of `days`
+	What_WHAT_STATEMENT_PAGE What = 75 // some of its lines; key: the cursor
+	What_WHAT_STATISTICS     What = 11 // a partner's statistics of `days`
+	What_WHAT_CAMPAIGNS      What = 12 // `campaigns`; not found: the cluster has none before its upgrade
 )
 
 // Enum value maps for What.
@@ -223,23 +225,27 @@ var (
 		8:  "WHAT_MANDATE",
 		9:  "WHAT_MANDATES",
 		10: "WHAT_EXPRESS",
+		74: "WHAT_STATEMENT",
+		75: "WHAT_STATEMENT_PAGE",
 		11: "WHAT_STATISTICS",
 		12: "WHAT_CAMPAIGNS",
 	}
 	What_value = map[string]int32{
-		"WHAT_UNSPECIFIED": 0,
-		"WHAT_PAYMENT":     1,
-		"WHAT_CHANGE":      2,
-		"WHAT_USERNAME":    3,
-		"WHAT_CUSTOMER":    4,
-		"WHAT_ACCESS":      5,
-		"WHAT_PAYMENTS":    6,
-		"WHAT_PLACE":       7,
-		"WHAT_MANDATE":     8,
-		"WHAT_MANDATES":    9,
-		"WHAT_EXPRESS":     10,
-		"WHAT_STATISTICS":  11,
-		"WHAT_CAMPAIGNS":   12,
+		"WHAT_UNSPECIFIED":    0,
+		"WHAT_PAYMENT":        1,
+		"WHAT_CHANGE":         2,
+		"WHAT_USERNAME":       3,
+		"WHAT_CUSTOMER":       4,
+		"WHAT_ACCESS":         5,
+		"WHAT_PAYMENTS":       6,
+		"WHAT_PLACE":          7,
+		"WHAT_MANDATE":        8,
+		"WHAT_MANDATES":       9,
+		"WHAT_EXPRESS":        10,
+		"WHAT_STATEMENT":      74,
+		"WHAT_STATEMENT_PAGE": 75,
+		"WHAT_STATISTICS":     11,
+		"WHAT_CAMPAIGNS":      12,
 	}
 )
 
@@ -3294,6 +3300,7 @@ type Told struct {
 	Block         *Block                 `protobuf:"bytes,9,opt,name=block,proto3" json:"block,omitempty"` // with an access that is blocked
 	Mandates      []*Mandate             `protobuf:"bytes,10,rep,name=mandates,proto3" json:"mandates,omitempty"`
 	StampMs       int64                  `protobuf:"varint,11,opt,name=stamp_ms,json=stampMs,proto3" json:"stamp_ms,omitempty"` // for WHAT_EXPRESS: the journal's time at the lookup
+	Statement     []byte                 `protobuf:"bytes,74,opt,name=statement,proto3" json:"statement,omitempty"`             // an encoded journal.StatementHead, or a journal.StatementPage
 	Statistics    []byte                 `protobuf:"bytes,12,opt,name=statistics,proto3" json:"statistics,omitempty"`           // an encoded journal.Extract
 	Denied        []uint64               `protobuf:"varint,64,rep,packed,name=denied,proto3" json:"denied,omitempty"`           // its field Denied
 	Campaigns     [][]byte               `protobuf:"bytes,13,rep,name=campaigns,proto3" json:"campaigns,omitempty"`             // encoded, by id
@@ -3406,6 +3413,13 @@ func (x *Told) GetStampMs() int64 {
 		return x.StampMs
 	}
 	return 0
+}
+
+func (x *Told) GetStatement() []byte {
+	if x != nil {
+		return x.Statement
+	}
+	return nil
 }
 
 func (x *Told) GetStatistics() []byte {
@@ -4920,7 +4934,7 @@ const file_stream_proto_rawDesc = "" +
 	"\x04Days\x12\x18\n" +
 	"\apartner\x18\x01 \x01(\rR\apartner\x12\x14\n" +
 	"\x05first\x18\x02 \x01(\x05R\x05first\x12\x12\n" +
-	"\x04next\x18\x03 \x01(\x05R\x04next\"\x94\x04\n" +
+	"\x04next\x18\x03 \x01(\x05R\x04next\"\xb2\x04\n" +
 	"\x04Told\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12\x14\n" +
@@ -4933,7 +4947,8 @@ const file_stream_proto_rawDesc = "" +
 	"\x05block\x18\t \x01(\v2\x15.netbank.stream.BlockR\x05block\x123\n" +
 	"\bmandates\x18\n" +
 	" \x03(\v2\x17.netbank.stream.MandateR\bmandates\x12\x19\n" +
-	"\bstamp_ms\x18\v \x01(\x03R\astampMs\x12\x1e\n" +
+	"\bstamp_ms\x18\v \x01(\x03R\astampMs\x12\x1c\n" +
+	"\tstatement\x18J \x01(\fR\tstatement\x12\x1e\n" +
 	"\n" +
 	"statistics\x18\f \x01(\fR\n" +
 	"statistics\x12\x16\n" +
@@ -5060,7 +5075,7 @@ const file_stream_proto_rawDesc = "" +
 	"ERROR_NONE\x10\x00\x12\x13\n" +
 	"\x0fERROR_WITHDRAWN\x10\x01\x12\x11\n" +
 	"\rERROR_OFFERED\x10\x02\x12\x13\n" +
-	"\x0fERROR_TOO_LARGE\x10\x03*\xf9\x01\n" +
+	"\x0fERROR_TOO_LARGE\x10\x03*\xa6\x02\n" +
 	"\x04What\x12\x14\n" +
 	"\x10WHAT_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fWHAT_PAYMENT\x10\x01\x12\x0f\n" +
@@ -5074,7 +5089,9 @@ const file_stream_proto_rawDesc = "" +
 	"\fWHAT_MANDATE\x10\b\x12\x11\n" +
 	"\rWHAT_MANDATES\x10\t\x12\x10\n" +
 	"\fWHAT_EXPRESS\x10\n" +
-	"\x12\x13\n" +
+	"\x12\x12\n" +
+	"\x0eWHAT_STATEMENT\x10J\x12\x17\n" +
+	"\x13WHAT_STATEMENT_PAGE\x10K\x12\x13\n" +
 	"\x0fWHAT_STATISTICS\x10\v\x12\x12\n" +
 	"\x0eWHAT_CAMPAIGNS\x10\fB\x1dZ\x1bnetbank/cluster/stream/wireb\x06proto3"
 

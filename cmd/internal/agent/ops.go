@@ -48,7 +48,7 @@ func (a *Agent) openOperator(ctx context.Context) error {
 		Monitor: a.monitor, ArchiveStatus: a.archiveStatus, Checked: func() { a.arrivals.checks.Add(1) },
 		Cluster: members, Peers: peers, Levers: scaleSettings, Plans: a.node, Campaigns: a.node, Records: a.node, Archive: a.node, Mandates: a.node, Reports: a.reports(),
 		Bank: a.node, Credentials: newCredentials(a.key, params, c.Lab.AllowCheapHash, deriver, a.node, a.signingIn), Gatherer: a.registry, Registerer: a.registry,
-		Why: a.why, Denials: a.node, Waits: a.waits, Location: time.Local, InDoubt: a.node.InDoubt, Events: a.eventPages(),
+		Why: a.why, Denials: a.node, Statements: a.node, Waits: a.waits, Location: time.Local, InDoubt: a.node.InDoubt, Events: a.eventPages(),
 		Tokens: func() ops.Tokens { return *a.tokens.Load() }, ClientCertificates: c.OperatorCert != "", Checks: a.checks(), Version: c.Version, BankName: c.BankName, ChineseBankName: c.BankNameZH, Logger: a.logger,
 		ResetCode: a.resetCode, ResetPage: strings.TrimSuffix(c.CustomerURL, "/") + "/reset", Notify: a.notifyOfCredentials(),
 		Search: a.node, Partners: a.node, Webhooks: &a.hookHistory, Operators: operators, Started: func() bool { return a.pages.Load() != nil },
@@ -106,7 +106,7 @@ func (a *Agent) waits() ops.Waits {
 }
 
 func (a *Agent) reports() *report.Source {
-	return &report.Source{Statistics: a.node, BankName: a.config.BankName, ChineseBankName: a.config.BankNameZH, Location: time.Local}
+	return &report.Source{Statistics: a.node, Statements: a.node, BankName: a.config.BankName, ChineseBankName: a.config.BankNameZH, Location: time.Local}
 }
 
 // backup begins a backup of this node.

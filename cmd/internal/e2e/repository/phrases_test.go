@@ -18,7 +18,7 @@ import (
 var phraseMakers = map[string][]string{
 	"phrase.New": {""}, "phrase.Error": {""},
 	"api.Invalid": {"", ".remedy"}, "api.NotFound": {"", ".remedy"}, "api.Refuse": {"", ".remedy"}, "api.NewProblem": {"", ".remedy"},
-	"report.withRemedy": {"", ".remedy"},
+	"report.withRemedy": {"", ".remedy"}, "statement.withRemedy": {"", ".remedy"},
 }
 
 func stringOf(e ast.Node) (text string, ok bool) {

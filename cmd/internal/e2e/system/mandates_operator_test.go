@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 )
 
 func newMandateRig(t *testing.T) (r *rig, mandate, username string) {
@@ -18,6 +19,7 @@ func newMandateRig(t *testing.T) (r *rig, mandate, username string) {
 func TestOperators_FindExplainAndReconcileDebitsAndRefunds(t *testing.T) {
 	t.Parallel()
 	r, mandate, username := newMandateRig(t)
+	began := time.Now().Format(time.DateOnly)
 	debit := r.ends("ACSC", debitOf(r.partner, mandate, "100.00", "1"))
 	refund := r.ends("ACSC", refundOf(r.partner, debit, "60.00", "2"))
 	tooMuch := r.ends("RJCT", debitOf(r.partner, mandate, "200.01", "3"))
@@ -46,6 +48,14 @@ func TestOperators_FindExplainAndReconcileDebitsAndRefunds(t *testing.T) {
 	r.operates(0, []string{"reconcile", r.saved(file)}, "debits    1 for CNY 100.00 in the file", "refunds   1 for CNY 60.00 in the file", "No differences.")
 	r.operates(1, []string{"reconcile", r.saved(strings.Replace(file, "refunded", "debited", 1))}, "settled refund CNY 60.00", "1 new")
 	r.operates(0, []string{"disagreements"}, refund, "refund-debited CNY 60.00")
+	if today := time.Now().Format(time.DateOnly); today == began { // otherwise the lines are on two days
+		r.operates(0, []string{"statement", today}, debit+",debit,settled,,false,CNY,100.00,100.00", refund+",refund,disputed,,true,CNY,60.00,60.00", "is open")
+		var own struct{ LineCount int }
+		if err := r.partner.Statement(today, &own); err != nil || own.LineCount != 3 {
+			t.Errorf("the partner's statement has %d lines: %v", own.LineCount, err)
+		}
+		r.operates(0, []string{"report", "--format", "csv"}, "amounts,CNY,0.00,100.00,-60.00,60.00,100.00")
+	}
 
 	r.operates(0, []string{"mandates", "revoke", mandate, "--reason", "she called", "--yes"}, "Done.")
 	r.operates(0, []string{"mandates", "show", mandate}, "revoked (CANC), by the bank")

@@ -31,6 +31,8 @@ const (
 
 const (
 	suspectPath  = "/api/v1/partners/1"
+	suspectCert  = "pki/shop.pem"
+	suspectKey   = "pki/shop-key.pem"
 	suspectPause = 250 * time.Millisecond // between the requests of each of its clients
 	lockPauseMs  = 2000
 )
@@ -58,7 +60,7 @@ func newSuspect(l *load, h *heard) (_ *suspect, err error) {
 	}
 	for _, at := range l.endpoints {
 		d := *at.node.demo
-		d.Partner.Cert, d.Partner.Key, d.Partner.RedirectURI, d.Partner.NotificationURI = "pki/shop.pem", "pki/shop-key.pem", p.RedirectURIs[0], hook
+		d.Partner.Cert, d.Partner.Key, d.Partner.RedirectURI, d.Partner.NotificationURI = suspectCert, suspectKey, p.RedirectURIs[0], hook
 		client, err := flow.NewPartner(&d, flow.Options{Timeout: callTimeout})
 		if err != nil {
 			return nil, err

@@ -248,7 +248,7 @@ func (c *Command) settle(ctx context.Context, r *rig, l *load, h *heard) error {
 		return errors.Join(append(found, err)...)
 	}
 	say("%s", report)
-	found = append(found, r.checkReports(leader, l, months, report))
+	found = append(found, r.checkReports(leader, l, months, report), checkStatements(ctx, auditor, l, months))
 	if !report.OK() {
 		found = append(found, fmt.Errorf("%w: the audit found %d disagreements", ErrFound, report.FindingsCount))
 	}

@@ -1,0 +1,80 @@
+package partner
+
+import (
+	"errors"
+	"io"
+	"log/slog"
+	"net"
+	"strconv"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"netbank/frontend/internal/statement"
+)
+
+const pathStatement = "/v1/statements/{date}"
+
+// Bounds of statements.
+const (
+	// statementsPerSecondMax is how many statements a partner may ask one node for in a second.
+	statementsPerSecondMax = 5
+	// statementStallTimeout is how long a partner may read nothing of a statement. The whole of it may take any time.
+	statementStallTimeout = 30 * time.Second
+)
+
+// The problems of statements.
+var (
+	problemStatementFormat = problemNotAcceptable.withDetail("Accept: ask for application/json, text/csv or application/xml (camt.053)")
+	problemStreams         = problemQuota.withDetail(statement.ErrStreams.Error())
+	problemNoStatements    = unavailable(CodeUpgrading, "the bank is being upgraded, and has no statements until all its nodes are new")
+	problemNoJournal       = unavailable(CodeCapacity, "the bank cannot read its statements now")
+)
+
+// statement streams the caller's own statement of a day. No parameter names a partner.
+func (a *API) statement(ctx *fasthttp.RequestCtx, p *partner) {
+	date, _ := ctx.UserValue("date").(string)
+	format, ok := preferred(acceptOf(ctx), statement.JSON, statement.CSV, statement.Camt)
+	if !ok {
+		a.problem(ctx, problemStatementFormat)
+		return
+	}
+	s, err := a.statements.Open(p.id, date, format)
+	switch {
+	case errors.Is(err, statement.ErrDate):
+		a.problemDetail(ctx, problemFormat, err.Error())
+	case errors.Is(err, statement.ErrPeriod):
+		a.problemDetail(ctx, problemPeriod, err.Error())
+	case errors.Is(err, statement.ErrStreams):
+		policy := `"statement-streams";q=` + strconv.Itoa(statement.StreamsMax) + `;qu="concurrent-requests"`
+		a.refuse(ctx, problemStreams, policy, "statement-streams", capacityWait)
+	case errors.Is(err, statement.ErrUpgrade):
+		a.refuseBusy(ctx, problemNoStatements, operatorWait)
+	case err != nil:
+		a.refuseBusy(ctx, problemNoJournal, capacityWait)
+	default:
+		header := &ctx.Response.Header
+		header.Set(fasthttp.HeaderVary, fasthttp.HeaderAccept)
+		header.Set(fasthttp.HeaderContentDisposition, `attachment; filename="`+s.FileName()+`"`)
+		header.Set(statement.HeaderStatus, s.Status())
+		ctx.SetContentType(format.MediaType())
+		ctx.SetBodyStream(&statementBody{s, ctx.Conn(), a.logger.With("partner", p.id, "date", date)}, -1)
+	}
+}
+
+// statementBody is read and closed by the server. After an error, the server closes the connection without the last chunk, so
+// that the client sees that something is missing.
+type statementBody struct {
+	io.ReadCloser
+	conn   net.Conn
+	logger *slog.Logger
+}
+
+func (b *statementBody) Read(into []byte) (int, error) {
+	n, err := b.ReadCloser.Read(into)
+	if err != nil && err != io.EOF {
+		b.logger.Warn("partner: a statement has broken off", "error", err)
+	}
+	_ = b.conn.SetWriteDeadline(time.Now().Add(statementStallTimeout)) // if the connection is closed, the write fails
+	return n, err
+}

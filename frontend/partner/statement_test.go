@@ -1,0 +1,80 @@
+package partner
+
+import (
+	"errors"
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/getkin/kin-openapi/openapi3filter"
+
+	"netbank/cluster"
+	"netbank/cluster/journal/command"
+	"netbank/frontend/edge"
+	"netbank/frontend/internal/statement"
+	"netbank/frontend/internal/statement/statementtest"
+)
+
+const statementOfTheDay = "/v1/statements/" + statementtest.Date
+
+// withStatements returns an API whose clock passes a second at each look, so that no quota runs out.
+func withStatements(t *testing.T, b *statementtest.Bank) *fixture {
+	now := time.Now()
+	return newFixture(t, newBank(t), func(cfg *Config) {
+		cfg.Statements, cfg.Clock = b, func() time.Time { now = now.Add(time.Second); return now }
+	}, edge.Limits{})
+}
+
+func (c *contract) statements() {
+	openapi3filter.RegisterBodyDecoder("application/xml", openapi3filter.PlainBodyDecoder)
+	b := statementtest.New(c.t)
+	paid := b.Pay(1, 128_00, "CNY", "order-1")
+	b.Answer(b.Refund(paid, 1_00), command.Outcome_OUTCOME_IN_DOUBT)
+	b.Pass(1)
+	b.Contradict(paid)
+	h := withStatements(c.t, b)
+	for _, accept := range []string{"", "text/csv", "application/xml"} {
+		c.check(h, "GET", pathStatement, statementOfTheDay, "", 200, "Accept", accept)
+	}
+	c.check(h, "GET", pathStatement, "/v1/statements/2026-11-12", "", 200)
+	c.check(h, "GET", pathStatement, "/v1/statements/2026-11-13", "", 400)
+	c.check(h, "GET", pathStatement, "/v1/statements/yesterday", "", 400)
+	c.check(h, "GET", pathStatement, statementOfTheDay, "", 406, "Accept", "text/html")
+	b.Err = cluster.ErrUnavailable
+	c.check(h, "GET", pathStatement, statementOfTheDay, "", 503)
+	c.everywhere("GET", pathStatement)
+}
+
+func TestStatement_HasOnlyTheCallersLines(t *testing.T) {
+	b := statementtest.New(t)
+	b.Pay(1, 1_00, "CNY", "of-shop")
+	b.Pay(2, 2_00, "CNY", "of-other")
+	b.Pass(1)
+	h := withStatements(t, b)
+	for range statement.StreamsMax + 1 { // each is closed when it has been sent
+		for _, caller := range []string{"shop", "other"} {
+			r := h.do(request(t, "GET", statementOfTheDay+"?partner=0", "", "X-Test-Partner", caller))
+			if text := string(r.body); strings.Count(text, "of-") != 1 || !strings.Contains(text, "of-"+caller) || strings.Contains(text, "6222") ||
+				r.Header.Get(statement.HeaderStatus) != "final" {
+				t.Fatalf("%s gets %v\n%s", caller, r.Header, text)
+			}
+		}
+	}
+}
+
+func TestStatement_ThatBreaksOffIsAnErrorOfTheTransfer(t *testing.T) {
+	b := statementtest.New(t)
+	for range 300 {
+		b.Pay(1, 1_00, "CNY", "")
+	}
+	b.Err, b.Pages = cluster.ErrUnavailable, 1
+	answer, err := withStatements(t, b).client.Do(request(t, "GET", statementOfTheDay, "", "Accept", "text/csv"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer answer.Body.Close()
+	if text, err := io.ReadAll(answer.Body); answer.StatusCode != 200 || !errors.Is(err, io.ErrUnexpectedEOF) || strings.Contains(string(text), "\nend,") {
+		t.Errorf("%d, %v after %d bytes", answer.StatusCode, err, len(text))
+	}
+}
