@@ -76,6 +76,7 @@ type program struct {
 	Disagreements disagreements    `cmd:"" help:"List payments whose final state the core has contradicted, to be checked by hand, and close them."`
 	Partners      partners         `cmd:"" help:"Import, list and show partners (payment platforms); list their webhooks, and send one again."`
 	Customers     customers        `cmd:"" help:"Import, show, unlock, block and recover customers, and reset their second factors."`
+	Messages      messagesCommand  `cmd:"" help:"List the templates of customers' text messages."`
 	Breached      breachedCommand  `cmd:"" help:"Prepare a list of leaked passwords."`
 	Archive       archiveCommand   `cmd:"" help:"Show how far the archive reaches, and check its parts."`
 	Backup        backup           `cmd:"" help:"Back up a running node, or the data directory of a stopped one."`

@@ -16,8 +16,8 @@ func headroomIn(all []journal.Headroom, currency string) *journal.Headroom {
 }
 
 // headroomArgs returns one of the bank's limits and what is left of it, as the arguments of a sentence.
-func (c *Pages) headroomArgs(h *journal.Headroom, kind journal.LimitKind) []string {
-	amount := func(minor int64) string { return show(journal.Money{Minor: minor, Currency: h.Currency}) }
+func (c *Pages) headroomArgs(q *request, h *journal.Headroom, kind journal.LimitKind) []string {
+	amount := func(minor int64) string { return show(q.locale, journal.Money{Minor: minor, Currency: h.Currency}) }
 	return []string{"Limit", amount(h.Limits[kind]), "Left", amount(h.Left(kind, c.Bank.Now()))}
 }
 
@@ -31,7 +31,7 @@ func (c *Pages) overBankLimit(q *request, all []journal.Headroom) *messagePage {
 	if !over {
 		return nil
 	}
-	t := &messagePage{page: "bank-limit", args: c.headroomArgs(h, kind), more: []string{"bank-limit-next"}}
+	t := &messagePage{page: "bank-limit", args: c.headroomArgs(q, h, kind), more: []string{"bank-limit-next"}}
 	if kind == journal.LimitDay {
 		t.text = "bank-limit-day"
 	}
@@ -45,14 +45,14 @@ func (c *Pages) limitsOnDebits(q *request, all []journal.Headroom) (sentences []
 		return nil
 	}
 	if h.Limits[journal.LimitPayment] < q.payment.Amount.Minor {
-		sentences = append(sentences, c.text(q, "consent-bank-payment", c.headroomArgs(h, journal.LimitPayment)...))
+		sentences = append(sentences, c.text(q, "consent-bank-payment", c.headroomArgs(q, h, journal.LimitPayment)...))
 	}
 	lower := journal.LimitMandateDay
 	if h.Limits[journal.LimitDay] < h.Limits[lower] {
 		lower = journal.LimitDay
 	}
 	if h.Limits[lower] != journal.NoLimit {
-		sentences = append(sentences, c.text(q, "consent-bank-day", c.headroomArgs(h, lower)...))
+		sentences = append(sentences, c.text(q, "consent-bank-day", c.headroomArgs(q, h, lower)...))
 	}
 	return sentences
 }
@@ -67,7 +67,7 @@ func (c *Pages) bankLimitRows(q *request, all []journal.Headroom) (rows []web.Ro
 	for i := range all {
 		for kind, key := range keys {
 			if h := &all[i]; h.Limits[kind] != journal.NoLimit {
-				rows = append(rows, web.Row{Term: c.text(q, key.term), Text: c.text(q, key.text, c.headroomArgs(h, journal.LimitKind(kind))...)})
+				rows = append(rows, web.Row{Term: c.text(q, key.term), Text: c.text(q, key.text, c.headroomArgs(q, h, journal.LimitKind(kind))...)})
 			}
 		}
 	}

@@ -5,6 +5,7 @@ import (
 
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
+	"netbank/frontend/web"
 )
 
 func (h *fixture) setBankLimit(kind journal.LimitKind, minor int64) {
@@ -14,7 +15,7 @@ func (h *fixture) setBankLimit(kind journal.LimitKind, minor int64) {
 	}}})
 }
 
-func yuan(minor int64) string { return show(journal.Money{Minor: minor, Currency: "CNY"}) }
+func yuan(minor int64) string { return show(web.English, journal.Money{Minor: minor, Currency: "CNY"}) }
 
 func TestBankLimits_APaymentAboveThemIsToldBeforeTheCode(t *testing.T) {
 	h, phone := withMandates(t)

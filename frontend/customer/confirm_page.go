@@ -40,7 +40,7 @@ func (q *request) choice(place int, a *journal.Account) string {
 // accountOf describes one of the customer's accounts as pages show it: its label and its last digits.
 func (q *request) accountOf(number, currency string) string {
 	account, _ := q.session.Account(number, currency)
-	return strings.TrimSpace(account.Label + " " + mask(number))
+	return strings.TrimSpace(account.Label + " " + mask(q.locale, number))
 }
 
 func (c *Pages) confirm(q *request) {
@@ -65,7 +65,7 @@ func (c *Pages) confirm(q *request) {
 	c.alert(q, &view.Frame, "account", "consent-old", "cancel-unknown", "passkey-later")
 	for i := range accounts {
 		a := &accounts[i]
-		view.Accounts = append(view.Accounts, web.Account{Value: q.choice(i, a), Label: a.Label, Masked: mask(a.Number)})
+		view.Accounts = append(view.Accounts, web.Account{Value: q.choice(i, a), Label: a.Label, Masked: mask(q.locale, a.Number)})
 	}
 	view.Accounts[c.lastAccount(q, accounts)].Checked = true
 	if q.linking() {
@@ -74,7 +74,7 @@ func (c *Pages) confirm(q *request) {
 		view.Meaning = append(view.Meaning, c.limitsOnDebits(q, have.Headroom)...)
 	} else if !q.QueryArgs().Has("balances") {
 		view.Balances = q.step("confirm") + "&balances=1"
-	} else if all, refused := c.balances(accounts, view.Accounts); !all {
+	} else if all, refused := c.balances(q, accounts, view.Accounts); !all {
 		const text = "balances-unknown"
 		view.Note = c.text(q, text)
 		if refused != "" {
@@ -88,7 +88,7 @@ func (c *Pages) confirm(q *request) {
 // balances fills in the balances that the core returns in time. It reports whether all are there and, if the gate has
 // refused one, the code of the refusal. Balances are a convenience: the gate refuses them first, and the page works
 // without them.
-func (c *Pages) balances(accounts []journal.Account, shown []web.Account) (all bool, refused string) {
+func (c *Pages) balances(q *request, accounts []journal.Account, shown []web.Account) (all bool, refused string) {
 	accounts = accounts[:min(len(accounts), BalancesMax)]
 	var wait sync.WaitGroup
 	var codes [BalancesMax]string
@@ -99,7 +99,7 @@ func (c *Pages) balances(accounts []journal.Account, shown []web.Account) (all b
 			case refusal != nil:
 				codes[i] = refusal.Reason.String()
 			default:
-				shown[i].Balance = show(m)
+				shown[i].Balance = show(q.locale, m)
 			}
 		})
 	}

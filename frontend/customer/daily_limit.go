@@ -66,12 +66,12 @@ func (q *request) limitable(limits []journal.DailyLimit) (currencies []string) {
 }
 
 // limitArgs returns a limit and what is left of it today, as the arguments of a sentence.
-func (c *Pages) limitArgs(l *journal.DailyLimit) []string {
-	return []string{"Limit", show(l.Money), "Left", c.leftOf(l)}
+func (c *Pages) limitArgs(q *request, l *journal.DailyLimit) []string {
+	return []string{"Limit", show(q.locale, l.Money), "Left", c.leftOf(q, l)}
 }
 
-func (c *Pages) leftOf(l *journal.DailyLimit) string {
-	return show(journal.Money{Minor: l.Left(c.Bank.Now()), Currency: l.Currency})
+func (c *Pages) leftOf(q *request, l *journal.DailyLimit) string {
+	return show(q.locale, journal.Money{Minor: l.Left(c.Bank.Now()), Currency: l.Currency})
 }
 
 // addLimits adds the daily limits to the Security page. What it says about a change comes from the journal, and not from
@@ -89,11 +89,11 @@ func (c *Pages) addLimits(q *request, view *web.Security) {
 	view.BankLimits = c.bankLimitRows(q, have.Headroom)
 	for _, currency := range q.limitable(have.DailyLimits) {
 		number := func(minor int64) string { return strings.TrimPrefix(money.Show(minor, currency), currency+"\u00a0") }
-		args := []string{"Currency", currency, "Example", number(500_000), "Max", number(money.MinorMax), "Zone", c.at(c.Bank.Now(), "UTC-07:00")}
+		args := []string{"Currency", currency, "Example", number(500_000), "Max", number(money.MinorMax), "Zone", c.at(q, c.Bank.Now(), "UTC-07:00")}
 		shown, done := web.DailyLimit{Currency: currency, Action: limitAction, Hint: c.text(q, "limit-hint", args...)}, c.text(q, "limit-removed", args...)
 		if l := limitIn(have.DailyLimits, currency); l != nil {
-			shown.Rows = []web.Row{{Term: c.text(q, "limit-term"), Text: show(l.Money)}, {Term: c.text(q, "limit-left"), Text: c.leftOf(l)}}
-			done = c.text(q, "limit-set", c.limitArgs(l)...)
+			shown.Rows = []web.Row{{Term: c.text(q, "limit-term"), Text: show(q.locale, l.Money)}, {Term: c.text(q, "limit-left"), Text: c.leftOf(q, l)}}
+			done = c.text(q, "limit-set", c.limitArgs(q, l)...)
 		}
 		view.Limits = append(view.Limits, shown)
 		switch {
@@ -144,7 +144,7 @@ func (c *Pages) overOwnLimit(q *request, limits []journal.DailyLimit) *messagePa
 		return nil
 	}
 	return &messagePage{
-		page: "over-limit", args: c.limitArgs(limit), more: []string{"over-limit-next"},
+		page: "over-limit", args: c.limitArgs(q, limit), more: []string{"over-limit-next"},
 		primary: &web.Link{Href: "/security#limit", Text: c.text(q, "over-limit-go")},
 	}
 }

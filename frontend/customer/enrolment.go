@@ -38,9 +38,9 @@ func (c *Pages) factors(q *request) {
 	}
 	for i := range have.Passkeys {
 		k := &have.Passkeys[i]
-		row := web.Passkey{Name: k.Name, When: text("passkey-when", "Added", c.clock(k.Added)), Value: keyValue(k.ID), CSRF: view.SignOut.CSRF, Remove: text("passkey-remove-name", "Name", k.Name)}
+		row := web.Passkey{Name: k.Name, When: text("passkey-when", "Added", c.clock(q, k.Added)), Value: keyValue(k.ID), CSRF: view.SignOut.CSRF, Remove: text("passkey-remove-name", "Name", k.Name)}
 		if k.Used != 0 {
-			row.When = text("passkey-used", "Added", c.clock(k.Added), "Used", c.clock(k.Used))
+			row.When = text("passkey-used", "Added", c.clock(q, k.Added), "Used", c.clock(q, k.Used))
 		}
 		view.Passkeys = append(view.Passkeys, row)
 	}
@@ -68,7 +68,7 @@ func (c *Pages) totpText(q *request, have *session.Factors) string {
 	if len(q.session.Accounts) > 0 {
 		currency = q.session.Accounts[0].Currency
 	}
-	return c.text(q, "totp-has", "Limit", show(journal.Money{Minor: c.TOTPMax[currency], Currency: currency}))
+	return c.text(q, "totp-has", "Limit", show(q.locale, journal.Money{Minor: c.TOTPMax[currency], Currency: currency}))
 }
 
 // keyValue returns the value that stands for a passkey in a form. The id is not secret, but nobody else needs it
@@ -299,7 +299,7 @@ func (c *Pages) notifyAndRedirect(q *request, change *session.Change) {
 	case session.PutDailyLimit:
 		key = limitKey("text-limit-changed", change)
 	}
-	c.notify(q, key, changeArgs(change)...)
+	c.notify(q, key, changeArgs(c.messageLocale(q), change)...)
 	c.redirect(q, listOf(change))
 }
 

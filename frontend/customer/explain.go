@@ -140,7 +140,7 @@ func (c *Pages) explain(e *Explanation, id journal.PaymentID) (bool, error) {
 	if !ok {
 		return false, err
 	}
-	e.Payment, e.Partner, e.Payee, e.Amount, e.Stale = id.String(), uint32(p.Partner), p.CreditorName, show(p.Amount), err != nil
+	e.Payment, e.Partner, e.Payee, e.Amount, e.Stale = id.String(), uint32(p.Partner), p.CreditorName, show(web.English, p.Amount), err != nil
 	e.State, e.Status, e.ResponseCode, e.Code = p.State.String(), p.State.Shown(p.Reason).Code(), p.ResponseCode, p.Reason.String()
 	e.DebitCode, e.InquiryCode, e.ReversalCode = p.Answers.Debit, p.Answers.Inquiry, p.Answers.Reversal
 	e.Created, e.Granted, e.Changed = moment(p.Created), moment(p.Granted), moment(p.Changed)

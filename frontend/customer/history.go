@@ -79,8 +79,9 @@ func (c *Pages) payments(q *request) {
 		p := &page[i]
 		v := c.verdictOn(p)
 		row := web.Payment{
-			Href: "/payments/" + p.ID.String(), CreditorName: p.CreditorName, Partner: partnerName(c.partners, p.Partner), Amount: show(p.Amount),
-			Number: p.ID.String(), When: c.clock(p.Granted), Tone: v.tone, State: c.siteFor(p.Kind).Text(q.locale, v.short),
+			Href: "/payments/" + p.ID.String(), CreditorName: p.CreditorName, Partner: partnerName(c.partners, p.Partner), Amount: show(q.locale, p.Amount),
+			OrderText: orderText(p), Number: referenceOf(p.ID, v.page, v.text),
+			When: c.clock(q, p.Granted), Tone: v.tone, State: c.siteFor(p.Kind).Text(q.locale, v.short),
 		}
 		switch p.Kind {
 		case journal.KindDebit:
@@ -93,7 +94,7 @@ func (c *Pages) payments(q *request) {
 	if q.stale {
 		view.Note = c.text(q, "payments-as-last-seen")
 	} else if lost := c.lostIDs(); lost.To != 0 {
-		view.Note = c.text(q, "payments-restored", "Time", c.clock(lost.From))
+		view.Note = c.text(q, "payments-restored", "Time", c.clock(q, lost.From))
 	}
 	if len(page) == cluster.HistoryMax {
 		view.Older = &web.Link{Href: "/payments?before=" + page[len(page)-1].ID.String(), Text: c.text(q, "payments-older")}
@@ -177,6 +178,6 @@ func (c *Pages) showUnavailable(q *request, page, again string) {
 const clockLayout = "2006-01-02 15:04 MST"
 
 // clock returns a time of the journal as pages show it.
-func (c *Pages) clock(at journal.Millis) string {
-	return c.at(at, clockLayout)
+func (c *Pages) clock(q *request, at journal.Millis) string {
+	return c.at(q, at, clockLayout)
 }

@@ -1,6 +1,7 @@
 package customer
 
 import (
+	"html"
 	"strings"
 	"testing"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
+	"netbank/frontend/web"
 )
 
 // pay confirms a payment. It signs in first if nobody is signed in.
@@ -48,7 +50,10 @@ func TestMyPayments_SayWhatWasChargedWhatWasNotAndWhatIsNotKnown(t *testing.T) {
 		return journal.Money{}, nil, nil
 	}
 	list := v.open("/payments")
-	list.want(t, 200, "Shop 店", show(journal.Money{Minor: 12800, Currency: "CNY"}))
+	list.want(t, 200, "Shop 店", show(web.English, journal.Money{Minor: 12800, Currency: "CNY"}))
+	if p, _, _ := h.bank.Payment(ids[0]); orderText(&p) == "" || !strings.Contains(list.body, "<bdi>"+html.EscapeString(orderText(&p))+"</bdi>") {
+		t.Errorf("the list lacks the order's text %q", orderText(&p))
+	}
 	said := list.body
 	for _, line := range []string{"state-unknown", "state-unknown", "state-not-charged", "state-charged"} { // newest first
 		_, rest, ok := strings.Cut(said, ">"+h.says(line)+"<")
@@ -65,7 +70,13 @@ func TestMyPayments_SayWhatWasChargedWhatWasNotAndWhatIsNotKnown(t *testing.T) {
 		if !strings.Contains(list.body, `href="`+address+`"`) {
 			t.Fatalf("the list does not lead to %s", address)
 		}
-		v.get(address).want(t, 200, h.says(page), "Shop 店", show(journal.Money{Minor: 12800, Currency: "CNY"}), ids[i].String(), "Everyday "+mask(account), `href="/payments"`)
+		receipt := v.get(address)
+		receipt.want(t, 200, h.says(page), "Shop 店", "CNY\u00a0128.00", "Everyday "+mask(web.English, account), `href="/payments"`)
+		_, rest, _ := strings.Cut(receipt.body, `<dd class="number">`)
+		reference, _, _ := strings.Cut(rest, "<")
+		if e, _, _ := h.pages.Why(reference); len(reference) != 17 || e.Payment != ids[i].String() || !strings.Contains(list.body, reference) {
+			t.Errorf("the receipt of %s has the reference %q, which leads to %q, or is not in the list", ids[i], reference, e.Payment)
+		}
 		w.get(address).want(t, 404, h.says("not-yours-title"))
 		h.browser().open(address).want(t, 200, `name="password"`)
 	}

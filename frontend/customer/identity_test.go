@@ -7,6 +7,7 @@ import (
 
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
+	"netbank/frontend/web"
 	"netbank/session"
 )
 
@@ -17,7 +18,7 @@ func TestAnotherPerson_TheFirstOnesPasskeyDoesNotPayAndHerPaymentsAreNotShown(t 
 	first.signIn(paidLink, "anna")
 	passkey := first.enrols(phone)
 	p := first.choose(first.toConfirm(paidLink))
-	first.follow(first.submit(p, "code", "credential", signs(t, passkey, p))).want(t, 200, h.says("settled-title"), mask(account))
+	first.follow(first.submit(p, "code", "credential", signs(t, passkey, p))).want(t, 200, h.says("settled-title"), mask(web.English, account))
 	id, link := h.pay()
 	asked := first.choose(first.toConfirm(link))
 	answer := signs(t, passkey, asked)
@@ -42,7 +43,7 @@ func TestAnotherPerson_TheFirstOnesPasskeyDoesNotPayAndHerPaymentsAreNotShown(t 
 	second.get("/factors").wantNot(t, "My phone")
 	second.open("/payments").wantNot(t, paid.String())
 	second.open("/payments/"+paid.String()).want(t, 404, h.says("not-yours-title"))
-	second.open(strings.Replace(paidLink, "?", "/result?", 1)).wantNot(t, mask(account))
+	second.open(strings.Replace(paidLink, "?", "/result?", 1)).wantNot(t, mask(web.English, account))
 
 	// Even in the second person's session, and over the very challenge, the first one's passkey is worth nothing.
 	own := second.enrols(phone)
@@ -55,6 +56,6 @@ func TestAnotherPerson_TheFirstOnesPasskeyDoesNotPayAndHerPaymentsAreNotShown(t 
 	if h.state(id) != journal.StateReceived {
 		t.Fatalf("the first person's passkey has made the payment %v", h.state(id))
 	}
-	second.follow(second.submit(p, "code", "credential", signs(t, own, p))).want(t, 200, h.says("settled-title"), mask("6222020000004321"))
+	second.follow(second.submit(p, "code", "credential", signs(t, own, p))).want(t, 200, h.says("settled-title"), mask(web.English, "6222020000004321"))
 	second.open("/payments").want(t, 200, id.String())
 }

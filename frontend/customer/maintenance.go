@@ -28,7 +28,7 @@ func (c *Pages) backAt() journal.Millis {
 // maintenanceSentences say when the bank is back, and whether the payment lasts until then.
 func (c *Pages) maintenanceSentences(q *request, back journal.Millis) []string {
 	const minute = 60_000
-	all := []string{c.text(q, "maintenance-until", "Time", c.at(back+minute-1, "2006-01-02 15:04 MST"))} // never a time that is too early
+	all := []string{c.text(q, "maintenance-until", "Time", c.at(q, back+minute-1, "2006-01-02 15:04 MST"))} // never a time that is too early
 	if q.payment.Expires <= back {
 		all = append(all, c.text(q, "locked-expires"))
 	}

@@ -2,6 +2,7 @@ package customer
 
 import (
 	"errors"
+	"strings"
 	"strconv"
 	"time"
 
@@ -107,11 +108,11 @@ func (c *Pages) terms(q *request, m *journal.Mandate) []web.Row {
 		} else if limit.Calendar {
 			key = "terms-" + p.String() + "-calendar"
 		}
-		rows = append(rows, web.Row{Term: c.text(q, "terms-"+p.String()), Text: c.text(q, key, "Limit", amountOf(m, limit.Minor))})
+		rows = append(rows, web.Row{Term: c.text(q, "terms-"+p.String()), Text: c.text(q, key, "Limit", amountOf(q.locale, m, limit.Minor))})
 		if first.Limit != limit.Minor {
 			rows = append(rows, web.Row{
 				Term: c.text(q, "terms-first-"+p.String()),
-				Text: c.text(q, "terms-pro-rated", "Limit", amountOf(m, first.Limit), "Last", min(first.Next-1, m.ValidTo).String()),
+				Text: c.text(q, "terms-pro-rated", "Limit", amountOf(q.locale, m, first.Limit), "Last", min(first.Next-1, m.ValidTo).String()),
 			})
 		}
 	}
@@ -122,13 +123,19 @@ func (c *Pages) terms(q *request, m *journal.Mandate) []web.Row {
 }
 
 // termsInShort returns the arguments of a message about a mandate.
-func termsInShort(m *journal.Mandate, partner, account string) []string {
+func termsInShort(l web.Locale, m *journal.Mandate, partner, account string) []string {
+	limit := func(minor int64) string {
+		if l == web.Chinese { // a message has 70 characters
+			return strings.TrimSuffix(amountOf(l, m, minor), ".00")
+		}
+		return amountOf(l, m, minor)
+	}
 	return []string{
-		"Payee", m.CreditorName, "Partner", partner, "Account", mask(account), "Debit", amountOf(m, m.DebitMax),
-		"Daily", amountOf(m, m.Limits[journal.PeriodDay].Minor), "Last", m.ValidTo.String(),
+		"Payee", m.CreditorName, "Partner", partner, "Account", mask(l, account), "Debit", limit(m.DebitMax),
+		"Daily", limit(m.Limits[journal.PeriodDay].Minor), "Last", m.ValidTo.String(),
 	}
 }
 
-func amountOf(m *journal.Mandate, minor int64) string {
-	return show(journal.Money{Minor: minor, Currency: m.Currency})
+func amountOf(l web.Locale, m *journal.Mandate, minor int64) string {
+	return show(l, journal.Money{Minor: minor, Currency: m.Currency})
 }

@@ -190,7 +190,7 @@ func TestPartner_IsNamedBeforeThePayeeInEveryMessageAndTheLongestFits(t *testing
 	payee, partner := strings.Repeat("𠮷", 70), strings.Repeat("𠀀", 70)
 	most := &journal.Mandate{CreditorName: payee, Currency: "CNY", Terms: journal.Terms{DebitMax: journal.DefaultLimits().AmountMinorMax}}
 	most.Limits[journal.PeriodDay].Minor = most.DebitMax
-	args := append(termsInShort(most, partner, account), "Code", "123456", "Amount", amountOf(most, most.DebitMax),
+	args := append(termsInShort(web.English, most, partner, account), "Code", "123456", "Amount", amountOf(web.English, most, most.DebitMax),
 		"Time", clockLayout, "Bank", strings.Repeat("行", 30))
 	for _, l := range []web.Locale{web.English, web.Chinese} {
 		for _, key := range []string{"payment", "mandate", "linked", "debited", "revoked-customer", "revoked-partner", "revoked-bank"} {

@@ -103,7 +103,7 @@ func (c *Pages) standing(q *request, m *journal.Mandate, now journal.Millis) []w
 		account = c.text(q, "terms-no-account", "Account", account)
 	}
 	add("terms-account", account)
-	add("terms-debit", c.text(q, "terms-up-to", "Limit", amountOf(m, m.DebitMax)))
+	add("terms-debit", c.text(q, "terms-up-to", "Limit", amountOf(q.locale, m, m.DebitMax)))
 	for p := range journal.Period(journal.Periods) {
 		a, ok := m.Allowance(p, now)
 		if !ok {
@@ -121,18 +121,18 @@ func (c *Pages) standing(q *request, m *journal.Mandate, now journal.Millis) []w
 			key = "terms-left-today"
 		}
 		add("terms-"+p.String(), c.text(q, key,
-			"Limit", amountOf(m, m.Limits[p].Minor), "First", amountOf(m, a.Limit), "Left", amountOf(m, a.Left), "Last", min(a.Next-1, m.ValidTo).String()))
+			"Limit", amountOf(q.locale, m, m.Limits[p].Minor), "First", amountOf(q.locale, m, a.Limit), "Left", amountOf(q.locale, m, a.Left), "Last", min(a.Next-1, m.ValidTo).String()))
 	}
 	if m.LastUsed == 0 {
 		add("terms-used", c.text(q, "terms-unused"))
 	} else {
-		add("terms-used", c.clock(m.LastUsed))
+		add("terms-used", c.clock(q, m.LastUsed))
 	}
 	if !begun {
 		add("terms-first", m.FirstDay.String())
 	}
 	if m.Status == journal.MandateRevoked || m.Status.Final() && m.Changed < m.End() {
-		add("terms-ended", c.clock(m.Changed))
+		add("terms-ended", c.clock(q, m.Changed))
 	} else {
 		add("terms-last", m.ValidTo.String())
 	}

@@ -16,6 +16,7 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 	"netbank/frontend/edge"
+	"netbank/frontend/web"
 )
 
 func (b *fakeBank) Mandate(id journal.MandateID) (journal.Mandate, bool, error) {
@@ -126,14 +127,14 @@ func TestConsent_ByMessageShowsTheTermsAndLeadsBack(t *testing.T) {
 	p := v.signIn(link, "anna")
 	p.want(t, 200, append(terms, h.says("consent-no-password"), h.says("consent-revoke"), "blue heron")...)
 	p = v.choose(p)
-	p.want(t, 200, append(terms, mask(account))...)
+	p.want(t, 200, append(terms, mask(web.English, account))...)
 	p = v.confirmsByMessage(p, phone)
 	p.want(t, 200, append(terms, "Your account is linked")...)
 	if got, want := string(p.header.Peek("Refresh")), backURI+"&paymentId="+id.String(); !strings.HasSuffix(got, want) {
 		t.Errorf("the result leads to %q, want %q", got, want)
 	}
 	text, _ := phone.last(t)
-	for _, want := range []string{"link account " + mask(account) + " through Shop to Shop 店", "CNY\u00a0200.00 at a time", "CNY\u00a0500.00 a day"} {
+	for _, want := range []string{"link account " + mask(web.English, account) + " through Shop to Shop 店", "CNY\u00a0200.00 at a time", "CNY\u00a0500.00 a day"} {
 		if !strings.Contains(text, want) || paying.MatchString(text) {
 			t.Errorf("the message is %q, want %q and no word of paying", text, want)
 		}
@@ -244,7 +245,7 @@ func TestRevoke_NeedsNoFactorAndNoSeatAndIsConfirmedAfterItsCommit(t *testing.T)
 	for class := range h.bank.refusals {
 		h.bank.refusals[class] = cluster.Refusal{Reason: gate.Breaker, RetryAfter: time.Minute}
 	}
-	v.open("/mandates").want(t, 200, "Shop 店", "Everyday "+mask(account), `href="`+mandatePath(id)+`"`, h.says("terms-unused"))
+	v.open("/mandates").want(t, 200, "Shop 店", "Everyday "+mask(web.English, account), `href="`+mandatePath(id)+`"`, h.says("terms-unused"))
 	p := v.open(mandatePath(id))
 	for err, alert := range map[error]string{cluster.ErrUnknown: "alert-revoke-unknown", cluster.ErrOverloaded: "alert-revoke-later"} {
 		h.bank.before = func(*journal.Command) error { return err }
@@ -297,9 +298,9 @@ func TestMyMandates_ShowWhatIsLeftAndOnlyToTheirOwner(t *testing.T) {
 		c.Limits = append(c.Limits, &command.PeriodicLimit{Period: 1, Minor: 70_000})
 	})
 	debit := h.express(id, 12_800, false)
-	left := []string{"Today: CNY\u00a0372.00 of CNY\u00a0500.00 left", (h.today() + 6).String() + ": CNY\u00a0572.00 of CNY\u00a0700.00 left", h.pages.clock(debit.Granted)}
+	left := []string{"Today: CNY\u00a0372.00 of CNY\u00a0500.00 left", (h.today() + 6).String() + ": CNY\u00a0572.00 of CNY\u00a0700.00 left", h.pages.clock(&request{}, debit.Granted)}
 	v.open("/mandates").want(t, 200, append(left, (h.today()+900).String())...)
-	h.browser().open(link).wantNot(t, left[0], left[1], mask(account)) // the merchant has the link too
+	h.browser().open(link).wantNot(t, left[0], left[1], mask(web.English, account)) // the merchant has the link too
 
 	other := h.browser()
 	other.enters("bert", password)
@@ -371,14 +372,14 @@ func TestMyPayments_MarkDebitsAndShowRefundsAsMoneyBack(t *testing.T) {
 	page{status: 200, body: rows[2]}.want(t, 200, ">CNY\u00a0128.00", ">Charged<", h.says("kind-debit"))
 	v.open("/payments/"+debit.ID.String()).want(t, 200, h.says("settled-by-mandate"), mandatePath(id), "green tea", "CNY\u00a028.00, refunded")
 	p = v.open("/payments/" + refund.ID.String())
-	p.want(t, 200, h.says("refund/settled-text"), "/payments/"+debit.ID.String(), mask(account))
+	p.want(t, 200, h.says("refund/settled-text"), "/payments/"+debit.ID.String(), mask(web.English, account))
 	p.wantNot(t, "charged")
 	for _, state := range []journal.State{journal.StateAuthorised, journal.StateInDoubt, journal.StateRejected} {
 		h.bank.lies = func(p journal.Payment) journal.Payment { p.State = state; return p }
 		v.open("/payments/"+refund.ID.String()).wantNot(t, "charged", "pay again", h.says("refund/settled-text"))
 	}
 	h.bank.lies = func(p journal.Payment) journal.Payment { p.Receipt, p.Remittance = true, ""; return p }
-	v.open("/payments/"+debit.ID.String()).want(t, 200, "order-2", "CNY\u00a0128.00", mask(account))
+	v.open("/payments/"+debit.ID.String()).want(t, 200, "order-2", "CNY\u00a0128.00", mask(web.English, account))
 	h.bank.lies = nil
 
 	// Support gets the same words.

@@ -113,11 +113,3 @@ func failureOf(p *journal.Payment) string {
 	}
 	return "not-completed"
 }
-
-// mask returns the last four characters of an account number.
-func mask(number string) string {
-	if len(number) <= 4 {
-		return "••••"
-	}
-	return "•••• " + number[len(number)-4:]
-}

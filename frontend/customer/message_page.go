@@ -132,6 +132,9 @@ func (c *Pages) addOrder(q *request, view *web.Message) {
 	if q.session != nil && q.payment.ConfirmedBy(q.session.Customer, q.session.Epoch) && q.payment.DebtorAccount != "" {
 		order.Account = q.accountOf(q.payment.DebtorAccount, q.payment.Amount.Currency)
 	}
+	if order.Number != "" && !q.linking() { // short enough to be read out, and it finds the payment just as well
+		order.Number, _, _ = strings.Cut(view.Reference, " ")
+	}
 	view.Order = &order
 }
 
@@ -297,7 +300,7 @@ func (c *Pages) showLocked(q *request) {
 	case "password":
 		t.text = "locked-password"
 	}
-	t.sentences = append(t.sentences, c.text(q, "locked-until", "Minutes", minutes(until.Sub(now)), "Time", c.at(journal.MillisOf(until), "15:04 MST")))
+	t.sentences = append(t.sentences, c.text(q, "locked-until", "Minutes", minutes(until.Sub(now)), "Time", c.at(q, journal.MillisOf(until), "15:04 MST")))
 	if p := &q.payment; p.State == journal.StateReceived && p.Expires.Time().Before(until) {
 		t.sentences = append(t.sentences, c.text(q, "locked-expires"))
 		t.still = true

@@ -171,8 +171,8 @@ func (n *Notifier) Replaced(phone, locale string, which journal.Credentials, rec
 	queue, language := n.debits, n.site.Match([]byte(locale), []byte(locale))
 	tell := func(when bool, key string) {
 		if when {
-			text := n.site.Text(language, key, "Bank", n.config.Brand.Name(language, n.config.BankName))
-			n.offer(queue, notice{ready: &message.Message{ID: "replaced-" + strings.ToLower(rand.Text()), To: phone, Text: text}})
+			text := textMessage(n.site, language, n.config.Brand.Name(language, n.config.BankName), key, nil)
+			n.offer(queue, notice{ready: new(text.For("replaced-"+strings.ToLower(rand.Text()), phone))})
 		}
 	}
 	if recovered {
@@ -245,8 +245,12 @@ func (n *Notifier) compose(what notice) (message.Message, error) {
 		if p.Kind == journal.KindRefund {
 			key = "text-refunded"
 		}
-		return n.messageTo(p.Customer, p.SessionEpoch, p.Kind.String()+"-"+p.ID.String(), key, "Partner", partnerName(partners, p.Partner),
-			"Payee", p.CreditorName, "Account", mask(p.DebtorAccount), "Amount", show(p.Amount), "Time", bank.TimeOf(p.Granted).In(n.config.Location).Format(clockLayout))
+		return n.messageTo(p.Customer, p.SessionEpoch, p.Kind.String()+"-"+p.ID.String(), key, func(l web.Locale) []string {
+			return []string{
+				"Partner", partnerName(partners, p.Partner), "Payee", p.CreditorName, "Account", mask(l, p.DebtorAccount), "Amount", show(l, p.Amount),
+				"Time", showTime(l, bank.TimeOf(p.Granted).In(n.config.Location), clockLayout),
+			}
+		})
 	}
 	m, ok, err := bank.Mandate(what.id)
 	if !ok {
@@ -256,13 +260,12 @@ func (n *Notifier) compose(what notice) (message.Message, error) {
 	if what.status == journal.MandateRevoked {
 		key = "text-revoked-" + m.EndedBy.String()
 	}
-	terms := termsInShort(&m, partnerName(partners, m.Partner), m.DebtorAccount)
-	return n.messageTo(m.Customer, m.SessionEpoch, what.status.String()+"-"+m.ID.String(), key, terms...)
+	terms := func(l web.Locale) []string { return termsInShort(l, &m, partnerName(partners, m.Partner), m.DebtorAccount) }
+	return n.messageTo(m.Customer, m.SessionEpoch, what.status.String()+"-"+m.ID.String(), key, terms)
 }
 
-func (n *Notifier) messageTo(customer journal.CustomerID, epoch journal.Epoch, id, key string, args ...string) (message.Message, error) {
+func (n *Notifier) messageTo(customer journal.CustomerID, epoch journal.Epoch, id, key string, args func(web.Locale) []string) (message.Message, error) {
 	phone, locale, err := n.config.Sessions.Contact(customer, epoch)
 	language := n.site.Match([]byte(locale), []byte(locale))
-	text := n.site.Text(language, key, append(args, "Bank", n.config.Brand.Name(language, n.config.BankName))...)
-	return message.Message{ID: id, To: phone, Text: text}, err
+	return textMessage(n.site, language, n.config.Brand.Name(language, n.config.BankName), key, args(language)).For(id, phone), err
 }

@@ -52,7 +52,7 @@ func TestNotifier_ReportsConsentsDebitsAndRevocations(t *testing.T) {
 			t.Errorf("the message is %+v", m)
 		}
 		ids = append(ids, m.ID)
-		for _, text := range append(texts, " Shop ", "Shop 店", mask(account), "Example Bank") {
+		for _, text := range append(texts, " Shop ", "Shop 店", account[len(account)-4:], "Example Bank") {
 			if !strings.Contains(m.Text, text) {
 				t.Errorf("%q does not say %q", m.Text, text)
 			}
@@ -62,7 +62,7 @@ func TestNotifier_ReportsConsentsDebitsAndRevocations(t *testing.T) {
 	id, _ := v.links(phone)
 	next("is now linked", "CNY\u00a0500.00 a day")
 	debit := h.express(id, 12_800, false)
-	next("debited CNY\u00a0128.00", h.pages.clock(debit.Granted))
+	next("debited CNY\u00a0128.00", h.pages.clock(&request{}, debit.Granted))
 	v.submit(v.open(mandatePath(id)), id.String())
 	next("You have revoked")
 	id, _ = v.links(phone)
@@ -76,7 +76,7 @@ func TestNotifier_ReportsConsentsDebitsAndRevocations(t *testing.T) {
 		Accounts: []*command.Account{{Number: account, Currency: "CNY"}},
 	}}})
 	id, _ = v.links(phone)
-	next("已通过 Shop 授权")
+	next("您的账户尾号1234已通过 Shop 授权", "每日最多 ¥500，")
 	h.revoke(id, &command.RevokeMandate{Partner: 1})
 	next("商户已解除")
 }

@@ -42,7 +42,7 @@ func (c *Pages) showOneTouch(q *request, own *session.PasskeyDevice) {
 	view.Button = c.payButton(q, "passkey-pay", &view.Order)
 	for i := range accounts {
 		a := &accounts[i]
-		shown := mask(a.Number)
+		shown := mask(q.locale, a.Number)
 		if q.session != nil {
 			shown = q.accountOf(a.Number, a.Currency)
 		}

@@ -1,6 +1,7 @@
 package customer
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"net/url"
@@ -18,7 +19,6 @@ import (
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/frontend/edge"
-	"netbank/frontend/money"
 	"netbank/frontend/risk"
 	"netbank/frontend/web"
 	"netbank/session"
@@ -502,15 +502,12 @@ func (c *Pages) text(q *request, key string, args ...string) string {
 	return c.siteOf(q).Text(q.locale, key, args...)
 }
 
-func show(m journal.Money) string { return money.Show(m.Minor, m.Currency) }
+// orderText returns what the partner has said that a payment is for.
+func orderText(p *journal.Payment) string { return cmp.Or(p.Remittance, p.EndToEndID) }
 
 func (c *Pages) order(q *request) web.Order {
 	p := &q.payment
-	text := p.Remittance
-	if text == "" {
-		text = p.EndToEndID
-	}
-	order := web.Order{CreditorName: p.CreditorName, Partner: partnerName(c.partners, p.Partner), Amount: show(p.Amount), OrderText: text}
+	order := web.Order{CreditorName: p.CreditorName, Partner: partnerName(c.partners, p.Partner), Amount: show(q.locale, p.Amount), OrderText: orderText(p)}
 	var terms []web.Row
 	if q.linking() {
 		order.OrderText = ""
@@ -522,18 +519,16 @@ func (c *Pages) order(q *request) web.Order {
 		terms = []web.Row{{Term: c.text(q, "kind"), Text: c.text(q, "kind-debit")}}
 	}
 	if p.Refunded > 0 {
-		terms = append(terms, web.Row{Term: c.text(q, "refunds"), Text: c.text(q, "refunds-sum", "Amount", show(journal.Money{Minor: p.Refunded, Currency: p.Amount.Currency}))})
+		terms = append(terms, web.Row{Term: c.text(q, "refunds"), Text: c.text(q, "refunds-sum", "Amount", show(q.locale, journal.Money{Minor: p.Refunded, Currency: p.Amount.Currency}))})
 	}
 	if terms != nil {
 		order.Terms = &web.Terms{Rows: terms}
 	}
 	if q.unsure || p.State != journal.StateReceived {
-		// The reference changes from page to page. This number always identifies the payment, for the
-		// merchant too.
 		order.Number = p.ID.String()
 	}
 	if p.State.Final() {
-		order.When = c.clock(p.Changed)
+		order.When = c.clock(q, p.Changed)
 	}
 	return order
 }

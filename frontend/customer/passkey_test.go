@@ -13,6 +13,7 @@ import (
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
+	"netbank/frontend/web"
 	"netbank/session/passkeytest"
 )
 
@@ -92,7 +93,7 @@ func TestOneTouch_OnePageAndOneCommitBeforeTheGrant(t *testing.T) {
 		commits := 0
 		h.bank.before = func(*journal.Command) error { commits++; return nil }
 		p := o.get(link)
-		p.want(t, 200, h.says("touch-title"), "blue heron", "Shop 店", "128.00", mask(account), h.says("not-me"))
+		p.want(t, 200, h.says("touch-title"), "blue heron", "Shop 店", "128.00", mask(web.English, account), h.says("not-me"))
 		p.wantNot(t, "ANNA", "anna", "Everyday", "1,000", `name="password"`)
 		p = o.touches(p)
 		p.want(t, 200, h.says("settled-title"), "ANNA")
@@ -134,15 +135,15 @@ func TestPasskey_ItsNameMayHaveEmojiButNothingHidden(t *testing.T) {
 func TestOneTouch_AnotherAccountIsSignedAndRemembered(t *testing.T) {
 	h, o := newOwner(t)
 	id, link := h.pay()
-	o.touches(o.get(o.get(link).linkTo(t, mask(second)))).want(t, 200, h.says("settled-title"))
+	o.touches(o.get(o.get(link).linkTo(t, mask(web.English, second)))).want(t, 200, h.says("settled-title"))
 	if p, _, _ := h.bank.Payment(id); p.DebtorAccount != second {
 		t.Fatalf("it was paid from %s", p.DebtorAccount)
 	}
 	o.signsOut()
 	_, link = h.pay()
-	o.get(link).want(t, 200, "<dd>"+mask(second))
+	o.get(link).want(t, 200, "<dd>"+mask(web.English, second))
 	_, link = h.pay(func(c *command.CreatePayment) { c.DebtorAccount = account })
-	o.get(link).wantNot(t, mask(second))
+	o.get(link).wantNot(t, mask(web.English, second))
 	_, link = h.pay(func(c *command.CreatePayment) { c.Currency = "EUR" })
 	o.touches(o.get(link)).want(t, 200, h.says("no-account-title"))
 }
@@ -163,7 +164,7 @@ func TestBoundConsent_OneTouchConfirmsOnlyWhatItsPageShowed(t *testing.T) {
 	}
 	f(o.get(otherLink), "code", "passkey-refused", "credential", answer)
 	f(o.get(otherLink), "code", "passkey-old", "credential", answer, "challenge", fields.Get("challenge"))
-	f(o.get(shown.linkTo(t, mask(second))), "code", "passkey-refused", "credential", answer)
+	f(o.get(shown.linkTo(t, mask(web.English, second))), "code", "passkey-refused", "credential", answer)
 	f(o.get("/sign-in"), "sign-in", "passkey-old", "credential", answer, "challenge", fields.Get("challenge"))
 	plain := o.get("/sign-in")
 	token := regexp.MustCompile(`name="challenge" value="([^"]*)"`).FindStringSubmatch(plain.body)[1]
@@ -273,7 +274,7 @@ func TestOneTouch_ThePasswordStaysAndTheBrowserCanForget(t *testing.T) {
 	p = o.follow(o.submit(p, "sign-in", "username", "anna", "password", "a wrong one"))
 	p.want(t, 200, h.says("alert-wrong"))
 	o.follow(o.submit(p, "sign-in", "username", "bert", "password", password)).want(t, 200, h.says("confirm-title"))
-	o.open(link+"&way=passkey").wantNot(t, mask(account)) // somebody else is signed in
+	o.open(link+"&way=passkey").wantNot(t, mask(web.English, account)) // somebody else is signed in
 	o.signsOut()
 
 	for _, signedIn := range []bool{false, true} {

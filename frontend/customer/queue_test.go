@@ -15,6 +15,7 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 	"netbank/frontend/edge"
+	"netbank/frontend/web"
 )
 
 // fakeQueue makes the confirmations of a fakeBank wait until the test ends their wait.
@@ -311,14 +312,14 @@ func TestQueue_OneTouchIsQueuedAndItsAccountRemembered(t *testing.T) {
 		h, o := newOwner(t)
 		q.start(h)
 		_, link := h.pay()
-		p := o.touches(o.get(o.get(link).linkTo(t, mask(second))))
+		p := o.touches(o.get(o.get(link).linkTo(t, mask(web.English, second))))
 		p.want(t, 200, h.says("queued-title"))
 		o.open(link).want(t, 200, h.says("queued-title"))
 		q.end(nil)
 		o.refreshed(p).want(t, 200, h.says("settled-title"), "ANNA")
 		o.signsOut()
 		_, link = h.pay()
-		o.get(link).want(t, 200, "<dd>"+mask(second))
+		o.get(link).want(t, 200, "<dd>"+mask(web.English, second))
 	})
 }
 

@@ -103,6 +103,12 @@ func (q *request) reference(t *trace) string {
 	return edge.PaymentReference{ID: id.Short(), Shown: t.shown()}.String()
 }
 
+// referenceOf returns the reference of a payment's page with this heading and sentence.
+func referenceOf(id journal.PaymentID, page, text string) string {
+	t := trace{page: page, text: cmp.Or(text, page+"-text")}
+	return edge.PaymentReference{ID: id.Short(), Shown: t.shown()}.String()
+}
+
 // noteShown gives a page the reference for what it says, and remembers when it did. The code of a refusal appears next to
 // the reference.
 func (c *Pages) noteShown(q *request, f *web.Frame, t trace) {

@@ -214,7 +214,7 @@ func (c *Pages) showChallenge(q *request, a *challenge) {
 	if a.consent != nil {
 		c.addChallengePayment(q, a, &view)
 	} else {
-		view.What = text(changeText(a.change), changeArgs(a.change)...)
+		view.What = text(changeText(a.change), changeArgs(q.locale, a.change)...)
 		view.Leave = c.backLink(q, a)
 	}
 	if w == byPasskey {
@@ -234,7 +234,7 @@ func (q *request) awaitsCode(a *challenge) bool {
 func (c *Pages) addChallengePayment(q *request, a *challenge, view *web.Code) {
 	consent := a.consent
 	order := c.order(q)
-	order.CreditorName, order.Amount, order.Account = consent.CreditorName, show(consent.Amount), q.accountOf(consent.DebtorAccount, consent.Amount.Currency)
+	order.CreditorName, order.Amount, order.Account = consent.CreditorName, show(q.locale, consent.Amount), q.accountOf(consent.DebtorAccount, consent.Amount.Currency)
 	view.Order, view.Step = &order, c.text(q, "step-three")
 	button := "pay-now"
 	if view.Way == string(byPasskey) {
@@ -269,9 +269,9 @@ func changeText(change *session.Change) string {
 }
 
 // changeArgs returns the arguments of the sentences about a change.
-func changeArgs(change *session.Change) []string {
+func changeArgs(l web.Locale, change *session.Change) []string {
 	if change.Kind == session.PutDailyLimit {
-		return []string{"Limit", show(change.Limit.Money), "Currency", change.Limit.Currency}
+		return []string{"Limit", show(l, change.Limit.Money), "Currency", change.Limit.Currency}
 	}
 	return []string{"Name", change.Passkey.Name}
 }
@@ -284,9 +284,9 @@ func (c *Pages) showNoMethod(q *request, a *challenge, have *session.Factors) {
 	} else if have.TOTP {
 		currency := a.consent.Amount.Currency
 		most, left := c.TOTPMax[currency], c.leftByTOTP(currency, have.ByTOTP)
-		t.text, t.args = "no-way-text", []string{"Limit", show(journal.Money{Minor: most, Currency: currency})}
+		t.text, t.args = "no-way-text", []string{"Limit", show(q.locale, journal.Money{Minor: most, Currency: currency})}
 		if left < most && !q.linking() {
-			t.text, t.args = "no-way-left", append(t.args, "Left", show(journal.Money{Minor: left, Currency: currency}))
+			t.text, t.args = "no-way-left", append(t.args, "Left", show(q.locale, journal.Money{Minor: left, Currency: currency}))
 		}
 		t.more = []string{"no-way-call"}
 		if c.Sessions.PasskeySite().On() {
@@ -427,7 +427,7 @@ func (c *Pages) sendCode(q *request, a *challenge) {
 	}
 	id := messageID(code.Number)
 	if c.codes.Take([]byte(id)) == 0 { // else it is the second half of a double click
-		err = c.Messages.Send(message.Message{ID: id, To: to, Text: text})
+		err = c.Messages.Send(text.For(id, to))
 	}
 	if err != nil {
 		c.redirect(q, q.at(a, "code", byMessage, "message-down"))
@@ -439,27 +439,28 @@ func (c *Pages) sendCode(q *request, a *challenge) {
 // messageID returns the id of the message with the code of that number.
 func messageID(code int64) string { return strconv.FormatInt(code, 36) }
 
-// composeMessage returns a message to the customer, in the language that the bank's record says. Whoever has the
-// session may have chosen another one for the pages, in which the customer cannot read a warning.
-func (c *Pages) composeMessage(q *request, key string, args ...string) string {
-	locale := q.locale
-	if own := []byte(q.session.Locale); c.site.Known(own) {
-		locale = c.site.Match(own, nil)
-	}
-	return c.site.Text(locale, key, append(args, "Bank", c.Brand.Name(locale, c.BankName))...)
+// messageLocale returns the language of messages, which is that of the bank's record. Whoever has the session may have
+// chosen another one for the pages, in which the customer cannot read a warning.
+func (c *Pages) messageLocale(q *request) web.Locale {
+	return c.site.Match([]byte(q.session.Locale), []byte(q.locale))
+}
+
+func (c *Pages) composeMessage(locale web.Locale, key string, args ...string) message.Message {
+	return textMessage(c.site, locale, c.Brand.Name(locale, c.BankName), key, args)
 }
 
 // messageText returns the message with a code. It says what the code is for, because it is the only information about
 // this that does not come through the browser. It does not name a new passkey: whoever adds it may be a thief, and write
 // there what the customer is to do with the code.
-func (c *Pages) messageText(q *request, a *challenge, code string) string {
+func (c *Pages) messageText(q *request, a *challenge, code string) message.Message {
+	l := c.messageLocale(q)
 	if q.linking() {
-		terms := termsInShort(q.mandate, partnerName(c.partners, q.payment.Partner), a.consent.DebtorAccount)
-		return c.composeMessage(q, "text-mandate", append(terms, "Code", code)...)
+		terms := termsInShort(l, q.mandate, partnerName(c.partners, q.payment.Partner), a.consent.DebtorAccount)
+		return c.composeMessage(l, "text-mandate", append(terms, "Code", code)...)
 	}
 	if a.consent != nil {
-		return c.composeMessage(q, "text-payment", "Code", code, "Amount", show(a.consent.Amount), "Payee", a.consent.CreditorName,
-			"Partner", partnerName(c.partners, q.payment.Partner), "Account", mask(a.consent.DebtorAccount))
+		return c.composeMessage(l, "text-payment", "Code", code, "Amount", show(l, a.consent.Amount), "Payee", a.consent.CreditorName,
+			"Partner", partnerName(c.partners, q.payment.Partner), "Account", mask(l, a.consent.DebtorAccount))
 	}
 	key := "text-add"
 	switch a.change.Kind {
@@ -470,7 +471,7 @@ func (c *Pages) messageText(q *request, a *challenge, code string) string {
 	case session.PutDailyLimit:
 		key = limitKey("text-limit", a.change)
 	}
-	return c.composeMessage(q, key, append(changeArgs(a.change), "Code", code)...)
+	return c.composeMessage(l, key, append(changeArgs(l, a.change), "Code", code)...)
 }
 
 // answerFactorsUnknown answers a request whose factors could not be looked up or recorded.

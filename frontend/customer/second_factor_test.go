@@ -16,6 +16,7 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 	"netbank/frontend/message"
+	"netbank/frontend/web"
 	"netbank/session"
 	"netbank/session/passkeytest"
 )
@@ -195,7 +196,7 @@ func TestCodeByMessage_NamesPayeeAndAmountAndPays(t *testing.T) {
 	p = v.follow(v.submit(p, "message"))
 	p.want(t, 200, h.says("message-again"))
 	text, code := phone.last(t)
-	for _, part := range []string{"CNY\u00a0128.00", "Shop 店", mask(account), "Example Bank"} {
+	for _, part := range []string{"CNY\u00a0128.00", "Shop 店", mask(web.English, account), "Example Bank"} {
 		if !strings.Contains(text, part) {
 			t.Fatalf("the message %q does not name %q", text, part)
 		}

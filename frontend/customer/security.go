@@ -34,7 +34,7 @@ func (c *Pages) security(q *request) {
 	c.alert(q, &view.Frame, "password-wrong", "password-repeat", "password-short", "password-long", "password-characters", "password-own", "password-breached",
 		"password-same", "password-busy", "password-unknown")
 	if changed := q.session.PasswordChanged; changed != 0 {
-		view.Since = c.text(q, "password-since", "Time", c.clock(changed))
+		view.Since = c.text(q, "password-since", "Time", c.clock(q, changed))
 		if string(q.QueryArgs().Peek("why")) == "password-changed" && q.session.BeganWithNewPassword() {
 			view.Done = c.text(q, "password-changed")
 		}

@@ -9,7 +9,6 @@ import (
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/frontend/edge"
-	"netbank/frontend/message"
 	"netbank/session"
 )
 
@@ -89,9 +88,8 @@ func (c *Pages) tell(q *request, customer journal.CustomerID, epoch journal.Epoc
 		return
 	}
 	if err == nil {
-		locale := c.site.Match([]byte(own), []byte(q.locale))
-		text := c.site.Text(locale, key, append(args, "Bank", c.Brand.Name(locale, c.BankName))...)
-		err = c.Messages.Send(message.Message{ID: "notice-" + strings.ToLower(rand.Text()), To: to, Text: text})
+		text := c.composeMessage(c.site.Match([]byte(own), []byte(q.locale)), key, args...)
+		err = c.Messages.Send(text.For("notice-"+strings.ToLower(rand.Text()), to))
 	}
 	if err != nil {
 		c.Logger.Warn("customer: a customer could not be told of a change", "change", key, "reference", edge.Reference(q.RequestCtx), "error", err)

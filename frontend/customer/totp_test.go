@@ -101,7 +101,7 @@ func TestTOTPMax_WhoHasOnlyAnAuthenticatorIsToldWhatIsLeftAndWhatHelps(t *testin
 	_, link = h.pay(of(12_001))
 	p := v.choose(v.open(link))
 	p.want(t, 200, h.says("no-way-left", "Limit", "CNY\u00a01,000.00", "Left", "CNY\u00a0120.00"), h.says("no-way-passkey"), h.says("way-factors"))
-	v.get(strings.Replace(p.address, "&c=", "&lang=zh-CN&c=", 1)).want(t, 200, "目前剩余 CNY\u00a0120.00")
+	v.get(strings.Replace(p.address, "&c=", "&lang=zh-CN&c=", 1)).want(t, 200, "目前剩余 ¥120.00")
 	*h.sessions.PasskeySite() = session.PasskeySite{}
 	p = v.get(strings.Replace(p.address, "&c=", "&lang=en&c=", 1))
 	p.want(t, 200, h.says("no-way-call"))

@@ -197,8 +197,8 @@ func progress(waited time.Duration, o *waitEstimate, ahead int) int {
 }
 
 // at returns a time of the journal in the bank's time zone.
-func (c *Pages) at(at journal.Millis, layout string) string {
-	return c.Bank.TimeOf(at).In(c.Location).Format(layout)
+func (c *Pages) at(q *request, at journal.Millis, layout string) string {
+	return showTime(q.locale, c.Bank.TimeOf(at).In(c.Location), layout)
 }
 
 // showPlace shows the place of a customer who has waited since a time.
@@ -216,7 +216,7 @@ func (c *Pages) showPlace(q *request, since time.Time) {
 		c.showPlaceJSON(q, &o, now)
 		return
 	}
-	place := web.Line{Ahead: money.Grouped(int64(q.ahead)), At: c.at(now, "15:04:05 MST")}
+	place := web.Line{Ahead: money.Grouped(int64(q.ahead)), At: c.at(q, now, "15:04:05 MST")}
 	place.Progress = progress(now.Time().Sub(since), &o, q.ahead)
 	switch {
 	case !o.known:
@@ -234,7 +234,7 @@ func (c *Pages) showPlace(q *request, since time.Time) {
 	}
 	t.offer = c.earlyOffer(q)
 	if o.risky {
-		t.sentences = []string{c.text(q, "line-late-expires", "Time", c.at(q.payment.Expires, "15:04:05 MST"))}
+		t.sentences = []string{c.text(q, "line-late-expires", "Time", c.at(q, q.payment.Expires, "15:04:05 MST"))}
 	}
 	if o.late {
 		t.page, t.tone, t.more = "line-late", "bad", nil
@@ -253,13 +253,13 @@ func (c *Pages) showPlace(q *request, since time.Time) {
 
 // showPlaceJSON tells an API client the same.
 func (c *Pages) showPlaceJSON(q *request, o *waitEstimate, now journal.Millis) {
-	s := placeJSON{State: "waiting", Ahead: &q.ahead, AsOf: c.at(now, time.RFC3339), TooLate: o.late}
+	s := placeJSON{State: "waiting", Ahead: &q.ahead, AsOf: c.at(q, now, time.RFC3339), TooLate: o.late}
 	if o.known {
 		from, to := int(o.from/time.Second), int(o.to/time.Second)
 		s.FromSeconds, s.ToSeconds = &from, &to
 	}
 	if q.link != "" {
-		s.Expires = c.at(q.payment.Expires, time.RFC3339)
+		s.Expires = c.at(q, q.payment.Expires, time.RFC3339)
 	}
 	c.writePlaceJSON(q, s, o.nextPoll)
 }

@@ -69,6 +69,15 @@ type Message struct {
 	ID   string `json:"id"`   // the same for every try, so that the gateway does not send the message twice
 	To   string `json:"to"`   // a telephone number in E.164 format
 	Text string `json:"text"` // one message, in the customer's language
+	// Template and Params say the same as Text, for providers that send only templates which they have approved.
+	Template string `json:"template,omitempty"`
+	Params   Params `json:"params,omitempty"`
+}
+
+// For returns the message with its id and its telephone number.
+func (m Message) For(id, to string) Message {
+	m.ID, m.To = id, to
+	return m
 }
 
 // Config configures a Gateway.

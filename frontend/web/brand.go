@@ -16,6 +16,8 @@ type Brand struct {
 	Hotline     Hotline
 	Colour      Colour
 	Logo        Logo
+	Legal       Legal
+	Signature   Signature
 }
 
 // Name returns the bank's name in a language. name is for all languages that have none of their own.

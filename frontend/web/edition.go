@@ -19,6 +19,7 @@ type edition struct {
 	script    string            // address of the script
 	icon      string            // address of the icon
 	logo      string            // address of the bank's logo; empty if it has none
+	legal     Legal
 }
 
 // newEdition reads the sentences of a language. assets maps the names of static files to their addresses.
@@ -38,7 +39,8 @@ func newEdition(locale Locale, assets map[string]string, brand *Brand) (*edition
 		}
 	}
 	e := &edition{sentences: make(map[string]sentence, len(all)), written: make(map[string]markup, len(all)), script: assets["passkey.js"]}
-	e.icon, e.logo = assets["icon.svg"], assets[brand.Logo.name]
+	e.icon, e.logo, e.legal = assets["icon.svg"], assets[brand.Logo.name], brand.Legal
+	brand.Signature.place(all)
 	if brand.Hotline.shown != "" {
 		brand.Hotline.insert(all)
 	}

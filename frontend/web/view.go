@@ -62,7 +62,7 @@ type Order struct {
 	OrderText    string
 	Account      string // masked; empty until one is chosen
 	When         string // when the payment ended; empty until then
-	Number       string // the payment's id, on pages that customers keep or read out; otherwise empty
+	Number       string // the page's reference or a mandate's id, on pages that customers keep or read out; otherwise empty
 	Terms        *Terms // nil if there are none; a pointer, so that orders can be compared
 }
 
@@ -301,7 +301,8 @@ type Payment struct {
 	When         string // when it was confirmed
 	Tone         string // good, bad or wait
 	State        string // charged, not charged, or not yet known
-	Number       string // the payment's id
+	OrderText    string // as in Order
+	Number       string // the reference of the payment's page
 	Kind         string // by mandate, or a refund; empty if the customer has confirmed it
 }
 

@@ -20,6 +20,10 @@ type Branding struct {
 	BankLogo    string `help:"Logo on the customer pages: a PNG, JPEG or SVG file of at most 256 KiB. It is shown 32 pixels high, beside the name. Default: a plain symbol." type:"path"`
 	BankColour  string `aliases:"bank-color" help:"Colour of the customer pages, such as \"#c7000b\". Links and buttons get the nearest shade that is easy to read, in light and in dark mode. Default: dark blue."`
 	BankHotline string `help:"Telephone number on the customer pages and in the messages that ask customers to call, such as 95588. Default: the pages refer to the back of the card."`
+
+	BankPrivacyURL   string `name:"bank-privacy-url" help:"Address of the privacy policy, linked at the foot of the customer pages." placeholder:"URL"`
+	BankICP          string `name:"bank-icp" help:"Number of the site's ICP filing, such as 京ICP备12345678号-1. It stands at the foot of the customer pages, and links to the ministry's register." placeholder:"NUMBER"`
+	MessageSignature string `help:"Where 【the bank's name】 stands in Chinese text messages: front, end, or none if the provider adds it. Default: end." placeholder:"PLACE"`
 }
 
 // brand reads the logo, and returns all that is wrong with the bank's names and Branding.
@@ -35,7 +39,30 @@ func (c *Config) brand() (b web.Brand, err error) {
 	refuse("--bank-colour", err)
 	b.Hotline, err = web.ParseHotline(c.BankHotline)
 	refuse("--bank-hotline", err)
+	refuse("--bank-privacy-url", b.Legal.SetPrivacy(c.BankPrivacyURL))
+	refuse("--bank-icp", b.Legal.SetICP(c.BankICP))
+	switch b.Signature = web.Signature(c.MessageSignature); b.Signature {
+	case "", web.SignatureFront, web.SignatureEnd, web.SignatureNone:
+	default:
+		refuse("--message-signature", fmt.Errorf("%.40q is no place; write front, end or none", c.MessageSignature))
+	}
 	return b, errors.Join(wrong...)
+}
+
+// MessageTemplates returns the templates of the text messages that a node with this configuration sends.
+func (c *Config) MessageTemplates(languages []web.Locale) (all []web.Template, _ error) {
+	brand, err := c.brand()
+	if err != nil {
+		return nil, err
+	}
+	site, err := web.NewBranded(brand)
+	if err != nil {
+		return nil, err
+	}
+	for _, l := range languages {
+		all = append(all, site.Templates(l, brand.Name(l, c.BankName))...)
+	}
+	return all, nil
 }
 
 func checkBankName(name string) error {

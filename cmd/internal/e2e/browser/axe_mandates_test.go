@@ -40,7 +40,7 @@ func (i *inspector) mandates() {
 	i.signIn()
 	i.look("link-terms")
 	i.account()
-	i.sendCode("CNY\u00a0500.00")
+	i.sendCode("CNY\u00a0500")
 	i.look("link-code")
 	i.click(`form[action*="/code"] button`)
 	i.sees(`a.go[href*="&code="]`)
@@ -59,7 +59,7 @@ func (i *inspector) mandates() {
 	}
 	lab.ask(t, http.MethodPost, "/v1/mandates/"+m.ID+"/debits", map[string]any{"endToEndIdentification": "order-2", "instructedAmount": cny("128.00")}, &debit)
 	notice := regexp.MustCompile(`<bdi>\D[^<]*CNY\x{a0}128\.00`)
-	i.until("the customer is told of the debit", func() bool { return notice.Match(lab.phone(t, i.who)) })
+	i.until("the customer is told of the debit", func() bool { return notice.MatchString(withCode(string(lab.phone(t, i.who)))) })
 	lab.ask(t, http.MethodPost, "/v1/payments/"+debit.ID+"/refunds", map[string]any{"instructedAmount": cny("28.00")}, &refund)
 	i.at("payments-debits", i.host()+"/payments")
 	i.at("payment-debit", i.host()+"/payments/"+debit.ID)

@@ -60,7 +60,7 @@ func fromTheShopAndBack(v *visitor, language string, javascript bool) {
 	v.open(v.lab.Shop.URL + "/?lang=" + language)
 	v.click("ul.items li:first-child button")
 	v.sees("#password")
-	said := map[string][]string{"en": {"Sign in to pay", "Reading lamp"}, "zh-CN": {"登录并付款", "阅读台灯"}}[language]
+	said := map[string][]string{"en": {"Sign in to pay", "Reading lamp"}, "zh-CN": {"登录并付款", "阅读台灯", "¥128.00"}}[language]
 	for _, text := range append(said, "CNY\u00a0128.00") {
 		v.reads(text)
 	}
@@ -296,7 +296,7 @@ func takesLong(v *visitor) {
 	v.click(`form[action*="/code"] button`)
 	v.sees(".state.wait")
 	v.reads("Do not pay again")
-	v.reads("Payment number")
+	v.reads("the reference below")
 	v.reads("We are checking this payment")
 	// The link that has the focus is in sight also further down. Otherwise the browser may scroll back to it whenever the page comes anew.
 	v.run(chromedp.EmulateViewport(400, 400))

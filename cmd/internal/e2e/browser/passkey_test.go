@@ -28,9 +28,9 @@ func (l *bankLab) message(t *testing.T, who demo.Identity, words string) (code s
 	t.Helper()
 	latest := regexp.MustCompile(`<bdi>(\d{6})\D[^<]*` + regexp.QuoteMeta(words))
 	eventually(t, "a message with "+words, func() bool {
-		m := latest.FindSubmatch(l.phone(t, who))
+		m := latest.FindStringSubmatch(withCode(string(l.phone(t, who))))
 		if m != nil {
-			code = string(m[1])
+			code = m[1]
 		}
 		return m != nil
 	})

@@ -184,8 +184,11 @@ func (v *visitor) sees(selector string) {
 // reads waits until the page says something.
 func (v *visitor) reads(text string) {
 	v.t.Helper()
-	v.until("the page says "+text, func() bool { return strings.Contains(v.text(), text) })
+	v.until("the page says "+text, func() bool { return strings.Contains(v.text(), text) || strings.Contains(withCode(v.text()), text) })
 }
+
+// withCode writes yuan as English texts do, so that a story can name an amount for both languages.
+func withCode(text string) string { return strings.ReplaceAll(text, "¥", "CNY\u00a0") }
 
 func (v *visitor) until(what string, so func() bool) {
 	v.t.Helper()

@@ -1,0 +1,83 @@
+package customer
+
+import (
+	"encoding/json"
+	"os"
+	"strings"
+	"testing"
+	"time"
+	"unicode/utf8"
+
+	"netbank/cluster/journal"
+	"netbank/frontend/web"
+)
+
+// sampleMessages returns every Chinese message with ordinary values, and its template.
+func sampleMessages(t *testing.T, signature web.Signature, each func(text string, params map[string]string, template web.Template)) {
+	brand := web.Brand{Signature: signature}
+	brand.Hotline, _ = web.ParseHotline("95588")
+	site, err := web.NewBranded(brand)
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := &journal.Mandate{CreditorName: "淘宝", Currency: "CNY", Terms: journal.Terms{DebitMax: 100_000}}
+	m.Limits[journal.PeriodDay].Minor = 500_000
+	for _, template := range site.Templates(web.Chinese, "示例银行") {
+		args := append(termsInShort(web.Chinese, m, "支付宝", "6222020000000001"), "Code", "482913", "Amount", "¥66.50", "Name", "我的手机",
+			"Limit", "¥5,000.00", "Currency", "CNY", "Time", "北京时间 2026-11-11 00:05")
+		sent := textMessage(site, web.Chinese, "示例银行", "text-"+strings.TrimSuffix(template.Name, ".zh-CN"), args)
+		var got struct {
+			Text, Template string
+			Params         map[string]string
+		}
+		body, _ := json.Marshal(sent)
+		if err := json.Unmarshal(body, &got); err != nil || got.Template != template.Name || got.Params == nil {
+			t.Fatalf("%s is sent as %s (%v)", template.Name, body, err)
+		}
+		each(got.Text, got.Params, template)
+	}
+}
+
+func TestTextMessage_ItsTemplateWithItsParametersIsItsText(t *testing.T) {
+	for signature, at := range map[web.Signature]func(text, name string) bool{
+		"": strings.HasSuffix, web.SignatureFront: strings.HasPrefix, web.SignatureNone: func(text, name string) bool { return !strings.Contains(text, name) },
+	} {
+		count := 0
+		sampleMessages(t, signature, func(text string, params map[string]string, template web.Template) {
+			count++
+			if filled := os.Expand(template.Text, func(name string) string { return params[name] }); filled != text || !at(text, "【示例银行】") {
+				t.Errorf("with the signature at %q, %s gives %q, but the text is %q", signature, template.Name, filled, text)
+			}
+		})
+		if count < 20 {
+			t.Errorf("there are only %d templates", count)
+		}
+	}
+}
+
+func TestTextMessage_AChineseCodeFitsOneMessage(t *testing.T) {
+	sampleMessages(t, web.SignatureFront, func(text string, params map[string]string, _ web.Template) {
+		if n := utf8.RuneCountInString(text); params["code"] != "" && n > 70 {
+			t.Errorf("%d characters: %s", n, text)
+		}
+	})
+}
+
+func TestNotation_IsThatOfTheLanguage(t *testing.T) {
+	noon := time.Date(2026, 11, 11, 4, 0, 0, 0, time.UTC)
+	china, chicago := noon.In(time.FixedZone("CST", 8*3600)), noon.In(time.FixedZone("CST", -6*3600))
+	for got, want := range map[string]string{
+		show(web.Chinese, journal.Money{Minor: 123450, Currency: "CNY"}): "¥1,234.50",
+		show(web.Chinese, journal.Money{Minor: 6650, Currency: "JPY"}):   "JPY\u00a06,650",
+		show(web.English, journal.Money{Minor: 6650, Currency: "CNY"}):   "CNY\u00a066.50",
+		mask(web.Chinese, "6222020000000001"):                            "尾号0001",
+		mask(web.Chinese, "0001"):                                        "••••",
+		showTime(web.Chinese, china, clockLayout):                        "北京时间 2026-11-11 12:00",
+		showTime(web.Chinese, china, time.RFC3339):                       "2026-11-11T12:00:00+08:00",
+		showTime(web.Chinese, chicago, clockLayout):                      "2026-11-10 22:00 CST",
+	} {
+		if got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
