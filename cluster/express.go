@@ -13,8 +13,9 @@ type ExpressRequest struct {
 	Partner         journal.PartnerID
 	Parent          journal.PaymentID // the mandate, or the payment to refund
 	Refund          bool
-	Check           RiskCheck // of a debit; nil: there is none
-	Key             []byte    // the partner's idempotency key; it counts within Parent
+	Check           RiskCheck      // of a debit; nil: there is none
+	Key             []byte         // the partner's idempotency key; it counts within Parent
+	Expires         journal.Millis // the time of day from which the request creates nothing; 0: none
 	Amount          journal.Money
 	EndToEndID      string // of a debit
 	Remittance      string
@@ -60,6 +61,7 @@ func (n *Node) Express(x ExpressRequest) (result ExpressResult, err error) {
 		PaymentId: c.payment[:], Node: uint32(n.executor.Node), Incarnation: n.executor.Incarnation,
 		Partner: uint32(x.Partner), Parent: x.Parent[:], Refund: x.Refund, AmountMinor: x.Amount.Minor, Currency: x.Amount.Currency,
 		EndToEndId: x.EndToEndID, Remittance: x.Remittance, NotificationUri: x.NotificationURI,
+		ExpiresMs: int64(x.Expires),
 	}}}
 	if x.Check != nil {
 		result, err = n.checkedExpress(c, &x)
@@ -182,8 +184,7 @@ func (n *Node) ExpressPayment(parent, id journal.PaymentID) (p journal.Payment, 
 	case !id.MayBeExpress() || id.Made() > n.Now()+n.cfg.Replica.Limits.ClockSlack:
 		return p, false, nil
 	case n.Now() >= deadline:
-		// The journal's time stands still while nothing is written. An empty entry moves it.
-		if _, err := n.submit(expireCall(nil).cmd, CatchUpMax, false); err != nil {
+		if !n.advanceJournal() {
 			return p, false, ErrUnavailable
 		}
 	}
@@ -195,4 +196,10 @@ func (n *Node) ExpressPayment(parent, id journal.PaymentID) (p journal.Payment, 
 		err = ErrUnknown
 	}
 	return p, false, err
+}
+
+// advanceJournal commits an empty entry, because the journal's time stands still while nothing is written.
+func (n *Node) advanceJournal() bool {
+	_, err := n.submit(expireCall(nil).cmd, CatchUpMax, false)
+	return err == nil
 }

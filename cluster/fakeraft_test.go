@@ -38,6 +38,7 @@ type member struct {
 
 	mu       sync.RWMutex // guards machine, applied and told
 	machine  *journal.Machine
+	store    *journal.MemoryStore
 	applied  int
 	told     func(replica.Applied)
 	whole    func() // called after a state was installed
@@ -212,6 +213,12 @@ func (m *member) View(f func(*journal.Machine)) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	f(m.machine)
+}
+
+func (m *member) Scan(from, to []byte, f func(key, value []byte) bool) error {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return m.store.Scan(from, to, f)
 }
 
 func (m *member) Leadership() (uint64, bool) {

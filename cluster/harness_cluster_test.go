@@ -243,7 +243,8 @@ func newTestCluster(t testing.TB, options ...func(*testNode)) *testCluster {
 	// Every member starts with what the test node has applied to its disk. Later commands are entries.
 	base := slices.Clone(r.puts)
 	r.fresh = func(i int) *member {
-		m := &member{group: r.group, index: i, latency: time.Millisecond, machine: journal.New(journal.NewMemoryStore(), journal.DefaultLimits())}
+		m := &member{group: r.group, index: i, latency: time.Millisecond, store: journal.NewMemoryStore()}
+		m.machine = journal.New(m.store, journal.DefaultLimits())
 		for _, b := range base {
 			if _, _, err := m.machine.Apply(0, b, nil, nil); err != nil {
 				t.Fatal(err)

@@ -12,8 +12,8 @@ import (
 	"netbank/cluster/replica"
 )
 
-// entryHead is the largest size of version, term and stamp in an entry.
-const entryHead = 3 * (1 + binary.MaxVarintLen64)
+// entryHead is the largest size of version, term, stamp and clock offset in an entry.
+const entryHead = 3*(1+binary.MaxVarintLen64) + 2 + binary.MaxVarintLen64
 
 // customersV5Margin is how many customers may still be added in entries that earlier versions understand when the
 // leader begins to write newer ones. It is more than an import adds between two calls of negotiateVersion.
@@ -139,6 +139,9 @@ func (l *leader) encode(calls []*call, size int) []byte {
 	b = binary.AppendUvarint(append(b, 1<<3), uint64(version))
 	b = binary.AppendUvarint(append(b, 2<<3), l.term)
 	b = binary.AppendUvarint(append(b, 3<<3), uint64(l.n.clock.now()))
+	if offset := l.n.clock.accepted.Load(); offset != 0 {
+		b = binary.AppendUvarint(binary.AppendUvarint(b, 70<<3), uint64(offset))
+	}
 	for _, c := range calls {
 		if c.remote != nil { // as received; every node will decode it in the same way
 			b = binary.AppendUvarint(append(b, 4<<3|2), uint64(len(c.remote.command)))

@@ -35,6 +35,7 @@ type Node struct {
 	inbox      inbox
 	watch      watch
 	readServer readServer
+	listings   listingPacer
 	committing chan *entry // entries for the goroutine that waits for Raft; holds EntriesInFlight
 	resolver   *resolver
 

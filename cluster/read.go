@@ -21,6 +21,7 @@ type journalReader interface {
 	paymentsOf(customer journal.CustomerID, before journal.PaymentID) ([]journal.Payment, error)
 	// expressPayment also returns the journal's time at the lookup.
 	expressPayment(parent, id journal.PaymentID) (p journal.Payment, ok bool, at journal.Millis, err error)
+	findPayments(q journal.PartnerQuery) (journal.Matches, error)
 	mandate(id journal.MandateID) (journal.Mandate, bool, error)
 	mandatesOf(customer journal.CustomerID) ([]journal.Mandate, error)
 	place(id journal.PaymentID) (journal.Place, bool, error)

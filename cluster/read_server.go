@@ -235,6 +235,9 @@ func (r *readSession) handleRequest(a *wire.Ask) error {
 	switch a.What {
 	case wire.What_WHAT_CHANGE:
 		return r.await(a)
+	case wire.What_WHAT_SEARCH:
+		r.n.start(func() { r.reply(r.search(a)) }) // the worker's other reads must not wait for it
+		return nil
 	case wire.What_WHAT_PAYMENT:
 		r.fill(t, id)
 	case wire.What_WHAT_PLACE:

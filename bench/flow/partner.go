@@ -295,6 +295,19 @@ type Payment struct {
 	Refunded     amountJSON `json:"refundedAmount"`    // empty if nothing is refunded
 }
 
+// Matches is the first page of a search.
+type Matches struct {
+	Payments []Payment `json:"payments"`
+	Certain  bool      `json:"certain"` // there is no payment with the key, and there will be none
+	Reason   string    `json:"reason"`  // why that is not certain
+}
+
+// Search finds the partner's payments by an encoded query, such as date=2026-11-11.
+func (p *Partner) Search(query string) (found Matches, err error) {
+	err = p.get("/v1/payments?"+query, &found)
+	return found, err
+}
+
 func (p *Partner) get(path string, into any) error {
 	resp := fasthttp.AcquireResponse()
 	defer fasthttp.ReleaseResponse(resp)

@@ -144,6 +144,7 @@ type Debit struct {
 	Amount     string // decimal, such as 12.34
 	Currency   string
 	Remittance string // may be empty
+	ExpiresAt  string // RFC 3339; may be empty
 }
 
 // Refund describes a refund.
@@ -188,7 +189,8 @@ func (p *Partner) express(path string, d *Debit, key string) (Express, error) {
 		EndToEndID string     `json:"endToEndIdentification,omitempty"`
 		Amount     amountJSON `json:"instructedAmount"`
 		Remittance string     `json:"remittanceInformationUnstructured,omitempty"`
-	}{d.EndToEndID, amountJSON{d.Currency, d.Amount}, d.Remittance})
+		ExpiresAt  string     `json:"expiresAt,omitempty"`
+	}{d.EndToEndID, amountJSON{d.Currency, d.Amount}, d.Remittance, d.ExpiresAt})
 	if err != nil {
 		return Express{}, fmt.Errorf("flow: %w", err)
 	}

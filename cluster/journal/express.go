@@ -53,6 +53,8 @@ func (m *Machine) express(c *command.Express, out *Result) {
 		out.Verdict = NotAllowed
 	case m.reconciliation.restored != 0: // revocations, sums and keys may have been lost
 		out.Verdict = Held
+	case c.ExpiresMs != 0 && Millis(c.ExpiresMs) <= m.timeOfDay: // FindByKey may have promised that there will be none
+		out.Verdict = NotAllowed
 	default:
 		out.Verdict = m.roomFor(partner)
 	}
@@ -63,6 +65,9 @@ func (m *Machine) express(c *command.Express, out *Result) {
 	*r = paymentRecord{
 		id: id, partner: partner.ID, minor: c.AmountMinor, created: m.now, changed: m.now, expires: id.Made() + ExpressDeadline, version: 1,
 		currency: [3]byte([]byte(c.Currency)), extension: extension{parent: PaymentID(c.Parent)},
+	}
+	if c.ExpiresMs != 0 {
+		r.expires = min(max(m.now+Millis(c.ExpiresMs)-m.timeOfDay, m.now), stampMax)
 	}
 	var reason Reason
 	if c.Refund {

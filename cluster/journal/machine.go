@@ -34,6 +34,9 @@ type Machine struct {
 	declines declineLog
 	rowOf    func(*Command) *commandRow // for the methods in commandTable, which cannot refer to it
 
+	// timeOfDay is now, by the leader's clock. Every entry with a stamp sets it. No snapshot has it, so it may be 0.
+	timeOfDay Millis
+
 	// State of Apply while it works on one command.
 	version   uint32 // of the command's batch
 	termHolds bool   // the batch was packed in the term of its entry (rule 3)
@@ -181,6 +184,9 @@ func (m *Machine) Apply(entryTerm uint64, b *Batch, results []Result, changes []
 		m.advanceIfDue()
 	}
 	m.version, m.termHolds, m.changes = b.Version, entryTerm == b.Term, changes
+	if b.StampMs != 0 { // otherwise the entry knows neither clock
+		m.timeOfDay = m.now + Millis(b.ClockOffsetMs)
+	}
 	for _, c := range b.Commands {
 		results = append(results, Result{})
 		out := &results[len(results)-1]

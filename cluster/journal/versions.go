@@ -103,7 +103,7 @@ func knownFrom(version uint32) versions { return versions{batch: version, known:
 func needsNothing[B proto.Message](B) versions { return firstVersion }
 
 func expressNeeds(c *command.Express) versions {
-	if c.GetDenied() {
+	if c.GetDenied() || c.GetExpiresMs() != 0 {
 		return knownFrom(VersionArchive)
 	}
 	if c.GetRefund() {

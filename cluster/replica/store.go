@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -32,6 +33,10 @@ type store struct {
 	// time, so this answers the lookup of nearly every new one.
 	highest  [256][]byte
 	requests keyFilter
+
+	// scans is held for reading by Replica.Scan, which runs beside entries, and for writing by close.
+	scans  sync.RWMutex
+	closed bool
 }
 
 // readWriter is what Pebble's database and its indexed batches have in common.
@@ -186,7 +191,24 @@ func (s *store) DeleteRange(from, to []byte) error {
 
 // Scan implements journal.Store.
 func (s *store) Scan(from, to []byte, f func(key, value []byte) bool) error {
-	it, err := s.target.NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: to})
+	return scanRange(s.target, from, to, f)
+}
+
+// Scan implements journal.Scanner for the entries that have been applied. Unlike View, it does not hold up further ones.
+func (r *Replica) Scan(from, to []byte, f func(key, value []byte) bool) error {
+	r.machine.mu.RLock()
+	s := r.machine.store
+	s.scans.RLock()
+	r.machine.mu.RUnlock()
+	defer s.scans.RUnlock()
+	if s.closed {
+		return ErrClosed
+	}
+	return scanRange(s.db, from, to, f)
+}
+
+func scanRange(in pebble.Reader, from, to []byte, f func(key, value []byte) bool) error {
+	it, err := in.NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: to})
 	if err != nil {
 		return fmt.Errorf("replica: scan the store of finished payments: %w", err)
 	}
@@ -213,6 +235,9 @@ func (s *store) checkpoint(dir string) error {
 }
 
 func (s *store) close() error {
+	s.scans.Lock()
+	defer s.scans.Unlock()
+	s.closed = true
 	s.requests.close()
 	return errors.Join(s.batch.Close(), s.db.Close())
 }

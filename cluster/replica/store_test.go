@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -157,5 +158,29 @@ func TestReadsWithinAnEntrySeeItsWrites(t *testing.T) {
 				get(key, false)
 			}
 		}
+	}
+}
+
+func TestScanNeitherHoldsUpEntriesNorReadsAClosedStore(t *testing.T) {
+	s, err := openStore(t.TempDir(), Config{}.storeSize(), testLogger(), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := &Replica{machine: &stateMachine{store: s}}
+	if err := s.Set([]byte("p1"), nil); err != nil {
+		t.Fatal(err)
+	}
+	free := false
+	visit := func(_, _ []byte) bool {
+		if free = r.machine.mu.TryLock(); free {
+			r.machine.mu.Unlock()
+		}
+		return true
+	}
+	if err := errors.Join(r.Scan([]byte("p"), []byte("q"), visit), s.close()); err != nil || !free {
+		t.Errorf("entries can be applied: %v; %v", free, err)
+	}
+	if err := r.Scan([]byte("p"), []byte("q"), visit); !errors.Is(err, ErrClosed) {
+		t.Errorf("after the store was closed: %v", err)
 	}
 }

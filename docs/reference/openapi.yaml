@@ -17,6 +17,50 @@ servers:
 security:
   - clientCertificate: []
 paths:
+  /v1/payments:
+    get:
+      operationId: searchPayments
+      summary: Find the calling partner's payments, debits and refunds.
+      description: >
+        With idempotencyKey it finds at most one, and takes only mandateId or originalPaymentId, expiresAt and from. Without it, it lists them,
+        oldest first. Other parameters are refused. Only "certain":true promises that nothing was or will be charged.
+      parameters:
+        - {name: idempotencyKey, in: query, description: That of a debit or refund needs mandateId or originalPaymentId., schema: {type: string, pattern: '^[!-~]{1,128}$'}}
+        - {name: mandateId, in: query, description: Only debits under this mandate., schema: {type: string, format: uuid}}
+        - {name: originalPaymentId, in: query, description: Only refunds of this payment., schema: {type: string, format: uuid}}
+        - {name: expiresAt, in: query, description: The expiresAt of the calls with the key., schema: {type: string, format: date-time}}
+        - {name: date, in: query, description: The day of createdAt. It takes the place of from and to., schema: {$ref: '#/components/schemas/Date'}}
+        - name: from
+          in: query
+          description: The earliest createdAt. With idempotencyKey, when the first call was sent; the default is 24 hours before expiresAt.
+          schema: {type: string, format: date-time}
+        - {name: to, in: query, description: createdAt is before this time., schema: {type: string, format: date-time}}
+        - name: transactionStatus
+          in: query
+          explode: false
+          schema: {type: array, minItems: 1, items: {$ref: '#/components/schemas/TransactionStatus'}}
+        - {name: endToEndIdentification, in: query, description: Compared exactly. It needs date or from., schema: {type: string, minLength: 1, maxLength: 35}}
+        - {name: limit, in: query, description: The most payments on a page., schema: {type: integer, minimum: 1, maximum: 100, default: 100}}
+        - {name: cursor, in: query, description: From _links.next., schema: {type: string}}
+        - $ref: '#/components/parameters/RequestID'
+      responses:
+        '200':
+          description: One page. It may be short or empty although _links.next leads to more.
+          headers:
+            X-Request-ID: {$ref: '#/components/headers/RequestID'}
+            Retry-After: {description: 'With not-expired: the seconds until expiresAt.', schema: {type: string, pattern: '^[1-9][0-9]*$'}}
+            Warning: {$ref: '#/components/headers/Stale'}
+            RateLimit: {$ref: '#/components/headers/RateLimit'}
+            RateLimit-Policy: {$ref: '#/components/headers/RateLimitPolicy'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Matches'}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '429': {$ref: '#/components/responses/Refused'}
+        '431': {$ref: '#/components/responses/Problem'}
+        '500': {$ref: '#/components/responses/Problem'}
+        '503': {$ref: '#/components/responses/Refused'}
   /v1/payments/domestic-transfers:
     post:
       operationId: createPayment
@@ -1071,6 +1115,40 @@ components:
         changedAt: {$ref: '#/components/schemas/Time'}
         _links: {$ref: '#/components/schemas/Links'}
       additionalProperties: false
+    Matches:
+      type: object
+      required: [payments]
+      properties:
+        payments:
+          type: array
+          maxItems: 100
+          items:
+            anyOf:
+              - $ref: '#/components/schemas/Details'
+              - $ref: '#/components/schemas/ExpressDetails'
+              - $ref: '#/components/schemas/LostPayment'
+        certain: {type: boolean, description: 'true: the calls with the key and this expiresAt have created nothing, and never will.'}
+        reason:
+          type: string
+          description: Why a payment may exist although it is not shown. Reasons may be added.
+          examples: [no-expiry, not-expired, keys-dropped, restored]
+        _links:
+          type: object
+          required: [next]
+          properties: {next: {$ref: '#/components/schemas/Link'}}
+          additionalProperties: false
+      additionalProperties: false
+    LostPayment:
+      type: object
+      description: The core has booked it, and a restore has lost its details.
+      required: [paymentId, transactionStatus, reason, version, _links]
+      properties:
+        paymentId: {$ref: '#/components/schemas/UUID'}
+        transactionStatus: {type: string, const: PDNG}
+        reason: {type: string, const: restored}
+        version: {type: integer, const: 0}
+        _links: {anyOf: [{$ref: '#/components/schemas/Links'}, {$ref: '#/components/schemas/ExpressLinks'}]}
+      additionalProperties: false
     Notification:
       type: object
       required: [type, timestamp, data]
@@ -1214,7 +1292,7 @@ components:
     Debit:
       type: object
       description: >
-        Fields that are not listed are ignored, but for creditorAccount, creditorName, debtorAccount, expiresAt and those that an Order
+        Fields that are not listed are ignored, but for creditorAccount, creditorName, debtorAccount and those that an Order
         refuses.
       required: [instructedAmount]
       properties:
@@ -1225,6 +1303,7 @@ components:
         remittanceInformationStructured: {$ref: '#/components/schemas/Remittance'}
         remittanceInformationStructuredArray: {$ref: '#/components/schemas/Remittances'}
         requestedExecutionDate: {$ref: '#/components/schemas/ExecutionDate'}
+        expiresAt: {$ref: '#/components/schemas/CallExpiry'}
     Refund:
       type: object
       description: Fields that are not listed are ignored, but for endToEndIdentification and those that a Debit refuses.
@@ -1236,6 +1315,11 @@ components:
         remittanceInformationStructured: {$ref: '#/components/schemas/Remittance'}
         remittanceInformationStructuredArray: {$ref: '#/components/schemas/Remittances'}
         requestedExecutionDate: {$ref: '#/components/schemas/ExecutionDate'}
+        expiresAt: {$ref: '#/components/schemas/CallExpiry'}
+    CallExpiry:
+      type: string
+      format: date-time
+      description: At most 24 hours away. From then on the call creates nothing and gets 400, unless its key has a payment already.
     ExpressLinks:
       type: object
       required: [self, status]

@@ -132,6 +132,8 @@ type Config struct {
 	PartnerKeys PartnerKeys
 	// Mandates serves mandates, debits and refunds; nil means that their paths do not exist.
 	Mandates Mandates
+	// Finder serves the search for payments; nil means that its path does not exist.
+	Finder Finder
 	// Campaigns serves campaigns and the capacity feed; nil means that their paths do not exist.
 	Campaigns Campaigns
 	// Risk is asked before each debit; nil means that there is no risk check.
@@ -166,6 +168,7 @@ type API struct {
 	bank       Bank
 	mandates   Mandates
 	campaigns  Campaigns
+	finder     Finder
 	reports    *report.Source
 	statements *statement.Source
 	location   *time.Location
@@ -215,7 +218,7 @@ func New(cfg Config) (*API, error) {
 		clock = time.Now
 	}
 	a := &API{
-		bank: cfg.Bank, links: cfg.Links, risk: cfg.Risk, keys: cfg.PartnerKeys, logger: cfg.Logger, clock: clock,
+		bank: cfg.Bank, finder: cfg.Finder, links: cfg.Links, risk: cfg.Risk, keys: cfg.PartnerKeys, logger: cfg.Logger, clock: clock,
 		limits: cfg.Limits.withDefaults(), mandates: cfg.Mandates, reports: cfg.Reports, location: cmp.Or(cfg.Location, time.UTC),
 		payURL: publicURL + "/pay/", outages: cfg.Outages, sheds: cfg.Sheds, verdict: cfg.Verdict, hardening: newSecurityHeaders(),
 		campaigns: cfg.Campaigns, currencies: slices.Clone(cfg.Currencies),
@@ -280,6 +283,9 @@ func (a *API) routes() fasthttp.RequestHandler {
 	handle(fasthttp.MethodGet, pathPayment+"/authorisations/{authId}", "read", a.authenticated(polls, a.scaStatus))
 	handle(fasthttp.MethodDelete, pathPayment, "cancel", a.authenticated(cancels, a.cancel))
 	handle(fasthttp.MethodGet, "/v1/notification-keys", "read", a.authenticated(polls, a.notificationKeys))
+	if a.finder != nil {
+		handle(fasthttp.MethodGet, pathSearch, "search", a.authenticated(polls, a.search))
+	}
 	if a.mandates != nil {
 		handle(fasthttp.MethodPost, pathMandates, "create", a.authenticated(nil, a.withinGrant(a.createMandate)))
 		handle(fasthttp.MethodGet, pathMandate, "read", a.authenticated(polls, a.mandateDetails))

@@ -34,6 +34,7 @@ import (
 type fakeBank struct {
 	mu         sync.RWMutex
 	machine    *journal.Machine
+	store      *journal.MemoryStore
 	before     func(cmd *journal.Command, apply func() (journal.Result, error)) (journal.Result, error)
 	refusals   [gate.Classes]cluster.Refusal
 	lineClosed bool
@@ -59,7 +60,8 @@ func newBank(t testing.TB) *fakeBank {
 
 func newBankAt(t testing.TB, frozen journal.Millis) *fakeBank {
 	t.Helper()
-	b := &fakeBank{machine: journal.New(journal.NewMemoryStore(), journal.DefaultLimits()), frozen: frozen, core: command.Outcome_OUTCOME_APPROVED}
+	b := &fakeBank{store: journal.NewMemoryStore(), frozen: frozen, core: command.Outcome_OUTCOME_APPROVED}
+	b.machine = journal.New(b.store, journal.DefaultLimits())
 	b.put(t, 1, fingerprintOf("shop"), 0)
 	b.put(t, 2, fingerprintOf("other"), 0)
 	return b
@@ -104,7 +106,9 @@ func (b *fakeBank) apply(cmd *journal.Command) (journal.Result, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.commands++
-	results, _, err := b.machine.Apply(1, &journal.Batch{Version: journal.VersionNewest, Term: 1, StampMs: int64(b.Now()), Commands: []*journal.Command{cmd}}, nil, nil)
+	batch := &journal.Batch{Version: journal.VersionNewest, Term: 1, StampMs: int64(b.Now()), ClockOffsetMs: b.excused.Milliseconds()}
+	batch.Commands = []*journal.Command{cmd}
+	results, _, err := b.machine.Apply(1, batch, nil, nil)
 	if err != nil {
 		return journal.Result{}, err
 	}
@@ -234,7 +238,7 @@ func newFixture(t testing.TB, b *fakeBank, change func(*Config), limits edge.Lim
 	t.Helper()
 	h := &fixture{t: t, bank: b, logs: &syncBuffer{}, gather: prometheus.NewRegistry()}
 	cfg := Config{
-		Bank: b, Links: links{}, Keys: keys{}, Logger: slog.New(slog.NewJSONHandler(h.logs, nil)), Registerer: h.gather,
+		Bank: b, Finder: b, Links: links{}, Keys: keys{}, Logger: slog.New(slog.NewJSONHandler(h.logs, nil)), Registerer: h.gather,
 		PublicURL: "https://pay.bank.example/", Mandates: b, Campaigns: b, Reports: new(reporttest.Bank).Source(), Location: bankZone,
 		Statements: statementtest.New(t),
 	}

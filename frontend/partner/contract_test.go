@@ -110,6 +110,7 @@ func TestServerKeepsTheDocumentedContract(t *testing.T) {
 	c.payments(h)
 	c.uncertain(newBank(t))
 	c.mandates()
+	c.searches()
 	c.uncertainMandates()
 	c.activations()
 	c.campaigns()
@@ -121,6 +122,7 @@ func TestServerKeepsTheDocumentedContract(t *testing.T) {
 		{"DELETE", pathPayment},
 		{"GET", pathPayment + "/status"},
 		{"GET", pathPayment + "/authorisations/{authId}"},
+		{"GET", pathSearch},
 		{"POST", pathMandates},
 		{"GET", pathMandate},
 		{"DELETE", pathMandate},

@@ -36,7 +36,7 @@ var (
 // parent fixes: a partner that sends them expects something that would not happen.
 //
 // It refuses nothing that may be a repeat: not a currency that the bank no longer lists, and not a requestedExecutionDate of
-// the last days, which is due.
+// the last days, which is due. The caller checks expiresAt.
 func readExpress(body []byte, route *expressRoute, today journal.Day) (order, error) {
 	var o order
 	unknown, err := readBody(body, orderFields, func(s *scanner, name []byte) error {
@@ -48,8 +48,6 @@ func readExpress(body []byte, route *expressRoute, today journal.Day) (order, er
 			fallthrough
 		case "creditorAccount", "creditorName", "debtorAccount":
 			return &fieldError{problemParameter, string(name) + ": is taken from the " + route.parent + "; leave this field out"}
-		case "expiresAt":
-			return &fieldError{problemParameter, "expiresAt: nobody confirms this payment, it is executed at once; leave this field out"}
 		}
 		return o.member(s, name)
 	})
@@ -90,6 +88,8 @@ func (a *API) express(route *expressRoute) partnerHandler {
 			fallthrough
 		case res.Verdict == journal.Done:
 			writeExpressCreated(ctx, route, x.Parent, res.Payment.ID, res.Payment.Standing())
+		case res.Verdict == journal.NotAllowed && x.Expires != 0 && x.Expires <= a.timeOfDay():
+			a.problemDetail(ctx, problemFormat, fmt.Sprintf(expiredDetail, appendTime(nil, a.timeOfDay())))
 		case res.Verdict == journal.NotFound && x.Refund && a.mayBeLost(x.Parent):
 			a.problemDetail(ctx, problemState, "the bank has gone back to a backup, and may have lost the original payment; nothing was refunded: ask the bank")
 		default:
@@ -97,6 +97,10 @@ func (a *API) express(route *expressRoute) partnerHandler {
 		}
 	}
 }
+
+// expiredDetail does not speak for earlier calls, whose keys may have been dropped or lost.
+const expiredDetail = "expiresAt: has passed; by the bank's clock it is %s. This call did nothing; " +
+	"GET " + pathSearch + " with its idempotency key tells whether an earlier one did"
 
 // expressRequest reads a request. If something is wrong with it, it answers and reports false.
 func (a *API) expressRequest(ctx *fasthttp.RequestCtx, p *partner, route *expressRoute) (x cluster.ExpressRequest, ok bool) {
@@ -107,6 +111,10 @@ func (a *API) expressRequest(ctx *fasthttp.RequestCtx, p *partner, route *expres
 		return x, false
 	}
 	o, err := readExpress(ctx.PostBody(), route, a.today())
+	if err == nil && o.seen&fieldExpiresAt != 0 {
+		err = o.checkExpiry(a.timeOfDay())
+		x.Expires = max(o.expires, 1) // 0 would mean never
+	}
 	if err == nil {
 		x.NotificationURI, err = readAddress(&ctx.Request.Header, headerNotificationURI, p.notifications)
 	}
@@ -211,9 +219,14 @@ func writeExpressCreated(ctx *fasthttp.RequestCtx, route *expressRoute, parent, 
 
 func writeExpressStatus(ctx *fasthttp.RequestCtx, route *expressRoute, parent, id journal.PaymentID, s journal.Standing) {
 	setRetryHint(ctx, s.State)
-	b := appendID(append(make([]byte, 0, 448), `{"paymentId":"`...), id)
+	writeJSON(ctx, route.appendStatus(make([]byte, 0, 448), parent, id, s))
+}
+
+// appendStatus appends an object without the payment's details.
+func (r *expressRoute) appendStatus(b []byte, parent, id journal.PaymentID, s journal.Standing) []byte {
+	b = appendID(append(b, `{"paymentId":"`...), id)
 	b = appendStatus(append(b, `",`...), s)
-	writeJSON(ctx, route.appendLinks(append(b, ','), parent, id))
+	return r.appendLinks(append(b, ','), parent, id)
 }
 
 func (r *expressRoute) appendSelf(b []byte, parent, id journal.PaymentID) []byte {

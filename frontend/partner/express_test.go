@@ -174,7 +174,12 @@ func TestBadDebitOrRefundNamesTheFieldAndStoresNothing(t *testing.T) {
 		f(path, changed("CNY", "EUR"), "instructedAmount.currency: EUR is not the currency of the ")
 		f(path, changed("{", `{"creditorAccount":{"other":"1"},`), "creditorAccount: is taken from the ")
 		f(path, changed("{", `{"requestedExecutionDate":"2027-12-01",`), "requestedExecutionDate: ")
-		f(path, changed("{", `{"expiresAt":"2027-11-11T10:00:00Z",`), "expiresAt: ")
+		f(path, changed("{", `{"expiresAt":"2027-11-12T04:00:01Z",`), "expiresAt: is more than 24 hours away")
+		f(path, changed("{", `{"expiresAt":"2027-11-11",`), "expiresAt: is not an RFC 3339 time")
+		f(path, changed("{", `{"expires_at":"2027-11-11T10:00:00Z",`), "expires_at: would be ignored")
+		for _, past := range []string{"2027-11-11T12:00:00+08:00", "1970-01-01T00:00:00Z", "0001-01-01T00:00:00Z"} {
+			f(path, changed("{", `{"expiresAt":"`+past+`",`), "expiresAt: has passed")
+		}
 		f(path, changed("{", `{"remittanceInformationUnstructured":"`+strings.Repeat("鞋", 141)+`",`), "remittanceInformationUnstructured: has 141 characters; 1 to 140")
 		f(path, body, "Idempotency-Key: ", "Idempotency-Key", "")
 		f(path, body, "TPP-Notification-URI: ", "TPP-Notification-URI", "https://elsewhere.example/hook")

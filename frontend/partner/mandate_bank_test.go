@@ -94,7 +94,7 @@ func (b *fakeBank) Express(x cluster.ExpressRequest) (res cluster.ExpressResult,
 func (b *fakeBank) makeExpress(id journal.PaymentID, x cluster.ExpressRequest) (cluster.ExpressResult, error) {
 	res, err := b.apply(&journal.Command{Id: newID(), Body: &command.Command_Express{Express: &command.Express{
 		PaymentId: id[:], Node: 1, Incarnation: 1, Partner: uint32(x.Partner), Parent: x.Parent[:], Refund: x.Refund, AmountMinor: x.Amount.Minor,
-		Currency: x.Amount.Currency, EndToEndId: x.EndToEndID, Remittance: x.Remittance, NotificationUri: x.NotificationURI,
+		Currency: x.Amount.Currency, EndToEndId: x.EndToEndID, Remittance: x.Remittance, NotificationUri: x.NotificationURI, ExpiresMs: int64(x.Expires),
 	}}})
 	switch {
 	case res.Verdict == journal.Rejected:

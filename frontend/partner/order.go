@@ -318,9 +318,12 @@ func (a *API) offset(at journal.Millis) journal.UTCOffset {
 	return journal.OffsetOf(at.Time().In(a.location))
 }
 
+// timeOfDay returns the time by the bank's clock, which may differ from the journal's.
+func (a *API) timeOfDay() journal.Millis { return journal.MillisOf(a.bank.TimeOf(a.bank.Now())) }
+
 // today returns the day by the bank's calendar.
 func (a *API) today() journal.Day {
-	now := journal.MillisOf(a.bank.TimeOf(a.bank.Now()))
+	now := a.timeOfDay()
 	return journal.DayOf(now, a.offset(now))
 }
 

@@ -14,7 +14,7 @@ import (
 type quotas struct {
 	creates, polls, cancels, reports *bucket
 	open                             *retryEstimator
-	campaigns, feed                  *bucket
+	campaigns, feed, lists           *bucket
 	grant                            *grantBucket
 	statements                       *bucket
 }
@@ -32,6 +32,7 @@ func (q *quotas) set(record journal.Partner, limits Limits) {
 	}
 	fresh(&q.creates, "creates", creates)
 	fresh(&q.polls, "polls", polls)
+	fresh(&q.lists, "lists", listsPerSecond)
 	fresh(&q.cancels, "cancels", creates)
 	fresh(&q.reports, "reports", ReportsPerSecond)
 	fresh(&q.statements, "statements", statementsPerSecondMax)

@@ -519,8 +519,10 @@ type Batch struct {
 	// are void.
 	Term uint64 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`
 	// The leader's stamp: milliseconds since 1970-01-01 UTC. It never goes back.
-	StampMs       int64      `protobuf:"varint,3,opt,name=stamp_ms,json=stampMs,proto3" json:"stamp_ms,omitempty"`
-	Commands      []*Command `protobuf:"bytes,4,rep,name=commands,proto3" json:"commands,omitempty"`
+	StampMs  int64      `protobuf:"varint,3,opt,name=stamp_ms,json=stampMs,proto3" json:"stamp_ms,omitempty"`
+	Commands []*Command `protobuf:"bytes,4,rep,name=commands,proto3" json:"commands,omitempty"`
+	// How far the time of day is ahead of the stamp. It is 0 unless an operator has accepted that the journal's time is wrong.
+	ClockOffsetMs int64 `protobuf:"varint,70,opt,name=clock_offset_ms,json=clockOffsetMs,proto3" json:"clock_offset_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -581,6 +583,13 @@ func (x *Batch) GetCommands() []*Command {
 		return x.Commands
 	}
 	return nil
+}
+
+func (x *Batch) GetClockOffsetMs() int64 {
+	if x != nil {
+		return x.ClockOffsetMs
+	}
+	return 0
 }
 
 // Command takes effect once for each id, however often it is repeated.
@@ -8595,6 +8604,7 @@ type Express struct {
 	Partner     uint32                 `protobuf:"varint,4,opt,name=partner,proto3" json:"partner,omitempty"`
 	Parent      []byte                 `protobuf:"bytes,5,opt,name=parent,proto3" json:"parent,omitempty"` // 16 bytes: the mandate, or the payment to refund
 	Refund      bool                   `protobuf:"varint,6,opt,name=refund,proto3" json:"refund,omitempty"`
+	ExpiresMs   int64                  `protobuf:"varint,70,opt,name=expires_ms,json=expiresMs,proto3" json:"expires_ms,omitempty"` // the time of day from which this request creates nothing; 0 if the partner has set none
 	AmountMinor int64                  `protobuf:"varint,7,opt,name=amount_minor,json=amountMinor,proto3" json:"amount_minor,omitempty"`
 	Currency    string                 `protobuf:"bytes,8,opt,name=currency,proto3" json:"currency,omitempty"`
 	EndToEndId  string                 `protobuf:"bytes,9,opt,name=end_to_end_id,json=endToEndId,proto3" json:"end_to_end_id,omitempty"` // of a debit; a refund has that of its original
@@ -8677,6 +8687,13 @@ func (x *Express) GetRefund() bool {
 		return x.Refund
 	}
 	return false
+}
+
+func (x *Express) GetExpiresMs() int64 {
+	if x != nil {
+		return x.ExpiresMs
+	}
+	return 0
 }
 
 func (x *Express) GetAmountMinor() int64 {
@@ -10076,12 +10093,13 @@ var File_journal_proto protoreflect.FileDescriptor
 
 const file_journal_proto_rawDesc = "" +
 	"\n" +
-	"\rjournal.proto\x12\x0fnetbank.journal\"\x86\x01\n" +
+	"\rjournal.proto\x12\x0fnetbank.journal\"\xae\x01\n" +
 	"\x05Batch\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x19\n" +
 	"\bstamp_ms\x18\x03 \x01(\x03R\astampMs\x124\n" +
-	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\"\xa92\n" +
+	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\x12&\n" +
+	"\x0fclock_offset_ms\x18F \x01(\x03R\rclockOffsetMs\"\xa92\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12>\n" +
 	"\vput_partner\x18\x02 \x01(\v2\x1b.netbank.journal.PutPartnerH\x00R\n" +
@@ -10758,7 +10776,7 @@ const file_journal_proto_rawDesc = "" +
 	"\rsession_epoch\x18\x04 \x01(\x04R\fsessionEpoch\x12\x1a\n" +
 	"\boperator\x18\x05 \x01(\tR\boperator\x12\x16\n" +
 	"\x06reason\x18\x06 \x01(\tR\x06reason\"\x10\n" +
-	"\x0eExpireMandates\"\x81\x03\n" +
+	"\x0eExpireMandates\"\xa0\x03\n" +
 	"\aExpress\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\x12\x12\n" +
@@ -10766,7 +10784,9 @@ const file_journal_proto_rawDesc = "" +
 	"\vincarnation\x18\x03 \x01(\x04R\vincarnation\x12\x18\n" +
 	"\apartner\x18\x04 \x01(\rR\apartner\x12\x16\n" +
 	"\x06parent\x18\x05 \x01(\fR\x06parent\x12\x16\n" +
-	"\x06refund\x18\x06 \x01(\bR\x06refund\x12!\n" +
+	"\x06refund\x18\x06 \x01(\bR\x06refund\x12\x1d\n" +
+	"\n" +
+	"expires_ms\x18F \x01(\x03R\texpiresMs\x12!\n" +
 	"\famount_minor\x18\a \x01(\x03R\vamountMinor\x12\x1a\n" +
 	"\bcurrency\x18\b \x01(\tR\bcurrency\x12!\n" +
 	"\rend_to_end_id\x18\t \x01(\tR\n" +

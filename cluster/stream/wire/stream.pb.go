@@ -201,6 +201,7 @@ const (
 	What_WHAT_CUSTOMER       What = 4
 	What_WHAT_ACCESS         What = 5  // a customer's session, failed attempts and block
 	What_WHAT_PAYMENTS       What = 6  // a page of a customer's payments, newest first; key: the last id of the previous page, or empty
+	What_WHAT_SEARCH         What = 70 // a partner's payments that `search` selects; not found: the node is too busy
 	What_WHAT_PLACE          What = 7  // a place in the waiting line; key: the payment's id, or zeros for the place of a visitor at `at_ms`
 	What_WHAT_MANDATE        What = 8  // key: the mandate's id
 	What_WHAT_MANDATES       What = 9  // a customer's mandates that are in force or await activation
@@ -221,6 +222,7 @@ var (
 		4:  "WHAT_CUSTOMER",
 		5:  "WHAT_ACCESS",
 		6:  "WHAT_PAYMENTS",
+		70: "WHAT_SEARCH",
 		7:  "WHAT_PLACE",
 		8:  "WHAT_MANDATE",
 		9:  "WHAT_MANDATES",
@@ -238,6 +240,7 @@ var (
 		"WHAT_CUSTOMER":       4,
 		"WHAT_ACCESS":         5,
 		"WHAT_PAYMENTS":       6,
+		"WHAT_SEARCH":         70,
 		"WHAT_PLACE":          7,
 		"WHAT_MANDATE":        8,
 		"WHAT_MANDATES":       9,
@@ -3035,6 +3038,7 @@ type Ask struct {
 	Outcome       bool                   `protobuf:"varint,7,opt,name=outcome,proto3" json:"outcome,omitempty"`
 	AtMs          int64                  `protobuf:"varint,8,opt,name=at_ms,json=atMs,proto3" json:"at_ms,omitempty"`
 	Parent        []byte                 `protobuf:"bytes,9,opt,name=parent,proto3" json:"parent,omitempty"`
+	Search        *Search                `protobuf:"bytes,70,opt,name=search,proto3" json:"search,omitempty"`
 	Days          *Days                  `protobuf:"bytes,10,opt,name=days,proto3" json:"days,omitempty"`
 	Campaigns     *Campaigns             `protobuf:"bytes,11,opt,name=campaigns,proto3" json:"campaigns,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -3134,6 +3138,13 @@ func (x *Ask) GetParent() []byte {
 	return nil
 }
 
+func (x *Ask) GetSearch() *Search {
+	if x != nil {
+		return x.Search
+	}
+	return nil
+}
+
 func (x *Ask) GetDays() *Days {
 	if x != nil {
 		return x.Days
@@ -3146,6 +3157,131 @@ func (x *Ask) GetCampaigns() *Campaigns {
 		return x.Campaigns
 	}
 	return nil
+}
+
+// Search is a journal.PartnerQuery.
+type Search struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Partner       uint32                 `protobuf:"varint,1,opt,name=partner,proto3" json:"partner,omitempty"`
+	Parent        []byte                 `protobuf:"bytes,2,opt,name=parent,proto3" json:"parent,omitempty"`
+	Request       []byte                 `protobuf:"bytes,3,opt,name=request,proto3" json:"request,omitempty"`
+	CreateKey     []byte                 `protobuf:"bytes,4,opt,name=create_key,json=createKey,proto3" json:"create_key,omitempty"`
+	ExpiresMs     int64                  `protobuf:"varint,5,opt,name=expires_ms,json=expiresMs,proto3" json:"expires_ms,omitempty"`
+	FromMs        int64                  `protobuf:"varint,6,opt,name=from_ms,json=fromMs,proto3" json:"from_ms,omitempty"`
+	ToMs          int64                  `protobuf:"varint,7,opt,name=to_ms,json=toMs,proto3" json:"to_ms,omitempty"`
+	EndToEndId    string                 `protobuf:"bytes,8,opt,name=end_to_end_id,json=endToEndId,proto3" json:"end_to_end_id,omitempty"`
+	Statuses      []string               `protobuf:"bytes,9,rep,name=statuses,proto3" json:"statuses,omitempty"`
+	After         []byte                 `protobuf:"bytes,10,opt,name=after,proto3" json:"after,omitempty"`
+	Limit         uint32                 `protobuf:"varint,11,opt,name=limit,proto3" json:"limit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Search) Reset() {
+	*x = Search{}
+	mi := &file_stream_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Search) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Search) ProtoMessage() {}
+
+func (x *Search) ProtoReflect() protoreflect.Message {
+	mi := &file_stream_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Search.ProtoReflect.Descriptor instead.
+func (*Search) Descriptor() ([]byte, []int) {
+	return file_stream_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *Search) GetPartner() uint32 {
+	if x != nil {
+		return x.Partner
+	}
+	return 0
+}
+
+func (x *Search) GetParent() []byte {
+	if x != nil {
+		return x.Parent
+	}
+	return nil
+}
+
+func (x *Search) GetRequest() []byte {
+	if x != nil {
+		return x.Request
+	}
+	return nil
+}
+
+func (x *Search) GetCreateKey() []byte {
+	if x != nil {
+		return x.CreateKey
+	}
+	return nil
+}
+
+func (x *Search) GetExpiresMs() int64 {
+	if x != nil {
+		return x.ExpiresMs
+	}
+	return 0
+}
+
+func (x *Search) GetFromMs() int64 {
+	if x != nil {
+		return x.FromMs
+	}
+	return 0
+}
+
+func (x *Search) GetToMs() int64 {
+	if x != nil {
+		return x.ToMs
+	}
+	return 0
+}
+
+func (x *Search) GetEndToEndId() string {
+	if x != nil {
+		return x.EndToEndId
+	}
+	return ""
+}
+
+func (x *Search) GetStatuses() []string {
+	if x != nil {
+		return x.Statuses
+	}
+	return nil
+}
+
+func (x *Search) GetAfter() []byte {
+	if x != nil {
+		return x.After
+	}
+	return nil
+}
+
+func (x *Search) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
 }
 
 // Campaigns is a journal.CampaignQuery.
@@ -3162,7 +3298,7 @@ type Campaigns struct {
 
 func (x *Campaigns) Reset() {
 	*x = Campaigns{}
-	mi := &file_stream_proto_msgTypes[27]
+	mi := &file_stream_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3174,7 +3310,7 @@ func (x *Campaigns) String() string {
 func (*Campaigns) ProtoMessage() {}
 
 func (x *Campaigns) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[27]
+	mi := &file_stream_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3187,7 +3323,7 @@ func (x *Campaigns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Campaigns.ProtoReflect.Descriptor instead.
 func (*Campaigns) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{27}
+	return file_stream_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Campaigns) GetPartner() uint32 {
@@ -3237,7 +3373,7 @@ type Days struct {
 
 func (x *Days) Reset() {
 	*x = Days{}
-	mi := &file_stream_proto_msgTypes[28]
+	mi := &file_stream_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3249,7 +3385,7 @@ func (x *Days) String() string {
 func (*Days) ProtoMessage() {}
 
 func (x *Days) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[28]
+	mi := &file_stream_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3262,7 +3398,7 @@ func (x *Days) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Days.ProtoReflect.Descriptor instead.
 func (*Days) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{28}
+	return file_stream_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Days) GetPartner() uint32 {
@@ -3296,6 +3432,8 @@ type Told struct {
 	Customer      *Customer              `protobuf:"bytes,5,opt,name=customer,proto3" json:"customer,omitempty"`
 	Access        *Access                `protobuf:"bytes,6,opt,name=access,proto3" json:"access,omitempty"`
 	Payments      []*Payment             `protobuf:"bytes,7,rep,name=payments,proto3" json:"payments,omitempty"`
+	Next          []byte                 `protobuf:"bytes,70,opt,name=next,proto3" json:"next,omitempty"`       // for WHAT_SEARCH, as in journal.Matches
+	Absence       string                 `protobuf:"bytes,71,opt,name=absence,proto3" json:"absence,omitempty"` // the same
 	Place         *Place                 `protobuf:"bytes,8,opt,name=place,proto3" json:"place,omitempty"`
 	Block         *Block                 `protobuf:"bytes,9,opt,name=block,proto3" json:"block,omitempty"` // with an access that is blocked
 	Mandates      []*Mandate             `protobuf:"bytes,10,rep,name=mandates,proto3" json:"mandates,omitempty"`
@@ -3310,7 +3448,7 @@ type Told struct {
 
 func (x *Told) Reset() {
 	*x = Told{}
-	mi := &file_stream_proto_msgTypes[29]
+	mi := &file_stream_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3322,7 +3460,7 @@ func (x *Told) String() string {
 func (*Told) ProtoMessage() {}
 
 func (x *Told) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[29]
+	mi := &file_stream_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3335,7 +3473,7 @@ func (x *Told) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Told.ProtoReflect.Descriptor instead.
 func (*Told) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{29}
+	return file_stream_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Told) GetId() uint64 {
@@ -3385,6 +3523,20 @@ func (x *Told) GetPayments() []*Payment {
 		return x.Payments
 	}
 	return nil
+}
+
+func (x *Told) GetNext() []byte {
+	if x != nil {
+		return x.Next
+	}
+	return nil
+}
+
+func (x *Told) GetAbsence() string {
+	if x != nil {
+		return x.Absence
+	}
+	return ""
 }
 
 func (x *Told) GetPlace() *Place {
@@ -3456,7 +3608,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_stream_proto_msgTypes[30]
+	mi := &file_stream_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3468,7 +3620,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[30]
+	mi := &file_stream_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3481,7 +3633,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{30}
+	return file_stream_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Place) GetAtMs() int64 {
@@ -3522,7 +3674,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_stream_proto_msgTypes[31]
+	mi := &file_stream_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3534,7 +3686,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[31]
+	mi := &file_stream_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3547,7 +3699,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{31}
+	return file_stream_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Forget) GetId() uint64 {
@@ -3572,7 +3724,7 @@ type Touched struct {
 
 func (x *Touched) Reset() {
 	*x = Touched{}
-	mi := &file_stream_proto_msgTypes[32]
+	mi := &file_stream_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3584,7 +3736,7 @@ func (x *Touched) String() string {
 func (*Touched) ProtoMessage() {}
 
 func (x *Touched) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[32]
+	mi := &file_stream_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3597,7 +3749,7 @@ func (x *Touched) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Touched.ProtoReflect.Descriptor instead.
 func (*Touched) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{32}
+	return file_stream_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Touched) GetAll() bool {
@@ -3649,7 +3801,7 @@ type Marks struct {
 
 func (x *Marks) Reset() {
 	*x = Marks{}
-	mi := &file_stream_proto_msgTypes[33]
+	mi := &file_stream_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3661,7 +3813,7 @@ func (x *Marks) String() string {
 func (*Marks) ProtoMessage() {}
 
 func (x *Marks) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[33]
+	mi := &file_stream_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3674,7 +3826,7 @@ func (x *Marks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Marks.ProtoReflect.Descriptor instead.
 func (*Marks) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{33}
+	return file_stream_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Marks) GetDisputed() []byte {
@@ -3718,7 +3870,7 @@ type Touch struct {
 
 func (x *Touch) Reset() {
 	*x = Touch{}
-	mi := &file_stream_proto_msgTypes[34]
+	mi := &file_stream_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3730,7 +3882,7 @@ func (x *Touch) String() string {
 func (*Touch) ProtoMessage() {}
 
 func (x *Touch) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[34]
+	mi := &file_stream_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3743,7 +3895,7 @@ func (x *Touch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Touch.ProtoReflect.Descriptor instead.
 func (*Touch) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{34}
+	return file_stream_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Touch) GetPart() uint32 {
@@ -3790,7 +3942,7 @@ type Settings struct {
 
 func (x *Settings) Reset() {
 	*x = Settings{}
-	mi := &file_stream_proto_msgTypes[35]
+	mi := &file_stream_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3802,7 +3954,7 @@ func (x *Settings) String() string {
 func (*Settings) ProtoMessage() {}
 
 func (x *Settings) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[35]
+	mi := &file_stream_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3815,7 +3967,7 @@ func (x *Settings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settings.ProtoReflect.Descriptor instead.
 func (*Settings) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{35}
+	return file_stream_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Settings) GetFirst() bool {
@@ -3870,7 +4022,7 @@ type Draining struct {
 
 func (x *Draining) Reset() {
 	*x = Draining{}
-	mi := &file_stream_proto_msgTypes[36]
+	mi := &file_stream_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3882,7 +4034,7 @@ func (x *Draining) String() string {
 func (*Draining) ProtoMessage() {}
 
 func (x *Draining) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[36]
+	mi := &file_stream_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3895,7 +4047,7 @@ func (x *Draining) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Draining.ProtoReflect.Descriptor instead.
 func (*Draining) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{36}
+	return file_stream_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Draining) GetSinceMs() int64 {
@@ -3923,7 +4075,7 @@ type About struct {
 
 func (x *About) Reset() {
 	*x = About{}
-	mi := &file_stream_proto_msgTypes[37]
+	mi := &file_stream_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3935,7 +4087,7 @@ func (x *About) String() string {
 func (*About) ProtoMessage() {}
 
 func (x *About) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[37]
+	mi := &file_stream_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3948,7 +4100,7 @@ func (x *About) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use About.ProtoReflect.Descriptor instead.
 func (*About) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{37}
+	return file_stream_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *About) GetText() []byte {
@@ -3970,7 +4122,7 @@ type Key struct {
 
 func (x *Key) Reset() {
 	*x = Key{}
-	mi := &file_stream_proto_msgTypes[38]
+	mi := &file_stream_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3982,7 +4134,7 @@ func (x *Key) String() string {
 func (*Key) ProtoMessage() {}
 
 func (x *Key) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[38]
+	mi := &file_stream_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3995,7 +4147,7 @@ func (x *Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Key.ProtoReflect.Descriptor instead.
 func (*Key) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{38}
+	return file_stream_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Key) GetId() uint32 {
@@ -4048,7 +4200,7 @@ type Partner struct {
 
 func (x *Partner) Reset() {
 	*x = Partner{}
-	mi := &file_stream_proto_msgTypes[39]
+	mi := &file_stream_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4060,7 +4212,7 @@ func (x *Partner) String() string {
 func (*Partner) ProtoMessage() {}
 
 func (x *Partner) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[39]
+	mi := &file_stream_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4073,7 +4225,7 @@ func (x *Partner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Partner.ProtoReflect.Descriptor instead.
 func (*Partner) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{39}
+	return file_stream_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Partner) GetId() uint32 {
@@ -4203,7 +4355,7 @@ type Customer struct {
 
 func (x *Customer) Reset() {
 	*x = Customer{}
-	mi := &file_stream_proto_msgTypes[40]
+	mi := &file_stream_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4215,7 +4367,7 @@ func (x *Customer) String() string {
 func (*Customer) ProtoMessage() {}
 
 func (x *Customer) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[40]
+	mi := &file_stream_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4228,7 +4380,7 @@ func (x *Customer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Customer.ProtoReflect.Descriptor instead.
 func (*Customer) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{40}
+	return file_stream_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Customer) GetId() uint64 {
@@ -4383,7 +4535,7 @@ type Block struct {
 
 func (x *Block) Reset() {
 	*x = Block{}
-	mi := &file_stream_proto_msgTypes[41]
+	mi := &file_stream_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4395,7 +4547,7 @@ func (x *Block) String() string {
 func (*Block) ProtoMessage() {}
 
 func (x *Block) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[41]
+	mi := &file_stream_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4408,7 +4560,7 @@ func (x *Block) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Block.ProtoReflect.Descriptor instead.
 func (*Block) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{41}
+	return file_stream_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Block) GetAtMs() int64 {
@@ -4442,7 +4594,7 @@ type Money struct {
 
 func (x *Money) Reset() {
 	*x = Money{}
-	mi := &file_stream_proto_msgTypes[42]
+	mi := &file_stream_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4454,7 +4606,7 @@ func (x *Money) String() string {
 func (*Money) ProtoMessage() {}
 
 func (x *Money) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[42]
+	mi := &file_stream_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4467,7 +4619,7 @@ func (x *Money) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Money.ProtoReflect.Descriptor instead.
 func (*Money) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{42}
+	return file_stream_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Money) GetMinor() int64 {
@@ -4498,7 +4650,7 @@ type Passkey struct {
 
 func (x *Passkey) Reset() {
 	*x = Passkey{}
-	mi := &file_stream_proto_msgTypes[43]
+	mi := &file_stream_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4510,7 +4662,7 @@ func (x *Passkey) String() string {
 func (*Passkey) ProtoMessage() {}
 
 func (x *Passkey) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[43]
+	mi := &file_stream_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4523,7 +4675,7 @@ func (x *Passkey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Passkey.ProtoReflect.Descriptor instead.
 func (*Passkey) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{43}
+	return file_stream_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Passkey) GetId() []byte {
@@ -4580,7 +4732,7 @@ type Account struct {
 
 func (x *Account) Reset() {
 	*x = Account{}
-	mi := &file_stream_proto_msgTypes[44]
+	mi := &file_stream_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4592,7 +4744,7 @@ func (x *Account) String() string {
 func (*Account) ProtoMessage() {}
 
 func (x *Account) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[44]
+	mi := &file_stream_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4605,7 +4757,7 @@ func (x *Account) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Account.ProtoReflect.Descriptor instead.
 func (*Account) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{44}
+	return file_stream_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Account) GetNumber() string {
@@ -4911,7 +5063,7 @@ const file_stream_proto_rawDesc = "" +
 	"\ablocked\x18\x06 \x01(\bR\ablocked\"J\n" +
 	"\x04Lane\x12\x1a\n" +
 	"\bfailures\x18\x01 \x01(\rR\bfailures\x12&\n" +
-	"\x0flast_attempt_ms\x18\x02 \x01(\x03R\rlastAttemptMs\"\xc8\x02\n" +
+	"\x0flast_attempt_ms\x18\x02 \x01(\x03R\rlastAttemptMs\"\xf8\x02\n" +
 	"\x03Ask\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12(\n" +
 	"\x04what\x18\x02 \x01(\x0e2\x14.netbank.stream.WhatR\x04what\x12\x10\n" +
@@ -4921,10 +5073,27 @@ const file_stream_proto_rawDesc = "" +
 	"\x05above\x18\x06 \x01(\rR\x05above\x12\x18\n" +
 	"\aoutcome\x18\a \x01(\bR\aoutcome\x12\x13\n" +
 	"\x05at_ms\x18\b \x01(\x03R\x04atMs\x12\x16\n" +
-	"\x06parent\x18\t \x01(\fR\x06parent\x12(\n" +
+	"\x06parent\x18\t \x01(\fR\x06parent\x12.\n" +
+	"\x06search\x18F \x01(\v2\x16.netbank.stream.SearchR\x06search\x12(\n" +
 	"\x04days\x18\n" +
 	" \x01(\v2\x14.netbank.stream.DaysR\x04days\x127\n" +
-	"\tcampaigns\x18\v \x01(\v2\x19.netbank.stream.CampaignsR\tcampaigns\"y\n" +
+	"\tcampaigns\x18\v \x01(\v2\x19.netbank.stream.CampaignsR\tcampaigns\"\xab\x02\n" +
+	"\x06Search\x12\x18\n" +
+	"\apartner\x18\x01 \x01(\rR\apartner\x12\x16\n" +
+	"\x06parent\x18\x02 \x01(\fR\x06parent\x12\x18\n" +
+	"\arequest\x18\x03 \x01(\fR\arequest\x12\x1d\n" +
+	"\n" +
+	"create_key\x18\x04 \x01(\fR\tcreateKey\x12\x1d\n" +
+	"\n" +
+	"expires_ms\x18\x05 \x01(\x03R\texpiresMs\x12\x17\n" +
+	"\afrom_ms\x18\x06 \x01(\x03R\x06fromMs\x12\x13\n" +
+	"\x05to_ms\x18\a \x01(\x03R\x04toMs\x12!\n" +
+	"\rend_to_end_id\x18\b \x01(\tR\n" +
+	"endToEndId\x12\x1a\n" +
+	"\bstatuses\x18\t \x03(\tR\bstatuses\x12\x14\n" +
+	"\x05after\x18\n" +
+	" \x01(\fR\x05after\x12\x14\n" +
+	"\x05limit\x18\v \x01(\rR\x05limit\"y\n" +
 	"\tCampaigns\x12\x18\n" +
 	"\apartner\x18\x01 \x01(\rR\apartner\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\fR\x02id\x12\x17\n" +
@@ -4934,7 +5103,7 @@ const file_stream_proto_rawDesc = "" +
 	"\x04Days\x12\x18\n" +
 	"\apartner\x18\x01 \x01(\rR\apartner\x12\x14\n" +
 	"\x05first\x18\x02 \x01(\x05R\x05first\x12\x12\n" +
-	"\x04next\x18\x03 \x01(\x05R\x04next\"\xb2\x04\n" +
+	"\x04next\x18\x03 \x01(\x05R\x04next\"\xe0\x04\n" +
 	"\x04Told\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12\x14\n" +
@@ -4942,7 +5111,9 @@ const file_stream_proto_rawDesc = "" +
 	"\apayment\x18\x04 \x01(\v2\x17.netbank.stream.PaymentR\apayment\x124\n" +
 	"\bcustomer\x18\x05 \x01(\v2\x18.netbank.stream.CustomerR\bcustomer\x12.\n" +
 	"\x06access\x18\x06 \x01(\v2\x16.netbank.stream.AccessR\x06access\x123\n" +
-	"\bpayments\x18\a \x03(\v2\x17.netbank.stream.PaymentR\bpayments\x12+\n" +
+	"\bpayments\x18\a \x03(\v2\x17.netbank.stream.PaymentR\bpayments\x12\x12\n" +
+	"\x04next\x18F \x01(\fR\x04next\x12\x18\n" +
+	"\aabsence\x18G \x01(\tR\aabsence\x12+\n" +
 	"\x05place\x18\b \x01(\v2\x15.netbank.stream.PlaceR\x05place\x12+\n" +
 	"\x05block\x18\t \x01(\v2\x15.netbank.stream.BlockR\x05block\x123\n" +
 	"\bmandates\x18\n" +
@@ -5075,7 +5246,7 @@ const file_stream_proto_rawDesc = "" +
 	"ERROR_NONE\x10\x00\x12\x13\n" +
 	"\x0fERROR_WITHDRAWN\x10\x01\x12\x11\n" +
 	"\rERROR_OFFERED\x10\x02\x12\x13\n" +
-	"\x0fERROR_TOO_LARGE\x10\x03*\xa6\x02\n" +
+	"\x0fERROR_TOO_LARGE\x10\x03*\xb7\x02\n" +
 	"\x04What\x12\x14\n" +
 	"\x10WHAT_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fWHAT_PAYMENT\x10\x01\x12\x0f\n" +
@@ -5083,7 +5254,8 @@ const file_stream_proto_rawDesc = "" +
 	"\rWHAT_USERNAME\x10\x03\x12\x11\n" +
 	"\rWHAT_CUSTOMER\x10\x04\x12\x0f\n" +
 	"\vWHAT_ACCESS\x10\x05\x12\x11\n" +
-	"\rWHAT_PAYMENTS\x10\x06\x12\x0e\n" +
+	"\rWHAT_PAYMENTS\x10\x06\x12\x0f\n" +
+	"\vWHAT_SEARCH\x10F\x12\x0e\n" +
 	"\n" +
 	"WHAT_PLACE\x10\a\x12\x10\n" +
 	"\fWHAT_MANDATE\x10\b\x12\x11\n" +
@@ -5108,7 +5280,7 @@ func file_stream_proto_rawDescGZIP() []byte {
 }
 
 var file_stream_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_stream_proto_msgTypes = make([]protoimpl.MessageInfo, 45)
+var file_stream_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
 var file_stream_proto_goTypes = []any{
 	(Role)(0),             // 0: netbank.stream.Role
 	(Kind)(0),             // 1: netbank.stream.Kind
@@ -5141,24 +5313,25 @@ var file_stream_proto_goTypes = []any{
 	(*Access)(nil),        // 28: netbank.stream.Access
 	(*Lane)(nil),          // 29: netbank.stream.Lane
 	(*Ask)(nil),           // 30: netbank.stream.Ask
-	(*Campaigns)(nil),     // 31: netbank.stream.Campaigns
-	(*Days)(nil),          // 32: netbank.stream.Days
-	(*Told)(nil),          // 33: netbank.stream.Told
-	(*Place)(nil),         // 34: netbank.stream.Place
-	(*Forget)(nil),        // 35: netbank.stream.Forget
-	(*Touched)(nil),       // 36: netbank.stream.Touched
-	(*Marks)(nil),         // 37: netbank.stream.Marks
-	(*Touch)(nil),         // 38: netbank.stream.Touch
-	(*Settings)(nil),      // 39: netbank.stream.Settings
-	(*Draining)(nil),      // 40: netbank.stream.Draining
-	(*About)(nil),         // 41: netbank.stream.About
-	(*Key)(nil),           // 42: netbank.stream.Key
-	(*Partner)(nil),       // 43: netbank.stream.Partner
-	(*Customer)(nil),      // 44: netbank.stream.Customer
-	(*Block)(nil),         // 45: netbank.stream.Block
-	(*Money)(nil),         // 46: netbank.stream.Money
-	(*Passkey)(nil),       // 47: netbank.stream.Passkey
-	(*Account)(nil),       // 48: netbank.stream.Account
+	(*Search)(nil),        // 31: netbank.stream.Search
+	(*Campaigns)(nil),     // 32: netbank.stream.Campaigns
+	(*Days)(nil),          // 33: netbank.stream.Days
+	(*Told)(nil),          // 34: netbank.stream.Told
+	(*Place)(nil),         // 35: netbank.stream.Place
+	(*Forget)(nil),        // 36: netbank.stream.Forget
+	(*Touched)(nil),       // 37: netbank.stream.Touched
+	(*Marks)(nil),         // 38: netbank.stream.Marks
+	(*Touch)(nil),         // 39: netbank.stream.Touch
+	(*Settings)(nil),      // 40: netbank.stream.Settings
+	(*Draining)(nil),      // 41: netbank.stream.Draining
+	(*About)(nil),         // 42: netbank.stream.About
+	(*Key)(nil),           // 43: netbank.stream.Key
+	(*Partner)(nil),       // 44: netbank.stream.Partner
+	(*Customer)(nil),      // 45: netbank.stream.Customer
+	(*Block)(nil),         // 46: netbank.stream.Block
+	(*Money)(nil),         // 47: netbank.stream.Money
+	(*Passkey)(nil),       // 48: netbank.stream.Passkey
+	(*Account)(nil),       // 49: netbank.stream.Account
 }
 var file_stream_proto_depIdxs = []int32{
 	5,  // 0: netbank.stream.Frame.messages:type_name -> netbank.stream.Message
@@ -5175,13 +5348,13 @@ var file_stream_proto_depIdxs = []int32{
 	19, // 11: netbank.stream.Message.open:type_name -> netbank.stream.Open
 	21, // 12: netbank.stream.Message.leaving:type_name -> netbank.stream.Leaving
 	30, // 13: netbank.stream.Message.ask:type_name -> netbank.stream.Ask
-	33, // 14: netbank.stream.Message.told:type_name -> netbank.stream.Told
-	35, // 15: netbank.stream.Message.forget:type_name -> netbank.stream.Forget
-	39, // 16: netbank.stream.Message.settings:type_name -> netbank.stream.Settings
-	41, // 17: netbank.stream.Message.about:type_name -> netbank.stream.About
+	34, // 14: netbank.stream.Message.told:type_name -> netbank.stream.Told
+	36, // 15: netbank.stream.Message.forget:type_name -> netbank.stream.Forget
+	40, // 16: netbank.stream.Message.settings:type_name -> netbank.stream.Settings
+	42, // 17: netbank.stream.Message.about:type_name -> netbank.stream.About
 	22, // 18: netbank.stream.Message.connection:type_name -> netbank.stream.Connection
-	36, // 19: netbank.stream.Message.touched:type_name -> netbank.stream.Touched
-	37, // 20: netbank.stream.Message.marks:type_name -> netbank.stream.Marks
+	37, // 19: netbank.stream.Message.touched:type_name -> netbank.stream.Touched
+	38, // 20: netbank.stream.Message.marks:type_name -> netbank.stream.Marks
 	0,  // 21: netbank.stream.Hello.role:type_name -> netbank.stream.Role
 	14, // 22: netbank.stream.Welcome.levels:type_name -> netbank.stream.Levels
 	1,  // 23: netbank.stream.Call.kind:type_name -> netbank.stream.Kind
@@ -5195,35 +5368,36 @@ var file_stream_proto_depIdxs = []int32{
 	18, // 31: netbank.stream.Heartbeat.attendance:type_name -> netbank.stream.Attendance
 	20, // 32: netbank.stream.Open.seats:type_name -> netbank.stream.Seat
 	25, // 33: netbank.stream.Mandate.limits:type_name -> netbank.stream.PeriodicLimit
-	46, // 34: netbank.stream.DailyLimit.most:type_name -> netbank.stream.Money
+	47, // 34: netbank.stream.DailyLimit.most:type_name -> netbank.stream.Money
 	29, // 35: netbank.stream.Access.lanes:type_name -> netbank.stream.Lane
 	3,  // 36: netbank.stream.Ask.what:type_name -> netbank.stream.What
-	32, // 37: netbank.stream.Ask.days:type_name -> netbank.stream.Days
-	31, // 38: netbank.stream.Ask.campaigns:type_name -> netbank.stream.Campaigns
-	23, // 39: netbank.stream.Told.payment:type_name -> netbank.stream.Payment
-	44, // 40: netbank.stream.Told.customer:type_name -> netbank.stream.Customer
-	28, // 41: netbank.stream.Told.access:type_name -> netbank.stream.Access
-	23, // 42: netbank.stream.Told.payments:type_name -> netbank.stream.Payment
-	34, // 43: netbank.stream.Told.place:type_name -> netbank.stream.Place
-	45, // 44: netbank.stream.Told.block:type_name -> netbank.stream.Block
-	24, // 45: netbank.stream.Told.mandates:type_name -> netbank.stream.Mandate
-	38, // 46: netbank.stream.Touched.touches:type_name -> netbank.stream.Touch
-	28, // 47: netbank.stream.Touch.access:type_name -> netbank.stream.Access
-	42, // 48: netbank.stream.Settings.keys:type_name -> netbank.stream.Key
-	43, // 49: netbank.stream.Settings.partners:type_name -> netbank.stream.Partner
-	40, // 50: netbank.stream.Settings.draining:type_name -> netbank.stream.Draining
-	46, // 51: netbank.stream.Partner.debit_max:type_name -> netbank.stream.Money
-	45, // 52: netbank.stream.Partner.lock:type_name -> netbank.stream.Block
-	48, // 53: netbank.stream.Customer.accounts:type_name -> netbank.stream.Account
-	47, // 54: netbank.stream.Customer.passkeys:type_name -> netbank.stream.Passkey
-	46, // 55: netbank.stream.Customer.by_totp:type_name -> netbank.stream.Money
-	26, // 56: netbank.stream.Customer.daily_limits:type_name -> netbank.stream.DailyLimit
-	27, // 57: netbank.stream.Customer.headroom:type_name -> netbank.stream.Headroom
-	58, // [58:58] is the sub-list for method output_type
-	58, // [58:58] is the sub-list for method input_type
-	58, // [58:58] is the sub-list for extension type_name
-	58, // [58:58] is the sub-list for extension extendee
-	0,  // [0:58] is the sub-list for field type_name
+	31, // 37: netbank.stream.Ask.search:type_name -> netbank.stream.Search
+	33, // 38: netbank.stream.Ask.days:type_name -> netbank.stream.Days
+	32, // 39: netbank.stream.Ask.campaigns:type_name -> netbank.stream.Campaigns
+	23, // 40: netbank.stream.Told.payment:type_name -> netbank.stream.Payment
+	45, // 41: netbank.stream.Told.customer:type_name -> netbank.stream.Customer
+	28, // 42: netbank.stream.Told.access:type_name -> netbank.stream.Access
+	23, // 43: netbank.stream.Told.payments:type_name -> netbank.stream.Payment
+	35, // 44: netbank.stream.Told.place:type_name -> netbank.stream.Place
+	46, // 45: netbank.stream.Told.block:type_name -> netbank.stream.Block
+	24, // 46: netbank.stream.Told.mandates:type_name -> netbank.stream.Mandate
+	39, // 47: netbank.stream.Touched.touches:type_name -> netbank.stream.Touch
+	28, // 48: netbank.stream.Touch.access:type_name -> netbank.stream.Access
+	43, // 49: netbank.stream.Settings.keys:type_name -> netbank.stream.Key
+	44, // 50: netbank.stream.Settings.partners:type_name -> netbank.stream.Partner
+	41, // 51: netbank.stream.Settings.draining:type_name -> netbank.stream.Draining
+	47, // 52: netbank.stream.Partner.debit_max:type_name -> netbank.stream.Money
+	46, // 53: netbank.stream.Partner.lock:type_name -> netbank.stream.Block
+	49, // 54: netbank.stream.Customer.accounts:type_name -> netbank.stream.Account
+	48, // 55: netbank.stream.Customer.passkeys:type_name -> netbank.stream.Passkey
+	47, // 56: netbank.stream.Customer.by_totp:type_name -> netbank.stream.Money
+	26, // 57: netbank.stream.Customer.daily_limits:type_name -> netbank.stream.DailyLimit
+	27, // 58: netbank.stream.Customer.headroom:type_name -> netbank.stream.Headroom
+	59, // [59:59] is the sub-list for method output_type
+	59, // [59:59] is the sub-list for method input_type
+	59, // [59:59] is the sub-list for extension type_name
+	59, // [59:59] is the sub-list for extension extendee
+	0,  // [0:59] is the sub-list for field type_name
 }
 
 func init() { file_stream_proto_init() }
@@ -5260,7 +5434,7 @@ func file_stream_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_stream_proto_rawDesc), len(file_stream_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   45,
+			NumMessages:   46,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

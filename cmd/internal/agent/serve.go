@@ -138,7 +138,7 @@ func (a *Agent) openPartner() (err error) {
 		return err
 	}
 	a.api, err = a.config.Lab.partnerAPI(a.node, partner.Config{
-		Bank: a.node, Links: a.sessions, PartnerKeys: a.signer, Logger: a.logger, Registerer: a.registry, PublicURL: a.config.CustomerURL,
+		Bank: a.node, Finder: a.node, Links: a.sessions, PartnerKeys: a.signer, Logger: a.logger, Registerer: a.registry, PublicURL: a.config.CustomerURL,
 		Outages: a.plannedOutages, Sheds: a.shedder.Sheds, Verdict: a.monitor.Verdict, Mandates: a.node, Campaigns: a.node, Reports: a.reports(), Location: time.Local,
 		Currencies: currencies, Statements: a.node, Risk: a.risk.Load(),
 	})

@@ -1,6 +1,7 @@
 package system
 
 import (
+	"errors"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -21,8 +22,20 @@ func TestAtMostOneDebit_KeysThatARestoreHasLostAreRepeated(t *testing.T) {
 	r.bank.Kill()
 	r.restoreInto(backup)
 
+	expires := time.Now().UTC().Format(time.RFC3339Nano)
+	search := func(key string) flow.Matches {
+		t.Helper()
+		found, err := r.partner.Search("mandateId=" + mandate + "&expiresAt=" + expires + "&idempotencyKey=" + key)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return found
+	}
 	pending := func() {
 		t.Helper()
+		if found := search("never-sent"); found.Certain || found.Reason != "restored" {
+			t.Errorf("the search for a key from the gap gets %+v", found)
+		}
 		for _, id := range []string{lost[debit], lost[refund], order.PaymentID} {
 			if s, err := r.partner.Status(id); err != nil || s.Status != "PDNG" || s.Reason != "restored" {
 				t.Errorf("%s is %+v (%v)", id, s, err)
@@ -49,6 +62,9 @@ func TestAtMostOneDebit_KeysThatARestoreHasLostAreRepeated(t *testing.T) {
 			t.Errorf("the repeat of %s gets %+v (%v)", x.key, a, err)
 		}
 	}
+	if found := search(debit.key).Payments; len(found) != 1 || found[0].PaymentID != lost[debit] || found[0].Reason != "restored" {
+		t.Errorf("the search for the lost debit gets %+v", found)
+	}
 	again, err := r.partner.Create(&flow.Order{
 		EndToEndID: "order-1", Amount: "12.34", Currency: "CNY", CreditorAccount: "6228480000000000017", CreditorName: "System Shop",
 	}, "order-1")
@@ -59,5 +75,16 @@ func TestAtMostOneDebit_KeysThatARestoreHasLostAreRepeated(t *testing.T) {
 		t.Errorf("the core has booked more:\n%s", now)
 	}
 	r.mustEnd(transfer{parent: kept.PaymentID, key: "more", minor: 301, refund: true}, "refund-limit")
-	r.mustEnd(transfer{parent: mandate, key: "new", minor: 100}, "")
+	paid := r.mustEnd(transfer{parent: mandate, key: "new", minor: 100}, "")
+	found, err := r.partner.Search("transactionStatus=ACSC&mandateId=" + mandate)
+	if err != nil || len(found.Payments) != 2 || found.Payments[1].PaymentID != paid.PaymentID || found.Reason != "restored" {
+		t.Errorf("the list is %+v (%v)", found, err)
+	}
+
+	expires = time.Now().UTC().Format(time.RFC3339Nano)
+	r.await("a certain answer after the hold", func() bool { return search("late&from=" + expires).Certain })
+	late, err := r.partner.Debit(mandate, &flow.Debit{Amount: "1.00", Currency: "CNY", ExpiresAt: expires}, "late")
+	if problem := new(flow.Problem); !errors.As(err, &problem) || problem.HTTP != 400 {
+		t.Errorf("the call that comes after it gets %+v (%v)", late, err)
+	}
 }
