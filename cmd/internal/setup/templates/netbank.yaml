@@ -14,6 +14,8 @@ bank-name: {{printf "%q" .BankName}}
 customer-url: {{printf "%q" .URL.String}}
 # Without a gateway for text messages, customers need an authenticator or a passkey.
 # message-gateway: https://sms.bank.example/v1/messages
+# The risk engine is asked before payments, debits, consents and new passkeys. See docs/reference/risk.md.
+# risk-url: https://risk.bank.example/v1/data/netbank/risk
 
 # The journal is copied here twice a second. All coordinators must share this storage, and it must outlive their disks.
 # For another directory, change ReadWritePaths in the unit too. For S3, see docs/reference/archive.md.
