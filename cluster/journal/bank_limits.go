@@ -206,7 +206,7 @@ func (m *Machine) CountTiers(counts *[Tiers]int, from CustomerID, max int) (next
 			m.fail(errCustomer)
 		case max < 0:
 			next = c.ID
-		default:
+		case c.Username != "": // a removed customer's record is empty
 			counts[tierOf(&c)]++
 		}
 		return ok && next == 0

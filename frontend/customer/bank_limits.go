@@ -31,7 +31,7 @@ func (c *Pages) overBankLimit(q *request, all []journal.Headroom) *messagePage {
 	if !over {
 		return nil
 	}
-	t := &messagePage{page: "bank-limit", args: c.headroomArgs(q, h, kind), more: []string{"bank-limit-next"}}
+	t := &messagePage{page: "bank-limit", args: c.headroomArgs(q, h, kind), more: []string{"bank-limit-next"}, still: true}
 	if kind == journal.LimitDay {
 		t.text = "bank-limit-day"
 	}
