@@ -57,6 +57,9 @@ func (e *visit) useMandate() {
 	if linked && activation {
 		e.activate(p.browser.ActivationCode)
 	}
+	if linked && e.limit == generousLimit { // together they are above the bank's limit
+		e.burst("greedy", func(name string) { e.debit(name, debitMax) })
+	}
 	for round := e.load.rng.IntN(roundsMax); linked && round >= 0; round-- {
 		e.debits(fmt.Sprint(round))
 		if !harness.Sleep(e.ctx, time.Duration(e.load.rng.IntN(roundPauseMs))*time.Millisecond) {
