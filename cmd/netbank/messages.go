@@ -32,6 +32,9 @@ It takes the file and the flags of 'netbank serve', because the bank's name, its
 
 // BeforeResolve reads the configuration file.
 func (c *messageTemplates) BeforeResolve(ctx *kong.Context) (err error) {
+	for _, flag := range ctx.Selected().Flags {
+		flag.Required = false // the texts need no keys or certificates
+	}
 	c.mistakes, err = c.Node.Load(ctx)
 	return err
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"netbank/cluster/journal"
 	"netbank/frontend/ops"
 )
 
