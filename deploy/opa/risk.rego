@@ -17,4 +17,8 @@ risk := {"decision": "deny", "reason": "payee-blocked"} if {
 	input.kind == "payment"
 	not input.knownDevice
 	input.amount.minor > 50000
+} else := {"decision": "step-up", "reason": "passkey-on-unknown-device"} if {
+	# Otherwise a thief with the authenticator could add a passkey, and pass the rule above with it.
+	input.kind == "passkey"
+	not input.knownDevice
 } else := {"decision": "allow"}
