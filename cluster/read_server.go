@@ -58,7 +58,7 @@ func (r *readServer) applied(b *journal.Batch) {
 			if body.Reseal.GetSecret() != command.Secret_SECRET_ROOT_KEY {
 				continue
 			}
-		case *command.Command_PutKey, *command.Command_PutPartner, *command.Command_LockPartner, *command.Command_DrainNode:
+		case *command.Command_PutKey, *command.Command_KeepKey, *command.Command_PutPartner, *command.Command_LockPartner, *command.Command_DrainNode:
 		default:
 			continue
 		}

@@ -472,12 +472,14 @@ func TestWorker_LearnsNewPartnersAndKeys(t *testing.T) {
 		}
 		put(&journal.Command{Body: &command.Command_PutKey{PutKey: &command.PutKey{Id: 1, Sealed: []byte("sealed")}}})
 		time.Sleep(200 * time.Millisecond)
+		put(&journal.Command{Body: &command.Command_KeepKey{KeepKey: &command.KeepKey{}}})
+		time.Sleep(200 * time.Millisecond)
 		for _, w := range r.nodes[firstWorker:] {
 			print[0] = 39
 			if p, ok := w.PartnerByFingerprint(print); !ok || p.ID != 39 || len(w.Partners()) != 39 {
 				t.Errorf("%+v, %v, %d partners", p, ok, len(w.Partners()))
 			}
-			if keys := w.Keys(); len(keys) != 1 || string(keys[0].Sealed) != "sealed" || keys[0].Created == 0 {
+			if keys := w.Keys(); len(keys) != 1 || string(keys[0].Sealed) != "sealed" || keys[0].Created == 0 || !keys[0].Kept {
 				t.Errorf("%+v", keys)
 			}
 		}

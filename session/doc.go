@@ -70,7 +70,7 @@
 // to seal when it is SealDelay old, so that no node meets a token before its key. The one before then opens only for as
 // long as what it has sealed is valid. A leader commits a new key when RotationDue, and when the key-encryption key is
 // replaced. A device cookie opens for DeviceLifetime, or until its root key leaves the journal, if that is sooner. It is
-// renewed with a second factor once it is 30 days old.
+// renewed with a second factor once it is 30 days old. One root key never leaves: it encrypts the user handles of passkeys.
 //
 // # What the package never does
 //

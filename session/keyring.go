@@ -57,6 +57,7 @@ const (
 	purposePass    = "netbank pass v1"
 	purposeLink    = "netbank link v1"
 	purposeReset   = "netbank reset code v1"
+	purposeHandle  = "netbank user handle v1"
 )
 
 // generation is one root key with its sub-keys. It never changes.
@@ -70,6 +71,8 @@ type generation struct {
 	pass    cipher.AEAD
 	link    cipher.Block
 	reset   cipher.Block
+	handle  cipher.Block
+	kept    bool // see journal.Key.Kept
 }
 
 func (g *generation) age(now time.Time) time.Duration {
@@ -113,7 +116,7 @@ func (r *KeyRing) Refresh() error {
 	next := make([]*generation, 0, len(keys))
 	var errs []error
 	for _, key := range keys {
-		at := slices.IndexFunc(old, func(g *generation) bool { return g.id == key.ID && g.created == key.Created })
+		at := slices.IndexFunc(old, func(g *generation) bool { return g.id == key.ID && g.created == key.Created && g.kept == key.Kept })
 		if at >= 0 {
 			next = append(next, old[at])
 			continue
@@ -139,7 +142,7 @@ func newGeneration(key journal.Key, opener Opener) (*generation, error) {
 	if len(secret) != RootKeySize {
 		return nil, fmt.Errorf("session: root key %d has %d bytes, not %d; rotate to a new one", key.ID, len(secret), RootKeySize)
 	}
-	g := &generation{id: key.ID, created: key.Created}
+	g := &generation{id: key.ID, created: key.Created, kept: key.Kept}
 	for purpose, aead := range map[string]*cipher.AEAD{purposeCookie: &g.cookie, purposeDevice: &g.device, purposeConsent: &g.consent, purposeChange: &g.change, purposePass: &g.pass} {
 		block, err := subKey(secret, purpose)
 		if err != nil {
@@ -149,7 +152,7 @@ func newGeneration(key journal.Key, opener Opener) (*generation, error) {
 			return nil, fmt.Errorf("session: root key %d: %w", key.ID, err)
 		}
 	}
-	for purpose, block := range map[string]*cipher.Block{purposeLink: &g.link, purposeReset: &g.reset} {
+	for purpose, block := range map[string]*cipher.Block{purposeLink: &g.link, purposeReset: &g.reset, purposeHandle: &g.handle} {
 		if *block, err = subKey(secret, purpose); err != nil {
 			return nil, fmt.Errorf("session: root key %d: %w", key.ID, err)
 		}

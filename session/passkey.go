@@ -99,15 +99,28 @@ func (p *PasskeySite) AssertionOptions(challenge [sha256.Size]byte, keys []journ
 
 // CreationOptions returns the options for making a passkey: PublicKeyCredentialCreationOptionsJSON. The browser refuses
 // to make one that the customer already has. The passkey is discoverable, unless the authenticator cannot store it; it
-// then signs in only on a known device.
+// then signs in only on a known device. bank is the bank's name in the authenticator.
+func (s *Store) CreationOptions(session *Session, bank string, challenge [sha256.Size]byte, keys []journal.Passkey) string {
+	site := s.site
+	site.Name = bank
+	return site.creationOptions(session, s.userHandle(session.Customer), challenge, keys)
+}
+
+// CreationOptions is Store.CreationOptions without a key.
+//
+// Deprecated: The user handle reveals the customer's id. Use Store.CreationOptions.
 func (p *PasskeySite) CreationOptions(session *Session, challenge [sha256.Size]byte, keys []journal.Passkey) string {
+	return p.creationOptions(session, clearHandle(session.Customer), challenge, keys)
+}
+
+func (p *PasskeySite) creationOptions(session *Session, handle []byte, challenge [sha256.Size]byte, keys []journal.Passkey) string {
 	parameters := make([]map[string]any, len(algorithms))
 	for i, algorithm := range algorithms {
 		parameters[i] = map[string]any{"type": "public-key", "alg": algorithm}
 	}
 	return optionsJSON(map[string]any{
 		"challenge": protocol.URLEncodedBase64(challenge[:]), "rp": map[string]string{"id": p.Domain, "name": p.Name},
-		"user":             map[string]any{"id": protocol.URLEncodedBase64(userHandle(session.Customer)), "name": session.Username, "displayName": session.Name},
+		"user":             map[string]any{"id": protocol.URLEncodedBase64(handle), "name": session.Username, "displayName": session.Name},
 		"pubKeyCredParams": parameters, "timeout": PasskeyWait.Milliseconds(), "attestation": protocol.PreferNoAttestation,
 		"excludeCredentials":     descriptors(keys),
 		"authenticatorSelection": map[string]any{"userVerification": protocol.VerificationRequired, "residentKey": protocol.ResidentKeyRequirementPreferred, "requireResidentKey": false},

@@ -4,7 +4,6 @@ import (
 	"crypto/cipher"
 	"crypto/rand"
 	"crypto/sha256"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"time"
@@ -49,17 +48,6 @@ var (
 	// ErrNotUpgraded means that passkeys cannot sign in until all coordinators are upgraded. It matches ErrUnavailable.
 	ErrNotUpgraded = fmt.Errorf("%w: passkeys sign in once all coordinators are upgraded", ErrUnavailable)
 )
-
-// A user handle is what a discoverable passkey says about its owner: handleFormat and the customer's id, big-endian. It
-// has to outlive every key, so it is not sealed. Passkeys from before VersionSignIn have a hash of 16 bytes instead.
-const (
-	handleFormat = 2
-	handleSize   = 1 + 8
-)
-
-func userHandle(customer journal.CustomerID) []byte {
-	return binary.BigEndian.AppendUint64([]byte{handleFormat}, uint64(customer))
-}
 
 // PasskeyPrompt is what a page needs to ask for a passkey that signs in.
 type PasskeyPrompt struct {
@@ -189,15 +177,15 @@ func (s *Store) checkAssertion(to Purpose, token, assertion []byte, username str
 	return Assertion{c.ID, consent, s.passkeyProof(c.ID, key, given), sha256.Sum256(key.PublicKey), tagOfPassword(&c)}, nil
 }
 
-// ownerOf returns the customer for whom the prompt was made, or else the one whom the handle or the user name stands for. If
+// ownerOf returns the customer with the id of the prompt or, if that is 0, the one whom the handle or the user name stands for. If
 // there is none, it returns the zero Customer.
-func (s *Store) ownerOf(prompted journal.CustomerID, handle []byte, username string) (c journal.Customer, err error) {
-	switch {
-	case prompted != 0:
-		c, _, err = s.directory.CustomerByID(prompted)
-	case len(handle) == handleSize && handle[0] == handleFormat:
-		c, _, err = s.directory.CustomerByID(journal.CustomerID(binary.BigEndian.Uint64(handle[1:])))
-	default:
+func (s *Store) ownerOf(id journal.CustomerID, handle []byte, username string) (c journal.Customer, err error) {
+	if id == 0 {
+		id = s.openUserHandle(handle)
+	}
+	if id != 0 {
+		c, _, err = s.directory.CustomerByID(id)
+	} else {
 		if username, err = NormalUsername(username); err != nil {
 			return c, ErrPasskeyName
 		}

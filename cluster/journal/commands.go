@@ -72,6 +72,7 @@ var commandTable = indexByBody(
 	row((*Command).GetPutPartner, (*Machine).putPartner, Version, putPartnerNeeds, noSubject),
 	row((*Command).GetLockPartner, (*Machine).lockPartner, VersionSecurity, needsNothing, noSubject),
 	row((*Command).GetPutKey, (*Machine).putKey, Version, putKeyNeeds, noSubject),
+	row((*Command).GetKeepKey, (*Machine).keepKey, VersionArchive, needsNothing, noSubject),
 	row((*Command).GetReseal, (*Machine).reseal, VersionReseal, resealNeeds, noSubject),
 	row((*Command).GetOutboxDone, (*Machine).outboxDone, Version, needsNothing, noSubject),
 	row((*Command).GetResendNotice, (*Machine).resendNotice, VersionStatistics, needsNothing, noSubject),

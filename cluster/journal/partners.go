@@ -203,8 +203,8 @@ func (m *Machine) Partners() []Partner {
 	return all
 }
 
-// putKey adds a generation of the root key. If there are too many, the oldest is dropped: everything sealed with it has
-// long expired.
+// putKey adds a generation of the root key. If there are too many, the oldest that is not kept is dropped: everything
+// sealed with it has long expired.
 func (m *Machine) putKey(c *command.PutKey, out *Result) {
 	if c.GetId() == 0 || len(c.GetSealed()) == 0 || len(c.GetSealed()) > m.limits.SealedBytes {
 		out.Verdict = BadCommand
@@ -214,14 +214,26 @@ func (m *Machine) putKey(c *command.PutKey, out *Result) {
 		out.Verdict = NotAllowed
 		return
 	}
-	if len(m.keys) >= m.limits.Keys {
-		m.keys = slices.Clone(m.keys[1:]) // a new slice, because a Live may hold the old one
+	if at := slices.IndexFunc(m.keys, func(k Key) bool { return !k.Kept }); at >= 0 && len(m.keys) >= m.limits.Keys {
+		m.keys = slices.Concat(m.keys[:at], m.keys[at+1:]) // a new slice, because a Live may hold the old one
 	}
 	perPartner := m.version >= VersionCores && c.PerPartner
 	if perPartner {
 		m.needs(VersionCores)
 	}
-	m.keys = append(m.keys[:len(m.keys):len(m.keys)], Key{c.Id, slices.Clone(c.Sealed), m.now, perPartner})
+	m.keys = append(m.keys[:len(m.keys):len(m.keys)], Key{c.Id, slices.Clone(c.Sealed), m.now, perPartner, false})
+}
+
+// keepKey keeps the newest root key for good, unless one is kept already.
+func (m *Machine) keepKey(_ *command.KeepKey, out *Result) {
+	switch {
+	case len(m.keys) == 0:
+		out.Verdict = NotFound
+	case !slices.ContainsFunc(m.keys, func(k Key) bool { return k.Kept }):
+		m.needs(VersionArchive)
+		m.keys = slices.Clone(m.keys) // a Live may hold the old ones
+		m.keys[len(m.keys)-1].Kept = true
+	}
 }
 
 // Keys returns the generations of the root key, newest last.

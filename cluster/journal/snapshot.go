@@ -214,8 +214,15 @@ func (l *Live) write(w *snapshotWriter, byTOTP []countedTOTP) {
 	for _, k := range l.keys {
 		b = binary.AppendUvarint(b[:0], uint64(k.ID))
 		b = binary.AppendUvarint(b, uint64(k.Created))
-		if b = appendText(b, k.Sealed); k.PerPartner {
-			b = append(b, 1)
+		var flags byte
+		if k.PerPartner {
+			flags |= rootKeyPerPartner
+		}
+		if k.Kept {
+			flags |= rootKeyKept
+		}
+		if b = appendText(b, k.Sealed); flags != 0 {
+			b = append(b, flags)
 		}
 		w.record(kindKey, b)
 	}

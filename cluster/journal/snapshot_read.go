@@ -226,10 +226,22 @@ func (t *tables) read(r *snapshotReader) {
 	}
 }
 
+// The flags of a root key in a snapshot. If none is set, their byte is left out.
+const (
+	rootKeyPerPartner = 1 << iota
+	rootKeyKept
+)
+
 func (t *tables) readKey(p *parser) bool {
 	k := Key{ID: uint32(p.atMost(math.MaxUint32)), Created: p.millis(), Sealed: bytes.Clone(p.text(snapshotRecord))}
-	k.PerPartner = len(p.rest) > 0
-	if n := len(t.keys); n > 0 && t.keys[n-1].ID >= k.ID || k.PerPartner && p.byte() != 1 {
+	if len(p.rest) > 0 {
+		flags := p.byte()
+		if flags == 0 || flags > rootKeyPerPartner|rootKeyKept {
+			return false
+		}
+		k.PerPartner, k.Kept = flags&rootKeyPerPartner != 0, flags&rootKeyKept != 0
+	}
+	if n := len(t.keys); n > 0 && t.keys[n-1].ID >= k.ID {
 		return false
 	}
 	t.keys = append(t.keys, k)

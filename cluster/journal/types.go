@@ -372,6 +372,8 @@ type Key struct {
 	Created Millis
 	// PerPartner says that each partner's webhooks are signed with a key of their own, derived from this generation.
 	PerPartner bool
+	// Kept says that this generation is never dropped, because the user handles of passkeys are encrypted under it. At most one is.
+	Kept bool
 }
 
 // Notice is an entry of the outbox: a change of state that the partner has not been told of yet.

@@ -135,10 +135,10 @@ func TakePartner(w *wire.Partner) (journal.Partner, error) {
 
 // PutKey encodes a generation of the root key, which stays sealed.
 func PutKey(k *journal.Key) *wire.Key {
-	return &wire.Key{Id: k.ID, Sealed: k.Sealed, CreatedMs: int64(k.Created), PerPartner: k.PerPartner}
+	return &wire.Key{Id: k.ID, Sealed: k.Sealed, CreatedMs: int64(k.Created), PerPartner: k.PerPartner, Kept: k.Kept}
 }
 
 // TakeKey decodes a generation of the root key.
 func TakeKey(w *wire.Key) journal.Key {
-	return journal.Key{ID: w.GetId(), Sealed: w.GetSealed(), Created: journal.Millis(w.GetCreatedMs()), PerPartner: w.GetPerPartner()}
+	return journal.Key{ID: w.GetId(), Sealed: w.GetSealed(), Created: journal.Millis(w.GetCreatedMs()), PerPartner: w.GetPerPartner(), Kept: w.GetKept()}
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"netbank/cluster"
@@ -151,8 +152,10 @@ func (c credentials) OpenPhone(id journal.CustomerID, sealed []byte) (string, er
 	return string(number), err
 }
 
-// ensureKey commits a new session root key if one is due: the first when the cluster starts, then one a day.
+// ensureKey commits a new session root key if one is due: the first when the cluster starts, then one a day. It also has one
+// of them kept for good.
 func ensureKey(node *cluster.Node, key *kek.Key) error {
+	defer keepKey(node)
 	keys := node.Keys()
 	if !session.RotationDue(keys, node.Now()) {
 		return nil
@@ -164,6 +167,14 @@ func ensureKey(node *cluster.Node, key *kek.Key) error {
 		return err
 	}
 	return putRootKey(node, key.Seal)
+}
+
+// keepKey has the journal keep a root key for the user handles of passkeys. That is refused until all coordinators are
+// upgraded. After any failure, the next call of ensureKey tries again.
+func keepKey(node *cluster.Node) {
+	if keys := node.Keys(); len(keys) > 0 && !slices.ContainsFunc(keys, func(k journal.Key) bool { return k.Kept }) {
+		_, _ = node.Submit(&journal.Command{Body: &command.Command_KeepKey{KeepKey: &command.KeepKey{}}}, time.Now().Add(commitTimeout))
+	}
 }
 
 // putRootKey commits a new session root key. The journal ignores PerPartner until all coordinators know it.

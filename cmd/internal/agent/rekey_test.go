@@ -113,6 +113,9 @@ func TestTheKeyEncryptionKeyIsReplacedWhileTheBankIsOpen(t *testing.T) {
 	if keys := node.Keys(); len(keys) != 2 {
 		t.Errorf("there are %d root keys; whoever had the old key-encryption key knows the one that seals cookies, consents and codes", len(keys))
 	}
+	if keys := node.Keys(); !keys[0].Kept || keys[1].Kept {
+		t.Error("the first root key is not the one that is kept for passkeys")
+	}
 	for _, k := range node.Keys() {
 		if _, err := only.Open(session.RootKeyPurpose, k.Sealed); err != nil {
 			t.Errorf("root key %d: %v", k.ID, err)
