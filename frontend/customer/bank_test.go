@@ -94,6 +94,7 @@ func newBank(t testing.TB) *fakeBank {
 	b.must(t, &journal.Command{Body: &command.Command_PutKey{PutKey: &command.PutKey{
 		Id: 1, Sealed: key.Seal(session.RootKeyPurpose, slices.Repeat([]byte{1, 2, 3, 4}, session.RootKeySize/4)),
 	}}})
+	b.must(t, &journal.Command{Body: &command.Command_KeepKey{KeepKey: &command.KeepKey{}}})
 	b.must(t, &journal.Command{Body: &command.Command_PutPartner{PutPartner: &command.PutPartner{
 		Id: 1, Name: "Shop", Fingerprints: [][]byte{make([]byte, 32)}, RedirectUris: []string{"https://shop.example/"}, CreatesPerSecond: 1e6, PollsPerSecond: 1e6,
 	}}})

@@ -47,6 +47,8 @@ func (c *Pages) factors(q *request) {
 	switch {
 	case !c.Sessions.PasskeySite().On():
 		view.None = text("passkeys-off")
+	case c.lacksWebAuthn(q):
+		view.Note = text("passkeys-elsewhere")
 	case len(have.Passkeys) < journal.DefaultLimits().Passkeys:
 		view.Add = &web.Link{Href: "/factors/new", Text: text("passkey-add")}
 	}
@@ -98,15 +100,36 @@ func (c *Pages) removePasskey(q *request) {
 	c.redirect(q, "/factors?why=passkey-none")
 }
 
-// begin seals a change, and leads to the page that asks for a second factor.
-func (c *Pages) begin(q *request, change session.Change) {
+// sealChange returns a change as it is sealed: with its bond, on which its challenge and its codes depend.
+func (c *Pages) sealChange(q *request, change session.Change) (challenge, error) {
 	token, err := c.Sessions.SealChange(q.session, change)
-	if err != nil {
-		c.redirectChangeUnavailable(q, &change)
-		return
+	if err == nil {
+		change, err = c.Sessions.OpenChange(q.session, []byte(token))
 	}
-	a := challenge{change: &change, token: token}
-	c.redirect(q, q.at(&a, "code", byDefault, ""))
+	return challenge{change: &change, token: token}, err
+}
+
+// begin seals a change, and leads to the page that asks for a second factor. If the form's address asks for a code by message,
+// it is sent at once.
+func (c *Pages) begin(q *request, change session.Change) {
+	switch a, err := c.sealChange(q, change); {
+	case err != nil:
+		c.redirectChangeUnavailable(q, &change)
+	case q.requestedMethod() == byMessage:
+		c.sendCode(q, &a)
+	default:
+		c.redirect(q, q.at(&a, "code", byDefault, ""))
+	}
+}
+
+// creationForm returns the address and the options of a form in which the browser makes a passkey.
+func (c *Pages) creationForm(q *request, have *session.Factors) (action, options string, err error) {
+	a, err := c.sealChange(q, session.Change{Kind: session.NewPasskey})
+	if err != nil {
+		return "", "", err
+	}
+	bank := c.Brand.Name(q.locale, c.Sessions.PasskeySite().Name)
+	return "/factors/new?c=" + a.token, c.Sessions.CreationOptions(q.session, bank, a.bytes(), have.Passkeys), nil
 }
 
 // newPasskey shows the page on which the browser makes a passkey.
@@ -115,29 +138,23 @@ func (c *Pages) newPasskey(q *request) {
 		return
 	}
 	have, err := c.Sessions.Factors(q.session)
-	site := *c.Sessions.PasskeySite()
-	site.Name = c.Brand.Name(q.locale, site.Name)
 	switch {
 	case err != nil:
 		c.redirect(q, "/factors?why=later")
 		return
-	case !site.On() || len(have.Passkeys) >= journal.DefaultLimits().Passkeys:
+	case c.lacksWebAuthn(q):
+		c.redirect(q, "/factors")
+		return
+	case !c.Sessions.PasskeySite().On() || len(have.Passkeys) >= journal.DefaultLimits().Passkeys:
 		c.redirect(q, "/factors?why=passkey-full")
 		return
 	}
-	token, err := c.Sessions.SealChange(q.session, session.Change{Kind: session.NewPasskey})
-	var asked session.Change
-	if err == nil {
-		asked, err = c.Sessions.OpenChange(q.session, []byte(token))
-	}
+	action, options, err := c.creationForm(q, &have)
 	if err != nil {
 		c.redirect(q, "/factors?why=later")
 		return
 	}
-	view := web.NewPasskey{
-		Frame: c.frame(q, "passkey-new-title"), Action: "/factors/new?c=" + token, CSRF: q.csrf(),
-		Options: site.CreationOptions(q.session, asked.Challenge(), have.Passkeys), Name: c.text(q, "passkey-name-first"),
-	}
+	view := web.NewPasskey{Frame: c.frame(q, "passkey-new-title"), Action: action, CSRF: q.csrf(), Options: options, Name: c.text(q, "passkey-name-first")}
 	c.alert(q, &view.Frame, "passkey-made", "passkey-name")
 	c.allowScript(q, &view.Frame)
 	c.render(q, fasthttp.StatusOK, &view)
@@ -147,6 +164,9 @@ func (c *Pages) newPasskey(q *request) {
 func (c *Pages) acceptPasskey(q *request) {
 	if !c.requireSession(q) || !c.checkCSRF(q) {
 		return
+	}
+	if id, err := journal.ParsePaymentID(string(q.QueryArgs().Peek("paid"))); err == nil {
+		c.rememberPaid(q, id)
 	}
 	asked, err := c.Sessions.OpenChange(q.session, q.QueryArgs().Peek("c"))
 	if err != nil || asked.Kind != session.NewPasskey {
@@ -254,7 +274,7 @@ func (c *Pages) applyChange(q *request) {
 		}
 		c.notifyAndRedirect(q, a.change)
 	case isSpent(err) && c.isMade(q, a.change): // by the other half of a double click
-		c.redirect(q, listOf(a.change))
+		c.redirectChanged(q, a.change)
 	case errors.As(err, &locked):
 		c.redirectLocked(q, "code", locked.Until)
 	case errors.Is(err, session.ErrKnown):
@@ -300,7 +320,7 @@ func (c *Pages) notifyAndRedirect(q *request, change *session.Change) {
 		key = limitKey("text-limit-changed", change)
 	}
 	c.notify(q, key, changeArgs(c.messageLocale(q), change)...)
-	c.redirect(q, listOf(change))
+	c.redirectChanged(q, change)
 }
 
 // listOf returns the address of the page that says that the change was made.

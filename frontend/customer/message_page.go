@@ -34,6 +34,8 @@ type messagePage struct {
 	primary   *web.Link
 	also      *web.Link // another way on
 	offer     *web.Offer
+	passkey   *web.PasskeyOffer
+	done      string // what the customer has just changed
 	follow    string // key of the sentence that says what happens by itself
 	next      string // address that the page loads by itself; empty if it stays
 	after     int    // seconds until then
@@ -68,7 +70,10 @@ func (c *Pages) showMessage(q *request, status int, t messagePage) {
 	}
 	view := web.Message{
 		Frame: c.frame(q, t.page+"-title"), Tone: t.tone, Heading: c.text(q, t.page+"-title"), Line: t.place, Primary: t.primary, Also: t.also, Offer: t.offer,
-		Paragraphs: []string{c.text(q, text, t.args...)},
+		Paragraphs: []string{c.text(q, text, t.args...)}, Passkey: t.passkey, Done: t.done,
+	}
+	if t.passkey != nil {
+		c.allowScript(q, &view.Frame)
 	}
 	c.noteShown(q, &view.Frame, trace{page: t.page, text: text, code: t.code, refusal: t.code != ""})
 	for _, key := range t.more {

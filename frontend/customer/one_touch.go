@@ -3,7 +3,6 @@ package customer
 import (
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -102,44 +101,4 @@ func (c *Pages) payInOneTouch(q *request) {
 		return
 	}
 	c.authorise(q, &challenge{consent: &consent, token: token, method: byPasskey}, &a.Proof, started)
-}
-
-// passkeyOffer returns what the page of a settled payment says to a customer who has used no passkey in this browser, or nil.
-func (c *Pages) passkeyOffer(q *request) *web.Offer {
-	if q.session == nil || q.byPasskey || !c.Sessions.PasskeySite().On() || c.Sessions.RemembersPasskey(q.session, q.Request.Header.Cookie(c.passkeyCookie)) {
-		return nil
-	}
-	return &web.Offer{Text: c.text(q, "offer-passkey"), Link: web.Link{Href: q.step("add-passkey"), Text: c.text(q, "passkey-add")}}
-}
-
-// paidCookie names the payment whose result has led to the pages below enrolmentPath.
-const (
-	paidCookie    = "netbank-paid"
-	enrolmentPath = "/factors"
-)
-
-// addPasskey follows that offer. The passkey is enrolled as any other, and those pages keep the way back to the merchant.
-func (c *Pages) addPasskey(q *request) {
-	if !c.find(q) || !c.requireSession(q) {
-		return
-	}
-	c.setCookieFor(q.RequestCtx, enrolmentPath, paidCookie, q.payment.ID.String(), session.AbsoluteLimit)
-	c.redirect(q, "/factors/new")
-}
-
-// backFromEnrolment returns the way back to the merchant on those pages, or "". The payment must be the customer's own.
-func (c *Pages) backFromEnrolment(q *request) string {
-	paid := q.Request.Header.Cookie(paidCookie)
-	if len(paid) == 0 || q.session == nil || !strings.HasPrefix(string(q.Path()), enrolmentPath) {
-		return ""
-	}
-	id, err := journal.ParsePaymentID(string(paid))
-	if err != nil {
-		return ""
-	}
-	p, ok, _ := c.Bank.Payment(id)
-	if !ok || p.Kind == journal.KindMandate || !p.ConfirmedBy(q.session.Customer, q.session.Epoch) || c.Bank.LockedOut(p.Partner) {
-		return ""
-	}
-	return c.wayBack(&p, false)
 }

@@ -190,7 +190,7 @@ type Pages struct {
 	// See remembered_fields.go.
 	nameCookie, accountCookie string
 	// Names of cookies. That of the waiting room is passCookie.
-	sessionCookie, deviceCookie, passkeyCookie, languageCookie, calmCookie, resetCookie string
+	sessionCookie, deviceCookie, passkeyCookie, languageCookie, calmCookie, resetCookie, webAuthnCookie, notNowCookie string
 }
 
 // ParsePublicURL reads Config.PublicURL.
@@ -223,7 +223,7 @@ func New(c Config) (*Pages, error) {
 		Config: c, site: site, traces: edge.NewRecent[trace](TracesMax),
 		origin: originOf(u), secure: secure, hardening: securityHeaders(secure), nameCookie: name + "-name", accountCookie: name + "-account",
 		sessionCookie: name, deviceCookie: name + "-device", passkeyCookie: name + "-passkey", languageCookie: name + "-lang", calmCookie: name + "-calm",
-		resetCookie: name + "-reset",
+		resetCookie: name + "-reset", webAuthnCookie: name + "-webauthn", notNowCookie: name + "-not-now",
 	}
 	p.mandateBank, _ = c.Bank.(MandateBank)
 	p.partners, _ = c.Bank.(PartnerBank)

@@ -51,6 +51,9 @@ func (q *request) hasAssertion() bool { return q.PostArgs().Has("challenge") }
 
 // passkeyDevice returns what the browser is known as, or nil. If somebody else is signed in, it is not known.
 func (c *Pages) passkeyDevice(q *request, s *session.Session) *session.PasskeyDevice {
+	if c.lacksWebAuthn(q) {
+		return nil
+	}
 	own := c.Sessions.PasskeyDevice(q.Request.Header.Cookie(c.passkeyCookie))
 	if own != nil && s != nil && !own.Of(s) {
 		return nil
@@ -103,10 +106,10 @@ func (c *Pages) signInView(q *request, own *session.PasskeyDevice) web.SignIn {
 	return view
 }
 
-// askPasskey returns a page's form for a passkey, or nil if none is accepted. If only those of the browser's own customer are,
+// askPasskey returns a page's form for a passkey, or nil if none can be used. If only those of the browser's own customer are,
 // it also returns the form that makes the browser forget. own may be nil.
 func (c *Pages) askPasskey(q *request, f *web.Frame, to session.Purpose, own *session.PasskeyDevice, action string) (*web.PasskeyForm, *web.Form) {
-	if !c.Sessions.PasskeySite().On() {
+	if !c.Sessions.PasskeySite().On() || c.lacksWebAuthn(q) {
 		return nil, nil
 	}
 	prompt, err := c.Sessions.Prompt(to, own, q.Request.Header.Cookie(c.deviceCookie))
@@ -141,7 +144,7 @@ func (c *Pages) leavesLineByPasskey(q *request) bool {
 
 // earlyOffer returns what the waiting page says to customers who may have a passkey, or nil.
 func (c *Pages) earlyOffer(q *request) *web.Offer {
-	if !c.passkeysGoEarly() {
+	if !c.passkeysGoEarly() || c.lacksWebAuthn(q) {
 		return nil
 	}
 	return &web.Offer{Text: c.text(q, "line-passkey"), Link: web.Link{Href: with(q.step(""), "way", wayPasskey), Text: c.text(q, "passkey-sign-in")}}
@@ -150,7 +153,7 @@ func (c *Pages) earlyOffer(q *request) *web.Offer {
 // offerPasskeyOnly shows a sign-in page without the form for a password to somebody who has followed earlyOffer, and reports
 // whether it has. Anybody can ask for it, so it gives no pass and counts no visit. A place in the line is kept.
 func (c *Pages) offerPasskeyOnly(q *request) bool {
-	if q.way() != wayPasskey || !c.passkeysGoEarly() {
+	if q.way() != wayPasskey || !c.passkeysGoEarly() || c.lacksWebAuthn(q) {
 		return false
 	}
 	view := c.signInView(q, c.passkeyDevice(q, nil))

@@ -89,6 +89,7 @@ func (h *fixture) epoch() journal.Epoch {
 func TestOneTouch_OnePageAndOneCommitBeforeTheGrant(t *testing.T) {
 	for _, counts := range []bool{false, true} {
 		h, o := newOwner(t, func(a *passkeytest.Authenticator) { a.Counts = counts })
+		o.claims("1")
 		id, link := h.pay()
 		commits := 0
 		h.bank.before = func(*journal.Command) error { commits++; return nil }
@@ -298,6 +299,11 @@ func TestPasskey_SignsInWhereItCan(t *testing.T) {
 	away = o.elsewhere()
 	away.touches(away.get(signInForMandates)).want(t, 200, h.says("mandates-title"))
 
+	// Passkeys of 0.2.0 have the customer's number as their handle.
+	h, o = newOwner(t, func(a *passkeytest.Authenticator) { a.Handle = []byte{2, 0, 0, 0, 0, 0, 0, 0, anna} })
+	away = o.elsewhere()
+	away.touches(away.get("/sign-in")).want(t, 200, h.says("payments-title"))
+
 	// Earlier versions gave passkeys a handle that names nobody.
 	h, o = newOwner(t, func(a *passkeytest.Authenticator) { a.Handle = make([]byte, 16) })
 	away = o.elsewhere()
@@ -314,25 +320,6 @@ func TestPasskey_SignsInWhereItCan(t *testing.T) {
 	away = o.elsewhere()
 	away.cookies[h.pages.deviceCookie] = o.cookies[h.pages.deviceCookie]
 	away.touches(away.get("/sign-in")).want(t, 200, h.says("payments-title"))
-}
-
-func TestPasskey_IsOfferedAfterAPaymentByPasswordAndTheWayBackStays(t *testing.T) {
-	h, phone := withFactors(t)
-	id, link := h.pay(cheap)
-	v := h.browser()
-	result := v.follow(v.submit(v.toCode(link), "code", "code", h.code(0)))
-	back := "paymentId=" + id.String()
-	result.want(t, 200, h.says("offer-passkey"), back)
-	h.browser().open(link).wantNot(t, h.says("offer-passkey"))
-	v.open(result.linkTo(t, h.says("passkey-add"))).want(t, 200, h.says("passkey-new-title"), back)
-	v.enrols(phone)
-	v.get("/factors").want(t, 200, back)
-	v.open(link).wantNot(t, h.says("offer-passkey"))
-
-	other := h.browser()
-	other.cookies[paidCookie] = id.String()
-	other.enters("bert", password)
-	other.get("/factors").wantNot(t, back)
 }
 
 func TestFairLine_APasskeyNeedsNoTurnWhilePasswordsAreTheLimit(t *testing.T) {

@@ -48,6 +48,7 @@ var shownPages = strings.Fields(`/
 	contradicted/-
 	bank-limit/- bank-limit/bank-limit-day rejected/rejected-bank-limit
 	rejected/rejected-risk no-way/no-way-step-up /alert-step-up /alert-unchecked
+	no-way/no-way-browser
 `)
 
 // shownPositions has the position of each entry of shownPages, by heading and sentence.

@@ -61,8 +61,7 @@ func (c *Pages) result(q *request) {
 			c.showConsented(q)
 			return
 		}
-		t.offer = c.passkeyOffer(q)
-		c.showMessage(q, fasthttp.StatusOK, c.returning(q, t))
+		c.showMessage(q, fasthttp.StatusOK, c.receipt(q, t))
 	case journal.StateRejected:
 		t.more = []string{"rejected-next"}
 		if q.session == nil && q.payment.Reason == journal.ReasonDeclined { // the merchant has the link too, and is told no more

@@ -32,7 +32,7 @@ func (c *Pages) passesRisk(q *request, a *challenge, factor command.Factor) bool
 	case a.consent != nil && c.Bank.Confirming(q.payment.ID):
 		c.redirectOutcomeUnknown(q)
 	case a.change != nil && c.isMade(q, a.change):
-		c.redirect(q, listOf(a.change))
+		c.redirectChanged(q, a.change)
 	case outcome == risk.StepUp:
 		c.redirect(q, q.at(a, "code", byDefault, whyStepUp))
 	case outcome == risk.Deny:

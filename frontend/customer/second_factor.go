@@ -172,7 +172,7 @@ func (c *Pages) showChallenge(q *request, a *challenge) {
 	if bond := a.bond(); !have.Received(bond) {
 		bond.Sent = session.SentCode{}
 	}
-	ways := c.methods(a, &have)
+	ways := c.usableMethods(q, a, &have)
 	w := a.method
 	if w == byDefault && a.bond().Sent.Number > 0 {
 		w = byMessage
@@ -279,9 +279,13 @@ func changeArgs(l web.Locale, change *session.Change) []string {
 // showNoMethod tells a customer who has no sufficient factor what to do.
 func (c *Pages) showNoMethod(q *request, a *challenge, have *session.Factors) {
 	t := messagePage{tone: "bad", page: "no-way", text: "no-way-none", order: true, cancel: true, still: true}
+	elsewhere := len(c.methods(a, have)) > 0 // a passkey, which this browser cannot use
+	if elsewhere {
+		t.tone, t.text, t.more = "info", "no-way-browser", []string{"open-in-browser"}
+	}
 	if a.consent == nil {
 		t.primary = c.backLink(q, a)
-	} else if have.TOTP {
+	} else if have.TOTP && !elsewhere {
 		currency := a.consent.Amount.Currency
 		most, left := c.TOTPMax[currency], c.leftByTOTP(currency, have.ByTOTP)
 		t.text, t.args = "no-way-text", []string{"Limit", show(q.locale, journal.Money{Minor: most, Currency: currency})}
@@ -289,7 +293,7 @@ func (c *Pages) showNoMethod(q *request, a *challenge, have *session.Factors) {
 			t.text, t.args = "no-way-left", append(t.args, "Left", show(q.locale, journal.Money{Minor: left, Currency: currency}))
 		}
 		t.more = []string{"no-way-call"}
-		if c.Sessions.PasskeySite().On() {
+		if c.Sessions.PasskeySite().On() && !c.lacksWebAuthn(q) {
 			t.more = []string{"no-way-passkey"}
 			t.primary = &web.Link{Href: "/factors", Text: c.text(q, "way-factors")}
 		}

@@ -165,6 +165,14 @@ type Offer struct {
 	Link Link
 }
 
+// PasskeyOffer is the form on a receipt in which the browser makes a passkey.
+type PasskeyOffer struct {
+	Action  string
+	CSRF    string
+	Options string // as in NewPasskey
+	NotNow  string // address of the same page without the offer
+}
+
 // Account is an account that can be chosen on the page Confirm.
 type Account struct {
 	Value   string // position and hash, never the number
@@ -224,6 +232,7 @@ type Factors struct {
 	Passkeys []Passkey
 	None     string // what to say if there are no passkeys
 	Add      *Link  // nil if none can be added
+	Note     string // why not in this browser; empty if that is not the reason
 	Rows     []Row  // the other factors
 }
 
@@ -259,7 +268,9 @@ type Message struct {
 	Pace        *Link  // has the page look again less often, or more often; nil if it makes no difference
 	Hurried     bool   // the next page comes so soon that nobody finds Pace, or without it Stay, in time: that link has the focus
 	Cancel      *Form
-	Offer       *Offer // nil if there is none
+	Offer       *Offer        // nil if there is none
+	Passkey     *PasskeyOffer // the same
+	Done        string        // what the customer has just changed; empty if nothing
 }
 
 // Translation is a message in a second language.

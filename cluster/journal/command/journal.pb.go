@@ -602,6 +602,7 @@ type Command struct {
 	//	*Command_LockPartner
 	//	*Command_PutCustomer
 	//	*Command_PutKey
+	//	*Command_KeepKey
 	//	*Command_CreatePayment
 	//	*Command_CancelPayment
 	//	*Command_Authorise
@@ -773,6 +774,15 @@ func (x *Command) GetPutKey() *PutKey {
 	if x != nil {
 		if x, ok := x.Body.(*Command_PutKey); ok {
 			return x.PutKey
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetKeepKey() *KeepKey {
+	if x != nil {
+		if x, ok := x.Body.(*Command_KeepKey); ok {
+			return x.KeepKey
 		}
 	}
 	return nil
@@ -1617,6 +1627,10 @@ type Command_PutKey struct {
 	PutKey *PutKey `protobuf:"bytes,4,opt,name=put_key,json=putKey,proto3,oneof"`
 }
 
+type Command_KeepKey struct {
+	KeepKey *KeepKey `protobuf:"bytes,216,opt,name=keep_key,json=keepKey,proto3,oneof"`
+}
+
 type Command_CreatePayment struct {
 	CreatePayment *CreatePayment `protobuf:"bytes,5,opt,name=create_payment,json=createPayment,proto3,oneof"`
 }
@@ -1988,6 +2002,8 @@ func (*Command_LockPartner) isCommand_Body() {}
 func (*Command_PutCustomer) isCommand_Body() {}
 
 func (*Command_PutKey) isCommand_Body() {}
+
+func (*Command_KeepKey) isCommand_Body() {}
 
 func (*Command_CreatePayment) isCommand_Body() {}
 
@@ -2752,6 +2768,43 @@ func (x *PutKey) GetPerPartner() bool {
 	return false
 }
 
+// KeepKey keeps the newest root key for good, unless one is kept already.
+type KeepKey struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeepKey) Reset() {
+	*x = KeepKey{}
+	mi := &file_journal_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeepKey) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeepKey) ProtoMessage() {}
+
+func (x *KeepKey) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeepKey.ProtoReflect.Descriptor instead.
+func (*KeepKey) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{8}
+}
+
 type CreatePayment struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	PaymentId       []byte                 `protobuf:"bytes,1,opt,name=payment_id,json=paymentId,proto3" json:"payment_id,omitempty"` // 16 bytes, UUID version 7
@@ -2776,7 +2829,7 @@ type CreatePayment struct {
 
 func (x *CreatePayment) Reset() {
 	*x = CreatePayment{}
-	mi := &file_journal_proto_msgTypes[8]
+	mi := &file_journal_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2788,7 +2841,7 @@ func (x *CreatePayment) String() string {
 func (*CreatePayment) ProtoMessage() {}
 
 func (x *CreatePayment) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[8]
+	mi := &file_journal_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2801,7 +2854,7 @@ func (x *CreatePayment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreatePayment.ProtoReflect.Descriptor instead.
 func (*CreatePayment) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{8}
+	return file_journal_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *CreatePayment) GetPaymentId() []byte {
@@ -2928,7 +2981,7 @@ type CancelPayment struct {
 
 func (x *CancelPayment) Reset() {
 	*x = CancelPayment{}
-	mi := &file_journal_proto_msgTypes[9]
+	mi := &file_journal_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2940,7 +2993,7 @@ func (x *CancelPayment) String() string {
 func (*CancelPayment) ProtoMessage() {}
 
 func (x *CancelPayment) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[9]
+	mi := &file_journal_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2953,7 +3006,7 @@ func (x *CancelPayment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelPayment.ProtoReflect.Descriptor instead.
 func (*CancelPayment) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{9}
+	return file_journal_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *CancelPayment) GetPaymentId() []byte {
@@ -2991,7 +3044,7 @@ type Deny struct {
 
 func (x *Deny) Reset() {
 	*x = Deny{}
-	mi := &file_journal_proto_msgTypes[10]
+	mi := &file_journal_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3003,7 +3056,7 @@ func (x *Deny) String() string {
 func (*Deny) ProtoMessage() {}
 
 func (x *Deny) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[10]
+	mi := &file_journal_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3016,7 +3069,7 @@ func (x *Deny) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Deny.ProtoReflect.Descriptor instead.
 func (*Deny) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{10}
+	return file_journal_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Deny) GetPaymentId() []byte {
@@ -3093,7 +3146,7 @@ type Authorise struct {
 
 func (x *Authorise) Reset() {
 	*x = Authorise{}
-	mi := &file_journal_proto_msgTypes[11]
+	mi := &file_journal_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3105,7 +3158,7 @@ func (x *Authorise) String() string {
 func (*Authorise) ProtoMessage() {}
 
 func (x *Authorise) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[11]
+	mi := &file_journal_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3118,7 +3171,7 @@ func (x *Authorise) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Authorise.ProtoReflect.Descriptor instead.
 func (*Authorise) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{11}
+	return file_journal_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Authorise) GetPaymentId() []byte {
@@ -3279,7 +3332,7 @@ type Proof struct {
 
 func (x *Proof) Reset() {
 	*x = Proof{}
-	mi := &file_journal_proto_msgTypes[12]
+	mi := &file_journal_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3291,7 +3344,7 @@ func (x *Proof) String() string {
 func (*Proof) ProtoMessage() {}
 
 func (x *Proof) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[12]
+	mi := &file_journal_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3304,7 +3357,7 @@ func (x *Proof) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Proof.ProtoReflect.Descriptor instead.
 func (*Proof) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{12}
+	return file_journal_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Proof) GetFactor() Factor {
@@ -3362,7 +3415,7 @@ type NotSent struct {
 
 func (x *NotSent) Reset() {
 	*x = NotSent{}
-	mi := &file_journal_proto_msgTypes[13]
+	mi := &file_journal_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3374,7 +3427,7 @@ func (x *NotSent) String() string {
 func (*NotSent) ProtoMessage() {}
 
 func (x *NotSent) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[13]
+	mi := &file_journal_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3387,7 +3440,7 @@ func (x *NotSent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotSent.ProtoReflect.Descriptor instead.
 func (*NotSent) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{13}
+	return file_journal_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *NotSent) GetPaymentId() []byte {
@@ -3435,7 +3488,7 @@ type Settle struct {
 
 func (x *Settle) Reset() {
 	*x = Settle{}
-	mi := &file_journal_proto_msgTypes[14]
+	mi := &file_journal_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3447,7 +3500,7 @@ func (x *Settle) String() string {
 func (*Settle) ProtoMessage() {}
 
 func (x *Settle) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[14]
+	mi := &file_journal_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3460,7 +3513,7 @@ func (x *Settle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settle.ProtoReflect.Descriptor instead.
 func (*Settle) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{14}
+	return file_journal_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Settle) GetPaymentId() []byte {
@@ -3538,7 +3591,7 @@ type RecordAnswer struct {
 
 func (x *RecordAnswer) Reset() {
 	*x = RecordAnswer{}
-	mi := &file_journal_proto_msgTypes[15]
+	mi := &file_journal_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3550,7 +3603,7 @@ func (x *RecordAnswer) String() string {
 func (*RecordAnswer) ProtoMessage() {}
 
 func (x *RecordAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[15]
+	mi := &file_journal_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3563,7 +3616,7 @@ func (x *RecordAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordAnswer.ProtoReflect.Descriptor instead.
 func (*RecordAnswer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{15}
+	return file_journal_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RecordAnswer) GetPaymentId() []byte {
@@ -3605,7 +3658,7 @@ type Recheck struct {
 
 func (x *Recheck) Reset() {
 	*x = Recheck{}
-	mi := &file_journal_proto_msgTypes[16]
+	mi := &file_journal_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3617,7 +3670,7 @@ func (x *Recheck) String() string {
 func (*Recheck) ProtoMessage() {}
 
 func (x *Recheck) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[16]
+	mi := &file_journal_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3630,7 +3683,7 @@ func (x *Recheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recheck.ProtoReflect.Descriptor instead.
 func (*Recheck) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{16}
+	return file_journal_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Recheck) GetPaymentId() []byte {
@@ -3692,7 +3745,7 @@ type MarkInDoubt struct {
 
 func (x *MarkInDoubt) Reset() {
 	*x = MarkInDoubt{}
-	mi := &file_journal_proto_msgTypes[17]
+	mi := &file_journal_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3704,7 +3757,7 @@ func (x *MarkInDoubt) String() string {
 func (*MarkInDoubt) ProtoMessage() {}
 
 func (x *MarkInDoubt) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[17]
+	mi := &file_journal_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3717,7 +3770,7 @@ func (x *MarkInDoubt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkInDoubt.ProtoReflect.Descriptor instead.
 func (*MarkInDoubt) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{17}
+	return file_journal_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *MarkInDoubt) GetPaymentId() []byte {
@@ -3738,7 +3791,7 @@ type BeginReversal struct {
 
 func (x *BeginReversal) Reset() {
 	*x = BeginReversal{}
-	mi := &file_journal_proto_msgTypes[18]
+	mi := &file_journal_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3750,7 +3803,7 @@ func (x *BeginReversal) String() string {
 func (*BeginReversal) ProtoMessage() {}
 
 func (x *BeginReversal) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[18]
+	mi := &file_journal_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3763,7 +3816,7 @@ func (x *BeginReversal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginReversal.ProtoReflect.Descriptor instead.
 func (*BeginReversal) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{18}
+	return file_journal_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *BeginReversal) GetPaymentId() []byte {
@@ -3787,7 +3840,7 @@ type Reversed struct {
 
 func (x *Reversed) Reset() {
 	*x = Reversed{}
-	mi := &file_journal_proto_msgTypes[19]
+	mi := &file_journal_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3799,7 +3852,7 @@ func (x *Reversed) String() string {
 func (*Reversed) ProtoMessage() {}
 
 func (x *Reversed) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[19]
+	mi := &file_journal_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3812,7 +3865,7 @@ func (x *Reversed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reversed.ProtoReflect.Descriptor instead.
 func (*Reversed) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{19}
+	return file_journal_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Reversed) GetPaymentId() []byte {
@@ -3852,7 +3905,7 @@ type Expire struct {
 
 func (x *Expire) Reset() {
 	*x = Expire{}
-	mi := &file_journal_proto_msgTypes[20]
+	mi := &file_journal_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3864,7 +3917,7 @@ func (x *Expire) String() string {
 func (*Expire) ProtoMessage() {}
 
 func (x *Expire) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[20]
+	mi := &file_journal_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3877,7 +3930,7 @@ func (x *Expire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expire.ProtoReflect.Descriptor instead.
 func (*Expire) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{20}
+	return file_journal_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Expire) GetPaymentIds() [][]byte {
@@ -3905,7 +3958,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_journal_proto_msgTypes[21]
+	mi := &file_journal_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3917,7 +3970,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[21]
+	mi := &file_journal_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3930,7 +3983,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{21}
+	return file_journal_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Attempt) GetCustomer() uint64 {
@@ -3985,7 +4038,7 @@ type NoteFailures struct {
 
 func (x *NoteFailures) Reset() {
 	*x = NoteFailures{}
-	mi := &file_journal_proto_msgTypes[22]
+	mi := &file_journal_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3997,7 +4050,7 @@ func (x *NoteFailures) String() string {
 func (*NoteFailures) ProtoMessage() {}
 
 func (x *NoteFailures) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[22]
+	mi := &file_journal_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4010,7 +4063,7 @@ func (x *NoteFailures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteFailures.ProtoReflect.Descriptor instead.
 func (*NoteFailures) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{22}
+	return file_journal_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *NoteFailures) GetFailures() []*Attempt {
@@ -4031,7 +4084,7 @@ type NoticesSent struct {
 
 func (x *NoticesSent) Reset() {
 	*x = NoticesSent{}
-	mi := &file_journal_proto_msgTypes[23]
+	mi := &file_journal_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4043,7 +4096,7 @@ func (x *NoticesSent) String() string {
 func (*NoticesSent) ProtoMessage() {}
 
 func (x *NoticesSent) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[23]
+	mi := &file_journal_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4056,7 +4109,7 @@ func (x *NoticesSent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoticesSent.ProtoReflect.Descriptor instead.
 func (*NoticesSent) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{23}
+	return file_journal_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *NoticesSent) GetQueue() uint32 {
@@ -4096,7 +4149,7 @@ type FactorPassed struct {
 
 func (x *FactorPassed) Reset() {
 	*x = FactorPassed{}
-	mi := &file_journal_proto_msgTypes[24]
+	mi := &file_journal_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4108,7 +4161,7 @@ func (x *FactorPassed) String() string {
 func (*FactorPassed) ProtoMessage() {}
 
 func (x *FactorPassed) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[24]
+	mi := &file_journal_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4121,7 +4174,7 @@ func (x *FactorPassed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FactorPassed.ProtoReflect.Descriptor instead.
 func (*FactorPassed) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{24}
+	return file_journal_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *FactorPassed) GetCustomer() uint64 {
@@ -4187,7 +4240,7 @@ type SignIn struct {
 
 func (x *SignIn) Reset() {
 	*x = SignIn{}
-	mi := &file_journal_proto_msgTypes[25]
+	mi := &file_journal_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4199,7 +4252,7 @@ func (x *SignIn) String() string {
 func (*SignIn) ProtoMessage() {}
 
 func (x *SignIn) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[25]
+	mi := &file_journal_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4212,7 +4265,7 @@ func (x *SignIn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignIn.ProtoReflect.Descriptor instead.
 func (*SignIn) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{25}
+	return file_journal_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *SignIn) GetCustomer() uint64 {
@@ -4252,7 +4305,7 @@ type ChangePassword struct {
 
 func (x *ChangePassword) Reset() {
 	*x = ChangePassword{}
-	mi := &file_journal_proto_msgTypes[26]
+	mi := &file_journal_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4264,7 +4317,7 @@ func (x *ChangePassword) String() string {
 func (*ChangePassword) ProtoMessage() {}
 
 func (x *ChangePassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[26]
+	mi := &file_journal_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4277,7 +4330,7 @@ func (x *ChangePassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangePassword.ProtoReflect.Descriptor instead.
 func (*ChangePassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{26}
+	return file_journal_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ChangePassword) GetCustomer() uint64 {
@@ -4328,7 +4381,7 @@ type ResetPassword struct {
 
 func (x *ResetPassword) Reset() {
 	*x = ResetPassword{}
-	mi := &file_journal_proto_msgTypes[27]
+	mi := &file_journal_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4340,7 +4393,7 @@ func (x *ResetPassword) String() string {
 func (*ResetPassword) ProtoMessage() {}
 
 func (x *ResetPassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[27]
+	mi := &file_journal_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4353,7 +4406,7 @@ func (x *ResetPassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetPassword.ProtoReflect.Descriptor instead.
 func (*ResetPassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{27}
+	return file_journal_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ResetPassword) GetCustomer() uint64 {
@@ -4400,7 +4453,7 @@ type Freeze struct {
 
 func (x *Freeze) Reset() {
 	*x = Freeze{}
-	mi := &file_journal_proto_msgTypes[28]
+	mi := &file_journal_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4412,7 +4465,7 @@ func (x *Freeze) String() string {
 func (*Freeze) ProtoMessage() {}
 
 func (x *Freeze) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[28]
+	mi := &file_journal_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4425,7 +4478,7 @@ func (x *Freeze) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Freeze.ProtoReflect.Descriptor instead.
 func (*Freeze) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{28}
+	return file_journal_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Freeze) GetCustomer() uint64 {
@@ -4482,7 +4535,7 @@ type RehashPassword struct {
 
 func (x *RehashPassword) Reset() {
 	*x = RehashPassword{}
-	mi := &file_journal_proto_msgTypes[29]
+	mi := &file_journal_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4494,7 +4547,7 @@ func (x *RehashPassword) String() string {
 func (*RehashPassword) ProtoMessage() {}
 
 func (x *RehashPassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[29]
+	mi := &file_journal_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4507,7 +4560,7 @@ func (x *RehashPassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RehashPassword.ProtoReflect.Descriptor instead.
 func (*RehashPassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{29}
+	return file_journal_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *RehashPassword) GetCustomer() uint64 {
@@ -4541,7 +4594,7 @@ type EndSession struct {
 
 func (x *EndSession) Reset() {
 	*x = EndSession{}
-	mi := &file_journal_proto_msgTypes[30]
+	mi := &file_journal_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4553,7 +4606,7 @@ func (x *EndSession) String() string {
 func (*EndSession) ProtoMessage() {}
 
 func (x *EndSession) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[30]
+	mi := &file_journal_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4566,7 +4619,7 @@ func (x *EndSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndSession.ProtoReflect.Descriptor instead.
 func (*EndSession) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{30}
+	return file_journal_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *EndSession) GetCustomer() uint64 {
@@ -4592,7 +4645,7 @@ type Unlock struct {
 
 func (x *Unlock) Reset() {
 	*x = Unlock{}
-	mi := &file_journal_proto_msgTypes[31]
+	mi := &file_journal_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4604,7 +4657,7 @@ func (x *Unlock) String() string {
 func (*Unlock) ProtoMessage() {}
 
 func (x *Unlock) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[31]
+	mi := &file_journal_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4617,7 +4670,7 @@ func (x *Unlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unlock.ProtoReflect.Descriptor instead.
 func (*Unlock) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{31}
+	return file_journal_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Unlock) GetCustomer() uint64 {
@@ -4639,7 +4692,7 @@ type OutboxDone struct {
 
 func (x *OutboxDone) Reset() {
 	*x = OutboxDone{}
-	mi := &file_journal_proto_msgTypes[32]
+	mi := &file_journal_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4651,7 +4704,7 @@ func (x *OutboxDone) String() string {
 func (*OutboxDone) ProtoMessage() {}
 
 func (x *OutboxDone) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[32]
+	mi := &file_journal_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4664,7 +4717,7 @@ func (x *OutboxDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxDone.ProtoReflect.Descriptor instead.
 func (*OutboxDone) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{32}
+	return file_journal_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *OutboxDone) GetPartner() uint32 {
@@ -4701,7 +4754,7 @@ type ResendNotice struct {
 
 func (x *ResendNotice) Reset() {
 	*x = ResendNotice{}
-	mi := &file_journal_proto_msgTypes[33]
+	mi := &file_journal_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4713,7 +4766,7 @@ func (x *ResendNotice) String() string {
 func (*ResendNotice) ProtoMessage() {}
 
 func (x *ResendNotice) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[33]
+	mi := &file_journal_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4726,7 +4779,7 @@ func (x *ResendNotice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResendNotice.ProtoReflect.Descriptor instead.
 func (*ResendNotice) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{33}
+	return file_journal_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ResendNotice) GetPartner() uint32 {
@@ -4769,7 +4822,7 @@ type ResumeWebhooks struct {
 
 func (x *ResumeWebhooks) Reset() {
 	*x = ResumeWebhooks{}
-	mi := &file_journal_proto_msgTypes[34]
+	mi := &file_journal_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4781,7 +4834,7 @@ func (x *ResumeWebhooks) String() string {
 func (*ResumeWebhooks) ProtoMessage() {}
 
 func (x *ResumeWebhooks) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[34]
+	mi := &file_journal_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4794,7 +4847,7 @@ func (x *ResumeWebhooks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeWebhooks.ProtoReflect.Descriptor instead.
 func (*ResumeWebhooks) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{34}
+	return file_journal_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ResumeWebhooks) GetPartner() uint32 {
@@ -4834,7 +4887,7 @@ type Prune struct {
 
 func (x *Prune) Reset() {
 	*x = Prune{}
-	mi := &file_journal_proto_msgTypes[35]
+	mi := &file_journal_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4846,7 +4899,7 @@ func (x *Prune) String() string {
 func (*Prune) ProtoMessage() {}
 
 func (x *Prune) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[35]
+	mi := &file_journal_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4859,7 +4912,7 @@ func (x *Prune) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prune.ProtoReflect.Descriptor instead.
 func (*Prune) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{35}
+	return file_journal_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Prune) GetFinishedBeforeMs() int64 {
@@ -4903,7 +4956,7 @@ type Contradiction struct {
 
 func (x *Contradiction) Reset() {
 	*x = Contradiction{}
-	mi := &file_journal_proto_msgTypes[36]
+	mi := &file_journal_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4915,7 +4968,7 @@ func (x *Contradiction) String() string {
 func (*Contradiction) ProtoMessage() {}
 
 func (x *Contradiction) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[36]
+	mi := &file_journal_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4928,7 +4981,7 @@ func (x *Contradiction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Contradiction.ProtoReflect.Descriptor instead.
 func (*Contradiction) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{36}
+	return file_journal_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Contradiction) GetPaymentId() []byte {
@@ -4971,7 +5024,7 @@ type BumpEpoch struct {
 
 func (x *BumpEpoch) Reset() {
 	*x = BumpEpoch{}
-	mi := &file_journal_proto_msgTypes[37]
+	mi := &file_journal_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4983,7 +5036,7 @@ func (x *BumpEpoch) String() string {
 func (*BumpEpoch) ProtoMessage() {}
 
 func (x *BumpEpoch) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[37]
+	mi := &file_journal_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4996,7 +5049,7 @@ func (x *BumpEpoch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BumpEpoch.ProtoReflect.Descriptor instead.
 func (*BumpEpoch) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{37}
+	return file_journal_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *BumpEpoch) GetReferencesAbove() uint64 {
@@ -5031,7 +5084,7 @@ type RaiseReferenceRange struct {
 
 func (x *RaiseReferenceRange) Reset() {
 	*x = RaiseReferenceRange{}
-	mi := &file_journal_proto_msgTypes[38]
+	mi := &file_journal_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5043,7 +5096,7 @@ func (x *RaiseReferenceRange) String() string {
 func (*RaiseReferenceRange) ProtoMessage() {}
 
 func (x *RaiseReferenceRange) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[38]
+	mi := &file_journal_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5056,7 +5109,7 @@ func (x *RaiseReferenceRange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseReferenceRange.ProtoReflect.Descriptor instead.
 func (*RaiseReferenceRange) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{38}
+	return file_journal_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *RaiseReferenceRange) GetRange() uint32 {
@@ -5086,7 +5139,7 @@ type PutAuthority struct {
 
 func (x *PutAuthority) Reset() {
 	*x = PutAuthority{}
-	mi := &file_journal_proto_msgTypes[39]
+	mi := &file_journal_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5098,7 +5151,7 @@ func (x *PutAuthority) String() string {
 func (*PutAuthority) ProtoMessage() {}
 
 func (x *PutAuthority) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[39]
+	mi := &file_journal_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5111,7 +5164,7 @@ func (x *PutAuthority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAuthority.ProtoReflect.Descriptor instead.
 func (*PutAuthority) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{39}
+	return file_journal_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *PutAuthority) GetId() uint32 {
@@ -5145,7 +5198,7 @@ type IssueFrom struct {
 
 func (x *IssueFrom) Reset() {
 	*x = IssueFrom{}
-	mi := &file_journal_proto_msgTypes[40]
+	mi := &file_journal_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5157,7 +5210,7 @@ func (x *IssueFrom) String() string {
 func (*IssueFrom) ProtoMessage() {}
 
 func (x *IssueFrom) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[40]
+	mi := &file_journal_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5170,7 +5223,7 @@ func (x *IssueFrom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueFrom.ProtoReflect.Descriptor instead.
 func (*IssueFrom) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{40}
+	return file_journal_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *IssueFrom) GetId() uint32 {
@@ -5190,7 +5243,7 @@ type DropAuthority struct {
 
 func (x *DropAuthority) Reset() {
 	*x = DropAuthority{}
-	mi := &file_journal_proto_msgTypes[41]
+	mi := &file_journal_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5202,7 +5255,7 @@ func (x *DropAuthority) String() string {
 func (*DropAuthority) ProtoMessage() {}
 
 func (x *DropAuthority) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[41]
+	mi := &file_journal_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5215,7 +5268,7 @@ func (x *DropAuthority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropAuthority.ProtoReflect.Descriptor instead.
 func (*DropAuthority) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{41}
+	return file_journal_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *DropAuthority) GetId() uint32 {
@@ -5239,7 +5292,7 @@ type PutToken struct {
 
 func (x *PutToken) Reset() {
 	*x = PutToken{}
-	mi := &file_journal_proto_msgTypes[42]
+	mi := &file_journal_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5251,7 +5304,7 @@ func (x *PutToken) String() string {
 func (*PutToken) ProtoMessage() {}
 
 func (x *PutToken) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[42]
+	mi := &file_journal_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5264,7 +5317,7 @@ func (x *PutToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutToken.ProtoReflect.Descriptor instead.
 func (*PutToken) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{42}
+	return file_journal_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *PutToken) GetId() []byte {
@@ -5315,7 +5368,7 @@ type Enrol struct {
 
 func (x *Enrol) Reset() {
 	*x = Enrol{}
-	mi := &file_journal_proto_msgTypes[43]
+	mi := &file_journal_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5327,7 +5380,7 @@ func (x *Enrol) String() string {
 func (*Enrol) ProtoMessage() {}
 
 func (x *Enrol) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[43]
+	mi := &file_journal_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5340,7 +5393,7 @@ func (x *Enrol) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enrol.ProtoReflect.Descriptor instead.
 func (*Enrol) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{43}
+	return file_journal_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Enrol) GetToken() []byte {
@@ -5376,7 +5429,7 @@ type PutNode struct {
 
 func (x *PutNode) Reset() {
 	*x = PutNode{}
-	mi := &file_journal_proto_msgTypes[44]
+	mi := &file_journal_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5388,7 +5441,7 @@ func (x *PutNode) String() string {
 func (*PutNode) ProtoMessage() {}
 
 func (x *PutNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[44]
+	mi := &file_journal_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5401,7 +5454,7 @@ func (x *PutNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutNode.ProtoReflect.Descriptor instead.
 func (*PutNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{44}
+	return file_journal_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *PutNode) GetNode() uint32 {
@@ -5435,7 +5488,7 @@ type RemoveNode struct {
 
 func (x *RemoveNode) Reset() {
 	*x = RemoveNode{}
-	mi := &file_journal_proto_msgTypes[45]
+	mi := &file_journal_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5447,7 +5500,7 @@ func (x *RemoveNode) String() string {
 func (*RemoveNode) ProtoMessage() {}
 
 func (x *RemoveNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[45]
+	mi := &file_journal_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5460,7 +5513,7 @@ func (x *RemoveNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNode.ProtoReflect.Descriptor instead.
 func (*RemoveNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{45}
+	return file_journal_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *RemoveNode) GetNode() uint32 {
@@ -5491,7 +5544,7 @@ type PutWish struct {
 
 func (x *PutWish) Reset() {
 	*x = PutWish{}
-	mi := &file_journal_proto_msgTypes[46]
+	mi := &file_journal_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5503,7 +5556,7 @@ func (x *PutWish) String() string {
 func (*PutWish) ProtoMessage() {}
 
 func (x *PutWish) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[46]
+	mi := &file_journal_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5516,7 +5569,7 @@ func (x *PutWish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutWish.ProtoReflect.Descriptor instead.
 func (*PutWish) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{46}
+	return file_journal_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *PutWish) GetLever() Lever {
@@ -5587,7 +5640,7 @@ type ApproveWish struct {
 
 func (x *ApproveWish) Reset() {
 	*x = ApproveWish{}
-	mi := &file_journal_proto_msgTypes[47]
+	mi := &file_journal_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5599,7 +5652,7 @@ func (x *ApproveWish) String() string {
 func (*ApproveWish) ProtoMessage() {}
 
 func (x *ApproveWish) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[47]
+	mi := &file_journal_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5612,7 +5665,7 @@ func (x *ApproveWish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveWish.ProtoReflect.Descriptor instead.
 func (*ApproveWish) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{47}
+	return file_journal_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ApproveWish) GetLever() Lever {
@@ -5645,7 +5698,7 @@ type LapseWishes struct {
 
 func (x *LapseWishes) Reset() {
 	*x = LapseWishes{}
-	mi := &file_journal_proto_msgTypes[48]
+	mi := &file_journal_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5657,7 +5710,7 @@ func (x *LapseWishes) String() string {
 func (*LapseWishes) ProtoMessage() {}
 
 func (x *LapseWishes) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[48]
+	mi := &file_journal_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5670,7 +5723,7 @@ func (x *LapseWishes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LapseWishes.ProtoReflect.Descriptor instead.
 func (*LapseWishes) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{48}
+	return file_journal_proto_rawDescGZIP(), []int{49}
 }
 
 // DrainNode stops sending customers to a member, or resumes it.
@@ -5686,7 +5739,7 @@ type DrainNode struct {
 
 func (x *DrainNode) Reset() {
 	*x = DrainNode{}
-	mi := &file_journal_proto_msgTypes[49]
+	mi := &file_journal_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5698,7 +5751,7 @@ func (x *DrainNode) String() string {
 func (*DrainNode) ProtoMessage() {}
 
 func (x *DrainNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[49]
+	mi := &file_journal_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5711,7 +5764,7 @@ func (x *DrainNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainNode.ProtoReflect.Descriptor instead.
 func (*DrainNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{49}
+	return file_journal_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *DrainNode) GetNode() uint32 {
@@ -5755,7 +5808,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_journal_proto_msgTypes[50]
+	mi := &file_journal_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5767,7 +5820,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[50]
+	mi := &file_journal_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5780,7 +5833,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{50}
+	return file_journal_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Note) GetVerb() string {
@@ -5825,7 +5878,7 @@ type AddOperator struct {
 
 func (x *AddOperator) Reset() {
 	*x = AddOperator{}
-	mi := &file_journal_proto_msgTypes[51]
+	mi := &file_journal_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5837,7 +5890,7 @@ func (x *AddOperator) String() string {
 func (*AddOperator) ProtoMessage() {}
 
 func (x *AddOperator) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[51]
+	mi := &file_journal_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5850,7 +5903,7 @@ func (x *AddOperator) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddOperator.ProtoReflect.Descriptor instead.
 func (*AddOperator) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{51}
+	return file_journal_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *AddOperator) GetName() string {
@@ -5900,7 +5953,7 @@ type RemoveOperator struct {
 
 func (x *RemoveOperator) Reset() {
 	*x = RemoveOperator{}
-	mi := &file_journal_proto_msgTypes[52]
+	mi := &file_journal_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5912,7 +5965,7 @@ func (x *RemoveOperator) String() string {
 func (*RemoveOperator) ProtoMessage() {}
 
 func (x *RemoveOperator) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[52]
+	mi := &file_journal_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5925,7 +5978,7 @@ func (x *RemoveOperator) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveOperator.ProtoReflect.Descriptor instead.
 func (*RemoveOperator) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{52}
+	return file_journal_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *RemoveOperator) GetName() string {
@@ -5961,7 +6014,7 @@ type SetApprovalRule struct {
 
 func (x *SetApprovalRule) Reset() {
 	*x = SetApprovalRule{}
-	mi := &file_journal_proto_msgTypes[53]
+	mi := &file_journal_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5973,7 +6026,7 @@ func (x *SetApprovalRule) String() string {
 func (*SetApprovalRule) ProtoMessage() {}
 
 func (x *SetApprovalRule) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[53]
+	mi := &file_journal_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5986,7 +6039,7 @@ func (x *SetApprovalRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetApprovalRule.ProtoReflect.Descriptor instead.
 func (*SetApprovalRule) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{53}
+	return file_journal_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *SetApprovalRule) GetOn() bool {
@@ -6023,7 +6076,7 @@ type DecideRequest struct {
 
 func (x *DecideRequest) Reset() {
 	*x = DecideRequest{}
-	mi := &file_journal_proto_msgTypes[54]
+	mi := &file_journal_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6035,7 +6088,7 @@ func (x *DecideRequest) String() string {
 func (*DecideRequest) ProtoMessage() {}
 
 func (x *DecideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[54]
+	mi := &file_journal_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6048,7 +6101,7 @@ func (x *DecideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideRequest.ProtoReflect.Descriptor instead.
 func (*DecideRequest) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{54}
+	return file_journal_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *DecideRequest) GetNumber() uint64 {
@@ -6092,7 +6145,7 @@ type SignOutOfConsole struct {
 
 func (x *SignOutOfConsole) Reset() {
 	*x = SignOutOfConsole{}
-	mi := &file_journal_proto_msgTypes[55]
+	mi := &file_journal_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6104,7 +6157,7 @@ func (x *SignOutOfConsole) String() string {
 func (*SignOutOfConsole) ProtoMessage() {}
 
 func (x *SignOutOfConsole) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[55]
+	mi := &file_journal_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6117,7 +6170,7 @@ func (x *SignOutOfConsole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignOutOfConsole.ProtoReflect.Descriptor instead.
 func (*SignOutOfConsole) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{55}
+	return file_journal_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *SignOutOfConsole) GetToken() string {
@@ -6157,7 +6210,7 @@ type NoteBackup struct {
 
 func (x *NoteBackup) Reset() {
 	*x = NoteBackup{}
-	mi := &file_journal_proto_msgTypes[56]
+	mi := &file_journal_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6169,7 +6222,7 @@ func (x *NoteBackup) String() string {
 func (*NoteBackup) ProtoMessage() {}
 
 func (x *NoteBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[56]
+	mi := &file_journal_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6182,7 +6235,7 @@ func (x *NoteBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteBackup.ProtoReflect.Descriptor instead.
 func (*NoteBackup) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{56}
+	return file_journal_proto_rawDescGZIP(), []int{57}
 }
 
 // NoteArchive records that the leader has opened an archive.
@@ -6196,7 +6249,7 @@ type NoteArchive struct {
 
 func (x *NoteArchive) Reset() {
 	*x = NoteArchive{}
-	mi := &file_journal_proto_msgTypes[57]
+	mi := &file_journal_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6208,7 +6261,7 @@ func (x *NoteArchive) String() string {
 func (*NoteArchive) ProtoMessage() {}
 
 func (x *NoteArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[57]
+	mi := &file_journal_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6221,7 +6274,7 @@ func (x *NoteArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteArchive.ProtoReflect.Descriptor instead.
 func (*NoteArchive) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{57}
+	return file_journal_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *NoteArchive) GetJournalId() uint64 {
@@ -6248,7 +6301,7 @@ type Arrive struct {
 
 func (x *Arrive) Reset() {
 	*x = Arrive{}
-	mi := &file_journal_proto_msgTypes[58]
+	mi := &file_journal_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6260,7 +6313,7 @@ func (x *Arrive) String() string {
 func (*Arrive) ProtoMessage() {}
 
 func (x *Arrive) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[58]
+	mi := &file_journal_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6273,7 +6326,7 @@ func (x *Arrive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Arrive.ProtoReflect.Descriptor instead.
 func (*Arrive) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{58}
+	return file_journal_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Arrive) GetPaymentId() []byte {
@@ -6295,7 +6348,7 @@ type Enter struct {
 
 func (x *Enter) Reset() {
 	*x = Enter{}
-	mi := &file_journal_proto_msgTypes[59]
+	mi := &file_journal_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6307,7 +6360,7 @@ func (x *Enter) String() string {
 func (*Enter) ProtoMessage() {}
 
 func (x *Enter) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[59]
+	mi := &file_journal_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6320,7 +6373,7 @@ func (x *Enter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enter.ProtoReflect.Descriptor instead.
 func (*Enter) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{59}
+	return file_journal_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Enter) GetPaymentId() []byte {
@@ -6349,7 +6402,7 @@ type MoveLine struct {
 
 func (x *MoveLine) Reset() {
 	*x = MoveLine{}
-	mi := &file_journal_proto_msgTypes[60]
+	mi := &file_journal_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6361,7 +6414,7 @@ func (x *MoveLine) String() string {
 func (*MoveLine) ProtoMessage() {}
 
 func (x *MoveLine) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[60]
+	mi := &file_journal_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6374,7 +6427,7 @@ func (x *MoveLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveLine.ProtoReflect.Descriptor instead.
 func (*MoveLine) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{60}
+	return file_journal_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *MoveLine) GetClosed() bool {
@@ -6402,7 +6455,7 @@ type FindLimit struct {
 
 func (x *FindLimit) Reset() {
 	*x = FindLimit{}
-	mi := &file_journal_proto_msgTypes[61]
+	mi := &file_journal_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6414,7 +6467,7 @@ func (x *FindLimit) String() string {
 func (*FindLimit) ProtoMessage() {}
 
 func (x *FindLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[61]
+	mi := &file_journal_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6427,7 +6480,7 @@ func (x *FindLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindLimit.ProtoReflect.Descriptor instead.
 func (*FindLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{61}
+	return file_journal_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *FindLimit) GetSeats() uint32 {
@@ -6453,7 +6506,7 @@ type RecordCoreProfile struct {
 
 func (x *RecordCoreProfile) Reset() {
 	*x = RecordCoreProfile{}
-	mi := &file_journal_proto_msgTypes[62]
+	mi := &file_journal_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6465,7 +6518,7 @@ func (x *RecordCoreProfile) String() string {
 func (*RecordCoreProfile) ProtoMessage() {}
 
 func (x *RecordCoreProfile) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[62]
+	mi := &file_journal_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6478,7 +6531,7 @@ func (x *RecordCoreProfile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordCoreProfile.ProtoReflect.Descriptor instead.
 func (*RecordCoreProfile) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{62}
+	return file_journal_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *RecordCoreProfile) GetAlone() uint32 {
@@ -6532,7 +6585,7 @@ type PutPolicy struct {
 
 func (x *PutPolicy) Reset() {
 	*x = PutPolicy{}
-	mi := &file_journal_proto_msgTypes[63]
+	mi := &file_journal_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6544,7 +6597,7 @@ func (x *PutPolicy) String() string {
 func (*PutPolicy) ProtoMessage() {}
 
 func (x *PutPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[63]
+	mi := &file_journal_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6557,7 +6610,7 @@ func (x *PutPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPolicy.ProtoReflect.Descriptor instead.
 func (*PutPolicy) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{63}
+	return file_journal_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *PutPolicy) GetFence() uint64 {
@@ -6641,7 +6694,7 @@ type Weight struct {
 
 func (x *Weight) Reset() {
 	*x = Weight{}
-	mi := &file_journal_proto_msgTypes[64]
+	mi := &file_journal_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6653,7 +6706,7 @@ func (x *Weight) String() string {
 func (*Weight) ProtoMessage() {}
 
 func (x *Weight) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[64]
+	mi := &file_journal_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6666,7 +6719,7 @@ func (x *Weight) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Weight.ProtoReflect.Descriptor instead.
 func (*Weight) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{64}
+	return file_journal_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Weight) GetPartner() uint32 {
@@ -6697,7 +6750,7 @@ type SendCode struct {
 
 func (x *SendCode) Reset() {
 	*x = SendCode{}
-	mi := &file_journal_proto_msgTypes[65]
+	mi := &file_journal_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6709,7 +6762,7 @@ func (x *SendCode) String() string {
 func (*SendCode) ProtoMessage() {}
 
 func (x *SendCode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[65]
+	mi := &file_journal_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6722,7 +6775,7 @@ func (x *SendCode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendCode.ProtoReflect.Descriptor instead.
 func (*SendCode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{65}
+	return file_journal_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *SendCode) GetCustomer() uint64 {
@@ -6771,7 +6824,7 @@ type PutPasskey struct {
 
 func (x *PutPasskey) Reset() {
 	*x = PutPasskey{}
-	mi := &file_journal_proto_msgTypes[66]
+	mi := &file_journal_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6783,7 +6836,7 @@ func (x *PutPasskey) String() string {
 func (*PutPasskey) ProtoMessage() {}
 
 func (x *PutPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[66]
+	mi := &file_journal_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6796,7 +6849,7 @@ func (x *PutPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPasskey.ProtoReflect.Descriptor instead.
 func (*PutPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{66}
+	return file_journal_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *PutPasskey) GetCustomer() uint64 {
@@ -6877,7 +6930,7 @@ type SignInByPasskey struct {
 
 func (x *SignInByPasskey) Reset() {
 	*x = SignInByPasskey{}
-	mi := &file_journal_proto_msgTypes[67]
+	mi := &file_journal_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6889,7 +6942,7 @@ func (x *SignInByPasskey) String() string {
 func (*SignInByPasskey) ProtoMessage() {}
 
 func (x *SignInByPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[67]
+	mi := &file_journal_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6902,7 +6955,7 @@ func (x *SignInByPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInByPasskey.ProtoReflect.Descriptor instead.
 func (*SignInByPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{67}
+	return file_journal_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *SignInByPasskey) GetCustomer() uint64 {
@@ -6989,7 +7042,7 @@ type DropPasskey struct {
 
 func (x *DropPasskey) Reset() {
 	*x = DropPasskey{}
-	mi := &file_journal_proto_msgTypes[68]
+	mi := &file_journal_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7001,7 +7054,7 @@ func (x *DropPasskey) String() string {
 func (*DropPasskey) ProtoMessage() {}
 
 func (x *DropPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[68]
+	mi := &file_journal_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7014,7 +7067,7 @@ func (x *DropPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropPasskey.ProtoReflect.Descriptor instead.
 func (*DropPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{68}
+	return file_journal_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *DropPasskey) GetCustomer() uint64 {
@@ -7065,7 +7118,7 @@ type ResetFactors struct {
 
 func (x *ResetFactors) Reset() {
 	*x = ResetFactors{}
-	mi := &file_journal_proto_msgTypes[69]
+	mi := &file_journal_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7077,7 +7130,7 @@ func (x *ResetFactors) String() string {
 func (*ResetFactors) ProtoMessage() {}
 
 func (x *ResetFactors) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[69]
+	mi := &file_journal_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7090,7 +7143,7 @@ func (x *ResetFactors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetFactors.ProtoReflect.Descriptor instead.
 func (*ResetFactors) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{69}
+	return file_journal_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *ResetFactors) GetCustomer() uint64 {
@@ -7131,7 +7184,7 @@ type ReplacePassword struct {
 
 func (x *ReplacePassword) Reset() {
 	*x = ReplacePassword{}
-	mi := &file_journal_proto_msgTypes[70]
+	mi := &file_journal_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7143,7 +7196,7 @@ func (x *ReplacePassword) String() string {
 func (*ReplacePassword) ProtoMessage() {}
 
 func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[70]
+	mi := &file_journal_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7156,7 +7209,7 @@ func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplacePassword.ProtoReflect.Descriptor instead.
 func (*ReplacePassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{70}
+	return file_journal_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *ReplacePassword) GetCustomer() uint64 {
@@ -7227,7 +7280,7 @@ type CloseContradictions struct {
 
 func (x *CloseContradictions) Reset() {
 	*x = CloseContradictions{}
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7239,7 +7292,7 @@ func (x *CloseContradictions) String() string {
 func (*CloseContradictions) ProtoMessage() {}
 
 func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7252,7 +7305,7 @@ func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseContradictions.ProtoReflect.Descriptor instead.
 func (*CloseContradictions) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{71}
+	return file_journal_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *CloseContradictions) GetPaymentId() []byte {
@@ -7311,7 +7364,7 @@ type CloseManyContradictions struct {
 
 func (x *CloseManyContradictions) Reset() {
 	*x = CloseManyContradictions{}
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7323,7 +7376,7 @@ func (x *CloseManyContradictions) String() string {
 func (*CloseManyContradictions) ProtoMessage() {}
 
 func (x *CloseManyContradictions) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7336,7 +7389,7 @@ func (x *CloseManyContradictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseManyContradictions.ProtoReflect.Descriptor instead.
 func (*CloseManyContradictions) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{72}
+	return file_journal_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *CloseManyContradictions) GetUntilMs() int64 {
@@ -7385,7 +7438,7 @@ type ReleaseHold struct {
 
 func (x *ReleaseHold) Reset() {
 	*x = ReleaseHold{}
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7397,7 +7450,7 @@ func (x *ReleaseHold) String() string {
 func (*ReleaseHold) ProtoMessage() {}
 
 func (x *ReleaseHold) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7410,7 +7463,7 @@ func (x *ReleaseHold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseHold.ProtoReflect.Descriptor instead.
 func (*ReleaseHold) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{73}
+	return file_journal_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *ReleaseHold) GetReason() string {
@@ -7441,7 +7494,7 @@ type Coverage struct {
 
 func (x *Coverage) Reset() {
 	*x = Coverage{}
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7453,7 +7506,7 @@ func (x *Coverage) String() string {
 func (*Coverage) ProtoMessage() {}
 
 func (x *Coverage) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7466,7 +7519,7 @@ func (x *Coverage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Coverage.ProtoReflect.Descriptor instead.
 func (*Coverage) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{74}
+	return file_journal_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Coverage) GetFromMs() int64 {
@@ -7517,7 +7570,7 @@ type ListDifferences struct {
 
 func (x *ListDifferences) Reset() {
 	*x = ListDifferences{}
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7529,7 +7582,7 @@ func (x *ListDifferences) String() string {
 func (*ListDifferences) ProtoMessage() {}
 
 func (x *ListDifferences) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7542,7 +7595,7 @@ func (x *ListDifferences) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDifferences.ProtoReflect.Descriptor instead.
 func (*ListDifferences) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{75}
+	return file_journal_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *ListDifferences) GetDifferences() []*Difference {
@@ -7575,7 +7628,7 @@ type Difference struct {
 
 func (x *Difference) Reset() {
 	*x = Difference{}
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7587,7 +7640,7 @@ func (x *Difference) String() string {
 func (*Difference) ProtoMessage() {}
 
 func (x *Difference) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7600,7 +7653,7 @@ func (x *Difference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Difference.ProtoReflect.Descriptor instead.
 func (*Difference) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{76}
+	return file_journal_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Difference) GetPaymentId() []byte {
@@ -7661,7 +7714,7 @@ type Reconciled struct {
 
 func (x *Reconciled) Reset() {
 	*x = Reconciled{}
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7673,7 +7726,7 @@ func (x *Reconciled) String() string {
 func (*Reconciled) ProtoMessage() {}
 
 func (x *Reconciled) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7686,7 +7739,7 @@ func (x *Reconciled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reconciled.ProtoReflect.Descriptor instead.
 func (*Reconciled) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{77}
+	return file_journal_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Reconciled) GetUntilMs() int64 {
@@ -7753,7 +7806,7 @@ type Resolve struct {
 
 func (x *Resolve) Reset() {
 	*x = Resolve{}
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7765,7 +7818,7 @@ func (x *Resolve) String() string {
 func (*Resolve) ProtoMessage() {}
 
 func (x *Resolve) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7778,7 +7831,7 @@ func (x *Resolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resolve.ProtoReflect.Descriptor instead.
 func (*Resolve) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{78}
+	return file_journal_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Resolve) GetPaymentId() []byte {
@@ -7836,7 +7889,7 @@ type ApproveResolution struct {
 
 func (x *ApproveResolution) Reset() {
 	*x = ApproveResolution{}
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7848,7 +7901,7 @@ func (x *ApproveResolution) String() string {
 func (*ApproveResolution) ProtoMessage() {}
 
 func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7861,7 +7914,7 @@ func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveResolution.ProtoReflect.Descriptor instead.
 func (*ApproveResolution) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{79}
+	return file_journal_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *ApproveResolution) GetPaymentId() []byte {
@@ -7906,7 +7959,7 @@ type BlockCustomer struct {
 
 func (x *BlockCustomer) Reset() {
 	*x = BlockCustomer{}
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7918,7 +7971,7 @@ func (x *BlockCustomer) String() string {
 func (*BlockCustomer) ProtoMessage() {}
 
 func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7931,7 +7984,7 @@ func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockCustomer.ProtoReflect.Descriptor instead.
 func (*BlockCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{80}
+	return file_journal_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *BlockCustomer) GetCustomer() uint64 {
@@ -7982,7 +8035,7 @@ type RecoverCustomer struct {
 
 func (x *RecoverCustomer) Reset() {
 	*x = RecoverCustomer{}
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7994,7 +8047,7 @@ func (x *RecoverCustomer) String() string {
 func (*RecoverCustomer) ProtoMessage() {}
 
 func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8007,7 +8060,7 @@ func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverCustomer.ProtoReflect.Descriptor instead.
 func (*RecoverCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{81}
+	return file_journal_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *RecoverCustomer) GetCustomer() uint64 {
@@ -8100,7 +8153,7 @@ type Reseal struct {
 
 func (x *Reseal) Reset() {
 	*x = Reseal{}
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8112,7 +8165,7 @@ func (x *Reseal) String() string {
 func (*Reseal) ProtoMessage() {}
 
 func (x *Reseal) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8125,7 +8178,7 @@ func (x *Reseal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reseal.ProtoReflect.Descriptor instead.
 func (*Reseal) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{82}
+	return file_journal_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Reseal) GetSecret() Secret {
@@ -8173,7 +8226,7 @@ type CreateMandate struct {
 
 func (x *CreateMandate) Reset() {
 	*x = CreateMandate{}
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8185,7 +8238,7 @@ func (x *CreateMandate) String() string {
 func (*CreateMandate) ProtoMessage() {}
 
 func (x *CreateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8198,7 +8251,7 @@ func (x *CreateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateMandate.ProtoReflect.Descriptor instead.
 func (*CreateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{83}
+	return file_journal_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *CreateMandate) GetRequest() *CreatePayment {
@@ -8254,7 +8307,7 @@ type PeriodicLimit struct {
 
 func (x *PeriodicLimit) Reset() {
 	*x = PeriodicLimit{}
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8266,7 +8319,7 @@ func (x *PeriodicLimit) String() string {
 func (*PeriodicLimit) ProtoMessage() {}
 
 func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8279,7 +8332,7 @@ func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeriodicLimit.ProtoReflect.Descriptor instead.
 func (*PeriodicLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{84}
+	return file_journal_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *PeriodicLimit) GetPeriod() uint32 {
@@ -8321,7 +8374,7 @@ type ConsentMandate struct {
 
 func (x *ConsentMandate) Reset() {
 	*x = ConsentMandate{}
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8333,7 +8386,7 @@ func (x *ConsentMandate) String() string {
 func (*ConsentMandate) ProtoMessage() {}
 
 func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8346,7 +8399,7 @@ func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsentMandate.ProtoReflect.Descriptor instead.
 func (*ConsentMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{85}
+	return file_journal_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *ConsentMandate) GetMandateId() []byte {
@@ -8424,7 +8477,7 @@ type ActivateMandate struct {
 
 func (x *ActivateMandate) Reset() {
 	*x = ActivateMandate{}
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8436,7 +8489,7 @@ func (x *ActivateMandate) String() string {
 func (*ActivateMandate) ProtoMessage() {}
 
 func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8449,7 +8502,7 @@ func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateMandate.ProtoReflect.Descriptor instead.
 func (*ActivateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{86}
+	return file_journal_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *ActivateMandate) GetMandateId() []byte {
@@ -8488,7 +8541,7 @@ type RevokeMandate struct {
 
 func (x *RevokeMandate) Reset() {
 	*x = RevokeMandate{}
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8500,7 +8553,7 @@ func (x *RevokeMandate) String() string {
 func (*RevokeMandate) ProtoMessage() {}
 
 func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8513,7 +8566,7 @@ func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeMandate.ProtoReflect.Descriptor instead.
 func (*RevokeMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{87}
+	return file_journal_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *RevokeMandate) GetMandateId() []byte {
@@ -8567,7 +8620,7 @@ type ExpireMandates struct {
 
 func (x *ExpireMandates) Reset() {
 	*x = ExpireMandates{}
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8579,7 +8632,7 @@ func (x *ExpireMandates) String() string {
 func (*ExpireMandates) ProtoMessage() {}
 
 func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8592,7 +8645,7 @@ func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireMandates.ProtoReflect.Descriptor instead.
 func (*ExpireMandates) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{88}
+	return file_journal_proto_rawDescGZIP(), []int{89}
 }
 
 // Express creates and grants a payment in one step: a debit under a mandate, or a refund. Like Authorise, it needs a seat.
@@ -8619,7 +8672,7 @@ type Express struct {
 
 func (x *Express) Reset() {
 	*x = Express{}
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8631,7 +8684,7 @@ func (x *Express) String() string {
 func (*Express) ProtoMessage() {}
 
 func (x *Express) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8644,7 +8697,7 @@ func (x *Express) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Express.ProtoReflect.Descriptor instead.
 func (*Express) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{89}
+	return file_journal_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Express) GetPaymentId() []byte {
@@ -8763,7 +8816,7 @@ type SetDailyLimit struct {
 
 func (x *SetDailyLimit) Reset() {
 	*x = SetDailyLimit{}
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8775,7 +8828,7 @@ func (x *SetDailyLimit) String() string {
 func (*SetDailyLimit) ProtoMessage() {}
 
 func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8788,7 +8841,7 @@ func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDailyLimit.ProtoReflect.Descriptor instead.
 func (*SetDailyLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{90}
+	return file_journal_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *SetDailyLimit) GetCustomer() uint64 {
@@ -8861,7 +8914,7 @@ type SetBankLimits struct {
 
 func (x *SetBankLimits) Reset() {
 	*x = SetBankLimits{}
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8873,7 +8926,7 @@ func (x *SetBankLimits) String() string {
 func (*SetBankLimits) ProtoMessage() {}
 
 func (x *SetBankLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8886,7 +8939,7 @@ func (x *SetBankLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBankLimits.ProtoReflect.Descriptor instead.
 func (*SetBankLimits) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{91}
+	return file_journal_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *SetBankLimits) GetChanges() []*BankLimit {
@@ -8936,7 +8989,7 @@ type BankLimit struct {
 
 func (x *BankLimit) Reset() {
 	*x = BankLimit{}
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8948,7 +9001,7 @@ func (x *BankLimit) String() string {
 func (*BankLimit) ProtoMessage() {}
 
 func (x *BankLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8961,7 +9014,7 @@ func (x *BankLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BankLimit.ProtoReflect.Descriptor instead.
 func (*BankLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{92}
+	return file_journal_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *BankLimit) GetKind() uint32 {
@@ -9006,7 +9059,7 @@ type PutRetention struct {
 
 func (x *PutRetention) Reset() {
 	*x = PutRetention{}
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9018,7 +9071,7 @@ func (x *PutRetention) String() string {
 func (*PutRetention) ProtoMessage() {}
 
 func (x *PutRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9031,7 +9084,7 @@ func (x *PutRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRetention.ProtoReflect.Descriptor instead.
 func (*PutRetention) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{93}
+	return file_journal_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *PutRetention) GetPaymentsMs() int64 {
@@ -9088,7 +9141,7 @@ type Plan struct {
 
 func (x *Plan) Reset() {
 	*x = Plan{}
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9100,7 +9153,7 @@ func (x *Plan) String() string {
 func (*Plan) ProtoMessage() {}
 
 func (x *Plan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9113,7 +9166,7 @@ func (x *Plan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Plan.ProtoReflect.Descriptor instead.
 func (*Plan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{94}
+	return file_journal_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Plan) GetName() string {
@@ -9199,7 +9252,7 @@ type PutPlan struct {
 
 func (x *PutPlan) Reset() {
 	*x = PutPlan{}
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9211,7 +9264,7 @@ func (x *PutPlan) String() string {
 func (*PutPlan) ProtoMessage() {}
 
 func (x *PutPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9224,7 +9277,7 @@ func (x *PutPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPlan.ProtoReflect.Descriptor instead.
 func (*PutPlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{95}
+	return file_journal_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *PutPlan) GetPlan() *Plan {
@@ -9271,7 +9324,7 @@ type ActivatePlan struct {
 
 func (x *ActivatePlan) Reset() {
 	*x = ActivatePlan{}
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9283,7 +9336,7 @@ func (x *ActivatePlan) String() string {
 func (*ActivatePlan) ProtoMessage() {}
 
 func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9296,7 +9349,7 @@ func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivatePlan.ProtoReflect.Descriptor instead.
 func (*ActivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{96}
+	return file_journal_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *ActivatePlan) GetPlan() *Plan {
@@ -9359,7 +9412,7 @@ type ApprovePlan struct {
 
 func (x *ApprovePlan) Reset() {
 	*x = ApprovePlan{}
-	mi := &file_journal_proto_msgTypes[97]
+	mi := &file_journal_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9371,7 +9424,7 @@ func (x *ApprovePlan) String() string {
 func (*ApprovePlan) ProtoMessage() {}
 
 func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[97]
+	mi := &file_journal_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9384,7 +9437,7 @@ func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApprovePlan.ProtoReflect.Descriptor instead.
 func (*ApprovePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{97}
+	return file_journal_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *ApprovePlan) GetNumber() uint64 {
@@ -9413,7 +9466,7 @@ type DeactivatePlan struct {
 
 func (x *DeactivatePlan) Reset() {
 	*x = DeactivatePlan{}
-	mi := &file_journal_proto_msgTypes[98]
+	mi := &file_journal_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9425,7 +9478,7 @@ func (x *DeactivatePlan) String() string {
 func (*DeactivatePlan) ProtoMessage() {}
 
 func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[98]
+	mi := &file_journal_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9438,7 +9491,7 @@ func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeactivatePlan.ProtoReflect.Descriptor instead.
 func (*DeactivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{98}
+	return file_journal_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *DeactivatePlan) GetNumber() uint64 {
@@ -9478,7 +9531,7 @@ type NoticeCampaign struct {
 
 func (x *NoticeCampaign) Reset() {
 	*x = NoticeCampaign{}
-	mi := &file_journal_proto_msgTypes[99]
+	mi := &file_journal_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9490,7 +9543,7 @@ func (x *NoticeCampaign) String() string {
 func (*NoticeCampaign) ProtoMessage() {}
 
 func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[99]
+	mi := &file_journal_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9503,7 +9556,7 @@ func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoticeCampaign.ProtoReflect.Descriptor instead.
 func (*NoticeCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{99}
+	return file_journal_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *NoticeCampaign) GetCampaignId() []byte {
@@ -9565,7 +9618,7 @@ type CampaignStep struct {
 
 func (x *CampaignStep) Reset() {
 	*x = CampaignStep{}
-	mi := &file_journal_proto_msgTypes[100]
+	mi := &file_journal_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9577,7 +9630,7 @@ func (x *CampaignStep) String() string {
 func (*CampaignStep) ProtoMessage() {}
 
 func (x *CampaignStep) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[100]
+	mi := &file_journal_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9590,7 +9643,7 @@ func (x *CampaignStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CampaignStep.ProtoReflect.Descriptor instead.
 func (*CampaignStep) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{100}
+	return file_journal_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *CampaignStep) GetFromMs() int64 {
@@ -9620,7 +9673,7 @@ type DecideCampaign struct {
 
 func (x *DecideCampaign) Reset() {
 	*x = DecideCampaign{}
-	mi := &file_journal_proto_msgTypes[101]
+	mi := &file_journal_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9632,7 +9685,7 @@ func (x *DecideCampaign) String() string {
 func (*DecideCampaign) ProtoMessage() {}
 
 func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[101]
+	mi := &file_journal_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9645,7 +9698,7 @@ func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideCampaign.ProtoReflect.Descriptor instead.
 func (*DecideCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{101}
+	return file_journal_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *DecideCampaign) GetCampaignId() []byte {
@@ -9689,7 +9742,7 @@ type CancelCampaign struct {
 
 func (x *CancelCampaign) Reset() {
 	*x = CancelCampaign{}
-	mi := &file_journal_proto_msgTypes[102]
+	mi := &file_journal_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9701,7 +9754,7 @@ func (x *CancelCampaign) String() string {
 func (*CancelCampaign) ProtoMessage() {}
 
 func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[102]
+	mi := &file_journal_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9714,7 +9767,7 @@ func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelCampaign.ProtoReflect.Descriptor instead.
 func (*CancelCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{102}
+	return file_journal_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *CancelCampaign) GetCampaignId() []byte {
@@ -9758,7 +9811,7 @@ type RecordNodeCapacity struct {
 
 func (x *RecordNodeCapacity) Reset() {
 	*x = RecordNodeCapacity{}
-	mi := &file_journal_proto_msgTypes[103]
+	mi := &file_journal_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9770,7 +9823,7 @@ func (x *RecordNodeCapacity) String() string {
 func (*RecordNodeCapacity) ProtoMessage() {}
 
 func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[103]
+	mi := &file_journal_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9783,7 +9836,7 @@ func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordNodeCapacity.ProtoReflect.Descriptor instead.
 func (*RecordNodeCapacity) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{103}
+	return file_journal_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *RecordNodeCapacity) GetSignIns() uint32 {
@@ -9825,7 +9878,7 @@ type StartStatistics struct {
 
 func (x *StartStatistics) Reset() {
 	*x = StartStatistics{}
-	mi := &file_journal_proto_msgTypes[104]
+	mi := &file_journal_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9837,7 +9890,7 @@ func (x *StartStatistics) String() string {
 func (*StartStatistics) ProtoMessage() {}
 
 func (x *StartStatistics) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[104]
+	mi := &file_journal_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9850,7 +9903,7 @@ func (x *StartStatistics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartStatistics.ProtoReflect.Descriptor instead.
 func (*StartStatistics) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{104}
+	return file_journal_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *StartStatistics) GetUtcOffset() int32 {
@@ -9878,7 +9931,7 @@ type CountRefusals struct {
 
 func (x *CountRefusals) Reset() {
 	*x = CountRefusals{}
-	mi := &file_journal_proto_msgTypes[105]
+	mi := &file_journal_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9890,7 +9943,7 @@ func (x *CountRefusals) String() string {
 func (*CountRefusals) ProtoMessage() {}
 
 func (x *CountRefusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[105]
+	mi := &file_journal_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9903,7 +9956,7 @@ func (x *CountRefusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRefusals.ProtoReflect.Descriptor instead.
 func (*CountRefusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{105}
+	return file_journal_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *CountRefusals) GetCounts() []*Refusals {
@@ -9933,7 +9986,7 @@ type Refusals struct {
 
 func (x *Refusals) Reset() {
 	*x = Refusals{}
-	mi := &file_journal_proto_msgTypes[106]
+	mi := &file_journal_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9945,7 +9998,7 @@ func (x *Refusals) String() string {
 func (*Refusals) ProtoMessage() {}
 
 func (x *Refusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[106]
+	mi := &file_journal_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9958,7 +10011,7 @@ func (x *Refusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusals.ProtoReflect.Descriptor instead.
 func (*Refusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{106}
+	return file_journal_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Refusals) GetPartner() uint32 {
@@ -10012,7 +10065,7 @@ type RecordMinute struct {
 
 func (x *RecordMinute) Reset() {
 	*x = RecordMinute{}
-	mi := &file_journal_proto_msgTypes[107]
+	mi := &file_journal_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10024,7 +10077,7 @@ func (x *RecordMinute) String() string {
 func (*RecordMinute) ProtoMessage() {}
 
 func (x *RecordMinute) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[107]
+	mi := &file_journal_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10037,7 +10090,7 @@ func (x *RecordMinute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordMinute.ProtoReflect.Descriptor instead.
 func (*RecordMinute) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{107}
+	return file_journal_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *RecordMinute) GetStartMs() int64 {
@@ -10099,14 +10152,15 @@ const file_journal_proto_rawDesc = "" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x19\n" +
 	"\bstamp_ms\x18\x03 \x01(\x03R\astampMs\x124\n" +
 	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\x12&\n" +
-	"\x0fclock_offset_ms\x18F \x01(\x03R\rclockOffsetMs\"\xa92\n" +
+	"\x0fclock_offset_ms\x18F \x01(\x03R\rclockOffsetMs\"\xe12\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12>\n" +
 	"\vput_partner\x18\x02 \x01(\v2\x1b.netbank.journal.PutPartnerH\x00R\n" +
 	"putPartner\x12B\n" +
 	"\flock_partner\x18\x9b\x01 \x01(\v2\x1c.netbank.journal.LockPartnerH\x00R\vlockPartner\x12A\n" +
 	"\fput_customer\x18\x03 \x01(\v2\x1c.netbank.journal.PutCustomerH\x00R\vputCustomer\x122\n" +
-	"\aput_key\x18\x04 \x01(\v2\x17.netbank.journal.PutKeyH\x00R\x06putKey\x12G\n" +
+	"\aput_key\x18\x04 \x01(\v2\x17.netbank.journal.PutKeyH\x00R\x06putKey\x126\n" +
+	"\bkeep_key\x18\xd8\x01 \x01(\v2\x18.netbank.journal.KeepKeyH\x00R\akeepKey\x12G\n" +
 	"\x0ecreate_payment\x18\x05 \x01(\v2\x1e.netbank.journal.CreatePaymentH\x00R\rcreatePayment\x12G\n" +
 	"\x0ecancel_payment\x18\x06 \x01(\v2\x1e.netbank.journal.CancelPaymentH\x00R\rcancelPayment\x12:\n" +
 	"\tauthorise\x18\a \x01(\v2\x1a.netbank.journal.AuthoriseH\x00R\tauthorise\x125\n" +
@@ -10270,7 +10324,8 @@ const file_journal_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x16\n" +
 	"\x06sealed\x18\x02 \x01(\fR\x06sealed\x12\x1f\n" +
 	"\vper_partner\x18\x03 \x01(\bR\n" +
-	"perPartner\"\xc5\x04\n" +
+	"perPartner\"\t\n" +
+	"\aKeepKey\"\xc5\x04\n" +
 	"\rCreatePayment\x12\x1d\n" +
 	"\n" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\x12\x18\n" +
@@ -10978,7 +11033,7 @@ func file_journal_proto_rawDescGZIP() []byte {
 }
 
 var file_journal_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 108)
+var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 109)
 var file_journal_proto_goTypes = []any{
 	(WebhookEvents)(0),              // 0: netbank.journal.WebhookEvents
 	(Person)(0),                     // 1: netbank.journal.Person
@@ -10997,106 +11052,107 @@ var file_journal_proto_goTypes = []any{
 	(*PutCustomer)(nil),             // 14: netbank.journal.PutCustomer
 	(*Account)(nil),                 // 15: netbank.journal.Account
 	(*PutKey)(nil),                  // 16: netbank.journal.PutKey
-	(*CreatePayment)(nil),           // 17: netbank.journal.CreatePayment
-	(*CancelPayment)(nil),           // 18: netbank.journal.CancelPayment
-	(*Deny)(nil),                    // 19: netbank.journal.Deny
-	(*Authorise)(nil),               // 20: netbank.journal.Authorise
-	(*Proof)(nil),                   // 21: netbank.journal.Proof
-	(*NotSent)(nil),                 // 22: netbank.journal.NotSent
-	(*Settle)(nil),                  // 23: netbank.journal.Settle
-	(*RecordAnswer)(nil),            // 24: netbank.journal.RecordAnswer
-	(*Recheck)(nil),                 // 25: netbank.journal.Recheck
-	(*MarkInDoubt)(nil),             // 26: netbank.journal.MarkInDoubt
-	(*BeginReversal)(nil),           // 27: netbank.journal.BeginReversal
-	(*Reversed)(nil),                // 28: netbank.journal.Reversed
-	(*Expire)(nil),                  // 29: netbank.journal.Expire
-	(*Attempt)(nil),                 // 30: netbank.journal.Attempt
-	(*NoteFailures)(nil),            // 31: netbank.journal.NoteFailures
-	(*NoticesSent)(nil),             // 32: netbank.journal.NoticesSent
-	(*FactorPassed)(nil),            // 33: netbank.journal.FactorPassed
-	(*SignIn)(nil),                  // 34: netbank.journal.SignIn
-	(*ChangePassword)(nil),          // 35: netbank.journal.ChangePassword
-	(*ResetPassword)(nil),           // 36: netbank.journal.ResetPassword
-	(*Freeze)(nil),                  // 37: netbank.journal.Freeze
-	(*RehashPassword)(nil),          // 38: netbank.journal.RehashPassword
-	(*EndSession)(nil),              // 39: netbank.journal.EndSession
-	(*Unlock)(nil),                  // 40: netbank.journal.Unlock
-	(*OutboxDone)(nil),              // 41: netbank.journal.OutboxDone
-	(*ResendNotice)(nil),            // 42: netbank.journal.ResendNotice
-	(*ResumeWebhooks)(nil),          // 43: netbank.journal.ResumeWebhooks
-	(*Prune)(nil),                   // 44: netbank.journal.Prune
-	(*Contradiction)(nil),           // 45: netbank.journal.Contradiction
-	(*BumpEpoch)(nil),               // 46: netbank.journal.BumpEpoch
-	(*RaiseReferenceRange)(nil),     // 47: netbank.journal.RaiseReferenceRange
-	(*PutAuthority)(nil),            // 48: netbank.journal.PutAuthority
-	(*IssueFrom)(nil),               // 49: netbank.journal.IssueFrom
-	(*DropAuthority)(nil),           // 50: netbank.journal.DropAuthority
-	(*PutToken)(nil),                // 51: netbank.journal.PutToken
-	(*Enrol)(nil),                   // 52: netbank.journal.Enrol
-	(*PutNode)(nil),                 // 53: netbank.journal.PutNode
-	(*RemoveNode)(nil),              // 54: netbank.journal.RemoveNode
-	(*PutWish)(nil),                 // 55: netbank.journal.PutWish
-	(*ApproveWish)(nil),             // 56: netbank.journal.ApproveWish
-	(*LapseWishes)(nil),             // 57: netbank.journal.LapseWishes
-	(*DrainNode)(nil),               // 58: netbank.journal.DrainNode
-	(*Note)(nil),                    // 59: netbank.journal.Note
-	(*AddOperator)(nil),             // 60: netbank.journal.AddOperator
-	(*RemoveOperator)(nil),          // 61: netbank.journal.RemoveOperator
-	(*SetApprovalRule)(nil),         // 62: netbank.journal.SetApprovalRule
-	(*DecideRequest)(nil),           // 63: netbank.journal.DecideRequest
-	(*SignOutOfConsole)(nil),        // 64: netbank.journal.SignOutOfConsole
-	(*NoteBackup)(nil),              // 65: netbank.journal.NoteBackup
-	(*NoteArchive)(nil),             // 66: netbank.journal.NoteArchive
-	(*Arrive)(nil),                  // 67: netbank.journal.Arrive
-	(*Enter)(nil),                   // 68: netbank.journal.Enter
-	(*MoveLine)(nil),                // 69: netbank.journal.MoveLine
-	(*FindLimit)(nil),               // 70: netbank.journal.FindLimit
-	(*RecordCoreProfile)(nil),       // 71: netbank.journal.RecordCoreProfile
-	(*PutPolicy)(nil),               // 72: netbank.journal.PutPolicy
-	(*Weight)(nil),                  // 73: netbank.journal.Weight
-	(*SendCode)(nil),                // 74: netbank.journal.SendCode
-	(*PutPasskey)(nil),              // 75: netbank.journal.PutPasskey
-	(*SignInByPasskey)(nil),         // 76: netbank.journal.SignInByPasskey
-	(*DropPasskey)(nil),             // 77: netbank.journal.DropPasskey
-	(*ResetFactors)(nil),            // 78: netbank.journal.ResetFactors
-	(*ReplacePassword)(nil),         // 79: netbank.journal.ReplacePassword
-	(*CloseContradictions)(nil),     // 80: netbank.journal.CloseContradictions
-	(*CloseManyContradictions)(nil), // 81: netbank.journal.CloseManyContradictions
-	(*ReleaseHold)(nil),             // 82: netbank.journal.ReleaseHold
-	(*Coverage)(nil),                // 83: netbank.journal.Coverage
-	(*ListDifferences)(nil),         // 84: netbank.journal.ListDifferences
-	(*Difference)(nil),              // 85: netbank.journal.Difference
-	(*Reconciled)(nil),              // 86: netbank.journal.Reconciled
-	(*Resolve)(nil),                 // 87: netbank.journal.Resolve
-	(*ApproveResolution)(nil),       // 88: netbank.journal.ApproveResolution
-	(*BlockCustomer)(nil),           // 89: netbank.journal.BlockCustomer
-	(*RecoverCustomer)(nil),         // 90: netbank.journal.RecoverCustomer
-	(*Reseal)(nil),                  // 91: netbank.journal.Reseal
-	(*CreateMandate)(nil),           // 92: netbank.journal.CreateMandate
-	(*PeriodicLimit)(nil),           // 93: netbank.journal.PeriodicLimit
-	(*ConsentMandate)(nil),          // 94: netbank.journal.ConsentMandate
-	(*ActivateMandate)(nil),         // 95: netbank.journal.ActivateMandate
-	(*RevokeMandate)(nil),           // 96: netbank.journal.RevokeMandate
-	(*ExpireMandates)(nil),          // 97: netbank.journal.ExpireMandates
-	(*Express)(nil),                 // 98: netbank.journal.Express
-	(*SetDailyLimit)(nil),           // 99: netbank.journal.SetDailyLimit
-	(*SetBankLimits)(nil),           // 100: netbank.journal.SetBankLimits
-	(*BankLimit)(nil),               // 101: netbank.journal.BankLimit
-	(*PutRetention)(nil),            // 102: netbank.journal.PutRetention
-	(*Plan)(nil),                    // 103: netbank.journal.Plan
-	(*PutPlan)(nil),                 // 104: netbank.journal.PutPlan
-	(*ActivatePlan)(nil),            // 105: netbank.journal.ActivatePlan
-	(*ApprovePlan)(nil),             // 106: netbank.journal.ApprovePlan
-	(*DeactivatePlan)(nil),          // 107: netbank.journal.DeactivatePlan
-	(*NoticeCampaign)(nil),          // 108: netbank.journal.NoticeCampaign
-	(*CampaignStep)(nil),            // 109: netbank.journal.CampaignStep
-	(*DecideCampaign)(nil),          // 110: netbank.journal.DecideCampaign
-	(*CancelCampaign)(nil),          // 111: netbank.journal.CancelCampaign
-	(*RecordNodeCapacity)(nil),      // 112: netbank.journal.RecordNodeCapacity
-	(*StartStatistics)(nil),         // 113: netbank.journal.StartStatistics
-	(*CountRefusals)(nil),           // 114: netbank.journal.CountRefusals
-	(*Refusals)(nil),                // 115: netbank.journal.Refusals
-	(*RecordMinute)(nil),            // 116: netbank.journal.RecordMinute
+	(*KeepKey)(nil),                 // 17: netbank.journal.KeepKey
+	(*CreatePayment)(nil),           // 18: netbank.journal.CreatePayment
+	(*CancelPayment)(nil),           // 19: netbank.journal.CancelPayment
+	(*Deny)(nil),                    // 20: netbank.journal.Deny
+	(*Authorise)(nil),               // 21: netbank.journal.Authorise
+	(*Proof)(nil),                   // 22: netbank.journal.Proof
+	(*NotSent)(nil),                 // 23: netbank.journal.NotSent
+	(*Settle)(nil),                  // 24: netbank.journal.Settle
+	(*RecordAnswer)(nil),            // 25: netbank.journal.RecordAnswer
+	(*Recheck)(nil),                 // 26: netbank.journal.Recheck
+	(*MarkInDoubt)(nil),             // 27: netbank.journal.MarkInDoubt
+	(*BeginReversal)(nil),           // 28: netbank.journal.BeginReversal
+	(*Reversed)(nil),                // 29: netbank.journal.Reversed
+	(*Expire)(nil),                  // 30: netbank.journal.Expire
+	(*Attempt)(nil),                 // 31: netbank.journal.Attempt
+	(*NoteFailures)(nil),            // 32: netbank.journal.NoteFailures
+	(*NoticesSent)(nil),             // 33: netbank.journal.NoticesSent
+	(*FactorPassed)(nil),            // 34: netbank.journal.FactorPassed
+	(*SignIn)(nil),                  // 35: netbank.journal.SignIn
+	(*ChangePassword)(nil),          // 36: netbank.journal.ChangePassword
+	(*ResetPassword)(nil),           // 37: netbank.journal.ResetPassword
+	(*Freeze)(nil),                  // 38: netbank.journal.Freeze
+	(*RehashPassword)(nil),          // 39: netbank.journal.RehashPassword
+	(*EndSession)(nil),              // 40: netbank.journal.EndSession
+	(*Unlock)(nil),                  // 41: netbank.journal.Unlock
+	(*OutboxDone)(nil),              // 42: netbank.journal.OutboxDone
+	(*ResendNotice)(nil),            // 43: netbank.journal.ResendNotice
+	(*ResumeWebhooks)(nil),          // 44: netbank.journal.ResumeWebhooks
+	(*Prune)(nil),                   // 45: netbank.journal.Prune
+	(*Contradiction)(nil),           // 46: netbank.journal.Contradiction
+	(*BumpEpoch)(nil),               // 47: netbank.journal.BumpEpoch
+	(*RaiseReferenceRange)(nil),     // 48: netbank.journal.RaiseReferenceRange
+	(*PutAuthority)(nil),            // 49: netbank.journal.PutAuthority
+	(*IssueFrom)(nil),               // 50: netbank.journal.IssueFrom
+	(*DropAuthority)(nil),           // 51: netbank.journal.DropAuthority
+	(*PutToken)(nil),                // 52: netbank.journal.PutToken
+	(*Enrol)(nil),                   // 53: netbank.journal.Enrol
+	(*PutNode)(nil),                 // 54: netbank.journal.PutNode
+	(*RemoveNode)(nil),              // 55: netbank.journal.RemoveNode
+	(*PutWish)(nil),                 // 56: netbank.journal.PutWish
+	(*ApproveWish)(nil),             // 57: netbank.journal.ApproveWish
+	(*LapseWishes)(nil),             // 58: netbank.journal.LapseWishes
+	(*DrainNode)(nil),               // 59: netbank.journal.DrainNode
+	(*Note)(nil),                    // 60: netbank.journal.Note
+	(*AddOperator)(nil),             // 61: netbank.journal.AddOperator
+	(*RemoveOperator)(nil),          // 62: netbank.journal.RemoveOperator
+	(*SetApprovalRule)(nil),         // 63: netbank.journal.SetApprovalRule
+	(*DecideRequest)(nil),           // 64: netbank.journal.DecideRequest
+	(*SignOutOfConsole)(nil),        // 65: netbank.journal.SignOutOfConsole
+	(*NoteBackup)(nil),              // 66: netbank.journal.NoteBackup
+	(*NoteArchive)(nil),             // 67: netbank.journal.NoteArchive
+	(*Arrive)(nil),                  // 68: netbank.journal.Arrive
+	(*Enter)(nil),                   // 69: netbank.journal.Enter
+	(*MoveLine)(nil),                // 70: netbank.journal.MoveLine
+	(*FindLimit)(nil),               // 71: netbank.journal.FindLimit
+	(*RecordCoreProfile)(nil),       // 72: netbank.journal.RecordCoreProfile
+	(*PutPolicy)(nil),               // 73: netbank.journal.PutPolicy
+	(*Weight)(nil),                  // 74: netbank.journal.Weight
+	(*SendCode)(nil),                // 75: netbank.journal.SendCode
+	(*PutPasskey)(nil),              // 76: netbank.journal.PutPasskey
+	(*SignInByPasskey)(nil),         // 77: netbank.journal.SignInByPasskey
+	(*DropPasskey)(nil),             // 78: netbank.journal.DropPasskey
+	(*ResetFactors)(nil),            // 79: netbank.journal.ResetFactors
+	(*ReplacePassword)(nil),         // 80: netbank.journal.ReplacePassword
+	(*CloseContradictions)(nil),     // 81: netbank.journal.CloseContradictions
+	(*CloseManyContradictions)(nil), // 82: netbank.journal.CloseManyContradictions
+	(*ReleaseHold)(nil),             // 83: netbank.journal.ReleaseHold
+	(*Coverage)(nil),                // 84: netbank.journal.Coverage
+	(*ListDifferences)(nil),         // 85: netbank.journal.ListDifferences
+	(*Difference)(nil),              // 86: netbank.journal.Difference
+	(*Reconciled)(nil),              // 87: netbank.journal.Reconciled
+	(*Resolve)(nil),                 // 88: netbank.journal.Resolve
+	(*ApproveResolution)(nil),       // 89: netbank.journal.ApproveResolution
+	(*BlockCustomer)(nil),           // 90: netbank.journal.BlockCustomer
+	(*RecoverCustomer)(nil),         // 91: netbank.journal.RecoverCustomer
+	(*Reseal)(nil),                  // 92: netbank.journal.Reseal
+	(*CreateMandate)(nil),           // 93: netbank.journal.CreateMandate
+	(*PeriodicLimit)(nil),           // 94: netbank.journal.PeriodicLimit
+	(*ConsentMandate)(nil),          // 95: netbank.journal.ConsentMandate
+	(*ActivateMandate)(nil),         // 96: netbank.journal.ActivateMandate
+	(*RevokeMandate)(nil),           // 97: netbank.journal.RevokeMandate
+	(*ExpireMandates)(nil),          // 98: netbank.journal.ExpireMandates
+	(*Express)(nil),                 // 99: netbank.journal.Express
+	(*SetDailyLimit)(nil),           // 100: netbank.journal.SetDailyLimit
+	(*SetBankLimits)(nil),           // 101: netbank.journal.SetBankLimits
+	(*BankLimit)(nil),               // 102: netbank.journal.BankLimit
+	(*PutRetention)(nil),            // 103: netbank.journal.PutRetention
+	(*Plan)(nil),                    // 104: netbank.journal.Plan
+	(*PutPlan)(nil),                 // 105: netbank.journal.PutPlan
+	(*ActivatePlan)(nil),            // 106: netbank.journal.ActivatePlan
+	(*ApprovePlan)(nil),             // 107: netbank.journal.ApprovePlan
+	(*DeactivatePlan)(nil),          // 108: netbank.journal.DeactivatePlan
+	(*NoticeCampaign)(nil),          // 109: netbank.journal.NoticeCampaign
+	(*CampaignStep)(nil),            // 110: netbank.journal.CampaignStep
+	(*DecideCampaign)(nil),          // 111: netbank.journal.DecideCampaign
+	(*CancelCampaign)(nil),          // 112: netbank.journal.CancelCampaign
+	(*RecordNodeCapacity)(nil),      // 113: netbank.journal.RecordNodeCapacity
+	(*StartStatistics)(nil),         // 114: netbank.journal.StartStatistics
+	(*CountRefusals)(nil),           // 115: netbank.journal.CountRefusals
+	(*Refusals)(nil),                // 116: netbank.journal.Refusals
+	(*RecordMinute)(nil),            // 117: netbank.journal.RecordMinute
 }
 var file_journal_proto_depIdxs = []int32{
 	10,  // 0: netbank.journal.Batch.commands:type_name -> netbank.journal.Command
@@ -11104,139 +11160,140 @@ var file_journal_proto_depIdxs = []int32{
 	12,  // 2: netbank.journal.Command.lock_partner:type_name -> netbank.journal.LockPartner
 	14,  // 3: netbank.journal.Command.put_customer:type_name -> netbank.journal.PutCustomer
 	16,  // 4: netbank.journal.Command.put_key:type_name -> netbank.journal.PutKey
-	17,  // 5: netbank.journal.Command.create_payment:type_name -> netbank.journal.CreatePayment
-	18,  // 6: netbank.journal.Command.cancel_payment:type_name -> netbank.journal.CancelPayment
-	20,  // 7: netbank.journal.Command.authorise:type_name -> netbank.journal.Authorise
-	22,  // 8: netbank.journal.Command.not_sent:type_name -> netbank.journal.NotSent
-	23,  // 9: netbank.journal.Command.settle:type_name -> netbank.journal.Settle
-	26,  // 10: netbank.journal.Command.mark_in_doubt:type_name -> netbank.journal.MarkInDoubt
-	27,  // 11: netbank.journal.Command.begin_reversal:type_name -> netbank.journal.BeginReversal
-	28,  // 12: netbank.journal.Command.reversed:type_name -> netbank.journal.Reversed
-	29,  // 13: netbank.journal.Command.expire:type_name -> netbank.journal.Expire
-	30,  // 14: netbank.journal.Command.attempt:type_name -> netbank.journal.Attempt
-	31,  // 15: netbank.journal.Command.note_failures:type_name -> netbank.journal.NoteFailures
-	32,  // 16: netbank.journal.Command.notices_sent:type_name -> netbank.journal.NoticesSent
-	34,  // 17: netbank.journal.Command.sign_in:type_name -> netbank.journal.SignIn
-	39,  // 18: netbank.journal.Command.end_session:type_name -> netbank.journal.EndSession
-	40,  // 19: netbank.journal.Command.unlock:type_name -> netbank.journal.Unlock
-	41,  // 20: netbank.journal.Command.outbox_done:type_name -> netbank.journal.OutboxDone
-	44,  // 21: netbank.journal.Command.prune:type_name -> netbank.journal.Prune
-	45,  // 22: netbank.journal.Command.contradiction:type_name -> netbank.journal.Contradiction
-	46,  // 23: netbank.journal.Command.bump_epoch:type_name -> netbank.journal.BumpEpoch
-	47,  // 24: netbank.journal.Command.raise_reference_range:type_name -> netbank.journal.RaiseReferenceRange
-	33,  // 25: netbank.journal.Command.factor_passed:type_name -> netbank.journal.FactorPassed
-	48,  // 26: netbank.journal.Command.put_authority:type_name -> netbank.journal.PutAuthority
-	49,  // 27: netbank.journal.Command.issue_from:type_name -> netbank.journal.IssueFrom
-	50,  // 28: netbank.journal.Command.drop_authority:type_name -> netbank.journal.DropAuthority
-	51,  // 29: netbank.journal.Command.put_token:type_name -> netbank.journal.PutToken
-	52,  // 30: netbank.journal.Command.enrol:type_name -> netbank.journal.Enrol
-	53,  // 31: netbank.journal.Command.put_node:type_name -> netbank.journal.PutNode
-	54,  // 32: netbank.journal.Command.remove_node:type_name -> netbank.journal.RemoveNode
-	55,  // 33: netbank.journal.Command.put_wish:type_name -> netbank.journal.PutWish
-	56,  // 34: netbank.journal.Command.approve_wish:type_name -> netbank.journal.ApproveWish
-	57,  // 35: netbank.journal.Command.lapse_wishes:type_name -> netbank.journal.LapseWishes
-	58,  // 36: netbank.journal.Command.drain_node:type_name -> netbank.journal.DrainNode
-	59,  // 37: netbank.journal.Command.note:type_name -> netbank.journal.Note
-	60,  // 38: netbank.journal.Command.add_operator:type_name -> netbank.journal.AddOperator
-	61,  // 39: netbank.journal.Command.remove_operator:type_name -> netbank.journal.RemoveOperator
-	62,  // 40: netbank.journal.Command.set_approval_rule:type_name -> netbank.journal.SetApprovalRule
-	63,  // 41: netbank.journal.Command.decide_request:type_name -> netbank.journal.DecideRequest
-	64,  // 42: netbank.journal.Command.sign_out_of_console:type_name -> netbank.journal.SignOutOfConsole
-	67,  // 43: netbank.journal.Command.arrive:type_name -> netbank.journal.Arrive
-	68,  // 44: netbank.journal.Command.enter:type_name -> netbank.journal.Enter
-	71,  // 45: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
-	69,  // 46: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
-	70,  // 47: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
-	74,  // 48: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
-	75,  // 49: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
-	77,  // 50: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
-	78,  // 51: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
-	79,  // 52: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
-	36,  // 53: netbank.journal.Command.reset_password:type_name -> netbank.journal.ResetPassword
-	37,  // 54: netbank.journal.Command.freeze:type_name -> netbank.journal.Freeze
-	35,  // 55: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
-	72,  // 56: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
-	80,  // 57: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
-	89,  // 58: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
-	90,  // 59: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
-	91,  // 60: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
-	24,  // 61: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
-	25,  // 62: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
-	84,  // 63: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
-	86,  // 64: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
-	82,  // 65: netbank.journal.Command.release_hold:type_name -> netbank.journal.ReleaseHold
-	19,  // 66: netbank.journal.Command.deny:type_name -> netbank.journal.Deny
-	81,  // 67: netbank.journal.Command.close_many_contradictions:type_name -> netbank.journal.CloseManyContradictions
-	87,  // 68: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
-	88,  // 69: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
-	92,  // 70: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
-	94,  // 71: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
-	95,  // 72: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
-	96,  // 73: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
-	97,  // 74: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
-	98,  // 75: netbank.journal.Command.express:type_name -> netbank.journal.Express
-	99,  // 76: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
-	100, // 77: netbank.journal.Command.set_bank_limits:type_name -> netbank.journal.SetBankLimits
-	102, // 78: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
-	113, // 79: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
-	114, // 80: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
-	116, // 81: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
-	104, // 82: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
-	105, // 83: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
-	106, // 84: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
-	107, // 85: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
-	108, // 86: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
-	110, // 87: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
-	111, // 88: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
-	112, // 89: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
-	65,  // 90: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
-	66,  // 91: netbank.journal.Command.note_archive:type_name -> netbank.journal.NoteArchive
-	42,  // 92: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
-	43,  // 93: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
-	38,  // 94: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
-	76,  // 95: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
-	13,  // 96: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
-	0,   // 97: netbank.journal.PutPartner.webhook_events:type_name -> netbank.journal.WebhookEvents
-	15,  // 98: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
-	1,   // 99: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
-	2,   // 100: netbank.journal.Deny.factor:type_name -> netbank.journal.Factor
-	2,   // 101: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
-	2,   // 102: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
-	3,   // 103: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
-	4,   // 104: netbank.journal.Settle.source:type_name -> netbank.journal.Source
-	4,   // 105: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
-	2,   // 106: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
-	30,  // 107: netbank.journal.NoteFailures.failures:type_name -> netbank.journal.Attempt
-	2,   // 108: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
-	76,  // 109: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
-	5,   // 110: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
-	3,   // 111: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
-	6,   // 112: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
-	6,   // 113: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
-	7,   // 114: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
-	7,   // 115: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
-	73,  // 116: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
-	21,  // 117: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
-	21,  // 118: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
-	21,  // 119: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
-	85,  // 120: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
-	83,  // 121: netbank.journal.Reconciled.coverage:type_name -> netbank.journal.Coverage
-	8,   // 122: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
-	17,  // 123: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
-	93,  // 124: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
-	21,  // 125: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
-	21,  // 126: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
-	101, // 127: netbank.journal.SetBankLimits.changes:type_name -> netbank.journal.BankLimit
-	73,  // 128: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
-	103, // 129: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
-	103, // 130: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
-	109, // 131: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
-	115, // 132: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
-	133, // [133:133] is the sub-list for method output_type
-	133, // [133:133] is the sub-list for method input_type
-	133, // [133:133] is the sub-list for extension type_name
-	133, // [133:133] is the sub-list for extension extendee
-	0,   // [0:133] is the sub-list for field type_name
+	17,  // 5: netbank.journal.Command.keep_key:type_name -> netbank.journal.KeepKey
+	18,  // 6: netbank.journal.Command.create_payment:type_name -> netbank.journal.CreatePayment
+	19,  // 7: netbank.journal.Command.cancel_payment:type_name -> netbank.journal.CancelPayment
+	21,  // 8: netbank.journal.Command.authorise:type_name -> netbank.journal.Authorise
+	23,  // 9: netbank.journal.Command.not_sent:type_name -> netbank.journal.NotSent
+	24,  // 10: netbank.journal.Command.settle:type_name -> netbank.journal.Settle
+	27,  // 11: netbank.journal.Command.mark_in_doubt:type_name -> netbank.journal.MarkInDoubt
+	28,  // 12: netbank.journal.Command.begin_reversal:type_name -> netbank.journal.BeginReversal
+	29,  // 13: netbank.journal.Command.reversed:type_name -> netbank.journal.Reversed
+	30,  // 14: netbank.journal.Command.expire:type_name -> netbank.journal.Expire
+	31,  // 15: netbank.journal.Command.attempt:type_name -> netbank.journal.Attempt
+	32,  // 16: netbank.journal.Command.note_failures:type_name -> netbank.journal.NoteFailures
+	33,  // 17: netbank.journal.Command.notices_sent:type_name -> netbank.journal.NoticesSent
+	35,  // 18: netbank.journal.Command.sign_in:type_name -> netbank.journal.SignIn
+	40,  // 19: netbank.journal.Command.end_session:type_name -> netbank.journal.EndSession
+	41,  // 20: netbank.journal.Command.unlock:type_name -> netbank.journal.Unlock
+	42,  // 21: netbank.journal.Command.outbox_done:type_name -> netbank.journal.OutboxDone
+	45,  // 22: netbank.journal.Command.prune:type_name -> netbank.journal.Prune
+	46,  // 23: netbank.journal.Command.contradiction:type_name -> netbank.journal.Contradiction
+	47,  // 24: netbank.journal.Command.bump_epoch:type_name -> netbank.journal.BumpEpoch
+	48,  // 25: netbank.journal.Command.raise_reference_range:type_name -> netbank.journal.RaiseReferenceRange
+	34,  // 26: netbank.journal.Command.factor_passed:type_name -> netbank.journal.FactorPassed
+	49,  // 27: netbank.journal.Command.put_authority:type_name -> netbank.journal.PutAuthority
+	50,  // 28: netbank.journal.Command.issue_from:type_name -> netbank.journal.IssueFrom
+	51,  // 29: netbank.journal.Command.drop_authority:type_name -> netbank.journal.DropAuthority
+	52,  // 30: netbank.journal.Command.put_token:type_name -> netbank.journal.PutToken
+	53,  // 31: netbank.journal.Command.enrol:type_name -> netbank.journal.Enrol
+	54,  // 32: netbank.journal.Command.put_node:type_name -> netbank.journal.PutNode
+	55,  // 33: netbank.journal.Command.remove_node:type_name -> netbank.journal.RemoveNode
+	56,  // 34: netbank.journal.Command.put_wish:type_name -> netbank.journal.PutWish
+	57,  // 35: netbank.journal.Command.approve_wish:type_name -> netbank.journal.ApproveWish
+	58,  // 36: netbank.journal.Command.lapse_wishes:type_name -> netbank.journal.LapseWishes
+	59,  // 37: netbank.journal.Command.drain_node:type_name -> netbank.journal.DrainNode
+	60,  // 38: netbank.journal.Command.note:type_name -> netbank.journal.Note
+	61,  // 39: netbank.journal.Command.add_operator:type_name -> netbank.journal.AddOperator
+	62,  // 40: netbank.journal.Command.remove_operator:type_name -> netbank.journal.RemoveOperator
+	63,  // 41: netbank.journal.Command.set_approval_rule:type_name -> netbank.journal.SetApprovalRule
+	64,  // 42: netbank.journal.Command.decide_request:type_name -> netbank.journal.DecideRequest
+	65,  // 43: netbank.journal.Command.sign_out_of_console:type_name -> netbank.journal.SignOutOfConsole
+	68,  // 44: netbank.journal.Command.arrive:type_name -> netbank.journal.Arrive
+	69,  // 45: netbank.journal.Command.enter:type_name -> netbank.journal.Enter
+	72,  // 46: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
+	70,  // 47: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
+	71,  // 48: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
+	75,  // 49: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
+	76,  // 50: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
+	78,  // 51: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
+	79,  // 52: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
+	80,  // 53: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
+	37,  // 54: netbank.journal.Command.reset_password:type_name -> netbank.journal.ResetPassword
+	38,  // 55: netbank.journal.Command.freeze:type_name -> netbank.journal.Freeze
+	36,  // 56: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
+	73,  // 57: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
+	81,  // 58: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
+	90,  // 59: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
+	91,  // 60: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
+	92,  // 61: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
+	25,  // 62: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
+	26,  // 63: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
+	85,  // 64: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
+	87,  // 65: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
+	83,  // 66: netbank.journal.Command.release_hold:type_name -> netbank.journal.ReleaseHold
+	20,  // 67: netbank.journal.Command.deny:type_name -> netbank.journal.Deny
+	82,  // 68: netbank.journal.Command.close_many_contradictions:type_name -> netbank.journal.CloseManyContradictions
+	88,  // 69: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
+	89,  // 70: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
+	93,  // 71: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
+	95,  // 72: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
+	96,  // 73: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
+	97,  // 74: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
+	98,  // 75: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
+	99,  // 76: netbank.journal.Command.express:type_name -> netbank.journal.Express
+	100, // 77: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
+	101, // 78: netbank.journal.Command.set_bank_limits:type_name -> netbank.journal.SetBankLimits
+	103, // 79: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
+	114, // 80: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
+	115, // 81: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
+	117, // 82: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
+	105, // 83: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
+	106, // 84: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
+	107, // 85: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
+	108, // 86: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
+	109, // 87: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
+	111, // 88: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
+	112, // 89: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
+	113, // 90: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
+	66,  // 91: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
+	67,  // 92: netbank.journal.Command.note_archive:type_name -> netbank.journal.NoteArchive
+	43,  // 93: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
+	44,  // 94: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
+	39,  // 95: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
+	77,  // 96: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
+	13,  // 97: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
+	0,   // 98: netbank.journal.PutPartner.webhook_events:type_name -> netbank.journal.WebhookEvents
+	15,  // 99: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
+	1,   // 100: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
+	2,   // 101: netbank.journal.Deny.factor:type_name -> netbank.journal.Factor
+	2,   // 102: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
+	2,   // 103: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
+	3,   // 104: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
+	4,   // 105: netbank.journal.Settle.source:type_name -> netbank.journal.Source
+	4,   // 106: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
+	2,   // 107: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
+	31,  // 108: netbank.journal.NoteFailures.failures:type_name -> netbank.journal.Attempt
+	2,   // 109: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
+	77,  // 110: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
+	5,   // 111: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
+	3,   // 112: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
+	6,   // 113: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
+	6,   // 114: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
+	7,   // 115: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
+	7,   // 116: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
+	74,  // 117: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
+	22,  // 118: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
+	22,  // 119: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
+	22,  // 120: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
+	86,  // 121: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
+	84,  // 122: netbank.journal.Reconciled.coverage:type_name -> netbank.journal.Coverage
+	8,   // 123: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
+	18,  // 124: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
+	94,  // 125: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
+	22,  // 126: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
+	22,  // 127: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
+	102, // 128: netbank.journal.SetBankLimits.changes:type_name -> netbank.journal.BankLimit
+	74,  // 129: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
+	104, // 130: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
+	104, // 131: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
+	110, // 132: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
+	116, // 133: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
+	134, // [134:134] is the sub-list for method output_type
+	134, // [134:134] is the sub-list for method input_type
+	134, // [134:134] is the sub-list for extension type_name
+	134, // [134:134] is the sub-list for extension extendee
+	0,   // [0:134] is the sub-list for field type_name
 }
 
 func init() { file_journal_proto_init() }
@@ -11249,6 +11306,7 @@ func file_journal_proto_init() {
 		(*Command_LockPartner)(nil),
 		(*Command_PutCustomer)(nil),
 		(*Command_PutKey)(nil),
+		(*Command_KeepKey)(nil),
 		(*Command_CreatePayment)(nil),
 		(*Command_CancelPayment)(nil),
 		(*Command_Authorise)(nil),
@@ -11342,15 +11400,15 @@ func file_journal_proto_init() {
 		(*Command_SignInByPasskey)(nil),
 	}
 	file_journal_proto_msgTypes[5].OneofWrappers = []any{}
-	file_journal_proto_msgTypes[63].OneofWrappers = []any{}
-	file_journal_proto_msgTypes[91].OneofWrappers = []any{}
+	file_journal_proto_msgTypes[64].OneofWrappers = []any{}
+	file_journal_proto_msgTypes[92].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_journal_proto_rawDesc), len(file_journal_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   108,
+			NumMessages:   109,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -4116,6 +4116,7 @@ type Key struct {
 	Sealed        []byte                 `protobuf:"bytes,2,opt,name=sealed,proto3" json:"sealed,omitempty"`
 	CreatedMs     int64                  `protobuf:"varint,3,opt,name=created_ms,json=createdMs,proto3" json:"created_ms,omitempty"`
 	PerPartner    bool                   `protobuf:"varint,4,opt,name=per_partner,json=perPartner,proto3" json:"per_partner,omitempty"`
+	Kept          bool                   `protobuf:"varint,81,opt,name=kept,proto3" json:"kept,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4174,6 +4175,13 @@ func (x *Key) GetCreatedMs() int64 {
 func (x *Key) GetPerPartner() bool {
 	if x != nil {
 		return x.PerPartner
+	}
+	return false
+}
+
+func (x *Key) GetKept() bool {
+	if x != nil {
+		return x.Kept
 	}
 	return false
 }
@@ -5163,14 +5171,15 @@ const file_stream_proto_rawDesc = "" +
 	"\bsince_ms\x18\x01 \x01(\x03R\asinceMs\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\"\x1b\n" +
 	"\x05About\x12\x12\n" +
-	"\x04text\x18\x01 \x01(\fR\x04text\"m\n" +
+	"\x04text\x18\x01 \x01(\fR\x04text\"\x81\x01\n" +
 	"\x03Key\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x16\n" +
 	"\x06sealed\x18\x02 \x01(\fR\x06sealed\x12\x1d\n" +
 	"\n" +
 	"created_ms\x18\x03 \x01(\x03R\tcreatedMs\x12\x1f\n" +
 	"\vper_partner\x18\x04 \x01(\bR\n" +
-	"perPartner\"\xb5\x04\n" +
+	"perPartner\x12\x12\n" +
+	"\x04kept\x18Q \x01(\bR\x04kept\"\xb5\x04\n" +
 	"\aPartner\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\"\n" +

@@ -3534,6 +3534,18 @@ func (m *Key) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Kept {
+		i--
+		if m.Kept {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x5
+		i--
+		dAtA[i] = 0x88
+	}
 	if m.PerPartner {
 		i--
 		if m.PerPartner {
@@ -5674,6 +5686,9 @@ func (m *Key) SizeVT() (n int) {
 	}
 	if m.PerPartner {
 		n += 2
+	}
+	if m.Kept {
+		n += 3
 	}
 	n += len(m.unknownFields)
 	return n
@@ -15050,6 +15065,26 @@ func (m *Key) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.PerPartner = bool(v != 0)
+		case 81:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Kept", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Kept = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -2,12 +2,21 @@
 // button stays hidden, and the page offers the other ways.
 "use strict";
 (() => {
+  // The cookie tells the bank whether to offer passkeys in this browser.
+  const able = Boolean(window.PublicKeyCredential && navigator.credentials);
+  const secure = location.protocol === "https:";
+  const claim = `${secure ? "__Host-" : ""}netbank-webauthn=${Number(able)}`;
+  const claimed = () => document.cookie.split("; ").includes(claim);
+  const claimedBefore = claimed();
+  document.cookie = `${claim}; path=/; samesite=lax${secure ? "; secure" : ""}`;
+
   const form = document.querySelector("form[data-passkey]");
   if (!form) return;
   const part = (name) => document.querySelector(`[data-${name}]`);
-  if (!window.PublicKeyCredential || !navigator.credentials) {
+  if (!able) {
     const notice = part("unsupported"); // a page that asks for the password has none
-    if (notice) notice.classList.remove("late");
+    if (notice && !claimedBefore && claimed()) location.reload(); // the bank then leads with another way
+    else if (notice) notice.classList.remove("late");
     return;
   }
   const bytes = (text) => Uint8Array.from(atob(text.replace(/-/g, "+").replace(/_/g, "/")), (c) => c.charCodeAt(0));

@@ -151,6 +151,8 @@ func (i *inspector) walk() {
 	i.open(small)
 	i.choose()
 	i.pays()
+	i.look("settled-offer")
+	i.notNow()
 	paid := i.where() // before the page leads on, which it does while a busy machine looks at it
 	i.look("settled")
 	i.at("settled-stay", paid+"&stay=1")

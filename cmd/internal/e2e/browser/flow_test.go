@@ -47,6 +47,7 @@ func TestInABrowser(t *testing.T) {
 	part("PasskeyPaysWhatIsSeen_AndWhoIsNotRecognisedPaysByMessage", passkeyPays)
 	part("PasskeyOfAnotherOriginOrPayment_ACopyOfIt_ARemovedOne_AreRefusedWithWhatToDo", passkeyRefused)
 	part("OneTouchPays_AndAPasskeySignsInWithoutAPassword", oneTouch)
+	part("WithoutWebAuthnTheNextFactorLeads", withoutWebAuthn)
 	part("BackButtonToAPasskeyPageFindsItReady", backToPasskey)
 	t.Run("CodeByMessagePays_WithoutJavaScript", func(t *testing.T) { messagePays(visit(t, browser, lab, "en", false)) })
 	t.Run("SlowNetworkWithoutJavaScript", func(t *testing.T) { slowNetwork(visit(t, browser, lab, "en", false)) })
@@ -68,6 +69,7 @@ func fromTheShopAndBack(v *visitor, language string, javascript bool) {
 	v.choose()
 	v.pays()
 	if javascript {
+		v.notNow()
 		v.reads(map[string]string{"en": "back to the merchant in a few seconds", "zh-CN": "自动返回商户"}[language])
 	} else {
 		v.click("a.go") // and by the link
@@ -197,6 +199,7 @@ func wrongThenRightCode(v *visitor) {
 		v.t.Errorf("Tab leads from what was wrong to %q", name)
 	}
 	v.pays()
+	v.notNow()
 	if name, _ := v.focus(); name != "Stay on this page" {
 		v.t.Errorf("%q has the focus on a page that leaves within seconds, and not the way to stay", name)
 	}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/network"
-	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/cdproto/webauthn"
 	"github.com/chromedp/chromedp"
 
@@ -141,20 +140,15 @@ func oneTouch(v *visitor) {
 		}
 		return n
 	}
-	id, link := v.lab.simplePay(t)
+	_, link := v.lab.simplePay(t)
 	v.toCode(link)
 	v.pays()
-	v.open(link + "&calm=1") // the result stays
-	v.click(".offer a")
-	v.click(ask)
-	v.sendCode("通行密钥")
-	v.click(`form[action*="/factors/code"] button`)
-	v.sees(".done")
-	v.sees(`.back a[href*="paymentId=` + id + `"]`)
+	v.acceptsOffer()
+	v.open(v.host() + "/factors")
 	v.click(`form[action="/sign-out"] button`)
 	v.reads("You are signed out")
 
-	id, link = v.lab.pay(t, "CNY", dear, "Demo Shop 示例商店", "Lamps", 15*time.Minute)
+	id, link := v.lab.pay(t, "CNY", dear, "Demo Shop 示例商店", "Lamps", 15*time.Minute)
 	v.open(link)
 	v.sees(".reserved-text")
 	v.reads("CNY\u00a01,280.00")
@@ -371,12 +365,12 @@ func (i *inspector) factors() {
 	i.sees("[data-failed]")
 	i.look("passkey-failed")
 	i.at("passkey-refused", address+"&why=passkey-gone")
-	none := call(i.visitor, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: "delete window.PublicKeyCredential"}).Identifier
+	restore := i.losesWebAuthn()
 	i.open(address)
-	i.sees("[data-unsupported]")
-	i.offersNoPasskey()
-	i.look("passkey-unsupported")
-	call(i.visitor, page.RemoveScriptToEvaluateOnNewDocument, page.RemoveScriptToEvaluateOnNewDocumentParams{Identifier: none})
+	i.sees(`form[action*="/message"] button`)
+	i.look("no-webauthn")
+	i.at("factors-no-webauthn", i.host()+"/factors")
+	restore()
 	i.run(chromedp.Navigate(i.host() + "/factors"))
 	i.sees("h1")
 }

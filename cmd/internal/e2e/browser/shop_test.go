@@ -62,6 +62,7 @@ func oneClickJourney(v *visitor, language string) {
 	shop.sees(".reserved-text")
 	shop.choose()
 	shop.pays()
+	shop.notNow()
 	shop.goesOn()
 	shop.sees(`#outcome[data-status="ACSC"]`)
 	shop.click(".refund button")

@@ -1,0 +1,68 @@
+package browser
+
+import (
+	"strings"
+
+	"github.com/chromedp/cdproto/page"
+	"github.com/chromedp/chromedp"
+)
+
+// notNow declines the receipt's offer of a passkey, and sees the receipt that returns to the merchant.
+func (v *visitor) notNow() {
+	v.t.Helper()
+	v.click(".offer a")
+	v.sees(`.hint a[href*="stay=1"]`)
+}
+
+// losesWebAuthn takes the API from the next pages, until the result is called.
+func (v *visitor) losesWebAuthn() (restore func()) {
+	added := call(v, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: "delete window.PublicKeyCredential"})
+	return func() {
+		call(v, page.RemoveScriptToEvaluateOnNewDocument, page.RemoveScriptToEvaluateOnNewDocumentParams{Identifier: added.Identifier})
+		evaluate[string](v, `document.cookie = "netbank-webauthn=1; path=/"`)
+	}
+}
+
+// acceptsOffer adds a passkey from the receipt that is open, without scrolling on a phone, and returns to the merchant.
+func (v *visitor) acceptsOffer() {
+	v.t.Helper()
+	v.run(chromedp.EmulateViewport(phoneWidth, phoneHeight, chromedp.EmulateMobile))
+	v.taps = 0
+	v.tap(".offer button")
+	v.typesInto("code", v.lab.message(v.t, v.who, "通行密钥"))
+	v.tap(`form[action*="/factors/code"] button`)
+	v.sees(".done")
+	v.returns("")
+	if v.t.Logf("a passkey takes %d taps and the code", v.taps); v.taps > 3 {
+		v.t.Error("at most 3 are allowed")
+	}
+}
+
+// withoutWebAuthn pays with the next factor, in a browser that the customer's passkey has once made known.
+func withoutWebAuthn(v *visitor) {
+	v.authenticator()
+	id, link := v.lab.simplePay(v.t)
+	v.open(link)
+	v.signIn()
+	v.enrol()
+	v.click("form.inline button")
+	v.reads("You are signed out")
+	v.losesWebAuthn()
+	quiet := func(selector string) {
+		v.t.Helper()
+		v.sees(selector)
+		if evaluate[bool](v, `document.querySelector(".alert, [data-passkey]") !== null`) || strings.Contains(v.text(), "passkey") {
+			v.t.Errorf("%s shows an error or a passkey:\n%s", v.where(), v.text())
+		}
+	}
+	v.open(link) // the page for one touch makes way by itself
+	quiet("#password")
+	v.signIn()
+	v.account()
+	quiet("#code")
+	v.pays()
+	quiet(`.hint a[href*="stay=1"]`)
+	if status := v.lab.status(v.t, id); status != "ACSC" {
+		v.t.Fatalf("the payment is %s", status)
+	}
+}
