@@ -93,6 +93,9 @@ func (s *Store) Phone(session *Session) (string, error) {
 // a session of that epoch. The number is empty if there is none, or if the id has gone to another person since.
 func (s *Store) Contact(customer journal.CustomerID, epoch journal.Epoch) (phone, locale string, err error) {
 	c, err := s.customer(customer)
+	if errors.Is(err, ErrEnded) { // removed
+		return "", "", nil
+	}
 	if err != nil || len(c.PhoneSealed) == 0 {
 		return "", "", err
 	}

@@ -224,6 +224,9 @@ func TestSessionOfARemovedCustomerIsEnded(t *testing.T) {
 		delete(b.customers, anna)
 		time.Sleep(profileLifetime)
 		refused(t, s, in.Cookie, ErrEnded)
+		if phone, _, err := s.Contact(anna, in.Epoch); phone != "" || err != nil { // an error would hold up the notices after it
+			t.Errorf("Contact = %q, %v", phone, err)
+		}
 	})
 }
 

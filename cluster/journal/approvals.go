@@ -104,6 +104,10 @@ func subjectOfRequest(c *Command) string {
 	switch body := c.Body.(type) {
 	case *command.Command_RecoverCustomer:
 		return fmt.Sprint("customer ", body.RecoverCustomer.Customer)
+	case *command.Command_RemoveCustomer:
+		return fmt.Sprint("removal ", body.RemoveCustomer.Customer)
+	case *command.Command_AllowImport:
+		return "import " + string(body.AllowImport.File)
 	case *command.Command_AddOperator:
 		return "operator " + strings.ToLower(body.AddOperator.Name)
 	case *command.Command_SetApprovalRule:

@@ -28,7 +28,7 @@ func (l Lane) LockedUntil(now Millis) Millis {
 // customer.
 func (m *Machine) editAccess(customer uint64, out *Result) *accessRecord {
 	slot, ok := m.access.index[CustomerID(customer)]
-	if !ok {
+	if !ok || m.access.cells.at(slot).removed() {
 		out.Verdict = NotFound
 		return nil
 	}
@@ -209,13 +209,17 @@ func (m *Machine) factorPassed(c *command.FactorPassed, out *Result) {
 
 // putCustomer adds or replaces a customer's record. Locks, a block and used codes are kept, and so are a chosen password
 // and protected credentials, unless the command resets them or is about another person (see inherit).
-// KeyConflict means that another customer has one of the IBANs for another account number.
+// KeyConflict means that another customer has one of the IBANs for another account number, and Locked that the customer was removed.
 func (m *Machine) putCustomer(c *command.PutCustomer, out *Result) {
 	if m.limits.checkCustomer(c) != nil {
 		out.Verdict = BadCommand
 		return
 	}
 	id := CustomerID(c.Id)
+	if m.Removed(id) {
+		out.Verdict = Locked
+		return
+	}
 	if holder, ok := m.usernameHolder(c.Username); ok && holder != id {
 		out.Verdict = NotAllowed
 		return
@@ -229,6 +233,7 @@ func (m *Machine) putCustomer(c *command.PutCustomer, out *Result) {
 		out.Verdict = TooMany
 		return
 	}
+	known = known && !m.access.cells.at(slot).removed()
 	record := customerOf(c, m.version)
 	record.OldHash = c.OldHash && m.version >= VersionSignIn
 	record.Resets = resetsOf(c).only(m.compared(c))
@@ -254,8 +259,7 @@ func (m *Machine) putCustomer(c *command.PutCustomer, out *Result) {
 		m.countOldHash(old.OldHash, record.OldHash)
 		out.Access = m.access.cells.at(slot).access()
 	} else {
-		m.access.add(&accessRecord{id: id})
-		m.touchCustomer(PartAccess, id)
+		m.addAccess(id)
 		m.emitCustomer(id, "added")
 		m.countOldHash(false, record.OldHash)
 	}
@@ -563,16 +567,25 @@ func (m *Machine) hasAccount(id CustomerID, number, currency string) bool {
 	return false
 }
 
-// customer reads a customer's record for callers outside Apply.
-func (m *Machine) customer(id CustomerID) (c Customer, ok bool) {
-	if _, known := m.access.index[id]; !known {
+// record reads a customer's record without the factors and limits, also outside Apply. A removed customer has none.
+func (m *Machine) record(id CustomerID) (c Customer, ok bool) {
+	if slot, known := m.access.index[id]; !known || m.access.cells.at(slot).removed() {
 		return c, false
 	}
 	found, err := m.store.Get(appendCustomerKey(nil, id), func(value []byte) { c, ok = readCustomer(value) })
 	if err == nil && found && !ok {
 		err = errCustomer
 	}
-	if err == nil && ok {
+	if err != nil {
+		m.fail(err)
+	}
+	return c, ok && err == nil
+}
+
+// customer reads a customer's record for callers outside Apply.
+func (m *Machine) customer(id CustomerID) (c Customer, ok bool) {
+	var err error
+	if c, ok = m.record(id); ok {
 		whole := true
 		_, err = m.store.Get(appendFactorsKey(nil, id), func(value []byte) {
 			var f factors

@@ -79,6 +79,7 @@ type tables struct {
 	contradictionsOf   map[PaymentID][]int
 	closed             int // of the contradictions
 	blocked            int // customers
+	removed            int // customers, whose ids stay in access
 	oldHashes          int // customers who have one
 
 	members  *Membership // replaced as a whole
@@ -382,6 +383,8 @@ const (
 	keyExpress     = 'k' // + parent + end of an id: the beginning of the id of the express payment with that key
 	keyLost        = 'K' // + end of an id: the id of a payment that a restore has lost
 	keyMandate     = 'm' // + id: a mandate that has ended
+	keyAgreement   = 'G' // + id: empty value; a mandate that was imported, for good
+	keyImport      = 'R' // + link: a file of mandates that may be imported
 	keyLastBackup  = 'B' // when the last backup was sent
 	keyArchive     = 'A' // the journal's id, and where its archive is
 	keyMinute      = 'n' // + time: statistics of the whole bank
@@ -394,6 +397,7 @@ const (
 	keyHour        = 's' // + time + partner: statistics
 	keyTime        = 't' // + time + key: empty value; sorts the idempotency keys by time
 	keyUsername    = 'u' // + name: a customer's id
+	keyRemoved     = 'U' // + customer: empty value; imports of the id are refused
 	keyMandateDue  = 'x' // + time + id: empty value; a mandate to expire, or an ended one to drop, at that time
 )
 

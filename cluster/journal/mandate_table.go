@@ -25,7 +25,8 @@ type mandateState struct {
 	requests [StateReversing + 1]uint64 // payments of KindMandate, open or finished
 }
 
-// mandateRecord is a mandate without its texts: creditor's account, creditor's name and notification URI.
+// mandateRecord is a mandate without its texts: creditor's account, creditor's name, notification URI and, if it was imported,
+// the agreement's number.
 type mandateRecord struct {
 	id MandateID
 	Terms
@@ -110,13 +111,18 @@ func mandateTexts(text []byte) (account, name, uri []byte) {
 }
 
 func (r *mandateRecord) mandate(text []byte) Mandate {
-	account, name, uri := mandateTexts(text)
+	p := parser{rest: text}
+	account, name, uri := p.text(textBytesMax), p.text(textBytesMax), p.text(textBytesMax)
+	var agreement []byte
+	if len(p.rest) > 0 {
+		agreement = p.text(textBytesMax)
+	}
 	return Mandate{
 		ID: r.id, Partner: r.partner, Status: r.status, EndedBy: r.endedBy, Version: r.version, Terms: r.Terms,
 		Currency: string(r.currency[:]), CreditorAccount: string(account), CreditorName: string(name), NotificationURI: string(uri),
 		Created: r.created, Changed: r.changed, Consented: r.consented, Customer: r.customer, SessionEpoch: r.sessionEpoch,
 		DebtorAccount: string(r.debtor.chars[:r.debtor.length]), NoAccount: r.noAccount, LastUsed: r.lastUsed,
-		Activation: r.activation, Activated: r.activated,
+		Activation: r.activation, Activated: r.activated, Agreement: string(agreement),
 	}
 }
 

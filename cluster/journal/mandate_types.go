@@ -50,7 +50,7 @@ const (
 	ByNobody Party = iota // it has not ended, or has expired
 	ByCustomer
 	ByPartner
-	ByBank // an operator, a restore, or an import that gave the customer's id to another person
+	ByBank // an operator, a restore, the customer's removal, or an import that gave the customer's id to another person
 )
 
 func (p Party) String() string {
@@ -132,6 +132,8 @@ type Mandate struct {
 	LastUsed      Millis // when a debit was last granted; 0 if never
 	Activation    bool   // it comes into force only when the partner sends the consenting browser's code
 	Activated     Millis // when the partner did; 0 until then
+	// Agreement is the number of an imported mandate, to which the customer has consented elsewhere. Consented is then the time of the import.
+	Agreement string
 }
 
 // StatusAt returns the status at a moment. A mandate has expired when its last day is over, even before that is recorded.

@@ -239,7 +239,11 @@ const (
 	flagBlocked             // operators have blocked the online access; only together with flagEnded
 	// flagGuess and the bits above it count the failures in LaneOneTimeCode that were codes by message.
 	flagGuess
+	// flagsRemoved are all the flags of a customer who was removed. No count of failures reaches that bit.
+	flagsRemoved = 1<<7 | flagEnded
 )
+
+func (r *accessRecord) removed() bool { return r.flags == flagsRemoved }
 
 func newAccessTable() accessTable { return accessTable{index: make(map[CustomerID]uint32)} }
 

@@ -58,7 +58,7 @@ func (m *Machine) inherit(record, old *Customer, put *command.PutCustomer, slot 
 			return Exists
 		}
 		if old.ReplacedBy(put) {
-			return m.forgetPerson(slot)
+			return m.forgetPerson(slot, "replaced")
 		}
 	}
 	m.keepCredentials(record, old, put, slot)
@@ -67,7 +67,7 @@ func (m *Machine) inherit(record, old *Customer, put *command.PutCustomer, slot 
 
 // forgetPerson drops the session, the attempts, the factors, the sums, the limits and the mandates of the person who has
 // had an id. A block stays, because only an operator ends one. Payments that were authorised go on, from the accounts that they name.
-func (m *Machine) forgetPerson(slot uint32) Verdict {
+func (m *Machine) forgetPerson(slot uint32, event string) Verdict {
 	last := m.access.cells.at(slot).epoch | (epochsPerPerson - 1)
 	if last == math.MaxUint64 {
 		return TooMany
@@ -80,7 +80,7 @@ func (m *Machine) forgetPerson(slot uint32) Verdict {
 	m.keepOtherCodes(r.id, nil)
 	m.dailyLimits.dropAll(r.id)
 	m.touchCustomer(PartFactors, r.id)
-	m.emitCustomer(r.id, "replaced")
+	m.emitCustomer(r.id, event)
 	m.revokeAll(r.id)
 	return Done
 }

@@ -185,7 +185,7 @@ func (m *Machine) Counts() Counts {
 		Unresolved:            m.open.granted,
 		Outbox:                int(m.outbox),
 		Partners:              len(m.partners),
-		Customers:             m.access.len(),
+		Customers:             m.access.len() - m.removed,
 		BankLimits:            len(m.bankLimits),
 		OldHashes:             m.oldHashes,
 		Contradictions:        len(m.contradictions) - m.closed,

@@ -55,7 +55,7 @@ func (m *Machine) checkRecovery(c *command.RecoverCustomer) Verdict {
 		return BadCommand
 	}
 	switch access, known := m.Access(CustomerID(c.Customer)); {
-	case !known:
+	case !known || m.access.cells.at(m.access.index[CustomerID(c.Customer)]).removed():
 		return NotFound
 	case !access.Epoch.SamePerson(Epoch(c.SessionEpoch)):
 		return KeyConflict

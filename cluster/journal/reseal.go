@@ -89,7 +89,9 @@ func (m *Machine) Customers(after CustomerID, most int) (page []Customer) {
 			return false
 		}
 		c.ID = CustomerID(binary.BigEndian.Uint64(key[1:]))
-		page = append(page, c)
+		if c.Username != "" { // not removed
+			page = append(page, c)
+		}
 		return true
 	})
 	if err == nil && !whole {

@@ -349,9 +349,10 @@ func (t *tables) readAccess(p *parser) bool {
 	if n := t.access.cells.used; n > 0 {
 		last = t.access.cells.at(n).id
 	}
-	if p.bad || r.flags%flagGuess == flagBlocked || r.flags/flagGuess > r.failures[LaneOneTimeCode] || r.id <= last {
+	if p.bad || r.flags%flagGuess == flagBlocked || r.flags/flagGuess > r.failures[LaneOneTimeCode] && !r.removed() || r.id <= last {
 		return false
 	}
+	t.removed += int(bit(r.removed()))
 	if r.flags&flagBlocked != 0 {
 		t.blocked++
 	}

@@ -105,6 +105,8 @@ func restrictionIn(m *journal.Machine, c *journal.Command) (*journal.Command, Re
 		return block(body.Freeze.Customer, tailReason+"frozen by the customer", journal.FrozenBy)
 	case *command.Command_RecoverCustomer: // the thief's password is still in force
 		return block(body.RecoverCustomer.Customer, tailReason+"a recovery, which must be made again", tailOperator)
+	case *command.Command_RemoveCustomer:
+		return block(body.RemoveCustomer.Customer, tailReason+"a removal, which must be made again", tailOperator)
 	case *command.Command_DecideRequest:
 		for _, request := range m.Requests(m.Now()) {
 			if body.DecideRequest.Approve && request.Number == body.DecideRequest.Number {

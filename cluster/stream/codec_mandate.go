@@ -16,7 +16,7 @@ func PutMandate(m *journal.Mandate) *wire.Mandate {
 		Currency: m.Currency, CreditorAccount: m.CreditorAccount, CreditorName: m.CreditorName, NotificationUri: m.NotificationURI,
 		CreatedMs: int64(m.Created), ChangedMs: int64(m.Changed), ConsentedMs: int64(m.Consented), LastUsedMs: int64(m.LastUsed),
 		Customer: uint64(m.Customer), SessionEpoch: uint64(m.SessionEpoch), DebtorAccount: m.DebtorAccount, NoAccount: m.NoAccount,
-		Activation: m.Activation, ActivatedMs: int64(m.Activated),
+		Activation: m.Activation, ActivatedMs: int64(m.Activated), Agreement: m.Agreement,
 	}
 	for _, l := range m.Limits {
 		w.Limits = append(w.Limits, &wire.PeriodicLimit{Minor: l.Minor, Used: l.Used, Start: int32(l.Start), Calendar: l.Calendar})
@@ -39,7 +39,7 @@ func TakeMandate(w *wire.Mandate) (journal.Mandate, error) {
 		Currency: w.Currency, CreditorAccount: w.CreditorAccount, CreditorName: w.CreditorName, NotificationURI: w.NotificationUri,
 		Created: journal.Millis(w.CreatedMs), Changed: journal.Millis(w.ChangedMs), Consented: journal.Millis(w.ConsentedMs), LastUsed: journal.Millis(w.LastUsedMs),
 		Customer: journal.CustomerID(w.Customer), SessionEpoch: journal.Epoch(w.SessionEpoch), DebtorAccount: w.DebtorAccount, NoAccount: w.NoAccount,
-		Activation: w.Activation, Activated: journal.Millis(w.ActivatedMs),
+		Activation: w.Activation, Activated: journal.Millis(w.ActivatedMs), Agreement: w.Agreement,
 	}
 	for i, l := range w.Limits {
 		m.Limits[i] = journal.PeriodicLimit{Minor: l.GetMinor(), Used: l.GetUsed(), Start: journal.Day(l.GetStart()), Calendar: l.GetCalendar()}

@@ -137,7 +137,10 @@ func TestEveryCommandThatIsAdvisedIsOne(t *testing.T) {
 	filled := strings.NewReplacer("%d", "3", "NODE", "3", "%s", "workers", "--config /etc/netbank/", "--config ")
 	all := advice(t)
 	t.Chdir(t.TempDir())
-	for _, list := range []string{"partners.ndjson", "customers.ndjson", "customers.csv", "customers.xlsx", "pwned-passwords-sha1-ordered-by-hash.txt", "LIST"} {
+	for _, list := range []string{
+		"partners.ndjson", "customers.ndjson", "customers.csv", "customers.xlsx", "agreements.csv", "agreements.xlsx",
+		"pwned-passwords-sha1-ordered-by-hash.txt", "LIST", "FILE",
+	} {
 		if err := os.WriteFile(list, nil, 0o600); err != nil {
 			t.Fatal(err)
 		}

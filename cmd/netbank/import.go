@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/url"
 	"runtime/debug"
 	"slices"
@@ -15,8 +16,8 @@ import (
 	"netbank/frontend/record"
 )
 
-type importCommand struct {
-	operator
+// importFile has the flags of every import.
+type importFile struct {
 	File                 string `arg:"" optional:"" help:"CSV, TSV, xlsx, JSON or JSON lines, in UTF-8, UTF-16 or GB18030; - is standard input." type:"existingfile"`
 	Reason               string `help:"Reason, for the audit log. Do not include customer data."`
 	DryRun               bool   `help:"Check the file and count the records; change nothing."`
@@ -24,8 +25,13 @@ type importCommand struct {
 	Template             bool   `help:"Print a CSV file to start from."`
 	Sheet                string `help:"The sheet of a workbook. Default: the only one that has the header." placeholder:"NAME"`
 	IgnoreUnknownColumns bool   `help:"Also leave out an unknown column whose name resembles a known one, instead of refusing the file."`
-	PhoneRegion          string `help:"For customers: the country of telephone numbers without a country code, such as CN." placeholder:"COUNTRY"`
-	JSON                 bool   `name:"json" help:"Print JSON."`
+}
+
+type importCommand struct {
+	operator
+	importFile
+	PhoneRegion string `help:"For customers: the country of telephone numbers without a country code, such as CN." placeholder:"COUNTRY"`
+	JSON        bool   `name:"json" help:"Print JSON."`
 }
 
 // Help is what `netbank partners import --help` and `netbank customers import --help` say first.
@@ -58,15 +64,8 @@ func (i *importCommand) Run(ctx *kong.Context, t *terminal) error {
 	if kind == "partners" {
 		read, template = ops.ReadPartners, ops.PartnersTemplate
 	}
-	switch {
-	case i.Template == (i.File != ""):
-		return usage("name a file to import, or give --template alone to print one to start from")
-	case i.Template:
-		_, err := t.out.Write(template())
-		return err
-	}
-	file, err := t.open(i.File)
-	if err != nil {
+	file, err := i.openFile(t, template)
+	if file == nil {
 		return err
 	}
 	defer file.Close()
@@ -74,7 +73,7 @@ func (i *importCommand) Run(ctx *kong.Context, t *terminal) error {
 	if t.live {
 		fmt.Fprint(t.err, "reading the file")
 	}
-	batch, err := read(file, record.Options{Sheet: i.Sheet, IgnoreUnknown: i.IgnoreUnknownColumns})
+	batch, err := read(file, i.options())
 	if t.live {
 		fmt.Fprint(t.err, "\r\x1b[K")
 	}
@@ -94,7 +93,23 @@ func (i *importCommand) Run(ctx *kong.Context, t *terminal) error {
 	return i.print(t, &result, dry)
 }
 
-func (i *importCommand) unreadable(err error) error {
+// openFile returns the file, or nil after an error or after it has printed the template.
+func (i *importFile) openFile(t *terminal, template func() []byte) (io.ReadCloser, error) {
+	switch {
+	case i.Template == (i.File != ""):
+		return nil, usage("name a file to import, or give --template alone to print one to start from")
+	case i.Template:
+		_, err := t.out.Write(template())
+		return nil, err
+	}
+	return t.open(i.File)
+}
+
+func (i *importFile) options() record.Options {
+	return record.Options{Sheet: i.Sheet, IgnoreUnknown: i.IgnoreUnknownColumns}
+}
+
+func (i *importFile) unreadable(err error) error {
 	name, flag := i.File, ""
 	if name == "-" {
 		name = "standard input"

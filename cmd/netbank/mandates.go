@@ -14,6 +14,7 @@ type mandatesCommand struct {
 	List   mandatesList   `cmd:"" help:"List a customer's mandates that are in force or await activation."`
 	Show   mandatesShow   `cmd:"" help:"Show a mandate's terms, what is left of its limits, and who has ended it."`
 	Revoke mandatesRevoke `cmd:"" help:"End a mandate at once, for good."`
+	Import mandatesImport `cmd:"" help:"Put agreements that customers have signed elsewhere into force, from a file: CSV, xlsx or JSON."`
 }
 
 // Help is what `netbank mandates --help` says first.
@@ -22,6 +23,7 @@ func (*mandatesCommand) Help() string {
   netbank mandates list wang
   netbank mandates show 019ab0c4-5b7e-7c3a-9d2f-0123456789ab
   netbank mandates revoke 019ab0c4-5b7e-7c3a-9d2f-0123456789ab --reason "the customer called, ticket 4711"
+  netbank mandates import agreements.csv --dry-run
 
 With a mandate, a customer lets a partner debit one account, within limits, without signing in. Any node can be asked, and logs the look-up. To stop
 all debits of a customer for a while and keep the mandates, use "netbank customers block".`

@@ -192,7 +192,11 @@ func (o *operator) call(method, path string, body io.Reader) ([]byte, error) {
 }
 
 func (o *operator) ask(ctx context.Context, method, path string, body io.Reader) ([]byte, error) {
-	resp, err := o.send(ctx, method, path, body)
+	return successOf(o.send(ctx, method, path, body))
+}
+
+// successOf returns the body of an answer with the status 200, and otherwise an error.
+func successOf(resp *http.Response, err error) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}

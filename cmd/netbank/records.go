@@ -20,6 +20,9 @@ type customers struct {
 
 	Block   block   `cmd:"" help:"Block a customer's online access at once, for example because the password was stolen."`
 	Unblock unblock `cmd:"" help:"End the block of a customer's online access."`
+
+	Remove  customerRemove  `cmd:"" help:"End a customer's session and mandates, and erase the customer's data."`
+	Readmit customerReadmit `cmd:"" help:"Let an import use the id of a removed customer again."`
 }
 
 // reasonQuery returns the query string with the reason.

@@ -1250,6 +1250,7 @@ components:
           maxItems: 3
           items: {$ref: '#/components/schemas/LimitState'}
         activation: {type: string, const: code, description: Only if the request or the bank asks for it.}
+        agreement: {type: string, maxLength: 64, description: Only if the bank has imported the mandate. It is the number of the agreement that the customer signed elsewhere; authorisedAt is then the time of the import.}
         authorisedAt: {$ref: '#/components/schemas/Time'}
         createdAt: {$ref: '#/components/schemas/Time'}
         changedAt: {$ref: '#/components/schemas/Time'}

@@ -573,6 +573,34 @@ paths:
       parameters: [{$ref: '#/components/parameters/DryRun'}]
       requestBody: *decision
       responses: *decided
+  /api/v1/mandate-imports:
+    post:
+      operationId: allowMandateImport
+      summary: Allow the pages of one file of agreements to be imported for 24 hours.
+      description: It waits for a second operator while approval is on. For a file that is allowed already, it changes nothing. netbank mandates import makes this call and the next.
+      parameters: [{$ref: '#/components/parameters/DryRun'}]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/MandateImportRequest'}}}}
+      responses:
+        '200': {description: "Done, or waiting for approval; with dryRun, what would happen.", content: {application/json: {schema: {$ref: '#/components/schemas/Change'}}}}
+        '400': {$ref: '#/components/responses/Invalid'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '409': {$ref: '#/components/responses/Refused'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+  /api/v1/mandate-imports/pages:
+    post:
+      operationId: importMandates
+      summary: Import the next page of an allowed file, or its first page again; with dryRun, check any page.
+      description: A page that does not lead to the digest of the file is refused. An agreement that cannot be imported does not stop the others.
+      parameters: [{$ref: '#/components/parameters/DryRun'}]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/MandatePage'}}}}
+      responses:
+        '200': {description: "How each agreement stands.", content: {application/json: {schema: {$ref: '#/components/schemas/ImportedMandates'}}}}
+        '400': {$ref: '#/components/responses/Invalid'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '409': {$ref: '#/components/responses/Refused'}
+        '503': {$ref: '#/components/responses/Unavailable'}
   /api/v1/mandates/{mandate}:
     parameters: &mandate [{name: mandate, in: path, required: true, description: "The mandate's ID.", schema: {type: string, maxLength: 36}}]
     get:
@@ -1045,6 +1073,39 @@ paths:
         '404': {$ref: '#/components/responses/NotFound'}
         '409': {$ref: '#/components/responses/Refused'}
         '503': {$ref: '#/components/responses/Unavailable'}
+  /api/v1/customers/{name}/remove:
+    parameters:
+      - {name: name, in: path, required: true, description: "User name of the customer; or id, a space and the customer's number.", schema: {type: string, maxLength: 512}}
+    post:
+      operationId: removeCustomer
+      summary: End a customer's session and mandates, erase the record, and refuse imports of the id.
+      description: It waits for a second operator while approval is on. The effect says what is kept, and for how long.
+      parameters: [{$ref: '#/components/parameters/DryRun'}]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/CustomerRequest'}}}}
+      responses:
+        '200': {description: "Done, or waiting for approval; with dryRun, what would happen.", content: {application/json: {schema: {$ref: '#/components/schemas/Change'}}}}
+        '400': {$ref: '#/components/responses/Invalid'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Refused'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+  /api/v1/customers/{name}/readmit:
+    parameters:
+      - {name: name, in: path, required: true, description: "id, a space and the removed customer's number.", schema: {type: string, maxLength: 512}}
+    post:
+      operationId: readmitCustomer
+      summary: Let an import use the id of a removed customer again.
+      description: It brings nothing back by itself.
+      parameters: [{$ref: '#/components/parameters/DryRun'}]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/CustomerRequest'}}}}
+      responses:
+        '200': {description: "Done; with dryRun, what would happen.", content: {application/json: {schema: {$ref: '#/components/schemas/Change'}}}}
+        '400': {$ref: '#/components/responses/Invalid'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '503': {$ref: '#/components/responses/Unavailable'}
   /api/v1/customers/{name}/block:
     parameters:
       - {name: name, in: path, required: true, description: "User name of the customer; or id, a space and the customer's number.", schema: {type: string, maxLength: 512}}
@@ -1368,7 +1429,7 @@ components:
       additionalProperties: false
       required: [verb, dryRun, effect]
       properties:
-        verb: {type: string, enum: [operator-add, operator-remove, approval-on, approval-off, request-approve, request-reject, token, remove, promote, drain, undrain, lead, rotate-authority, scale-workers, scale-level, scale-approve, policy, limits, reset-factors, close-disagreement, release-hold, block, unblock, recover, lock-partner, unlock-partner, resolve, resolve-approve, revoke-mandate, retention, plan-put, plan-delete, plan-activate, plan-approve, plan-deactivate, campaign-grant, campaign-cancel, resend-webhook, resume-webhooks]}
+        verb: {type: string, enum: [operator-add, operator-remove, approval-on, approval-off, request-approve, request-reject, token, remove, promote, drain, undrain, lead, rotate-authority, scale-workers, scale-level, scale-approve, policy, limits, reset-factors, close-disagreement, release-hold, block, unblock, recover, lock-partner, unlock-partner, resolve, resolve-approve, revoke-mandate, import-mandates, remove-customer, readmit-customer, retention, plan-put, plan-delete, plan-activate, plan-approve, plan-deactivate, campaign-grant, campaign-cancel, resend-webhook, resume-webhooks]}
         dryRun: {type: boolean}
         effect: {type: array, items: {type: string}, description: "What happens, in sentences."}
         recovery:
@@ -1932,6 +1993,7 @@ components:
         utcOffsetSeconds: {type: integer}
         createdMs: {type: integer}
         consentedMs: {type: integer}
+        agreement: {type: string, description: "The number of an imported mandate, to which the customer has consented elsewhere. consentedMs is then the time of the import."}
         activation: {type: boolean, description: "It is in force only once the partner has activated it."}
         activatedMs: {type: integer}
         lastUsedMs: {type: integer, description: "When a debit was last granted."}
@@ -2080,6 +2142,47 @@ components:
               from: {type: integer}
               to: {type: integer}
               until: {type: string, format: date-time}
+    ImportLink:
+      type: object
+      description: A page and all pages after it, as journal.ImportLink computes it. After the last page, count and digest are all zeros.
+      additionalProperties: false
+      required: [count, digest]
+      properties:
+        count: {type: integer, minimum: 0}
+        digest: {type: string, pattern: '^[0-9a-f]{64}$'}
+    MandateImportRequest:
+      type: object
+      additionalProperties: false
+      required: [file, reason]
+      properties:
+        file: {$ref: '#/components/schemas/ImportLink'}
+        reason: {$ref: '#/components/schemas/Reason'}
+    MandatePage:
+      type: object
+      additionalProperties: false
+      required: [file, lines, rest]
+      properties:
+        file: {$ref: '#/components/schemas/ImportLink'}
+        lines: {type: array, maxItems: 256, items: {type: object, description: "An agreement, with the fields in imports.md."}}
+        rest: {$ref: '#/components/schemas/ImportLink'}
+    ImportedMandates:
+      type: object
+      additionalProperties: false
+      required: [lines]
+      properties:
+        lines:
+          type: array
+          items:
+            type: object
+            additionalProperties: false
+            required: [agreement, partner]
+            properties:
+              agreement: {type: string}
+              partner: {type: integer}
+              mandateId: {type: string, format: uuid}
+              status: {type: string, enum: [new, in-force, ended], description: "new only in a dry run."}
+              error: {type: string, description: "Why it is rejected. Then there is no mandateId and no status."}
+              blocked: {type: boolean, description: "Its customer is blocked or frozen."}
     Imported:
       type: object
       additionalProperties: false

@@ -94,6 +94,9 @@ func (c *Pages) standing(q *request, m *journal.Mandate, now journal.Millis) []w
 	var rows []web.Row
 	add := func(term, text string) { rows = append(rows, web.Row{Term: c.text(q, term), Text: text}) }
 	add("partner", partnerName(c.partners, m.Partner))
+	if m.Agreement != "" {
+		add("terms-agreement", c.text(q, "terms-elsewhere", "Number", m.Agreement))
+	}
 	if m.AwaitsActivation() {
 		add("terms-state", c.text(q, "terms-inactive"))
 	}

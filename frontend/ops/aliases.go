@@ -66,6 +66,10 @@ type (
 	Lock                  = api.Lock
 	Mandate               = api.Mandate
 	Mandates              = api.Mandates
+	MandateImportRequest  = api.MandateImportRequest
+	MandatePage           = api.MandatePage
+	ImportedMandate       = api.ImportedMandate
+	ImportedMandates      = api.ImportedMandates
 	Match                 = api.Match
 	Members               = api.Members
 	Missing               = api.Missing

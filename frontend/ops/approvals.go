@@ -138,6 +138,12 @@ func (p *port) decideRequest(approve bool) http.HandlerFunc {
 					if c := q.Command.GetSetBankLimits(); approve && c != nil {
 						more, err = p.approveLimits(r.Context(), c)
 					}
+					if c := q.Command.GetRemoveCustomer(); approve && c != nil {
+						more, err = p.approveRemoval(c)
+					}
+					if approve && q.Command.GetAllowImport() != nil {
+						more = sentences{phrase.New("effect.import-mandates"), phrase.Warning(phrase.New("effect.import-compare"))}
+					}
 					return append(sentences{phrase.New(effect, "number", number, "what", what, "operator", q.Operator, "reason", q.Reason)}, more...), err
 				}
 				return nil, api.NotFound("problem.request-unknown", "value", api.Quote(r.PathValue("request")))

@@ -22,6 +22,8 @@ func (p *port) customerRoutes() []route {
 		{pattern: "GET /api/v1/customers/{name}/mandates", handle: p.customerMandates, token: true},
 		{pattern: "POST /api/v1/customers/{name}/recover", handle: p.recoverCustomer, token: true},
 		{pattern: "POST /api/v1/customers/{name}/reset-factors", handle: p.resetFactors, token: true},
+		{pattern: "POST /api/v1/customers/{name}/remove", handle: p.removeCustomer, token: true},
+		{pattern: "POST /api/v1/customers/{name}/readmit", handle: p.readmit, token: true},
 		{
 			pattern: "POST /api/v1/customers/{name}/block", handle: p.block, token: true, staff: true,
 			form: &console.Form{Name: "block", Page: "/support", Fields: []string{"username"}, Command: "customers block", Danger: true},
@@ -59,6 +61,9 @@ func (p *port) findCustomer(name string) (customer journal.Customer, err error) 
 		id, wrong := strconv.ParseUint(number, 10, 64)
 		if finder, finds := p.Bank.(CustomerFinder); finds && wrong == nil {
 			customer, ok, err = finder.CustomerByID(journal.CustomerID(id))
+		}
+		if removed, _ := p.importer.Removed(journal.CustomerID(id)); removed {
+			missing = api.NotFound("problem.customer-removed", "number", id)
 		}
 	} else {
 		customer, ok, err = p.Bank.Customer(name)

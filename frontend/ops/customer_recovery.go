@@ -160,8 +160,7 @@ func (p *port) previewRecovery(c *command.RecoverCustomer, customer *journal.Cus
 		if keeps(c.KeepMandates, m.ID) {
 			effect = append(effect, mandateStays(&m))
 		} else if list {
-			effect = append(effect, phrase.New("effect.mandate-revoked",
-				"mandate", m.ID, "payee", m.Payee, "partner", m.Partner, "time", time.UnixMilli(m.Consented)))
+			effect = append(effect, mandateRevoked(&m))
 		}
 	}
 	effect = append(append(effect, phrase.New("effect.recover-later")), p.previewFactors(c, customer)...)
@@ -205,6 +204,10 @@ func (p *port) previewFactors(c *command.RecoverCustomer, customer *journal.Cust
 		return append(effect, phrase.New("effect.phone-told", "digits", ending(customer.PhoneSealed)))
 	}
 	return append(effect, phrase.New("effect.nobody-told"))
+}
+
+func mandateRevoked(m *Mandate) *phrase.Phrase {
+	return phrase.New("effect.mandate-revoked", "mandate", m.ID, "payee", m.Payee, "partner", m.Partner, "time", time.UnixMilli(m.Consented))
 }
 
 func mandateStays(m *Mandate) *phrase.Phrase {

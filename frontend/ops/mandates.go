@@ -29,7 +29,7 @@ func mandateOf(m *journal.Mandate, now journal.Millis) Mandate {
 		EndedBy: m.EndedBy.String(), Payee: m.CreditorName, Currency: m.Currency, DebitMaxMinor: m.DebitMax, Limits: []PeriodicLimit{},
 		ValidFrom: dayText(m.ValidFrom), FirstDay: dayText(m.FirstDay), ValidTo: m.ValidTo.String(), UTCOffsetSeconds: int32(m.Offset),
 		Created: int64(m.Created), Consented: int64(m.Consented), LastUsed: int64(m.LastUsed), AccountRemoved: m.NoAccount,
-		Activation: m.Activation, Activated: int64(m.Activated),
+		Activation: m.Activation, Activated: int64(m.Activated), Agreement: m.Agreement,
 	}
 	switch {
 	case m.AwaitsActivation():

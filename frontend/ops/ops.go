@@ -116,6 +116,9 @@ type Config struct {
 	Checked func()
 	// ArchiveStatus returns what this node knows of the archive; it may be nil, or return nil.
 	ArchiveStatus func() *ArchiveStatus
+	// ArchiveKeep is how long the archive may keep a record that has left the journal; 0: there is no archive. EventsKeep is the
+	// longest time for which an event is kept. Both are only told to operators.
+	ArchiveKeep, EventsKeep time.Duration
 	// Advice returns what else needs the attention of this node's operators; nil: nothing.
 	Advice func() []string
 	// LeaderAdvice is like Advice, for what the leader knows about the whole cluster. The status of every node repeats it.
@@ -210,6 +213,8 @@ func (p *port) routes() []route {
 			{pattern: "GET /api/v1/statements/{date}", handle: p.statement, token: true, local: !p.worker(), long: true},
 			{pattern: "GET /api/v1/mandates/{mandate}", handle: p.mandate, token: true},
 			{pattern: "POST /api/v1/mandates/{mandate}/revoke", handle: p.revokeMandate, token: true},
+			{pattern: "POST /api/v1/mandate-imports", handle: p.allowImport, token: true},
+			{pattern: "POST /api/v1/mandate-imports/pages", handle: p.importPage, token: true},
 			{pattern: "GET /api/v1/reconciliation", handle: p.reconciliationBasis, token: true},
 			{pattern: "POST /api/v1/reconciliation", handle: p.reconcile, token: true},
 			{pattern: "GET /api/v1/disagreements", handle: p.disagreements, token: true},

@@ -191,6 +191,9 @@ func (a *API) appendMandate(b []byte, m *journal.Mandate) []byte {
 		}
 	}
 	b[len(b)-1] = ']' // there is always a daily limit
+	if m.Agreement != "" {
+		b = appendJSON(append(b, `,"agreement":`...), m.Agreement)
+	}
 	authorised := m.Consented
 	if m.Activation {
 		b, authorised = append(b, `,"activation":"`+activationByCode+`"`...), m.Activated

@@ -25,6 +25,7 @@ type Comparison struct {
 	// Identify returns a record's identity. It is told whether that is one row of a table, which an error rejects.
 	Identify func(record []byte, row bool) (Identity, error)
 	// Holder and Unique name those fields of Identity in messages; Alias and Meaning the keys and values of its Aliases.
+	// Without a Holder, the file has no ids: Identify numbers the records, and messages do not speak of ids.
 	Holder, Unique, Alias, Meaning string
 }
 
@@ -121,7 +122,10 @@ func (b *Batch) join(record, row *entry, c Comparison) {
 }
 
 func conflict(what string, other Place, differs string) error {
-	return fmt.Errorf("%s is also on %v, with another %s; neither is imported, so correct one of them", what, other, differs)
+	if differs != "" {
+		differs = ", with another " + differs
+	}
+	return fmt.Errorf("%s is also on %v%s; neither is imported, so correct one of them", what, other, differs)
 }
 
 // compare finds the records that share an id or a unique value.
@@ -146,8 +150,12 @@ func (b *Batch) compare(c Comparison, rows bool) error {
 	if b.Warnings = append(b.Warnings, repeated.Texts()...); repeated.Count > 1 {
 		b.Warnings = append(b.Warnings, fmt.Sprintf("%d ids in all are repeated; the last record of each counts", repeated.Count))
 	}
+	differs := "id"
+	if c.Holder == "" {
+		differs = ""
+	}
 	err = b.groups(index, func(e *entry) []string { return e.Unique }, func(_ string, group entries) error {
-		_, _, _, err := b.rejectUnlessSame(group, id, "the "+c.Unique, "id")
+		_, _, _, err := b.rejectUnlessSame(group, id, "the "+c.Unique, differs)
 		return err
 	})
 	if err != nil || b.aliases == 0 {

@@ -6,11 +6,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"reflect"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // Rules say about the columns of a table what the JSON fields do not. They call a field by its path, such as
@@ -19,6 +21,7 @@ type Rules struct {
 	Required []string          // a line that has these columns is the header
 	Names    map[string]Column // the usual name of a column, and others, besides that of its field
 	Decimal  []string          // texts that are numbers, which may have a decimal comma
+	Dates    []string          // texts that are days, which a workbook may have as date cells
 	Secret   []string          // taken character by character, or refused
 }
 
@@ -37,6 +40,7 @@ type field struct {
 	of     reflect.Type
 	secret bool
 	number bool
+	date   bool
 }
 
 // LayoutOf derives the layout from the JSON fields of a struct.
@@ -61,6 +65,7 @@ func (l *Layout) add(record reflect.Type, list string, rules *Rules) {
 		}
 		path := strings.TrimPrefix(list+"."+f.name, ".")
 		f.Column, f.secret = slices.Concat(rules.Names[path], Column{f.name}), slices.Contains(rules.Secret, path)
+		f.date = slices.Contains(rules.Dates, path)
 		if f.number = slices.Contains(rules.Decimal, path); list != "" {
 			f.Column = append(f.Column, path, strings.TrimSuffix(list, "s")+f.name)
 		} else if f.of.Kind() == reflect.Slice {
@@ -141,6 +146,8 @@ func (f *field) value(cell string, kind cellKind) ([]byte, error) {
 		return nil, nil
 	case isFormula:
 		text = inner
+	case kind == dateCell && f.date:
+		text = dateOf(text)
 	case kind == dateCell:
 		return nil, errors.New("is a date cell, which has no time zone and may have been another text; format the column as text, and enter the value again")
 	case kind == distortedCell && !f.number && !reflect.Zero(f.of).CanFloat(): // an amount or a share is the same in any format
@@ -182,6 +189,16 @@ func (f *field) value(cell string, kind cellKind) ([]byte, error) {
 		return nil, fmt.Errorf("cannot be read; write it as in JSON: %s", spelling(f.of))
 	}
 	return compact.Bytes(), nil
+}
+
+// dateOf writes the number in a date cell as YYYY-MM-DD, with the time of day if it has one.
+func dateOf(serial string) string {
+	days, err := strconv.ParseFloat(serial, 64)
+	if err != nil || !(days > 60 && days < 3e6) { // spreadsheets count a 29 February 1900, and end with the year 9999
+		return serial
+	}
+	at := time.Date(1899, time.December, 30+int(days), 0, 0, int(math.Round(math.Mod(days, 1)*24*60*60)), 0, time.UTC)
+	return strings.TrimSuffix(at.Format(time.DateTime), " 00:00:00")
 }
 
 func truthOf(word string) ([]byte, error) {

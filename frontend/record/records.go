@@ -100,7 +100,7 @@ func (r *Records) nextRow() (Record, error) {
 		if value == nil {
 			continue
 		}
-		if kind == numberCell && value[0] == '"' && !r.numbers[n] && !f.number {
+		if kind == numberCell && value[0] == '"' && !r.numbers[n] && !f.number && !f.date {
 			r.numbers[n] = true
 			r.table.warn("line %d: the column %s has number cells, from which spreadsheets drop leading zeros; if its values may begin with 0, format it as text and enter them again", row.line, f.Column[0])
 		}

@@ -13,6 +13,8 @@ import (
 const (
 	// sheetColumns is how many columns a sheet can have.
 	sheetColumns = 1 << 14
+	// daysBefore1904 is the difference between the two ways in which workbooks count dates.
+	daysBefore1904 = 1462
 	// ExactDigits is how many digits of a number spreadsheets keep.
 	ExactDigits = 15
 )
@@ -188,5 +190,9 @@ func (s *sheet) cell(start xml.StartElement) (string, cellKind, error) {
 		return format.showText(value), textCell, nil
 	}
 	text, shown := format.show(value)
+	if shown == dateCell && s.from1904 {
+		days, _ := strconv.ParseFloat(strings.TrimSpace(text), 64)
+		text = strconv.FormatFloat(days+daysBefore1904, 'f', -1, 64)
+	}
 	return text, shown, nil
 }

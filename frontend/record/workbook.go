@@ -35,6 +35,7 @@ type workbook struct {
 	ends    []uint32       // of each in texts
 
 	uncalculated bool // its writer has left the formulas to the spreadsheet
+	from1904     bool // its dates count from 1904 instead of 1900
 }
 
 type sheetName struct {
@@ -76,6 +77,9 @@ func openWorkbook(content *io.SectionReader) (*workbook, error) {
 		Calc    struct {
 			OnLoad string `xml:"fullCalcOnLoad,attr"`
 		} `xml:"calcPr"`
+		Properties struct {
+			From1904 string `xml:"date1904,attr"`
+		} `xml:"workbookPr"`
 	}
 	if err := w.decode(main, &book); err != nil {
 		return nil, err
@@ -88,6 +92,7 @@ func openWorkbook(content *io.SectionReader) (*workbook, error) {
 		return nil, err
 	}
 	w.uncalculated, _ = strconv.ParseBool(book.Calc.OnLoad)
+	w.from1904, _ = strconv.ParseBool(book.Properties.From1904)
 	for _, sheet := range book.Sheets {
 		if sheet.path = paths[sheet.ID]; sheet.path != "" { // not a chart
 			w.sheets = append(w.sheets, sheet)

@@ -658,6 +658,8 @@ type Command struct {
 	//	*Command_CloseContradictions
 	//	*Command_BlockCustomer
 	//	*Command_RecoverCustomer
+	//	*Command_RemoveCustomer
+	//	*Command_ReadmitCustomer
 	//	*Command_Reseal
 	//	*Command_RecordAnswer
 	//	*Command_Recheck
@@ -671,6 +673,8 @@ type Command struct {
 	//	*Command_CreateMandate
 	//	*Command_ConsentMandate
 	//	*Command_ActivateMandate
+	//	*Command_AllowImport
+	//	*Command_ImportMandates
 	//	*Command_RevokeMandate
 	//	*Command_ExpireMandates
 	//	*Command_Express
@@ -1283,6 +1287,24 @@ func (x *Command) GetRecoverCustomer() *RecoverCustomer {
 	return nil
 }
 
+func (x *Command) GetRemoveCustomer() *RemoveCustomer {
+	if x != nil {
+		if x, ok := x.Body.(*Command_RemoveCustomer); ok {
+			return x.RemoveCustomer
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetReadmitCustomer() *ReadmitCustomer {
+	if x != nil {
+		if x, ok := x.Body.(*Command_ReadmitCustomer); ok {
+			return x.ReadmitCustomer
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetReseal() *Reseal {
 	if x != nil {
 		if x, ok := x.Body.(*Command_Reseal); ok {
@@ -1395,6 +1417,24 @@ func (x *Command) GetActivateMandate() *ActivateMandate {
 	if x != nil {
 		if x, ok := x.Body.(*Command_ActivateMandate); ok {
 			return x.ActivateMandate
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetAllowImport() *AllowImport {
+	if x != nil {
+		if x, ok := x.Body.(*Command_AllowImport); ok {
+			return x.AllowImport
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetImportMandates() *ImportMandates {
+	if x != nil {
+		if x, ok := x.Body.(*Command_ImportMandates); ok {
+			return x.ImportMandates
 		}
 	}
 	return nil
@@ -1851,6 +1891,14 @@ type Command_RecoverCustomer struct {
 	RecoverCustomer *RecoverCustomer `protobuf:"bytes,145,opt,name=recover_customer,json=recoverCustomer,proto3,oneof"`
 }
 
+type Command_RemoveCustomer struct {
+	RemoveCustomer *RemoveCustomer `protobuf:"bytes,213,opt,name=remove_customer,json=removeCustomer,proto3,oneof"`
+}
+
+type Command_ReadmitCustomer struct {
+	ReadmitCustomer *ReadmitCustomer `protobuf:"bytes,214,opt,name=readmit_customer,json=readmitCustomer,proto3,oneof"`
+}
+
 type Command_Reseal struct {
 	Reseal *Reseal `protobuf:"bytes,82,opt,name=reseal,proto3,oneof"`
 }
@@ -1901,6 +1949,14 @@ type Command_ConsentMandate struct {
 
 type Command_ActivateMandate struct {
 	ActivateMandate *ActivateMandate `protobuf:"bytes,140,opt,name=activate_mandate,json=activateMandate,proto3,oneof"`
+}
+
+type Command_AllowImport struct {
+	AllowImport *AllowImport `protobuf:"bytes,211,opt,name=allow_import,json=allowImport,proto3,oneof"`
+}
+
+type Command_ImportMandates struct {
+	ImportMandates *ImportMandates `protobuf:"bytes,212,opt,name=import_mandates,json=importMandates,proto3,oneof"`
 }
 
 type Command_RevokeMandate struct {
@@ -2115,6 +2171,10 @@ func (*Command_BlockCustomer) isCommand_Body() {}
 
 func (*Command_RecoverCustomer) isCommand_Body() {}
 
+func (*Command_RemoveCustomer) isCommand_Body() {}
+
+func (*Command_ReadmitCustomer) isCommand_Body() {}
+
 func (*Command_Reseal) isCommand_Body() {}
 
 func (*Command_RecordAnswer) isCommand_Body() {}
@@ -2140,6 +2200,10 @@ func (*Command_CreateMandate) isCommand_Body() {}
 func (*Command_ConsentMandate) isCommand_Body() {}
 
 func (*Command_ActivateMandate) isCommand_Body() {}
+
+func (*Command_AllowImport) isCommand_Body() {}
+
+func (*Command_ImportMandates) isCommand_Body() {}
 
 func (*Command_RevokeMandate) isCommand_Body() {}
 
@@ -8015,6 +8079,136 @@ func (x *BlockCustomer) GetOperator() string {
 	return ""
 }
 
+// RemoveCustomer ends a customer's session and mandates, erases the record, and bars the id from imports.
+type RemoveCustomer struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Customer      uint64                 `protobuf:"varint,1,opt,name=customer,proto3" json:"customer,omitempty"`
+	SessionEpoch  uint64                 `protobuf:"varint,2,opt,name=session_epoch,json=sessionEpoch,proto3" json:"session_epoch,omitempty"` // the newest that the operator saw; the id must still be that person's
+	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	Operator      string                 `protobuf:"bytes,4,opt,name=operator,proto3" json:"operator,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RemoveCustomer) Reset() {
+	*x = RemoveCustomer{}
+	mi := &file_journal_proto_msgTypes[82]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RemoveCustomer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RemoveCustomer) ProtoMessage() {}
+
+func (x *RemoveCustomer) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[82]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RemoveCustomer.ProtoReflect.Descriptor instead.
+func (*RemoveCustomer) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{82}
+}
+
+func (x *RemoveCustomer) GetCustomer() uint64 {
+	if x != nil {
+		return x.Customer
+	}
+	return 0
+}
+
+func (x *RemoveCustomer) GetSessionEpoch() uint64 {
+	if x != nil {
+		return x.SessionEpoch
+	}
+	return 0
+}
+
+func (x *RemoveCustomer) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *RemoveCustomer) GetOperator() string {
+	if x != nil {
+		return x.Operator
+	}
+	return ""
+}
+
+// ReadmitCustomer lets an import use the id of a removed customer again.
+type ReadmitCustomer struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Customer      uint64                 `protobuf:"varint,1,opt,name=customer,proto3" json:"customer,omitempty"`
+	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	Operator      string                 `protobuf:"bytes,3,opt,name=operator,proto3" json:"operator,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadmitCustomer) Reset() {
+	*x = ReadmitCustomer{}
+	mi := &file_journal_proto_msgTypes[83]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadmitCustomer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadmitCustomer) ProtoMessage() {}
+
+func (x *ReadmitCustomer) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[83]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadmitCustomer.ProtoReflect.Descriptor instead.
+func (*ReadmitCustomer) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{83}
+}
+
+func (x *ReadmitCustomer) GetCustomer() uint64 {
+	if x != nil {
+		return x.Customer
+	}
+	return 0
+}
+
+func (x *ReadmitCustomer) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *ReadmitCustomer) GetOperator() string {
+	if x != nil {
+		return x.Operator
+	}
+	return ""
+}
+
 // RecoverCustomer ends a customer's session, password, passkeys and mandates, and stores a code for a new password.
 type RecoverCustomer struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
@@ -8035,7 +8229,7 @@ type RecoverCustomer struct {
 
 func (x *RecoverCustomer) Reset() {
 	*x = RecoverCustomer{}
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8047,7 +8241,7 @@ func (x *RecoverCustomer) String() string {
 func (*RecoverCustomer) ProtoMessage() {}
 
 func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8060,7 +8254,7 @@ func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverCustomer.ProtoReflect.Descriptor instead.
 func (*RecoverCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{82}
+	return file_journal_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *RecoverCustomer) GetCustomer() uint64 {
@@ -8153,7 +8347,7 @@ type Reseal struct {
 
 func (x *Reseal) Reset() {
 	*x = Reseal{}
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8165,7 +8359,7 @@ func (x *Reseal) String() string {
 func (*Reseal) ProtoMessage() {}
 
 func (x *Reseal) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8178,7 +8372,7 @@ func (x *Reseal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reseal.ProtoReflect.Descriptor instead.
 func (*Reseal) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{83}
+	return file_journal_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Reseal) GetSecret() Secret {
@@ -8226,7 +8420,7 @@ type CreateMandate struct {
 
 func (x *CreateMandate) Reset() {
 	*x = CreateMandate{}
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8238,7 +8432,7 @@ func (x *CreateMandate) String() string {
 func (*CreateMandate) ProtoMessage() {}
 
 func (x *CreateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8251,7 +8445,7 @@ func (x *CreateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateMandate.ProtoReflect.Descriptor instead.
 func (*CreateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{84}
+	return file_journal_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *CreateMandate) GetRequest() *CreatePayment {
@@ -8307,7 +8501,7 @@ type PeriodicLimit struct {
 
 func (x *PeriodicLimit) Reset() {
 	*x = PeriodicLimit{}
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8319,7 +8513,7 @@ func (x *PeriodicLimit) String() string {
 func (*PeriodicLimit) ProtoMessage() {}
 
 func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8332,7 +8526,7 @@ func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeriodicLimit.ProtoReflect.Descriptor instead.
 func (*PeriodicLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{85}
+	return file_journal_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *PeriodicLimit) GetPeriod() uint32 {
@@ -8374,7 +8568,7 @@ type ConsentMandate struct {
 
 func (x *ConsentMandate) Reset() {
 	*x = ConsentMandate{}
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8386,7 +8580,7 @@ func (x *ConsentMandate) String() string {
 func (*ConsentMandate) ProtoMessage() {}
 
 func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8399,7 +8593,7 @@ func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsentMandate.ProtoReflect.Descriptor instead.
 func (*ConsentMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{86}
+	return file_journal_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *ConsentMandate) GetMandateId() []byte {
@@ -8465,6 +8659,286 @@ func (x *ConsentMandate) GetCodeDigest() []byte {
 	return nil
 }
 
+// AllowImport lets the pages of one file of agreements be imported.
+type AllowImport struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	File          []byte                 `protobuf:"bytes,1,opt,name=file,proto3" json:"file,omitempty"` // the journal.ImportLink of its first page
+	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	Operator      string                 `protobuf:"bytes,3,opt,name=operator,proto3" json:"operator,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AllowImport) Reset() {
+	*x = AllowImport{}
+	mi := &file_journal_proto_msgTypes[89]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AllowImport) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AllowImport) ProtoMessage() {}
+
+func (x *AllowImport) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[89]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AllowImport.ProtoReflect.Descriptor instead.
+func (*AllowImport) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{89}
+}
+
+func (x *AllowImport) GetFile() []byte {
+	if x != nil {
+		return x.File
+	}
+	return nil
+}
+
+func (x *AllowImport) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *AllowImport) GetOperator() string {
+	if x != nil {
+		return x.Operator
+	}
+	return ""
+}
+
+// ImportMandates puts the agreements in one page of an allowed file into force.
+type ImportMandates struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	File          []byte                 `protobuf:"bytes,1,opt,name=file,proto3" json:"file,omitempty"`
+	Page          []*Agreement           `protobuf:"bytes,2,rep,name=page,proto3" json:"page,omitempty"`
+	Rest          []byte                 `protobuf:"bytes,3,opt,name=rest,proto3" json:"rest,omitempty"` // the journal.ImportLink of the next page
+	UtcOffsetS    int32                  `protobuf:"zigzag32,4,opt,name=utc_offset_s,json=utcOffsetS,proto3" json:"utc_offset_s,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportMandates) Reset() {
+	*x = ImportMandates{}
+	mi := &file_journal_proto_msgTypes[90]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportMandates) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportMandates) ProtoMessage() {}
+
+func (x *ImportMandates) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[90]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportMandates.ProtoReflect.Descriptor instead.
+func (*ImportMandates) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{90}
+}
+
+func (x *ImportMandates) GetFile() []byte {
+	if x != nil {
+		return x.File
+	}
+	return nil
+}
+
+func (x *ImportMandates) GetPage() []*Agreement {
+	if x != nil {
+		return x.Page
+	}
+	return nil
+}
+
+func (x *ImportMandates) GetRest() []byte {
+	if x != nil {
+		return x.Rest
+	}
+	return nil
+}
+
+func (x *ImportMandates) GetUtcOffsetS() int32 {
+	if x != nil {
+		return x.UtcOffsetS
+	}
+	return 0
+}
+
+// Agreement is a mandate to which the customer has consented outside netbank. journal.PageLink covers every field.
+type Agreement struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Number          string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"`
+	Customer        uint64                 `protobuf:"varint,2,opt,name=customer,proto3" json:"customer,omitempty"`
+	DebtorAccount   string                 `protobuf:"bytes,3,opt,name=debtor_account,json=debtorAccount,proto3" json:"debtor_account,omitempty"`
+	Partner         uint32                 `protobuf:"varint,4,opt,name=partner,proto3" json:"partner,omitempty"`
+	CreditorAccount string                 `protobuf:"bytes,5,opt,name=creditor_account,json=creditorAccount,proto3" json:"creditor_account,omitempty"`
+	CreditorName    string                 `protobuf:"bytes,6,opt,name=creditor_name,json=creditorName,proto3" json:"creditor_name,omitempty"`
+	NotificationUri string                 `protobuf:"bytes,7,opt,name=notification_uri,json=notificationUri,proto3" json:"notification_uri,omitempty"`
+	Currency        string                 `protobuf:"bytes,8,opt,name=currency,proto3" json:"currency,omitempty"`
+	// Minor units. Weeks and months are those of the calendar, and 0 is no limit for them.
+	DebitMax      int64 `protobuf:"varint,9,opt,name=debit_max,json=debitMax,proto3" json:"debit_max,omitempty"`
+	DayLimit      int64 `protobuf:"varint,10,opt,name=day_limit,json=dayLimit,proto3" json:"day_limit,omitempty"`
+	WeekLimit     int64 `protobuf:"varint,11,opt,name=week_limit,json=weekLimit,proto3" json:"week_limit,omitempty"`
+	MonthLimit    int64 `protobuf:"varint,12,opt,name=month_limit,json=monthLimit,proto3" json:"month_limit,omitempty"`
+	ValidFrom     int32 `protobuf:"varint,13,opt,name=valid_from,json=validFrom,proto3" json:"valid_from,omitempty"` // as in CreateMandate
+	ValidTo       int32 `protobuf:"varint,14,opt,name=valid_to,json=validTo,proto3" json:"valid_to,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Agreement) Reset() {
+	*x = Agreement{}
+	mi := &file_journal_proto_msgTypes[91]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Agreement) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Agreement) ProtoMessage() {}
+
+func (x *Agreement) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[91]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Agreement.ProtoReflect.Descriptor instead.
+func (*Agreement) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{91}
+}
+
+func (x *Agreement) GetNumber() string {
+	if x != nil {
+		return x.Number
+	}
+	return ""
+}
+
+func (x *Agreement) GetCustomer() uint64 {
+	if x != nil {
+		return x.Customer
+	}
+	return 0
+}
+
+func (x *Agreement) GetDebtorAccount() string {
+	if x != nil {
+		return x.DebtorAccount
+	}
+	return ""
+}
+
+func (x *Agreement) GetPartner() uint32 {
+	if x != nil {
+		return x.Partner
+	}
+	return 0
+}
+
+func (x *Agreement) GetCreditorAccount() string {
+	if x != nil {
+		return x.CreditorAccount
+	}
+	return ""
+}
+
+func (x *Agreement) GetCreditorName() string {
+	if x != nil {
+		return x.CreditorName
+	}
+	return ""
+}
+
+func (x *Agreement) GetNotificationUri() string {
+	if x != nil {
+		return x.NotificationUri
+	}
+	return ""
+}
+
+func (x *Agreement) GetCurrency() string {
+	if x != nil {
+		return x.Currency
+	}
+	return ""
+}
+
+func (x *Agreement) GetDebitMax() int64 {
+	if x != nil {
+		return x.DebitMax
+	}
+	return 0
+}
+
+func (x *Agreement) GetDayLimit() int64 {
+	if x != nil {
+		return x.DayLimit
+	}
+	return 0
+}
+
+func (x *Agreement) GetWeekLimit() int64 {
+	if x != nil {
+		return x.WeekLimit
+	}
+	return 0
+}
+
+func (x *Agreement) GetMonthLimit() int64 {
+	if x != nil {
+		return x.MonthLimit
+	}
+	return 0
+}
+
+func (x *Agreement) GetValidFrom() int32 {
+	if x != nil {
+		return x.ValidFrom
+	}
+	return 0
+}
+
+func (x *Agreement) GetValidTo() int32 {
+	if x != nil {
+		return x.ValidTo
+	}
+	return 0
+}
+
 // ActivateMandate puts a mandate into force whose partner has got the code from the consenting browser.
 type ActivateMandate struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8477,7 +8951,7 @@ type ActivateMandate struct {
 
 func (x *ActivateMandate) Reset() {
 	*x = ActivateMandate{}
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8489,7 +8963,7 @@ func (x *ActivateMandate) String() string {
 func (*ActivateMandate) ProtoMessage() {}
 
 func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8502,7 +8976,7 @@ func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateMandate.ProtoReflect.Descriptor instead.
 func (*ActivateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{87}
+	return file_journal_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *ActivateMandate) GetMandateId() []byte {
@@ -8541,7 +9015,7 @@ type RevokeMandate struct {
 
 func (x *RevokeMandate) Reset() {
 	*x = RevokeMandate{}
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8553,7 +9027,7 @@ func (x *RevokeMandate) String() string {
 func (*RevokeMandate) ProtoMessage() {}
 
 func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8566,7 +9040,7 @@ func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeMandate.ProtoReflect.Descriptor instead.
 func (*RevokeMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{88}
+	return file_journal_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *RevokeMandate) GetMandateId() []byte {
@@ -8620,7 +9094,7 @@ type ExpireMandates struct {
 
 func (x *ExpireMandates) Reset() {
 	*x = ExpireMandates{}
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8632,7 +9106,7 @@ func (x *ExpireMandates) String() string {
 func (*ExpireMandates) ProtoMessage() {}
 
 func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8645,7 +9119,7 @@ func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireMandates.ProtoReflect.Descriptor instead.
 func (*ExpireMandates) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{89}
+	return file_journal_proto_rawDescGZIP(), []int{94}
 }
 
 // Express creates and grants a payment in one step: a debit under a mandate, or a refund. Like Authorise, it needs a seat.
@@ -8672,7 +9146,7 @@ type Express struct {
 
 func (x *Express) Reset() {
 	*x = Express{}
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8684,7 +9158,7 @@ func (x *Express) String() string {
 func (*Express) ProtoMessage() {}
 
 func (x *Express) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8697,7 +9171,7 @@ func (x *Express) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Express.ProtoReflect.Descriptor instead.
 func (*Express) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{90}
+	return file_journal_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Express) GetPaymentId() []byte {
@@ -8816,7 +9290,7 @@ type SetDailyLimit struct {
 
 func (x *SetDailyLimit) Reset() {
 	*x = SetDailyLimit{}
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8828,7 +9302,7 @@ func (x *SetDailyLimit) String() string {
 func (*SetDailyLimit) ProtoMessage() {}
 
 func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8841,7 +9315,7 @@ func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDailyLimit.ProtoReflect.Descriptor instead.
 func (*SetDailyLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{91}
+	return file_journal_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *SetDailyLimit) GetCustomer() uint64 {
@@ -8914,7 +9388,7 @@ type SetBankLimits struct {
 
 func (x *SetBankLimits) Reset() {
 	*x = SetBankLimits{}
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8926,7 +9400,7 @@ func (x *SetBankLimits) String() string {
 func (*SetBankLimits) ProtoMessage() {}
 
 func (x *SetBankLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8939,7 +9413,7 @@ func (x *SetBankLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBankLimits.ProtoReflect.Descriptor instead.
 func (*SetBankLimits) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{92}
+	return file_journal_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *SetBankLimits) GetChanges() []*BankLimit {
@@ -8989,7 +9463,7 @@ type BankLimit struct {
 
 func (x *BankLimit) Reset() {
 	*x = BankLimit{}
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9001,7 +9475,7 @@ func (x *BankLimit) String() string {
 func (*BankLimit) ProtoMessage() {}
 
 func (x *BankLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9014,7 +9488,7 @@ func (x *BankLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BankLimit.ProtoReflect.Descriptor instead.
 func (*BankLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{93}
+	return file_journal_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *BankLimit) GetKind() uint32 {
@@ -9059,7 +9533,7 @@ type PutRetention struct {
 
 func (x *PutRetention) Reset() {
 	*x = PutRetention{}
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9071,7 +9545,7 @@ func (x *PutRetention) String() string {
 func (*PutRetention) ProtoMessage() {}
 
 func (x *PutRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9084,7 +9558,7 @@ func (x *PutRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRetention.ProtoReflect.Descriptor instead.
 func (*PutRetention) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{94}
+	return file_journal_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *PutRetention) GetPaymentsMs() int64 {
@@ -9141,7 +9615,7 @@ type Plan struct {
 
 func (x *Plan) Reset() {
 	*x = Plan{}
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9153,7 +9627,7 @@ func (x *Plan) String() string {
 func (*Plan) ProtoMessage() {}
 
 func (x *Plan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9166,7 +9640,7 @@ func (x *Plan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Plan.ProtoReflect.Descriptor instead.
 func (*Plan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{95}
+	return file_journal_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Plan) GetName() string {
@@ -9252,7 +9726,7 @@ type PutPlan struct {
 
 func (x *PutPlan) Reset() {
 	*x = PutPlan{}
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9264,7 +9738,7 @@ func (x *PutPlan) String() string {
 func (*PutPlan) ProtoMessage() {}
 
 func (x *PutPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9277,7 +9751,7 @@ func (x *PutPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPlan.ProtoReflect.Descriptor instead.
 func (*PutPlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{96}
+	return file_journal_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *PutPlan) GetPlan() *Plan {
@@ -9324,7 +9798,7 @@ type ActivatePlan struct {
 
 func (x *ActivatePlan) Reset() {
 	*x = ActivatePlan{}
-	mi := &file_journal_proto_msgTypes[97]
+	mi := &file_journal_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9336,7 +9810,7 @@ func (x *ActivatePlan) String() string {
 func (*ActivatePlan) ProtoMessage() {}
 
 func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[97]
+	mi := &file_journal_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9349,7 +9823,7 @@ func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivatePlan.ProtoReflect.Descriptor instead.
 func (*ActivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{97}
+	return file_journal_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *ActivatePlan) GetPlan() *Plan {
@@ -9412,7 +9886,7 @@ type ApprovePlan struct {
 
 func (x *ApprovePlan) Reset() {
 	*x = ApprovePlan{}
-	mi := &file_journal_proto_msgTypes[98]
+	mi := &file_journal_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9424,7 +9898,7 @@ func (x *ApprovePlan) String() string {
 func (*ApprovePlan) ProtoMessage() {}
 
 func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[98]
+	mi := &file_journal_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9437,7 +9911,7 @@ func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApprovePlan.ProtoReflect.Descriptor instead.
 func (*ApprovePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{98}
+	return file_journal_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *ApprovePlan) GetNumber() uint64 {
@@ -9466,7 +9940,7 @@ type DeactivatePlan struct {
 
 func (x *DeactivatePlan) Reset() {
 	*x = DeactivatePlan{}
-	mi := &file_journal_proto_msgTypes[99]
+	mi := &file_journal_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9478,7 +9952,7 @@ func (x *DeactivatePlan) String() string {
 func (*DeactivatePlan) ProtoMessage() {}
 
 func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[99]
+	mi := &file_journal_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9491,7 +9965,7 @@ func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeactivatePlan.ProtoReflect.Descriptor instead.
 func (*DeactivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{99}
+	return file_journal_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *DeactivatePlan) GetNumber() uint64 {
@@ -9531,7 +10005,7 @@ type NoticeCampaign struct {
 
 func (x *NoticeCampaign) Reset() {
 	*x = NoticeCampaign{}
-	mi := &file_journal_proto_msgTypes[100]
+	mi := &file_journal_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9543,7 +10017,7 @@ func (x *NoticeCampaign) String() string {
 func (*NoticeCampaign) ProtoMessage() {}
 
 func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[100]
+	mi := &file_journal_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9556,7 +10030,7 @@ func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoticeCampaign.ProtoReflect.Descriptor instead.
 func (*NoticeCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{100}
+	return file_journal_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *NoticeCampaign) GetCampaignId() []byte {
@@ -9618,7 +10092,7 @@ type CampaignStep struct {
 
 func (x *CampaignStep) Reset() {
 	*x = CampaignStep{}
-	mi := &file_journal_proto_msgTypes[101]
+	mi := &file_journal_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9630,7 +10104,7 @@ func (x *CampaignStep) String() string {
 func (*CampaignStep) ProtoMessage() {}
 
 func (x *CampaignStep) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[101]
+	mi := &file_journal_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9643,7 +10117,7 @@ func (x *CampaignStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CampaignStep.ProtoReflect.Descriptor instead.
 func (*CampaignStep) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{101}
+	return file_journal_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *CampaignStep) GetFromMs() int64 {
@@ -9673,7 +10147,7 @@ type DecideCampaign struct {
 
 func (x *DecideCampaign) Reset() {
 	*x = DecideCampaign{}
-	mi := &file_journal_proto_msgTypes[102]
+	mi := &file_journal_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9685,7 +10159,7 @@ func (x *DecideCampaign) String() string {
 func (*DecideCampaign) ProtoMessage() {}
 
 func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[102]
+	mi := &file_journal_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9698,7 +10172,7 @@ func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideCampaign.ProtoReflect.Descriptor instead.
 func (*DecideCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{102}
+	return file_journal_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *DecideCampaign) GetCampaignId() []byte {
@@ -9742,7 +10216,7 @@ type CancelCampaign struct {
 
 func (x *CancelCampaign) Reset() {
 	*x = CancelCampaign{}
-	mi := &file_journal_proto_msgTypes[103]
+	mi := &file_journal_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9754,7 +10228,7 @@ func (x *CancelCampaign) String() string {
 func (*CancelCampaign) ProtoMessage() {}
 
 func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[103]
+	mi := &file_journal_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9767,7 +10241,7 @@ func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelCampaign.ProtoReflect.Descriptor instead.
 func (*CancelCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{103}
+	return file_journal_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *CancelCampaign) GetCampaignId() []byte {
@@ -9811,7 +10285,7 @@ type RecordNodeCapacity struct {
 
 func (x *RecordNodeCapacity) Reset() {
 	*x = RecordNodeCapacity{}
-	mi := &file_journal_proto_msgTypes[104]
+	mi := &file_journal_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9823,7 +10297,7 @@ func (x *RecordNodeCapacity) String() string {
 func (*RecordNodeCapacity) ProtoMessage() {}
 
 func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[104]
+	mi := &file_journal_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9836,7 +10310,7 @@ func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordNodeCapacity.ProtoReflect.Descriptor instead.
 func (*RecordNodeCapacity) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{104}
+	return file_journal_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *RecordNodeCapacity) GetSignIns() uint32 {
@@ -9878,7 +10352,7 @@ type StartStatistics struct {
 
 func (x *StartStatistics) Reset() {
 	*x = StartStatistics{}
-	mi := &file_journal_proto_msgTypes[105]
+	mi := &file_journal_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9890,7 +10364,7 @@ func (x *StartStatistics) String() string {
 func (*StartStatistics) ProtoMessage() {}
 
 func (x *StartStatistics) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[105]
+	mi := &file_journal_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9903,7 +10377,7 @@ func (x *StartStatistics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartStatistics.ProtoReflect.Descriptor instead.
 func (*StartStatistics) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{105}
+	return file_journal_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *StartStatistics) GetUtcOffset() int32 {
@@ -9931,7 +10405,7 @@ type CountRefusals struct {
 
 func (x *CountRefusals) Reset() {
 	*x = CountRefusals{}
-	mi := &file_journal_proto_msgTypes[106]
+	mi := &file_journal_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9943,7 +10417,7 @@ func (x *CountRefusals) String() string {
 func (*CountRefusals) ProtoMessage() {}
 
 func (x *CountRefusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[106]
+	mi := &file_journal_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9956,7 +10430,7 @@ func (x *CountRefusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRefusals.ProtoReflect.Descriptor instead.
 func (*CountRefusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{106}
+	return file_journal_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *CountRefusals) GetCounts() []*Refusals {
@@ -9986,7 +10460,7 @@ type Refusals struct {
 
 func (x *Refusals) Reset() {
 	*x = Refusals{}
-	mi := &file_journal_proto_msgTypes[107]
+	mi := &file_journal_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9998,7 +10472,7 @@ func (x *Refusals) String() string {
 func (*Refusals) ProtoMessage() {}
 
 func (x *Refusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[107]
+	mi := &file_journal_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10011,7 +10485,7 @@ func (x *Refusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusals.ProtoReflect.Descriptor instead.
 func (*Refusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{107}
+	return file_journal_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Refusals) GetPartner() uint32 {
@@ -10065,7 +10539,7 @@ type RecordMinute struct {
 
 func (x *RecordMinute) Reset() {
 	*x = RecordMinute{}
-	mi := &file_journal_proto_msgTypes[108]
+	mi := &file_journal_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10077,7 +10551,7 @@ func (x *RecordMinute) String() string {
 func (*RecordMinute) ProtoMessage() {}
 
 func (x *RecordMinute) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[108]
+	mi := &file_journal_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10090,7 +10564,7 @@ func (x *RecordMinute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordMinute.ProtoReflect.Descriptor instead.
 func (*RecordMinute) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{108}
+	return file_journal_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *RecordMinute) GetStartMs() int64 {
@@ -10152,7 +10626,7 @@ const file_journal_proto_rawDesc = "" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x19\n" +
 	"\bstamp_ms\x18\x03 \x01(\x03R\astampMs\x124\n" +
 	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\x12&\n" +
-	"\x0fclock_offset_ms\x18F \x01(\x03R\rclockOffsetMs\"\xe12\n" +
+	"\x0fclock_offset_ms\x18F \x01(\x03R\rclockOffsetMs\"\x8f5\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12>\n" +
 	"\vput_partner\x18\x02 \x01(\v2\x1b.netbank.journal.PutPartnerH\x00R\n" +
@@ -10225,7 +10699,9 @@ const file_journal_proto_rawDesc = "" +
 	"put_policy\x18F \x01(\v2\x1a.netbank.journal.PutPolicyH\x00R\tputPolicy\x12Y\n" +
 	"\x14close_contradictions\x18P \x01(\v2$.netbank.journal.CloseContradictionsH\x00R\x13closeContradictions\x12G\n" +
 	"\x0eblock_customer\x18Q \x01(\v2\x1e.netbank.journal.BlockCustomerH\x00R\rblockCustomer\x12N\n" +
-	"\x10recover_customer\x18\x91\x01 \x01(\v2 .netbank.journal.RecoverCustomerH\x00R\x0frecoverCustomer\x121\n" +
+	"\x10recover_customer\x18\x91\x01 \x01(\v2 .netbank.journal.RecoverCustomerH\x00R\x0frecoverCustomer\x12K\n" +
+	"\x0fremove_customer\x18\xd5\x01 \x01(\v2\x1f.netbank.journal.RemoveCustomerH\x00R\x0eremoveCustomer\x12N\n" +
+	"\x10readmit_customer\x18\xd6\x01 \x01(\v2 .netbank.journal.ReadmitCustomerH\x00R\x0freadmitCustomer\x121\n" +
 	"\x06reseal\x18R \x01(\v2\x17.netbank.journal.ResealH\x00R\x06reseal\x12D\n" +
 	"\rrecord_answer\x18Z \x01(\v2\x1d.netbank.journal.RecordAnswerH\x00R\frecordAnswer\x124\n" +
 	"\arecheck\x18[ \x01(\v2\x18.netbank.journal.RecheckH\x00R\arecheck\x12M\n" +
@@ -10240,7 +10716,9 @@ const file_journal_proto_rawDesc = "" +
 	"\x12approve_resolution\x18_ \x01(\v2\".netbank.journal.ApproveResolutionH\x00R\x11approveResolution\x12G\n" +
 	"\x0ecreate_mandate\x18d \x01(\v2\x1e.netbank.journal.CreateMandateH\x00R\rcreateMandate\x12J\n" +
 	"\x0fconsent_mandate\x18e \x01(\v2\x1f.netbank.journal.ConsentMandateH\x00R\x0econsentMandate\x12N\n" +
-	"\x10activate_mandate\x18\x8c\x01 \x01(\v2 .netbank.journal.ActivateMandateH\x00R\x0factivateMandate\x12G\n" +
+	"\x10activate_mandate\x18\x8c\x01 \x01(\v2 .netbank.journal.ActivateMandateH\x00R\x0factivateMandate\x12B\n" +
+	"\fallow_import\x18\xd3\x01 \x01(\v2\x1c.netbank.journal.AllowImportH\x00R\vallowImport\x12K\n" +
+	"\x0fimport_mandates\x18\xd4\x01 \x01(\v2\x1f.netbank.journal.ImportMandatesH\x00R\x0eimportMandates\x12G\n" +
 	"\x0erevoke_mandate\x18f \x01(\v2\x1e.netbank.journal.RevokeMandateH\x00R\rrevokeMandate\x12J\n" +
 	"\x0fexpire_mandates\x18g \x01(\v2\x1f.netbank.journal.ExpireMandatesH\x00R\x0eexpireMandates\x124\n" +
 	"\aexpress\x18h \x01(\v2\x18.netbank.journal.ExpressH\x00R\aexpress\x12H\n" +
@@ -10766,7 +11244,16 @@ const file_journal_proto_rawDesc = "" +
 	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12\x0e\n" +
 	"\x02on\x18\x02 \x01(\bR\x02on\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1a\n" +
-	"\boperator\x18\x04 \x01(\tR\boperator\"\xf4\x02\n" +
+	"\boperator\x18\x04 \x01(\tR\boperator\"\x85\x01\n" +
+	"\x0eRemoveCustomer\x12\x1a\n" +
+	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12#\n" +
+	"\rsession_epoch\x18\x02 \x01(\x04R\fsessionEpoch\x12\x16\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1a\n" +
+	"\boperator\x18\x04 \x01(\tR\boperator\"a\n" +
+	"\x0fReadmitCustomer\x12\x1a\n" +
+	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1a\n" +
+	"\boperator\x18\x03 \x01(\tR\boperator\"\xf4\x02\n" +
 	"\x0fRecoverCustomer\x12\x1a\n" +
 	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12#\n" +
 	"\rsession_epoch\x18\x02 \x01(\x04R\fsessionEpoch\x12'\n" +
@@ -10816,7 +11303,36 @@ const file_journal_proto_rawDesc = "" +
 	"\futc_offset_s\x18\b \x01(\x11R\n" +
 	"utcOffsetS\x12\x1f\n" +
 	"\vcode_digest\x18\x14 \x01(\fR\n" +
-	"codeDigest\"k\n" +
+	"codeDigest\"U\n" +
+	"\vAllowImport\x12\x12\n" +
+	"\x04file\x18\x01 \x01(\fR\x04file\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1a\n" +
+	"\boperator\x18\x03 \x01(\tR\boperator\"\x8a\x01\n" +
+	"\x0eImportMandates\x12\x12\n" +
+	"\x04file\x18\x01 \x01(\fR\x04file\x12.\n" +
+	"\x04page\x18\x02 \x03(\v2\x1a.netbank.journal.AgreementR\x04page\x12\x12\n" +
+	"\x04rest\x18\x03 \x01(\fR\x04rest\x12 \n" +
+	"\futc_offset_s\x18\x04 \x01(\x11R\n" +
+	"utcOffsetS\"\xcb\x03\n" +
+	"\tAgreement\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\tR\x06number\x12\x1a\n" +
+	"\bcustomer\x18\x02 \x01(\x04R\bcustomer\x12%\n" +
+	"\x0edebtor_account\x18\x03 \x01(\tR\rdebtorAccount\x12\x18\n" +
+	"\apartner\x18\x04 \x01(\rR\apartner\x12)\n" +
+	"\x10creditor_account\x18\x05 \x01(\tR\x0fcreditorAccount\x12#\n" +
+	"\rcreditor_name\x18\x06 \x01(\tR\fcreditorName\x12)\n" +
+	"\x10notification_uri\x18\a \x01(\tR\x0fnotificationUri\x12\x1a\n" +
+	"\bcurrency\x18\b \x01(\tR\bcurrency\x12\x1b\n" +
+	"\tdebit_max\x18\t \x01(\x03R\bdebitMax\x12\x1b\n" +
+	"\tday_limit\x18\n" +
+	" \x01(\x03R\bdayLimit\x12\x1d\n" +
+	"\n" +
+	"week_limit\x18\v \x01(\x03R\tweekLimit\x12\x1f\n" +
+	"\vmonth_limit\x18\f \x01(\x03R\n" +
+	"monthLimit\x12\x1d\n" +
+	"\n" +
+	"valid_from\x18\r \x01(\x05R\tvalidFrom\x12\x19\n" +
+	"\bvalid_to\x18\x0e \x01(\x05R\avalidTo\"k\n" +
 	"\x0fActivateMandate\x12\x1d\n" +
 	"\n" +
 	"mandate_id\x18\x01 \x01(\fR\tmandateId\x12\x18\n" +
@@ -11033,7 +11549,7 @@ func file_journal_proto_rawDescGZIP() []byte {
 }
 
 var file_journal_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 109)
+var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 114)
 var file_journal_proto_goTypes = []any{
 	(WebhookEvents)(0),              // 0: netbank.journal.WebhookEvents
 	(Person)(0),                     // 1: netbank.journal.Person
@@ -11126,33 +11642,38 @@ var file_journal_proto_goTypes = []any{
 	(*Resolve)(nil),                 // 88: netbank.journal.Resolve
 	(*ApproveResolution)(nil),       // 89: netbank.journal.ApproveResolution
 	(*BlockCustomer)(nil),           // 90: netbank.journal.BlockCustomer
-	(*RecoverCustomer)(nil),         // 91: netbank.journal.RecoverCustomer
-	(*Reseal)(nil),                  // 92: netbank.journal.Reseal
-	(*CreateMandate)(nil),           // 93: netbank.journal.CreateMandate
-	(*PeriodicLimit)(nil),           // 94: netbank.journal.PeriodicLimit
-	(*ConsentMandate)(nil),          // 95: netbank.journal.ConsentMandate
-	(*ActivateMandate)(nil),         // 96: netbank.journal.ActivateMandate
-	(*RevokeMandate)(nil),           // 97: netbank.journal.RevokeMandate
-	(*ExpireMandates)(nil),          // 98: netbank.journal.ExpireMandates
-	(*Express)(nil),                 // 99: netbank.journal.Express
-	(*SetDailyLimit)(nil),           // 100: netbank.journal.SetDailyLimit
-	(*SetBankLimits)(nil),           // 101: netbank.journal.SetBankLimits
-	(*BankLimit)(nil),               // 102: netbank.journal.BankLimit
-	(*PutRetention)(nil),            // 103: netbank.journal.PutRetention
-	(*Plan)(nil),                    // 104: netbank.journal.Plan
-	(*PutPlan)(nil),                 // 105: netbank.journal.PutPlan
-	(*ActivatePlan)(nil),            // 106: netbank.journal.ActivatePlan
-	(*ApprovePlan)(nil),             // 107: netbank.journal.ApprovePlan
-	(*DeactivatePlan)(nil),          // 108: netbank.journal.DeactivatePlan
-	(*NoticeCampaign)(nil),          // 109: netbank.journal.NoticeCampaign
-	(*CampaignStep)(nil),            // 110: netbank.journal.CampaignStep
-	(*DecideCampaign)(nil),          // 111: netbank.journal.DecideCampaign
-	(*CancelCampaign)(nil),          // 112: netbank.journal.CancelCampaign
-	(*RecordNodeCapacity)(nil),      // 113: netbank.journal.RecordNodeCapacity
-	(*StartStatistics)(nil),         // 114: netbank.journal.StartStatistics
-	(*CountRefusals)(nil),           // 115: netbank.journal.CountRefusals
-	(*Refusals)(nil),                // 116: netbank.journal.Refusals
-	(*RecordMinute)(nil),            // 117: netbank.journal.RecordMinute
+	(*RemoveCustomer)(nil),          // 91: netbank.journal.RemoveCustomer
+	(*ReadmitCustomer)(nil),         // 92: netbank.journal.ReadmitCustomer
+	(*RecoverCustomer)(nil),         // 93: netbank.journal.RecoverCustomer
+	(*Reseal)(nil),                  // 94: netbank.journal.Reseal
+	(*CreateMandate)(nil),           // 95: netbank.journal.CreateMandate
+	(*PeriodicLimit)(nil),           // 96: netbank.journal.PeriodicLimit
+	(*ConsentMandate)(nil),          // 97: netbank.journal.ConsentMandate
+	(*AllowImport)(nil),             // 98: netbank.journal.AllowImport
+	(*ImportMandates)(nil),          // 99: netbank.journal.ImportMandates
+	(*Agreement)(nil),               // 100: netbank.journal.Agreement
+	(*ActivateMandate)(nil),         // 101: netbank.journal.ActivateMandate
+	(*RevokeMandate)(nil),           // 102: netbank.journal.RevokeMandate
+	(*ExpireMandates)(nil),          // 103: netbank.journal.ExpireMandates
+	(*Express)(nil),                 // 104: netbank.journal.Express
+	(*SetDailyLimit)(nil),           // 105: netbank.journal.SetDailyLimit
+	(*SetBankLimits)(nil),           // 106: netbank.journal.SetBankLimits
+	(*BankLimit)(nil),               // 107: netbank.journal.BankLimit
+	(*PutRetention)(nil),            // 108: netbank.journal.PutRetention
+	(*Plan)(nil),                    // 109: netbank.journal.Plan
+	(*PutPlan)(nil),                 // 110: netbank.journal.PutPlan
+	(*ActivatePlan)(nil),            // 111: netbank.journal.ActivatePlan
+	(*ApprovePlan)(nil),             // 112: netbank.journal.ApprovePlan
+	(*DeactivatePlan)(nil),          // 113: netbank.journal.DeactivatePlan
+	(*NoticeCampaign)(nil),          // 114: netbank.journal.NoticeCampaign
+	(*CampaignStep)(nil),            // 115: netbank.journal.CampaignStep
+	(*DecideCampaign)(nil),          // 116: netbank.journal.DecideCampaign
+	(*CancelCampaign)(nil),          // 117: netbank.journal.CancelCampaign
+	(*RecordNodeCapacity)(nil),      // 118: netbank.journal.RecordNodeCapacity
+	(*StartStatistics)(nil),         // 119: netbank.journal.StartStatistics
+	(*CountRefusals)(nil),           // 120: netbank.journal.CountRefusals
+	(*Refusals)(nil),                // 121: netbank.journal.Refusals
+	(*RecordMinute)(nil),            // 122: netbank.journal.RecordMinute
 }
 var file_journal_proto_depIdxs = []int32{
 	10,  // 0: netbank.journal.Batch.commands:type_name -> netbank.journal.Command
@@ -11215,85 +11736,90 @@ var file_journal_proto_depIdxs = []int32{
 	73,  // 57: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
 	81,  // 58: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
 	90,  // 59: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
-	91,  // 60: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
-	92,  // 61: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
-	25,  // 62: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
-	26,  // 63: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
-	85,  // 64: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
-	87,  // 65: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
-	83,  // 66: netbank.journal.Command.release_hold:type_name -> netbank.journal.ReleaseHold
-	20,  // 67: netbank.journal.Command.deny:type_name -> netbank.journal.Deny
-	82,  // 68: netbank.journal.Command.close_many_contradictions:type_name -> netbank.journal.CloseManyContradictions
-	88,  // 69: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
-	89,  // 70: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
-	93,  // 71: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
-	95,  // 72: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
-	96,  // 73: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
-	97,  // 74: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
-	98,  // 75: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
-	99,  // 76: netbank.journal.Command.express:type_name -> netbank.journal.Express
-	100, // 77: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
-	101, // 78: netbank.journal.Command.set_bank_limits:type_name -> netbank.journal.SetBankLimits
-	103, // 79: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
-	114, // 80: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
-	115, // 81: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
-	117, // 82: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
-	105, // 83: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
-	106, // 84: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
-	107, // 85: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
-	108, // 86: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
-	109, // 87: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
-	111, // 88: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
-	112, // 89: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
-	113, // 90: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
-	66,  // 91: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
-	67,  // 92: netbank.journal.Command.note_archive:type_name -> netbank.journal.NoteArchive
-	43,  // 93: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
-	44,  // 94: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
-	39,  // 95: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
-	77,  // 96: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
-	13,  // 97: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
-	0,   // 98: netbank.journal.PutPartner.webhook_events:type_name -> netbank.journal.WebhookEvents
-	15,  // 99: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
-	1,   // 100: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
-	2,   // 101: netbank.journal.Deny.factor:type_name -> netbank.journal.Factor
-	2,   // 102: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
-	2,   // 103: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
-	3,   // 104: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
-	4,   // 105: netbank.journal.Settle.source:type_name -> netbank.journal.Source
-	4,   // 106: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
-	2,   // 107: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
-	31,  // 108: netbank.journal.NoteFailures.failures:type_name -> netbank.journal.Attempt
-	2,   // 109: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
-	77,  // 110: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
-	5,   // 111: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
-	3,   // 112: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
-	6,   // 113: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
-	6,   // 114: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
-	7,   // 115: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
-	7,   // 116: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
-	74,  // 117: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
-	22,  // 118: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
-	22,  // 119: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
-	22,  // 120: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
-	86,  // 121: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
-	84,  // 122: netbank.journal.Reconciled.coverage:type_name -> netbank.journal.Coverage
-	8,   // 123: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
-	18,  // 124: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
-	94,  // 125: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
-	22,  // 126: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
-	22,  // 127: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
-	102, // 128: netbank.journal.SetBankLimits.changes:type_name -> netbank.journal.BankLimit
-	74,  // 129: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
-	104, // 130: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
-	104, // 131: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
-	110, // 132: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
-	116, // 133: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
-	134, // [134:134] is the sub-list for method output_type
-	134, // [134:134] is the sub-list for method input_type
-	134, // [134:134] is the sub-list for extension type_name
-	134, // [134:134] is the sub-list for extension extendee
-	0,   // [0:134] is the sub-list for field type_name
+	93,  // 60: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
+	91,  // 61: netbank.journal.Command.remove_customer:type_name -> netbank.journal.RemoveCustomer
+	92,  // 62: netbank.journal.Command.readmit_customer:type_name -> netbank.journal.ReadmitCustomer
+	94,  // 63: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
+	25,  // 64: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
+	26,  // 65: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
+	85,  // 66: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
+	87,  // 67: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
+	83,  // 68: netbank.journal.Command.release_hold:type_name -> netbank.journal.ReleaseHold
+	20,  // 69: netbank.journal.Command.deny:type_name -> netbank.journal.Deny
+	82,  // 70: netbank.journal.Command.close_many_contradictions:type_name -> netbank.journal.CloseManyContradictions
+	88,  // 71: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
+	89,  // 72: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
+	95,  // 73: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
+	97,  // 74: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
+	101, // 75: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
+	98,  // 76: netbank.journal.Command.allow_import:type_name -> netbank.journal.AllowImport
+	99,  // 77: netbank.journal.Command.import_mandates:type_name -> netbank.journal.ImportMandates
+	102, // 78: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
+	103, // 79: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
+	104, // 80: netbank.journal.Command.express:type_name -> netbank.journal.Express
+	105, // 81: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
+	106, // 82: netbank.journal.Command.set_bank_limits:type_name -> netbank.journal.SetBankLimits
+	108, // 83: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
+	119, // 84: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
+	120, // 85: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
+	122, // 86: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
+	110, // 87: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
+	111, // 88: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
+	112, // 89: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
+	113, // 90: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
+	114, // 91: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
+	116, // 92: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
+	117, // 93: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
+	118, // 94: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
+	66,  // 95: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
+	67,  // 96: netbank.journal.Command.note_archive:type_name -> netbank.journal.NoteArchive
+	43,  // 97: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
+	44,  // 98: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
+	39,  // 99: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
+	77,  // 100: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
+	13,  // 101: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
+	0,   // 102: netbank.journal.PutPartner.webhook_events:type_name -> netbank.journal.WebhookEvents
+	15,  // 103: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
+	1,   // 104: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
+	2,   // 105: netbank.journal.Deny.factor:type_name -> netbank.journal.Factor
+	2,   // 106: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
+	2,   // 107: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
+	3,   // 108: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
+	4,   // 109: netbank.journal.Settle.source:type_name -> netbank.journal.Source
+	4,   // 110: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
+	2,   // 111: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
+	31,  // 112: netbank.journal.NoteFailures.failures:type_name -> netbank.journal.Attempt
+	2,   // 113: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
+	77,  // 114: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
+	5,   // 115: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
+	3,   // 116: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
+	6,   // 117: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
+	6,   // 118: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
+	7,   // 119: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
+	7,   // 120: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
+	74,  // 121: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
+	22,  // 122: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
+	22,  // 123: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
+	22,  // 124: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
+	86,  // 125: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
+	84,  // 126: netbank.journal.Reconciled.coverage:type_name -> netbank.journal.Coverage
+	8,   // 127: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
+	18,  // 128: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
+	96,  // 129: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
+	22,  // 130: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
+	100, // 131: netbank.journal.ImportMandates.page:type_name -> netbank.journal.Agreement
+	22,  // 132: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
+	107, // 133: netbank.journal.SetBankLimits.changes:type_name -> netbank.journal.BankLimit
+	74,  // 134: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
+	109, // 135: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
+	109, // 136: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
+	115, // 137: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
+	121, // 138: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
+	139, // [139:139] is the sub-list for method output_type
+	139, // [139:139] is the sub-list for method input_type
+	139, // [139:139] is the sub-list for extension type_name
+	139, // [139:139] is the sub-list for extension extendee
+	0,   // [0:139] is the sub-list for field type_name
 }
 
 func init() { file_journal_proto_init() }
@@ -11362,6 +11888,8 @@ func file_journal_proto_init() {
 		(*Command_CloseContradictions)(nil),
 		(*Command_BlockCustomer)(nil),
 		(*Command_RecoverCustomer)(nil),
+		(*Command_RemoveCustomer)(nil),
+		(*Command_ReadmitCustomer)(nil),
 		(*Command_Reseal)(nil),
 		(*Command_RecordAnswer)(nil),
 		(*Command_Recheck)(nil),
@@ -11375,6 +11903,8 @@ func file_journal_proto_init() {
 		(*Command_CreateMandate)(nil),
 		(*Command_ConsentMandate)(nil),
 		(*Command_ActivateMandate)(nil),
+		(*Command_AllowImport)(nil),
+		(*Command_ImportMandates)(nil),
 		(*Command_RevokeMandate)(nil),
 		(*Command_ExpireMandates)(nil),
 		(*Command_Express)(nil),
@@ -11401,14 +11931,14 @@ func file_journal_proto_init() {
 	}
 	file_journal_proto_msgTypes[5].OneofWrappers = []any{}
 	file_journal_proto_msgTypes[64].OneofWrappers = []any{}
-	file_journal_proto_msgTypes[92].OneofWrappers = []any{}
+	file_journal_proto_msgTypes[97].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_journal_proto_rawDesc), len(file_journal_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   109,
+			NumMessages:   114,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -2448,6 +2448,7 @@ type Mandate struct {
 	NoAccount       bool                   `protobuf:"varint,22,opt,name=no_account,json=noAccount,proto3" json:"no_account,omitempty"`
 	Activation      bool                   `protobuf:"varint,24,opt,name=activation,proto3" json:"activation,omitempty"`
 	ActivatedMs     int64                  `protobuf:"varint,25,opt,name=activated_ms,json=activatedMs,proto3" json:"activated_ms,omitempty"`
+	Agreement       string                 `protobuf:"bytes,77,opt,name=agreement,proto3" json:"agreement,omitempty"`
 	LastUsedMs      int64                  `protobuf:"varint,23,opt,name=last_used_ms,json=lastUsedMs,proto3" json:"last_used_ms,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -2649,6 +2650,13 @@ func (x *Mandate) GetActivatedMs() int64 {
 		return x.ActivatedMs
 	}
 	return 0
+}
+
+func (x *Mandate) GetAgreement() string {
+	if x != nil {
+		return x.Agreement
+	}
+	return ""
 }
 
 func (x *Mandate) GetLastUsedMs() int64 {
@@ -5004,7 +5012,7 @@ const file_stream_proto_rawDesc = "" +
 	"parent_rrn\x18$ \x01(\tR\tparentRrn\x12%\n" +
 	"\x0erefunded_minor\x18% \x01(\x03R\rrefundedMinor\x12\x18\n" +
 	"\areceipt\x18& \x01(\bR\areceipt\x12\"\n" +
-	"\fcontradicted\x18- \x01(\bR\fcontradicted\"\xb1\x06\n" +
+	"\fcontradicted\x18- \x01(\bR\fcontradicted\"\xcf\x06\n" +
 	"\aMandate\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x18\n" +
 	"\apartner\x18\x02 \x01(\rR\apartner\x12\x16\n" +
@@ -5037,7 +5045,8 @@ const file_stream_proto_rawDesc = "" +
 	"\n" +
 	"activation\x18\x18 \x01(\bR\n" +
 	"activation\x12!\n" +
-	"\factivated_ms\x18\x19 \x01(\x03R\vactivatedMs\x12 \n" +
+	"\factivated_ms\x18\x19 \x01(\x03R\vactivatedMs\x12\x1c\n" +
+	"\tagreement\x18M \x01(\tR\tagreement\x12 \n" +
 	"\flast_used_ms\x18\x17 \x01(\x03R\n" +
 	"lastUsedMs\"k\n" +
 	"\rPeriodicLimit\x12\x14\n" +

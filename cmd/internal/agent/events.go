@@ -44,9 +44,11 @@ func (c *EventFlags) checkEvents() error {
 	return nil
 }
 
+func (c *EventFlags) eventsKept() time.Duration { return cmp.Or(c.EventsKeep, 7*24*time.Hour) }
+
 // newFeed makes a coordinator's feed, which its replica opens and closes.
 func (a *Agent) newFeed() *feed.Feed {
-	c := feed.Config{Keep: cmp.Or(a.config.EventsKeep, 7*24*time.Hour), KeepBytes: cmp.Or(a.config.EventsBytes, 4<<30), Logger: a.logger}
+	c := feed.Config{Keep: a.config.eventsKept(), KeepBytes: cmp.Or(a.config.EventsBytes, 4<<30), Logger: a.logger}
 	if a.member != nil {
 		c.Peers = a.member
 	}

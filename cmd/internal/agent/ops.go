@@ -44,7 +44,12 @@ func (a *Agent) openOperator(ctx context.Context) error {
 	if err := a.openMonitor(scaleSettings); err != nil {
 		return err
 	}
+	archiveKeep, eventsKeep := time.Duration(0), c.eventsKept()
+	if c.Archive != "" { // it keeps the newest snapshot that is older than ArchiveKeep
+		archiveKeep, eventsKeep = c.ArchiveKeep+c.ArchiveSnapshotEvery, max(eventsKeep, c.ArchiveEventsKeep)
+	}
 	handler, err := ops.New(ops.Config{
+		ArchiveKeep: archiveKeep, EventsKeep: eventsKeep,
 		Monitor: a.monitor, ArchiveStatus: a.archiveStatus, Checked: func() { a.arrivals.checks.Add(1) },
 		Cluster: members, Peers: peers, Levers: scaleSettings, Plans: a.node, Campaigns: a.node, Records: a.node, Archive: a.node, Mandates: a.node, Reports: a.reports(),
 		Bank: a.node, Credentials: newCredentials(a.key, params, c.Lab.AllowCheapHash, deriver, a.node, a.signingIn), Gatherer: a.registry, Registerer: a.registry,

@@ -18,6 +18,8 @@ type Mandate struct {
 	Version  uint32 `json:"version"`
 	EndedBy  string `json:"endedBy,omitempty"` // customer, partner or bank
 	Payee    string `json:"payee"`
+	// Agreement is the number of an imported mandate, to which the customer has consented elsewhere. Consented is then the time of the import.
+	Agreement string `json:"agreement,omitempty"`
 
 	Currency      string          `json:"currency"`
 	DebitMaxMinor int64           `json:"debitMaxMinor"`
@@ -98,6 +100,11 @@ func (m *Mandate) Facts() (all []Fact) {
 	if m.Customer != 0 {
 		add("Customer", "%d", m.Customer)
 	}
+	consented := "Consented"
+	if m.Agreement != "" {
+		consented = "Imported"
+		add("Agreement", "%s; the consent was given elsewhere", m.Agreement)
+	}
 	if m.AccountRemoved && m.Ended == 0 {
 		add("Account", "the customer no longer has it, so debits are rejected")
 	}
@@ -113,7 +120,7 @@ func (m *Mandate) Facts() (all []Fact) {
 	for _, at := range []struct {
 		what string
 		ms   int64
-	}{{"Created", m.Created}, {"Consented", m.Consented}, {"Activated", m.Activated}, {"Last used", m.LastUsed}, {"Ended", m.Ended}} {
+	}{{"Created", m.Created}, {consented, m.Consented}, {"Activated", m.Activated}, {"Last used", m.LastUsed}, {"Ended", m.Ended}} {
 		if at.ms != 0 {
 			add(at.what, "%s", LocalTime(at.ms))
 		}

@@ -96,10 +96,14 @@ func (l locale) caseView(c *api.Case) *caseView {
 	}
 	v.Times = []momentView{{"shown", c.Shown}, {"created", c.Created}, {strings.ToLower(c.GrantedAs()), c.Granted}, {"changed", c.Changed}, {"expires", c.Expires}}
 	if m := c.Mandate; m != nil && c.Payment == "" {
+		consented := "consented"
+		if m.Agreement != "" {
+			consented = "imported"
+		}
 		for _, at := range []struct {
 			key string
 			ms  int64
-		}{{"created", m.Created}, {"consented", m.Consented}, {"last-used", m.LastUsed}, {"ended", m.Ended}} {
+		}{{"created", m.Created}, {consented, m.Consented}, {"last-used", m.LastUsed}, {"ended", m.Ended}} {
 			if at.ms != 0 {
 				v.Times = append(v.Times, momentView{at.key, time.UnixMilli(at.ms)})
 			}

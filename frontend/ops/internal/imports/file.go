@@ -77,15 +77,7 @@ func ReadCustomers(r io.Reader, options record.Options) (*record.Batch, error) {
 		}
 		return identity, checkRowID(in.ID)
 	}})
-	switch {
-	case err != nil || rounding.refuted:
-	case rounding.zeros >= 8:
-		batch.Close()
-		return nil, errors.New(allRounded)
-	case rounding.zeros >= 3:
-		batch.Warnings = append(batch.Warnings, allRounded)
-	}
-	return batch, err
+	return rounding.judge(batch, err)
 }
 
 // numbersByIBAN returns what the journal's index of IBANs would hold. One IBAN may stand for another number in each currency.
@@ -114,6 +106,19 @@ type roundingEvidence struct {
 func (e *roundingEvidence) add(number string) {
 	rest := number[min(len(number), record.ExactDigits):]
 	e.zeros, e.refuted = e.zeros+len(rest), e.refuted || strings.Trim(rest, "0") != ""
+}
+
+// judge refuses a file that has been read, or adds a warning to it.
+func (e *roundingEvidence) judge(batch *record.Batch, err error) (*record.Batch, error) {
+	switch {
+	case err != nil || e.refuted:
+	case e.zeros >= 8:
+		batch.Close()
+		return nil, errors.New(allRounded)
+	case e.zeros >= 3:
+		batch.Warnings = append(batch.Warnings, allRounded)
+	}
+	return batch, err
 }
 
 func checkRowID(id uint64) error {

@@ -89,3 +89,22 @@ func personNeeded(id uint64) error {
 	return fmt.Errorf(`customer %d: the line changes the name or the user name and keeps none of the accounts, so it may be about another person; `+
 		`correct the id, or add "samePerson":true, or "samePerson":false to give the id to another person, who inherits no passkey, password or payment`, id)
 }
+
+// removals is a Bank that knows which customers were removed. Without it, a dry run does not.
+type removals interface {
+	Removed(id journal.CustomerID) (bool, error)
+}
+
+var _ removals = (*cluster.Node)(nil)
+
+// Removed reports whether a customer was removed, and not readmitted.
+func (p *Importer) Removed(id journal.CustomerID) (bool, error) {
+	if bank, ok := p.Bank.(removals); ok {
+		return bank.Removed(id)
+	}
+	return false, nil
+}
+
+func wasRemoved(id uint64) error {
+	return fmt.Errorf("customer %d was removed, and stays so; take the line out, or first run `netbank customers readmit --id %d --reason TEXT`", id, id)
+}

@@ -1,5 +1,5 @@
-// Package imports reads operators' files of customers and partners, and commits their records line by line. It knows nothing
-// of HTTP, and shows no secret or account number in an error.
+// Package imports reads operators' files of customers, partners and mandates, and commits the first two line by line. It knows
+// nothing of HTTP, and shows no secret or account number in an error.
 package imports
 
 import (

@@ -193,6 +193,8 @@ func refused(cmd *journal.Command, verdict journal.Verdict) error {
 	switch put := cmd.GetPutCustomer(); {
 	case verdict == journal.Exists && put != nil:
 		return personNeeded(put.Id)
+	case verdict == journal.Locked && put != nil:
+		return wasRemoved(put.Id)
 	case verdict == journal.KeyConflict && put != nil:
 		return fmt.Errorf("customer %d: another customer has one of these IBANs for another account number; correct it, or first import that customer without it", put.Id)
 	case verdict == journal.BadCommand && put.GetOldHash():

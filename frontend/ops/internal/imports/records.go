@@ -79,6 +79,9 @@ func (p *Importer) ParseCustomer(line []byte, dry bool, region string) (*journal
 		Id: in.ID, Username: username, Name: in.Name, ReservedMessage: in.ReservedMessage, Tier: in.Tier, Locale: localeOf(in.Locale),
 		ResetPassword: in.ResetPassword, ResetTotp: in.ResetTOTP, ResetPhone: in.ResetPhone, Person: personOf(&in),
 	}
+	if removed, _ := p.Removed(journal.CustomerID(in.ID)); removed { // after an error, the journal still refuses it
+		return nil, wasRemoved(in.ID)
+	}
 	old, err := p.present(in.ID)
 	if err != nil {
 		return nil, err

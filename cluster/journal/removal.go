@@ -1,0 +1,89 @@
+package journal
+
+import (
+	"encoding/binary"
+	"fmt"
+	"strings"
+
+	"netbank/cluster/journal/command"
+)
+
+// The audit events of a customer's removal.
+const (
+	VerbRemoveCustomer = "remove-customer"
+	VerbReadmit        = "readmit-customer"
+)
+
+func appendRemovedKey(to []byte, id CustomerID) []byte {
+	return binary.BigEndian.AppendUint64(append(to, keyRemoved), uint64(id))
+}
+
+// Removed reports whether the customer with this id was removed and not readmitted, so that imports of the id are refused.
+func (m *Machine) Removed(id CustomerID) bool {
+	slot, known := m.access.index[id]
+	return known && m.access.cells.at(slot).removed() && m.has(appendRemovedKey(nil, id))
+}
+
+// removeCustomer erases a customer. The id and its session epoch stay, so that no old session or payment belongs to whoever
+// gets the id later. Payments that were authorised go on and can be refunded: they name their accounts themselves.
+// KeyConflict means that the id has gone to another person.
+func (m *Machine) removeCustomer(c *command.RemoveCustomer, out *Result) {
+	id := CustomerID(c.GetCustomer())
+	old, known := m.record(id)
+	slot := m.access.index[id]
+	act := Act{Verb: VerbRemoveCustomer, Operator: strings.Clone(c.GetOperator()), Reason: strings.Clone(c.GetReason()), Detail: fmt.Sprint("customer ", id)}
+	switch {
+	case !m.signed(act.Reason, act.Operator):
+		out.Verdict = BadCommand
+	case !known:
+		out.Verdict = NotFound
+	case !m.access.cells.at(slot).epoch.SamePerson(Epoch(c.SessionEpoch)):
+		out.Verdict = KeyConflict
+	}
+	if out.Verdict != Done || m.awaitApproval(&act, out) {
+		return
+	}
+	act.Detail += fmt.Sprint(", revoked-mandates ", len(m.mandates.of(id)))
+	if out.Verdict = m.forgetPerson(slot, "removed"); out.Verdict != Done {
+		return
+	}
+	m.needs(VersionArchive)
+	r := m.editAccessAt(slot)
+	if r.flags&flagBlocked != 0 {
+		m.blocked--
+		m.delete(appendBlockKey(nil, id))
+	}
+	r.flags, m.removed = flagsRemoved, m.removed+1
+	out.Access = r.access()
+	m.dropResetCode(id)
+	m.dropRequests("the customer was removed", func(c *Command) bool { return c.GetRecoverCustomer().GetCustomer() == uint64(id) })
+	m.countOldHash(old.OldHash, false)
+	m.indexIBANs(nil, old.Accounts)
+	m.delete(appendUsernameKey(nil, old.Username))
+	m.putRecord(&Customer{ID: id}) // every id in the access table has a record
+	m.set(appendRemovedKey(nil, id), nil)
+	m.audit(act)
+}
+
+// readmitCustomer lets an import use the id of a removed customer again. It brings nothing back by itself.
+func (m *Machine) readmitCustomer(c *command.ReadmitCustomer, out *Result) {
+	switch id := CustomerID(c.GetCustomer()); {
+	case !m.signed(c.GetReason(), c.GetOperator()):
+		out.Verdict = BadCommand
+	case !m.Removed(id):
+		out.Verdict = NotFound
+	default:
+		m.delete(appendRemovedKey(nil, id))
+		m.audit(Act{Verb: VerbReadmit, Operator: strings.Clone(c.Operator), Reason: strings.Clone(c.Reason), Detail: fmt.Sprint("customer ", id)})
+	}
+}
+
+// addAccess gives a new customer a sign-in state, or lets one who is readmitted use that of the id.
+func (m *Machine) addAccess(id CustomerID) {
+	if slot, was := m.access.index[id]; was {
+		m.access.cells.edit(slot).flags, m.removed = flagEnded, m.removed-1
+	} else {
+		m.access.add(&accessRecord{id: id})
+	}
+	m.touchCustomer(PartAccess, id)
+}
