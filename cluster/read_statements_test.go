@@ -28,7 +28,8 @@ func TestStatement_IsTheSameAtEveryNode(t *testing.T) {
 			h, err := n.StatementHead(1, today)
 			page, pageErr := n.StatementPage(1, today, nil)
 			lines, next, linesErr := page.Lines(nil, h.UpTo)
-			if err := errors.Join(err, pageErr, linesErr); err != nil || len(lines) != 2 || next != nil || len(h.Totals) != 1 || !reflect.DeepEqual(h.Totals, want.Totals) {
+			err = errors.Join(err, pageErr, linesErr)
+			if err != nil || len(lines) != 2 || next != nil || len(h.Totals) != 1 || !reflect.DeepEqual(h.Totals, want.Totals) {
 				t.Errorf("node %d: %+v with %+v, %v", i+1, h, lines, err)
 			}
 		}

@@ -89,7 +89,8 @@ func TestStatement_HasWhatMovedMoneyOrIsInDoubt(t *testing.T) {
 		t.Errorf("the head is %+v", h)
 	}
 	p := b.state(paid, StateSettled)
-	want := StatementLine{1, paid, mandate, KindDebit, StatementSettled, ReasonNone, false, p.Changed, p.Amount, 100, p.EndToEndID, p.CreditorAccount, p.Wire.RRN}
+	rrn := p.Wire.RRN
+	want := StatementLine{1, paid, mandate, KindDebit, StatementSettled, ReasonNone, false, p.Changed, p.Amount, 100, "E2E-0002", "6225880000000001", rrn}
 	if got := linesOf(t, b.m, WholeBank, &h)[1]; got != want {
 		t.Errorf("the line is %+v, want %+v", got, want)
 	}
@@ -247,7 +248,8 @@ func TestStatement_AClosedDayNeverChanges(t *testing.T) {
 				b.late(c)
 				ids = append(ids, PaymentID(c.PaymentId))
 			case 2, 3, 4:
-				b.late(settle(id, rapid.SampledFrom([]command.Outcome{approved, command.Outcome_OUTCOME_DECLINED, command.Outcome_OUTCOME_IN_DOUBT}).Draw(r, "answer"), "00"))
+				answers := []command.Outcome{approved, command.Outcome_OUTCOME_DECLINED, command.Outcome_OUTCOME_IN_DOUBT}
+				b.late(settle(id, rapid.SampledFrom(answers).Draw(r, "answer"), "00"))
 			case 5:
 				b.late(&command.BeginReversal{PaymentId: id[:]})
 				b.late(&command.Reversed{PaymentId: id[:]})

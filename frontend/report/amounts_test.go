@@ -37,7 +37,8 @@ func TestAmounts_AreTheSumsOfTheMonthsStatements(t *testing.T) {
 	}
 	for _, l := range []Language{English, Chinese} {
 		text := b.render(bank, CSV, l)
-		if !strings.Contains(text, "amounts,淘乐网,1,CNY,0.01,0.00,0.00,0.01,0.02") || !strings.Contains(text, "2026-11-02 12:00") || strings.Contains(text, missing) {
+		const row = "amounts,淘乐网,1,CNY,0.01,0.00,0.00,0.01,0.02"
+		if !strings.Contains(text, row) || !strings.Contains(text, "2026-11-02 12:00") || strings.Contains(text, missing) {
 			t.Error(text)
 		}
 	}

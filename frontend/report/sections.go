@@ -7,7 +7,9 @@ import (
 )
 
 // sections lists the sections in their order. A function returns nil if the report has nothing for it.
-var sections = []func(*Report, words) *section{summary, amounts, days, channels, causes, denials, partners, campaigns, refusals, latency, availability, busiestDay}
+var sections = []func(*Report, words) *section{
+	summary, amounts, days, channels, causes, denials, partners, campaigns, refusals, latency, availability, busiestDay,
+}
 
 func (r *Report) document(l Language) *document {
 	w := words{l}

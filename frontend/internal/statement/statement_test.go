@@ -122,7 +122,9 @@ func (r restored) StatementHead(p journal.PartnerID, d journal.Day) (journal.Sta
 }
 
 func TestStatement_WithAGapIsNeverFinal(t *testing.T) {
-	for f, want := range map[Format]string{JSON: `"status":"incomplete","final":false,"partnerId":1,"gap":"restore"`, CSV: ",incomplete,restore,", Camt: ">incomplete restore<"} {
+	for f, want := range map[Format]string{
+		JSON: `"status":"incomplete","final":false,"partnerId":1,"gap":"restore"`, CSV: ",incomplete,restore,", Camt: ">incomplete restore<",
+	} {
 		if text := read(t, restored{threeDays(t)}, 1, first, f); !bytes.Contains(text, []byte(want)) {
 			t.Errorf("%s is missing from:\n%s", want, text)
 		}
@@ -207,7 +209,8 @@ func TestStatement_TakesConstantMemory(t *testing.T) {
 			n, err = io.CopyN(io.Discard, s, part)
 			most, size = max(most, live()-before), size+int(n)
 		}
-		if t.Logf("%s: %d lines, %d bytes, %d bytes more in memory than after the first page", f, s.lines, size, most); err != io.EOF || s.lines != uint64(*lines) || most > 200<<10 {
+		t.Logf("%s: %d lines, %d bytes, %d bytes more in memory than after the first page", f, s.lines, size, most)
+		if err != io.EOF || s.lines != uint64(*lines) || most > 200<<10 {
 			t.Errorf("%s: %v", f, err)
 		}
 	}
