@@ -85,7 +85,7 @@ func TestImportsRunOneWay(t *testing.T) {
 		from := layer(p.ImportPath)
 		rules, ok := allowed[from]
 		if !ok {
-			t.Errorf("%s belongs to no part of the house; the parts are cmd, frontend, session, cluster, core-adapter, bench, deploy and docs", p.ImportPath)
+			t.Errorf("%s belongs to none of the parts cmd, frontend, session, cluster, core-adapter, bench, deploy and docs", p.ImportPath)
 			continue
 		}
 		for _, i := range p.Imports {

@@ -43,7 +43,8 @@ func (d developer) check(err error) {
 }
 
 func (d developer) create(amount string) (flow.Created, error) {
-	return d.partner.Create(&flow.Order{Amount: amount, Currency: "CNY", CreditorAccount: "6228480000000000017", CreditorName: "Shop", EndToEndID: "x"}, d.key())
+	order := flow.Order{Amount: amount, Currency: "CNY", CreditorAccount: "6228480000000000017", CreditorName: "Shop", EndToEndID: "x"}
+	return d.partner.Create(&order, d.key())
 }
 
 type sandboxAnswer struct {
