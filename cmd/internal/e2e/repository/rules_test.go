@@ -79,7 +79,9 @@ func TestImportsRunOneWay(t *testing.T) {
 		"deploy":          {},
 		"docs":            {},
 		"bench":           {"core-adapter", "cluster/gate"}, // the congestion models and the gate, for simulations in virtual time
-		"cmd":             {"frontend", "session", "cluster", "cluster/journal", "cluster/gate", "core-adapter", "bench", "deploy", "docs", yamlReader},
+		"cmd": {
+			"frontend", "session", "cluster", "cluster/journal", "cluster/gate", "core-adapter", "bench", "deploy", "docs", yamlReader,
+		},
 	}
 	for _, p := range list(t, "./...") {
 		from := layer(p.ImportPath)
