@@ -144,6 +144,10 @@ func oneTouch(v *visitor) {
 	v.toCode(link)
 	v.pays()
 	v.acceptsOffer()
+	key := call(v, webauthn.GetCredentials, webauthn.GetCredentialsParams{AuthenticatorID: device}).Credentials[0]
+	if strings.Contains(string(key.UserHandle), "\x00\x00\x00\x00") {
+		t.Errorf("the user handle %x has the customer's number", key.UserHandle)
+	}
 	v.open(v.host() + "/factors")
 	v.click(`form[action="/sign-out"] button`)
 	v.reads("You are signed out")
