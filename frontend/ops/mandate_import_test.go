@@ -144,6 +144,8 @@ func TestMandateFile_RejectsWhatCouldBeMisread(t *testing.T) {
 	}
 	f("\n", "\n"+strings.Replace(line, "A1", "0a1", 1), "line 2: the agreement number is also on line 3; neither")
 	f("A1", "=A1", "beginning with a letter or a digit")
+	f("A1", "2024001.0", "only its digits")
+	f("A1", `"2,024,001"`, "only its digits")
 	f("A1", "2.02401E+19", "rounded")
 	f("2027-03-01", "01/03/2027", "year first")
 	f("2027-03-01", "2027-02-30", "year first")

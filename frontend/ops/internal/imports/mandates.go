@@ -172,6 +172,8 @@ func ParseAgreement(line []byte) (*command.Agreement, error) {
 	return a, nil
 }
 
+var formattedNumber = regexp.MustCompile(`^(\d+[.,]00?|\d{1,3}([.,']\d{3})+([.,]00?)?)$`)
+
 // checkParties checks the agreement's number too. That begins with a letter or a digit, so no spreadsheet takes it for a formula.
 func checkParties(a *command.Agreement) error {
 	limits := journal.DefaultLimits()
@@ -181,6 +183,8 @@ func checkParties(a *command.Agreement) error {
 	switch {
 	case record.Rounded(a.Number):
 		return fmt.Errorf("agreement %w", record.ErrRounded)
+	case formattedNumber.MatchString(a.Number): // it would count as another agreement, and revive one that has ended
+		return fmt.Errorf("agreement is %.70q, as a spreadsheet formats a number; write only its digits", a.Number)
 	case !unicode.IsLetter(first) && !unicode.IsDigit(first), hidden, len(a.Number) > journal.AgreementBytesMax, strings.ContainsFunc(a.Number, unicode.IsSpace):
 		return fmt.Errorf("agreement is %.70q; write its number with 1 to %d bytes and no spaces, beginning with a letter or a digit", a.Number, journal.AgreementBytesMax)
 	case a.Customer == 0:
