@@ -41,7 +41,9 @@ func PageLink(page []*command.Agreement) ImportLink {
 		} {
 			b = binary.AppendVarint(b, v)
 		}
-		for _, text := range [...]string{a.GetNumber(), a.GetDebtorAccount(), a.GetCurrency(), a.GetCreditorAccount(), a.GetCreditorName(), a.GetNotificationUri()} {
+		for _, text := range [...]string{
+			a.GetNumber(), a.GetDebtorAccount(), a.GetCurrency(), a.GetCreditorAccount(), a.GetCreditorName(), a.GetNotificationUri(),
+		} {
 			b = appendText(b, text)
 		}
 	}

@@ -23,7 +23,8 @@ func TestOutMeansOut_ARemovalEndsAllButThePaymentsAtTheCore(t *testing.T) {
 	for _, late := range []any{
 		&command.SignIn{Customer: 1}, &command.Unlock{Customer: 1}, leaving(1), &command.BlockCustomer{Customer: 1, On: true, Reason: "x", Operator: "ann"},
 		&command.RecoverCustomer{
-			Customer: 1, SessionEpoch: uint64(epochsPerPerson), PasswordSealed: []byte("x"), CodeDigest: make([]byte, ResetDigestSize), Reason: "x", Operator: "ann",
+			Customer: 1, SessionEpoch: uint64(epochsPerPerson), PasswordSealed: []byte("x"), CodeDigest: make([]byte, ResetDigestSize),
+			Reason: "x", Operator: "ann",
 		},
 	} {
 		b.must(NotFound, late)
@@ -37,7 +38,8 @@ func TestOutMeansOut_ARemovalEndsAllButThePaymentsAtTheCore(t *testing.T) {
 func TestRemoval_LeavesNothingOfThePersonInTheState(t *testing.T) {
 	b := newMandateBank(t, DefaultLimits())
 	put := customer(1, "alice")
-	put.ReservedMessage, put.PhoneSealed, put.Accounts[0].Iban, put.OldHash, put.PasswordSealed = "moonlight", []byte("telephone"), "DE89370400440532013000", true, []byte("hash")
+	put.ReservedMessage, put.PhoneSealed, put.Accounts[0].Iban = "moonlight", []byte("telephone"), "DE89370400440532013000"
+	put.OldHash, put.PasswordSealed = true, []byte("hash")
 	b.must(Done, put)
 	b.must(Done, &command.BlockCustomer{Customer: 1, On: true, Reason: "x", Operator: "ann"})
 	b.must(Done, leaving(1))
@@ -54,7 +56,8 @@ func TestRemoval_LeavesNothingOfThePersonInTheState(t *testing.T) {
 	for range 2 {
 		_, found := b.m.CustomerByID(1)
 		_, _, blocked := b.m.Blocked(0, 10)
-		if c := b.m.Counts(); found || blocked != 0 || c.Customers != 1 || c.OldHashes != 0 || len(b.m.Customers(0, 10)) != 1 || b.m.has(appendFactorsKey(nil, 1)) {
+		if c := b.m.Counts(); found || blocked != 0 || c.Customers != 1 || c.OldHashes != 0 ||
+			len(b.m.Customers(0, 10)) != 1 || b.m.has(appendFactorsKey(nil, 1)) {
 			t.Errorf("found: %v, blocked: %d, %+v", found, blocked, c)
 		}
 		var tiers [Tiers]int

@@ -64,7 +64,7 @@ type MandateFile struct {
 func ReadMandates(r io.Reader, options record.Options) (*MandateFile, error) {
 	var rounding roundingEvidence
 	var records uint64
-	batch, err := readImport(r, mandateLayout(), options, record.Comparison{Unique: "agreement number", Identify: func(text []byte, row bool) (record.Identity, error) {
+	identify := func(text []byte, row bool) (record.Identity, error) {
 		records++
 		a, err := ParseAgreement(text)
 		if err != nil {
@@ -76,8 +76,9 @@ func ReadMandates(r io.Reader, options record.Options) (*MandateFile, error) {
 		}
 		id := journal.ImportedID(a.Number)
 		return record.Identity{ID: records, Unique: []string{string(id[:])}}, nil
-	}})
-	if batch, err = rounding.judge(batch, err); err != nil {
+	}
+	batch, err := rounding.judge(readImport(r, mandateLayout(), options, record.Comparison{Unique: "agreement number", Identify: identify}))
+	if err != nil {
 		return nil, err
 	}
 	f := &MandateFile{Batch: batch}
@@ -185,8 +186,10 @@ func checkParties(a *command.Agreement) error {
 		return fmt.Errorf("agreement %w", record.ErrRounded)
 	case formattedNumber.MatchString(a.Number): // it would count as another agreement, and revive one that has ended
 		return fmt.Errorf("agreement is %.70q, as a spreadsheet formats a number; write only its digits", a.Number)
-	case !unicode.IsLetter(first) && !unicode.IsDigit(first), hidden, len(a.Number) > journal.AgreementBytesMax, strings.ContainsFunc(a.Number, unicode.IsSpace):
-		return fmt.Errorf("agreement is %.70q; write its number with 1 to %d bytes and no spaces, beginning with a letter or a digit", a.Number, journal.AgreementBytesMax)
+	case !unicode.IsLetter(first) && !unicode.IsDigit(first), hidden,
+		len(a.Number) > journal.AgreementBytesMax, strings.ContainsFunc(a.Number, unicode.IsSpace):
+		return fmt.Errorf("agreement is %.70q; write its number with 1 to %d bytes and no spaces, beginning with a letter or a digit",
+			a.Number, journal.AgreementBytesMax)
 	case a.Customer == 0:
 		return errors.New("customer is missing; it is the id of an imported customer")
 	case a.Partner == 0:
