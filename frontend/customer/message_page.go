@@ -289,7 +289,8 @@ func (c *Pages) showLocked(q *request) {
 	seconds, err := strconv.ParseInt(string(q.QueryArgs().Peek("until")), 10, 64)
 	now := c.Bank.Now().Time()
 	until := time.Unix(seconds, 0)
-	if left := until.Sub(now); err != nil || seconds < 0 || left <= 0 || left > lockFor+time.Second {
+	// The address has whole seconds. A lock that ends within this one may still hold, and the confirm page would lead here again.
+	if left := until.Sub(now); err != nil || seconds < 0 || left <= -2*time.Second || left > lockFor+time.Second {
 		c.redirectToStep(q, "", "") // the lock is over, or there never was one
 		return
 	}

@@ -74,6 +74,7 @@ func TestLockedSignIn_OffersNoPaymentThatWillHaveExpired(t *testing.T) {
 	}
 	h.bank.pass(2 * time.Minute)
 	locked(link, 12*time.Minute).want(t, 403, h.says("pay-open"))
+	locked(link, 0).want(t, 403, h.says("pay-open")) // the journal's lock lasts for a part of this second
 	late := locked(link, 14*time.Minute)
 	late.want(t, 403, h.says("locked-expires"), `class="go" href="`+nokURI)
 	late.wantNot(t, h.says("pay-open"))
