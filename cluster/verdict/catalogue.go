@@ -17,17 +17,17 @@ var (
 	withUsual  = translated{" Before, it took {usual}.", "此前只需 {usual}。"}
 	withChecks = translated{" The balancer's health checks have stopped too.", "负载均衡器的健康检查也已停止。"}
 
-	paidShare   = translated{"Of %d tries in the last %d s, %d ended in a payment.", "最近 %[2]d 秒内的 %[1]d 次尝试中，有 %[3]d 次支付成功。"}
+	paidShare   = translated{"Of %d tries in the last %d s, %d ended in a payment.", "最近 %[2]d 秒内的 %[1]d 次尝试中，有 %[3]d 次付款成功。"}
 	waitingTime = translated{"Customers in line: %d. Waiting time for one who comes now: %s.", "%d 位客户正在排队。新到客户的等待时间：%s。"}
 	waitSeconds = translated{"about %d s", "约 %d 秒"}
 	waitMinutes = translated{"about %d min", "约 %d 分钟"}
 	waitUnknown = translated{"not known, because the line is new or stands still", "未知（队列刚刚形成或停止前进）"}
 
 	headlines = map[Level]translated{
-		Good:     {"Payments are getting through", "支付正常"},
+		Good:     {"Payments are getting through", "付款正常"},
 		Degraded: {"Service is degraded", "服务降级"},
-		Failing:  {"Payments are not getting through", "支付无法完成"},
-		Unknown:  {"It is not known whether payments are getting through", "无法确定支付是否正常"},
+		Failing:  {"Payments are not getting through", "付款无法完成"},
+		Unknown:  {"It is not known whether payments are getting through", "无法确定付款是否正常"},
 	}
 
 	notMoreNodes = translated{"More nodes, or restarting netbank.", "增加节点或重启 netbank。"}
@@ -50,25 +50,25 @@ var catalogue = map[Cause]entry{
 	},
 	NoLeader: {
 		translated{"this node knows no leader", "本节点找不到主节点"},
-		translated{"Without a leader, {nodes} refuses payments. Other nodes may have one.", "没有主节点时，{nodes} 会拒绝支付。其他节点可能仍有主节点。"},
+		translated{"Without a leader, {nodes} refuses payments. Other nodes may have one.", "没有主节点时，{nodes} 会拒绝付款。其他节点可能仍有主节点。"},
 		translated{"Check that a majority of the coordinators run, and this node's network, disk and clock.", "请确认多数协调节点在运行，并检查本节点的网络、磁盘和时钟。"},
 		translated{"More workers: they do not vote.", "增加工作节点：它们不参与投票。"},
 	},
 	ClockWrong: {
 		translated{"the leader's clock is wrong", "主节点的时钟不准"},
-		translated{"The clock of {nodes} is too far from the journal's time, so no payment is granted.", "{nodes} 的时钟与日志时间相差过大，因此不再放行任何支付。"},
+		translated{"The clock of {nodes} is too far from the journal's time, so no payment is granted.", "{nodes} 的时钟与日志时间相差过大，因此不再放行任何付款。"},
 		translated{"Correct the clock. If it is right, `netbank status` at that node says how to accept it.", "请校准时钟。如果时钟无误，在该节点运行 `netbank status` 可查看如何接受它。"},
 		notCore,
 	},
 	CoreUnreachable: {
 		translated{"the core cannot be reached", "无法连接核心系统"},
-		translated{"No node can send payments to the core, so they are refused and nobody is charged.", "所有节点都无法向核心系统发送支付，支付被拒绝，不会扣款。"},
+		translated{"No node can send payments to the core, so they are refused and nobody is charged.", "所有节点都无法向核心系统发送付款，付款被拒绝，不会扣款。"},
 		translated{"Ask the core's operators, and check the network. netbank keeps trying.", "请联系核心系统运维人员并检查网络。netbank 会持续重试。"},
 		notMoreNodes,
 	},
 	CoreStopped: {
 		translated{"debits are stopped, because the core's answers decide nothing", "核心系统的应答无法确定结果，已停止扣款"},
-		translated{"Several debits in a row were left in doubt, so new payments are refused. The last answer: {name}.", "连续多笔扣款结果未明，因此新的支付被拒绝。最近一次应答：{name}。"},
+		translated{"Several debits in a row were left in doubt, so new payments are refused. The last answer: {name}.", "连续多笔扣款结果未明，因此新的付款被拒绝。最近一次应答：{name}。"},
 		translated{
 			"Show this answer to the core's operators, and run `netbank core check`. netbank tries one debit from time to time.",
 			"请将此应答告知核心系统运维人员，并运行 `netbank core check`。netbank 会不时试发一笔扣款。",
@@ -77,7 +77,7 @@ var catalogue = map[Cause]entry{
 	},
 	CoreSilent: {
 		translated{"the core has stopped answering", "核心系统不再应答"},
-		translated{"The core takes calls but answers none, so payments are refused or in doubt.", "核心系统接收请求但不应答，支付被拒绝或结果未明。"},
+		translated{"The core takes calls but answers none, so payments are refused or in doubt.", "核心系统接收请求但不应答，付款被拒绝或结果未明。"},
 		translated{"Ask the core's operators. netbank tries a few calls until it answers again.", "请联系核心系统运维人员。netbank 会少量试探，直到它恢复应答。"},
 		notMoreNodes,
 	},
@@ -89,28 +89,28 @@ var catalogue = map[Cause]entry{
 	},
 	Maintenance: {
 		translated{"planned maintenance", "计划内维护"},
-		translated{"The plan {name} stops all payments. Customers and partners are told when the bank is back.", "预案 {name} 已暂停所有支付，客户与合作方均可看到恢复时间。"},
+		translated{"The plan {name} stops all payments. Customers and partners are told when the bank is back.", "预案 {name} 已暂停所有付款，客户与支付平台均可看到恢复时间。"},
 		translated{"It ends by itself. To end it sooner, run `netbank plan deactivate --reason \"it is over\"`.", "预案到期后自动结束。如需提前结束，请运行 `netbank plan deactivate --reason \"it is over\"`。"},
 		translated{"Opening a class in the policy: the plan comes first.", "在准入策略中开放类别：预案优先于策略。"},
 	},
 	BankFull: {
 		translated{"the journal is full", "日志已满"},
-		translated{"The journal holds as many payments and receipts as it may, so new payments are refused.", "日志中的支付和回单已达上限，新的支付被拒绝。"},
+		translated{"The journal holds as many payments and receipts as it may, so new payments are refused.", "日志中的付款和回单已达上限，新的付款被拒绝。"},
 		translated{"Shorten the time for which receipts are kept; see `netbank retention show`.", "请缩短回单的保留期限，参见 `netbank retention show`。"},
 		notMoreNodes,
 	},
 	CoreErrors: {
-		translated{"payments fail at the core", "支付在核心系统失败"},
-		translated{"{count} of {total} payments in the last {seconds} s failed for a technical reason.", "最近 {seconds} 秒内，{total} 笔支付中有 {count} 笔因技术原因失败。"},
-		translated{"Ask the core's operators. Failed payments are not charged, and customers can pay again.", "请联系核心系统运维人员。失败的支付不会扣款，客户可以重新支付。"},
+		translated{"payments fail at the core", "付款在核心系统失败"},
+		translated{"{count} of {total} payments in the last {seconds} s failed for a technical reason.", "最近 {seconds} 秒内，{total} 笔付款中有 {count} 笔因技术原因失败。"},
+		translated{"Ask the core's operators. Failed payments are not charged, and customers can pay again.", "请联系核心系统运维人员。失败的付款不会扣款，客户可以重新付款。"},
 		translated{"More nodes, a higher level, or restarting netbank.", "增加节点、提高档位或重启 netbank。"},
 	},
 	InDoubt: {
-		translated{"payments stay in doubt", "支付结果未明"},
-		translated{"The core does not say whether it has debited them. Payments in doubt: {count}.", "核心系统未说明是否已扣款。结果未明的支付：{count} 笔。"},
+		translated{"payments stay in doubt", "付款结果未明"},
+		translated{"The core does not say whether it has debited them. Payments in doubt: {count}.", "核心系统未说明是否已扣款。结果未明的付款：{count} 笔。"},
 		translated{
 			"Ask the core's operators. netbank keeps asking the core; customers should not pay again meanwhile.",
-			"请联系核心系统运维人员。netbank 会持续向核心系统查证，在此期间客户不应重复支付。",
+			"请联系核心系统运维人员。netbank 会持续向核心系统查证，在此期间客户不应重复付款。",
 		},
 		notMoreNodes,
 	},
@@ -118,17 +118,17 @@ var catalogue = map[Cause]entry{
 		translated{"the core declines far more payments than usual", "核心系统拒付的比例远高于平时"},
 		translated{
 			"The core declined {count} of {total} payments in the last {seconds} s, across many customers.",
-			"最近 {seconds} 秒内，{total} 笔支付中有 {count} 笔被核心系统拒付，涉及众多客户。",
+			"最近 {seconds} 秒内，{total} 笔付款中有 {count} 笔被核心系统拒付，涉及众多客户。",
 		},
 		translated{
 			"Ask the core's operators what has changed, such as a risk rule, a key or a limit. Declined payments are not charged.",
-			"请向核心系统运维人员确认有何变更，如风控规则、密钥或限额。被拒付的支付不会扣款。",
+			"请向核心系统运维人员确认有何变更，如风控规则、密钥或限额。被拒付的付款不会扣款。",
 		},
 		notMoreNodes,
 	},
 	CoreSlow: {
 		translated{"the core is slow", "核心系统响应缓慢"},
-		translated{"Requests refused in the last {seconds} s: {count}. The core takes {latency} for a payment.", "最近 {seconds} 秒内有 {count} 个请求被拒绝。核心系统处理一笔支付需要 {latency}。"},
+		translated{"Requests refused in the last {seconds} s: {count}. The core takes {latency} for a payment.", "最近 {seconds} 秒内有 {count} 个请求被拒绝。核心系统处理一笔付款需要 {latency}。"},
 		translated{"Ask the core's operators. To spare the core meanwhile, close balance inquiries: `netbank policy set --close inquiry --reason \"slow core\"`.", "请联系核心系统运维人员。在此期间可关闭余额查询以减轻其负担：`netbank policy set --close inquiry --reason \"slow core\"`。"},
 		translated{"More nodes, or a higher level: both only give the core more to do.", "增加节点或提高档位：两者都只会加重核心系统的负担。"},
 	},
@@ -146,15 +146,15 @@ var catalogue = map[Cause]entry{
 	},
 	TrafficStopped: {
 		translated{"traffic has stopped", "流量已中断"},
-		translated{"Nobody has come for {seconds} s, after {count} payments a minute. The fault is probably in front of the nodes.", "已有 {seconds} 秒没有请求到达，而此前每分钟有 {count} 笔支付。故障很可能在节点之前。"},
-		translated{"Check the balancer, then DNS, the firewall and the certificate, and ask the partners. This is shown until traffic returns, for at most {named} minutes.", "请先检查负载均衡器，再检查 DNS、防火墙和证书，并询问合作方。此提示将持续到流量恢复，最长 {named} 分钟。"},
+		translated{"Nobody has come for {seconds} s, after {count} payments a minute. The fault is probably in front of the nodes.", "已有 {seconds} 秒没有请求到达，而此前每分钟有 {count} 笔付款。故障很可能在节点之前。"},
+		translated{"Check the balancer, then DNS, the firewall and the certificate, and ask the partners. This is shown until traffic returns, for at most {named} minutes.", "请先检查负载均衡器，再检查 DNS、防火墙和证书，并询问支付平台。此提示将持续到流量恢复，最长 {named} 分钟。"},
 		notMoreNodes,
 	},
 	PartnerFlood: {
-		translated{"partner {partner} ({name}) sends more than its quota", "合作方 {partner}（{name}）的请求超出配额"},
-		translated{"{count} requests of partner {partner} ({name}) were refused in the last {seconds} s.", "最近 {seconds} 秒内，合作方 {partner}（{name}）有 {count} 个请求被拒绝。"},
-		translated{"Ask the partner to slow down and to respect Retry-After. If the traffic is wanted, raise its quota with `netbank partners import partners.ndjson`.", "请要求该合作方降低速率并遵守 Retry-After。如果这些流量是正常的，可用 `netbank partners import partners.ndjson` 提高其配额。"},
-		translated{"Closing a class: that would refuse the other partners too.", "关闭类别：这会连其他合作方一起拒绝。"},
+		translated{"partner {partner} ({name}) sends more than its quota", "支付平台 {partner}（{name}）的请求超出配额"},
+		translated{"{count} requests of partner {partner} ({name}) were refused in the last {seconds} s.", "最近 {seconds} 秒内，支付平台 {partner}（{name}）有 {count} 个请求被拒绝。"},
+		translated{"Ask the partner to slow down and to respect Retry-After. If the traffic is wanted, raise its quota with `netbank partners import partners.ndjson`.", "请要求该支付平台降低速率并遵守 Retry-After。如果这些流量是正常的，可用 `netbank partners import partners.ndjson` 提高其配额。"},
+		translated{"Closing a class: that would refuse the other partners too.", "关闭类别：这会连其他支付平台一起拒绝。"},
 	},
 	SignInStorm: {
 		translated{"a storm of sign-ins", "登录请求激增"},
@@ -170,7 +170,7 @@ var catalogue = map[Cause]entry{
 	},
 	NodeCutOff: {
 		translated{"{nodes} cannot reach the core", "{nodes} 无法连接核心系统"},
-		translated{"Payments at {nodes} are refused. Other nodes reach the core.", "{nodes} 上的支付被拒绝。其他节点可以连接核心系统。"},
+		translated{"Payments at {nodes} are refused. Other nodes reach the core.", "{nodes} 上的付款被拒绝。其他节点可以连接核心系统。"},
 		translated{"Check the network between {nodes} and the core, and `--core-addr`.", "请检查{nodes} 与核心系统之间的网络以及 `--core-addr`。"},
 		notCore,
 	},
@@ -187,10 +187,10 @@ var catalogue = map[Cause]entry{
 		translated{"A higher level: the core is not the cause.", "提高档位：原因不在核心系统。"},
 	},
 	QueueLong: {
-		translated{"confirmations wait too long for the core", "支付确认等待核心系统的时间过长"},
+		translated{"confirmations wait too long for the core", "付款确认等待核心系统的时间过长"},
 		translated{
 			"Confirmations in the queue: {count}. They wait {latency}, and are refused after `--confirm-wait`. Refused in the last {seconds} s: {total}.",
-			"{count} 笔支付确认正在排队，需等待 {latency}，超过 `--confirm-wait` 将被拒绝。最近 {seconds} 秒内有 {total} 笔被拒绝。",
+			"{count} 笔付款确认正在排队，需等待 {latency}，超过 `--confirm-wait` 将被拒绝。最近 {seconds} 秒内有 {total} 笔被拒绝。",
 		},
 		translated{
 			"The line admits fewer until the queue is short. If this lasts, ask the core's operators whether the core has become slower.",

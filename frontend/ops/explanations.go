@@ -11,13 +11,13 @@ import (
 // mandateWords is what to tell the customer about a mandate, by its state and by language.
 var mandateWords = map[string]map[string][]string{
 	"awaiting": {"en": {"You have not agreed to this mandate yet. Nothing can be taken from your account under it."}, "zh-CN": {"您尚未同意此项代扣授权，商户不能凭此从您的账户扣款。"}},
-	"in-force": {"en": {"This mandate is in force. You can see its limits and revoke it under My mandates."}, "zh-CN": {"此项代扣授权已生效。您可以在网上银行查看限额或撤销授权。"}},
+	"in-force": {"en": {"This mandate is in force. You can see its limits and revoke it under My mandates."}, "zh-CN": {"此项代扣授权已生效。您可以在网上银行查看限额或解除授权。"}},
 	"declined": {"en": {"This mandate was not set up. Nothing can be taken from your account under it."}, "zh-CN": {"此项代扣授权未开通，商户不能凭此从您的账户扣款。"}},
-	"revoked":  {"en": {"This mandate has been revoked. No new payment can be made under it."}, "zh-CN": {"此项代扣授权已撤销，商户不能再凭此发起扣款。"}},
+	"revoked":  {"en": {"This mandate has been revoked. No new payment can be made under it."}, "zh-CN": {"此项代扣授权已解除，商户不能再凭此发起扣款。"}},
 	"expired":  {"en": {"This mandate has expired. No new payment can be made under it."}, "zh-CN": {"此项代扣授权已过期，商户不能再凭此发起扣款。"}},
 	awaitingActivation: {
 		"en":    {"The merchant has not activated this mandate, so nothing can be taken under it yet. You can revoke it under My mandates."},
-		"zh-CN": {"商户尚未激活此项代扣授权，目前不能扣款。您可以在网上银行撤销授权。"},
+		"zh-CN": {"商户尚未激活此项代扣授权，目前不能扣款。您可以在网上银行解除授权。"},
 	},
 }
 

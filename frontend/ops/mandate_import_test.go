@@ -114,7 +114,7 @@ func TestMandateFile_HasOneDigestInEveryForm(t *testing.T) {
 			t.Errorf("%.200q is read as %+v: %v", text, file.Link(), file.Faults.Texts())
 		}
 	}
-	f("协议清单\n协议号;客户号;账号;合作方编号;收款账号;收款户名;币种;单笔限额(元);日限额;到期日;状态\n" +
+	f("协议清单\n协议号;客户号;账号;支付平台编号;收款账号;收款户名;币种;单笔限额(元);日限额;到期日;状态\n" +
 		"Ａ１;1;6222 0001;1;6228-4800;Shop;cny;1000,5;2,000.00;2027年3月1日;正常\n合计;1\n")
 	for _, day := range []string{"20270301", "2027/3/1", "2027-03-01 23:59:59", "2027-03-01T00:00:00.000"} {
 		f(strings.Replace(plain, "2027-03-01", day, 1))

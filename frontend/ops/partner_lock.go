@@ -128,5 +128,5 @@ func (p *port) withLock(c *Case, meaning *phrase.Phrase) *phrase.Phrase {
 // lockedMandateWords take the place of mandateWords while the partner is locked out.
 var lockedMandateWords = map[string][]string{
 	"en":    {"We have stopped this merchant's debits, so nothing can be taken under this mandate at present. See My mandates to revoke it."},
-	"zh-CN": {"我们已暂停该商户的扣款，目前不能凭此项代扣授权扣款。如需撤销，请前往“我的代扣授权”。"},
+	"zh-CN": {"我们已暂停该商户的扣款，目前不能凭此项代扣授权扣款。如需解除，请前往“我的代扣授权”。"},
 }

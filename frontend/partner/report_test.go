@@ -56,7 +56,7 @@ func TestReport_ShowsOnlyTheCallersFigures(t *testing.T) {
 		}
 	}
 	r := h.do(request(t, "GET", november, "", "Accept", "text/html", "Accept-Language", "fr, zh-TW;q=0.8, en;q=0.5"))
-	if page := string(r.body); !strings.Contains(page, "2026年11月支付月报") || strings.Contains(page, "Harbour") ||
+	if page := string(r.body); !strings.Contains(page, "2026年11月付款月报") || strings.Contains(page, "Harbour") ||
 		r.Header.Get("Content-Disposition") != `attachment; filename="report-2026-11-partner-1.html"` {
 		t.Errorf("%v\n%.600s", r.Header, page)
 	}

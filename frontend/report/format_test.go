@@ -76,7 +76,7 @@ func TestCSV_IsForSpreadsheets(t *testing.T) {
 			}
 		}
 	}
-	if want := []string{"合作方", "淘乐网支付平台", "Harbour Tickets & Travel", `'=1+1 <b>"shop"</b>`}; !slices.Equal(names, want) {
+	if want := []string{"支付平台", "淘乐网支付平台", "Harbour Tickets & Travel", `'=1+1 <b>"shop"</b>`}; !slices.Equal(names, want) {
 		t.Errorf("%q", names)
 	}
 }

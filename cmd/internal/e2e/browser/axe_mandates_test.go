@@ -46,7 +46,7 @@ func (i *inspector) mandates() {
 	i.sees(`a.go[href*="&code="]`)
 	result := strings.Replace(m.Links.Redirect.Href, "?", "/result?", 1) + "&stay=1"
 	i.at("link-return", result)
-	i.readsEither("Requested by", "发起平台")
+	i.readsEither("Requested by", "支付平台")
 	code := evaluate[string](i.visitor, `new URL(document.querySelector('a.go').href).searchParams.get('code')`)
 	i.at("mandates-inactive", i.host()+"/mandates")
 	i.readsEither("Not in force yet", "尚未生效")
