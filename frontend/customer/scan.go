@@ -119,7 +119,7 @@ func (c *Pages) adoptPass(q *request) {
 // sendToComputer ends the phone's way.
 func (c *Pages) sendToComputer(q *request, view *web.Message) {
 	view.Elsewhere = c.text(q, "scan-back")
-	if view.Tone == "good" {
+	if view.Tone == "good" && q.payment.State == journal.StateSettled {
 		view.Elsewhere = c.text(q, "scan-done")
 	}
 	if view.Primary == nil && view.Also == nil {

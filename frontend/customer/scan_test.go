@@ -116,6 +116,20 @@ func TestScan_TheComputerFollowsEveryOtherEnd(t *testing.T) {
 	f(journal.StateInDoubt, 0, "/result?")
 }
 
+func TestScan_SigningOutSaysDoneOnlyAfterASettledPayment(t *testing.T) {
+	h := newFixture(t)
+	_, link := h.pay()
+	for state, key := range map[journal.State]string{
+		journal.StateSettled: "scan-done", journal.StateRejected: "scan-back", journal.StateCancelled: "scan-back", journal.StateExpired: "scan-back",
+	} {
+		h.bank.lies = func(p journal.Payment) journal.Payment {
+			p.State = state
+			return p
+		}
+		h.browser().open(stepOf(link, "signed-out")+"&scan=1").want(t, 200, h.says("signed-out-title"), h.says(key))
+	}
+}
+
 func TestScan_APollThatSeesNothingGoesOnAndIsNoRefusal(t *testing.T) {
 	h := newFixture(t)
 	_, link := h.pay()
