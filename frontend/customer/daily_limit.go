@@ -87,9 +87,10 @@ func (c *Pages) addLimits(q *request, view *web.Security) {
 		return
 	}
 	view.BankLimits = c.bankLimitRows(q, have.Headroom)
+	zone := showZone(q.locale, c.Bank.TimeOf(c.Bank.Now()).In(c.Location))
 	for _, currency := range q.limitable(have.DailyLimits) {
 		number := func(minor int64) string { return strings.TrimPrefix(money.Show(minor, currency), currency+"\u00a0") }
-		args := []string{"Currency", currency, "Example", number(500_000), "Max", number(money.MinorMax), "Zone", c.at(q, c.Bank.Now(), "UTC-07:00")}
+		args := []string{"Currency", currency, "Example", number(500_000), "Max", number(money.MinorMax), "Zone", zone}
 		shown, done := web.DailyLimit{Currency: currency, Action: limitAction, Hint: c.text(q, "limit-hint", args...)}, c.text(q, "limit-removed", args...)
 		if l := limitIn(have.DailyLimits, currency); l != nil {
 			shown.Rows = []web.Row{{Term: c.text(q, "limit-term"), Text: show(q.locale, l.Money)}, {Term: c.text(q, "limit-left"), Text: c.leftOf(q, l)}}

@@ -3,6 +3,7 @@ package customer
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"netbank/cluster"
 	"netbank/cluster/journal"
@@ -43,6 +44,15 @@ func TestDailyLimit_IsSetAndLoweredAtOnce(t *testing.T) {
 		t.Errorf("a debit after a limit of 0 is %v, %v", p.State, p.Reason)
 	}
 	v.links(phone) // a consent pays nothing
+}
+
+func TestDailyLimit_NamesTheZoneAsTheLanguageDoes(t *testing.T) {
+	h, _ := withMandates(t)
+	h.pages.Location = time.FixedZone("CST", 8*3600)
+	v := h.browser()
+	v.enters("anna", password)
+	v.open("/security").want(t, 200, "midnight, UTC+08:00")
+	v.open("/security?lang=zh-CN").want(t, 200, "零点（北京时间）")
 }
 
 func TestDailyLimit_IsRaisedAndRemovedOnlyWithAFactorForThatValue(t *testing.T) {

@@ -31,9 +31,18 @@ func mask(l web.Locale, number string) string {
 
 // showTime formats a time. In Chinese, China's zone is called 北京时间, and stands in front.
 func showTime(l web.Locale, t time.Time, layout string) string {
-	plain, zoned := strings.CutSuffix(layout, " MST")
-	if name, offset := t.Zone(); zoned && l == web.Chinese && name == "CST" && offset == 8*3600 {
-		return "北京时间 " + t.Format(plain)
+	if plain, zoned := strings.CutSuffix(layout, " MST"); zoned && showZone(l, t) == beijingTime {
+		return beijingTime + " " + t.Format(plain)
 	}
 	return t.Format(layout)
+}
+
+const beijingTime = "北京时间"
+
+// showZone names the zone of a time.
+func showZone(l web.Locale, t time.Time) string {
+	if name, offset := t.Zone(); l == web.Chinese && name == "CST" && offset == 8*3600 {
+		return beijingTime
+	}
+	return t.Format("UTC-07:00")
 }
