@@ -23,6 +23,8 @@ const (
 // receipt completes the page of a settled payment. If it offers a passkey it stays, because leaving would close the device's dialog.
 func (c *Pages) receipt(q *request, t messagePage) messagePage {
 	if t.passkey = c.passkeyOffer(q); t.passkey != nil {
+		// Without the session, the device would make a passkey that the bank cannot store.
+		q.reloadAfterSession(q.here(), q.session.LastSeen.Add(session.IdleLimit))
 		return t
 	}
 	if string(q.QueryArgs().Peek("done")) == "added" && q.session != nil {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"netbank/session"
 	"netbank/session/passkeytest"
 )
 
@@ -98,6 +99,22 @@ func TestOffer_NeedsWebAuthnAndRemembersNotNow(t *testing.T) {
 	none(v.open(v.claims("1").open(link).linkTo(t, h.says("offer-not-now"))))
 	none(v.open(link))
 	v.open(stepOf(link, "add-passkey")).want(t, 200, h.says("passkey-new-title"), "shop.example")
+}
+
+func TestOffer_EndsWithItsSession(t *testing.T) {
+	h, _ := withFactors(t)
+	_, link := h.pay(cheap)
+	v := h.browser().claims("1")
+	receipt := v.paysByTOTP(link)
+	receipt.want(t, 200, h.says("offer-passkey"))
+	after, address := receipt.follows(t)
+	if (after - session.IdleLimit).Abs() > session.RenewAfter {
+		t.Errorf("the receipt loads again after %v", after)
+	}
+	h.bank.pass(after)
+	receipt = v.open(address)
+	receipt.want(t, 200, h.says("settled-title"), "shop.example")
+	receipt.wantNot(t, h.says("offer-passkey"))
 }
 
 func TestNewPasskey_HasAHandleWithoutTheCustomersNumber(t *testing.T) {

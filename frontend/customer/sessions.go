@@ -28,11 +28,7 @@ func (c *Pages) watchSession(q *request, page string) *web.Ending {
 	if q.ends.IsZero() {
 		return nil
 	}
-	left := q.ends.Sub(q.session.Seen)
-	absolute := q.session.SignedIn.Add(session.AbsoluteLimit).Sub(q.session.Seen)
-	final := absolute < left
-	left = min(left, absolute)
-	q.Response.Header.Set("Refresh", strconv.Itoa(int(math.Ceil(left.Seconds()))+1)+"; url="+with(page, untouched, "1"))
+	left, final := q.reloadAfterSession(page, q.ends)
 	if final {
 		return &web.Ending{Text: c.text(q, "ending-absolute", "Minutes", minutes(left))}
 	}
@@ -43,6 +39,15 @@ func (c *Pages) watchSession(q *request, page string) *web.Ending {
 	}
 	e.Text = c.text(q, "ending-idle", "Minutes", minutes(left))
 	return e
+}
+
+// reloadAfterSession makes the browser load page once the session is over: at idleEnd, or at the absolute limit if that comes first.
+func (q *request) reloadAfterSession(page string, idleEnd time.Time) (left time.Duration, final bool) {
+	idle := idleEnd.Sub(q.session.Seen)
+	absolute := q.session.SignedIn.Add(session.AbsoluteLimit).Sub(q.session.Seen)
+	left = min(idle, absolute)
+	q.Response.Header.Set("Refresh", strconv.Itoa(int(math.Ceil(left.Seconds()))+1)+"; url="+with(page, untouched, "1"))
+	return left, absolute < idle
 }
 
 // minutes returns a duration in minutes, rounded up and at least 1.
