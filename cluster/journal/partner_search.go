@@ -47,6 +47,7 @@ const (
 	AbsenceNotExpired  Absence = "not-expired"  // a call may still be on its way, until it expires
 	AbsenceKeysDropped Absence = "keys-dropped" // the key may have been pruned
 	AbsenceRestored    Absence = "restored"     // a restore may have lost the payment
+	AbsenceNoParent    Absence = "no-parent"    // the partner has no such mandate or original, so the calls may have gone to another
 )
 
 // FindByKey answers a query that has an idempotency key.
@@ -72,10 +73,21 @@ func (m *Machine) FindByKey(q PartnerQuery) Matches {
 		return Matches{Absence: AbsenceRestored}
 	case from-m.limits.ClockSlack < m.now-PaymentsKeptMin: // the present retention may be longer than the one that pruned
 		return Matches{Absence: AbsenceKeysDropped}
+	case m.partnerOfParent(q.Parent) != q.Partner:
+		return Matches{Absence: AbsenceNoParent}
 	case m.timeOfDay < q.Expires:
 		return Matches{Absence: AbsenceNotExpired}
 	}
 	return Matches{Absence: AbsenceCertain} // stamps never go back, so every later entry is too late
+}
+
+// partnerOfParent returns whose a mandate or payment is, or 0.
+func (m *Machine) partnerOfParent(id PaymentID) PartnerID {
+	if mandate, ok := m.Mandate(id); ok {
+		return mandate.Partner
+	}
+	original, _ := m.Payment(id)
+	return original.Partner
 }
 
 func (m *Machine) createdUnder(key Key16) (Payment, bool) {

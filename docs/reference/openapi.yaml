@@ -1131,7 +1131,7 @@ components:
         reason:
           type: string
           description: Why a payment may exist although it is not shown. Reasons may be added.
-          examples: [no-expiry, not-expired, keys-dropped, restored]
+          examples: [no-expiry, not-expired, keys-dropped, no-parent, restored]
         _links:
           type: object
           required: [next]

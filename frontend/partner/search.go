@@ -48,6 +48,10 @@ func (a *API) search(ctx *fasthttp.RequestCtx, p *partner) {
 		return
 	}
 	found, err := a.finder.FindPayments(s.query)
+	if err == nil && found.Absence == journal.AbsenceCertain {
+		s.query.Request = journal.NewExpressID(0, p.id, s.query.Parent, otherSpelling(s.values.Get("idempotencyKey")))
+		found, err = a.finder.FindPayments(s.query)
+	}
 	if errors.Is(err, cluster.ErrStale) {
 		ctx.Response.Header.Set(headerWarning, warningStale)
 	} else if err != nil {
@@ -78,6 +82,15 @@ func (a *API) search(ctx *fasthttp.RequestCtx, p *partner) {
 		b = append(appendJSON(append(b, `,"_links":{"next":{"href":`...), pathSearch+"?"+s.values.Encode()), "}}"...)
 	}
 	writeJSON(ctx, append(b, '}'))
+}
+
+// otherSpelling adds or removes the quotes of a key. Clients that follow the IETF's draft add them to the header, where they count as
+// part of the key, and the partner's own code may not know.
+func otherSpelling(key string) []byte {
+	if len(key) > 2 && key[0] == '"' && key[len(key)-1] == '"' {
+		return []byte(key[1 : len(key)-1])
+	}
+	return []byte(`"` + key + `"`)
 }
 
 // appendMatch appends a payment as its own address shows it.

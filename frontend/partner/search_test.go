@@ -122,7 +122,7 @@ func TestRefusedMeansNotCharged_ASearchByKeyIsCertainOnlyAfterExpiresAt(t *testi
 			return c.check(h, "POST", template, path, body, status, "Idempotency-Key", key).text(t, "paymentId")
 		}
 		query := name + parent + "&expiresAt=2027-11-11T04:00:30Z&idempotencyKey="
-		paid := call("a+b", 201)
+		paid, quoted := call("a+b", 201), call(`"q"`, 201)
 		c.finds(h, "shop", query+"late", "not-expired")
 		if r := h.call("GET", pathSearch+"?"+query+"late", ""); r.Header.Get("Retry-After") != "30" {
 			t.Errorf("%v", r.Header)
@@ -135,7 +135,10 @@ func TestRefusedMeansNotCharged_ASearchByKeyIsCertainOnlyAfterExpiresAt(t *testi
 		c.finds(h, "shop", query+"late&from=2027-11-08T04:00:00Z", "keys-dropped")
 		c.finds(h, "shop", query+"a%2Bb", call("a+b", 201))
 		c.finds(h, "shop", query+"a%2Bb", paid)
-		c.finds(h, "other", query+"a%2Bb", "certain")
+		c.finds(h, "shop", query+"%22a%2Bb%22", paid)
+		c.finds(h, "shop", query+"q", quoted)
+		c.finds(h, "other", query+"a%2Bb", "no-parent")
+		c.finds(h, "shop", strings.Replace(query, parent, journal.PaymentID{1}.String(), 1)+"a%2Bb", "no-parent")
 
 		lost := journal.NewExpressID(h.bank.frozen, 1, h.id(parent), []byte("lost"))
 		created := journal.NewPaymentID(h.bank.frozen, hashKey(1, []byte("lost")), 0)
