@@ -224,7 +224,7 @@ func TestSessionOfARemovedCustomerIsEnded(t *testing.T) {
 		delete(b.customers, anna)
 		time.Sleep(profileLifetime)
 		refused(t, s, in.Cookie, ErrEnded)
-		if phone, _, err := s.Contact(anna, in.Epoch); phone != "" || err != nil { // an error would hold up the notices after it
+		if phone, _, err := s.Contact(anna, in.Session.Epoch); phone != "" || err != nil { // an error would hold up the notices after it
 			t.Errorf("Contact = %q, %v", phone, err)
 		}
 	})

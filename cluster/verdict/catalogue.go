@@ -128,7 +128,10 @@ var catalogue = map[Cause]entry{
 	},
 	CoreSlow: {
 		translated{"the core is slow", "核心系统响应缓慢"},
-		translated{"Requests refused in the last {seconds} s: {count}. The core takes {latency} for a payment.", "最近 {seconds} 秒内有 {count} 个请求被拒绝。核心系统处理一笔付款需要 {latency}。"},
+		translated{
+			"Requests refused in the last {seconds} s: {count}. The core takes {latency} for a payment.",
+			"最近 {seconds} 秒内有 {count} 个请求被拒绝。核心系统处理一笔付款需要 {latency}。",
+		},
 		translated{"Ask the core's operators. To spare the core meanwhile, close balance inquiries: `netbank policy set --close inquiry --reason \"slow core\"`.", "请联系核心系统运维人员。在此期间可关闭余额查询以减轻其负担：`netbank policy set --close inquiry --reason \"slow core\"`。"},
 		translated{"More nodes, or a higher level: both only give the core more to do.", "增加节点或提高档位：两者都只会加重核心系统的负担。"},
 	},
@@ -146,14 +149,28 @@ var catalogue = map[Cause]entry{
 	},
 	TrafficStopped: {
 		translated{"traffic has stopped", "流量已中断"},
-		translated{"Nobody has come for {seconds} s, after {count} payments a minute. The fault is probably in front of the nodes.", "已有 {seconds} 秒没有请求到达，而此前每分钟有 {count} 笔付款。故障很可能在节点之前。"},
-		translated{"Check the balancer, then DNS, the firewall and the certificate, and ask the partners. This is shown until traffic returns, for at most {named} minutes.", "请先检查负载均衡器，再检查 DNS、防火墙和证书，并询问支付平台。此提示将持续到流量恢复，最长 {named} 分钟。"},
+		translated{
+			"Nobody has come for {seconds} s, after {count} payments a minute. The fault is probably in front of the nodes.",
+			"已有 {seconds} 秒没有请求到达，而此前每分钟有 {count} 笔付款。故障很可能在节点之前。",
+		},
+		translated{
+			"Check the balancer, then DNS, the firewall and the certificate, and ask the partners. " +
+				"This is shown until traffic returns, for at most {named} minutes.",
+			"请先检查负载均衡器，再检查 DNS、防火墙和证书，并询问支付平台。此提示将持续到流量恢复，最长 {named} 分钟。",
+		},
 		notMoreNodes,
 	},
 	PartnerFlood: {
 		translated{"partner {partner} ({name}) sends more than its quota", "支付平台 {partner}（{name}）的请求超出配额"},
-		translated{"{count} requests of partner {partner} ({name}) were refused in the last {seconds} s.", "最近 {seconds} 秒内，支付平台 {partner}（{name}）有 {count} 个请求被拒绝。"},
-		translated{"Ask the partner to slow down and to respect Retry-After. If the traffic is wanted, raise its quota with `netbank partners import partners.ndjson`.", "请要求该支付平台降低速率并遵守 Retry-After。如果这些流量是正常的，可用 `netbank partners import partners.ndjson` 提高其配额。"},
+		translated{
+			"{count} requests of partner {partner} ({name}) were refused in the last {seconds} s.",
+			"最近 {seconds} 秒内，支付平台 {partner}（{name}）有 {count} 个请求被拒绝。",
+		},
+		translated{
+			"Ask the partner to slow down and to respect Retry-After. " +
+				"If the traffic is wanted, raise its quota with `netbank partners import partners.ndjson`.",
+			"请要求该支付平台降低速率并遵守 Retry-After。如果这些流量是正常的，可用 `netbank partners import partners.ndjson` 提高其配额。",
+		},
 		translated{"Closing a class: that would refuse the other partners too.", "关闭类别：这会连其他支付平台一起拒绝。"},
 	},
 	SignInStorm: {

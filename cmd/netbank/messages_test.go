@@ -10,7 +10,8 @@ func TestMessagesTemplates_AreThoseOfTheConfiguration(t *testing.T) {
 	f := func(want int, text string, flags ...string) {
 		t.Helper()
 		var out bytes.Buffer
-		if code := run(append([]string{"messages", "templates"}, flags...), &terminal{out: &out, err: &out}); code != want || !strings.Contains(out.String(), text) {
+		code := run(append([]string{"messages", "templates"}, flags...), &terminal{out: &out, err: &out})
+		if code != want || !strings.Contains(out.String(), text) {
 			t.Errorf("%v exits with %d, and does not say %q:\n%s", flags, code, text, &out)
 		}
 	}

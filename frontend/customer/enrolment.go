@@ -38,7 +38,10 @@ func (c *Pages) factors(q *request) {
 	}
 	for i := range have.Passkeys {
 		k := &have.Passkeys[i]
-		row := web.Passkey{Name: k.Name, When: text("passkey-when", "Added", c.clock(q, k.Added)), Value: keyValue(k.ID), CSRF: view.SignOut.CSRF, Remove: text("passkey-remove-name", "Name", k.Name)}
+		row := web.Passkey{
+			Name: k.Name, When: text("passkey-when", "Added", c.clock(q, k.Added)), Value: keyValue(k.ID),
+			CSRF: view.SignOut.CSRF, Remove: text("passkey-remove-name", "Name", k.Name),
+		}
 		if k.Used != 0 {
 			row.When = text("passkey-used", "Added", c.clock(q, k.Added), "Used", c.clock(q, k.Used))
 		}

@@ -2,8 +2,8 @@ package customer
 
 import (
 	"errors"
-	"strings"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/valyala/fasthttp"

@@ -124,7 +124,8 @@ func (c *Pages) standing(q *request, m *journal.Mandate, now journal.Millis) []w
 			key = "terms-left-today"
 		}
 		add("terms-"+p.String(), c.text(q, key,
-			"Limit", amountOf(q.locale, m, m.Limits[p].Minor), "First", amountOf(q.locale, m, a.Limit), "Left", amountOf(q.locale, m, a.Left), "Last", min(a.Next-1, m.ValidTo).String()))
+			"Limit", amountOf(q.locale, m, m.Limits[p].Minor), "First", amountOf(q.locale, m, a.Limit),
+			"Left", amountOf(q.locale, m, a.Left), "Last", min(a.Next-1, m.ValidTo).String()))
 	}
 	if m.LastUsed == 0 {
 		add("terms-used", c.text(q, "terms-unused"))

@@ -134,7 +134,8 @@ func TestConsent_ByMessageShowsTheTermsAndLeadsBack(t *testing.T) {
 		t.Errorf("the result leads to %q, want %q", got, want)
 	}
 	text, _ := phone.last(t)
-	for _, want := range []string{"link account " + mask(web.English, account) + " through Shop to Shop 店", "CNY\u00a0200.00 at a time", "CNY\u00a0500.00 a day"} {
+	link := "link account " + mask(web.English, account) + " through Shop to Shop 店"
+	for _, want := range []string{link, "CNY\u00a0200.00 at a time", "CNY\u00a0500.00 a day"} {
 		if !strings.Contains(text, want) || paying.MatchString(text) {
 			t.Errorf("the message is %q, want %q and no word of paying", text, want)
 		}
@@ -298,7 +299,10 @@ func TestMyMandates_ShowWhatIsLeftAndOnlyToTheirOwner(t *testing.T) {
 		c.Limits = append(c.Limits, &command.PeriodicLimit{Period: 1, Minor: 70_000})
 	})
 	debit := h.express(id, 12_800, false)
-	left := []string{"Today: CNY\u00a0372.00 of CNY\u00a0500.00 left", (h.today() + 6).String() + ": CNY\u00a0572.00 of CNY\u00a0700.00 left", h.pages.clock(&request{}, debit.Granted)}
+	left := []string{
+		"Today: CNY\u00a0372.00 of CNY\u00a0500.00 left", (h.today() + 6).String() + ": CNY\u00a0572.00 of CNY\u00a0700.00 left",
+		h.pages.clock(&request{}, debit.Granted),
+	}
 	v.open("/mandates").want(t, 200, append(left, (h.today()+900).String())...)
 	h.browser().open(link).wantNot(t, left[0], left[1], mask(web.English, account)) // the merchant has the link too
 

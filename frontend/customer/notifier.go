@@ -260,7 +260,9 @@ func (n *Notifier) compose(what notice) (message.Message, error) {
 	if what.status == journal.MandateRevoked {
 		key = "text-revoked-" + m.EndedBy.String()
 	}
-	terms := func(l web.Locale) []string { return termsInShort(l, &m, partnerName(partners, m.Partner), m.DebtorAccount) }
+	terms := func(l web.Locale) []string {
+		return termsInShort(l, &m, partnerName(partners, m.Partner), m.DebtorAccount)
+	}
 	return n.messageTo(m.Customer, m.SessionEpoch, what.status.String()+"-"+m.ID.String(), key, terms)
 }
 

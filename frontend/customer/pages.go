@@ -519,7 +519,8 @@ func (c *Pages) order(q *request) web.Order {
 		terms = []web.Row{{Term: c.text(q, "kind"), Text: c.text(q, "kind-debit")}}
 	}
 	if p.Refunded > 0 {
-		terms = append(terms, web.Row{Term: c.text(q, "refunds"), Text: c.text(q, "refunds-sum", "Amount", show(q.locale, journal.Money{Minor: p.Refunded, Currency: p.Amount.Currency}))})
+		refunded := show(q.locale, journal.Money{Minor: p.Refunded, Currency: p.Amount.Currency})
+		terms = append(terms, web.Row{Term: c.text(q, "refunds"), Text: c.text(q, "refunds-sum", "Amount", refunded)})
 	}
 	if terms != nil {
 		order.Terms = &web.Terms{Rows: terms}

@@ -234,7 +234,8 @@ func (q *request) awaitsCode(a *challenge) bool {
 func (c *Pages) addChallengePayment(q *request, a *challenge, view *web.Code) {
 	consent := a.consent
 	order := c.order(q)
-	order.CreditorName, order.Amount, order.Account = consent.CreditorName, show(q.locale, consent.Amount), q.accountOf(consent.DebtorAccount, consent.Amount.Currency)
+	order.CreditorName, order.Amount = consent.CreditorName, show(q.locale, consent.Amount)
+	order.Account = q.accountOf(consent.DebtorAccount, consent.Amount.Currency)
 	view.Order, view.Step = &order, c.text(q, "step-three")
 	button := "pay-now"
 	if view.Way == string(byPasskey) {

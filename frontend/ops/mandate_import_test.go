@@ -123,7 +123,8 @@ func TestMandateFile_HasOneDigestInEveryForm(t *testing.T) {
 		book, header := excelize.NewFile(), strings.Split(agreementsHeader, ",")
 		_ = book.SetWorkbookProps(&excelize.WorkbookPropsOptions{Date1904: &from1904})
 		_ = book.SetSheetRow("Sheet1", "A1", &header)
-		_ = book.SetSheetRow("Sheet1", "A2", &[]any{1, "62220001", "A1", 1, "62284800", "Shop", "CNY", 1000.5, 2000, time.Date(2027, 3, 1, 0, 0, 0, 0, time.UTC)})
+		_ = book.SetSheetRow("Sheet1", "A2",
+			&[]any{1, "62220001", "A1", 1, "62284800", "Shop", "CNY", 1000.5, 2000, time.Date(2027, 3, 1, 0, 0, 0, 0, time.UTC)})
 		saved, err := book.WriteToBuffer()
 		if err != nil {
 			t.Fatal(err)

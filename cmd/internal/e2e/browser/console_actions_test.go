@@ -219,6 +219,7 @@ func (c *consoleLab) closeDisagreement(t *testing.T) {
 	o := c.signedIn(t, "en")
 	o.goTo("/doubts")
 	o.click(`a[href$="payment=ZZ0000000001"]`)
+	o.previews()
 	o.confirms("close-disagreement", "debited CNY 12.34 (end-of-day file) open closed", "refunded, ticket 4711")
 	o.click("#back")
 	o.click(`a[href^="/doubts?all"]`)

@@ -84,7 +84,7 @@ func (c *consoleLab) shopAdvice(t *testing.T) {
 	}
 	for _, step := range [][3]string{
 		{"spare-core", "The bank is busy", "银行繁忙"},
-		{"sign-in-storm", "One click is faster", "一键付款更快"},
+		{"sign-in-storm", "One click is faster", "一键支付更快"},
 		{"full", "send no payments until", "之前暂停发起付款"},
 		{"maintenance", "It expects to be back at", "银行系统维护中"},
 	} {

@@ -59,7 +59,8 @@ const yamlReader = "core-adapter/yamlfile"
 // layer names the part of the house that a package belongs to.
 func layer(path string) string {
 	path = strings.TrimPrefix(path, "netbank/")
-	for _, l := range []string{"cluster/journal", "cluster/gate", "cluster", "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "docs", "cmd"} {
+	layers := []string{"cluster/journal", "cluster/gate", "cluster", "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "docs", "cmd"}
+	for _, l := range layers {
 		if path == l || strings.HasPrefix(path, l+"/") {
 			return l
 		}

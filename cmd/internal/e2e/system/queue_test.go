@@ -147,6 +147,8 @@ func TestQueue_SurvivesItsNodesAndChargesOnlyWhoStays(t *testing.T) {
 	if err := c.call(leader, http.MethodPost, "/api/v1/customers/"+blocked.name+"/block", map[string]string{"reason": "stolen"}, nil); err != nil {
 		t.Fatal(err)
 	}
+	applied := c.status(leader).Applied
+	c.await("the block has reached the node that shows the pages", func() bool { return c.status(followers[1]).Applied >= applied })
 	stopped.Signal(syscall.SIGTERM)
 	killed.Kill()
 	leader.Kill()
