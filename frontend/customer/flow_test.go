@@ -256,8 +256,7 @@ func TestLockedSignIn_HasItsPageThatSaysUntilWhenAndLeadsBack(t *testing.T) {
 		unknown.submit(unknown.open(link), "sign-in", "username", "nobody", "password", "not the password")
 	}
 	unknown.follow(unknown.submit(unknown.open(link), "sign-in", "username", "nobody", "password", "not the password")).want(t, 403, h.says("locked-sign-in"))
-	h.bank.pass(14*time.Minute + 59*time.Second)
-	h.bank.pass(2 * time.Second)
+	h.bank.pass(15*time.Minute + 2*time.Second) // the page allows for the rounding of the lock's end to whole seconds
 	if over := v.get(locked.address); over.status != 303 {
 		t.Fatalf("still locked after its time: %d", over.status)
 	}

@@ -102,8 +102,6 @@ func TestRestore_HoldsDebitsAndRefundsUntilItIsReconciled(t *testing.T) {
 	r.ends("RJCT", next)
 	r.ends("ACSC", again)
 	r.operates(0, []string{"hold", "show"}, "not held")
-	// The verdict may still name the hold, for the refusals of the last seconds.
-	if said := r.operates(0, []string{"status"}); strings.Contains(said, "not reconciled") {
-		t.Errorf("after the reconciliation:\n%s", said)
-	}
+	// The verdict is made once a second.
+	r.await("a status without the hold", func() bool { return !strings.Contains(r.operates(0, []string{"status"}), "not reconciled") }, r.bank)
 }
