@@ -65,7 +65,7 @@ REAL = NETBANK_PROGRAMS=$(CURDIR)/bin $(GOTEST) -count=1
 
 .DEFAULT_GOAL := help
 .PHONY: $(TESTING) help build install dist run rush test-long needs
-.PHONY: screenshots console-picture generate limits vuln fuzz bench bench-compare chaos-bugs peers clean go-version
+.PHONY: screenshots console-picture generate vuln fuzz bench bench-compare chaos-bugs peers clean go-version
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -201,9 +201,6 @@ generate: ## regenerate the Go code of the pages and of the protocol buffers; ne
 	.ci/generate frontend/web
 	.ci/generate cluster/journal/command/journal.proto
 	.ci/generate cluster/stream/wire/stream.proto
-
-limits: ## regenerate docs/reference/limits.md
-	$(GO) test ./cmd/internal/e2e/repository -run Limits -update
 
 VULNFLAGS ?=
 vuln: go-version ## look for known vulnerabilities in the code that netbank calls; needs the network

@@ -29,7 +29,7 @@ const (
 	CloseWaitDefault = 5 * time.Second
 )
 
-// Bounds of a node. docs/reference/limits.md lists them.
+// Bounds of a node.
 const (
 	// BudgetMax is the longest that a confirmation waits, unless it is queued; longer budgets are cut to this.
 	BudgetMax = 30 * time.Second

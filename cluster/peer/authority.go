@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// Bounds of certificates. docs/reference/limits.md lists them.
+// Bounds of certificates.
 const (
 	// CertificateLifetime is how long a node's certificate is valid. It is short, so that a leaked one is soon useless.
 	CertificateLifetime = 30 * 24 * time.Hour

@@ -25,7 +25,7 @@ var (
 	// returns it.
 	ErrRefused = errors.New("peer: the cluster does not allow this")
 	// ErrBusy means that a limit on connections is reached.
-	ErrBusy = errors.New("peer: too many connections; try again, and if that does not help, see the limits of cluster/peer in docs/reference/limits.md")
+	ErrBusy = errors.New("peer: too many connections; try again, and if that does not help, see docs/reference/limits.md#nodes")
 	// ErrUnavailable means that the cluster cannot decide at the moment. Nothing was decided, and the same request may
 	// be repeated.
 	ErrUnavailable = errors.New("peer: the cluster cannot decide at the moment, for example because it has no leader; try again")

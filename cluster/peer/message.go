@@ -11,7 +11,7 @@ import (
 	"netbank/cluster/journal"
 )
 
-// Bounds of the messages on netbank-join/1 and netbank-renew/1, and of refusals. docs/reference/limits.md lists them.
+// Bounds of the messages on netbank-join/1 and netbank-renew/1, and of refusals.
 const (
 	// JoinRequestBytesMax is the greatest size of a join or renewal request.
 	JoinRequestBytesMax = 8 << 10

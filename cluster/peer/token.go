@@ -17,7 +17,7 @@ import (
 	"unicode"
 )
 
-// Bounds of join tokens. docs/reference/limits.md lists them.
+// Bounds of join tokens.
 const (
 	// TokenBytesMax is the greatest length of a token's line.
 	TokenBytesMax = 3 << 10

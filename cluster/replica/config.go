@@ -13,7 +13,7 @@ import (
 	"netbank/cluster/journal"
 )
 
-// Bounds of a replica that cannot be configured. docs/reference/limits.md lists them.
+// Bounds of a replica that cannot be configured.
 const (
 	// EntryBytesMax is the size of one Raft entry. Raft sends at most 32 entries in one message.
 	EntryBytesMax = 64 << 10

@@ -152,7 +152,7 @@ const (
 	Warning           = api.Warning
 )
 
-// Bounds of the API, of imports and of the console. docs/reference/limits.md describes them.
+// Bounds of the API, of imports and of the console.
 const (
 	ActsMax             = api.ActsMax
 	GlanceTimeout       = api.GlanceTimeout

@@ -1,6 +1,7 @@
 package repository
 
 import (
+	"flag"
 	"fmt"
 	"hash/crc32"
 	"io/fs"
@@ -20,6 +21,8 @@ const (
 	// oldLongLines has the checksums of the lines that were too long before there was a limit. They may move, but not change.
 	oldLongLines = "testdata/long-lines.txt"
 )
+
+var update = flag.Bool("update", false, "shorten "+oldLongLines)
 
 var (
 	codeFile  = regexp.MustCompile(`(^Makefile|\.(go|templ|proto|html|css|js|sh|lua|sql))$`)

@@ -2,8 +2,6 @@ package repository
 
 import (
 	"bytes"
-	"flag"
-	"fmt"
 	"go/ast"
 	"go/constant"
 	"go/importer"
@@ -11,92 +9,163 @@ import (
 	"go/token"
 	"go/types"
 	"io"
-	"maps"
-	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"reflect"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 )
 
-var update = flag.Bool("update", false, "write docs/reference/limits.md anew, and shorten "+oldLongLines)
+// limitSources says where the code has the numbers of each row of docs/reference/limits.md, in their order. A name is a constant, a field of
+// Limits with its default, or a flag with its default. Its package holds for the names after it.
+var limitSources = map[string]string{
+	"wrong passwords in a row, or wrong second factors in a row":      "cluster/journal LockAfter",
+	"wrong sign-ins from one address":                                 "session AddressFailuresMax",
+	"a session without activity":                                      "session IdleLimit",
+	"a session in all":                                                "session AbsoluteLimit",
+	"length of a new password":                                        "session PasswordMin PasswordMax",
+	"validity of a code by message":                                   "cluster/journal CodeFor",
+	"codes by message":                                                "cluster/journal CodesForOne CodeEvery CodesPerHour",
+	"validity of a reset code":                                        "cluster/journal ResetCodeFor",
+	"passkeys of one customer":                                        "cluster/journal Limits.Passkeys",
+	"mandates of one customer":                                        "cluster/journal Limits.MandatesOfOne",
+	"how long a browser stays a known device without a second factor": "session DeviceLifetime",
+	"how often one payment's link is opened, at one node":             "frontend/customer LinkBurstMax LinkEvery",
+	"how often one customer opens pages, at one node":                 "frontend/customer CustomerBurstMax CustomerEvery",
+	"wait for the password check":                                     "session Limits.SignInWait",
+	"wait in the queue of confirmations":                              "cmd/internal/agent Flag.ConfirmWait cluster QueueWaitMax",
+	"queued confirmations":                                            "cluster QueuedMax lineQueueMax",
 
-// bound is a row of docs/reference/limits.md.
-type bound struct{ name, value, meaning string }
+	"creates a second, at one node":                     "frontend/partner Limits.CreatesPerSecond",
+	"reads a second, at one node":                       "frontend/partner Limits.PollsPerSecond",
+	"debits and refunds a second, in the whole cluster": "cluster DebitsPerSecondDefault",
+	"open payments of one partner":                      "cluster/journal Limits.PartnerOpen",
+	"amount of one payment":                             "frontend/money MinorMax",
+	"time for the customer to confirm":                  "frontend/partner expiresAfter expiresMax",
+	"wait for the outcome of a debit or refund":         "cluster ExpressBudget",
+	"how long an idempotency key is kept, at least":     "cluster IdempotencyKeysKept cluster/journal PaymentsKeptMin",
+	"last day of a mandate":                             "cluster/journal MandateMonthsMax",
+	"payments on one page of a list":                    "cluster/journal MatchesMax",
+	"statements of one partner, at one node":            "frontend/partner statementsPerSecondMax frontend/internal/statement StreamsMax",
+	"campaigns that have not ended":                     "cluster/journal CampaignsOfPartner CampaignsMax",
+	"time to answer a webhook":                          "frontend/partner/webhook deliveryTimeout",
+	"how long a webhook is repeated":                    "cluster NoticesKept",
 
-// named says which constants are bounds, by the words of the house.
-var named = regexp.MustCompile(`(Max|Cap|Limit|Kept|Timeout|Budget|Wait|Every|After|Lifetime|Parallel|InFlight|Trailing|TrailingLogs|Backoff)$|^(Max|Default)[A-Z]|^(SubmitBudget|LockFor)$|Default$|(Min|Max)Minor$`)
+	"body of a request":      "frontend/edge Limits.BodyBytes",
+	"header of a request":    "frontend/edge Limits.HeaderBytes FieldsMax",
+	"time to send a request": "frontend/edge Limits.ReadTimeout",
+	"an idle connection":     "frontend/edge Limits.IdleTimeout",
+	"open connections":       "frontend/edge Limits.Connections",
+	"requests in progress":   "frontend/edge Limits.RequestsInFlight",
 
-// TestEverythingIsBounded_TheTableOfLimitsIsTheCodes holds docs/reference/limits.md to the code: a bound that is added, moved or
-// changed fails here until the table says so. `go test ./cmd/internal/e2e/repository -run Limits -update` writes it.
-func TestEverythingIsBounded_TheTableOfLimitsIsTheCodes(t *testing.T) {
-	want := limitsDocument(t)
-	path := filepath.Join(root, "docs", "reference", "limits.md")
-	if *update {
-		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		return
-	}
-	got, err := os.ReadFile(path)
+	"a session in the console":                   "frontend/ops SessionLifetime",
+	"browsers with live updates, at one node":    "frontend/ops StreamsMax",
+	"length of `--reason`":                       "frontend/ops ReasonRunesMax",
+	"changes that wait for a second operator":    "cluster/journal RequestsMax Limits.WishPending",
+	"entries of `netbank audit`":                 "cluster/journal Limits.Acts",
+	"entries of `netbank disagreements`":         "cluster/journal Limits.Contradictions",
+	"stored contingency plans":                   "cluster/journal PlansMax",
+	"a join token":                               "frontend/ops TokenUsesMax TokenLifetimeMax",
+	"readers of the feed of events, at one node": "frontend/ops EventReadersMax",
+	"partners with metrics of their own":         "cluster MeteredPartnersMax",
+
+	"one file":                          "frontend/record FileBytesMax RecordsMax",
+	"one row or record":                 "frontend/record RowBytesMax",
+	"one sheet of a workbook, unzipped": "frontend/record SheetBytesMax",
+	"one entry of a camt.053 statement, with its batch": "frontend/reconcile entryBytesMax entryElementsMax",
+	"XML of a camt.053 statement":                       "frontend/reconcile xmlDepthMax xmlTokenBytesMax",
+	"accounts of one customer":                          "cluster/journal Limits.Accounts",
+	"certificates and addresses of one partner":         "cluster/journal Limits.Fingerprints Limits.PartnerURIs",
+
+	"customers":                             "cluster/journal Limits.Customers",
+	"mandates that have not ended":          "cluster/journal Limits.Mandates",
+	"partners":                              "cluster/journal Limits.Partners",
+	"open payments of all partners":         "cluster/journal Limits.OpenPayments",
+	"how long payments are kept":            "cluster/journal PaymentsKeptDefault ReceiptsKeptDefault PaymentsKeptMax ReceiptsKeptMax",
+	"calls in the core at once":             "cmd/internal/agent Flag.CoreSeats cluster/gate CeilingMax",
+	"time for the core to answer a payment": "cmd/internal/agent Flag.CoreLimit cluster CoreLimitMax",
+	"time without a leader":                 "cluster LeaderlessMax",
+	"difference between the leader's clock and the journal's time": "cluster ClockDeviationMax",
+
+	"coordinators":                                       "cluster/journal Limits.Coordinators cluster/replica VotersMax",
+	"followers and workers of one leader":                "cluster GuestsMax",
+	"workers that `--scale local` starts on one machine": "cluster/scaling SlotsMax",
+	"how long a worker may be down":                      "cluster/membership workerExpiresAfter ephemeralWorkerExpiresAfter",
+	"connections between nodes":                          "cluster/peer Limits.PerNode Limits.Exchanges",
+	"open files that a node reserves for itself":         "cmd/internal/agent ownFilesMax",
+}
+
+func TestEverythingIsBounded_ThePageOfLimitsHasTheValuesOfTheCode(t *testing.T) {
+	page, err := os.ReadFile(filepath.Join(root, "docs", "reference", "limits.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if string(got) == want {
-		return
-	}
-	have, must := strings.Split(string(got), "\n"), strings.Split(want, "\n")
-	for _, line := range must {
-		if !slices.Contains(have, line) {
-			t.Errorf("docs/reference/limits.md lacks: %s", line)
-		}
-	}
-	for _, line := range have {
-		if !slices.Contains(must, line) {
-			t.Errorf("docs/reference/limits.md says what the code does not: %s", line)
-		}
-	}
-	t.Error("docs/reference/limits.md is not what the code says; `go test ./cmd/internal/e2e/repository -run Limits -update` writes it anew, then read the difference")
-}
-
-const limitsHead = `# Limits
-
-Every queue, map, buffer, batch, body, header, retry and wait of netbank has a limit. They stand here with their defaults, as the
-code has them: this page is written by the code and a test fails when the two differ. What a name means in detail stands beside
-it in the package. Sizes are in bytes unless the name says otherwise; amounts of money are in minor units.
-
-Parts that only ` + "`netbank-lab`" + ` uses (the simulated core host, the demo shop, loads) are not listed.
-`
-
-func limitsDocument(t *testing.T) string {
-	t.Helper()
-	var b strings.Builder
-	b.WriteString(limitsHead)
-	exports := exportFiles(t)
-	for _, p := range list(t, "./cluster/...", "./session/...", "./frontend/...", "./core-adapter/iso8583", "./core-adapter/dialect",
-		"./core-adapter/corelink", "./core-adapter/corehttp", "./core-adapter/guard", "./core-adapter/conformance", "./core-adapter/yamlfile",
-		"./cmd/internal/agent", "./cmd/internal/archive", "./cmd/internal/feed", "./cmd/internal/notices") {
-		rows := boundsOf(t, p, exports)
-		if len(rows) == 0 {
+	code, seen := newCodeValues(t), map[string]bool{}
+	link := regexp.MustCompile(`\[(.*?)\]\(.*?\)`)
+	for line := range strings.Lines(string(page)) {
+		cells := strings.Split(line, " | ")
+		if len(cells) != 3 || cells[0] == "| what" || cells[0] == "| ---" {
 			continue
 		}
-		fmt.Fprintf(&b, "\n## %s\n\n| bound | default | meaning |\n| --- | --- | --- |\n", strings.TrimPrefix(p.ImportPath, "netbank/"))
-		for _, r := range rows {
-			fmt.Fprintf(&b, "| `%s` | %s | %s |\n", r.name, r.value, r.meaning)
+		what := link.ReplaceAllString(strings.TrimPrefix(cells[0], "| "), "$1")
+		seen[what] = true
+		if limitSources[what] == "" {
+			t.Errorf("docs/reference/limits.md has the row %q; add it to limitSources", what)
+		} else if got, want := quantities(cells[1]), code.lookUp(t, limitSources[what]); !slices.Equal(got, want) {
+			t.Errorf("docs/reference/limits.md gives %q as %v; the code has %v (%s)", what, got, want, limitSources[what])
 		}
 	}
-	return b.String()
+	for what := range limitSources {
+		if !seen[what] {
+			t.Errorf("docs/reference/limits.md lacks the row %q", what)
+		}
+	}
 }
 
-// exportFiles maps import paths to what the compiler knows of them.
-func exportFiles(t *testing.T) map[string]string {
+func TestQuantitiesAreReadWithTheirUnits(t *testing.T) {
+	f := func(text string, want ...string) {
+		t.Helper()
+		if got := quantities(text); !slices.Equal(got, want) {
+			t.Errorf("%q: got %q, want %q", text, got, want)
+		}
+	}
+	f("none")
+	f("7, of which 5 vote", "7", "5")
+	f("16 GiB; 33,554,432 records", "17179869184", "33554432")
+	f("5 requests a second, every 100 ms for 1 hour or 2 days", "5", "100ms", "1h0m0s", "48h0m0s")
+}
+
+var quantity = regexp.MustCompile(`(\d+(?:,\d{3})*)(?: (ms|second|minute|hour|day|[KMG]iB)s?\b)?`)
+
+// quantities returns the numbers in a text: durations as Go prints them, and sizes in bytes.
+func quantities(text string) (all []string) {
+	durations := map[string]time.Duration{"ms": time.Millisecond, "second": time.Second, "minute": time.Minute, "hour": time.Hour, "day": 24 * time.Hour}
+	shifts := map[string]int{"KiB": 10, "MiB": 20, "GiB": 30}
+	for _, m := range quantity.FindAllStringSubmatch(text, -1) {
+		n, _ := strconv.ParseInt(strings.ReplaceAll(m[1], ",", ""), 10, 64)
+		if unit, ok := durations[m[2]]; ok {
+			all = append(all, (time.Duration(n) * unit).String())
+		} else {
+			all = append(all, strconv.FormatInt(n<<shifts[m[2]], 10))
+		}
+	}
+	return all
+}
+
+// codeValues reads values from the source, because many of them are not exported.
+type codeValues struct {
+	exports  map[string]string            // the compiler's export data, by import path
+	packages map[string]map[string]string // the values read so far, by folder and name
+}
+
+func newCodeValues(t *testing.T) *codeValues {
 	t.Helper()
-	cmd := exec.Command("go", "list", "-export", "-deps", "-f", "{{.ImportPath}}\t{{.Export}}", "./cluster/...", "./session/...", "./frontend/...", "./core-adapter/...", "./cmd/internal/agent")
+	cmd := exec.Command("go", "list", "-export", "-deps", "-f", "{{.ImportPath}}\t{{.Export}}", "./cmd/internal/agent", "./frontend/...")
 	cmd.Dir = root
 	var failure bytes.Buffer
 	cmd.Stderr = &failure
@@ -104,203 +173,114 @@ func exportFiles(t *testing.T) map[string]string {
 	if err != nil {
 		t.Fatalf("go list -export: %v\n%s", err, failure.String())
 	}
-	files := make(map[string]string)
+	c := &codeValues{exports: map[string]string{}, packages: map[string]map[string]string{}}
 	for line := range strings.Lines(string(out)) {
-		if path, file, ok := strings.Cut(strings.TrimSpace(line), "\t"); ok {
-			files[path] = file
-		}
+		path, file, _ := strings.Cut(strings.TrimSpace(line), "\t")
+		c.exports[path] = file
 	}
-	return files
+	return c
 }
 
-func boundsOf(t *testing.T, p listed, exports map[string]string) []bound {
+// lookUp returns the values that an entry of limitSources names, in the form of quantities.
+func (c *codeValues) lookUp(t *testing.T, source string) (all []string) {
 	t.Helper()
-	set := token.NewFileSet()
+	var folder string
+	for word := range strings.FieldsSeq(source) {
+		if c.exports["netbank/"+word] != "" {
+			if folder = word; c.packages[folder] == nil {
+				c.packages[folder] = c.read(t, folder)
+			}
+			continue
+		}
+		value, ok := c.packages[folder][word]
+		if !ok {
+			t.Errorf("%s has no value %s; correct limitSources", folder, word)
+		}
+		all = append(all, value)
+	}
+	return all
+}
+
+func (c *codeValues) read(t *testing.T, folder string) map[string]string {
+	t.Helper()
+	p, set := list(t, "./"+folder)[0], token.NewFileSet()
 	var files []*ast.File
 	for _, name := range p.GoFiles {
-		f, err := parser.ParseFile(set, filepath.Join(p.Dir, name), nil, parser.ParseComments)
+		f, err := parser.ParseFile(set, filepath.Join(p.Dir, name), nil, parser.SkipObjectResolution)
 		if err != nil {
 			t.Fatal(err)
 		}
 		files = append(files, f)
 	}
-	open := func(path string) (io.ReadCloser, error) { return os.Open(exports[path]) }
-	info := &types.Info{Types: make(map[ast.Expr]types.TypeAndValue), Defs: make(map[*ast.Ident]types.Object)}
+	open := func(path string) (io.ReadCloser, error) { return os.Open(c.exports[path]) }
+	info := &types.Info{Types: map[ast.Expr]types.TypeAndValue{}}
 	config := types.Config{Importer: importer.ForCompiler(set, "gc", open)}
-	if _, err := config.Check(p.ImportPath, set, files, info); err != nil {
+	checked, err := config.Check(p.ImportPath, set, files, info)
+	if err != nil {
 		t.Fatal(err)
 	}
-	rows := make(map[string]bound)
-	comments := fieldComments(files)
-	for i, f := range files {
-		if p.GoFiles[i] == "aliases.go" { // its bounds are listed where they are defined
-			continue
+	values := map[string]string{}
+	for _, name := range checked.Scope().Names() {
+		if k, ok := checked.Scope().Lookup(name).(*types.Const); ok {
+			values[name] = formatConstant(k.Val(), k.Type())
 		}
+	}
+	for _, f := range files {
 		ast.Inspect(f, func(n ast.Node) bool {
 			switch n := n.(type) {
-			case *ast.GenDecl:
-				constants(n, info, rows)
-			case *ast.StructType:
-				flags(n, rows)
+			case *ast.Field:
+				addFlagDefault(values, n)
 			case *ast.FuncDecl:
-				if n.Body != nil {
-					defaults(n, info, comments, rows)
+				if n.Name.Name == "DefaultLimits" || n.Name.Name == "withDefaults" {
+					addDefaultLimits(values, n, info)
 				}
 			}
 			return true
 		})
 	}
-	var out []bound
-	for _, name := range slices.Sorted(maps.Keys(rows)) {
-		out = append(out, rows[name])
-	}
-	return out
+	return values
 }
 
-// constants takes the package's constants whose names say that they bound something.
-func constants(d *ast.GenDecl, info *types.Info, rows map[string]bound) {
-	if d.Tok != token.CONST {
+func addFlagDefault(values map[string]string, field *ast.Field) {
+	if field.Tag == nil || len(field.Names) != 1 {
 		return
 	}
-	for _, s := range d.Specs {
-		v := s.(*ast.ValueSpec)
-		if len(v.Values) == 0 {
-			continue // a member of an enumeration
+	if value, ok := reflect.StructTag(strings.Trim(field.Tag.Value, "`")).Lookup("default"); ok {
+		if d, err := time.ParseDuration(value); err == nil {
+			value = d.String()
 		}
-		for _, id := range v.Names {
-			c, ok := info.Defs[id].(*types.Const)
-			if !ok || !named.MatchString(id.Name) || c.Val().Kind() != constant.Int && c.Val().Kind() != constant.Float || c.Parent() != c.Pkg().Scope() {
-				continue
-			}
-			meaning := sentence(v.Doc, v.Comment)
-			if meaning == "" {
-				meaning = sentence(d.Doc)
-			}
-			rows[id.Name] = bound{id.Name, show(c.Val(), c.Type()), meaning}
-		}
+		values["Flag."+field.Names[0].Name] = value
 	}
 }
 
-// flags takes what bounds something, and operators may set: the fields of a command line with a default.
-func flags(s *ast.StructType, rows map[string]bound) {
-	for _, field := range s.Fields.List {
-		if field.Tag == nil || len(field.Names) != 1 || !named.MatchString(field.Names[0].Name) {
-			continue
-		}
-		tag := reflect.StructTag(strings.Trim(field.Tag.Value, "`"))
-		value, ok := tag.Lookup("default")
-		if !ok {
-			continue
-		}
-		name := tag.Get("name")
-		if name == "" {
-			name = strings.ToLower(humps.ReplaceAllString(field.Names[0].Name, "$1-$2"))
-		}
-		meaning, _, _ := strings.Cut(tag.Get("help"), ". ")
-		rows["--"+name] = bound{"--" + name, value, strings.TrimSuffix(meaning, ".")}
-	}
-}
-
-// humps are where the words of a name in the code part.
-var humps = regexp.MustCompile(`([a-z])([A-Z])`)
-
-// defaults takes the fields that DefaultLimits and withDefaults fill in.
-func defaults(f *ast.FuncDecl, info *types.Info, comments map[string]string, rows map[string]bound) {
-	add := func(owner, field string, value ast.Expr) {
-		if tv, ok := info.Types[value]; ok && tv.Value != nil && tv.Value.Kind() == constant.Int {
-			name := owner + "." + field
-			rows[name] = bound{name, show(tv.Value, tv.Type), comments[name]}
+// addDefaultLimits adds the fields that f sets to a constant: in a literal, by assignment, or with setDefault.
+func addDefaultLimits(values map[string]string, f *ast.FuncDecl, info *types.Info) {
+	add := func(field, value ast.Expr) {
+		name := types.ExprString(field)
+		if tv := info.Types[value]; tv.Value != nil {
+			values["Limits."+name[strings.LastIndex(name, ".")+1:]] = formatConstant(tv.Value, tv.Type)
 		}
 	}
-	if f.Name.Name != "DefaultLimits" && f.Name.Name != "withDefaults" {
-		return
-	}
-	owner := "Limits"
-	if f.Recv != nil {
-		if id, ok := f.Recv.List[0].Type.(*ast.Ident); ok {
-			owner = id.Name
-		}
-	}
-	ast.Inspect(f.Body, func(n ast.Node) bool {
+	ast.Inspect(f, func(n ast.Node) bool {
 		switch n := n.(type) {
-		case *ast.CompositeLit:
-			if id, ok := n.Type.(*ast.Ident); ok && id.Name == owner {
-				for _, e := range n.Elts {
-					if kv, ok := e.(*ast.KeyValueExpr); ok {
-						add(owner, kv.Key.(*ast.Ident).Name, kv.Value)
-					}
-				}
-			}
-		case *ast.CallExpr:
-			if id, ok := n.Fun.(*ast.Ident); ok && id.Name == "setDefault" && len(n.Args) == 2 {
-				if u, ok := n.Args[0].(*ast.UnaryExpr); ok {
-					if s, ok := u.X.(*ast.SelectorExpr); ok {
-						add(owner, s.Sel.Name, n.Args[1])
-					}
-				}
-			}
+		case *ast.KeyValueExpr:
+			add(n.Key, n.Value)
 		case *ast.AssignStmt:
-			if s, ok := n.Lhs[0].(*ast.SelectorExpr); ok && n.Tok == token.ASSIGN {
-				if _, own := s.X.(*ast.Ident); own {
-					add(owner, s.Sel.Name, n.Rhs[0])
-				}
+			add(n.Lhs[0], n.Rhs[0])
+		case *ast.CallExpr:
+			if types.ExprString(n.Fun) == "setDefault" {
+				add(n.Args[0], n.Args[1])
 			}
 		}
 		return true
 	})
 }
 
-func fieldComments(files []*ast.File) map[string]string {
-	out := make(map[string]string)
-	for _, f := range files {
-		ast.Inspect(f, func(n ast.Node) bool {
-			if s, ok := n.(*ast.TypeSpec); ok {
-				if fields, ok := s.Type.(*ast.StructType); ok {
-					for _, field := range fields.Fields.List {
-						for _, id := range field.Names {
-							out[s.Name.Name+"."+id.Name] = sentence(field.Doc, field.Comment)
-						}
-					}
-				}
-			}
-			return true
-		})
+func formatConstant(v constant.Value, of types.Type) string {
+	unit, ok := map[string]time.Duration{"time.Duration": 1, "netbank/cluster/journal.Millis": time.Millisecond}[of.String()]
+	if !ok {
+		return v.ExactString()
 	}
-	return out
-}
-
-// sentence gives the first sentence of the first comment that there is, fit for a cell of a table.
-func sentence(groups ...*ast.CommentGroup) string {
-	for _, g := range groups {
-		if g == nil {
-			continue
-		}
-		text := strings.Join(strings.Fields(g.Text()), " ")
-		if end := strings.Index(text, ". "); end > 0 {
-			text = text[:end]
-		}
-		return strings.ReplaceAll(strings.TrimSuffix(text, "."), "|", "\\|")
-	}
-	return ""
-}
-
-func show(v constant.Value, of types.Type) string {
-	n, exact := constant.Int64Val(constant.ToInt(v))
-	if !exact {
-		return v.String()
-	}
-	switch of.String() {
-	case "time.Duration":
-		return time.Duration(n).String()
-	case "netbank/cluster/journal.Millis":
-		if n > int64(math.MaxInt64/time.Millisecond) { // no length of time, but a moment
-			return "until " + time.UnixMilli(n).UTC().Format(time.DateOnly)
-		}
-		return (time.Duration(n) * time.Millisecond).String()
-	}
-	digits := fmt.Sprint(n)
-	for i := len(digits) - 3; i > 0 && digits[i-1] != '-'; i -= 3 {
-		digits = digits[:i] + "," + digits[i:]
-	}
-	return digits
+	n, _ := constant.Int64Val(v)
+	return (time.Duration(n) * unit).String()
 }
