@@ -5,6 +5,11 @@ global:
   scrape_interval: 15s
   evaluation_interval: 15s
 rule_files: [alerts.yaml]
+# Prometheus only finds alerts; an Alertmanager tells people. Write the bank's into the targets, all of them if it has several.
+alerting:
+  alertmanagers:
+    - static_configs:
+        - targets: ['localhost:9093']
 scrape_configs:
   - job_name: netbank
     scheme: https

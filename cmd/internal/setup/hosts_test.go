@@ -59,6 +59,7 @@ func TestANewHostGetsTheOldOnesSettingsAndItsPlace(t *testing.T) {
 
 	files = written(t, options(t, "--dir", o.Dir, "--add=fd00::4"))
 	f("haproxy/haproxy.cfg", "NETBANK_COORDINATOR_3 new.bank.example\n\tpresetenv NETBANK_COORDINATOR_4 fd00::4\n")
+	f("prometheus/prometheus.yml", "  alertmanagers:\n    - static_configs:\n        - targets: ['localhost:9093']\n")
 	f("prometheus/prometheus.yml", "['10.0.0.1:9090', '[fd00::4]:9090', '10.0.0.2:9090', 'new.bank.example:9090']")
 	files = written(t, options(t, "--dir", o.Dir, "--replace=[fd00::4]"))
 	if text := files["nodes/fd00__4/"+NodeFile]; bytes.Count(text, []byte("join")) != 3 {
