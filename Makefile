@@ -15,7 +15,7 @@ BENCHMARK = netbank/cmd/internal/lab/benchmark
 # Packages in whose tests no goroutines share state. The race detector would find nothing, compile them again, and take five times as long.
 PLAIN = netbank/bench/external netbank/bench/report netbank/bench/scenario netbank/cluster/gate netbank/cluster/journal netbank/cluster/scaling/expansion \
 	netbank/cluster/verdict netbank/cmd/internal/cli netbank/cmd/internal/e2e/repository netbank/cmd/internal/lab/simulate netbank/cmd/internal/setup \
-	netbank/cmd/netbank netbank/frontend/reconcile netbank/frontend/record netbank/frontend/report
+	netbank/cmd/internal/cli/helppage netbank/cmd/netbank netbank/cmd/netbank-lab netbank/frontend/reconcile netbank/frontend/record netbank/frontend/report
 SIM = netbank/bench/sim
 # Packages without tests are left out, because `go test` would compile them and all that they import.
 RACY = $(filter-out $(SYSTEM) $(BROWSER) $(COMPAT) $(INSTALL) $(BENCHMARK) $(PLAIN) $(SIM),$(TESTED))
@@ -53,7 +53,7 @@ export CGO_ENABLED = 0
 RACE = -race -tags pebblegozstd
 # Tests need no information for debuggers, which takes a sixth of the compiler's time. With -trimpath, a copy of this tree is not compiled again.
 TESTING = quick test test-extra unit plain race race-build long programs system system-1 system-2 browser strict compat
-TESTING += benchmarks installation simulator generated check format lint chaos
+TESTING += benchmarks installation simulator generated reference check format lint chaos
 $(TESTING): export GOFLAGS := $(filter-out -trimpath -gcflags=all=-dwarf=false,$(shell $(GO) env GOFLAGS 2>/dev/null)) -trimpath -gcflags=all=-dwarf=false
 # $(call stage,TARGETS) makes targets at the same time, and prints how long they took.
 stage = +@TIMEFORMAT='== $1: %0lR, %P%% CPU'; time $(MAKE) --no-print-directory -O $(if $(filter -j%,$(MAKEFLAGS)),,-j 4) $1
@@ -201,6 +201,10 @@ generate: ## regenerate the Go code of the pages and of the protocol buffers; ne
 	.ci/generate frontend/web
 	.ci/generate cluster/journal/command/journal.proto
 	.ci/generate cluster/stream/wire/stream.proto
+
+# One package at a time, because both write to commands.md.
+reference: go-version ## regenerate docs/reference/commands.md and the flags in configuration.md from the programs' help
+	$(GOTEST) -p 1 ./cmd/netbank ./cmd/netbank-lab -run TestReference_ -update
 
 VULNFLAGS ?=
 vuln: go-version ## look for known vulnerabilities in the code that netbank calls; needs the network

@@ -211,9 +211,12 @@ type reset struct {
 
 func (r *reset) Run() error { return lab.Reset(r.DataDir, r.DryRun, os.Stdout) }
 
+func newParser() *kong.Kong {
+	return cli.Parser(&program{}, "netbank-lab", description, kong.Vars{"scenarios": benchmark.Scenarios()})
+}
+
 func main() {
-	var p program
-	ctx, err := cli.Parse(cli.Parser(&p, "netbank-lab", description, kong.Vars{"scenarios": benchmark.Scenarios()}), os.Args[1:])
+	ctx, err := cli.Parse(newParser(), os.Args[1:])
 	if err != nil {
 		os.Exit(cli.Exit("netbank-lab", err, os.Stderr))
 	}

@@ -110,6 +110,22 @@ func TestLinksAndNamedPagesExist(t *testing.T) {
 	}
 }
 
+func TestTheIndexOfTheReferenceLinksEveryPage(t *testing.T) {
+	const index = "docs/reference/README.md"
+	tree := os.DirFS(root)
+	text, err := fs.ReadFile(tree, index)
+	if err != nil {
+		t.Fatal(err)
+	}
+	linked := references(index, string(text))
+	pages, _ := fs.Glob(tree, "docs/reference/*")
+	for _, page := range pages {
+		if page != index && path.Ext(page) != ".go" && !slices.Contains(linked, page) {
+			t.Errorf("%s does not link %s", index, page)
+		}
+	}
+}
+
 func TestBrokenLinksAreFound(t *testing.T) {
 	f := func(name, text string, want ...string) {
 		t.Helper()

@@ -92,7 +92,7 @@ func Scenarios() string {
 // Help lists the scenarios with example commands.
 func (Command) Help() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "  netbank-lab bench %-20s every scenario without peers in its short form, within ten minutes\n", Everything)
+	fmt.Fprintf(&b, "Examples:\n  netbank-lab bench %-20s every scenario without peers in its short form, within ten minutes\n", Everything)
 	for _, s := range append(scenario.Scenarios(), scenario.PeerScenarios()...) {
 		fmt.Fprintf(&b, "  netbank-lab bench %-20s %s\n", s.Name, s.Help)
 	}
