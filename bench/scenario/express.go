@@ -11,8 +11,8 @@ import (
 	"netbank/bench/report"
 )
 
-// consentsPerSecond estimates how fast mandates are made, for the progress line.
-const consentsPerSecond = 500
+// mandatesPerSecond estimates how fast customers and their mandates are imported, for the progress line.
+const mandatesPerSecond = 5000
 
 // throughputExpress measures debits under mandates.
 func throughputExpress() *Scenario {
@@ -53,6 +53,25 @@ func (b *bench) mandates(ctx context.Context, customers int) (_ *mandated, err e
 		return nil, err
 	}
 	b.Say("  %d mandates in %.0f s", len(m.ids), time.Since(began).Seconds())
+	return m, nil
+}
+
+// importMandates is like mandates for all customers, but imports the mandates if the bank can.
+func (b *bench) importMandates(ctx context.Context) (_ *mandated, err error) {
+	if b.target.ImportMandates == nil {
+		b.note("The mandates were made over the partner API and the consent pages.")
+		return b.mandates(ctx, b.Customers)
+	}
+	b.Do(fmt.Sprintf("importing %d mandates", b.Customers))
+	m, began := new(mandated), time.Now()
+	if m.ids, err = b.target.ImportMandates(ctx); err != nil {
+		return nil, err
+	}
+	b.Say("  %d mandates in %.0f s", len(m.ids), time.Since(began).Seconds())
+	b.note("The mandates were imported with netbank mandates import.")
+	if m.phones, err = people.NewPhones(b.target.Gateway); err != nil {
+		return nil, err
+	}
 	return m, nil
 }
 
@@ -108,7 +127,7 @@ func (b *bench) raiseMandated(ctx context.Context) (*mandated, []route, error) {
 	if err := b.raise(ctx, Bank{PasswordHash: "cheap", Mandates: true, Hello: true}); err != nil {
 		return nil, nil, err
 	}
-	m, err := b.mandates(ctx, b.Customers)
+	m, err := b.importMandates(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -122,7 +141,7 @@ func (b *bench) raiseMandated(ctx context.Context) (*mandated, []route, error) {
 func (b *bench) express(ctx context.Context) error {
 	b.result.Asked = "How many debits under mandates can the bank make per second? A partner sends each over mutual TLS, for a random mandate and with a random idempotency key, and waits for the core's answer. " +
 		"Before and after, a hello world server takes the same requests over the same kind of connections."
-	b.Plan(time.Duration(min(b.Nodes, 2))*3*b.measure() + time.Duration(b.Customers/consentsPerSecond+10)*time.Second)
+	b.Plan(time.Duration(min(b.Nodes, 2))*3*b.measure() + time.Duration(b.Customers/mandatesPerSecond+10)*time.Second)
 	m, routes, err := b.raiseMandated(ctx)
 	if err != nil {
 		return err
@@ -141,7 +160,7 @@ func (b *bench) express(ctx context.Context) error {
 			Text: "Sent to " + r.where + ". Before it answers, the bank checks the mandate's limits, writes the payment to disk, sends the debit to the core, and writes the core's answer to disk.",
 		})
 	}
-	b.note("%d customers had one mandate each, made over the partner API and the consent pages. During the %d debits, warm-up included, the generator received %d webhooks for the partner and %d messages for customers. "+
+	b.note("%d customers had one mandate each. During the %d debits, warm-up included, the generator received %d webhooks for the partner and %d messages for customers. "+
 		"A final answer needs no webhook, and the bank limits the rate of its notices to customers.",
 		len(m.ids), b.number, b.webhooks.Received()-webhooks, m.phones.Received()-messages)
 	b.leftOut("The network; a balancer; a store that holds days of payments.")

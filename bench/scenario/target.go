@@ -26,6 +26,9 @@ type Target struct {
 	NewAuthenticator func(origin string) flow.PasskeyDevice
 	// Operate runs an operator's command, such as "policy set", at a bank of one process.
 	Operate func(ctx context.Context, words ...string) error
+	// ImportMandates gives each customer a mandate with the demo partner, and returns the mandates' ids. Nil: customers
+	// have to consent.
+	ImportMandates func(ctx context.Context) ([]string, error)
 	// Processes are the ids of processes whose processor time is reported, by name, such as bank, core and generator.
 	Processes map[string]int
 	// Afar generates load in place of clients on other machines. It only uses processor time that no other process

@@ -22,7 +22,7 @@ const (
 func wholeDay() *Scenario {
 	return &Scenario{
 		Name:     "whole-day",
-		Help:     "all 12.61 million payments of 2010-11-11 as debits on three coordinators, while the store fills; takes two hours on two processors",
+		Help:     "all 12.61 million payments of 2010-11-11 as debits on three coordinators, while the store fills; takes more than an hour on two processors",
 		Defaults: Options{Nodes: 3, Debits: paymentsOf2010, Seconds: 10, Customers: 1_000_000, Connections: 256, CoreFixed: true},
 		Short:    Options{Debits: 20_000, Seconds: SecondsMin, Customers: 2000},
 		anyNodes: true,
@@ -33,7 +33,7 @@ func wholeDay() *Scenario {
 func (b *bench) wholeDay(ctx context.Context) error {
 	b.result.Asked = "How long does the bank take for a whole day of debits under mandates, and does it slow down or grow while it stores them? " +
 		"The debits come in ten equal parts, as fast as the bank answers. Before and after each, a hello world server takes the same requests."
-	b.Plan(tenths*b.measure() + time.Duration(b.Debits/debitsPerSecond+b.Customers/consentsPerSecond+10)*time.Second)
+	b.Plan(tenths*b.measure() + time.Duration(b.Debits/debitsPerSecond+b.Customers/mandatesPerSecond+10)*time.Second)
 	m, routes, err := b.raiseMandated(ctx)
 	if err != nil {
 		return err

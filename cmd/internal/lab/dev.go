@@ -243,7 +243,7 @@ func (d *Dev) NodeArgs(n *harness.Node) []string {
 	if !d.NoPhone {
 		args = append(args, "--demo-file", d.path(demo.Name))
 	}
-	if os.Getenv("NETBANK_LAB_ARCHIVE") == "1" { // not a flag, which the older program of a comparison would refuse
+	if switchedOn(archiveVariable) {
 		args = append(args, "--archive", d.path("archive"))
 	}
 	if d.Sandbox {
@@ -373,19 +373,26 @@ func (d *Dev) Seed(ctx context.Context) error {
 	return os.WriteFile(d.path("seeded.json"), text, 0o600)
 }
 
-// seedLimits sets the bank's limits, with higher ones for the professional edition. Simulated customers get none.
+// seedLimits sets the bank's limits, with higher ones for the professional edition. Simulated customers get none, or with
+// limitsVariable limits that their balances cannot reach.
 func (d *Dev) seedLimits(ctx context.Context) error {
-	if d.NoLimits || d.TOTPMax == TOTPMaxForLoads {
+	simulated := d.TOTPMax == TOTPMaxForLoads
+	if d.NoLimits || simulated && !switchedOn(limitsVariable) {
 		return nil
 	}
 	token, err := d.OperatorToken()
 	if err != nil {
 		return err
 	}
-	cny := func(amount string) map[string]string { return map[string]string{"CNY": amount} }
+	cny := func(yuan int) map[string]string {
+		if simulated {
+			yuan *= 100
+		}
+		return map[string]string{"CNY": strconv.Itoa(yuan)}
+	}
 	for _, set := range []ops.BankLimitsRequest{
-		{Tier: new(0), Payment: cny("200000"), Day: cny("500000"), Reason: "demo data"},
-		{Payment: cny("20000"), Day: cny("50000"), MandateDay: cny("5000"), Reason: "demo data"},
+		{Tier: new(0), Payment: cny(200_000), Day: cny(500_000), Reason: "demo data"},
+		{Payment: cny(20_000), Day: cny(50_000), MandateDay: cny(5000), Reason: "demo data"},
 	} {
 		if err := SetLimits(ctx, harness.Client{URL: "http://" + d.OperatorAddr, Token: token}, &set); err != nil {
 			return err

@@ -162,9 +162,9 @@ func TestReplicatedMeasuresThreeBanks(t *testing.T) {
 	}
 }
 
-// Mandates are made through the real pages, and debited at one node and at three.
+// Mandates are imported, and debited at one node and at three. The three have an archive and the bank's limits.
 func TestThroughputExpressMeasuresDebitsBesideAHelloWorld(t *testing.T) {
-	f := func(nodes string, phases ...string) {
+	f := func(nodes string, phases ...string) *report.Result {
 		t.Helper()
 		r := measured(t, "throughput-express", "--nodes", nodes, "--seconds", "1", "--customers", "100", "--connections", "6")
 		made := int64(0)
@@ -178,9 +178,17 @@ func TestThroughputExpressMeasuresDebitsBesideAHelloWorld(t *testing.T) {
 		if a := r.Audit; a == nil || int64(a.Settled) < made || a.Debited != a.Settled || a.FindingsCount != 0 {
 			t.Errorf("%s nodes: %d debits were made, the audit says %+v", nodes, made, a)
 		}
+		if !slices.Contains(r.Notes, "The mandates were imported with netbank mandates import.") {
+			t.Errorf("%s nodes: the notes are %q", nodes, r.Notes)
+		}
+		return r
 	}
 	f("1", "express")
-	f("3", "express", "express-leader")
+	t.Setenv("NETBANK_LAB_ARCHIVE", "1")
+	t.Setenv("NETBANK_LAB_LIMITS", "1")
+	if r := f("3", "express", "express-leader"); !strings.HasPrefix(r.Command, "NETBANK_LAB_ARCHIVE=1 NETBANK_LAB_LIMITS=1 bin/netbank-lab bench ") {
+		t.Errorf("it is not repeated by %s", r.Command)
+	}
 }
 
 func TestWholeDayMakesExactlyItsDebitsAndAuditsThem(t *testing.T) {

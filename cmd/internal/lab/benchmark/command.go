@@ -350,6 +350,9 @@ func (r *rig) hashes() string {
 // line returns the command that repeats a run.
 func (c *Command) line(s *scenario.Scenario, o scenario.Options) string {
 	var b strings.Builder
+	for _, setting := range lab.Switches() {
+		b.WriteString(setting + " ")
+	}
 	fmt.Fprintf(&b, "bin/netbank-lab bench %s --seed %d --seconds %v --connections %d --customers %d --generators %d --core-model %s --core-seats %d --open-share %v --pace %v",
 		s.Name, o.Seed, o.Seconds, o.Connections, o.Customers, c.Generators, o.CoreModel, o.CoreSeats, o.OpenShare, o.Pace)
 	addIf := func(given bool, format string, args ...any) {

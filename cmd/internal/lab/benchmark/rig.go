@@ -139,6 +139,9 @@ func (r *rig) Raise(ctx context.Context, b scenario.Bank) (_ *scenario.Target, e
 	if t.Demo, err = demo.Load(dir); err != nil {
 		return nil, err
 	}
+	if _, err := lab.Netbank(); err == nil {
+		t.ImportMandates = d.ImportMandates
+	}
 	for _, p := range r.processes {
 		t.Processes[p.Name()] = p.PID
 	}
