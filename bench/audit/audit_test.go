@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"netbank/bench/demo"
@@ -253,6 +254,39 @@ func TestCollectWaitsUntilPaymentsAreResolved(t *testing.T) {
 	if err := bank.Await(ended, true); !errors.Is(err, ErrUnresolved) {
 		t.Errorf("%v", err)
 	}
+}
+
+// backlog is an operator port whose payments in doubt and webhooks depend on the seconds since its start.
+type backlog struct {
+	began time.Time
+	at    func(seconds int) (inDoubt, outbox int)
+}
+
+func (b backlog) RoundTrip(r *http.Request) (*http.Response, error) {
+	inDoubt, outbox := b.at(int(time.Since(b.began).Seconds()))
+	w := httptest.NewRecorder()
+	if r.URL.Path == "/api/v1/status" {
+		fmt.Fprintf(w, `{"inDoubt":%d,"outbox":%d}`, inDoubt, outbox)
+	} else {
+		fmt.Fprint(w, strings.Repeat(`{"state":"in-doubt"}`+"\n", inDoubt))
+	}
+	return w.Result(), nil
+}
+
+func TestDrainWaitsWhileTheBankMakesProgress(t *testing.T) {
+	f := func(want error, at func(seconds int) (inDoubt, outbox int)) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			bank := &Bank{operator: "http://bank.test", client: &http.Client{Transport: backlog{time.Now(), at}}}
+			if err := bank.Drain(t.Context(), true, 3*time.Second); !errors.Is(err, want) {
+				t.Errorf("got %v, want %v", err, want)
+			}
+		})
+	}
+	f(nil, func(s int) (int, int) { return max(20-s, 0), 0 })
+	f(nil, func(s int) (int, int) { return max(20-s, 0), max(min(2*s, 60-s), 0) }) // the outbox grows at first
+	f(ErrUnresolved, func(s int) (int, int) { return max(20-s, 1), 0 })
+	f(ErrUnresolved, func(s int) (int, int) { return 0, max(20-s, 1) })
 }
 
 func FuzzCheck(f *testing.F) {

@@ -151,6 +151,30 @@ func (b *Bank) Await(ctx context.Context, webhooks bool) error {
 	}
 }
 
+// Drain is like Await, but waits for as long as the bank makes progress. It returns ErrUnresolved if no payment was resolved
+// and no webhook delivered during one period of patience.
+func (b *Bank) Drain(ctx context.Context, webhooks bool, patience time.Duration) error {
+	var before []int
+	for {
+		waiting, cancel := context.WithTimeout(ctx, patience)
+		unresolved := b.Await(waiting, webhooks)
+		cancel()
+		if unresolved == nil {
+			return nil
+		}
+		payments, err := b.unresolved(ctx)
+		if err != nil {
+			return errors.Join(unresolved, err)
+		}
+		s, err := b.Standing(ctx)
+		left := []int{payments, s.Outbox} // payments first, because each that ends adds a webhook
+		if err != nil || before != nil && slices.Compare(left, before) >= 0 {
+			return errors.Join(unresolved, err)
+		}
+		before = left
+	}
+}
+
 // Collect audits a running bank. Call it after the load has ended and Await has returned.
 func (b *Bank) Collect(ctx context.Context, told []Told, webhooks bool) (*Report, error) {
 	return b.CollectExpress(ctx, told, Express{}, webhooks)

@@ -147,7 +147,7 @@ func (b *bench) dayArm(ctx context.Context, arm string) error {
 		debits = b.result.Phase(dayMandateName(arm)).Timeline
 	}
 	b.result.Hours = append(b.result.Hours, d.hours(arm, b.result.Phase(dayName(arm)).Timeline, debits)...)
-	if err := b.heal(ctx, arm, b.result.Phase(dayName(arm)).InDoubt); err != nil {
+	if err := b.heal(ctx, arm); err != nil {
 		return err
 	}
 	return b.audit(ctx, arm)

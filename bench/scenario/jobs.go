@@ -11,8 +11,9 @@ import (
 	"netbank/bench/report"
 )
 
-// auditWait limits the wait for payments that are still being processed when the load has ended.
-const auditWait = time.Minute
+// auditPatience is how long a bank may make no progress with the payments and webhooks that are left when the load has ended.
+// The whole wait has no fixed limit: without admission control, a hundred thousand payments can be in doubt.
+const auditPatience = time.Minute
 
 // requestsEach is the number of requests per counted unit of each kind of job, without repetitions.
 var requestsEach = map[string]int{people.Flow: 8, people.Returning: 7, people.Confirm: 2, people.Create: 1, people.Debit: 1, people.Status: 1, people.SignIn: 3}
@@ -44,11 +45,9 @@ func (b *bench) lower() {
 // audit compares what clients were told with the journal and the ledger of the current bank.
 func (b *bench) audit(ctx context.Context, of string) error {
 	b.Do("audit")
-	waiting, cancel := context.WithTimeout(ctx, auditWait)
-	defer cancel()
 	// A slower receiver than the default one is allowed to fall behind.
-	if err := b.auditor.Await(waiting, b.WebhookDelay <= webhookDelay); err != nil && ctx.Err() == nil {
-		b.fail("%v after %v", err, auditWait)
+	if err := b.auditor.Drain(ctx, b.WebhookDelay <= webhookDelay, auditPatience); err != nil && ctx.Err() == nil {
+		b.fail("%v, and no progress for %v", err, auditPatience)
 	}
 	found, err := b.auditor.Collect(ctx, b.told, false)
 	if err != nil {

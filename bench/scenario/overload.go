@@ -33,12 +33,6 @@ const (
 	// healed is the core's speed after the load has ended. Even thousands of calls are then answered within a second, and
 	// before the audit.
 	healed = 10_000.
-	// rest limits the wait between two multiples until no payment is being processed. Payments in doubt must wait for
-	// the send-by time and the core's time limit to pass.
-	rest = 90 * time.Second
-	// resolvedPerSecond is how many payments in doubt a bank ends per second at least, once its core answers again. Without
-	// admission control, there can be a hundred thousand of them.
-	resolvedPerSecond = 100
 	// customerConnections limits the connections of customers. Each customer who waits for an answer needs one.
 	customerConnections = 16_000
 	// narrowCore is the reference core (ps: σ 0.02, κ 0.00024, knee near 64) with an eighth of its capacity: with n
@@ -255,19 +249,16 @@ func (b *bench) overloadStep(ctx context.Context, arm string, multiple float64, 
 	}
 	done.Rush = t.figures(b.top, outcomes, settled, w.all)
 	b.Say("  %v; within %v: %.1f %% of the peak", done.Rush, confirmObjective, done.GoodputPercent)
-	return b.heal(ctx, fmt.Sprintf("%s at %v times the peak", arm, multiple), done.InDoubt)
+	return b.heal(ctx, fmt.Sprintf("%s at %v times the peak", arm, multiple))
 }
 
 // heal makes the core fast after a load has ended, and waits until no payment is being processed.
-func (b *bench) heal(ctx context.Context, after string, doubtful int64) error {
+func (b *bench) heal(ctx context.Context, after string) error {
 	if err := b.setCoreSpeed(ctx, healed); err != nil {
 		return err
 	}
-	limit := rest + time.Duration(doubtful/resolvedPerSecond)*time.Second
-	waiting, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	if err := b.auditor.Await(waiting, false); err != nil && ctx.Err() == nil {
-		b.fail("%s: %v after %v with a healed core", after, err, limit)
+	if err := b.auditor.Drain(ctx, false, auditPatience); err != nil && ctx.Err() == nil {
+		b.fail("%s: %v, and no progress for %v with a healed core", after, err, auditPatience)
 	}
 	return ctx.Err()
 }

@@ -138,7 +138,7 @@ func (b *bench) weatherArm(ctx context.Context, arm string) ([]float64, error) {
 		return nil, err
 	}
 	seconds := backAfter(b.result.Phases[len(b.result.Phases)-1].Timeline, peak, part)
-	if err := b.heal(ctx, arm, b.result.Phase(phase.Name).InDoubt); err != nil {
+	if err := b.heal(ctx, arm); err != nil {
 		return nil, err
 	}
 	return seconds, b.audit(ctx, arm)
