@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -13,7 +14,11 @@ import (
 	"netbank/session"
 )
 
-// NETBANK_MANDATES sets the size of the file. From a million on, the time of the import is judged too.
+// restartWait allows for the replay of a large import.
+const restartWait = 5 * time.Minute
+
+// NETBANK_MANDATES sets the size of the file. From a million on, the time of the import is judged too. With -v, the test
+// logs that time, the coordinators' memory, and how long each takes to restart.
 func TestMovingInAndOut(t *testing.T) {
 	t.Parallel()
 	size := max(times(t, "NETBANK_MANDATES", 600), 600)
@@ -56,6 +61,7 @@ func TestMovingInAndOut(t *testing.T) {
 	if t.Logf("%d mandates were imported in %v", size, took); size >= 1e6 && took > 5*time.Minute {
 		t.Error("that is more than five minutes")
 	}
+	c.restartCoordinators()
 	as("ann", 0, "mandates show "+first, "XY0; the consent was given elsewhere")
 	if texts, _ := inbox(who.Phone); len(texts) > 0 {
 		t.Errorf("the customer is told %q", texts)
@@ -72,6 +78,29 @@ func TestMovingInAndOut(t *testing.T) {
 	as("ann", 0, "customers import "+nightly)
 	as("ann", 0, imports, fmt.Sprintf("imported 0, already in force %d, ended and not revived 1", size-1), first+",ended")
 	as("ann", 75, "mandates import --reason moving "+c.saved(strings.Replace(agreements, "XY1,", "XZ1,", 1)), "nothing is imported yet")
+}
+
+// restartCoordinators kills and starts each coordinator in turn, and logs its memory and the time until it is ready.
+func (c *testCluster) restartCoordinators() {
+	c.t.Helper()
+	for _, n := range c.nodes {
+		if n.IsWorker() {
+			continue
+		}
+		before, peak := n.memory(c.t)
+		n.Signal(syscall.SIGKILL)
+		n.exit(c.t, endWait)
+		began := time.Now()
+		c.launch(n)
+		if err := n.Await(c.t.Context(), n.ReadyURL(), restartWait); err != nil {
+			c.t.Fatal(err)
+		}
+		took := time.Since(began).Round(10 * time.Millisecond)
+		after, peakAfter := n.memory(c.t)
+		c.t.Logf("%s: resident %d MB (peak %d MB); ready %v after a kill, with %d MB (peak %d MB)", n.Name, before/1e6, peak/1e6, took, after/1e6, peakAfter/1e6)
+	}
+	c.awaitReady(c.nodes...)
+	c.leader()
 }
 
 // movingFiles returns new customers, and ten agreements for each of them after one for customer 1, who has the account.
