@@ -160,7 +160,8 @@ func (b *bench) express(ctx context.Context) error {
 			Text: "Sent to " + r.where + ". Before it answers, the bank checks the mandate's limits, writes the payment to disk, sends the debit to the core, and writes the core's answer to disk.",
 		})
 	}
-	b.note("%d customers had one mandate each. During the %d debits, warm-up included, the generator received %d webhooks for the partner and %d messages for customers. "+
+	b.note("%d customers had one mandate each. During the %d debits, warm-up included, "+
+		"the generator received %d webhooks for the partner and %d messages for customers. "+
 		"A final answer needs no webhook, and the bank limits the rate of its notices to customers.",
 		len(m.ids), b.number, b.webhooks.Received()-webhooks, m.phones.Received()-messages)
 	b.leftOut("The network; a balancer; a store that holds days of payments.")

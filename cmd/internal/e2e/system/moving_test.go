@@ -97,7 +97,8 @@ func (c *testCluster) restartCoordinators() {
 		}
 		took := time.Since(began).Round(10 * time.Millisecond)
 		after, peakAfter := n.memory(c.t)
-		c.t.Logf("%s: resident %d MB (peak %d MB); ready %v after a kill, with %d MB (peak %d MB)", n.Name, before/1e6, peak/1e6, took, after/1e6, peakAfter/1e6)
+		c.t.Logf("%s: resident %d MB (peak %d MB); ready %v after a kill, with %d MB (peak %d MB)",
+			n.Name, before/1e6, peak/1e6, took, after/1e6, peakAfter/1e6)
 	}
 	c.awaitReady(c.nodes...)
 	c.leader()
