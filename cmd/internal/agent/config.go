@@ -78,7 +78,7 @@ type Config struct {
 
 	PlannedOutages string `help:"File with planned outages (JSON or a table), which the partner API announces. Can be changed while the node runs. See docs/customers.md. Default: none." type:"path" group:"Partner API:"`
 
-	ProxyFrom   []string      `help:"Balancers and proxies that may tell the client's address, with the PROXY protocol (version 1 or 2) or X-Forwarded-For: addresses or networks, separated by commas. Their requests for customer pages must have one of the two. Default: none." group:"Balancers:"`
+	ProxyFrom   []string      `help:"Addresses or networks of trusted balancers and proxies, separated by commas. They pass on the client's address with the PROXY protocol (version 1 or 2) or X-Forwarded-For, and must do so in every request for a customer page. Default: none." group:"Balancers:"`
 	DrainNotice time.Duration `help:"How long balancers need to notice that a node is not ready any more. A node that is being stopped accepts connections for this long. At most 1m." default:"1s" group:"Balancers:"`
 
 	OperatorAddr      string `help:"Address of the operator port. With plain HTTP it must be on loopback; with --operator-cert it can be any address." default:"127.0.0.1:9090" group:"Operator port:"`
@@ -97,12 +97,12 @@ type Config struct {
 	CoreReserve    int           `name:"core-seats-reserve" help:"Maximum concurrent calls to the core while the level is 'reserve' (see 'netbank scale level'). Default: --core-seats." group:"Core banking system:"`
 	CoreEmergency  int           `name:"core-seats-emergency" help:"Maximum concurrent calls to the core while the level is 'emergency'. Default: --core-seats-reserve." group:"Core banking system:"`
 	CoreFixed      bool          `help:"Use --core-seats as a fixed concurrency limit. By default netbank measures at which concurrency the core works best, and allows no more." group:"Core banking system:"`
-	ReferenceRange int           `help:"First character of this cluster's references at the core, 0 to 9. Give each cluster on the same core its own. It can be raised, but never lowered." group:"Core banking system:"`
+	ReferenceRange int           `help:"First character of this cluster's references at the core, 0 to 9. If several clusters use the same core, give each a different one. It can be raised, but never lowered." group:"Core banking system:"`
 	NoLine         bool          `help:"Refuse new customers when too many come, instead of holding them in the waiting room. The same on every node." group:"Customer pages:"`
 	ConfirmWait    time.Duration `help:"How long a confirmed payment may wait in the queue for the core, 5s to 2m; 0 turns the queue off. A node that is being stopped serves its queue first. No effect with --no-line." default:"60s" group:"Customer pages:"`
 	SessionCache   int           `help:"For how many signed-in customers the node caches what their pages show, at about 2 kB each. 0 turns the cache off." default:"100000" group:"Customer pages:"`
 	AcceptClock    bool          `help:"Start although this machine's clock and the journal's time are more than 5 s apart. First check that the clock is right."`
-	SnapshotBytes  int64         `help:"Write a snapshot each time the log has grown by this many bytes, or by as much as the last one copied from memory, if that is more." default:"67108864"`
+	SnapshotBytes  int64         `help:"Write a snapshot each time the log has grown by this many bytes. If the last snapshot copied more than that from memory, the node waits until the log has grown by that amount." default:"67108864"`
 
 	SecondFactors
 
