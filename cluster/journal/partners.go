@@ -22,6 +22,7 @@ func (m *Machine) putPartner(c *command.PutPartner, out *Result) {
 		WebhooksDisabled: c.WebhooksDisabled, DebitsPerSecond: c.DebitsPerSecond,
 		RequireActivation: c.RequireActivation && m.version >= VersionSecurity,
 		FinalWebhooks:     c.WebhookEvents == command.WebhookEvents_WEBHOOK_EVENTS_FINAL && m.version >= VersionArchive,
+		SymmetricWebhooks: c.SymmetricWebhooks && m.version >= VersionArchive,
 	}
 	for _, most := range c.DebitMax {
 		p.DebitMax = append(p.DebitMax, Money{most.Minor, strings.Clone(most.Currency)})
@@ -66,7 +67,7 @@ func (m *Machine) putPartner(c *command.PutPartner, out *Result) {
 	if p.RequireActivation || withdrawn {
 		m.needs(VersionSecurity)
 	}
-	if p.FinalWebhooks {
+	if p.FinalWebhooks || p.SymmetricWebhooks {
 		m.needs(VersionArchive)
 	}
 	m.setPartner(p).withdrawn = withdrawn
@@ -117,6 +118,8 @@ func (l *Limits) checkPartner(c *command.PutPartner) error {
 		return fmt.Errorf("openPaymentsMax is %d; it may be %d", c.OpenPaymentsMax, l.OpenPayments)
 	case len(c.WebhookSecretSealed) > l.SealedBytes:
 		return fmt.Errorf("webhookSecret may have %d bytes when it is sealed", l.SealedBytes)
+	case c.SymmetricWebhooks && len(c.WebhookSecretSealed) == 0:
+		return errors.New(`webhookSignatures is "symmetric", but webhookSecret is missing; add the partner's secret, or write "both"`)
 	case len(c.Fingerprints) > l.Fingerprints:
 		return fmt.Errorf("the partner has %d fingerprints; %d are possible", len(c.Fingerprints), l.Fingerprints)
 	case len(c.RedirectUris) > l.PartnerURIs || len(c.NotificationUris) > l.PartnerURIs:

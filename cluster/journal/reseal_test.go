@@ -67,3 +67,23 @@ func TestWebhookSecret_SurvivesASnapshotAndIsResealed(t *testing.T) {
 		t.Error("an older coordinator would drop the secret")
 	}
 }
+
+func TestSymmetricWebhooks_NeedTheSecretAndSurviveASnapshot(t *testing.T) {
+	b := newBank(t, DefaultLimits())
+	put := partner(1)
+	put.SymmetricWebhooks = true
+	b.must(BadCommand, put)
+	put.WebhookSecretSealed = []byte("secret")
+	b.must(Done, put)
+	m, _ := restored(t, b.m, b.store, DefaultLimits())
+	if p, _ := m.Partner(1); !p.SymmetricWebhooks || p.FinalWebhooks {
+		t.Errorf("%+v", p)
+	}
+	if KindSince(&Command{Body: &command.Command_PutPartner{PutPartner: put}}) != VersionArchive {
+		t.Error("an older coordinator would drop the setting")
+	}
+	b.must(Done, partner(1))
+	if p, _ := b.m.Partner(1); p.SymmetricWebhooks {
+		t.Error("the setting has outlived the secret")
+	}
+}

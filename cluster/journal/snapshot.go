@@ -318,7 +318,9 @@ const (
 	partnerRequiresActivation
 	partnerLocked // when, why and by whom follows the secret
 	partnerWithdrawn
-	partnerFinalWebhooks // since version 16
+	// Since version 16.
+	partnerFinalWebhooks
+	partnerSymmetricWebhooks
 )
 
 func appendPartner(to []byte, p *partnerRecord) []byte {
@@ -340,6 +342,9 @@ func appendPartner(to []byte, p *partnerRecord) []byte {
 	}
 	if p.FinalWebhooks {
 		flags |= partnerFinalWebhooks
+	}
+	if p.SymmetricWebhooks {
+		flags |= partnerSymmetricWebhooks
 	}
 	for _, v := range [...]uint64{
 		uint64(p.ID), uint64(p.OpenPaymentsMax), uint64(p.CreatesPerSecond), uint64(p.PollsPerSecond), flags, p.outbox,

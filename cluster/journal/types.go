@@ -352,6 +352,7 @@ type Partner struct {
 	WebhookSecretSealed []byte
 	RequireActivation   bool  // each consent from now on awaits activation, whatever the request says
 	FinalWebhooks       bool  // it is told of every final state of its payments, and of no other
+	SymmetricWebhooks   bool  // its webhooks have only the signature v1; it has a secret
 	Lock                Block // the zero value unless operators have locked the partner; no import changes it
 }
 

@@ -342,7 +342,7 @@ func putPartnerNeeds(c *command.PutPartner) versions {
 		v = effectiveFrom(VersionSecurity)
 	}
 	switch {
-	case c.GetWebhookEvents() == command.WebhookEvents_WEBHOOK_EVENTS_FINAL:
+	case c.GetWebhookEvents() == command.WebhookEvents_WEBHOOK_EVENTS_FINAL || c.GetSymmetricWebhooks():
 		return v.atLeast(VersionArchive)
 	case c.GetRequireActivation():
 		return v.atLeast(VersionSecurity)

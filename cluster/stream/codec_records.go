@@ -102,7 +102,7 @@ func PutPartner(p *journal.Partner) *wire.Partner {
 		Id: uint32(p.ID), Name: p.Name, RedirectUris: p.RedirectURIs, NotificationUris: p.NotificationURIs,
 		OpenPaymentsMax: p.OpenPaymentsMax, CreatesPerSecond: p.CreatesPerSecond, PollsPerSecond: p.PollsPerSecond,
 		WebhooksDisabled: p.WebhooksDisabled, Fingerprints: make([][]byte, len(p.Fingerprints)), DebitsPerSecond: p.DebitsPerSecond,
-		RequireActivation: p.RequireActivation, Lock: PutBlock(p.Lock), FinalWebhooks: p.FinalWebhooks,
+		RequireActivation: p.RequireActivation, Lock: PutBlock(p.Lock), FinalWebhooks: p.FinalWebhooks, SymmetricWebhooks: p.SymmetricWebhooks,
 	}
 	for _, most := range p.DebitMax {
 		w.DebitMax = append(w.DebitMax, putMoney(most))
@@ -119,7 +119,7 @@ func TakePartner(w *wire.Partner) (journal.Partner, error) {
 		ID: journal.PartnerID(w.GetId()), Name: w.GetName(), RedirectURIs: w.GetRedirectUris(), NotificationURIs: w.GetNotificationUris(),
 		OpenPaymentsMax: w.GetOpenPaymentsMax(), CreatesPerSecond: w.GetCreatesPerSecond(), PollsPerSecond: w.GetPollsPerSecond(),
 		WebhooksDisabled: w.GetWebhooksDisabled(), DebitsPerSecond: w.GetDebitsPerSecond(),
-		RequireActivation: w.GetRequireActivation(), Lock: TakeBlock(w.GetLock()), FinalWebhooks: w.GetFinalWebhooks(),
+		RequireActivation: w.GetRequireActivation(), Lock: TakeBlock(w.GetLock()), FinalWebhooks: w.GetFinalWebhooks(), SymmetricWebhooks: w.GetSymmetricWebhooks(),
 	}
 	for _, most := range w.GetDebitMax() {
 		p.DebitMax = append(p.DebitMax, takeMoney(most))

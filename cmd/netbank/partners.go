@@ -151,7 +151,9 @@ func (c *partnersShow) Run(t *terminal) error {
 		if p.WebhookEvents != "" {
 			line("", "for every final state, and for no other")
 		}
-		if p.Webhooks.HasSecret {
+		if p.WebhookSignatures != "" {
+			line("", "signed only with the partner's secret (v1)")
+		} else if p.Webhooks.HasSecret {
 			line("", "also signed with the partner's secret (v1)")
 		}
 		if p.Webhooks.Disabled || p.Webhooks.Suppressed > 0 {

@@ -804,7 +804,7 @@ webhooks:
   payment:
     post:
       operationId: paymentChanged
-      summary: A payment has changed. Sent to the payment's TPP-Notification-URI, signed as Standard Webhooks v1a (Ed25519), and v1 for a partner with a secret.
+      summary: A payment has changed. Sent to the payment's TPP-Notification-URI, signed as Standard Webhooks v1a (Ed25519), and v1 for a partner with a secret. Such a partner can choose to get only v1.
       description: A debit or refund that ends within 3 seconds gets no webhook, because the answer has its outcome.
       parameters:
         - $ref: '#/components/parameters/WebhookID'
@@ -891,7 +891,7 @@ components:
       schema: {type: string, maxLength: 1024}
     WebhookID: {name: webhook-id, in: header, required: true, description: The same for every attempt., schema: {type: string}}
     WebhookTimestamp: {name: webhook-timestamp, in: header, required: true, description: Seconds since 1970 of this attempt., schema: {type: string, pattern: '^[0-9]+$'}}
-    WebhookSignature: {name: webhook-signature, in: header, required: true, schema: {type: string, pattern: '^(v1,[A-Za-z0-9+/]{43}= )?v1a,[A-Za-z0-9+/]{86}==( v1a,[A-Za-z0-9+/]{86}==)?$'}}
+    WebhookSignature: {name: webhook-signature, in: header, required: true, schema: {type: string, pattern: '^(v1,[A-Za-z0-9+/]{43}=|(v1,[A-Za-z0-9+/]{43}= )?v1a,[A-Za-z0-9+/]{86}==( v1a,[A-Za-z0-9+/]{86}==)?)$'}}
   headers:
     Replayed:
       description: An earlier call with this key has created it.

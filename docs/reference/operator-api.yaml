@@ -1244,6 +1244,7 @@ components:
         debitsPerSecond: {type: integer}
         requireActivation: {type: boolean, description: "Each new mandate awaits the partner's activation."}
         webhookEvents: {type: string, enum: [final], description: "The partner is told of every final state, and of no other. Missing: of all changes."}
+        webhookSignatures: {type: string, enum: [symmetric], description: "Its webhooks have only the signature v1. Missing: they have v1a, and v1 if there is a secret."}
         lock:
           type: object
           description: "Missing: operators have not locked the partner."
@@ -1264,7 +1265,7 @@ components:
             oldest: {type: string, format: date-time, description: "Since when one waits."}
             disabled: {type: boolean, description: "None is sent until they are resumed."}
             suppressed: {type: integer, description: "Addresses that get none for an hour, after a 410."}
-            hasSecret: {type: boolean, description: "They also have the signature v1."}
+            hasSecret: {type: boolean, description: "They have the signature v1."}
         lastDay:
           type: object
           description: Payments, debits and refunds of this hour and the 23 before it, by the groups of the monthly report.

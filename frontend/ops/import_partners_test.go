@@ -54,3 +54,28 @@ func TestImportDoesNotShowAWebhookSecretThatItRefuses(t *testing.T) {
 		t.Errorf("answered %d %s", w.Code, text)
 	}
 }
+
+type webhookCredentials struct{ plainCredentials }
+
+func (webhookCredentials) WebhookSecret(_ journal.PartnerID, secret []byte) []byte { return secret }
+
+func TestImportTakesTheSymmetricSignatureAloneOnlyWithASecret(t *testing.T) {
+	const secret = `,"webhookSecret":"whsec_0123456789abcdef0123456789abcdef"`
+	_, port := newPartnerBank(t, func(c *Config) { c.Credentials = webhookCredentials{} })
+	f := func(fields, refusal string, symmetric bool) {
+		t.Helper()
+		w := send(port, "POST", "/api/v1/partners", token, `{"id":1,"name":"Shop"`+fields+`}`)
+		if (w.Code == http.StatusOK) != (refusal == "") || !strings.Contains(w.Body.String(), refusal) {
+			t.Errorf("%s: answered %d %s", fields, w.Code, w.Body)
+		}
+		if w = send(port, "GET", "/api/v1/partners/1", token, ""); strings.Contains(w.Body.String(), `"symmetric"`) != symmetric {
+			t.Errorf("%s: the partner is %s", fields, w.Body)
+		}
+	}
+	f(`,"webhookSignatures":"symmetric"`, "webhookSecret is missing; add the partner's secret", false)
+	f(secret+`,"webhookSignatures":"v1"`, `write \"both\" or \"symmetric\"`, false)
+	f(secret+`,"webhookSignatures":"symmetric"`, "", true)
+	f(secret+`,"webhookSignatures":"both"`, "", false)
+	f(secret+`,"webhookSignatures":"symmetric"`, "", true)
+	f(secret, "", false)
+}

@@ -69,6 +69,9 @@ func (p *port) partnerState(in *journal.Partner) (PartnerState, error) {
 	if in.FinalWebhooks {
 		out.WebhookEvents = "final"
 	}
+	if in.SymmetricWebhooks {
+		out.WebhookSignatures = "symmetric"
+	}
 	if lock := &in.Lock; lock.At != 0 {
 		out.Lock = &PartnerLock{Since: timeOf(lock.At), Operator: lock.Operator, Reason: lock.Reason}
 	}

@@ -2272,8 +2272,10 @@ type PutPartner struct {
 	RequireActivation   bool          `protobuf:"varint,25,opt,name=require_activation,json=requireActivation,proto3" json:"require_activation,omitempty"`                        // each new mandate awaits activation. From Batch.version 19 on.
 	EndActivation       bool          `protobuf:"varint,20,opt,name=end_activation,json=endActivation,proto3" json:"end_activation,omitempty"`                                    // ends that, and is audited. Without either, the partner keeps its setting.
 	WebhookEvents       WebhookEvents `protobuf:"varint,21,opt,name=webhook_events,json=webhookEvents,proto3,enum=netbank.journal.WebhookEvents" json:"webhook_events,omitempty"` // from Batch.version 20 on
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	// Its webhooks have only the signature v1, which needs the secret. From Batch.version 20 on.
+	SymmetricWebhooks bool `protobuf:"varint,22,opt,name=symmetric_webhooks,json=symmetricWebhooks,proto3" json:"symmetric_webhooks,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *PutPartner) Reset() {
@@ -2409,6 +2411,13 @@ func (x *PutPartner) GetWebhookEvents() WebhookEvents {
 		return x.WebhookEvents
 	}
 	return WebhookEvents_WEBHOOK_EVENTS_UNSPECIFIED
+}
+
+func (x *PutPartner) GetSymmetricWebhooks() bool {
+	if x != nil {
+		return x.SymmetricWebhooks
+	}
+	return false
 }
 
 // LockPartner locks a partner and cancels its campaigns, or ends the lock.
@@ -10743,7 +10752,7 @@ const file_journal_proto_rawDesc = "" +
 	"\x0fresume_webhooks\x18| \x01(\v2\x1f.netbank.journal.ResumeWebhooksH\x00R\x0eresumeWebhooks\x12K\n" +
 	"\x0frehash_password\x18\x82\x01 \x01(\v2\x1f.netbank.journal.RehashPasswordH\x00R\x0erehashPassword\x12P\n" +
 	"\x12sign_in_by_passkey\x18\x84\x01 \x01(\v2 .netbank.journal.SignInByPasskeyH\x00R\x0fsignInByPasskeyB\x06\n" +
-	"\x04body\"\x89\x05\n" +
+	"\x04body\"\xb8\x05\n" +
 	"\n" +
 	"PutPartner\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x12\n" +
@@ -10761,7 +10770,8 @@ const file_journal_proto_rawDesc = "" +
 	"\x15webhook_secret_sealed\x18\f \x01(\fR\x13webhookSecretSealed\x12-\n" +
 	"\x12require_activation\x18\x19 \x01(\bR\x11requireActivation\x12%\n" +
 	"\x0eend_activation\x18\x14 \x01(\bR\rendActivation\x12E\n" +
-	"\x0ewebhook_events\x18\x15 \x01(\x0e2\x1e.netbank.journal.WebhookEventsR\rwebhookEvents\"k\n" +
+	"\x0ewebhook_events\x18\x15 \x01(\x0e2\x1e.netbank.journal.WebhookEventsR\rwebhookEvents\x12-\n" +
+	"\x12symmetric_webhooks\x18\x16 \x01(\bR\x11symmetricWebhooks\"k\n" +
 	"\vLockPartner\x12\x18\n" +
 	"\apartner\x18\x01 \x01(\rR\apartner\x12\x0e\n" +
 	"\x02on\x18\x02 \x01(\bR\x02on\x12\x16\n" +

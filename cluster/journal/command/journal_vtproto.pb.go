@@ -2249,6 +2249,18 @@ func (m *PutPartner) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i--
 		dAtA[i] = 0xc8
 	}
+	if m.SymmetricWebhooks {
+		i--
+		if m.SymmetricWebhooks {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xb0
+	}
 	if m.WebhookEvents != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.WebhookEvents))
 		i--
@@ -10761,6 +10773,9 @@ func (m *PutPartner) SizeVT() (n int) {
 	if m.WebhookEvents != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.WebhookEvents))
 	}
+	if m.SymmetricWebhooks {
+		n += 3
+	}
 	if m.RequireActivation {
 		n += 3
 	}
@@ -18386,6 +18401,26 @@ func (m *PutPartner) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 22:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field SymmetricWebhooks", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.SymmetricWebhooks = bool(v != 0)
 		case 25:
 			if wireType != 0 {
 				return fmt.Errorf("proto: wrong wireType = %d for field RequireActivation", wireType)

@@ -4210,6 +4210,7 @@ type Partner struct {
 	RequireActivation bool                   `protobuf:"varint,25,opt,name=require_activation,json=requireActivation,proto3" json:"require_activation,omitempty"`
 	Lock              *Block                 `protobuf:"bytes,26,opt,name=lock,proto3" json:"lock,omitempty"`
 	FinalWebhooks     bool                   `protobuf:"varint,27,opt,name=final_webhooks,json=finalWebhooks,proto3" json:"final_webhooks,omitempty"`
+	SymmetricWebhooks bool                   `protobuf:"varint,28,opt,name=symmetric_webhooks,json=symmetricWebhooks,proto3" json:"symmetric_webhooks,omitempty"`
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -4338,6 +4339,13 @@ func (x *Partner) GetLock() *Block {
 func (x *Partner) GetFinalWebhooks() bool {
 	if x != nil {
 		return x.FinalWebhooks
+	}
+	return false
+}
+
+func (x *Partner) GetSymmetricWebhooks() bool {
+	if x != nil {
+		return x.SymmetricWebhooks
 	}
 	return false
 }
@@ -5188,7 +5196,7 @@ const file_stream_proto_rawDesc = "" +
 	"created_ms\x18\x03 \x01(\x03R\tcreatedMs\x12\x1f\n" +
 	"\vper_partner\x18\x04 \x01(\bR\n" +
 	"perPartner\x12\x12\n" +
-	"\x04kept\x18Q \x01(\bR\x04kept\"\xb5\x04\n" +
+	"\x04kept\x18Q \x01(\bR\x04kept\"\xe4\x04\n" +
 	"\aPartner\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\"\n" +
@@ -5204,7 +5212,8 @@ const file_stream_proto_rawDesc = "" +
 	"\x11debits_per_second\x18\v \x01(\rR\x0fdebitsPerSecond\x12-\n" +
 	"\x12require_activation\x18\x19 \x01(\bR\x11requireActivation\x12)\n" +
 	"\x04lock\x18\x1a \x01(\v2\x15.netbank.stream.BlockR\x04lock\x12%\n" +
-	"\x0efinal_webhooks\x18\x1b \x01(\bR\rfinalWebhooks\"\xd9\x05\n" +
+	"\x0efinal_webhooks\x18\x1b \x01(\bR\rfinalWebhooks\x12-\n" +
+	"\x12symmetric_webhooks\x18\x1c \x01(\bR\x11symmetricWebhooks\"\xd9\x05\n" +
 	"\bCustomer\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1a\n" +
 	"\busername\x18\x02 \x01(\tR\busername\x12'\n" +

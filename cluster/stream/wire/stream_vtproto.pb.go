@@ -3615,6 +3615,18 @@ func (m *Partner) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.SymmetricWebhooks {
+		i--
+		if m.SymmetricWebhooks {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xe0
+	}
 	if m.FinalWebhooks {
 		i--
 		if m.FinalWebhooks {
@@ -5767,6 +5779,9 @@ func (m *Partner) SizeVT() (n int) {
 		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
 	if m.FinalWebhooks {
+		n += 3
+	}
+	if m.SymmetricWebhooks {
 		n += 3
 	}
 	n += len(m.unknownFields)
@@ -15534,6 +15549,26 @@ func (m *Partner) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.FinalWebhooks = bool(v != 0)
+		case 28:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field SymmetricWebhooks", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.SymmetricWebhooks = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -1,7 +1,7 @@
 // Package webhook notifies partners of changes to their payments and mandates. It reads the notices in the journal's
 // outbox and delivers them as Standard Webhooks (https://www.standardwebhooks.com) with Ed25519 signatures (v1a).
 // Each partner has keys of its own (KeyRing), so that it cannot pass a message on to another one. A partner with a secret
-// also gets the signature v1.
+// also gets the signature v1, or only that one if it has chosen so.
 //
 //	outbox ──> line of a partner ──> 8 to 512 senders, its width ───> POST to the payment's notification address
 //	  ▲           │  fresh: in order                                      2xx: done      410: no more to this address

@@ -105,7 +105,7 @@ func newPartnerQueue(ctx context.Context, d *Dispatcher, id journal.PartnerID) *
 
 // register sets the addresses to which notices may be sent, and the secret that signs them.
 func (q *partnerQueue) register(p journal.Partner) {
-	q.openSecret(p.WebhookSecretSealed)
+	q.openSecret(p.WebhookSecretSealed, p.SymmetricWebhooks)
 	registered, err := callback.ParseAll(p.NotificationURIs)
 	q.several.Store(slices.ContainsFunc(p.NotificationURIs, func(uri string) bool { return serverOf(uri) != serverOf(p.NotificationURIs[0]) }))
 	if before := q.registered.Swap(&registered); err != nil && before == nil {

@@ -68,12 +68,10 @@ func (d *Dispatcher) send(ctx context.Context, of *result, uri string, message [
 		return failed, 0, egress.ErrAddress // err quotes the address, whose query may be secret
 	}
 	at := d.outbox.RealTime()
-	content := signedContent(id, at, message)
-	signatures := d.signer.AppendPartnerSignature(of.secret.appendSignature(make([]byte, 0, 256), content), partner, content)
 	// In lower case, as Standard Webhooks writes them. Header names are case-insensitive.
 	r.Header["webhook-id"] = []string{id}
 	r.Header["webhook-timestamp"] = []string{strconv.FormatInt(at.Unix(), 10)}
-	r.Header["webhook-signature"] = []string{string(signatures)}
+	r.Header["webhook-signature"] = []string{d.sign(of.secret, partner, signedContent(id, at, message))}
 	r.Header.Set("Content-Type", "application/json")
 	r.Header.Set("User-Agent", "netbank-webhook/1")
 	// Not sent, but tells the transport that it may repeat the request if the partner closes an unused connection just

@@ -42,26 +42,33 @@ func ParseSecret(text string) ([]byte, error) {
 type secret struct {
 	sealed []byte
 	key    []byte // nil if the partner has none, or it cannot be opened
+	alone  bool   // the partner wants no signature v1a
 }
 
-// appendSignature appends "v1,", the HMAC-SHA256 of the signed content in base64, and a space; without a key, nothing.
-func (s *secret) appendSignature(dst, content []byte) []byte {
-	if s == nil || s.key == nil {
-		return dst
+// sign returns the value of the header webhook-signature. If the secret cannot be opened, a partner that wants only the
+// signature v1 gets v1a: no webhook is sent unsigned.
+func (d *Dispatcher) sign(s *secret, partner journal.PartnerID, content []byte) string {
+	signatures := make([]byte, 0, 256)
+	if s.key != nil {
+		mac := hmac.New(sha256.New, s.key)
+		mac.Write(content)
+		signatures = base64.StdEncoding.AppendEncode(append(signatures, "v1,"...), mac.Sum(nil))
+		if s.alone {
+			return string(signatures)
+		}
+		signatures = append(signatures, ' ')
 	}
-	mac := hmac.New(sha256.New, s.key)
-	mac.Write(content)
-	return append(base64.StdEncoding.AppendEncode(append(dst, "v1,"...), mac.Sum(nil)), ' ')
+	return string(d.signer.AppendPartnerSignature(signatures, partner, content))
 }
 
 // openSecret takes up the secret in the partner's record.
-func (q *partnerQueue) openSecret(sealed []byte) {
+func (q *partnerQueue) openSecret(sealed []byte, alone bool) {
 	before := q.secret.Load()
-	same := before != nil && bytes.Equal(before.sealed, sealed)
+	same := before != nil && bytes.Equal(before.sealed, sealed) && before.alone == alone
 	if same && (before.key != nil || len(sealed) == 0) {
 		return
 	}
-	next := &secret{sealed: sealed}
+	next := &secret{sealed: sealed, alone: alone}
 	if len(sealed) > 0 && q.d.secrets != nil {
 		var err error
 		if next.key, err = q.d.secrets.Open(SecretPurpose(q.partner), sealed); err != nil && !same {

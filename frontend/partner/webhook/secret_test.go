@@ -5,8 +5,10 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
@@ -67,4 +69,37 @@ func TestParseSecret_RefusesWithoutQuoting(t *testing.T) {
 	if key, err := ParseSecret(secretOf("a", 32)[6:] + "\n"); err != nil || len(key) != 32 {
 		t.Errorf("without the prefix: %v", err)
 	}
+}
+
+func TestSecret_APartnerCanChooseItsSignatureAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		library, _ := standardwebhooks.NewWebhook(secretOf("a", 32))
+		key, _ := ParseSecret(secretOf("a", 32))
+		o, came := newOutbox(t, hook), make(chan *http.Request, 1)
+		stop, _ := run(t, o, &fakeEndpoint{answer: func(r *http.Request) *http.Response { came <- r; return status(204) }})
+		defer stop()
+		f := func(symmetric bool, sealed []byte, want string) {
+			t.Helper()
+			o.do(t, &command.Command_PutPartner{PutPartner: &command.PutPartner{
+				Id: 1, Name: "Shop", Fingerprints: [][]byte{fingerprint(0)}, NotificationUris: []string{hook}, WebhookSecretSealed: sealed, SymmetricWebhooks: symmetric,
+			}})
+			o.change(t, 1, hook)
+			r, header := <-came, http.Header{}
+			for name, values := range r.Header {
+				header[http.CanonicalHeaderKey(name)] = values
+			}
+			if got := regexp.MustCompile(`,\S+`).ReplaceAllString(header.Get("webhook-signature"), ""); got != want {
+				t.Errorf("the signatures are %q, want %q", got, want)
+			}
+			again, _ := r.GetBody()
+			body, _ := io.ReadAll(again)
+			if err := library.Verify(body, header); (err == nil) != (want != "v1a") {
+				t.Errorf("verifying %q: %v", want, err)
+			}
+		}
+		sealed := testKEK.Seal(SecretPurpose(1), key)
+		f(true, sealed, "v1")
+		f(false, sealed, "v1 v1a")
+		f(true, []byte("damaged"), "v1a") // never unsigned
+	})
 }

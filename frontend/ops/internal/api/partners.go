@@ -19,6 +19,8 @@ type Partner struct {
 	RequireActivation *bool `json:"requireActivation,omitempty"`
 	// WebhookEvents is "all" or "final". Empty keeps the setting.
 	WebhookEvents string `json:"webhookEvents,omitempty"`
+	// WebhookSignatures is "both" (v1a, and v1 if there is a secret) or "symmetric" (only v1; it needs WebhookSecret). Empty means "both".
+	WebhookSignatures string `json:"webhookSignatures,omitempty"`
 }
 
 // Amount is a sum of money, written as in the partner API.
@@ -49,6 +51,8 @@ type PartnerState struct {
 	RequireActivation bool `json:"requireActivation,omitempty"`
 	// WebhookEvents is "final" if the partner is told of final states only; otherwise empty.
 	WebhookEvents string `json:"webhookEvents,omitempty"`
+	// WebhookSignatures is "symmetric" if its webhooks have only the signature v1; otherwise empty.
+	WebhookSignatures string `json:"webhookSignatures,omitempty"`
 
 	Lock         *PartnerLock `json:"lock,omitempty"` // missing: not locked
 	OpenPayments int          `json:"openPayments"`
@@ -69,7 +73,7 @@ type WebhookState struct {
 	Oldest     time.Time `json:"oldest,omitzero"`      // since when one waits
 	Disabled   bool      `json:"disabled,omitempty"`   // none is sent until an operator resumes them
 	Suppressed int       `json:"suppressed,omitempty"` // addresses that get none for an hour, after a 410
-	HasSecret  bool      `json:"hasSecret,omitempty"`  // they also have the signature v1
+	HasSecret  bool      `json:"hasSecret,omitempty"`  // they have the signature v1
 }
 
 // Outcomes counts a partner's payments, debits and refunds since a moment.

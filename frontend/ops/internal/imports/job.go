@@ -203,6 +203,8 @@ func refused(cmd *journal.Command, verdict journal.Verdict) error {
 		return fmt.Errorf(`customer %d: "samePerson":false needs this version of netbank on all coordinators; finish the upgrade and import the line again`, put.Id)
 	case verdict == journal.BadCommand && cmd.GetPutPartner().GetWebhookEvents() == command.WebhookEvents_WEBHOOK_EVENTS_FINAL:
 		return errors.New("webhookEvents needs this version of netbank on all coordinators; finish the upgrade and import the line again")
+	case verdict == journal.BadCommand && cmd.GetPutPartner().GetSymmetricWebhooks():
+		return errors.New("webhookSignatures needs this version of netbank on all coordinators; finish the upgrade and import the line again")
 	case verdict == journal.BadCommand && cmd.GetPutPartner().GetRequireActivation():
 		return errors.New("requireActivation needs this version of netbank on all coordinators; finish the upgrade and import the line again")
 	case verdict == journal.BadCommand && journal.KindSince(cmd) >= journal.VersionSignIn:

@@ -37,6 +37,9 @@ func (p *Importer) ParsePartner(line []byte, _ bool) (*journal.Command, error) {
 	default:
 		return nil, fmt.Errorf(`webhookEvents is %.40q; write "all" or "final"`, in.WebhookEvents)
 	}
+	if put.SymmetricWebhooks = in.WebhookSignatures == "symmetric"; !put.SymmetricWebhooks && cmp.Or(in.WebhookSignatures, "both") != "both" {
+		return nil, fmt.Errorf(`webhookSignatures is %.40q; write "both" or "symmetric"`, in.WebhookSignatures)
+	}
 	for _, most := range in.DebitMax {
 		currency, err := money.Currency(most.Currency)
 		if err != nil {
