@@ -147,25 +147,27 @@ type Sample struct {
 
 // Setting is the configuration of the bank under load.
 type Setting struct {
-	Nodes           int     `json:"nodes"`
-	Workers         int     `json:"workers,omitempty"`
-	Balancer        string  `json:"balancer,omitempty"`      // in front of a cluster's nodes; empty: the lab's own
-	WorkerSignIns   float64 `json:"workerSignIns,omitempty"` // passwords that a worker could check per second; 0: no limit but the machine's
-	Connections     int     `json:"connections"`
-	Seconds         float64 `json:"seconds"` // measured time of each phase
-	Customers       int     `json:"customers"`
-	CustomerTLS     bool    `json:"customerTLS"`
-	PartnerTLS      string  `json:"partnerTLS"`
-	PasswordHash    string  `json:"passwordHash"`
-	CoreModel       string  `json:"coreModel"`
-	CoreSpeed       float64 `json:"coreSpeed,omitempty"` // factor on the speed of the core's model; 0 means 1
-	CoreSync        bool    `json:"coreSync"`            // the core syncs its disk before it answers
-	CoreSeats       int     `json:"coreSeats"`
-	CoreSought      bool    `json:"coreSought,omitempty"` // the gate searches for the best number of seats, up to CoreSeats
-	JournalSync     bool    `json:"journalSync"`          // the bank syncs its journal before it answers
-	Webhooks        bool    `json:"webhooks"`
-	WebhookSeconds  float64 `json:"webhookSeconds,omitempty"` // how long the partner takes to answer one
-	GeneratorShares bool    `json:"generatorShares"`          // the generator runs on the measured machine
+	Nodes          int     `json:"nodes"`
+	Workers        int     `json:"workers,omitempty"`
+	Balancer       string  `json:"balancer,omitempty"`      // in front of a cluster's nodes; empty: the lab's own
+	WorkerSignIns  float64 `json:"workerSignIns,omitempty"` // passwords that a worker could check per second; 0: no limit but the machine's
+	Connections    int     `json:"connections"`
+	Seconds        float64 `json:"seconds"` // measured time of each phase
+	Customers      int     `json:"customers"`
+	CustomerTLS    bool    `json:"customerTLS"`
+	PartnerTLS     string  `json:"partnerTLS"`
+	PasswordHash   string  `json:"passwordHash"`
+	CoreModel      string  `json:"coreModel"`
+	CoreSpeed      float64 `json:"coreSpeed,omitempty"` // factor on the speed of the core's model; 0 means 1
+	CoreSync       bool    `json:"coreSync"`            // the core syncs its disk before it answers
+	CoreSeats      int     `json:"coreSeats"`
+	CoreSought     bool    `json:"coreSought,omitempty"` // the gate searches for the best number of seats, up to CoreSeats
+	JournalSync    bool    `json:"journalSync"`          // the bank syncs its journal before it answers
+	Webhooks       bool    `json:"webhooks"`
+	WebhookSeconds float64 `json:"webhookSeconds,omitempty"` // how long the partner takes to answer one
+	// RecommendedWebhooks says that the partner got final states only, with the symmetric signature only.
+	RecommendedWebhooks bool `json:"recommendedWebhooks,omitempty"`
+	GeneratorShares     bool `json:"generatorShares"` // the generator runs on the measured machine
 	// Processes are the kinds of process in the run. If there are several of a kind, their number follows, as in
 	// "generator ×3".
 	Processes []string `json:"processes,omitempty"`

@@ -23,6 +23,9 @@ func (r *Result) webhookSetting() string {
 		return "off: payments have no notification address"
 	}
 	text := fmt.Sprintf("on, answered after %g ms", 1e3*r.Setting.WebhookSeconds)
+	if r.Setting.RecommendedWebhooks {
+		text += ", final states only, symmetric signature only"
+	}
 	for i := range r.Phases {
 		if p := &r.Phases[i]; p.Webhooks != nil {
 			text += fmt.Sprintf("; %s: %s a second, %s", p.Name, grouped(int64(p.Webhooks.PerSecond)), p.Webhooks.Left())

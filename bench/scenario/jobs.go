@@ -24,7 +24,7 @@ func (b *bench) raise(ctx context.Context, bank Bank) (err error) {
 	if bank.Nodes = b.Nodes; !bank.Wished {
 		bank.Workers = b.Workers
 	}
-	bank.Line = b.Line && !bank.AdmissionOff
+	bank.Line, bank.RecommendedWebhooks = b.Line && !bank.AdmissionOff, b.RecommendedWebhooks
 	b.closeWebhooks()
 	if b.target, err = b.rig.Raise(ctx, bank); err != nil {
 		return err

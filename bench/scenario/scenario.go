@@ -3,6 +3,7 @@ package scenario
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -54,8 +55,10 @@ type Bank struct {
 	CoreFixed    bool
 	Line         bool // new customers wait in a line if more come than can be served
 	NoCache      bool // the nodes have no session cache
-	CoreSync     bool
-	Customers    int
+	// RecommendedWebhooks is as in Options.
+	RecommendedWebhooks bool
+	CoreSync            bool
+	Customers           int
 	// Nodes is the number of coordinators. Workers is the number of nodes without a journal. With at most 1 and 0, the
 	// bank is one process.
 	Nodes, Workers int
@@ -164,6 +167,8 @@ type Options struct {
 
 	WebhookDelay time.Duration // how long the partner takes to answer a webhook
 	NoWebhooks   bool          // redirect payments have no notification address
+	// RecommendedWebhooks gives the partner final states only, with the symmetric signature only.
+	RecommendedWebhooks bool
 
 	PeerOptions
 
@@ -260,6 +265,7 @@ func (o Options) over(under Options) Options {
 	}
 	o.KillLeader = o.KillLeader || under.KillLeader
 	o.WebhookDelay, o.NoWebhooks = cmp.Or(o.WebhookDelay, under.WebhookDelay), o.NoWebhooks || under.NoWebhooks
+	o.RecommendedWebhooks = o.RecommendedWebhooks || under.RecommendedWebhooks
 	return o
 }
 
@@ -318,6 +324,8 @@ func (o *Options) Check() error {
 		return fmt.Errorf("scenario: %d debits; %d to %d are possible", o.Debits, DebitsMin, DebitsMax)
 	case o.Waiting < 0 || o.Waiting > WaitingMax:
 		return fmt.Errorf("scenario: %d people in the line; up to %d are possible", o.Waiting, WaitingMax)
+	case o.NoWebhooks && o.RecommendedWebhooks:
+		return errors.New("scenario: --no-webhooks and --recommended-webhooks exclude each other; give one of them")
 	case o.WebhookDelay < 0 || o.WebhookDelay > WebhookDelayMax:
 		return fmt.Errorf("scenario: webhooks are answered after %v; up to %v are possible", o.WebhookDelay, WebhookDelayMax)
 	case len(o.Multiples) > MultiplesMax:

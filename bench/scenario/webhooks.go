@@ -70,14 +70,18 @@ func (b *bench) awaitWebhooks(ctx context.Context) {
 	}
 }
 
-// webhookHeadline compares the webhooks of a phase of confirmations with the two that each of them causes.
+// webhookHeadline compares the webhooks of a phase of confirmations with those that they cause.
 func (b *bench) webhookHeadline(phase string) {
 	p := b.result.Phase(phase)
 	if p == nil || p.Webhooks == nil {
 		return
 	}
+	against, each := "two for each confirmation", 2.
+	if b.RecommendedWebhooks {
+		against, each = "one for each confirmation", 1
+	}
 	b.headline(report.Headline{
-		Name: "webhooks delivered", Value: p.Webhooks.PerSecond, Unit: "webhooks/s", Against: "two for each confirmation", Baseline: 2 * p.PerSecond,
+		Name: "webhooks delivered", Value: p.Webhooks.PerSecond, Unit: "webhooks/s", Against: against, Baseline: each * p.PerSecond,
 		Text: fmt.Sprintf("During the confirmations, to one partner that takes %v for each answer; %s.", b.WebhookDelay, p.Webhooks.Left()),
 	})
 }

@@ -90,8 +90,10 @@ type Dev struct {
 	BehindAddr string `kong:"-"`
 	// BalancerLog takes the balancer's warnings; nil: standard error.
 	BalancerLog io.Writer `kong:"-"`
+	// RecommendedWebhooks gives the demo partner a secret, only its signature, and only final states.
+	RecommendedWebhooks bool `kong:"-"`
 
-	webhookSecret string // of the demo partner; Prepare sets it for a sandbox
+	webhookSecret string // of the demo partner; Prepare sets it for a sandbox, and for RecommendedWebhooks
 }
 
 // Run runs the bank until it is interrupted.
@@ -207,7 +209,7 @@ func (d *Dev) Prepare() error {
 	if err := agent.EnsureToken(d.path(gatewayToken)); err != nil {
 		return err
 	}
-	if err := d.prepareSandbox(); err != nil {
+	if err := d.prepareWebhookSecret(); err != nil {
 		return err
 	}
 	if d.onPostgres() {
@@ -453,12 +455,15 @@ func (d *Dev) partners() (string, error) {
 		if err != nil {
 			return "", err
 		}
-		err = json.NewEncoder(lines).Encode(ops.Partner{
+		record := ops.Partner{
 			ID: uint32(id + 1), Name: p.name, Fingerprints: []string{sum}, RedirectURIs: []string{site + "/return"}, NotificationURIs: p.notify,
 			OpenPaymentsMax: 1_000_000, CreatesPerSecond: 100_000, PollsPerSecond: 1_000_000, WebhookSecret: p.secret,
 			DebitMax: []ops.Amount{{Currency: "CNY", Amount: "1000.00"}}, DebitsPerSecond: 1_000_000,
-		})
-		if err != nil {
+		}
+		if d.RecommendedWebhooks && p.cert == programCert {
+			record.WebhookEvents, record.WebhookSignatures = "final", "symmetric"
+		}
+		if err := json.NewEncoder(lines).Encode(record); err != nil {
 			return "", fmt.Errorf("lab: %w", err)
 		}
 	}

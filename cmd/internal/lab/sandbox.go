@@ -9,9 +9,9 @@ import (
 	"netbank/cmd/internal/lab/sandbox"
 )
 
-// prepareSandbox gives the demo partner a webhook secret, which stays the same from start to start.
-func (d *Dev) prepareSandbox() error {
-	if !d.Sandbox {
+// prepareWebhookSecret gives the demo partner a secret if it needs one. It stays the same from start to start.
+func (d *Dev) prepareWebhookSecret() error {
+	if !d.Sandbox && !d.RecommendedWebhooks {
 		return nil
 	}
 	file := d.path("webhook.token")

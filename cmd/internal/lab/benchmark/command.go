@@ -67,12 +67,15 @@ type Command struct {
 	Down          float64       `help:"failover, scale-out: seconds until a killed node is restarted. 0: as defined by the scenario."`
 	WebhookDelay  time.Duration `help:"How long the partner takes to answer a webhook. 0: 20ms."`
 	NoWebhooks    bool          `help:"Create redirect payments without a notification address."`
-	Out           string        `help:"Directory for the results; each run gets its own subdirectory." default:"results" type:"path"`
-	DataDir       string        `help:"Directory for the bank's data, on the disk to be measured." default:"data/bench" type:"path"`
-	JSON          bool          `name:"json" help:"Print the result as JSON on standard output."`
-	Keep          bool          `help:"Keep the bank's data and logs."`
-	Commit        string        `help:"Commit to name in the report, if the program does not know it itself; the suffix -dirty marks uncommitted changes."`
-	Quiet         bool          `help:"Print no progress on standard error."`
+
+	RecommendedWebhooks bool `help:"Give the partner the recommended settings: final states only, symmetric signature only."`
+
+	Out     string `help:"Directory for the results; each run gets its own subdirectory." default:"results" type:"path"`
+	DataDir string `help:"Directory for the bank's data, on the disk to be measured." default:"data/bench" type:"path"`
+	JSON    bool   `name:"json" help:"Print the result as JSON on standard output."`
+	Keep    bool   `help:"Keep the bank's data and logs."`
+	Commit  string `help:"Commit to name in the report, if the program does not know it itself; the suffix -dirty marks uncommitted changes."`
+	Quiet   bool   `help:"Print no progress on standard error."`
 
 	PeerFlags
 }
@@ -190,7 +193,8 @@ func (c *Command) options() (scenario.Options, error) {
 		Seconds: c.Seconds, Connections: c.Connections, Customers: c.Customers, Seed: c.Seed, OpenShare: c.OpenShare, CoreModel: c.CoreModel, CoreSeats: c.CoreSeats, CoreFixed: c.CoreFixed,
 		CoreSync: c.CoreSync, Multiples: c.Multiples, Habits: c.Habits, RealHashes: c.RealHashes, Pace: c.Pace,
 		Cold: c.Cold, Human: c.Human, CoreSpeed: c.CoreSpeed, NoLine: c.NoLine, Waiting: c.Waiting, WebhookDelay: c.WebhookDelay, NoWebhooks: c.NoWebhooks,
-		Nodes: c.Nodes, Workers: c.Workers, Debits: c.Debits, Kills: c.Kills, Rate: c.Rate, Down: c.Down,
+		RecommendedWebhooks: c.RecommendedWebhooks,
+		Nodes:               c.Nodes, Workers: c.Workers, Debits: c.Debits, Kills: c.Kills, Rate: c.Rate, Down: c.Down,
 		WorkersAfter: c.WorkersAfter, WorkerSignIns: c.WorkerSignIns, Settle: c.Settle, KillLeader: c.KillLeader, Balancer: c.Balancer,
 	}
 	o.PeerOptions, o.Fast, o.Slowdown, o.DebitLoad, o.Stated = c.PeerFlags.options(), c.Fast, c.Slowdown, c.DebitLoad, c.StateCapacity
@@ -319,7 +323,7 @@ func (c *Command) measure(ctx context.Context, s *scenario.Scenario, dir string,
 		PasswordHash: r.hashes(), CoreModel: o.CoreModel, CoreSpeed: o.CoreSpeed, CoreSync: o.CoreSync, CoreSeats: o.CoreSeats,
 		CoreSought: !o.CoreFixed, JournalSync: true, GeneratorShares: true,
 		Processes: r.kinds(o, c.Generators), WorkerSignIns: o.WorkerSignIns, Balancer: strings.TrimPrefix(o.Balancer, "own"),
-		Webhooks: !o.NoWebhooks, WebhookSeconds: o.WebhookDelay.Seconds(),
+		Webhooks: !o.NoWebhooks, WebhookSeconds: o.WebhookDelay.Seconds(), RecommendedWebhooks: o.RecommendedWebhooks,
 	}
 	if o.Postgres {
 		result.Setting.CoreModel, result.Setting.CoreSpeed, result.Setting.CoreSync = report.PostgresCore, 0, true
@@ -361,6 +365,7 @@ func (c *Command) line(s *scenario.Scenario, o scenario.Options) string {
 		}
 	}
 	addIf(c.NoWebhooks, "--no-webhooks")
+	addIf(c.RecommendedWebhooks, "--recommended-webhooks")
 	addIf(c.WebhookDelay != 0, "--webhook-delay %v", c.WebhookDelay)
 	addIf(o.CoreFixed, "--core-fixed")
 	addIf(o.CoreSync, "--core-sync")

@@ -178,7 +178,7 @@ func (r *rig) bank(dir string, b scenario.Bank) (*lab.Dev, error) {
 		CoreAddr: addrs[5], CoreAdmin: addrs[6], ControlAddr: addrs[7], CoreModel: b.CoreModel, CoreSeats: b.CoreSeats, CoreFixed: b.CoreFixed, NoLine: !b.Line, Customers: b.Customers,
 		PasswordHash: b.PasswordHash, Admission: "on", Nodes: max(b.Nodes, 1), Workers: b.Workers, NoPhone: true, CoreNoSync: !b.CoreSync,
 		Balancer: cmp.Or(b.Balancer, "own"), WorkersFirst: b.WorkersFirst, WorkerSignIns: b.WorkerSignIns, TOTPMax: lab.TOTPMaxForLoads, Tiers: b.Tiers,
-		ScaleAuto: b.ScaleAuto, CampaignLead: b.CampaignLead, NoCache: b.NoCache,
+		ScaleAuto: b.ScaleAuto, CampaignLead: b.CampaignLead, NoCache: b.NoCache, RecommendedWebhooks: b.RecommendedWebhooks,
 	}
 	if b.Passkeys {
 		d.CustomerAddr = fmt.Sprint("localhost:", reserved.First)
