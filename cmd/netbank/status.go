@@ -98,6 +98,9 @@ func (t *terminal) printStatus(v *ops.Status, asked *operator) {
 	if v.Role != ops.RoleWorker {
 		t.say("journal   %d unfinished payments, %d of them in doubt; %d notifications to deliver", v.Open, v.InDoubt, v.Outbox)
 	}
+	if v.OutboxLagSeconds > 0 {
+		t.say("webhooks  %v behind", time.Duration(v.OutboxLagSeconds)*time.Second)
+	}
 	if v.Storage != nil {
 		t.say("mandates  %d in force", v.Mandates)
 		t.say("stored    %s", v.Storage.Usage())

@@ -2647,6 +2647,7 @@ components:
         open: {type: integer, description: "Payments not yet final."}
         inDoubt: {type: integer}
         outbox: {type: integer, description: "Notifications not yet delivered."}
+        outboxLagSeconds: {type: integer, description: "How long the oldest webhook has waited at the leader for its first attempt. Missing: less than a second."}
         disagreements: {type: integer, description: "Answers of the core that contradict a payment's final state and that no operator has closed."}
         restored: {type: string, format: date-time, description: "The bank is restored, not reconciled; this is the time of the backup. Debits and refunds are held."}
         storage: {type: object, description: "Missing on workers.", additionalProperties: false, required: [stored, storedMax], properties: {stored: *stored, storedMax: *storedMax}}

@@ -30,6 +30,8 @@ import (
 
 // fakeNetwork connects the ports of a test. A node without a handler is down.
 type fakeNetwork struct {
+	outboxLag time.Duration // of the leader
+
 	lock     sync.Mutex
 	handlers map[journal.NodeID]func(journal.NodeID, net.Conn)
 	dial     func(ctx context.Context) error // replaces all dials; may be nil
@@ -98,6 +100,9 @@ func (n *fakeNetwork) join(t *testing.T, id, leader journal.NodeID) member {
 	m.Handler = changedPort(t, io.Discard, m.bank, m.cluster, func(c *Config) {
 		if c.Peers = (fakePeers{n, id}); id != 4 {
 			c.Levers = m.settings
+		}
+		if id == leader {
+			c.OutboxLag = func() time.Duration { return n.outboxLag }
 		}
 	})
 	return m
@@ -284,6 +289,24 @@ func TestStatus_AtAFollowerHasTheLeadersFigures(t *testing.T) {
 			t.Errorf("the queue of confirmations is %+v, want the leader's wait of 1500 ms", queue)
 		}
 	})
+}
+
+func TestStatus_EveryNodeShowsTheLagOfWebhooks(t *testing.T) {
+	f := func(lag time.Duration, advised bool) {
+		synctest.Test(t, func(t *testing.T) {
+			n := fakeNetwork{outboxLag: lag}
+			for _, m := range []member{n.join(t, 1, 1), n.join(t, 2, 1), n.join(t, 4, 1)} {
+				var s Status
+				err := json.Unmarshal(m.askAs("ann", "GET", "/api/v1/status", "").Body.Bytes(), &s)
+				if err != nil || s.OutboxLagSeconds != int(lag.Seconds()) || strings.Contains(strings.Join(s.Advice, " "), "Webhooks are") != advised {
+					t.Errorf("with a lag of %v, node %d shows %d s and advises %q: %v", lag, s.Node, s.OutboxLagSeconds, s.Advice, err)
+				}
+			}
+		})
+	}
+	f(0, false)
+	f(webhooksLateAfter-time.Second, false)
+	f(webhooksLateAfter, true)
 }
 
 func TestForward_AnImportIsStreamedWithItsProgress(t *testing.T) {

@@ -70,7 +70,7 @@ func (s *nodeStatus) adopt(theirs *Status) {
 	s.Seats, s.Limit, s.Stalled, s.Obstacle, s.Bottleneck = theirs.Seats, theirs.Limit, theirs.Stalled, theirs.Obstacle, theirs.Bottleneck
 	s.LeaderAdvicePhrases, s.ObstaclePhrase = theirs.LeaderAdvicePhrases, theirs.ObstaclePhrase
 	s.CutOff = slices.DeleteFunc(theirs.CutOff, func(node uint32) bool { return node == s.Node })
-	s.NoLimits, s.ReferenceRange = theirs.NoLimits, theirs.ReferenceRange
+	s.NoLimits, s.ReferenceRange, s.OutboxLagSeconds = theirs.NoLimits, theirs.ReferenceRange, theirs.OutboxLagSeconds
 	if theirs.Upgrade != nil {
 		s.Upgrade = theirs.Upgrade
 	}

@@ -119,6 +119,8 @@ type Config struct {
 	// ArchiveKeep is how long the archive may keep a record that has left the journal; 0: there is no archive. EventsKeep is the
 	// longest time for which an event is kept. Both are only told to operators.
 	ArchiveKeep, EventsKeep time.Duration
+	// OutboxLag returns how far webhooks have fallen behind, if this node leads; nil: it sends none.
+	OutboxLag func() time.Duration
 	// Advice returns what else needs the attention of this node's operators; nil: nothing.
 	Advice func() []string
 	// LeaderAdvice is like Advice, for what the leader knows about the whole cluster. The status of every node repeats it.

@@ -3,6 +3,7 @@ package ops
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"netbank/cluster"
 	"netbank/cluster/gate"
@@ -82,6 +83,9 @@ func (p *port) statusWith(leader *Status) (Status, bool) {
 	now.Health = p.health()
 	if p.ArchiveStatus != nil {
 		now.Archive = p.ArchiveStatus()
+	}
+	if p.OutboxLag != nil {
+		now.OutboxLagSeconds = int(p.OutboxLag().Seconds())
 	}
 	now.adopt(leader)
 	now.judge()
@@ -191,6 +195,9 @@ func (s *nodeStatus) judgeOutcomes() {
 	s.setVerdict(level, phrase.Untranslated(h.Text.Headline)) // Health has its cause, from which it is translated
 }
 
+// webhooksLateAfter is the lag of webhooks from which the status has advice on it.
+const webhooksLateAfter = time.Minute
+
 // proposalsAdvised is how many of the decisions that wait for a second operator the advice names.
 const proposalsAdvised = 5
 
@@ -217,6 +224,9 @@ func (s *nodeStatus) judgePayments() {
 	}
 	if s.Disagreements > 0 {
 		s.advise(phrase.New("advice.disagreements"))
+	}
+	if lag := time.Duration(s.OutboxLagSeconds) * time.Second; lag >= webhooksLateAfter {
+		s.advise(phrase.New("advice.webhooks-late", "lag", lag))
 	}
 }
 

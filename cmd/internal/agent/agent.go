@@ -69,7 +69,7 @@ type Agent struct {
 	breached        *breached.File                // nil: there is no file of leaked passwords
 	api             *partner.API
 	outages         func() []partner.Outage // nil: none are planned
-	hooks           *webhook.Dispatcher
+	hooks           atomic.Pointer[webhook.Dispatcher]
 	hookHistory     webhook.History
 	signer          *signer
 	drainState      drainState

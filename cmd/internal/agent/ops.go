@@ -50,7 +50,7 @@ func (a *Agent) openOperator(ctx context.Context) error {
 	}
 	handler, err := ops.New(ops.Config{
 		ArchiveKeep: archiveKeep, EventsKeep: eventsKeep,
-		Monitor: a.monitor, ArchiveStatus: a.archiveStatus, Checked: func() { a.arrivals.checks.Add(1) },
+		Monitor: a.monitor, ArchiveStatus: a.archiveStatus, OutboxLag: a.outboxLag, Checked: func() { a.arrivals.checks.Add(1) },
 		Cluster: members, Peers: peers, Levers: scaleSettings, Plans: a.node, Campaigns: a.node, Records: a.node, Archive: a.node, Mandates: a.node, Reports: a.reports(),
 		Bank: a.node, Credentials: newCredentials(a.key, params, c.Lab.AllowCheapHash, deriver, a.node, a.signingIn), Gatherer: a.registry, Registerer: a.registry,
 		Why: a.why, Denials: a.node, Statements: a.node, Waits: a.waits, Location: time.Local, InDoubt: a.node.InDoubt, Events: a.eventPages(),

@@ -92,7 +92,7 @@ func (a *Agent) serve(ctx context.Context, d *listeners, ready func()) error {
 	group.Go(func() error { a.rotateKeys(ctx); return nil })
 	group.Go(func() error { a.rekey(ctx); return nil })
 	group.Go(func() error { a.watchDrain(ctx); return nil })
-	group.Go(func() error { a.hooks.Run(ctx); return nil })
+	group.Go(func() error { a.hooks.Load().Run(ctx); return nil })
 	group.Go(func() error { boundMemory(ctx); return nil })
 	group.Go(func() error { a.watchProcessors(ctx, d); return nil })
 	group.Go(func() error { a.measurePressure(ctx, d); return nil })
@@ -130,13 +130,14 @@ func (a *Agent) openPartner() (err error) {
 		return err
 	}
 	currencies, _ := a.config.currencies() // checked at the start
-	a.hooks, err = webhook.New(webhook.Config{
+	hooks, err := webhook.New(webhook.Config{
 		Outbox: a.node, PartnerSigner: a.signer, Transport: webhook.NewProxyTransport(nil, proxy), Logger: a.logger, Registerer: a.registry,
-		History: &a.hookHistory, Secrets: a.key,
+		History: &a.hookHistory, Secrets: a.key, Load: nodeLoad{a.node},
 	})
 	if err != nil {
 		return err
 	}
+	a.hooks.Store(hooks)
 	a.api, err = a.config.Lab.partnerAPI(a.node, partner.Config{
 		Bank: a.node, Finder: a.node, Links: a.sessions, PartnerKeys: a.signer, Logger: a.logger, Registerer: a.registry, PublicURL: a.config.CustomerURL,
 		Outages: a.plannedOutages, Sheds: a.shedder.Sheds, Verdict: a.monitor.Verdict, Mandates: a.node, Campaigns: a.node, Reports: a.reports(), Location: time.Local,

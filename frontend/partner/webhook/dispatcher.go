@@ -66,7 +66,7 @@ const (
 	commitWithin  = 10 * time.Second      // how long one OutboxDone may take before it is repeated
 )
 
-// Config configures a dispatcher. All fields are required, but only one of Signer and PartnerSigner, and not History or Secrets.
+// Config configures a dispatcher. All fields are required, but only one of Signer and PartnerSigner, and not History, Secrets or Load.
 type Config struct {
 	Outbox     Outbox
 	Signer     Signer
@@ -79,6 +79,8 @@ type Config struct {
 	History *History
 	// Secrets opens the secrets of partners that have one for signatures v1; nil means that there are only signatures v1a.
 	Secrets Opener
+	// Load has deliveries yield to payments; nil means that they never do.
+	Load Load
 }
 
 // Dispatcher delivers notices to partners.
@@ -94,6 +96,11 @@ type Dispatcher struct {
 	extra     chan struct{} // a semaphore of extraInFlight
 	wide      atomic.Int32  // partners whose width has grown
 	secrets   Opener
+
+	load       Load
+	bursts     chan int     // how many deliveries may begin, from offerBursts to a queue that yields
+	backlogged atomic.Bool  // backlogMax is reached
+	lag        atomic.Int64 // in milliseconds
 }
 
 // New returns a dispatcher and registers its metrics.
@@ -111,6 +118,7 @@ func New(cfg Config) (*Dispatcher, error) {
 	return &Dispatcher{
 		outbox: cfg.Outbox, signer: cfg.PartnerSigner, transport: cfg.Transport, logger: cfg.Logger, metrics: m, history: cmp.Or(cfg.History, new(History)),
 		slots: make(chan struct{}, inFlightMax), slow: make(chan struct{}, slowInFlight), extra: make(chan struct{}, extraInFlight), secrets: cfg.Secrets,
+		load: cfg.Load, bursts: make(chan int),
 	}, nil
 }
 
@@ -132,6 +140,9 @@ func (d *Dispatcher) Run(ctx context.Context) {
 			idle.CloseIdleConnections()
 		}
 	}()
+	if d.load != nil {
+		running.Go(func() { d.offerBursts(ctx) })
+	}
 	refresh := time.NewTicker(refreshEvery)
 	defer refresh.Stop()
 	for {
@@ -158,6 +169,7 @@ func (d *Dispatcher) Run(ctx context.Context) {
 				stop(id)
 			}
 		}
+		d.measureBacklog(queues)
 		if !d.wakeQueues(ctx, queues, refresh.C) {
 			return
 		}

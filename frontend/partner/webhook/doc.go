@@ -19,6 +19,10 @@
 // A partner's width follows its answers (see width). A payment has one delivery at a time, so its notices arrive in order
 // unless one has to be repeated.
 //
+// Deliveries yield to payments (see Load). They begin in bursts: one for each idle processor, and one for each partner every
+// 50 ms in any case. So they fall behind while processors are short, and catch up afterwards. Yielding ends for a partner whose
+// oldest notice is five minutes old, and for all while a million are undelivered, which is long before any is given up.
+//
 // The first eight deliveries of each partner share one pool of places, and all further ones another. Partners that take
 // long to answer share half of the first. So they delay each other, but no other partner, and customers never wait for a
 // delivery. A delivery that turns out to be slow when that half is full is broken off, and repeated later.

@@ -15,6 +15,7 @@ import (
 //	netbank_outbox_deliveries_in_flight
 //	netbank_outbox_concurrency_limit           the sum of the partners' widths
 //	netbank_outbox_waiting
+//	netbank_outbox_lag_seconds                 see Dispatcher.Lag
 //	netbank_outbox_partners_down
 type metrics struct {
 	results  [failed + 1]prometheus.Counter
@@ -24,6 +25,7 @@ type metrics struct {
 	inFlight prometheus.Gauge
 	width    prometheus.Gauge
 	waiting  prometheus.Gauge
+	lag      prometheus.Gauge
 	down     prometheus.Gauge
 }
 
@@ -48,9 +50,10 @@ func newMetrics(registerer prometheus.Registerer) (*metrics, error) {
 		inFlight: gauge("netbank_outbox_deliveries_in_flight", "Notifications being sent now."),
 		width:    gauge("netbank_outbox_concurrency_limit", "Notifications that may be sent at once, summed over the partners."),
 		waiting:  gauge("netbank_outbox_waiting", "Notifications that wait for a later attempt."),
+		lag:      gauge("netbank_outbox_lag_seconds", "Age of the oldest notification that waits at the leader for its first attempt."),
 		down:     gauge("netbank_outbox_partners_down", "Partners with a server that has failed to accept three notifications in a row."),
 	}
-	for _, c := range []prometheus.Collector{results, m.givenUp, m.duration, m.delay, m.inFlight, m.width, m.waiting, m.down} {
+	for _, c := range []prometheus.Collector{results, m.givenUp, m.duration, m.delay, m.inFlight, m.width, m.waiting, m.lag, m.down} {
 		if err := registerer.Register(c); err != nil {
 			return nil, fmt.Errorf("webhook: registering metrics: %w", err)
 		}

@@ -14,8 +14,8 @@ import (
 	"netbank/frontend/partner/callback"
 )
 
-// partnerQueue delivers the notices of one partner. All fields except registered, secret, several, slowTill, history and
-// servers belong to the goroutine of run.
+// partnerQueue delivers the notices of one partner. All fields except registered, secret, several, slowTill, history,
+// servers and untriedSince belong to the goroutine of run.
 type partnerQueue struct {
 	d       *Dispatcher
 	partner journal.PartnerID
@@ -46,6 +46,12 @@ type partnerQueue struct {
 	ready       []due // no longer behind another one
 	// lastAgain is true if the delivery started last came from waiting.
 	lastAgain bool
+
+	burst        int          // deliveries that may still begin without an idle processor
+	floorAt      time.Time    // from when there is another burst in any case
+	yielding     bool         // notices wait for a burst
+	taken        uint64       // the highest sequence number that has left fresh
+	untriedSince atomic.Int64 // the journal.Millis of the oldest notice above taken; 0: there is none
 
 	width       width
 	shownWidth  int // as the metric and Dispatcher.wide count it
@@ -129,9 +135,15 @@ func (q *partnerQueue) run() {
 		q.dropSurplus(now)
 		q.fitWidth(now)
 		q.start(now)
+		q.noteLag()
 		q.commit(now)
 		timer.Reset(q.next(now))
+		var bursts <-chan int
+		if q.yielding {
+			bursts = q.d.bursts
+		}
 		select {
+		case q.burst = <-bursts:
 		case <-q.ctx.Done():
 			return
 		case <-q.woken:
@@ -465,7 +477,9 @@ func (q *partnerQueue) settle(c commitResult, now time.Time) {
 func (q *partnerQueue) next(now time.Time) time.Duration {
 	wait := time.Hour
 	sooner := func(at time.Time) { wait = min(wait, max(0, at.Sub(now))) }
-	if q.mayStart() {
+	if q.yielding {
+		sooner(q.floorAt)
+	} else if q.mayStart() {
 		if q.hasFresh() || q.mayReadAgain() {
 			sooner(now)
 		} else if len(q.waiting) > 0 {

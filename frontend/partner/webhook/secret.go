@@ -49,7 +49,7 @@ type secret struct {
 // signature v1 gets v1a: no webhook is sent unsigned.
 func (d *Dispatcher) sign(s *secret, partner journal.PartnerID, content []byte) string {
 	signatures := make([]byte, 0, 256)
-	if s.key != nil {
+	if s != nil && s.key != nil {
 		mac := hmac.New(sha256.New, s.key)
 		mac.Write(content)
 		signatures = base64.StdEncoding.AppendEncode(append(signatures, "v1,"...), mac.Sum(nil))

@@ -8,7 +8,11 @@ import (
 
 // start hands as many notices to the senders as may be sent now.
 func (q *partnerQueue) start(now time.Time) {
-	for q.mayStart() {
+	for q.yielding = false; q.mayStart(); q.burst = max(0, q.burst-1) {
+		if q.mustYield(now) {
+			q.yielding = q.hasFresh() || q.hasDue(now) || q.mayReadAgain()
+			return
+		}
 		n, ok := q.take(now)
 		if !ok {
 			return
@@ -70,6 +74,7 @@ func (q *partnerQueue) take(now time.Time) (n due, ok bool) {
 			q.d.metrics.waiting.Dec()
 		case len(q.fresh) > 0:
 			n, q.fresh = due{notice: q.fresh[0]}, q.fresh[1:]
+			q.taken = max(q.taken, n.notice.Sequence)
 		default:
 			return n, false
 		}

@@ -51,6 +51,8 @@ type Status struct {
 	Archive *ArchiveStatus `json:"archive,omitempty"`
 	// OldHashes is the number of customers whose password still has the hash of another system.
 	OldHashes int `json:"oldHashes,omitempty"`
+	// OutboxLagSeconds is how long the oldest webhook has waited at the leader for its first attempt.
+	OutboxLagSeconds int `json:"outboxLagSeconds,omitempty"`
 	// NoLimits says that the bank has set no limit on payments.
 	NoLimits bool `json:"noLimits,omitempty"`
 	// ReferenceRange is the range of new references at the core.
