@@ -281,7 +281,8 @@ func (t *tables) readPartner(p *parser) bool {
 	record.ID = PartnerID(p.atMost(math.MaxUint32))
 	record.OpenPaymentsMax, record.CreatesPerSecond = uint32(p.atMost(math.MaxUint32)), uint32(p.atMost(math.MaxUint32))
 	record.PollsPerSecond = uint32(p.atMost(math.MaxUint32))
-	flags := p.atMost(partnerDisabled | partnerHasSecret | partnerRequiresActivation | partnerLocked | partnerWithdrawn | partnerFinalWebhooks | partnerSymmetricWebhooks)
+	flags := p.atMost(partnerDisabled | partnerHasSecret | partnerRequiresActivation | partnerLocked | partnerWithdrawn |
+		partnerFinalWebhooks | partnerSymmetricWebhooks)
 	record.FinalWebhooks, record.SymmetricWebhooks = flags&partnerFinalWebhooks != 0, flags&partnerSymmetricWebhooks != 0
 	record.WebhooksDisabled, record.RequireActivation = flags&partnerDisabled != 0, flags&partnerRequiresActivation != 0
 	outbox := p.atMost(math.MaxInt64)

@@ -119,7 +119,8 @@ func TakePartner(w *wire.Partner) (journal.Partner, error) {
 		ID: journal.PartnerID(w.GetId()), Name: w.GetName(), RedirectURIs: w.GetRedirectUris(), NotificationURIs: w.GetNotificationUris(),
 		OpenPaymentsMax: w.GetOpenPaymentsMax(), CreatesPerSecond: w.GetCreatesPerSecond(), PollsPerSecond: w.GetPollsPerSecond(),
 		WebhooksDisabled: w.GetWebhooksDisabled(), DebitsPerSecond: w.GetDebitsPerSecond(),
-		RequireActivation: w.GetRequireActivation(), Lock: TakeBlock(w.GetLock()), FinalWebhooks: w.GetFinalWebhooks(), SymmetricWebhooks: w.GetSymmetricWebhooks(),
+		RequireActivation: w.GetRequireActivation(), Lock: TakeBlock(w.GetLock()), FinalWebhooks: w.GetFinalWebhooks(),
+		SymmetricWebhooks: w.GetSymmetricWebhooks(),
 	}
 	for _, most := range w.GetDebitMax() {
 		p.DebitMax = append(p.DebitMax, takeMoney(most))

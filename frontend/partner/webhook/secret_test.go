@@ -81,7 +81,8 @@ func TestSecret_APartnerCanChooseItsSignatureAlone(t *testing.T) {
 		f := func(symmetric bool, sealed []byte, want string) {
 			t.Helper()
 			o.do(t, &command.Command_PutPartner{PutPartner: &command.PutPartner{
-				Id: 1, Name: "Shop", Fingerprints: [][]byte{fingerprint(0)}, NotificationUris: []string{hook}, WebhookSecretSealed: sealed, SymmetricWebhooks: symmetric,
+				Id: 1, Name: "Shop", Fingerprints: [][]byte{fingerprint(0)}, NotificationUris: []string{hook},
+				WebhookSecretSealed: sealed, SymmetricWebhooks: symmetric,
 			}})
 			o.change(t, 1, hook)
 			r, header := <-came, http.Header{}
