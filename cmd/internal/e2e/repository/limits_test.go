@@ -54,6 +54,7 @@ var limitSources = map[string]string{
 	"statements of one partner, at one node":            "frontend/partner statementsPerSecondMax frontend/internal/statement StreamsMax",
 	"campaigns that have not ended":                     "cluster/journal CampaignsOfPartner CampaignsMax",
 	"time to answer a webhook":                          "frontend/partner/webhook deliveryTimeout",
+	"webhooks that wait for an idle processor":          "frontend/partner/webhook yieldMax backlogMax",
 	"how long a webhook is repeated":                    "cluster NoticesKept",
 
 	"body of a request":      "frontend/edge Limits.BodyBytes",
