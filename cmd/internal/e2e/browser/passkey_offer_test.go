@@ -18,7 +18,7 @@ func (v *visitor) notNow() {
 func (v *visitor) losesWebAuthn() (restore func()) {
 	added := call(v, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: "delete window.PublicKeyCredential"})
 	return func() {
-		call(v, page.RemoveScriptToEvaluateOnNewDocument, page.RemoveScriptToEvaluateOnNewDocumentParams{Identifier: added.Identifier})
+		call(v, page.RemoveScriptToEvaluateOnNewDocument, page.RemoveScriptToEvaluateOnNewDocumentParams(added))
 		evaluate[string](v, `document.cookie = "netbank-webauthn=1; path=/"`)
 	}
 }
