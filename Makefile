@@ -186,8 +186,8 @@ benchmarks: build
 	$(REAL) -skip '$(SMOKE)|$(STRICT)' $(BENCHMARK)
 	$(REAL) -parallel 1 -run '$(STRICT)' $(BENCHMARK)
 
-installation:
-	$(GOTEST) -count=1 $(INSTALL)
+installation: build
+	$(REAL) $(INSTALL)
 
 screenshots: go-version needs ## save pictures of the customer pages and the console in results/screenshots, in both languages, light and dark
 	@mkdir -p results/screenshots

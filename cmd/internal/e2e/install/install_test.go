@@ -15,13 +15,15 @@ import (
 
 const settled = "the payment is settled (ACSC)"
 
-// guide returns the commands of docs/install.md that lead from nothing to a payment.
-func guide(t *testing.T) []string {
+// trial is the heading in docs/install.md of the commands that lead from nothing to a payment.
+const trial = "Try it on one machine"
+
+func guide(t *testing.T) (commands []string) {
 	t.Helper()
-	_, block, _ := strings.Cut(read(t, root, "docs/install.md"), "```\ngit clone ")
-	block, _, _ = strings.Cut(block, "\n```")
-	commands := strings.Split("git clone "+block, "\n")
-	if len(commands) != 6 || strings.ContainsAny(block, ";|") || strings.Contains(block, "&&") {
+	for _, e := range under(t, installing, trial) {
+		commands = append(commands, e.command)
+	}
+	if block := strings.Join(commands, "\n"); len(commands) != 6 || strings.ContainsAny(block, ";|") || strings.Contains(block, "&&") {
 		t.Fatalf("the guide must need six commands:\n%s", block)
 	}
 	return commands
