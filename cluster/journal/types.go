@@ -25,7 +25,10 @@ type PaymentID [16]byte
 func (id PaymentID) Made() Millis { return Millis(binary.BigEndian.Uint64(id[:8]) >> 16) }
 
 // String returns the canonical 36-character form, in lower case.
-func (id PaymentID) String() string {
+func (id PaymentID) String() string { return string(id.AppendTo(make([]byte, 0, 36))) }
+
+// AppendTo appends what String returns.
+func (id PaymentID) AppendTo(to []byte) []byte {
 	var b [36]byte
 	hex.Encode(b[:8], id[:4])
 	b[8] = '-'
@@ -36,7 +39,7 @@ func (id PaymentID) String() string {
 	hex.Encode(b[19:23], id[8:10])
 	b[23] = '-'
 	hex.Encode(b[24:], id[10:])
-	return string(b[:])
+	return append(to, b[:]...)
 }
 
 // ParsePaymentID parses the canonical 36-character form. It accepts upper-case digits.

@@ -20,7 +20,7 @@ const EventsEvery = time.Second
 
 // Feed is a coordinator's feed of events, whose pages end with an entry. *feed.Feed implements it.
 type Feed interface {
-	Read(ctx context.Context, after journal.Cursor) (feed.Page, error)
+	ReadInto(ctx context.Context, after journal.Cursor, into *feed.Buffer) (feed.Page, error)
 	End() journal.Cursor
 }
 
@@ -29,6 +29,10 @@ type Feed interface {
 type eventsCopy struct {
 	*term
 	open []eventsOf // nil: not known yet
+
+	// Memory that each part uses again.
+	page  feed.Buffer
+	lines []byte
 }
 
 // eventsOf is a generation whose events the feed may have: the term's own, or one whose last events a restore has brought back.
@@ -85,10 +89,10 @@ func (c *eventsCopy) flush(ctx context.Context) (err error) {
 
 // putPart writes the next events, or skips what the feed does not have. A part without events gets the stamp.
 func (c *eventsCopy) putPart(ctx context.Context, of *eventsOf, end journal.Cursor, stamp journal.Millis) error {
-	var lines []byte
+	c.lines = c.lines[:0]
 	at, ended := journal.Cursor{Generation: of.began, Index: of.next}, false
-	for !ended && at.Compare(end) < 0 && len(lines) < PartBytesMax/2 {
-		page, err := c.Feed.Read(ctx, at)
+	for !ended && at.Compare(end) < 0 && len(c.lines) < PartBytesMax/2 {
+		page, err := c.Feed.ReadInto(ctx, at, &c.page)
 		if err != nil && at.Index > of.next || err == nil && page.Next.Compare(at) <= 0 {
 			break
 		}
@@ -109,11 +113,11 @@ func (c *eventsCopy) putPart(ctx context.Context, of *eventsOf, end journal.Curs
 			at.Index, ended, stamp, page.Events = page.Events[i].Cursor.Index, true, page.Events[i].At, page.Events[:i] // journal.restored
 		}
 		if len(page.Events) > 0 {
-			lines, stamp = page.AppendJSON(lines), page.Events[len(page.Events)-1].At
+			c.lines, stamp = page.AppendJSON(c.lines), page.Events[len(page.Events)-1].At
 		}
 	}
 	if at.Index > of.next {
-		if err := c.archive.putPart(ctx, c.archive.newPart(of.file(eventsName), of.next, at.Index-1, stamp), lines); err != nil {
+		if err := c.archive.putPart(ctx, c.archive.newPart(of.file(eventsName), of.next, at.Index-1, stamp), c.lines); err != nil {
 			return err
 		}
 	}

@@ -20,7 +20,7 @@ func (b *bank) End() journal.Cursor {
 }
 
 // Read is a feed with two events for each entry that has a time, in small pages.
-func (b *bank) Read(_ context.Context, after journal.Cursor) (feed.Page, error) {
+func (b *bank) ReadInto(_ context.Context, after journal.Cursor, _ *feed.Buffer) (feed.Page, error) {
 	if now := b.End().Generation; after.Generation < now {
 		return feed.Page{}, &feed.GapError{Next: journal.Cursor{Generation: now}, Restored: true}
 	}
@@ -43,7 +43,7 @@ func (b *bank) Read(_ context.Context, after journal.Cursor) (feed.Page, error) 
 func (b *bank) feedFrom(index uint64) string {
 	var lines []byte
 	for at := (journal.Cursor{Generation: b.End().Generation, Index: index}); at != b.End(); {
-		page := must(b.Read(context.Background(), at))
+		page := must(b.ReadInto(context.Background(), at, nil))
 		lines, at = page.AppendJSON(lines), page.Next
 	}
 	return string(lines)

@@ -97,15 +97,15 @@ func (a *Archive) putPart(ctx context.Context, p part, body []byte) error {
 		return err
 	}
 	body = s2.Encode(nil, body)
-	encrypted, _, err := a.encrypt(p.name(), p.key, bytes.NewReader(body), int64(len(body)))
+	encrypted, size, err := a.encrypt(p.name(), p.key, bytes.NewReader(body), int64(len(body)))
 	if err != nil {
 		return err
 	}
-	text, err := io.ReadAll(encrypted)
-	if err != nil {
+	text := bytes.NewBuffer(make([]byte, 0, size+bytes.MinRead))
+	if _, err := text.ReadFrom(encrypted); err != nil {
 		return err
 	}
-	return a.put(ctx, p.name(), text)
+	return a.put(ctx, p.name(), text.Bytes())
 }
 
 // getPart returns the body of a part of the log or of the events.

@@ -226,6 +226,7 @@ type term struct {
 	head       head          // as last written, or about to be; owned by lead
 	written    uint64        // the Index of the head in the storage; 0: there is none
 	resurvey   chan struct{} // asks upkeep for a survey
+	body       []byte        // of the last part of the log, kept for its memory; owned by lead
 }
 
 func (w *Writer) lead(ctx context.Context) {
@@ -385,12 +386,12 @@ func (t *term) flush(ctx context.Context) error {
 }
 
 func (t *term) putEntries(ctx context.Context, entries []replica.LogEntry) error {
-	var body []byte
+	t.body = t.body[:0]
 	last, stamp := entries[len(entries)-1], t.head.Stamp
 	for _, e := range entries {
-		body, stamp = appendEntry(body, e), max(stamp, stampOf(e.Data))
+		t.body, stamp = appendEntry(t.body, e), max(stamp, stampOf(e.Data))
 	}
-	if err := t.archive.putPart(ctx, t.archive.newPart(t.generation.file(logName), entries[0].Index, last.Index, stamp), body); err != nil {
+	if err := t.archive.putPart(ctx, t.archive.newPart(t.generation.file(logName), entries[0].Index, last.Index, stamp), t.body); err != nil {
 		return err
 	}
 	t.head = head{Index: last.Index, Sum: sumOf(last), Stamp: stamp}

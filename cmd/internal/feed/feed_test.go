@@ -269,7 +269,7 @@ func FuzzParse(f *testing.F) {
 	f.Add(appendRecord(nil, 1, 2, 3, twoEvents(f)))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		for _, records := range [][]byte{text, appendRecord(nil, 1, 2, 3, text)} {
-			events, err := parse(records, Cursor{})
+			events, err := new(Buffer).parse(records, Cursor{})
 			if (&Page{Events: events}).AppendJSON(nil); err != nil && len(events) > 0 {
 				t.Errorf("%d events and %v", len(events), err)
 			}

@@ -69,5 +69,5 @@ func (l line) id(name string, id journal.PaymentID) line {
 	if id == (journal.PaymentID{}) {
 		return l
 	}
-	return l.word(name, id.String())
+	return append(id.AppendTo(append(l.key(name), '"')), '"')
 }

@@ -30,7 +30,7 @@ func replay(t *testing.T, path string) (all []journal.Event) {
 		if _, _, err := m.Apply(binary.BigEndian.Uint64(log), batch, nil, nil); err != nil {
 			t.Fatal(err)
 		}
-		events, err := parse(appendRecord(nil, m.Generation(), 1, m.Now(), m.Events()), Cursor{})
+		events, err := new(Buffer).parse(appendRecord(nil, m.Generation(), 1, m.Now(), m.Events()), Cursor{})
 		if err != nil {
 			t.Fatal(err)
 		}

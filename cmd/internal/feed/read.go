@@ -1,7 +1,6 @@
 package feed
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -42,6 +41,14 @@ func (e *GapError) Error() string {
 // Read returns the next events after a cursor, or none if this node has applied no more. It gets a range that this node
 // lacks from another coordinator, and otherwise returns a *GapError.
 func (f *Feed) Read(ctx context.Context, after Cursor) (Page, error) {
+	return f.ReadInto(ctx, after, new(Buffer))
+}
+
+// Buffer is the memory for the events of a page, which a reader who follows the feed uses again and again.
+type Buffer struct{ events []journal.Event }
+
+// ReadInto is Read with a page that is valid until the buffer is used again.
+func (f *Feed) ReadInto(ctx context.Context, after Cursor, into *Buffer) (Page, error) {
 	for ctx.Err() == nil {
 		c, err := f.readOwn(after)
 		if err == nil && c.Missing {
@@ -53,7 +60,7 @@ func (f *Feed) Read(ctx context.Context, after Cursor) (Page, error) {
 		if err != nil {
 			return Page{}, err
 		}
-		events, err := parse(c.Records, after)
+		events, err := into.parse(c.Records, after)
 		if err != nil || len(events) > 0 || c.Next == after {
 			return Page{events, c.Next}, err
 		}
@@ -120,6 +127,9 @@ func (c *chunk) fill(path string, from mark, size int64) error {
 		}
 		if from.cursor = r.end(); r.end().Compare(c.Next) > 0 {
 			if c.Next = r.end(); len(r.events()) > 0 {
+				if c.Records == nil {
+					c.Records = make([]byte, 0, min(size, PageBytes+markBytes))
+				}
 				c.Records = append(c.Records, r.raw...)
 			}
 		}
@@ -128,25 +138,24 @@ func (c *chunk) fill(path string, from mark, size int64) error {
 }
 
 // parse returns the events after a cursor in records.
-func parse(records []byte, after Cursor) (events []journal.Event, err error) {
-	left, ok := len(records), true
-	if left == 0 {
-		return nil, nil
-	}
-	events = make([]journal.Event, 0, left/64) // few events are smaller
-	_ = scan(bytes.NewReader(records), int64(left), func(r *record) bool {
+func (b *Buffer) parse(records []byte, after Cursor) ([]journal.Event, error) {
+	events := slices.Grow(b.events[:0], len(records)/64) // few events are smaller
+	for len(records) > 0 {
 		first := len(events)
-		events, ok = journal.ParseEvents(events, r.events())
+		r, ok := cutRecord(records)
+		if ok {
+			events, ok = journal.ParseEvents(events, r.events())
+		}
+		if !ok {
+			return nil, fmt.Errorf("feed: the events after %v are in a form that this version cannot read; upgrade this node", after)
+		}
 		for i := range events[first:] {
 			e := &events[first+i]
 			e.Cursor, e.At = Cursor{Generation: r.generation, Index: r.index, Position: uint32(i + 1)}, r.stamp
 		}
-		left -= len(r.raw)
-		return ok
-	})
-	if !ok || left > 0 {
-		return nil, fmt.Errorf("feed: the events after %v are in a form that this version cannot read; upgrade this node", after)
+		records = records[len(r.raw):]
 	}
+	b.events = events
 	if first := slices.IndexFunc(events, func(e journal.Event) bool { return e.Cursor.Compare(after) > 0 }); first >= 0 {
 		return events[first:], nil
 	}

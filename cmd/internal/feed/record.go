@@ -39,17 +39,30 @@ func appendRecord(to []byte, generation journal.Millis, index uint64, stamp jour
 	return to
 }
 
+// lengthOf returns the length of the record that begins with a header.
+func lengthOf(header []byte) int64 { return headerBytes + int64(binary.BigEndian.Uint32(header[4:])) }
+
+// cutRecord returns the record at the beginning of b, and reports whether it is whole and undamaged.
+func cutRecord(b []byte) (record, bool) {
+	if len(b) < headerBytes || lengthOf(b) > int64(len(b)) {
+		return record{}, false
+	}
+	number := binary.BigEndian.Uint64
+	r := record{generation: journal.Millis(number(b[8:])), index: number(b[16:]), stamp: journal.Millis(number(b[24:])), raw: b[:lengthOf(b)]}
+	return r, binary.BigEndian.Uint32(b) == crc32.Checksum(r.raw[4:], castagnoli)
+}
+
 // scan calls f with the records in the next size bytes, until f returns false or a record is torn or damaged. A record is
 // valid only during the call.
 func scan(from io.Reader, size int64, f func(*record) bool) error {
-	in, number := bufio.NewReaderSize(from, markBytes), binary.BigEndian.Uint64
+	in := bufio.NewReaderSize(from, int(min(size, markBytes)))
 	var r record
 	for size >= headerBytes {
 		header, err := in.Peek(headerBytes)
 		if err != nil {
 			return unlessShort(err)
 		}
-		length := headerBytes + int64(binary.BigEndian.Uint32(header[4:]))
+		length := lengthOf(header)
 		if size -= length; size < 0 {
 			break
 		}
@@ -57,8 +70,8 @@ func scan(from io.Reader, size int64, f func(*record) bool) error {
 		if _, err := io.ReadFull(in, r.raw); err != nil {
 			return unlessShort(err)
 		}
-		r.generation, r.index, r.stamp = journal.Millis(number(r.raw[8:])), number(r.raw[16:]), journal.Millis(number(r.raw[24:]))
-		if binary.BigEndian.Uint32(r.raw) != crc32.Checksum(r.raw[4:], castagnoli) || !f(&r) {
+		var whole bool
+		if r, whole = cutRecord(r.raw); !whole || !f(&r) {
 			break
 		}
 	}

@@ -49,7 +49,7 @@ type Bank interface {
 
 // Feed is implemented by *feed.Feed.
 type Feed interface {
-	Read(ctx context.Context, after feed.Cursor) (feed.Page, error)
+	ReadInto(ctx context.Context, after feed.Cursor, into *feed.Buffer) (feed.Page, error)
 	End() feed.Cursor
 }
 
@@ -174,6 +174,7 @@ type term struct {
 	ready   chan *notice   // has room for all that wait
 	waiting []*notice      // in the order of the feed
 	page    feed.Page      // what is left of it
+	buffer  feed.Buffer    // of page
 	stuck   journal.Millis // since when the feed cannot be read; 0: it can
 }
 
@@ -239,7 +240,7 @@ func (t *term) fill(ctx context.Context) {
 
 // read reads the next page, and reports whether it has events.
 func (t *term) read(ctx context.Context) bool {
-	page, err := t.Feed.Read(ctx, t.page.Next)
+	page, err := t.Feed.ReadInto(ctx, t.page.Next, &t.buffer)
 	if err == nil {
 		t.page, t.stuck = page, 0
 		return len(page.Events) > 0

@@ -109,7 +109,7 @@ func (w *world) End() feed.Cursor {
 	return feed.Cursor{Generation: w.generation, Index: uint64(len(w.events))}
 }
 
-func (w *world) Read(_ context.Context, after feed.Cursor) (feed.Page, error) {
+func (w *world) ReadInto(_ context.Context, after feed.Cursor, _ *feed.Buffer) (feed.Page, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.gap != nil && after.Compare(w.gap.Next) < 0 {
