@@ -75,6 +75,12 @@ func NewPhones(address string) (*Phones, error) {
 // sentCode matches the one-time code in a message.
 var sentCode = regexp.MustCompile(`\b[0-9]{6}\b`)
 
+// Pause leaves all messages unanswered until resume is called.
+func (p *Phones) Pause() (resume func()) {
+	p.lock.Lock()
+	return p.lock.Unlock
+}
+
 func (p *Phones) deliver(body []byte) {
 	p.lock.Lock()
 	defer p.lock.Unlock()

@@ -131,6 +131,7 @@ func (b *bench) raiseMandated(ctx context.Context) (*mandated, []route, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	b.phones = m.phones
 	routes, err := b.routes(ctx)
 	if err != nil {
 		m.close()
@@ -162,7 +163,7 @@ func (b *bench) express(ctx context.Context) error {
 	}
 	b.note("%d customers had one mandate each. During the %d debits, warm-up included, "+
 		"the generator received %d webhooks for the partner and %d messages for customers. "+
-		"A final answer needs no webhook, and the bank limits the rate of its notices to customers.",
+		"A final answer needs no webhook, and the bank slows its notices to customers while payments need its processors.",
 		len(m.ids), b.number, b.webhooks.Received()-webhooks, m.phones.Received()-messages)
 	b.leftOut("The network; a balancer; a store that holds days of payments.")
 	return b.audit(ctx, "")

@@ -35,6 +35,7 @@ type bench struct {
 	top     peak      // of the core, in overload and peers-overload
 	// The following fields belong to the current bank.
 	webhooks *people.Webhooks
+	phones   *people.Phones // only for debits beside a baseline
 	told     []audit.Told
 	number   int64 // of the next create or debit, if the scenario makes its requests itself
 	customer int   // the first customer who was not used yet
@@ -174,6 +175,9 @@ func (b *bench) beside(ctx context.Context, p report.Phase, same request, run lo
 	eachHello := 0.
 	side := func(when string) (float64, error) {
 		b.awaitWebhooks(ctx)
+		if b.phones != nil {
+			defer b.phones.Pause()() // or the bank would catch up on its notices, and slow the baseline
+		}
 		h := report.Phase{
 			Name: "hello-" + p.Name + "-" + when, What: "hello world server: the requests of " + p.Name, Server: "hello", TLS: p.TLS, Unit: "requests", RequestsEach: 1,
 		}
