@@ -184,6 +184,9 @@ func TestAnOwnCoreTakesThePlaceOfTheSimulatedOne(t *testing.T) {
 	if !bytes.Contains(files["README.txt"], []byte("The money is real")) {
 		t.Errorf("the steps do not warn:\n%s", files["README.txt"])
 	}
+	if !bytes.Contains(files["README.txt"], []byte(`"webhookSignatures":"symmetric" and "webhookEvents":"final"`)) {
+		t.Errorf("the steps do not recommend the settings of webhooks:\n%s", files["README.txt"])
+	}
 	if !bytes.Contains(files["README.txt"], []byte("policy set --core-capacity")) {
 		t.Errorf("the steps do not ask for the core's capacity:\n%s", files["README.txt"])
 	}
