@@ -43,6 +43,7 @@
 //	executor.go         the debit is sent to the core, and its outcome is committed in the same way
 //	read_watch.go       the commit wakes Confirm
 //	resolve.go          if the core has not answered: inquiry, then reversal
+//	resolve_ages.go     how old a grant is at least, across restarts and leaders (rule 2)
 //
 // The others, by prefix:
 //

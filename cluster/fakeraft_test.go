@@ -24,6 +24,7 @@ type fakeRaft struct {
 type fakeRaftEntry struct {
 	term  uint64
 	bytes []byte
+	at    time.Time // when it was appended
 }
 
 // member is one node's Log, backed by a group.
@@ -31,6 +32,7 @@ type member struct {
 	group   *fakeRaft
 	index   int
 	latency time.Duration
+	started time.Time
 	changed chan bool
 	work    chan *fakeFuture
 	quit    chan struct{}
@@ -56,6 +58,7 @@ type member struct {
 }
 
 func (m *member) start(told func(replica.Applied), whole func()) {
+	m.started = time.Now()
 	m.changed, m.work, m.quit = make(chan bool, 1), make(chan *fakeFuture, 1024), make(chan struct{})
 	m.mu.Lock()
 	m.told, m.whole = told, whole
@@ -119,7 +122,7 @@ func (m *member) append(f *fakeFuture) (out replica.Outcome, appended bool) {
 		g.mu.Unlock()
 		return out, false
 	}
-	g.entries = append(g.entries, fakeRaftEntry{f.term, f.entry})
+	g.entries = append(g.entries, fakeRaftEntry{f.term, f.entry, time.Now()})
 	at := len(g.entries)
 	g.mu.Unlock()
 	return m.catchUp(at), true
@@ -278,6 +281,16 @@ func (m *member) Stats() replica.Stats {
 	return replica.Stats{Term: term, Leading: leading, AppliedIndex: uint64(m.applied)}
 }
 
+// LastArrival takes every entry for stored at once, however late it is applied.
+func (m *member) LastArrival() time.Time {
+	m.group.mu.Lock()
+	defer m.group.mu.Unlock()
+	if n := len(m.group.entries); n > 0 && m.group.entries[n-1].at.After(m.started) {
+		return m.group.entries[n-1].at
+	}
+	return m.started
+}
+
 func (m *member) Close() error {
 	m.depose(vanishes)
 	m.state.Lock()
@@ -314,7 +327,7 @@ func (m *member) depose(f fate) {
 				if n := len(g.entries); g.barrier > h.term || n > 0 && g.entries[n-1].term > h.term {
 					break
 				}
-				g.entries = append(g.entries, fakeRaftEntry{h.term, h.entry})
+				g.entries = append(g.entries, fakeRaftEntry{h.term, h.entry, time.Now()})
 			}
 		}
 		g.leader = -1

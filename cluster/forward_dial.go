@@ -57,7 +57,7 @@ func (n *Node) followLeader(node journal.NodeID) error {
 	if err != nil {
 		return err
 	}
-	link.Beat(n.withPresence(n.heartbeatWithReport(link, welcomed.Term)))
+	link.Beat(n.resolver.withAges(n.withPresence(n.heartbeatWithReport(link, welcomed.Term))))
 	n.logger.Info("this node follows", "leader", node, "term", welcomed.Term)
 	n.inbox.do(func(l *leader) {
 		l.peerVersions[node] = welcomed.Journal

@@ -38,6 +38,7 @@ func (l *leader) handleLeaderMessages(link *stream.Link, all []*wire.Message) {
 				break
 			}
 			l.adoptLeaderTime(body.Heartbeat)
+			l.n.resolver.learnAges(body.Heartbeat.GetGrantAges())
 			l.n.lag.observe(body.Heartbeat.GetApplied(), l.n.log.Stats().AppliedIndex, l.now)
 		case nil:
 		default:

@@ -91,7 +91,11 @@ func (l *leader) acceptFollower(link *stream.Link, peer stream.Identity) (*follo
 	}
 	fs.hasHeartbeat = false
 	l.sendShedding(fs, fs.shedding)
-	link.Beat(l.n.heartbeatWithReport(link, l.term))
+	beat := l.n.heartbeatWithReport(link, l.term)
+	if peer.Role == stream.Coordinator {
+		beat = l.n.resolver.withAges(beat)
+	}
+	link.Beat(beat)
 	l.updateReachability() // this node may be the first that can reach the core
 	return fs, nil
 }
@@ -289,6 +293,7 @@ func (l *leader) handleFollowerMessages(fs *followerSession, link *stream.Link, 
 			}
 		case *wire.Message_Heartbeat:
 			fs.noteClockOffset(body.Heartbeat)
+			l.n.resolver.learnAges(body.Heartbeat.GetGrantAges())
 			err = fs.handleHeartbeat(body.Heartbeat, l.now)
 		case *wire.Message_Leaving:
 			l.disconnectFollower(fs, ErrClosed)

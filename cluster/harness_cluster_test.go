@@ -38,6 +38,8 @@ type testCluster struct {
 	mu     sync.Mutex
 	links  map[*testLink][2]int // open connections: from, to
 	sentBy map[journal.PaymentID]int
+	// arrivesBy is until when each debit may be on its way, and reversedAt when its first reversal was sent.
+	arrivesBy, reversedAt map[journal.PaymentID]time.Time
 	// tooLate counts debits that might have been written after send-by.
 	tooLate  int
 	delay    time.Duration // of new and open lines, in each direction
@@ -55,7 +57,7 @@ type nodeCore struct {
 
 func (s nodeCore) Debit(ctx context.Context, d Debit, sendBefore time.Time) Answer {
 	s.t.mu.Lock()
-	s.t.sentBy[d.Payment] = s.node
+	s.t.sentBy[d.Payment], s.t.arrivesBy[d.Payment] = s.node, sendBefore.Add(CoreLimitDefault)
 	s.t.mu.Unlock()
 	if s.t.noCore[s.node].Load() {
 		return Answer{Word: NotSent, Err: errBroken, Unreachable: true}
@@ -89,6 +91,11 @@ func (s nodeCore) Inquire(ctx context.Context, d Debit) Answer {
 }
 
 func (s nodeCore) Reverse(ctx context.Context, d Debit, repeat bool) Answer {
+	s.t.mu.Lock()
+	if s.t.reversedAt[d.Payment].IsZero() && !d.Differed { // a debit that differs has arrived
+		s.t.reversedAt[d.Payment] = time.Now()
+	}
+	s.t.mu.Unlock()
 	if s.cutOff() {
 		return Answer{Word: NotSent, Err: errBroken, Unreachable: true}
 	}
@@ -228,6 +235,7 @@ func (r *testCluster) addWorkers() {
 
 func newTestCluster(t testing.TB, options ...func(*testNode)) *testCluster {
 	r := &testCluster{testNode: newTestNode(t), nodes: make([]*Node, 3), group: &fakeRaft{leader: -1}, links: make(map[*testLink][2]int), sentBy: make(map[journal.PaymentID]int)}
+	r.arrivesBy, r.reversedAt = make(map[journal.PaymentID]time.Time), make(map[journal.PaymentID]time.Time)
 	for _, o := range options {
 		o(r.testNode)
 	}
@@ -258,7 +266,7 @@ func newTestCluster(t testing.TB, options ...func(*testNode)) *testCluster {
 			t.Fatal(err)
 		}
 		r.group.mu.Lock()
-		r.group.entries = append(r.group.entries, fakeRaftEntry{0, raw})
+		r.group.entries = append(r.group.entries, fakeRaftEntry{0, raw, time.Now()})
 		at := len(r.group.entries)
 		leader := r.group.leader
 		r.group.mu.Unlock()
@@ -464,6 +472,11 @@ func (r *testCluster) close() {
 	r.served.Wait()
 	r.carriers.Wait()
 	r.core.ends.Wait()
+	for id, at := range r.reversedAt {
+		if by := r.arrivesBy[id]; at.Before(by) {
+			r.t.Errorf("rule 2: payment %v was reversed when its debit could be on its way for another %v", id, by.Sub(at))
+		}
+	}
 	if r.tooLate > 0 {
 		r.t.Errorf("rule 2: %d debits might have been written later than %v after their grants", r.tooLate, SendByDefault)
 	}

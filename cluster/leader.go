@@ -348,6 +348,7 @@ func (l *leader) establishLeadership(term uint64) {
 			return true
 		})
 	})
+	l.n.resolver.inherit(open)
 	l.n.clock.start(last, l.n.cfg.AcceptClock)
 	l.betterSince, l.clockRight = 0, l.now
 	config := l.gateConfig(found)
@@ -368,6 +369,7 @@ func (l *leader) establishLeadership(term uint64) {
 	l.updateReachability() // the state of this node's own connection is known, that of the others is not
 	raise(&l.n.highestTerm, term)
 	l.n.gateTerm.Store(term)
+	l.n.resolver.wake()
 	l.n.logger.Info("this node leads", "term", term, "seats taken over", len(l.detached)+len(l.calls))
 	if last == 0 {
 		l.queue(newReferencesCall(l.n.clock.now()))

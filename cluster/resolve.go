@@ -15,6 +15,7 @@ import (
 // The resolver's pace.
 const (
 	resolveScan    = 250 * time.Millisecond // between two scans of the journal
+	resolveHaste   = 25 * time.Millisecond  // the same, if a payment has moved on and its next step is due
 	resolveMargin  = 250 * time.Millisecond // beyond send-by and core limit: clocks are read shortly after events
 	backoffFirst   = 500 * time.Millisecond
 	backoffMax     = 15 * time.Second
@@ -41,6 +42,8 @@ type resolver struct {
 	term  uint64        // of the leadership that the schedule belongs to; owned by run
 
 	hurry atomic.Bool
+	woken chan struct{}                // asks for the next scan before resolveScan has passed
+	told  atomic.Pointer[[]datedGrant] // for heartbeats; replaced by each scan
 
 	mu              sync.Mutex
 	firsts, repeats int  // steps under way
@@ -52,10 +55,11 @@ type resolver struct {
 
 // retryState is the resolver's schedule for one payment.
 type retryState struct {
-	seen      time.Duration // when this process first saw it, which is never before its grant
-	doubtful  time.Duration // when it was first seen in doubt or reversing; 0 if it was not
-	next      time.Duration // time of the next attempt
-	decidable time.Duration // when "unknown" may lead to a reversal; 0 until the core has said so
+	stamp     journal.Millis // of its grant
+	grantedBy time.Duration  // never before its grant; see resolve_ages.go
+	doubtful  time.Duration  // when it was first seen in doubt or reversing; 0 if it was not
+	next      time.Duration  // time of the next attempt
+	premature bool           // the core's last answer came too early to lead to a reversal
 	tries     int
 	asked     time.Duration // when the core was last asked about it in its present state; 0: not yet
 	advised   bool          // this leadership began the reversal and has not sent it yet, so the first advice is no repeat
@@ -64,7 +68,10 @@ type retryState struct {
 }
 
 func newResolver(n *Node) *resolver {
-	return &resolver{n: n, slots: make(chan struct{}, ResolversMax), pending: make(map[journal.PaymentID]*retryState), incarnations: make(map[journal.NodeID]uint64)}
+	return &resolver{
+		n: n, slots: make(chan struct{}, ResolversMax), woken: make(chan struct{}, 1),
+		pending: make(map[journal.PaymentID]*retryState), incarnations: make(map[journal.NodeID]uint64),
+	}
 }
 
 // setIncarnation records the incarnation of a node that follows this leader. Incarnation 0 removes the node.
@@ -100,7 +107,7 @@ func (r *resolver) executorEnded(e journal.Executor) bool {
 func (r *resolver) run() {
 	var workers sync.WaitGroup
 	defer workers.Wait()
-	for r.n.sleep(resolveScan) {
+	for r.awaitScan() {
 		if term := r.n.gateTerm.Load(); term != r.term {
 			r.restart()
 			r.term = term
@@ -111,13 +118,33 @@ func (r *resolver) run() {
 	}
 }
 
+// awaitScan waits until the next scan is due. It returns false if the node closes.
+func (r *resolver) awaitScan() bool {
+	timer := time.NewTimer(resolveScan - resolveHaste)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-r.woken:
+	case <-r.n.closing:
+	}
+	return r.n.sleep(resolveHaste)
+}
+
+// wake brings the next scan forward.
+func (r *resolver) wake() {
+	select {
+	case r.woken <- struct{}{}:
+	default:
+	}
+}
+
 // restart begins the schedule of a new leadership. Only what was seen remains.
 func (r *resolver) restart() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := r.n.clock.elapsed()
 	for id, d := range r.pending {
-		r.pending[id] = &retryState{seen: d.seen, doubtful: d.doubtful, next: now}
+		r.pending[id] = &retryState{stamp: d.stamp, grantedBy: d.grantedBy, doubtful: d.doubtful, next: now}
 	}
 }
 
@@ -132,7 +159,6 @@ type task struct {
 
 // due synchronises the schedule with the journal. It returns the steps that this node has to take now if it leads.
 func (r *resolver) due() (tasks []task) {
-	now := r.n.clock.elapsed()
 	hurry := r.hurry.Swap(false)
 	var open []journal.Open
 	r.n.log.View(func(m *journal.Machine) {
@@ -141,6 +167,7 @@ func (r *resolver) due() (tasks []task) {
 			return len(open) < DoubtfulMax
 		})
 	})
+	now := r.n.clock.elapsed() // only now: a grant may have been made while View waited
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(open) == 0 {
@@ -150,11 +177,7 @@ func (r *resolver) due() (tasks []task) {
 		d.found = false
 	}
 	for _, o := range open {
-		d := r.pending[o.ID]
-		if d == nil {
-			d = &retryState{seen: now, next: now}
-			r.pending[o.ID] = d
-		}
+		d := r.date(o, now)
 		d.found = true
 		if o.State != journal.StateAuthorised && d.doubtful == 0 {
 			d.doubtful = now
@@ -162,9 +185,13 @@ func (r *resolver) due() (tasks []task) {
 		if hurry {
 			d.next = min(d.next, now+rand.N(resolveScan))
 		}
+		overdue := r.overdue(d, now)
+		if overdue && d.premature && !d.busy {
+			d.next, d.premature = now, false
+		}
 		// The executor's process has ended, so there is no need to wait for it. Inquire at once: the core may have
 		// finished long ago. Until it says so, the payment stays authorised and keeps its seat.
-		early := o.State == journal.StateAuthorised && now-d.seen < r.n.cfg.seatLifetime()+resolveMargin
+		early := o.State == journal.StateAuthorised && !overdue
 		if r.term == 0 || d.busy || now < d.next || early && !r.executorEnded(o.Executor) {
 			continue
 		}
@@ -175,6 +202,7 @@ func (r *resolver) due() (tasks []task) {
 			delete(r.pending, id)
 		}
 	}
+	r.publishAges(open, now)
 	return r.choose(tasks)
 }
 
@@ -225,15 +253,12 @@ func (r *resolver) resolve(t task) {
 	}
 	if ahead {
 		d.tries, d.next, d.asked = 0, 0, 0
+		r.wake()
 		return
 	}
 	wait := min(backoffFirst<<min(d.tries, 10), backoffMax)
 	d.tries++
-	now := r.n.clock.elapsed()
-	d.next = now + wait/2 + rand.N(wait/2+1)
-	if d.decidable > now && d.next > d.decidable {
-		d.next = d.decidable
-	}
+	d.next = r.n.clock.elapsed() + wait/2 + rand.N(wait/2+1)
 }
 
 // noteObstacle remembers an answer that leaves a payment in doubt. If the core gives no other, its operators must know

@@ -130,13 +130,11 @@ func (r *resolver) inquire(t task, p *journal.Payment) bool {
 		return r.settle(t, command.Outcome_OUTCOME_IN_DOUBT, a) && a.ResponseCode == codePartial
 	}
 	r.record(p, command.Source_SOURCE_INQUIRY, &a, p.Answers.Inquiry)
-	// A reversal is right only when the debit can no longer arrive or be sent. Do not schedule the next inquiry later than that.
-	decidable := t.retry.seen + r.n.cfg.seatLifetime() + resolveMargin
-	if t.early || a.Word == Unknown || a.Word == Inconclusive {
-		r.mu.Lock()
-		t.retry.decidable = decidable
-		r.mu.Unlock()
-	}
+	// A reversal is right only when the debit can no longer arrive or be sent. The next step is due no later than that.
+	r.mu.Lock()
+	overdue := r.overdue(t.retry, r.n.clock.elapsed())
+	t.retry.premature = t.early || !overdue && (a.Word == Unknown || a.Word == Inconclusive)
+	r.mu.Unlock()
 	switch {
 	case t.early:
 		return false
@@ -150,7 +148,7 @@ func (r *resolver) inquire(t task, p *journal.Payment) bool {
 		}
 		return r.beginReversal(t)
 	case a.Word == Unknown, a.Word == Inconclusive && !differs:
-		return r.n.clock.elapsed() >= decidable && r.beginReversal(t)
+		return overdue && r.beginReversal(t)
 	}
 	return false // running, in doubt or not sent: try later
 }

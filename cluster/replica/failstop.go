@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 
@@ -75,6 +76,7 @@ type failStopLog struct {
 	fatal  *fatalOnce
 	blocks func() bool // this node leads and others could replace it, but not while it sends heartbeats
 	floor  func() (newest, older uint64, local bool)
+	stored moment // when a command was last appended; at first, when the log was opened
 
 	mu      sync.Mutex
 	phase   phase
@@ -227,6 +229,9 @@ func (g *failStopLog) StoreLog(entry *raft.Log) error { return g.StoreLogs([]*ra
 
 // StoreLogs implements raft.LogStore.
 func (g *failStopLog) StoreLogs(entries []*raft.Log) error {
+	if slices.ContainsFunc(entries, hasCommands) {
+		g.stored.note()
+	}
 	slot := g.begin("appending to the log")
 	return g.end(slot, true, g.disk.StoreLogs(entries))
 }

@@ -143,6 +143,7 @@ func openLog(path string, segmentBytes int, logger *slog.Logger) (log *wal.WAL, 
 }
 
 func (r *Replica) startRaft() error {
+	r.failStop.stored.note()
 	cache, err := raft.NewLogCache(LogCacheEntries, r.failStop)
 	if err != nil {
 		return fmt.Errorf("replica: %w", err)

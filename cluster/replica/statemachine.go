@@ -24,6 +24,8 @@ const entryOverhead = 64
 
 // stateMachine implements raft.FSM with journal.Machine and its store.
 type stateMachine struct {
+	installed moment // when a snapshot last came from another node
+
 	dir       string // state/, with a numbered directory for each store that was opened
 	limits    journal.Limits
 	size      storeSize
@@ -225,6 +227,9 @@ func (s *stateMachine) Restore(from io.ReadCloser) error {
 		return s.unrestored
 	}
 	running := s.store != nil
+	if running {
+		s.installed.note()
+	}
 	err := s.restore(from)
 	switch {
 	case err != nil && running:

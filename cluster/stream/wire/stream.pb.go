@@ -1669,7 +1669,8 @@ type Heartbeat struct {
 	Attendance    *Attendance `protobuf:"bytes,11,opt,name=attendance,proto3" json:"attendance,omitempty"` // only to the leader, once a second while there is a line
 	// Only from a worker with a cache, to the node that it reads at: when this was sent, by the sender's own clock. The first
 	// one subscribes to Touched, and each is answered by one.
-	SentUs        int64 `protobuf:"varint,20,opt,name=sent_us,json=sentUs,proto3" json:"sent_us,omitempty"`
+	SentUs        int64       `protobuf:"varint,20,opt,name=sent_us,json=sentUs,proto3" json:"sent_us,omitempty"`
+	GrantAges     []*GrantAge `protobuf:"bytes,21,rep,name=grant_ages,json=grantAges,proto3" json:"grant_ages,omitempty"` // only between the leader and another coordinator, in both directions
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1788,6 +1789,74 @@ func (x *Heartbeat) GetSentUs() int64 {
 	return 0
 }
 
+func (x *Heartbeat) GetGrantAges() []*GrantAge {
+	if x != nil {
+		return x.GrantAges
+	}
+	return nil
+}
+
+// GrantAge says for how long the sender has known of a grant whose payment has no outcome yet.
+type GrantAge struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Payment       []byte                 `protobuf:"bytes,1,opt,name=payment,proto3" json:"payment,omitempty"`
+	GrantedMs     int64                  `protobuf:"varint,2,opt,name=granted_ms,json=grantedMs,proto3" json:"granted_ms,omitempty"` // the grant's stamp. It only identifies the grant; nothing is counted from it
+	AgeUs         int64                  `protobuf:"varint,3,opt,name=age_us,json=ageUs,proto3" json:"age_us,omitempty"`             // at least this much time has passed since the grant, by the sender's monotonic clock
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GrantAge) Reset() {
+	*x = GrantAge{}
+	mi := &file_stream_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GrantAge) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GrantAge) ProtoMessage() {}
+
+func (x *GrantAge) ProtoReflect() protoreflect.Message {
+	mi := &file_stream_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GrantAge.ProtoReflect.Descriptor instead.
+func (*GrantAge) Descriptor() ([]byte, []int) {
+	return file_stream_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *GrantAge) GetPayment() []byte {
+	if x != nil {
+		return x.Payment
+	}
+	return nil
+}
+
+func (x *GrantAge) GetGrantedMs() int64 {
+	if x != nil {
+		return x.GrantedMs
+	}
+	return 0
+}
+
+func (x *GrantAge) GetAgeUs() int64 {
+	if x != nil {
+		return x.AgeUs
+	}
+	return 0
+}
+
 // Attendance says which customers in line have looked at their place lately at the sender.
 type Attendance struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
@@ -1802,7 +1871,7 @@ type Attendance struct {
 
 func (x *Attendance) Reset() {
 	*x = Attendance{}
-	mi := &file_stream_proto_msgTypes[14]
+	mi := &file_stream_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1814,7 +1883,7 @@ func (x *Attendance) String() string {
 func (*Attendance) ProtoMessage() {}
 
 func (x *Attendance) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[14]
+	mi := &file_stream_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1827,7 +1896,7 @@ func (x *Attendance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attendance.ProtoReflect.Descriptor instead.
 func (*Attendance) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{14}
+	return file_stream_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Attendance) GetAsOfMs() int64 {
@@ -1863,7 +1932,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_stream_proto_msgTypes[15]
+	mi := &file_stream_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1875,7 +1944,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[15]
+	mi := &file_stream_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1888,7 +1957,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{15}
+	return file_stream_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Open) GetUpUs() int64 {
@@ -1919,7 +1988,7 @@ type Seat struct {
 
 func (x *Seat) Reset() {
 	*x = Seat{}
-	mi := &file_stream_proto_msgTypes[16]
+	mi := &file_stream_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1931,7 +2000,7 @@ func (x *Seat) String() string {
 func (*Seat) ProtoMessage() {}
 
 func (x *Seat) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[16]
+	mi := &file_stream_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1944,7 +2013,7 @@ func (x *Seat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Seat.ProtoReflect.Descriptor instead.
 func (*Seat) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{16}
+	return file_stream_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Seat) GetId() uint64 {
@@ -1991,7 +2060,7 @@ type Leaving struct {
 
 func (x *Leaving) Reset() {
 	*x = Leaving{}
-	mi := &file_stream_proto_msgTypes[17]
+	mi := &file_stream_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2003,7 +2072,7 @@ func (x *Leaving) String() string {
 func (*Leaving) ProtoMessage() {}
 
 func (x *Leaving) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[17]
+	mi := &file_stream_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2016,7 +2085,7 @@ func (x *Leaving) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Leaving.ProtoReflect.Descriptor instead.
 func (*Leaving) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{17}
+	return file_stream_proto_rawDescGZIP(), []int{18}
 }
 
 // Connection says whether the node can reach the core. A node sends it after Welcome and at every change.
@@ -2030,7 +2099,7 @@ type Connection struct {
 
 func (x *Connection) Reset() {
 	*x = Connection{}
-	mi := &file_stream_proto_msgTypes[18]
+	mi := &file_stream_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2042,7 +2111,7 @@ func (x *Connection) String() string {
 func (*Connection) ProtoMessage() {}
 
 func (x *Connection) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[18]
+	mi := &file_stream_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2055,7 +2124,7 @@ func (x *Connection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Connection.ProtoReflect.Descriptor instead.
 func (*Connection) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{18}
+	return file_stream_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Connection) GetUp() bool {
@@ -2113,7 +2182,7 @@ type Payment struct {
 
 func (x *Payment) Reset() {
 	*x = Payment{}
-	mi := &file_stream_proto_msgTypes[19]
+	mi := &file_stream_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2125,7 +2194,7 @@ func (x *Payment) String() string {
 func (*Payment) ProtoMessage() {}
 
 func (x *Payment) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[19]
+	mi := &file_stream_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2138,7 +2207,7 @@ func (x *Payment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Payment.ProtoReflect.Descriptor instead.
 func (*Payment) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{19}
+	return file_stream_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Payment) GetId() []byte {
@@ -2456,7 +2525,7 @@ type Mandate struct {
 
 func (x *Mandate) Reset() {
 	*x = Mandate{}
-	mi := &file_stream_proto_msgTypes[20]
+	mi := &file_stream_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2468,7 +2537,7 @@ func (x *Mandate) String() string {
 func (*Mandate) ProtoMessage() {}
 
 func (x *Mandate) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[20]
+	mi := &file_stream_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2481,7 +2550,7 @@ func (x *Mandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mandate.ProtoReflect.Descriptor instead.
 func (*Mandate) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{20}
+	return file_stream_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Mandate) GetId() []byte {
@@ -2678,7 +2747,7 @@ type PeriodicLimit struct {
 
 func (x *PeriodicLimit) Reset() {
 	*x = PeriodicLimit{}
-	mi := &file_stream_proto_msgTypes[21]
+	mi := &file_stream_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2690,7 +2759,7 @@ func (x *PeriodicLimit) String() string {
 func (*PeriodicLimit) ProtoMessage() {}
 
 func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[21]
+	mi := &file_stream_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2703,7 +2772,7 @@ func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeriodicLimit.ProtoReflect.Descriptor instead.
 func (*PeriodicLimit) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{21}
+	return file_stream_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *PeriodicLimit) GetMinor() int64 {
@@ -2746,7 +2815,7 @@ type DailyLimit struct {
 
 func (x *DailyLimit) Reset() {
 	*x = DailyLimit{}
-	mi := &file_stream_proto_msgTypes[22]
+	mi := &file_stream_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2758,7 +2827,7 @@ func (x *DailyLimit) String() string {
 func (*DailyLimit) ProtoMessage() {}
 
 func (x *DailyLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[22]
+	mi := &file_stream_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2771,7 +2840,7 @@ func (x *DailyLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DailyLimit.ProtoReflect.Descriptor instead.
 func (*DailyLimit) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{22}
+	return file_stream_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *DailyLimit) GetMost() *Money {
@@ -2818,7 +2887,7 @@ type Headroom struct {
 
 func (x *Headroom) Reset() {
 	*x = Headroom{}
-	mi := &file_stream_proto_msgTypes[23]
+	mi := &file_stream_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2830,7 +2899,7 @@ func (x *Headroom) String() string {
 func (*Headroom) ProtoMessage() {}
 
 func (x *Headroom) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[23]
+	mi := &file_stream_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2843,7 +2912,7 @@ func (x *Headroom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Headroom.ProtoReflect.Descriptor instead.
 func (*Headroom) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{23}
+	return file_stream_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Headroom) GetCurrency() string {
@@ -2910,7 +2979,7 @@ type Access struct {
 
 func (x *Access) Reset() {
 	*x = Access{}
-	mi := &file_stream_proto_msgTypes[24]
+	mi := &file_stream_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2922,7 +2991,7 @@ func (x *Access) String() string {
 func (*Access) ProtoMessage() {}
 
 func (x *Access) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[24]
+	mi := &file_stream_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2935,7 +3004,7 @@ func (x *Access) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Access.ProtoReflect.Descriptor instead.
 func (*Access) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{24}
+	return file_stream_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Access) GetEpoch() uint64 {
@@ -2991,7 +3060,7 @@ type Lane struct {
 
 func (x *Lane) Reset() {
 	*x = Lane{}
-	mi := &file_stream_proto_msgTypes[25]
+	mi := &file_stream_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3003,7 +3072,7 @@ func (x *Lane) String() string {
 func (*Lane) ProtoMessage() {}
 
 func (x *Lane) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[25]
+	mi := &file_stream_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3016,7 +3085,7 @@ func (x *Lane) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lane.ProtoReflect.Descriptor instead.
 func (*Lane) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{25}
+	return file_stream_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Lane) GetFailures() uint32 {
@@ -3055,7 +3124,7 @@ type Ask struct {
 
 func (x *Ask) Reset() {
 	*x = Ask{}
-	mi := &file_stream_proto_msgTypes[26]
+	mi := &file_stream_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3067,7 +3136,7 @@ func (x *Ask) String() string {
 func (*Ask) ProtoMessage() {}
 
 func (x *Ask) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[26]
+	mi := &file_stream_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3080,7 +3149,7 @@ func (x *Ask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ask.ProtoReflect.Descriptor instead.
 func (*Ask) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{26}
+	return file_stream_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Ask) GetId() uint64 {
@@ -3187,7 +3256,7 @@ type Search struct {
 
 func (x *Search) Reset() {
 	*x = Search{}
-	mi := &file_stream_proto_msgTypes[27]
+	mi := &file_stream_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3199,7 +3268,7 @@ func (x *Search) String() string {
 func (*Search) ProtoMessage() {}
 
 func (x *Search) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[27]
+	mi := &file_stream_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3212,7 +3281,7 @@ func (x *Search) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Search.ProtoReflect.Descriptor instead.
 func (*Search) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{27}
+	return file_stream_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Search) GetPartner() uint32 {
@@ -3306,7 +3375,7 @@ type Campaigns struct {
 
 func (x *Campaigns) Reset() {
 	*x = Campaigns{}
-	mi := &file_stream_proto_msgTypes[28]
+	mi := &file_stream_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3318,7 +3387,7 @@ func (x *Campaigns) String() string {
 func (*Campaigns) ProtoMessage() {}
 
 func (x *Campaigns) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[28]
+	mi := &file_stream_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3331,7 +3400,7 @@ func (x *Campaigns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Campaigns.ProtoReflect.Descriptor instead.
 func (*Campaigns) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{28}
+	return file_stream_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Campaigns) GetPartner() uint32 {
@@ -3381,7 +3450,7 @@ type Days struct {
 
 func (x *Days) Reset() {
 	*x = Days{}
-	mi := &file_stream_proto_msgTypes[29]
+	mi := &file_stream_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3393,7 +3462,7 @@ func (x *Days) String() string {
 func (*Days) ProtoMessage() {}
 
 func (x *Days) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[29]
+	mi := &file_stream_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3406,7 +3475,7 @@ func (x *Days) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Days.ProtoReflect.Descriptor instead.
 func (*Days) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{29}
+	return file_stream_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Days) GetPartner() uint32 {
@@ -3456,7 +3525,7 @@ type Told struct {
 
 func (x *Told) Reset() {
 	*x = Told{}
-	mi := &file_stream_proto_msgTypes[30]
+	mi := &file_stream_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3468,7 +3537,7 @@ func (x *Told) String() string {
 func (*Told) ProtoMessage() {}
 
 func (x *Told) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[30]
+	mi := &file_stream_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3481,7 +3550,7 @@ func (x *Told) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Told.ProtoReflect.Descriptor instead.
 func (*Told) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{30}
+	return file_stream_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Told) GetId() uint64 {
@@ -3616,7 +3685,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_stream_proto_msgTypes[31]
+	mi := &file_stream_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3628,7 +3697,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[31]
+	mi := &file_stream_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3641,7 +3710,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{31}
+	return file_stream_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Place) GetAtMs() int64 {
@@ -3682,7 +3751,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_stream_proto_msgTypes[32]
+	mi := &file_stream_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3694,7 +3763,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[32]
+	mi := &file_stream_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3707,7 +3776,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{32}
+	return file_stream_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Forget) GetId() uint64 {
@@ -3732,7 +3801,7 @@ type Touched struct {
 
 func (x *Touched) Reset() {
 	*x = Touched{}
-	mi := &file_stream_proto_msgTypes[33]
+	mi := &file_stream_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3744,7 +3813,7 @@ func (x *Touched) String() string {
 func (*Touched) ProtoMessage() {}
 
 func (x *Touched) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[33]
+	mi := &file_stream_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3757,7 +3826,7 @@ func (x *Touched) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Touched.ProtoReflect.Descriptor instead.
 func (*Touched) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{33}
+	return file_stream_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Touched) GetAll() bool {
@@ -3809,7 +3878,7 @@ type Marks struct {
 
 func (x *Marks) Reset() {
 	*x = Marks{}
-	mi := &file_stream_proto_msgTypes[34]
+	mi := &file_stream_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3821,7 +3890,7 @@ func (x *Marks) String() string {
 func (*Marks) ProtoMessage() {}
 
 func (x *Marks) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[34]
+	mi := &file_stream_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3834,7 +3903,7 @@ func (x *Marks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Marks.ProtoReflect.Descriptor instead.
 func (*Marks) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{34}
+	return file_stream_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Marks) GetDisputed() []byte {
@@ -3878,7 +3947,7 @@ type Touch struct {
 
 func (x *Touch) Reset() {
 	*x = Touch{}
-	mi := &file_stream_proto_msgTypes[35]
+	mi := &file_stream_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3890,7 +3959,7 @@ func (x *Touch) String() string {
 func (*Touch) ProtoMessage() {}
 
 func (x *Touch) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[35]
+	mi := &file_stream_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3903,7 +3972,7 @@ func (x *Touch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Touch.ProtoReflect.Descriptor instead.
 func (*Touch) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{35}
+	return file_stream_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Touch) GetPart() uint32 {
@@ -3950,7 +4019,7 @@ type Settings struct {
 
 func (x *Settings) Reset() {
 	*x = Settings{}
-	mi := &file_stream_proto_msgTypes[36]
+	mi := &file_stream_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3962,7 +4031,7 @@ func (x *Settings) String() string {
 func (*Settings) ProtoMessage() {}
 
 func (x *Settings) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[36]
+	mi := &file_stream_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3975,7 +4044,7 @@ func (x *Settings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settings.ProtoReflect.Descriptor instead.
 func (*Settings) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{36}
+	return file_stream_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Settings) GetFirst() bool {
@@ -4030,7 +4099,7 @@ type Draining struct {
 
 func (x *Draining) Reset() {
 	*x = Draining{}
-	mi := &file_stream_proto_msgTypes[37]
+	mi := &file_stream_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4042,7 +4111,7 @@ func (x *Draining) String() string {
 func (*Draining) ProtoMessage() {}
 
 func (x *Draining) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[37]
+	mi := &file_stream_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4055,7 +4124,7 @@ func (x *Draining) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Draining.ProtoReflect.Descriptor instead.
 func (*Draining) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{37}
+	return file_stream_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Draining) GetSinceMs() int64 {
@@ -4083,7 +4152,7 @@ type About struct {
 
 func (x *About) Reset() {
 	*x = About{}
-	mi := &file_stream_proto_msgTypes[38]
+	mi := &file_stream_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4095,7 +4164,7 @@ func (x *About) String() string {
 func (*About) ProtoMessage() {}
 
 func (x *About) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[38]
+	mi := &file_stream_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4108,7 +4177,7 @@ func (x *About) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use About.ProtoReflect.Descriptor instead.
 func (*About) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{38}
+	return file_stream_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *About) GetText() []byte {
@@ -4131,7 +4200,7 @@ type Key struct {
 
 func (x *Key) Reset() {
 	*x = Key{}
-	mi := &file_stream_proto_msgTypes[39]
+	mi := &file_stream_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4143,7 +4212,7 @@ func (x *Key) String() string {
 func (*Key) ProtoMessage() {}
 
 func (x *Key) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[39]
+	mi := &file_stream_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4156,7 +4225,7 @@ func (x *Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Key.ProtoReflect.Descriptor instead.
 func (*Key) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{39}
+	return file_stream_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Key) GetId() uint32 {
@@ -4217,7 +4286,7 @@ type Partner struct {
 
 func (x *Partner) Reset() {
 	*x = Partner{}
-	mi := &file_stream_proto_msgTypes[40]
+	mi := &file_stream_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4229,7 +4298,7 @@ func (x *Partner) String() string {
 func (*Partner) ProtoMessage() {}
 
 func (x *Partner) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[40]
+	mi := &file_stream_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4242,7 +4311,7 @@ func (x *Partner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Partner.ProtoReflect.Descriptor instead.
 func (*Partner) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{40}
+	return file_stream_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Partner) GetId() uint32 {
@@ -4379,7 +4448,7 @@ type Customer struct {
 
 func (x *Customer) Reset() {
 	*x = Customer{}
-	mi := &file_stream_proto_msgTypes[41]
+	mi := &file_stream_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4391,7 +4460,7 @@ func (x *Customer) String() string {
 func (*Customer) ProtoMessage() {}
 
 func (x *Customer) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[41]
+	mi := &file_stream_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4404,7 +4473,7 @@ func (x *Customer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Customer.ProtoReflect.Descriptor instead.
 func (*Customer) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{41}
+	return file_stream_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Customer) GetId() uint64 {
@@ -4559,7 +4628,7 @@ type Block struct {
 
 func (x *Block) Reset() {
 	*x = Block{}
-	mi := &file_stream_proto_msgTypes[42]
+	mi := &file_stream_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4571,7 +4640,7 @@ func (x *Block) String() string {
 func (*Block) ProtoMessage() {}
 
 func (x *Block) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[42]
+	mi := &file_stream_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4584,7 +4653,7 @@ func (x *Block) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Block.ProtoReflect.Descriptor instead.
 func (*Block) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{42}
+	return file_stream_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Block) GetAtMs() int64 {
@@ -4618,7 +4687,7 @@ type Money struct {
 
 func (x *Money) Reset() {
 	*x = Money{}
-	mi := &file_stream_proto_msgTypes[43]
+	mi := &file_stream_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4630,7 +4699,7 @@ func (x *Money) String() string {
 func (*Money) ProtoMessage() {}
 
 func (x *Money) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[43]
+	mi := &file_stream_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4643,7 +4712,7 @@ func (x *Money) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Money.ProtoReflect.Descriptor instead.
 func (*Money) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{43}
+	return file_stream_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Money) GetMinor() int64 {
@@ -4674,7 +4743,7 @@ type Passkey struct {
 
 func (x *Passkey) Reset() {
 	*x = Passkey{}
-	mi := &file_stream_proto_msgTypes[44]
+	mi := &file_stream_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4686,7 +4755,7 @@ func (x *Passkey) String() string {
 func (*Passkey) ProtoMessage() {}
 
 func (x *Passkey) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[44]
+	mi := &file_stream_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4699,7 +4768,7 @@ func (x *Passkey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Passkey.ProtoReflect.Descriptor instead.
 func (*Passkey) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{44}
+	return file_stream_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Passkey) GetId() []byte {
@@ -4756,7 +4825,7 @@ type Account struct {
 
 func (x *Account) Reset() {
 	*x = Account{}
-	mi := &file_stream_proto_msgTypes[45]
+	mi := &file_stream_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4768,7 +4837,7 @@ func (x *Account) String() string {
 func (*Account) ProtoMessage() {}
 
 func (x *Account) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[45]
+	mi := &file_stream_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4781,7 +4850,7 @@ func (x *Account) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Account.ProtoReflect.Descriptor instead.
 func (*Account) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{45}
+	return file_stream_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Account) GetNumber() string {
@@ -4931,7 +5000,7 @@ const file_stream_proto_rawDesc = "" +
 	" \x01(\bR\bpasskeysJ\x04\b\x04\x10\x05\"9\n" +
 	"\x04Turn\x12\x16\n" +
 	"\x06places\x18\x01 \x01(\rR\x06places\x12\x19\n" +
-	"\bafter_ms\x18\x02 \x01(\rR\aafterMs\"\x85\x03\n" +
+	"\bafter_ms\x18\x02 \x01(\rR\aafterMs\"\xbe\x03\n" +
 	"\tHeartbeat\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12\x16\n" +
@@ -4949,8 +5018,15 @@ const file_stream_proto_rawDesc = "" +
 	"\n" +
 	"attendance\x18\v \x01(\v2\x1a.netbank.stream.AttendanceR\n" +
 	"attendance\x12\x17\n" +
-	"\asent_us\x18\x14 \x01(\x03R\x06sentUsB\x0f\n" +
-	"\r_clock_off_us\"[\n" +
+	"\asent_us\x18\x14 \x01(\x03R\x06sentUs\x127\n" +
+	"\n" +
+	"grant_ages\x18\x15 \x03(\v2\x18.netbank.stream.GrantAgeR\tgrantAgesB\x0f\n" +
+	"\r_clock_off_us\"Z\n" +
+	"\bGrantAge\x12\x18\n" +
+	"\apayment\x18\x01 \x01(\fR\apayment\x12\x1d\n" +
+	"\n" +
+	"granted_ms\x18\x02 \x01(\x03R\tgrantedMs\x12\x15\n" +
+	"\x06age_us\x18\x03 \x01(\x03R\x05ageUs\"[\n" +
 	"\n" +
 	"Attendance\x12\x18\n" +
 	"\bas_of_ms\x18\x01 \x01(\x03R\x06asOfMs\x12\x16\n" +
@@ -5307,7 +5383,7 @@ func file_stream_proto_rawDescGZIP() []byte {
 }
 
 var file_stream_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_stream_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
+var file_stream_proto_msgTypes = make([]protoimpl.MessageInfo, 47)
 var file_stream_proto_goTypes = []any{
 	(Role)(0),             // 0: netbank.stream.Role
 	(Kind)(0),             // 1: netbank.stream.Kind
@@ -5327,38 +5403,39 @@ var file_stream_proto_goTypes = []any{
 	(*Line)(nil),          // 15: netbank.stream.Line
 	(*Turn)(nil),          // 16: netbank.stream.Turn
 	(*Heartbeat)(nil),     // 17: netbank.stream.Heartbeat
-	(*Attendance)(nil),    // 18: netbank.stream.Attendance
-	(*Open)(nil),          // 19: netbank.stream.Open
-	(*Seat)(nil),          // 20: netbank.stream.Seat
-	(*Leaving)(nil),       // 21: netbank.stream.Leaving
-	(*Connection)(nil),    // 22: netbank.stream.Connection
-	(*Payment)(nil),       // 23: netbank.stream.Payment
-	(*Mandate)(nil),       // 24: netbank.stream.Mandate
-	(*PeriodicLimit)(nil), // 25: netbank.stream.PeriodicLimit
-	(*DailyLimit)(nil),    // 26: netbank.stream.DailyLimit
-	(*Headroom)(nil),      // 27: netbank.stream.Headroom
-	(*Access)(nil),        // 28: netbank.stream.Access
-	(*Lane)(nil),          // 29: netbank.stream.Lane
-	(*Ask)(nil),           // 30: netbank.stream.Ask
-	(*Search)(nil),        // 31: netbank.stream.Search
-	(*Campaigns)(nil),     // 32: netbank.stream.Campaigns
-	(*Days)(nil),          // 33: netbank.stream.Days
-	(*Told)(nil),          // 34: netbank.stream.Told
-	(*Place)(nil),         // 35: netbank.stream.Place
-	(*Forget)(nil),        // 36: netbank.stream.Forget
-	(*Touched)(nil),       // 37: netbank.stream.Touched
-	(*Marks)(nil),         // 38: netbank.stream.Marks
-	(*Touch)(nil),         // 39: netbank.stream.Touch
-	(*Settings)(nil),      // 40: netbank.stream.Settings
-	(*Draining)(nil),      // 41: netbank.stream.Draining
-	(*About)(nil),         // 42: netbank.stream.About
-	(*Key)(nil),           // 43: netbank.stream.Key
-	(*Partner)(nil),       // 44: netbank.stream.Partner
-	(*Customer)(nil),      // 45: netbank.stream.Customer
-	(*Block)(nil),         // 46: netbank.stream.Block
-	(*Money)(nil),         // 47: netbank.stream.Money
-	(*Passkey)(nil),       // 48: netbank.stream.Passkey
-	(*Account)(nil),       // 49: netbank.stream.Account
+	(*GrantAge)(nil),      // 18: netbank.stream.GrantAge
+	(*Attendance)(nil),    // 19: netbank.stream.Attendance
+	(*Open)(nil),          // 20: netbank.stream.Open
+	(*Seat)(nil),          // 21: netbank.stream.Seat
+	(*Leaving)(nil),       // 22: netbank.stream.Leaving
+	(*Connection)(nil),    // 23: netbank.stream.Connection
+	(*Payment)(nil),       // 24: netbank.stream.Payment
+	(*Mandate)(nil),       // 25: netbank.stream.Mandate
+	(*PeriodicLimit)(nil), // 26: netbank.stream.PeriodicLimit
+	(*DailyLimit)(nil),    // 27: netbank.stream.DailyLimit
+	(*Headroom)(nil),      // 28: netbank.stream.Headroom
+	(*Access)(nil),        // 29: netbank.stream.Access
+	(*Lane)(nil),          // 30: netbank.stream.Lane
+	(*Ask)(nil),           // 31: netbank.stream.Ask
+	(*Search)(nil),        // 32: netbank.stream.Search
+	(*Campaigns)(nil),     // 33: netbank.stream.Campaigns
+	(*Days)(nil),          // 34: netbank.stream.Days
+	(*Told)(nil),          // 35: netbank.stream.Told
+	(*Place)(nil),         // 36: netbank.stream.Place
+	(*Forget)(nil),        // 37: netbank.stream.Forget
+	(*Touched)(nil),       // 38: netbank.stream.Touched
+	(*Marks)(nil),         // 39: netbank.stream.Marks
+	(*Touch)(nil),         // 40: netbank.stream.Touch
+	(*Settings)(nil),      // 41: netbank.stream.Settings
+	(*Draining)(nil),      // 42: netbank.stream.Draining
+	(*About)(nil),         // 43: netbank.stream.About
+	(*Key)(nil),           // 44: netbank.stream.Key
+	(*Partner)(nil),       // 45: netbank.stream.Partner
+	(*Customer)(nil),      // 46: netbank.stream.Customer
+	(*Block)(nil),         // 47: netbank.stream.Block
+	(*Money)(nil),         // 48: netbank.stream.Money
+	(*Passkey)(nil),       // 49: netbank.stream.Passkey
+	(*Account)(nil),       // 50: netbank.stream.Account
 }
 var file_stream_proto_depIdxs = []int32{
 	5,  // 0: netbank.stream.Frame.messages:type_name -> netbank.stream.Message
@@ -5372,59 +5449,60 @@ var file_stream_proto_depIdxs = []int32{
 	13, // 8: netbank.stream.Message.answered:type_name -> netbank.stream.Answered
 	14, // 9: netbank.stream.Message.levels:type_name -> netbank.stream.Levels
 	17, // 10: netbank.stream.Message.heartbeat:type_name -> netbank.stream.Heartbeat
-	19, // 11: netbank.stream.Message.open:type_name -> netbank.stream.Open
-	21, // 12: netbank.stream.Message.leaving:type_name -> netbank.stream.Leaving
-	30, // 13: netbank.stream.Message.ask:type_name -> netbank.stream.Ask
-	34, // 14: netbank.stream.Message.told:type_name -> netbank.stream.Told
-	36, // 15: netbank.stream.Message.forget:type_name -> netbank.stream.Forget
-	40, // 16: netbank.stream.Message.settings:type_name -> netbank.stream.Settings
-	42, // 17: netbank.stream.Message.about:type_name -> netbank.stream.About
-	22, // 18: netbank.stream.Message.connection:type_name -> netbank.stream.Connection
-	37, // 19: netbank.stream.Message.touched:type_name -> netbank.stream.Touched
-	38, // 20: netbank.stream.Message.marks:type_name -> netbank.stream.Marks
+	20, // 11: netbank.stream.Message.open:type_name -> netbank.stream.Open
+	22, // 12: netbank.stream.Message.leaving:type_name -> netbank.stream.Leaving
+	31, // 13: netbank.stream.Message.ask:type_name -> netbank.stream.Ask
+	35, // 14: netbank.stream.Message.told:type_name -> netbank.stream.Told
+	37, // 15: netbank.stream.Message.forget:type_name -> netbank.stream.Forget
+	41, // 16: netbank.stream.Message.settings:type_name -> netbank.stream.Settings
+	43, // 17: netbank.stream.Message.about:type_name -> netbank.stream.About
+	23, // 18: netbank.stream.Message.connection:type_name -> netbank.stream.Connection
+	38, // 19: netbank.stream.Message.touched:type_name -> netbank.stream.Touched
+	39, // 20: netbank.stream.Message.marks:type_name -> netbank.stream.Marks
 	0,  // 21: netbank.stream.Hello.role:type_name -> netbank.stream.Role
 	14, // 22: netbank.stream.Welcome.levels:type_name -> netbank.stream.Levels
 	1,  // 23: netbank.stream.Call.kind:type_name -> netbank.stream.Kind
 	2,  // 24: netbank.stream.Result.error:type_name -> netbank.stream.Error
-	23, // 25: netbank.stream.Result.payment:type_name -> netbank.stream.Payment
-	28, // 26: netbank.stream.Result.access:type_name -> netbank.stream.Access
-	23, // 27: netbank.stream.Go.payment:type_name -> netbank.stream.Payment
+	24, // 25: netbank.stream.Result.payment:type_name -> netbank.stream.Payment
+	29, // 26: netbank.stream.Result.access:type_name -> netbank.stream.Access
+	24, // 27: netbank.stream.Go.payment:type_name -> netbank.stream.Payment
 	9,  // 28: netbank.stream.Answered.next:type_name -> netbank.stream.Call
 	15, // 29: netbank.stream.Levels.line:type_name -> netbank.stream.Line
 	16, // 30: netbank.stream.Line.turns:type_name -> netbank.stream.Turn
-	18, // 31: netbank.stream.Heartbeat.attendance:type_name -> netbank.stream.Attendance
-	20, // 32: netbank.stream.Open.seats:type_name -> netbank.stream.Seat
-	25, // 33: netbank.stream.Mandate.limits:type_name -> netbank.stream.PeriodicLimit
-	47, // 34: netbank.stream.DailyLimit.most:type_name -> netbank.stream.Money
-	29, // 35: netbank.stream.Access.lanes:type_name -> netbank.stream.Lane
-	3,  // 36: netbank.stream.Ask.what:type_name -> netbank.stream.What
-	31, // 37: netbank.stream.Ask.search:type_name -> netbank.stream.Search
-	33, // 38: netbank.stream.Ask.days:type_name -> netbank.stream.Days
-	32, // 39: netbank.stream.Ask.campaigns:type_name -> netbank.stream.Campaigns
-	23, // 40: netbank.stream.Told.payment:type_name -> netbank.stream.Payment
-	45, // 41: netbank.stream.Told.customer:type_name -> netbank.stream.Customer
-	28, // 42: netbank.stream.Told.access:type_name -> netbank.stream.Access
-	23, // 43: netbank.stream.Told.payments:type_name -> netbank.stream.Payment
-	35, // 44: netbank.stream.Told.place:type_name -> netbank.stream.Place
-	46, // 45: netbank.stream.Told.block:type_name -> netbank.stream.Block
-	24, // 46: netbank.stream.Told.mandates:type_name -> netbank.stream.Mandate
-	39, // 47: netbank.stream.Touched.touches:type_name -> netbank.stream.Touch
-	28, // 48: netbank.stream.Touch.access:type_name -> netbank.stream.Access
-	43, // 49: netbank.stream.Settings.keys:type_name -> netbank.stream.Key
-	44, // 50: netbank.stream.Settings.partners:type_name -> netbank.stream.Partner
-	41, // 51: netbank.stream.Settings.draining:type_name -> netbank.stream.Draining
-	47, // 52: netbank.stream.Partner.debit_max:type_name -> netbank.stream.Money
-	46, // 53: netbank.stream.Partner.lock:type_name -> netbank.stream.Block
-	49, // 54: netbank.stream.Customer.accounts:type_name -> netbank.stream.Account
-	48, // 55: netbank.stream.Customer.passkeys:type_name -> netbank.stream.Passkey
-	47, // 56: netbank.stream.Customer.by_totp:type_name -> netbank.stream.Money
-	26, // 57: netbank.stream.Customer.daily_limits:type_name -> netbank.stream.DailyLimit
-	27, // 58: netbank.stream.Customer.headroom:type_name -> netbank.stream.Headroom
-	59, // [59:59] is the sub-list for method output_type
-	59, // [59:59] is the sub-list for method input_type
-	59, // [59:59] is the sub-list for extension type_name
-	59, // [59:59] is the sub-list for extension extendee
-	0,  // [0:59] is the sub-list for field type_name
+	19, // 31: netbank.stream.Heartbeat.attendance:type_name -> netbank.stream.Attendance
+	18, // 32: netbank.stream.Heartbeat.grant_ages:type_name -> netbank.stream.GrantAge
+	21, // 33: netbank.stream.Open.seats:type_name -> netbank.stream.Seat
+	26, // 34: netbank.stream.Mandate.limits:type_name -> netbank.stream.PeriodicLimit
+	48, // 35: netbank.stream.DailyLimit.most:type_name -> netbank.stream.Money
+	30, // 36: netbank.stream.Access.lanes:type_name -> netbank.stream.Lane
+	3,  // 37: netbank.stream.Ask.what:type_name -> netbank.stream.What
+	32, // 38: netbank.stream.Ask.search:type_name -> netbank.stream.Search
+	34, // 39: netbank.stream.Ask.days:type_name -> netbank.stream.Days
+	33, // 40: netbank.stream.Ask.campaigns:type_name -> netbank.stream.Campaigns
+	24, // 41: netbank.stream.Told.payment:type_name -> netbank.stream.Payment
+	46, // 42: netbank.stream.Told.customer:type_name -> netbank.stream.Customer
+	29, // 43: netbank.stream.Told.access:type_name -> netbank.stream.Access
+	24, // 44: netbank.stream.Told.payments:type_name -> netbank.stream.Payment
+	36, // 45: netbank.stream.Told.place:type_name -> netbank.stream.Place
+	47, // 46: netbank.stream.Told.block:type_name -> netbank.stream.Block
+	25, // 47: netbank.stream.Told.mandates:type_name -> netbank.stream.Mandate
+	40, // 48: netbank.stream.Touched.touches:type_name -> netbank.stream.Touch
+	29, // 49: netbank.stream.Touch.access:type_name -> netbank.stream.Access
+	44, // 50: netbank.stream.Settings.keys:type_name -> netbank.stream.Key
+	45, // 51: netbank.stream.Settings.partners:type_name -> netbank.stream.Partner
+	42, // 52: netbank.stream.Settings.draining:type_name -> netbank.stream.Draining
+	48, // 53: netbank.stream.Partner.debit_max:type_name -> netbank.stream.Money
+	47, // 54: netbank.stream.Partner.lock:type_name -> netbank.stream.Block
+	50, // 55: netbank.stream.Customer.accounts:type_name -> netbank.stream.Account
+	49, // 56: netbank.stream.Customer.passkeys:type_name -> netbank.stream.Passkey
+	48, // 57: netbank.stream.Customer.by_totp:type_name -> netbank.stream.Money
+	27, // 58: netbank.stream.Customer.daily_limits:type_name -> netbank.stream.DailyLimit
+	28, // 59: netbank.stream.Customer.headroom:type_name -> netbank.stream.Headroom
+	60, // [60:60] is the sub-list for method output_type
+	60, // [60:60] is the sub-list for method input_type
+	60, // [60:60] is the sub-list for extension type_name
+	60, // [60:60] is the sub-list for extension extendee
+	0,  // [0:60] is the sub-list for field type_name
 }
 
 func init() { file_stream_proto_init() }
@@ -5461,7 +5539,7 @@ func file_stream_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_stream_proto_rawDesc), len(file_stream_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   46,
+			NumMessages:   47,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
