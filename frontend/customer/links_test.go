@@ -179,6 +179,26 @@ func TestInDoubt_ThePageOfALongDoubtCanBeReadToTheEnd(t *testing.T) {
 	}
 }
 
+func TestInDoubt_ThePagePollsEverySecondWhileTheEndIsExpected(t *testing.T) {
+	f := func(core func(h *fixture, id journal.PaymentID), usual time.Duration) {
+		t.Helper()
+		h := newFixture(t)
+		id, link := h.pay()
+		v := h.browser()
+		h.bank.core = func(journal.PaymentID) { core(h, id) }
+		p := v.follow(v.submit(v.toCode(link), "code", "code", h.code(0)))
+		for _, step := range []struct{ passes, again time.Duration }{{0, usual}, {9 * time.Second, time.Second}, {6 * time.Second, time.Second}, {6 * time.Second, usual}} {
+			h.bank.pass(step.passes)
+			p = v.get(p.address)
+			if again, _ := p.follows(t); again != step.again {
+				t.Errorf("after another %v, the page loads itself again in %v, want %v", step.passes, again, step.again)
+			}
+		}
+	}
+	f(func(*fixture, journal.PaymentID) {}, 2*time.Second)
+	f(func(h *fixture, id journal.PaymentID) { h.bank.settle(id, command.Outcome_OUTCOME_IN_DOUBT, "") }, 5*time.Second)
+}
+
 func TestConfirmPage_ComesInOneRoundTripAfterTheRedirect(t *testing.T) {
 	h := newFixture(t)
 	_, link := h.pay()

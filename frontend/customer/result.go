@@ -2,6 +2,7 @@ package customer
 
 import (
 	"strconv"
+	"time"
 
 	"github.com/valyala/fasthttp"
 
@@ -76,9 +77,9 @@ func (c *Pages) result(q *request) {
 	case journal.StateExpired:
 		c.showMessage(q, fasthttp.StatusOK, t)
 	case journal.StateAuthorised:
-		c.await(q, v.page, 2)
+		c.await(q, v.page, c.pollSeconds(&q.payment, 2))
 	default: // in doubt, reversing
-		c.await(q, v.page, doubtPollSeconds(c.Bank.Now()-q.payment.Granted))
+		c.await(q, v.page, c.pollSeconds(&q.payment, doubtPollSeconds(c.Bank.Now()-q.payment.Granted)))
 	}
 }
 
@@ -87,6 +88,22 @@ func (c *Pages) awaitSeen(q *request) {
 	if seen, err := strconv.ParseUint(string(q.QueryArgs().Peek("seen")), 10, 32); err == nil && uint32(seen) > q.payment.Version {
 		c.awaitUpdate(q, uint32(seen)-1)
 	}
+}
+
+// A payment that the core has not answered usually ends between these times after its grant: with the default core timeout,
+// it may be reversed after 12 s (rule 2), and a change of leaders can add a few.
+const (
+	resolvedFrom  = 8 * time.Second
+	resolvedUntil = 20 * time.Second
+)
+
+// pollSeconds returns after how many seconds the page of a granted payment loads itself again: one while its end is expected,
+// and otherwise the usual number.
+func (c *Pages) pollSeconds(p *journal.Payment, usual int) int {
+	if waited := time.Duration(c.Bank.Now()-p.Granted) * time.Millisecond; waited >= resolvedFrom && waited < resolvedUntil {
+		return 1
+	}
+	return usual
 }
 
 // doubtPollSeconds returns after how many seconds the page of a payment in doubt loads itself again: a sixth of the time for
