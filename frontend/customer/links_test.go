@@ -187,7 +187,9 @@ func TestInDoubt_ThePagePollsEverySecondWhileTheEndIsExpected(t *testing.T) {
 		v := h.browser()
 		h.bank.core = func(journal.PaymentID) { core(h, id) }
 		p := v.follow(v.submit(v.toCode(link), "code", "code", h.code(0)))
-		for _, step := range []struct{ passes, again time.Duration }{{0, usual}, {9 * time.Second, time.Second}, {6 * time.Second, time.Second}, {6 * time.Second, usual}} {
+		for _, step := range []struct{ passes, again time.Duration }{
+			{0, usual}, {9 * time.Second, time.Second}, {6 * time.Second, time.Second}, {6 * time.Second, usual},
+		} {
 			h.bank.pass(step.passes)
 			p = v.get(p.address)
 			if again, _ := p.follows(t); again != step.again {

@@ -115,7 +115,8 @@ func TestDeployedHAProxy_EndsRequestsAtASilentNodeButNotAtASlowOne(t *testing.T)
 					if err != nil {
 						t.Fatal(err)
 					}
-					fmt.Fprintf(c, "set server %[1]s/%[2]s addr 127.0.0.1 port %[3]d; enable server %[1]s/%[2]s; disable server %[1]s/coordinator1\n", backend, server, port)
+					slot := backend + "/" + server
+					fmt.Fprintf(c, "set server %s addr 127.0.0.1 port %d; enable server %s; disable server %s/coordinator1\n", slot, port, slot, backend)
 					_, _ = io.Copy(io.Discard, c)
 					c.Close()
 				}
