@@ -63,7 +63,7 @@ func pattern(shown string) *regexp.Regexp {
 		case part == "…":
 			text += ".*"
 		case part[0] == ' ':
-			text += " +"
+			text += `\p{Zs}+` // amounts have a no-break space
 		default:
 			text += `[\w.,-]+`
 		}
