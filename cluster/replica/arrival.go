@@ -17,7 +17,9 @@ func (m *moment) note() {
 }
 
 // hasCommands reports whether an entry may change the journal.
-func hasCommands(e *raft.Log) bool { return e.Type == raft.LogCommand && !bytes.Equal(e.Data, barrier()) }
+func hasCommands(e *raft.Log) bool {
+	return e.Type == raft.LogCommand && !bytes.Equal(e.Data, barrier())
+}
 
 // LastArrival returns when this replica last got commands: in an entry, in a snapshot, or from its disk at the start. Every
 // command that was applied before the call existed by then. Raft's own entries and barriers do not count.
