@@ -148,7 +148,7 @@ func TestForward_OnlyRoutesAboutTheNodeStayThere(t *testing.T) {
 			t.Errorf("node %d answers %q itself, want %q", id, local, want)
 		}
 	}
-	f(2, "backup", "cluster", "events", "series", "status", "support/{reference}")
+	f(2, "backup", "cluster", "events", "series", "statements/{date}", "status", "support/{reference}")
 	f(4, "cluster", "series", "status", "support/{reference}")
 }
 

@@ -138,12 +138,28 @@ type coordinator struct {
 	writer *Writer
 	leads  atomic.Bool
 	stop   func()
+	pauses chan struct{}
 }
 
-func (c *coordinator) Leading() bool { return c.leads.Load() }
+// Leading is asked before each round of the writer.
+func (c *coordinator) Leading() bool {
+	select {
+	case <-c.pauses:
+		<-c.pauses
+	default:
+	}
+	return c.leads.Load()
+}
+
+// betweenRounds calls f while the writer is not between its check of the head and its write.
+func (c *coordinator) betweenRounds(f func()) {
+	c.pauses <- struct{}{}
+	defer func() { c.pauses <- struct{}{} }()
+	f()
+}
 
 func (b *bank) start(t *testing.T, a *Archive, leads bool, adjust ...func(*Config)) *coordinator {
-	c := &coordinator{bank: b}
+	c := &coordinator{bank: b, pauses: make(chan struct{})}
 	c.leads.Store(leads)
 	config := Config{
 		Node: c, Feed: b, DataDir: b.dir, Program: "test", SnapshotEvery: 6 * time.Hour, Keep: 72 * time.Hour, KeepEvents: 720 * time.Hour,

@@ -120,7 +120,7 @@ func TestArchiveMountedUnderAnEmptyBankIsLeftAlone(t *testing.T) {
 	mount(t, point, t.TempDir())
 	empty := newBank(t).start(t, point, true)
 	empty.parts(t, 1)
-	mount(t, point, a.location)
+	empty.betweenRounds(func() { mount(t, point, a.location) })
 	empty.commit(3)
 	empty.fails(t, "belongs to another journal")
 	eventually(t, "the status promises nothing", func() bool { return empty.writer.Status().Reaches.IsZero() })
@@ -145,7 +145,7 @@ func TestOlderCopyOfTheArchiveIsNoticedAtOnce(t *testing.T) {
 	}
 	c = b.start(t, a, true)
 	c.parts(t, 2)
-	mount(t, a, older)
+	c.betweenRounds(func() { mount(t, a, older) })
 	c.parts(t, 1)
 	eventually(t, "it is whole", func() bool { _, _, err := replay(a, "", time.Time{}); return err == nil })
 	b.holds(t, a, "")

@@ -35,7 +35,8 @@ func mandateLayout() *record.Layout {
 		Dates:    []string{"validFrom", "validTo"},
 		Names: map[string]record.Column{
 			"customer": {"customer", "customer id", "客户号"}, "account": {"account", "debtorAccount", "account no", "账号", "卡号", "付款账号"},
-			"agreement": {"agreement", "agreement no", "agreement number", "协议号", "协议编号", "签约协议号"}, "partner": {"partner", "partner id", "合作方编号"},
+			"agreement":       {"agreement", "agreement no", "agreement number", "协议号", "协议编号", "签约协议号"},
+			"partner":         {"partner", "partner id", "支付平台编号", "合作方编号"},
 			"creditorAccount": {"creditorAccount", "收款账号"}, "creditorName": {"creditorName", "收款户名", "收款方"}, "currency": {"currency", "币种"},
 			"debitMax": {"debitMax", "单笔限额"}, "dayLimit": {"dayLimit", "daily limit", "日限额", "日累计限额"},
 			"weekLimit": {"weekLimit", "weekly limit", "周限额", "周累计限额"}, "monthLimit": {"monthLimit", "monthly limit", "月限额", "月累计限额"},
