@@ -15,7 +15,8 @@ BENCHMARK = netbank/cmd/internal/lab/benchmark
 # Packages in whose tests no goroutines share state. The race detector would find nothing, compile them again, and take five times as long.
 PLAIN = netbank/bench/external netbank/bench/report netbank/bench/scenario netbank/cluster/gate netbank/cluster/journal netbank/cluster/scaling/expansion \
 	netbank/cluster/verdict netbank/cmd/internal/cli netbank/cmd/internal/e2e/repository netbank/cmd/internal/lab/simulate netbank/cmd/internal/setup \
-	netbank/cmd/internal/cli/helppage netbank/cmd/netbank netbank/cmd/netbank-lab netbank/core-adapter/yamlfile netbank/frontend/reconcile netbank/frontend/record netbank/frontend/report
+	netbank/cmd/internal/cli/helppage netbank/cmd/netbank netbank/cmd/netbank-lab netbank/core-adapter/yamlfile \
+	netbank/frontend/reconcile netbank/frontend/record netbank/frontend/report
 SIM = netbank/bench/sim
 # Packages without tests are left out, because `go test` would compile them and all that they import.
 RACY = $(filter-out $(SYSTEM) $(BROWSER) $(COMPAT) $(INSTALL) $(BENCHMARK) $(PLAIN) $(SIM),$(TESTED))
