@@ -62,7 +62,8 @@ func takePayments(t *testing.T, bin string) {
 		if len(printed) != 4 || !slices.Equal(printed[:2], commands[1:]) {
 			t.Fatalf("init prints %q, want the guide's %q and then how to set the core's capacity and the limits", printed, commands[1:])
 		}
-		s.expect(append(commands[1:], "netbank-lab core --dir bank/simulated-core/data --audit", printed[2]+" --yes", printed[3]+" --yes", "netbank cluster status"),
+		s.expect(append(commands[1:], "netbank-lab core --dir bank/simulated-core/data --audit",
+			printed[2]+" --yes", printed[3]+" --yes", "netbank cluster status"),
 			"imported the test partner and the test customer", settled, `"debits": 1,`, "capacity is stated as 800", "of 3 coordinators answer")
 	})
 }
