@@ -79,3 +79,22 @@ func TestImportTakesTheSymmetricSignatureAloneOnlyWithASecret(t *testing.T) {
 	f(secret+`,"webhookSignatures":"symmetric"`, "", true)
 	f(secret, "", false)
 }
+
+func TestImportWarnsOfALineThatTakesASecretOrTheDebitsAway(t *testing.T) {
+	const secret, debits = `,"webhookSecret":"whsec_0123456789abcdef0123456789abcdef"`, `,"debitMax":[{"currency":"CNY","amount":"1.00"}]`
+	_, port := newPartnerBank(t, func(c *Config) { c.Credentials = webhookCredentials{} })
+	f := func(query, fields string, losesSecret, losesDebits bool) {
+		t.Helper()
+		w := send(port, "POST", "/api/v1/partners"+query, token, `{"id":1,"name":"Shop"`+fields+`}`)
+		said := w.Body.String()
+		if w.Code != http.StatusOK || strings.Contains(said, "loses its webhookSecret") != losesSecret || strings.Contains(said, "loses its debitMax") != losesDebits {
+			t.Errorf("%s%s: answered %d %s", query, fields, w.Code, said)
+		}
+	}
+	send(port, "POST", "/api/v1/partners", token, `{"id":1,"name":"Shop"`+secret+debits+`}`)
+	f("", secret+debits, false, false)
+	f("?dryRun=1", "", true, true)
+	f("", debits, true, false)
+	f("", "", false, true)
+	f("", "", false, false)
+}

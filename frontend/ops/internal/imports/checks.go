@@ -36,6 +36,10 @@ func (p *Importer) warningsOf(cmd *journal.Command) (all []error) {
 	warn(old.RequireActivation && put.EndActivation, "partner %d loses requireActivation, so its new mandates may come into force without a code", put.Id)
 	warn(len(put.Fingerprints) > 0 && len(old.Fingerprints) > 0 && !sharesFingerprint(&old, put),
 		"partner %d keeps none of its fingerprints, so it is locked out until it uses a new certificate", put.Id)
+	warn(len(old.WebhookSecretSealed) > 0 && len(put.WebhookSecretSealed) == 0,
+		"partner %d loses its webhookSecret, so its webhooks lose the signature v1; to keep it, put the field into this line", put.Id)
+	warn(len(old.DebitMax) > 0 && len(put.DebitMax) == 0,
+		"partner %d loses its debitMax, so all its debits are rejected; to keep it, put the field into this line", put.Id)
 	warn(len(put.RedirectUris) == 0, "partner %d has no redirectURIs, so it cannot send customers to the bank", put.Id)
 	return all
 }
