@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 )
@@ -184,8 +185,6 @@ func (i *inspector) walk() {
 	i.open(next)
 	i.signIn()
 	i.at("other", small)
-	i.open(next)
-	i.choose()
 }
 
 // changesPassword looks at the page of it, where it says why not, and where it is done.
@@ -209,9 +208,14 @@ func (i *inspector) changesPassword(page string) {
 	i.who.Password = "four plums in a row"
 }
 
-// paysLong has all, who are at the page for the code, pay while the core's answers are lost: the pages of a payment
-// that is under way, and of one in doubt.
+// paysLong has all pay while the core's answers are lost: the pages of a payment that is under way, and of one in doubt.
 func paysLong(lab *bankLab, all []*inspector) {
+	for _, i := range all { // only now, because a session can end during the others' walks
+		_, link := lab.simplePay(i.t)
+		call(i.visitor, network.ClearBrowserCookies, struct{}{})
+		i.who = lab.somebody()
+		i.toCode(link)
+	}
 	healed := lab.loseAnswers(all[0].t)
 	defer healed()
 	var lookers []*inspector

@@ -49,11 +49,14 @@ func (v *visitor) scan() string {
 	v.until("the QR code is there", func() bool {
 		return evaluate[bool](v, `(i => i !== null && i.complete && i.currentSrc.includes('/qr?'))(document.querySelector('.scan img'))`)
 	})
-	picture, err := png.Decode(bytes.NewReader(call(v, page.CaptureScreenshot, page.CaptureScreenshotParams{}).Data))
+	// The library's search misjudges a code in a whole page now and then. A phone tries many frames; this takes a close one.
+	clip := evaluate[page.Viewport](v, `(r => ({x: r.x + 2, y: r.y + 2, width: r.width - 4, height: r.height - 4, scale: 4}))(
+		document.querySelector('.scan img').getBoundingClientRect())`)
+	picture, err := png.Decode(bytes.NewReader(call(v, page.CaptureScreenshot, page.CaptureScreenshotParams{Clip: &clip}).Data))
 	v.failed(err)
 	bitmap, err := gozxing.NewBinaryBitmapFromImage(picture)
 	v.failed(err)
-	read, err := qrcode.NewQRCodeReader().Decode(bitmap, map[gozxing.DecodeHintType]any{gozxing.DecodeHintType_TRY_HARDER: true})
+	read, err := qrcode.NewQRCodeReader().Decode(bitmap, map[gozxing.DecodeHintType]any{gozxing.DecodeHintType_PURE_BARCODE: true})
 	v.failed(err)
 	return read.GetText()
 }
