@@ -87,7 +87,8 @@ func TestImportWarnsOfALineThatTakesASecretOrTheDebitsAway(t *testing.T) {
 		t.Helper()
 		w := send(port, "POST", "/api/v1/partners"+query, token, `{"id":1,"name":"Shop"`+fields+`}`)
 		said := w.Body.String()
-		if w.Code != http.StatusOK || strings.Contains(said, "loses its webhookSecret") != losesSecret || strings.Contains(said, "loses its debitMax") != losesDebits {
+		if w.Code != http.StatusOK || strings.Contains(said, "loses its webhookSecret") != losesSecret ||
+			strings.Contains(said, "loses its debitMax") != losesDebits {
 			t.Errorf("%s%s: answered %d %s", query, fields, w.Code, said)
 		}
 	}
