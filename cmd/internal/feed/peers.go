@@ -43,7 +43,8 @@ func (f *Feed) Serve(conn net.Conn) {
 // readOthers asks all other coordinators for what this node lacks between two cursors, and takes the first that has some.
 func (f *Feed) readOthers(ctx context.Context, after, next Cursor) (chunk, error) {
 	gap := &GapError{Next: next}
-	if f.config.Peers == nil {
+	peers := f.config.Peers
+	if peers == nil {
 		return chunk{}, gap
 	}
 	ctx, cancel := context.WithTimeout(ctx, PeerTimeout)
@@ -53,11 +54,11 @@ func (f *Feed) readOthers(ctx context.Context, after, next Cursor) (chunk, error
 		chunk
 		err error
 	}
-	nodes := f.config.Peers.OtherCoordinators()
+	nodes := peers.OtherCoordinators()
 	answers := make(chan answer, len(nodes))
 	for _, node := range nodes {
 		go func() {
-			c, err := f.ask(ctx, node, after)
+			c, err := ask(ctx, peers, node, after)
 			answers <- answer{node, c, err}
 		}()
 	}
@@ -76,8 +77,8 @@ func (f *Feed) readOthers(ctx context.Context, after, next Cursor) (chunk, error
 	return chunk{}, gap
 }
 
-func (f *Feed) ask(ctx context.Context, node journal.NodeID, after Cursor) (c chunk, err error) {
-	conn, err := f.config.Peers.DialEvents(ctx, node)
+func ask(ctx context.Context, peers Peers, node journal.NodeID, after Cursor) (c chunk, err error) {
+	conn, err := peers.DialEvents(ctx, node)
 	if err != nil {
 		return c, err
 	}
