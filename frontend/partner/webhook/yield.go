@@ -25,10 +25,13 @@ type Load interface {
 }
 
 // offerBursts gives the idle processors to the queues that wait for them, in turn, until ctx is done. It blocks while none
-// waits, so the first burst after a pause may rest on an old count.
+// waits, so the first burst after a pause may rest on an old count. A processor must be idle at two polls in a row: under
+// full load it is often idle for a moment, while payments wait for the disk.
 func (d *Dispatcher) offerBursts(ctx context.Context) {
+	var before, now int
 	for ctx.Err() == nil {
-		if idle := d.load.IdleProcessors(); idle > 0 {
+		before, now = now, d.load.IdleProcessors()
+		if idle := min(before, now); idle > 0 {
 			select {
 			case d.bursts <- idle * burstDeliveries:
 			case <-ctx.Done():
