@@ -89,6 +89,7 @@ func TestYield_AnIdleProcessorAllowsOneBurst(t *testing.T) {
 		l.idle.Store(0)
 		time.Sleep(2*floorEvery + floorEvery/2 + idlePollEvery/2)
 		l.idle.Store(2)
+		l.expect(t, idlePollEvery, hook, 0, 0) // idle at one poll only
 		l.expect(t, idlePollEvery, hook, 2*burstDeliveries, 2*burstDeliveries)
 	})
 }
@@ -132,7 +133,7 @@ func TestYield_EndsWhileAMillionAreUndelivered(t *testing.T) {
 		for range 400 {
 			l.journal.change(t, 1, hook)
 		}
-		l.expect(t, time.Second, hook, 1, 160+8)
+		l.expect(t, time.Second, hook, 1, 160+2*burstDeliveries) // the rest of an earlier burst may be left
 	})
 }
 
