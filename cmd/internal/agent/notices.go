@@ -24,7 +24,8 @@ const (
 
 	// A rush is a second in which the journal has applied rushEntries, and the leader has used rushPercent of its processors
 	// or has waited for them half as long as it has run. Notices alone write two entries a second, so they cause none.
-	rushEntries = 50
+	// The number is low because a busy leader writes few entries, each with many payments.
+	rushEntries = 10
 	rushPercent = 70
 )
 
