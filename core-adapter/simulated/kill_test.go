@@ -53,12 +53,7 @@ func TestNothingAcknowledgedIsLost_TheHostKilledUnderLoad(t *testing.T) {
 	for round, answers := range []int{30, 1, 200, 90} {
 		h, process := child(t, dir)
 		var banks sync.WaitGroup
-		first, second := h.signedOn(), h.signedOn() // both before the load, which kills the host
-		for bank := range 2 {
-			c := first
-			if bank == 1 {
-				c = second
-			}
+		for bank, c := range []*client{h.signedOn(), h.signedOn()} { // both sign on before the load, which kills the host
 			banks.Go(func() {
 				for n := 0; ; n++ {
 					payment := round*100_000 + bank*50_000 + n
