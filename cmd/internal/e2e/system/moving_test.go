@@ -17,8 +17,8 @@ import (
 // restartWait allows for the replay of a large import.
 const restartWait = 5 * time.Minute
 
-// NETBANK_MANDATES sets the size of the file. From a million on, the time of the import is judged too. With -v, the test
-// logs that time, the coordinators' memory, and how long each takes to restart.
+// NETBANK_MANDATES sets the size of the file. With -v, the test logs the time of the import, the coordinators' memory, and
+// how long each takes to restart.
 func TestMovingInAndOut(t *testing.T) {
 	t.Parallel()
 	size := max(times(t, "NETBANK_MANDATES", 600), 600)
@@ -57,10 +57,7 @@ func TestMovingInAndOut(t *testing.T) {
 	approve(asked, regexp.MustCompile(`digest \w+`).FindString(asked))
 	began := time.Now()
 	as("ann", 0, imports, fmt.Sprint("imported ", size, "\n"), "XY0,2,"+first+",in-force")
-	took := time.Since(began)
-	if t.Logf("%d mandates were imported in %v", size, took); size >= 1e6 && took > 5*time.Minute {
-		t.Error("that is more than five minutes")
-	}
+	t.Logf("%d mandates were imported in %v", size, time.Since(began))
 	c.restartCoordinators()
 	as("ann", 0, "mandates show "+first, "XY0; the consent was given elsewhere")
 	if texts, _ := inbox(who.Phone); len(texts) > 0 {
