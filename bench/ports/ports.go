@@ -11,6 +11,7 @@ import (
 	"os"
 	"strconv"
 	"sync/atomic"
+	"syscall"
 )
 
 // The range of ports. Linux begins to use ports for outgoing connections at 32,768.
@@ -52,6 +53,9 @@ func (b *Block) extend() bool {
 		return false
 	}
 	b.locks = append(b.locks, lock)
+	// A child that is started meanwhile would hold a copy of the listener, and so the port, until it runs its program.
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		return false

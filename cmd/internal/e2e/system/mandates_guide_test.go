@@ -8,7 +8,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -20,7 +19,6 @@ func TestTheExamplesOfTheGuideToMandatesRun(t *testing.T) {
 	t.Parallel()
 	tool(t, "curl")
 	r := newDemo(t, 2, "Start here, at the shop")
-	events := r.mandateEvents()
 	guide := strings.NewReplacer("127.0.0.1:8443", r.dev.PartnerAddr, "127.0.0.1:8081", r.dev.ShopAddr, "127.0.0.1:8082", r.dev.NotifyAddr).
 		Replace(read(t, "../../../../docs/mandates.md"))
 	examples := regexp.MustCompile("(?s)```sh\n(.*?)```\n(?:```json\n(.*?)```)?").FindAllStringSubmatch(guide, -1)
@@ -51,33 +49,14 @@ func TestTheExamplesOfTheGuideToMandatesRun(t *testing.T) {
 		}
 	}
 	want := []string{"mandate.authorised AUTH " + mandate, "mandate.revoked CANC " + mandate}
-	r.await("the webhooks of the mandate", func() bool { return slices.Equal(events(), want) }, r.bank)
-}
-
-// mandateEvents takes over the partner's webhooks, and returns a function that lists those of mandates in alphabetical order.
-func (r *rig) mandateEvents() func() []string {
-	r.t.Helper()
-	var (
-		lock   sync.Mutex
-		events []string
-	)
-	r.receiver.Close()
-	receiver, err := flow.Listen(r.demo.Partner.NotificationURI, r.partner.Keys, func(n flow.Notification) {
-		lock.Lock()
-		defer lock.Unlock()
-		if n.PaymentID == "" {
-			events = append(events, n.Type+" "+n.MandateStatus+" "+n.MandateID)
+	r.await("the webhooks of the mandate", func() bool {
+		var got []string
+		for event := range r.mandateEvents.Range {
+			got = append(got, event.(string))
 		}
-	})
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	r.receiver = receiver
-	return func() []string {
-		lock.Lock()
-		defer lock.Unlock()
-		return slices.Compact(slices.Sorted(slices.Values(events)))
-	}
+		slices.Sort(got)
+		return slices.Equal(got, want)
+	}, r.bank)
 }
 
 // consentByMessage returns the activation code.

@@ -49,6 +49,8 @@ type rig struct {
 	people     *people
 	told       *told
 	client     *http.Client
+
+	mandateEvents sync.Map // the webhooks of mandates, as keys "type status mandate"
 }
 
 // seedOf returns the source of a test's choices, and prints its seed: 1, or NETBANK_SEED.
@@ -147,9 +149,11 @@ func (r *rig) meet() {
 		t.Fatal(err)
 	}
 	r.receiver, err = flow.Listen(r.demo.Partner.NotificationURI, r.partner.Keys, func(n flow.Notification) {
-		if n.PaymentID != "" { // otherwise it is about a mandate
-			r.told.add(audit.Told{Payment: n.PaymentID, Source: audit.ByWebhook, Status: n.Status.Status, Version: n.Version})
+		if n.PaymentID == "" {
+			r.mandateEvents.Store(n.Type+" "+n.MandateStatus+" "+n.MandateID, true)
+			return
 		}
+		r.told.add(audit.Told{Payment: n.PaymentID, Source: audit.ByWebhook, Status: n.Status.Status, Version: n.Version})
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -104,8 +104,11 @@ func TestTheSandboxDoesWhatItsPageSays(t *testing.T) {
 func (d developer) verifiesWebhook() {
 	library, err := standardwebhooks.NewWebhook(d.demo.Partner.WebhookSecret)
 	d.check(err)
-	l, err := net.Listen("tcp", d.dev.NotifyAddr)
-	d.check(err)
+	var l net.Listener
+	d.await("the receiver's port", func() bool { // a child of another test can hold a closed listener until it runs its program
+		l, err = net.Listen("tcp", d.dev.NotifyAddr)
+		return err == nil
+	})
 	var settled atomic.Bool
 	server := http.Server{Handler: http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
