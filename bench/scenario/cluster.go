@@ -61,15 +61,11 @@ func (b *bench) disturbed(ctx context.Context, p report.Phase, habits people.Hab
 	defer cancel()
 	done := make(chan error, 1)
 	b.onStart = func() {
-		end := time.Now().Add(warmUp + during)
-		b.loadEnd = end
+		b.loadEnd = time.Now().Add(warmUp + during)
 		go func() {
 			err := pause(ctx, warmUp)
 			if err == nil {
 				err = disturb(ctx)
-			}
-			if err == nil && time.Now().After(end) {
-				err = fmt.Errorf("the changes to the cluster took longer than the load of %v; use more --seconds", during)
 			}
 			if err != nil {
 				cancel()
@@ -89,6 +85,17 @@ func (b *bench) disturbed(ctx context.Context, p report.Phase, habits people.Hab
 		return nil, failed
 	}
 	return o, err
+}
+
+// underLoad makes changes to the cluster fail if they end after the load, because no customer would notice their end.
+func (b *bench) underLoad(changes func(ctx context.Context) error) func(ctx context.Context) error {
+	return func(ctx context.Context) error {
+		err := changes(ctx)
+		if late := time.Since(b.loadEnd); err == nil && late > 0 {
+			return fmt.Errorf("the changes to the cluster ended %v after the load; use more --seconds", late.Round(time.Millisecond))
+		}
+		return err
+	}
 }
 
 // answers counts the confirmations without a definite answer. If there are any, the run fails.

@@ -1,9 +1,12 @@
 package scenario
 
 import (
+	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"netbank/bench/demo"
 	"netbank/bench/people"
 	"netbank/bench/report"
 )
@@ -33,6 +36,31 @@ func TestDisturbancesHaveTheLongestWaitOfTheirConfirmations(t *testing.T) {
 	}
 	f(events[0], 3, 3000, 5250, 1, 0) // between the payment confirmed at 16 and the next at 21.25
 	f(events[1], 4, 4000, 3250, 1, 1)
+}
+
+// slowCluster has a leader that takes a fixed time to start.
+type slowCluster struct {
+	Cluster
+	start time.Duration
+}
+
+func (slowCluster) Nodes(context.Context) ([]demo.Node, error) {
+	return []demo.Node{{Name: "a", Leader: true, PID: 1}}, nil
+}
+func (slowCluster) Kill(context.Context, string) error          { return nil }
+func (c slowCluster) Start(ctx context.Context, _ string) error { return pause(ctx, c.start) }
+
+func TestSlowRestartsLeaveOutTheKillsThatTheLoadWouldNotOutlast(t *testing.T) {
+	for start, want := range map[time.Duration]int{time.Second: 10, 18 * time.Second: 5, time.Hour: 1} {
+		synctest.Test(t, func(t *testing.T) {
+			b := &bench{Options: Options{Kills: 10, Seconds: 8}, result: &report.Result{Started: time.Now()}, target: &Target{Cluster: slowCluster{start: start}}}
+			b.loadEnd = time.Now().Add(80 * time.Second)
+			var events []report.Disturbance
+			if err := b.killLeaders(t.Context(), &events); err != nil || len(events) != want {
+				t.Errorf("restarts of %v: %d kills, %v; want %d", start, len(events), err, want)
+			}
+		})
+	}
 }
 
 func TestQuantileIsOneOfTheValues(t *testing.T) {

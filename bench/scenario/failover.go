@@ -41,28 +41,14 @@ func (b *bench) failover(ctx context.Context) error {
 	}
 	defer b.lower()
 	b.Do(fmt.Sprintf("%.0f customers per second, %d kills", b.Rate, b.Kills))
-	random := rand.New(rand.NewPCG(b.Seed, 1))
 	var events []report.Disturbance
-	o, err := b.disturbed(ctx, report.Phase{Name: "failover", What: "whole payments while leaders are killed"}, b.onceMoreAtOnce(), during, func(ctx context.Context) error {
-		next := time.Now()
-		for range b.Kills {
-			// Choose a random moment in the first quarter of each period, so that the kills do not coincide with
-			// regular activity of the machine.
-			at := next.Add(time.Duration(random.Float64() * float64(b.measure()) / 4))
-			if err := pause(ctx, time.Until(at)); err != nil {
-				return err
-			}
-			next = next.Add(b.measure())
-			e, err := b.killLeader(ctx)
-			if err != nil {
-				return err
-			}
-			events = append(events, e)
-		}
-		return nil
-	})
+	kill := func(ctx context.Context) error { return b.killLeaders(ctx, &events) }
+	o, err := b.disturbed(ctx, report.Phase{Name: "failover", What: "whole payments while leaders are killed"}, b.onceMoreAtOnce(), during, kill)
 	if err != nil {
 		return err
+	}
+	if len(events) < b.Kills {
+		b.note("Only %d of %d kills were made, because restarts took longer than %v. Use more --seconds.", len(events), b.Kills, b.measure())
 	}
 	stallsOf(o.Confirmations, events, b.result.Started, b.loadEnd)
 	b.result.Disturbances = events
@@ -85,6 +71,30 @@ func (b *bench) failover(ctx context.Context) error {
 	b.note("A killed node was started again after %v.", b.downtime())
 	b.leftOut("Machines that fail together with their network. Here, connections to a killed node are reset at once. If the whole machine is gone, the browser waits until its own timeout.")
 	return b.audit(ctx, "")
+}
+
+// killLeaders kills the leader once in every period. Slow restarts delay the kills; those that the load would not
+// outlast by half a period are left out.
+func (b *bench) killLeaders(ctx context.Context, events *[]report.Disturbance) error {
+	random := rand.New(rand.NewPCG(b.Seed, 1))
+	began := time.Now()
+	for i := range b.Kills {
+		// Choose a random moment in the first quarter of each period, so that the kills do not coincide with
+		// regular activity of the machine.
+		at := began.Add(time.Duration((float64(i) + random.Float64()/4) * float64(b.measure())))
+		if err := pause(ctx, time.Until(at)); err != nil {
+			return err
+		}
+		if i > 0 && time.Until(b.loadEnd) < b.measure()/2 {
+			break
+		}
+		e, err := b.killLeader(ctx)
+		if err != nil {
+			return err
+		}
+		*events = append(*events, e)
+	}
+	return nil
 }
 
 // killLeader kills the leader, starts it again after the downtime, and waits until it is ready.

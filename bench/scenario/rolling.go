@@ -35,9 +35,8 @@ func (b *bench) rolling(ctx context.Context) error {
 	defer b.lower()
 	b.Do(fmt.Sprintf("%.0f customers per second", b.Rate))
 	var events []report.Disturbance
-	o, err := b.disturbed(ctx, report.Phase{Name: "rolling", What: "whole payments while nodes are restarted and replaced"}, b.onceMoreAtOnce(), during, func(ctx context.Context) error {
-		return b.roll(ctx, &events)
-	})
+	roll := func(ctx context.Context) error { return b.roll(ctx, &events) }
+	o, err := b.disturbed(ctx, report.Phase{Name: "rolling", What: "whole payments while nodes are restarted and replaced"}, b.onceMoreAtOnce(), during, b.underLoad(roll))
 	if err != nil {
 		return err
 	}
