@@ -53,7 +53,8 @@ func (c slowCluster) Start(ctx context.Context, _ string) error { return pause(c
 func TestSlowRestartsLeaveOutTheKillsThatTheLoadWouldNotOutlast(t *testing.T) {
 	for start, want := range map[time.Duration]int{time.Second: 10, 18 * time.Second: 5, time.Hour: 1} {
 		synctest.Test(t, func(t *testing.T) {
-			b := &bench{Options: Options{Kills: 10, Seconds: 8}, result: &report.Result{Started: time.Now()}, target: &Target{Cluster: slowCluster{start: start}}}
+			b := &bench{Options: Options{Kills: 10, Seconds: 8}, result: &report.Result{Started: time.Now()}}
+			b.target = &Target{Cluster: slowCluster{start: start}}
 			b.loadEnd = time.Now().Add(80 * time.Second)
 			var events []report.Disturbance
 			if err := b.killLeaders(t.Context(), &events); err != nil || len(events) != want {

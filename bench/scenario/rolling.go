@@ -36,7 +36,8 @@ func (b *bench) rolling(ctx context.Context) error {
 	b.Do(fmt.Sprintf("%.0f customers per second", b.Rate))
 	var events []report.Disturbance
 	roll := func(ctx context.Context) error { return b.roll(ctx, &events) }
-	o, err := b.disturbed(ctx, report.Phase{Name: "rolling", What: "whole payments while nodes are restarted and replaced"}, b.onceMoreAtOnce(), during, b.underLoad(roll))
+	phase := report.Phase{Name: "rolling", What: "whole payments while nodes are restarted and replaced"}
+	o, err := b.disturbed(ctx, phase, b.onceMoreAtOnce(), during, b.underLoad(roll))
 	if err != nil {
 		return err
 	}

@@ -88,7 +88,8 @@ func (b *bench) scaleOut(ctx context.Context) error {
 	habits := b.customers(people.Patient())
 	habits.Own, habits.Tries, habits.Watch = true, scaleTries, clusterWatch
 	s := scaling{bench: b}
-	o, err := b.disturbed(ctx, report.Phase{Name: "scale-out", What: "whole payments, including the sign-in, while the number of workers changes"}, habits, during, b.underLoad(s.run))
+	phase := report.Phase{Name: "scale-out", What: "whole payments, including the sign-in, while the number of workers changes"}
+	o, err := b.disturbed(ctx, phase, habits, during, b.underLoad(s.run))
 	if err != nil {
 		return err
 	}
