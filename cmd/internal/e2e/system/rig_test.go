@@ -50,7 +50,7 @@ type rig struct {
 	told       *told
 	client     *http.Client
 
-	mandateEvents sync.Map // the webhooks of mandates, as keys "type status mandate"
+	mandateEvents *sync.Map // the webhooks of mandates, as keys "type status mandate"
 }
 
 // seedOf returns the source of a test's choices, and prints its seed: 1, or NETBANK_SEED.
@@ -86,7 +86,7 @@ func prepare(t *testing.T, customers int, model string) *rig {
 	t.Helper()
 	random := seedOf(t)
 	addr := ports.ForTest(t, 7).Addrs
-	r := &rig{t: t, random: random, told: new(told), client: &http.Client{Timeout: callWait}}
+	r := &rig{t: t, random: random, told: new(told), mandateEvents: new(sync.Map), client: &http.Client{Timeout: callWait}}
 	r.dev = lab.Dev{
 		DataDir: t.TempDir(), CustomerAddr: addr[0], PartnerAddr: addr[1], OperatorAddr: addr[2], ShopAddr: addr[3], NotifyAddr: addr[4],
 		CoreAddr: addr[5], CoreAdmin: addr[6], CoreModel: model, CoreSeats: 64, Customers: customers, PasswordHash: "cheap", TOTPMax: lab.TOTPMaxForLoads,
