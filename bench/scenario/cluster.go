@@ -98,7 +98,7 @@ func (b *bench) underLoad(changes func(ctx context.Context) error) func(ctx cont
 	}
 }
 
-// answers counts the confirmations without a definite answer. If there are any, the run fails.
+// answers reports the confirmations without a definite answer.
 func (b *bench) answers(all []people.Confirmation) {
 	without, rejected, why := 0, 0, make(map[string]int)
 	for _, c := range all {
