@@ -157,7 +157,7 @@ bin/netbank-%: cmd/internal/e2e/compat/testdata/%/source.tar.gz | build
 	GO=$(GO) .ci/build-release $* $@
 
 # All that the system tests need is compiled before they begin, because a compiler beside them would starve their nodes.
-programs: build bin/netbank-0.1.0 bin/netbank-0.2.0
+programs: build bin/netbank-0.1.0 bin/netbank-0.2.0 bin/netbank-0.3.0
 	$(GO) build -o bin/ ./cmd/internal/e2e/testhost
 	$(call compile,$(SYSTEM) $(BROWSER) $(COMPAT) $(BENCHMARK))
 

@@ -14,24 +14,31 @@ import (
 	"netbank/cmd/internal/e2e/programs"
 )
 
-// recordData has the programs write a data directory and a backup, and records what they show after opening each.
+// recordData has the programs write a data directory, a backup and an archive, and records what they show after opening each.
 func recordData(t *testing.T, fixtures string) {
 	dir := t.TempDir()
-	writeData(t, dir)
+	kekFile := writeData(t, dir).kekFile
 	opening := time.Now().Add(2 * time.Second).Truncate(time.Second)
 	writeLines(t, dir, clockFile, []string{opening.UTC().Format(time.RFC3339)})
 	writeZip(t, fixtures, "data.zip", os.DirFS(dir))
 	time.Sleep(time.Until(opening))
 
-	restored := unpackData(t, fixtures)
-	check(t, os.RemoveAll(filepath.Join(restored, dataDir)))
-	output(t, restored, programs.Bank, "restore", "--from", backupFile, "--data-dir", dataDir, "--yes")
-	for name, dir := range map[string]string{"backup": restored, "directory": dir} {
+	for name, from := range map[string]string{"directory": "", "backup": backupFile, "archive": archiveDir} {
+		dir := unpackData(t, fixtures)
+		if from != "" {
+			check(t, os.RemoveAll(filepath.Join(dir, dataDir)))
+			output(t, dir, programs.Bank, "restore", "--from", from, "--data-dir", dataDir, "--kek-file", kekFile, "--yes")
+		}
+		writeLines(t, dir, clockFile, []string{time.Now().UTC().Format(time.RFC3339Nano)}) // not before the restore
 		n, extra := openData(t, dir, silentAddr(t)), readIndex(t, dir, name)
 		n.contents(t, extra)
 		time.Sleep(settleTime)
 		lines := withoutShippedPlans(n.contents(t, extra))
 		writeLines(t, fixtures, name+".txt", slices.DeleteFunc(lines, func(line string) bool { return !stored(line, opening) }))
+		if from == "" {
+			writeLines(t, fixtures, "events.txt", n.events(t, dir, extra))
+		}
+		n.kill()
 	}
 }
 
@@ -47,7 +54,7 @@ func withoutShippedPlans(lines []string) []string {
 
 // derived matches the paths of values that come from the program or the clock: previews, and the minutes for which the
 // bank has been open.
-var derived = regexp.MustCompile(`^plans\..*\.(effect\[|after\.)|\.(availability\.|asOf$|bookable$)`)
+var derived = regexp.MustCompile(`^plans\..*\.(effect(Phrases)?\[|after\.)|\.(availability\.|asOf$|bookable$)`)
 
 // stored reports whether a line is about the data, and not about the program or the moment of opening it.
 func stored(line string, opening time.Time) bool {
@@ -64,10 +71,14 @@ func stored(line string, opening time.Time) bool {
 
 // writeData stores every kind of record, brings a payment into every state, and takes a backup and with it a snapshot.
 // Then it stores every kind again and kills the node, so that those records are only in the log.
-func writeData(t *testing.T, dir string) {
+func writeData(t *testing.T, dir string) *node {
 	fingerprint := writeCertificate(t, dir)
 	core, coreAdmin := startCore(t)
-	r := newRecording(t, startNode(t, dir, "--data-dir", filepath.Join(dir, dataDir), "--core-addr", core, "--core-refunds"), fingerprint, coreAdmin)
+	check(t, os.Mkdir(filepath.Join(dir, archiveDir), 0o700))
+	messages := startGateway(t)
+	n := startNode(t, dir, "--data-dir", filepath.Join(dir, dataDir), "--core-addr", core, "--core-refunds",
+		"--archive", filepath.Join(dir, archiveDir), "--message-gateway", messages.URL, "--risk-url", startRiskEngine(t))
+	r := newRecording(t, n, fingerprint, coreAdmin)
 	writeIndex := func(name string) {
 		text, err := json.Marshal(r.index)
 		check(t, err)
@@ -79,6 +90,10 @@ func writeData(t *testing.T, dir string) {
 	paid := r.pay("settles", "settled")
 	first, debit := r.useMandates(paid)
 	r.planSale("before", "--for", "2h")
+	imported := r.administer(100)
+	r.debit(imported, noticeSent, "settled")
+	messages.await(t, noticeSent)
+	r.index.Cursor = r.newestCursor()
 
 	r.create(time.Hour)
 	r.cancel()
@@ -110,12 +125,20 @@ func writeData(t *testing.T, dir string) {
 	second, _ := r.useMandates(paid)
 	check(t, r.operate("mandates", "revoke", first, "--reason", "the customer called", "--yes"))
 	r.planSale("after", "--for", "1h", "--at", time.Now().Add(48*time.Hour).Format(time.RFC3339))
+	r.administer(200)
+	messages.Close()
+	r.debit(imported, noticeWaiting, "settled")
+	r.awaitApproval()
 	r.create(23 * time.Hour)
 	r.cancel()
 	r.core("/faults", `{"dropRequests": 1}`)
 	r.debit(second, "9.00", "in-doubt")
 	r.refund(debit, "3.00", "in-doubt")
 	r.pay("authorised", "authorised")
+	r.index.LastCursor = r.newestCursor()
+	r.awaitArchived(t, dir, r.index.LastCursor)
 	r.kill()
 	writeIndex("directory")
+	writeIndex("archive")
+	return n
 }

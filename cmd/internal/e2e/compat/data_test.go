@@ -23,6 +23,7 @@ import (
 // The contents of data.zip, besides certificateFile.
 const (
 	dataDir    = "data"
+	archiveDir = "archive"
 	backupFile = "netbank.backup"
 	clockFile  = "clock.txt" // the time at which the data is opened
 )
@@ -38,7 +39,11 @@ var usernames = []string{"settles", "declined", "reversed", "reversing", "in-dou
 func TestReleasedDataOpens(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, recordData, func(t *testing.T, fixtures string) {
-		for name, unpack := range map[string]func(*testing.T, string) string{"directory": unpackData, "backup": restoreBackup} {
+		sources := map[string]func(*testing.T, string) string{"directory": unpackData, "backup": restoreBackup}
+		if hasArchive(fixtures) {
+			sources["archive"] = restoreArchive
+		}
+		for name, unpack := range sources {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
 				// The core never answers, so that no payment is resolved.
@@ -89,18 +94,22 @@ func corrected(released []string) []string {
 
 func unpackData(t *testing.T, fixtures string) string { return unzip(t, fixtures, "data.zip") }
 
-// restoreBackup replaces the data directory by a restored one. It calls what `netbank restore` calls, because that
-// command has no flag for the clock.
 func restoreBackup(t *testing.T, fixtures string) string {
 	t.Helper()
 	dir := unpackData(t, fixtures)
-	check(t, os.RemoveAll(filepath.Join(dir, dataDir)))
-	backup, err := os.Open(filepath.Join(dir, backupFile))
+	backup, err := os.ReadFile(filepath.Join(dir, backupFile))
 	check(t, err)
-	defer backup.Close()
+	return restore(t, dir, backup)
+}
+
+// restore replaces the data directory by a restored one. It calls what `netbank restore` calls, because that
+// command has no flag for the clock.
+func restore(t *testing.T, dir string, backup []byte) string {
+	t.Helper()
+	check(t, os.RemoveAll(filepath.Join(dir, dataDir)))
 	now := openingTime(t, dir)
-	_, err = replica.Restore(replica.RestoreConfig{
-		From: backup, Name: backupFile, Dir: filepath.Join(dir, dataDir),
+	_, err := replica.Restore(replica.RestoreConfig{
+		From: bytes.NewReader(backup), Name: backupFile, Dir: filepath.Join(dir, dataDir),
 		Now: func() time.Time { return now }, Logger: slog.New(slog.DiscardHandler),
 	})
 	check(t, err)
@@ -130,21 +139,23 @@ func openingTime(t *testing.T, dir string) time.Time {
 
 // openData starts a node on the data in dir. Its clock starts at the recorded time, so that nothing has expired. With
 // the longest core timeout, an authorised payment stays authorised while it is compared.
-func openData(t *testing.T, dir, core string) *node {
+func openData(t *testing.T, dir, core string, args ...string) *node {
 	t.Helper()
 	offset := filepath.Join(t.TempDir(), "offset")
 	check(t, os.WriteFile(offset, []byte(time.Until(openingTime(t, dir)).String()), 0o600))
-	return startNode(t, dir, "--data-dir", filepath.Join(dir, dataDir), "--clock-file", offset, "--core-addr", core, "--core-limit", "1m", "--core-refunds")
+	args = append(args, "--data-dir", filepath.Join(dir, dataDir), "--clock-file", offset, "--core-addr", core, "--core-limit", "1m", "--core-refunds")
+	return startNode(t, dir, args...)
 }
 
-// index says how to read the records that not every release has. data.zip has one for the directory and one for the backup.
+// index says how to read the records that not every release has. data.zip has one each for directory, backup and archive.
 type index struct {
-	Operator, Partner []string  // paths below /api/v1 and /v1
-	Express           []express // to be repeated
-	Passkeys          []string  // names besides passkeyName
+	Operator, Partner  []string  // paths below /api/v1 and /v1
+	Express            []express // to be repeated
+	Passkeys           []string  // names besides passkeyName
+	Cursor, LastCursor string    // of a reader of the feed, and of the release's last event
 }
 
-// readIndex returns the index of "directory" or "backup". That of 0.1.0 is empty.
+// readIndex returns the index of "directory", "backup" or "archive". That of 0.1.0 is empty.
 func readIndex(t *testing.T, dir, name string) (x index) {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(dir, name+".json"))

@@ -83,16 +83,16 @@ func writeCertificate(t *testing.T, dir string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// startLab starts netbank-lab. A failed test shows its log.
+// startLab starts netbank-lab. A failed test shows its log. The fixtures' days and months are those of UTC.
 func startLab(t *testing.T, args ...string) *harness.Process {
 	t.Helper()
-	return programs.Start(t, harness.Command{Program: programs.Lab, Args: args})
+	return programs.Start(t, harness.Command{Program: programs.Lab, Args: args, Env: append(os.Environ(), "TZ=UTC")})
 }
 
 // node is a running node: `netbank-lab bank`, which is `netbank serve` with an adjustable clock and cheap hashes.
 type node struct {
 	customerURL, partnerURL, operatorURL string
-	certificate, tokenFile               string
+	certificate, tokenFile, kekFile      string
 	client                               *http.Client
 	kill                                 func()
 }
@@ -104,10 +104,9 @@ func startNode(t *testing.T, dir string, args ...string) *node {
 	n := &node{
 		customerURL: "http://" + strings.Replace(customer, "127.0.0.1", "localhost", 1), // passkeys need a host name
 		partnerURL:  "https://" + partner, operatorURL: "http://" + operator,
-		certificate: filepath.Join(dir, certificateFile), tokenFile: filepath.Join(secrets, "token"),
+		certificate: filepath.Join(dir, certificateFile), tokenFile: filepath.Join(secrets, "token"), kekFile: filepath.Join(secrets, "kek"),
 	}
-	kek := filepath.Join(secrets, "kek")
-	check(t, os.WriteFile(kek, []byte(hex.EncodeToString([]byte(testKEK))), 0o600))
+	check(t, os.WriteFile(n.kekFile, []byte(hex.EncodeToString([]byte(testKEK))), 0o600))
 	check(t, os.WriteFile(n.tokenFile, []byte(testToken), 0o600))
 	check(t, os.Chmod(n.certificate, 0o600))
 	pair, err := tls.LoadX509KeyPair(n.certificate, n.certificate)
@@ -120,7 +119,7 @@ func startNode(t *testing.T, dir string, args ...string) *node {
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	n.kill = startLab(t, append([]string{
-		"bank", "--password-hash", "cheap", "--kek-file", kek, "--operator-token-file", n.tokenFile, "--operator-addr", operator,
+		"bank", "--password-hash", "cheap", "--kek-file", n.kekFile, "--operator-token-file", n.tokenFile, "--operator-addr", operator,
 		"--customer-addr", customer, "--customer-url", n.customerURL,
 		"--partner-addr", partner, "--partner-cert", n.certificate, "--partner-key", n.certificate, "--partner-ca", n.certificate,
 	}, args...)...).Kill

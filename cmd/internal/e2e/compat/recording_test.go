@@ -3,7 +3,10 @@ package compat
 import (
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
+	"net/http/httptest"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +15,7 @@ import (
 	"github.com/google/uuid"
 
 	"netbank/bench/flow"
+	"netbank/cluster/journal"
 	"netbank/session/passkeytest"
 )
 
@@ -33,9 +37,9 @@ func newRecording(t *testing.T, n *node, fingerprint, coreAdmin string) *recordi
 	r.seed(fingerprint)
 	check(t, r.payer.SignIn())
 	r.addPasskey(passkeyName)
-	month := time.Now().Format("2006-01")
-	r.index.Operator = []string{"partners", "retention", "plans", "campaigns", "reports/" + month}
-	r.index.Partner = []string{"campaigns", "reports/" + month}
+	month := time.Now().UTC().Format("2006-01")
+	r.index.Operator = []string{"partners", "retention", "plans", "campaigns", "reports/" + month, "limits", "operators", "approvals", "denials"}
+	r.index.Partner = []string{"campaigns", "reports/" + month, "statements/" + time.Now().UTC().Format(time.DateOnly)}
 	return r
 }
 
@@ -234,4 +238,67 @@ func (r *recording) planSale(name string, activation ...string) {
 	}
 	announce()
 	check(r.t, r.partner.CancelCampaign(announce()))
+}
+
+// act runs a command that changes something.
+func (r *recording) act(args ...string) {
+	r.t.Helper()
+	check(r.t, r.operate(append(args, "--reason", "ticket 4711", "--yes")...))
+}
+
+// administer stores an operator, limits, a locked partner, a recovered and a removed customer, and an imported mandate
+// with a debit that the risk engine denies. It returns the mandate. The new records have numbers from id on.
+func (r *recording) administer(id int) (mandate string) {
+	dir, name := r.t.TempDir(), func(i int) string { return fmt.Sprint("user", id+i) }
+	r.act("operators", "add", fmt.Sprint("operator", id), "--role", "operator", "--out", filepath.Join(dir, "token"))
+	r.act("limits", "set", "--payment", fmt.Sprint("CNY=", 100*id), "--day", "CNY=50000", "--mandate-day", "CNY=5000")
+	r.send(http.MethodPost, r.operatorURL+"/api/v1/partners?reason=new", fmt.Sprintf(
+		`{"id": %d, "name": "Shop %[1]d", "fingerprints": ["%064[1]d"], "redirectURIs": [%q], "openPaymentsMax": 1, "createsPerSecond": 1, "pollsPerSecond": 1}`,
+		id, redirectURI))
+	r.act("partners", "lock", fmt.Sprint(id))
+	r.send(http.MethodPost, r.coreAdmin+"/accounts", fmt.Sprintf(`{"number": "6222%015d", "currency": "CNY", "balanceMinor": 10000000}`, id))
+	for i := range 3 {
+		r.send(http.MethodPost, r.operatorURL+"/api/v1/customers?reason=new", fmt.Sprintf(
+			`{"id": %d, "phone": "+8613800000%[1]d", "accounts": [{"number": "6222%015[1]d", "currency": "CNY"}], "username": %q, "password": %q}`,
+			id+i, name(i), password))
+	}
+	r.act("customers", "recover", name(1))
+	r.act("customers", "remove", name(2))
+	writeLines(r.t, dir, "mandates.csv", []string{fmt.Sprintf(
+		"customer,account,agreement,partner,creditorAccount,creditorName,currency,debitMax,dayLimit,validTo\n"+
+			"%d,6222%015[1]d,XY%[1]d,1,6228480000000000001,商店,CNY,200.00,500.00,%s", id, time.Now().AddDate(1, 0, 0).Format(time.DateOnly))})
+	check(r.t, r.operate("mandates", "import", filepath.Join(dir, "mandates.csv"), "--reason", "moving in"))
+	mandate = journal.ImportedID(fmt.Sprint("XY", id)).String()
+	r.debit(mandate, riskyAmount, "rejected")
+	r.index.Operator = append(r.index.Operator, "customers/"+name(0), "customers/"+name(1), "mandates/"+mandate)
+	return mandate
+}
+
+// awaitApproval leaves a request that waits for a second operator.
+func (r *recording) awaitApproval() {
+	person := *r.node
+	person.tokenFile = filepath.Join(r.t.TempDir(), "token")
+	r.act("operators", "add", "ann", "--role", "operator", "--out", person.tokenFile)
+	r.act("approvals", "on")
+	check(r.t, person.operate("customers", "recover", "settles", "--reason", "theft", "--yes"))
+}
+
+func (r *recording) newestCursor() string {
+	time.Sleep(time.Second) // the feed follows the journal
+	return cursorOf(r.t, r.feed(r.t))
+}
+
+const riskyAmount = "13.13"
+
+// startRiskEngine returns the URL of an engine that denies only riskyAmount.
+func startRiskEngine(t *testing.T) string {
+	engine := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		decision := "allow"
+		if question, _ := io.ReadAll(r.Body); strings.Contains(string(question), `"minor":1313`) {
+			decision = "deny"
+		}
+		fmt.Fprintf(w, `{"result": {"decision": %q, "reason": "rule 13"}}`, decision)
+	}))
+	t.Cleanup(engine.Close)
+	return engine.URL
 }

@@ -178,7 +178,14 @@ func (u *upgrade) keepDebiting(mandate string) (stop func() int64) {
 }
 
 func TestUpgrade_MandatesWorkAtEveryStep(t *testing.T) {
-	u, inbox := newUpgrade(t, "0.2.0")
+	t.Parallel()
+	for _, release := range []string{"0.3.0", "0.2.0"} {
+		t.Run(release, func(t *testing.T) { upgradeWithMandates(t, release) })
+	}
+}
+
+func upgradeWithMandates(t *testing.T, release string) {
+	u, inbox := newUpgrade(t, release)
 	first, others, worker := u.roles()
 	mandate, payer := u.link("mandate", inbox)
 	awaiting, err := u.partner.CreateMandate(usualTerms(), "awaiting")
