@@ -7,22 +7,22 @@ TOOL = $(GO) tool -modfile=.ci/tools.mod
 
 # A package that is not named here is tested with the race detector, and so are all its tests that are not named here.
 # Packages whose tests run the real programs.
-SYSTEM = netbank/cmd/internal/e2e/system
-BROWSER = netbank/cmd/internal/e2e/browser
-COMPAT = netbank/cmd/internal/e2e/compat
-INSTALL = netbank/cmd/internal/e2e/install
-BENCHMARK = netbank/cmd/internal/lab/benchmark
+SYSTEM = netbank/tests/system
+BROWSER = netbank/tests/browser
+COMPAT = netbank/tests/compat
+INSTALL = netbank/tests/install
+BENCHMARK = netbank/internal/lab/benchmark
 # Packages in whose tests no goroutines share state. The race detector would find nothing, compile them again, and take five times as long.
 PLAIN = netbank/bench/external netbank/bench/report netbank/bench/scenario netbank/cluster/gate netbank/cluster/journal netbank/cluster/scaling/expansion \
-	netbank/cluster/verdict netbank/cmd/internal/cli netbank/cmd/internal/e2e/repository netbank/cmd/internal/lab/simulate netbank/cmd/internal/setup \
-	netbank/cmd/internal/cli/helppage netbank/cmd/netbank netbank/cmd/netbank-lab netbank/core-adapter/yamlfile \
+	netbank/cluster/verdict netbank/internal/cli netbank/tests/repository netbank/internal/lab/simulate netbank/internal/setup \
+	netbank/internal/cli/helppage netbank/cmd/netbank netbank/cmd/netbank-lab netbank/core-adapter/yamlfile \
 	netbank/frontend/reconcile netbank/frontend/record netbank/frontend/report
 SIM = netbank/bench/sim
 # Packages without tests are left out, because `go test` would compile them and all that they import.
 RACY = $(filter-out $(SYSTEM) $(BROWSER) $(COMPAT) $(INSTALL) $(BENCHMARK) $(PLAIN) $(SIM),$(TESTED))
 TESTED = $(shell $(GO) list -e -f '{{if or .TestGoFiles .XTestGoFiles .Error}}{{.ImportPath}}{{end}}' ./...)
 # Packages that `make quick` leaves out, because their tests run programs, wait for real time, or simulate hours.
-SLOW = $(BENCHMARK) $(SIM) netbank/bench/external netbank/cmd/internal/e2e/% netbank/cmd/internal/agent netbank/cluster/replica netbank/core-adapter/postgres
+SLOW = $(BENCHMARK) $(SIM) netbank/bench/external netbank/tests/% netbank/internal/agent netbank/cluster/replica netbank/core-adapter/postgres
 
 # Tests of the real programs that allow no failed request, or that have only seconds for a step. They run after the others, one at a time.
 STRICT = TestNoRequestFails_|TestNobodyNotices|TestScaleOut|TestRule7_
@@ -153,12 +153,12 @@ simulator:
 	$(IDLE) $(GOTEST) $(SWEEP) -skip '$(APART)' $(SIM)
 
 # After the build, or all would compile the same dependencies at once.
-bin/netbank-%: cmd/internal/e2e/compat/testdata/%/source.tar.gz | build
+bin/netbank-%: tests/compat/testdata/%/source.tar.gz | build
 	GO=$(GO) .ci/build-release $* $@
 
 # All that the system tests need is compiled before they begin, because a compiler beside them would starve their nodes.
 programs: build bin/netbank-0.1.0 bin/netbank-0.2.0 bin/netbank-0.3.0
-	$(GO) build -o bin/ ./cmd/internal/e2e/testhost
+	$(GO) build -o bin/ ./tests/testhost
 	$(call compile,$(SYSTEM) $(BROWSER) $(COMPAT) $(BENCHMARK))
 
 system: programs ## test the real programs, with browsers and crashes
@@ -193,10 +193,10 @@ installation: build
 screenshots: go-version needs ## save pictures of the customer pages and the console in results/screenshots, in both languages, light and dark
 	@mkdir -p results/screenshots
 	NETBANK_SCREENSHOTS=$(CURDIR)/results/screenshots $(GO) test -count=1 \
-		-run 'TestAxeFindsNothingOnAnyPage|TestTheLineInABrowser|TestComputerAndPhone|TestConsole|TestNow' ./cmd/internal/e2e/browser
+		-run 'TestAxeFindsNothingOnAnyPage|TestTheLineInABrowser|TestComputerAndPhone|TestConsole|TestNow' ./tests/browser
 
 console-picture: go-version needs ## take docs/img/console.png again, of a demo cluster under load (two minutes)
-	NETBANK_CONSOLE_PICTURE=$(CURDIR)/docs/img/console.png $(GO) test -count=1 -run TestPictureOfTheConsole ./cmd/internal/e2e/browser
+	NETBANK_CONSOLE_PICTURE=$(CURDIR)/docs/img/console.png $(GO) test -count=1 -run TestPictureOfTheConsole ./tests/browser
 
 generate: ## regenerate the Go code of the pages and of the protocol buffers; needs protoc (Debian: protobuf-compiler)
 	.ci/generate frontend/web
@@ -235,7 +235,7 @@ chaos: build ## inflict random faults on a running bank for SECONDS (120), and c
 	bin/netbank-lab chaos --seconds $(or $(SECONDS),120) $(if $(SEED),--seed $(SEED)) $(CHAOSFLAGS)
 
 chaos-bugs: go-version ## plant bugs into copies of netbank, and show that chaos finds each: BUGS="ended-session"
-	GO=$(GO) cmd/internal/lab/chaos/planted $(BUGS)
+	GO=$(GO) internal/lab/chaos/planted $(BUGS)
 
 peers: go-version ## check and test the comparison with other limiters (for its table: cd bench/peers && go run .)
 	cd bench/peers && $(GO) vet ./... && $(GO) tool -modfile=$(CURDIR)/.ci/tools.mod staticcheck ./... && $(GO) test ./...

@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"netbank/cmd/internal/agent"
+	"netbank/internal/agent"
 )
 
 // writeEndOfDay gives the file its name only when it is complete: a part of it would show differences that do not exist.

@@ -11,10 +11,10 @@ import (
 	"os"
 	"syscall"
 
-	"netbank/cmd/internal/agent"
-	"netbank/cmd/internal/cli"
-	"netbank/cmd/internal/harness"
 	"netbank/core-adapter/postgres"
+	"netbank/internal/agent"
+	"netbank/internal/cli"
+	"netbank/internal/lab/harness"
 )
 
 // postgresCore is the command that runs the reference server of docs/reference/core-api.yaml.

@@ -4,7 +4,7 @@ import (
 	"flag"
 	"testing"
 
-	"netbank/cmd/internal/cli/helppage"
+	"netbank/internal/cli/helppage"
 )
 
 var update = flag.Bool("update", false, "regenerate this program's section of docs/reference/commands.md")

@@ -9,8 +9,8 @@ import (
 
 	"netbank/cluster/journal"
 	"netbank/cluster/kek"
-	"netbank/cmd/internal/archive"
 	"netbank/frontend/ops"
+	"netbank/internal/archive"
 )
 
 type archiveCommand struct {

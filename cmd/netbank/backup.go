@@ -16,7 +16,7 @@ import (
 
 	"netbank/cluster/journal"
 	"netbank/cluster/replica"
-	"netbank/cmd/internal/agent"
+	"netbank/internal/agent"
 )
 
 const (

@@ -13,9 +13,9 @@ import (
 
 	"netbank/cluster/journal"
 	"netbank/cluster/replica"
-	"netbank/cmd/internal/agent"
-	"netbank/cmd/internal/cli"
 	"netbank/frontend/money"
+	"netbank/internal/agent"
+	"netbank/internal/cli"
 )
 
 // replayFlags are those of the commands that replay a log.

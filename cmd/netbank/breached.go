@@ -4,7 +4,7 @@ import (
 	"io"
 	"os"
 
-	"netbank/cmd/internal/agent"
+	"netbank/internal/agent"
 	"netbank/session/breached"
 )
 

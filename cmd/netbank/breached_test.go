@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"netbank/cmd/internal/agent"
+	"netbank/internal/agent"
 	"netbank/session/breached"
 )
 

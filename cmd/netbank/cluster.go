@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"netbank/cluster/peer"
-	"netbank/cmd/internal/agent"
-	"netbank/cmd/internal/cli"
 	"netbank/frontend/ops"
+	"netbank/internal/agent"
+	"netbank/internal/cli"
 )
 
 type clusterCommand struct {

@@ -7,8 +7,8 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"netbank/cmd/internal/agent"
-	"netbank/cmd/internal/cli"
+	"netbank/internal/agent"
+	"netbank/internal/cli"
 )
 
 type configCommand struct {

@@ -21,7 +21,7 @@ import (
 
 	"netbank/bench/ports"
 	"netbank/cluster/kek"
-	"netbank/cmd/internal/agent"
+	"netbank/internal/agent"
 )
 
 // nodeFiles is a directory with all that a node needs.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"netbank/cmd/internal/cli"
+	"netbank/internal/cli"
 )
 
 // A test of package ops holds the file to what the console shows for each of its actions.

@@ -12,11 +12,11 @@ import (
 	"syscall"
 
 	"netbank/cluster"
-	"netbank/cmd/internal/agent"
 	"netbank/core-adapter/conformance"
 	"netbank/core-adapter/corelink"
 	"netbank/core-adapter/dialect"
 	"netbank/frontend/money"
+	"netbank/internal/agent"
 )
 
 type coreCheck struct {

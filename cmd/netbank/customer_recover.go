@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"net/url"
 
-	"netbank/cmd/internal/cli"
 	"netbank/frontend/ops"
+	"netbank/internal/cli"
 )
 
 // customerArg names a customer by user name or by id.

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"netbank/cluster/journal"
-	"netbank/cmd/internal/archive"
-	"netbank/cmd/internal/cli"
 	"netbank/frontend/ops"
+	"netbank/internal/archive"
+	"netbank/internal/cli"
 )
 
 const (

@@ -16,10 +16,10 @@ import (
 	"syscall"
 	"time"
 
-	"netbank/cmd/internal/agent"
-	"netbank/cmd/internal/cli"
 	"netbank/frontend/ops"
 	"netbank/frontend/record"
+	"netbank/internal/agent"
+	"netbank/internal/cli"
 )
 
 // upload sends the records, and shows what the node tells meanwhile. It may take any time, as long as the node tells

@@ -1,6 +1,6 @@
 package main
 
-import "netbank/cmd/internal/setup"
+import "netbank/internal/setup"
 
 type initCommand struct{ setup.Options }
 

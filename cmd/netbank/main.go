@@ -8,8 +8,8 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"netbank/cmd/internal/agent"
-	"netbank/cmd/internal/cli"
+	"netbank/internal/agent"
+	"netbank/internal/cli"
 )
 
 const description = `A bank's net-banking front end: the login and confirmation pages in front of the core banking system.

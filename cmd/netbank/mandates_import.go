@@ -15,10 +15,10 @@ import (
 	"strings"
 	"time"
 
-	"netbank/cmd/internal/agent"
-	"netbank/cmd/internal/cli"
 	"netbank/frontend/ops"
 	"netbank/frontend/record"
+	"netbank/internal/agent"
+	"netbank/internal/cli"
 )
 
 type mandatesImport struct {

@@ -6,8 +6,8 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"netbank/cmd/internal/agent"
 	"netbank/frontend/web"
+	"netbank/internal/agent"
 )
 
 type messagesCommand struct {

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"netbank/cmd/internal/agent"
 	"netbank/frontend/ops"
+	"netbank/internal/agent"
 )
 
 type nodeCommand struct {

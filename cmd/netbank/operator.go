@@ -19,9 +19,9 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"netbank/cmd/internal/agent"
-	"netbank/cmd/internal/cli"
 	"netbank/frontend/ops"
+	"netbank/internal/agent"
+	"netbank/internal/cli"
 )
 
 // Exit codes of the operator's commands, in addition to those of package bank.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"netbank/cmd/internal/agent"
-	"netbank/cmd/internal/cli"
+	"netbank/internal/agent"
+	"netbank/internal/cli"
 )
 
 const (

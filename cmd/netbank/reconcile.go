@@ -15,11 +15,11 @@ import (
 	"time"
 
 	"netbank/cluster/journal"
-	"netbank/cmd/internal/agent"
-	"netbank/cmd/internal/cli"
 	"netbank/frontend/money"
 	"netbank/frontend/ops"
 	"netbank/frontend/reconcile"
+	"netbank/internal/agent"
+	"netbank/internal/cli"
 )
 
 type reconcileCommand struct {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"netbank/cmd/internal/cli/helppage"
+	"netbank/internal/cli/helppage"
 )
 
 var update = flag.Bool("update", false, "regenerate the pages in docs/reference that are made from the help")

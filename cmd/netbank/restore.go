@@ -16,9 +16,9 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/kek"
 	"netbank/cluster/replica"
-	"netbank/cmd/internal/agent"
-	"netbank/cmd/internal/archive"
-	"netbank/cmd/internal/cli"
+	"netbank/internal/agent"
+	"netbank/internal/archive"
+	"netbank/internal/cli"
 	"netbank/session"
 )
 

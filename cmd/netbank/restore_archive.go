@@ -13,8 +13,8 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/kek"
 	"netbank/cluster/replica"
-	"netbank/cmd/internal/agent"
-	"netbank/cmd/internal/archive"
+	"netbank/internal/agent"
+	"netbank/internal/archive"
 )
 
 // archiveSource says what was read from an archive.

@@ -11,9 +11,9 @@ import (
 
 	"netbank/cluster/journal"
 	"netbank/cluster/replica"
-	"netbank/cmd/internal/archive"
-	"netbank/cmd/internal/feed"
-	"netbank/cmd/internal/notices"
+	"netbank/internal/archive"
+	"netbank/internal/feed"
+	"netbank/internal/notices"
 )
 
 // replayWithEvents replays a plan, and keeps the events for the restored node's feed, so that notices and readers go on.

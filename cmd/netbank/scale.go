@@ -11,8 +11,8 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"netbank/cmd/internal/agent"
 	"netbank/frontend/ops"
+	"netbank/internal/agent"
 )
 
 // scalePollEvery is the time between two polls of the progress of a command.

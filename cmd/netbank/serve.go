@@ -7,9 +7,9 @@ import (
 	"github.com/alecthomas/kong"
 
 	"netbank/cluster/kek"
-	"netbank/cmd/internal/agent"
-	"netbank/cmd/internal/cli"
-	"netbank/cmd/internal/configfile"
+	"netbank/internal/agent"
+	"netbank/internal/cli"
+	"netbank/internal/configfile"
 )
 
 // nodeFlags are the flags of `netbank serve` and `netbank config check`.

@@ -15,8 +15,8 @@ import (
 	"golang.org/x/text/encoding/simplifiedchinese"
 	"golang.org/x/text/encoding/unicode"
 
-	"netbank/cmd/internal/agent"
-	"netbank/cmd/internal/cli"
+	"netbank/internal/agent"
+	"netbank/internal/cli"
 )
 
 const requiredKeys = "kek-file: kek\npartner-cert: p.pem\npartner-key: p-key.pem\npartner-ca: /etc/ca.pem\n"

@@ -13,9 +13,9 @@ import (
 
 	"netbank/cluster/gate"
 	"netbank/cluster/verdict"
-	"netbank/cmd/internal/agent"
-	"netbank/cmd/internal/cli"
 	"netbank/frontend/ops"
+	"netbank/internal/agent"
+	"netbank/internal/cli"
 )
 
 type status struct {

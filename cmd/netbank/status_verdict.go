@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"netbank/cluster/verdict"
-	"netbank/cmd/internal/agent"
 	"netbank/frontend/ops"
+	"netbank/internal/agent"
 )
 
 // checkCodes are the exit codes of `netbank status --check`, as monitoring plugins have them.

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/term"
 
-	"netbank/cmd/internal/agent"
+	"netbank/internal/agent"
 )
 
 // watchEvery is the time between two looks of `netbank status --watch`.

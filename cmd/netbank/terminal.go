@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/term"
 
-	"netbank/cmd/internal/agent"
-	"netbank/cmd/internal/cli"
+	"netbank/internal/agent"
+	"netbank/internal/cli"
 )
 
 // terminal has the input and output of a command.

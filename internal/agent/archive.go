@@ -1,0 +1,165 @@
+package agent
+
+import (
+	"errors"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"netbank/cluster/kek"
+	"netbank/cluster/peer"
+	"netbank/cluster/phrase"
+	"netbank/frontend/ops"
+	"netbank/internal/archive"
+)
+
+const (
+	// ArchiveTimeMin is the least --archive-snapshot-every, --archive-keep and --archive-events-keep.
+	ArchiveTimeMin = time.Second
+	// ArchiveLagMax is the lag of the archive from which the status warns.
+	ArchiveLagMax = 5 * time.Second
+
+	// archiveGroup has the flags that workers do not need.
+	archiveGroup = "Archive:"
+)
+
+// ArchiveFlags are the flags of the archive.
+type ArchiveFlags struct {
+	Archive              string        `help:"Where the leader copies the journal, twice a second: s3://BUCKET/PREFIX, or a directory that all coordinators share and that is not on their own disks. See docs/reference/archive.md. Default: none." path:"local" group:"Archive:"`
+	ArchiveSnapshotEvery time.Duration `help:"Time between two snapshots in the archive. A restore replays the log since the last one." default:"6h" group:"Archive:"`
+	ArchiveKeep          time.Duration `help:"How far 'netbank restore --until' can go back. Older parts are removed." default:"72h" group:"Archive:"`
+	ArchiveEventsKeep    time.Duration `help:"How long the archive keeps events." default:"720h" group:"Archive:"`
+	archive.S3
+}
+
+// locateArchive returns the archive without calling its storage, which may be away; nil: this node has none.
+func (c *Config) locateArchive(key *kek.Key) (*archive.Archive, error) {
+	if c.Archive == "" || c.Role == peer.Worker.String() {
+		return nil, nil
+	}
+	for flag, d := range map[string]time.Duration{
+		"--archive-snapshot-every": c.ArchiveSnapshotEvery, "--archive-keep": c.ArchiveKeep, "--archive-events-keep": c.ArchiveEventsKeep,
+	} {
+		if d < ArchiveTimeMin {
+			return nil, Usage("%s is %v; it must be %v or more", flag, d, ArchiveTimeMin)
+		}
+	}
+	opened, err := archive.Open(c.Archive, c.S3, key)
+	if err == nil && opened.Within(c.DataDir) {
+		err = errors.New("it is in --data-dir, and would be lost with it; name storage that outlives this machine's disks")
+	}
+	return opened, flagError("--archive", err)
+}
+
+func (c *Config) checkArchive() error {
+	_, err := c.locateArchive(nil)
+	return err
+}
+
+// checkArchive looks at a directory. The node itself finds out whether it is shared.
+func (k *checker) checkArchive() {
+	if location := k.config.Archive; location == "" || strings.Contains(location, "://") || k.config.Role == peer.Worker.String() {
+		return
+	} else if _, err := os.Stat(location); err != nil {
+		k.add(SeverityWarning, "--archive: %v; the node starts, and creates it if it can, but it must be storage that all coordinators share", err)
+	}
+}
+
+// openArchive makes a coordinator's writer, if there is an archive.
+func (a *Agent) openArchive() error {
+	c := &a.config
+	opened, err := c.locateArchive(a.key)
+	if opened == nil || err != nil || a.node.Worker() {
+		return err
+	}
+	a.archivePlace = opened.String()
+	a.archive = archive.NewWriter(opened, archive.Config{
+		Node: a.node, Feed: a.feed, DataDir: c.DataDir, Program: c.Version,
+		SnapshotEvery: c.ArchiveSnapshotEvery, Keep: c.ArchiveKeep, KeepEvents: c.ArchiveEventsKeep,
+		SealedUnder: a.sealedUnder, Logger: a.logger,
+	})
+	lag := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "netbank_archive_lag_seconds", Help: "How much a restore from the archive would lack now. 0 unless this node leads.",
+	}, func() float64 { return a.archive.Status().Lag.Seconds() })
+	failing := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "netbank_archive_failing", Help: "1 if this leader cannot write or prune the archive, or if this follower does not see what the leader writes.",
+	}, func() float64 {
+		if a.archive.Status().Err != nil {
+			return 1
+		}
+		return 0
+	})
+	return errors.Join(a.registry.Register(lag), a.registry.Register(failing))
+}
+
+// archiveStatus is ops.Config.ArchiveStatus.
+func (a *Agent) archiveStatus() *ops.ArchiveStatus {
+	if a.archive == nil {
+		return nil
+	}
+	s := a.archive.Status()
+	out := &ops.ArchiveStatus{Location: a.archivePlace, Generation: s.Generation, Reaches: s.Reaches, LagMillis: s.Lag.Milliseconds(), Keys: s.Keys}
+	if s.Err != nil {
+		out.Problem = s.Err.Error()
+	}
+	return out
+}
+
+// archiveWarnings says what is wrong with the archive at this node. The other nodes repeat it.
+func (a *Agent) archiveWarnings() (all []*phrase.Phrase) {
+	if a.archive == nil {
+		return nil
+	}
+	s := a.archive.Status()
+	switch {
+	case s.Err != nil && s.Leading:
+		all = append(all, phrase.New("node.archive.failing", "error", phrase.Quote(s.Err)))
+	case s.Err != nil:
+		all = append(all, phrase.New("node.archive.unseen", "error", phrase.Quote(s.Err)))
+	}
+	switch {
+	case s.Lag <= ArchiveLagMax:
+	case s.Reaches.IsZero():
+		all = append(all, phrase.New("node.archive.nothing"))
+	default:
+		all = append(all, phrase.New("node.archive.behind", "time", s.Reaches))
+	}
+	if lost := without(s.Keys, a.key.IDs()); len(lost) > 0 {
+		all = append(all, phrase.New("node.archive.key-missing", "keys", strings.Join(lost, ", ")))
+	}
+	return all
+}
+
+// archiveAdvice is for this node's own status.
+func (a *Agent) archiveAdvice() []*phrase.Phrase {
+	all := a.archiveWarnings()
+	if a.archive != nil && a.archive.Status().SharesDisk {
+		all = append(all, phrase.New("node.archive.same-disk", "place", a.archivePlace))
+	}
+	return all
+}
+
+// archiveKeepsKeys returns why old key-encryption keys must stay although no secret needs them; nil: they need not.
+func (a *Agent) archiveKeepsKeys() *phrase.Phrase {
+	if a.archive == nil {
+		return nil
+	}
+	s := a.archive.Status()
+	switch old := strings.Join(without(s.Keys, []string{a.key.Seals()}), ", "); {
+	case s.Keys == nil:
+		return phrase.New("node.rekey.archive-unknown")
+	case old == "":
+		return nil
+	case len(s.Ended) > 0:
+		return phrase.New("node.rekey.archive-ended", "key", a.key.Seals(), "keys", old, "folders", strings.Join(s.Ended, ", "))
+	default:
+		return phrase.New("node.rekey.archive", "key", a.key.Seals(), "keys", old)
+	}
+}
+
+func without(all, some []string) []string {
+	return slices.DeleteFunc(slices.Clone(all), func(s string) bool { return slices.Contains(some, s) })
+}

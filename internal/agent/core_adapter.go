@@ -1,0 +1,144 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"netbank/cluster"
+	"netbank/cluster/journal"
+	"netbank/cluster/phrase"
+	coreadapter "netbank/core-adapter"
+	"netbank/core-adapter/corelink"
+	"netbank/core-adapter/guard"
+	"netbank/internal/failover"
+)
+
+// core adapts a coreadapter.Core to the interface of package cluster. Neither package knows the other.
+type core struct{ coreadapter.Core }
+
+// outcomes maps the outcomes of one package to those of the other.
+var outcomes = map[coreadapter.Word]cluster.Word{
+	coreadapter.InDoubt:      cluster.InDoubt,
+	coreadapter.Approved:     cluster.Approved,
+	coreadapter.Declined:     cluster.Declined,
+	coreadapter.NotSent:      cluster.NotSent,
+	coreadapter.Reversed:     cluster.Reversed,
+	coreadapter.Unknown:      cluster.Unknown,
+	coreadapter.Running:      cluster.Running,
+	coreadapter.Inconclusive: cluster.Inconclusive,
+}
+
+func answerOf(a coreadapter.Answer) cluster.Answer {
+	return cluster.Answer{
+		Word: outcomes[a.Word], ResponseCode: a.ResponseCode, CoreCode: a.CoreCode, ApprovalCode: a.ApprovalCode, Elapsed: a.Elapsed, Err: a.Err,
+		HostReference: a.HostReference,
+		// A full connection or an expired grant does not mean that the core is gone.
+		Unreachable: a.Word == coreadapter.NotSent && errors.Is(a.Err, coreadapter.ErrNotConnected),
+		Differs:     errors.Is(a.Err, coreadapter.ErrOtherDebit),
+	}
+}
+
+func referenceOf(r cluster.Reference) coreadapter.Reference {
+	return coreadapter.Reference{PaymentID: r.Payment.String(), Transmission: r.Wire.Transmission, STAN: r.Wire.STAN, RRN: r.Wire.RRN}
+}
+
+func debitOf(d cluster.Debit) coreadapter.Debit {
+	var original coreadapter.Reference
+	if d.Original != (cluster.Reference{}) {
+		original = referenceOf(d.Original)
+	}
+	return coreadapter.Debit{
+		Original:  original,
+		Reference: referenceOf(d.Reference), Account: d.Account, Minor: d.Amount.Minor, Currency: d.Amount.Currency,
+		CreditorAccount: d.CreditorAccount, CreditorName: d.CreditorName, EndToEndID: d.EndToEndID, Remittance: d.Remittance, Differed: d.Differed,
+		Partner: uint32(d.Partner), Channel: d.Kind.String(), Factor: d.Factor,
+	}
+}
+
+// lateOf converts a late answer. A payment ID that does not parse cannot be one of ours.
+func lateOf(l coreadapter.LateAnswer) (cluster.LateAnswer, bool) {
+	id, err := journal.ParsePaymentID(l.PaymentID)
+	if err != nil {
+		return cluster.LateAnswer{}, false
+	}
+	wire := journal.WireIdentity{Transmission: l.Transmission, STAN: l.STAN, RRN: l.RRN}
+	return cluster.LateAnswer{Reference: cluster.Reference{Payment: id, Wire: wire}, Answer: answerOf(l.Answer)}, true
+}
+
+func (c core) Debit(ctx context.Context, d cluster.Debit, sendBefore time.Time) cluster.Answer {
+	return answerOf(c.Core.Debit(ctx, debitOf(d), sendBefore))
+}
+
+func (c core) Refunds() bool {
+	r, ok := c.Core.(coreadapter.Refunder)
+	return ok && r.Refunds()
+}
+
+// Refund is called only after Refunds has returned true.
+func (c core) Refund(ctx context.Context, d cluster.Debit, sendBefore time.Time) cluster.Answer {
+	return answerOf(c.Core.(coreadapter.Refunder).Refund(ctx, debitOf(d), sendBefore))
+}
+
+func (c core) Inquire(ctx context.Context, d cluster.Debit) cluster.Answer {
+	return answerOf(c.Core.Inquire(ctx, debitOf(d)))
+}
+
+func (c core) Reverse(ctx context.Context, d cluster.Debit, repeat bool) cluster.Answer {
+	return answerOf(c.Core.Reverse(ctx, debitOf(d), repeat))
+}
+
+func (c core) Balance(ctx context.Context, account, currency string) (journal.Money, error) {
+	minor, err := c.Core.Balance(ctx, account, currency)
+	var code *corelink.CodeError
+	if errors.As(err, &code) || errors.Is(err, coreadapter.ErrNoBalance) {
+		err = fmt.Errorf("%w: %w", cluster.ErrNoBalance, err)
+	}
+	return journal.Money{Minor: minor, Currency: currency}, err
+}
+
+// coreAdvice tells operators what the guard has found out about the core.
+func (a *Agent) coreAdvice() (all []*phrase.Phrase) {
+	if a.link == nil {
+		return nil
+	}
+	if a.onStandby() {
+		all = append(all, phrase.New("node.core-standby"))
+	}
+	switch cause := a.link.Unreadable(); {
+	case cause == nil || a.link.Suspended(): // then a check says it
+	case errors.Is(cause, guard.ErrUndecided):
+		all = append(all, phrase.New("node.core-undecided", "error", cause))
+	default:
+		all = append(all, phrase.New("node.core-unreadable", "error", cause, "remedy", phrase.New("check.do.dialect")))
+	}
+	if why := a.link.Distrust(); why != "" {
+		all = append(all, phrase.New("node.core-distrusted", "error", phrase.Untranslated(why)))
+	}
+	return all
+}
+
+func (a *Agent) onStandby() bool {
+	both, ok := a.link.Connector.(*failover.Connector)
+	return ok && both.OnStandby()
+}
+
+// watchCore adds the same as metrics.
+func (a *Agent) watchCore() {
+	flag := func(name, help string, set func() bool) {
+		a.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 {
+			if set() {
+				return 1
+			}
+			return 0
+		}))
+	}
+	flag("netbank_core_answers_unreadable",
+		"1 if this node sends no debits, or only one on trial, because the core's answers cannot be read or decide nothing, else 0.",
+		func() bool { return a.link.Unreadable() != nil })
+	flag("netbank_core_standby_used", "1 if this node calls the core at its standby address, else 0.", a.onStandby)
+	flag("netbank_core_inquiries_distrusted", "1 if the core has failed this node's test of its inquiries, else 0.", func() bool { return a.link.Distrust() != "" })
+}

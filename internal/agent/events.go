@@ -1,0 +1,109 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"netbank/cluster/journal"
+	"netbank/cluster/journal/command"
+	"netbank/frontend/ops"
+	"netbank/internal/feed"
+)
+
+// Bounds of the feed of events.
+const (
+	// EventsKeepMin is the least --events-keep.
+	EventsKeepMin = feed.SegmentFor
+	// EventsBytesMin is the least --events-bytes.
+	EventsBytesMin = 4 * feed.SegmentBytes
+	// FailuresWaitingMax is how many wrong passwords and codes may wait at a node to become events. Further ones get none.
+	FailuresWaitingMax = 4096
+	// FailuresEvery is the shortest time between two commits of a node's wrong passwords and codes.
+	FailuresEvery = 100 * time.Millisecond
+
+	// eventReadersShare spaces the pages of all readers of the operator port, so that together they take at most a quarter of
+	// one processor.
+	eventReadersShare = 4
+)
+
+// EventFlags are the flags for the feed of events.
+type EventFlags struct {
+	EventsKeep  time.Duration `help:"How long a coordinator keeps events in its data directory, at least 1h. See docs/reference/events.md." default:"168h" group:"Events:"`
+	EventsBytes int64         `help:"How many bytes these events may take. Beyond it, the oldest are removed early. A debit takes about 200." default:"4294967296" group:"Events:"`
+}
+
+func (c *EventFlags) checkEvents() error {
+	switch {
+	case c.EventsKeep != 0 && c.EventsKeep < EventsKeepMin:
+		return Usage("--events-keep is %v; it must be %v or more", c.EventsKeep, EventsKeepMin)
+	case c.EventsBytes != 0 && c.EventsBytes < EventsBytesMin:
+		return Usage("--events-bytes is %d; it must be %d or more", c.EventsBytes, EventsBytesMin)
+	}
+	return nil
+}
+
+func (c *EventFlags) eventsKept() time.Duration { return cmp.Or(c.EventsKeep, 7*24*time.Hour) }
+
+// newFeed makes a coordinator's feed, which its replica opens and closes.
+func (a *Agent) newFeed() *feed.Feed {
+	c := feed.Config{Keep: a.config.eventsKept(), KeepBytes: cmp.Or(a.config.EventsBytes, 4<<30), Logger: a.logger}
+	if a.member != nil {
+		c.Peers = a.member
+	}
+	return feed.New(c)
+}
+
+// eventPages returns ops.Config.Events.
+func (a *Agent) eventPages() func(context.Context, journal.Cursor) (ops.EventPage, error) {
+	if a.feed == nil {
+		return nil
+	}
+	if a.member != nil {
+		a.member.ServeEvents(a.feed.Serve)
+	}
+	turn := make(chan struct{}, 1)
+	return func(ctx context.Context, after journal.Cursor) (ops.EventPage, error) {
+		began, end := time.Now(), a.feed.End()
+		page, err := a.feed.Read(ctx, after)
+		if gap := (*feed.GapError)(nil); errors.As(err, &gap) {
+			return ops.EventPage{Next: gap.Next, Gap: true, Restored: gap.Restored, Silent: gap.Silent}, nil
+		}
+		out := ops.EventPage{Lines: page.AppendJSON(nil), Next: page.Next, More: page.Next.Compare(end) < 0}
+		if took := time.Since(began); len(out.Lines) > 0 {
+			turn <- struct{}{}
+			// A page that took longer has waited for a disk or another node, and used no processor meanwhile.
+			time.AfterFunc(min(eventReadersShare*took, feed.WriteEvery), func() { <-turn })
+		}
+		return out, err
+	}
+}
+
+// reportFailures returns session.Config.Failed. The failures are committed in the background, so that the time of an answer
+// does not tell whether a customer has the user name.
+func (a *Agent) reportFailures() func(*command.Attempt) {
+	waiting := make(chan *command.Attempt, FailuresWaitingMax)
+	a.background.Go(func() {
+		for range ticks(a.backgroundCtx, FailuresEvery) {
+			failures := make([]*command.Attempt, min(len(waiting), journal.FailuresMax))
+			for i := range failures {
+				failures[i] = <-waiting
+			}
+			if len(failures) == 0 {
+				continue
+			}
+			note := &journal.Command{Body: &command.Command_NoteFailures{NoteFailures: &command.NoteFailures{Failures: failures}}}
+			if _, err := a.node.Submit(note, time.Now().Add(commitTimeout)); err != nil {
+				a.logger.Warn("bank: wrong passwords or codes may be missing from the feed of events, which has only their attempts",
+					"count", len(failures), "error", err)
+			}
+		}
+	})
+	return func(failure *command.Attempt) {
+		select {
+		case waiting <- failure:
+		default:
+		}
+	}
+}

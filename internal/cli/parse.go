@@ -1,0 +1,60 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"reflect"
+
+	"github.com/alecthomas/kong"
+	"github.com/willabides/kongplete"
+
+	"netbank/internal/agent"
+)
+
+// Parser returns the parser of a program's command line.
+func Parser(program any, name, description string, more ...kong.Option) *kong.Kong {
+	options := []kong.Option{
+		kong.Name(name),
+		kong.Vars{"version": versionOf(name)},
+		kong.Description(description), kong.ConfigureHelp(kong.HelpOptions{Compact: true}),
+		kong.NamedMapper("path", kong.MapperFunc(decodePath)),
+	}
+	return kong.Must(program, append(options, more...)...)
+}
+
+// Parse parses a command line. An error names the help of the command that was meant. If a shell asks for
+// completions, Parse prints them and exits.
+func Parse(parser *kong.Kong, args []string) (*kong.Context, error) {
+	if os.Getenv("COMP_LINE") != "" {
+		kongplete.Complete(parser)
+	}
+	ctx, err := parser.Parse(args)
+	if err == nil {
+		return ctx, nil
+	}
+	command := parser.Model.Name
+	if wrong := new(kong.ParseError); errors.As(err, &wrong) && wrong.Context.Selected() != nil {
+		command = wrong.Context.Selected().FullPath()
+	}
+	return nil, &agent.Error{Code: agent.ExitUsage, Err: fmt.Errorf("%w; see `%s --help`", err, command)}
+}
+
+// decodePath reads the name of a file or directory. An empty name, which a shell makes of a variable that is not set, is
+// the same as none. By itself kong would take the working directory.
+func decodePath(ctx *kong.DecodeContext, target reflect.Value) error {
+	var path string
+	if err := ctx.Scan.PopValueInto("file", &path); err != nil {
+		return err
+	}
+	switch {
+	case path == "" && ctx.Value.Required:
+		return errors.New("the name is empty")
+	case path == "":
+		return nil
+	case path != "-":
+		path = kong.ExpandPath(path)
+	}
+	target.SetString(path)
+	return nil
+}

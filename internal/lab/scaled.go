@@ -1,0 +1,128 @@
+package lab
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"netbank/cluster/scaling"
+	"netbank/frontend/ops"
+	"netbank/internal/agent"
+	"netbank/internal/lab/harness"
+)
+
+const (
+	// scaledDir is where the coordinators of a demo cluster keep the state of the workers started by `netbank scale`.
+	scaledDir = "scaled"
+	// livesFile is locked while the demo cluster runs. The workers started by `netbank scale` are not its child
+	// processes; they stop when the lock is gone.
+	livesFile = "lives"
+)
+
+// scaled handles the workers that `netbank scale` adds and removes. Those of --workers belong to the demo itself, as if
+// they had been started by hand.
+type scaled struct {
+	dev   *Dev
+	local *scaling.Local // as the leader has them
+	lives *os.File       // locked
+}
+
+// scaleArgs returns the flags with which a coordinator can start workers.
+func (d *Dev) scaleArgs() []string {
+	args := []string{
+		"--scale", "local", "--scale-dir", d.path(scaledDir), "--scale-port", strconv.Itoa(d.scalePort()), "--while-locked", d.path(livesFile),
+		"--core-seats-reserve", strconv.Itoa(d.CoreSeats * 5 / 4), "--core-seats-emergency", strconv.Itoa(d.CoreSeats * 3 / 2),
+	}
+	if d.ScaleAuto != "" {
+		args = append(args, "--scale-auto", d.ScaleAuto)
+	}
+	if d.CampaignLead != 0 {
+		args = append(args, "--campaign-lead="+d.CampaignLead.String())
+	}
+	if d.behindHAProxy() {
+		args = append(args, "--traffic", "haproxy=unix:"+d.haproxySocket())
+	}
+	return args
+}
+
+// scalePort is the first port for these workers, after all those that --workers may use.
+func (d *Dev) scalePort() int { return d.NodePort + (d.Nodes+workersMax)*NodePorts }
+
+// openScaled stops workers left over from a demo cluster that was killed.
+func (d *Dev) openScaled() (*scaled, error) {
+	s := &scaled{dev: d, local: &scaling.Local{Dir: d.path(scaledDir)}}
+	var err error
+	if s.lives, err = lockLives(d.path(livesFile)); err != nil {
+		return nil, err
+	}
+	if err := s.end(); err != nil {
+		s.lives.Close()
+		return nil, err
+	}
+	return s, nil
+}
+
+// lockLives locks livesFile.
+func lockLives(path string) (*os.File, error) {
+	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
+	if err != nil {
+		return nil, fmt.Errorf("lab: %w", err)
+	}
+	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+		f.Close()
+		return nil, &agent.Error{Code: agent.ExitDirectory, Err: fmt.Errorf("another demo cluster is using this data directory (%s is locked); stop it, or choose another --data-dir", path)}
+	}
+	return f, nil
+}
+
+// WhileLocked calls end once nobody holds the lock on the file any more, which means that the demo cluster is gone.
+func WhileLocked(path string, end func()) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return fmt.Errorf("lab: %w", err)
+	}
+	go func() {
+		defer f.Close()
+		for errors.Is(syscall.Flock(int(f.Fd()), syscall.LOCK_SH), syscall.EINTR) {
+		}
+		end()
+	}()
+	return nil
+}
+
+// now lists the running workers, including those that are stopping. Behind HAProxy it lists none: the leader that has
+// started a worker gives it its own host address and tells HAProxy, and `netbank scale status` shows it.
+func (s *scaled) now(ctx context.Context) (all []*harness.Node, processes []int) {
+	if s.dev.behindHAProxy() {
+		return nil, nil
+	}
+	standing, err := s.local.Status(ctx)
+	if err != nil {
+		return nil, nil
+	}
+	for _, i := range standing.Instances {
+		if slot, err := strconv.Atoi(strings.TrimPrefix(i.Name, "worker-")); err == nil {
+			all, processes = append(all, s.dev.scaledAt(slot)), append(processes, i.Process)
+		}
+	}
+	return all, processes
+}
+
+// scaledAt returns the worker in a place, as its coordinator starts it.
+func (d *Dev) scaledAt(slot int) *harness.Node {
+	addrs := nodeAddrs("127.0.0.1", d.scalePort()+(slot-1)*agent.WorkerPorts)
+	n := harness.NewNode(d.path(scaledDir), fmt.Sprintf("worker-%d", slot), ops.RoleWorker, addrs...)
+	n.Name = fmt.Sprintf("scaled-%d", slot) // the demo's own workers have the other names
+	return n
+}
+
+// end stops all of them.
+func (s *scaled) end() error {
+	ctx, cancel := context.WithTimeout(context.Background(), harness.StopLimit)
+	defer cancel()
+	return s.local.EndAll(ctx)
+}

@@ -1,0 +1,66 @@
+package browser
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"netbank/tests/programs"
+)
+
+// operators lets support block a customer, and a second operator approve a request. It leaves approval off.
+func (c *consoleLab) operators(t *testing.T) {
+	dir := t.TempDir()
+	for name, role := range map[string]string{"ann": "operator", "李娜": "operator", "sue": "support"} {
+		c.netbank(t, "operators", "add", name, "--role", role, "--out", filepath.Join(dir, name), "--reason", "joins", "--yes")
+	}
+	signedIn := func(name, language string) *operator {
+		token, err := os.ReadFile(filepath.Join(dir, name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		personal := *c
+		personal.token = strings.TrimSpace(string(token))
+		return personal.signedIn(t, language)
+	}
+	done := func(o *operator, reason string) {
+		t.Helper()
+		o.fill("#reason", reason)
+		o.click("#confirm button")
+		o.sees("#result.good")
+	}
+	customer := c.Customers[0].Username
+	c.netbank(t, "approvals", "on", "--reason", "two operators", "--yes")
+	for _, step := range []struct{ language, blocked, decision string }{{"en", "sue: stolen", "reject"}, {"zh-CN", "已冻结", "approve"}} {
+		sue := signedIn("sue", step.language)
+		sue.fill("#username", customer)
+		sue.click("#find-customer button")
+		sue.sees("#customer")
+		sue.click(`a[href^="/actions/block"]`)
+		sue.previews()
+		done(sue, "stolen")
+		sue.goTo("/support?username=" + customer)
+		sue.reads(step.blocked)
+		sue.inspect("support-customer")
+		c.netbank(t, "customers", "unblock", customer, "--reason", "found", "--yes")
+
+		if said, err := exec.Command(programs.Bank, "approvals", "off", "--reason", "a <b>quiet</b> week", "--yes",
+			"--operator", c.address, "--operator-token-file", filepath.Join(dir, "ann")).CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, said)
+		}
+		o := signedIn("李娜", step.language)
+		o.goTo("/approvals")
+		o.reads("a <b>quiet</b> week")
+		o.inspect("approvals")
+		o.click(`a[href^="/actions/` + step.decision + `-request"]`)
+		o.sees("#confirm")
+		o.inspect("action-" + step.decision + "-request")
+		done(o, "decided")
+	}
+	said := c.netbank(t, "approvals") + c.netbank(t, "audit")
+	if !strings.Contains(said, "Approval is off.\nNo request waits.") || !strings.Contains(said, "ann, and 李娜") {
+		t.Errorf("the commands say:\n%s", said)
+	}
+}

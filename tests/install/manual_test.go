@@ -1,0 +1,149 @@
+package install
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"netbank/tests/programs"
+)
+
+func TestMain(m *testing.M) { os.Exit(programs.Test(m)) }
+
+const (
+	readme     = "README.md"
+	installing = "docs/install.md"
+	backup     = "docs/backup.md"
+	byHand     = "docs/reference/manual-setup.md"
+	partners   = "docs/partner-guide.md"
+	sandbox    = "docs/sandbox.md"
+)
+
+// step is the examples under a heading of a page, or else a command for what happens around the reader.
+type step struct {
+	page, heading string
+	replace       []string // pairs of texts, where the page says to change a command
+	command       string
+}
+
+func section(page, heading string, replace ...string) step {
+	return step{page: page, heading: heading, replace: replace}
+}
+
+func happens(command string) step { return step{command: command} }
+
+var (
+	// checkout is one whose programs are built.
+	checkout = happens(`ln -s "$source"/{Makefile,LICENSE,deploy,docs} . && ln -s /run/programs bin && make() { command make -o build "$@"; }`)
+	ctrlC    = happens(`for job in $(jobs -p); do kill -- -$job; while kill -0 -- -$job; do sleep 0.1; done; done; wait`)
+
+	// installed is a bank on three machines behind HAProxy, with the simulated core in place of the bank's.
+	installed = []step{
+		happens(`PATH=/run/programs:$PATH; network 10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.4 10.0.0.10`),
+		happens(`openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=core -addext subjectAltName=DNS:core.bank.example \
+			-keyout core-key.pem -out core.pem && echo '{"number":"6222000000000000001","currency":"CNY","balanceMinor":10000}' >accounts`),
+		happens(`netbank-lab core --dir core --addr 10.0.0.100:8583 --cert core.pem --key core-key.pem --accounts accounts &`),
+		section(installing, "2. Write the bank's files"),
+		section(installing, "3. Start the nodes"),
+		section(installing, "4. Make a test payment"),
+	}
+)
+
+var stories = map[string][]step{
+	"the demo": {
+		checkout, section(readme, "Run it"), section(readme, "Add workers"), ctrlC,
+		section(readme, "Wait in line"), ctrlC,
+		section(readme, "Run a cluster"), happens(`bin/netbank-lab node list && bin/netbank-lab pay`),
+	},
+	"a partner": {
+		checkout, section(readme, "Run it"), section(sandbox, "Run the example partner"),
+		section(partners, "Make a first payment"), section(sandbox, "Confirm without a browser"),
+	},
+	"one machine loses its journals": {
+		checkout, section(readme, "Install"), happens(archived), section(backup, "Practise on one machine"),
+	},
+	"every disk is lost": slices.Concat(installed, []step{
+		section(installing, "5. Send alerts to the bank's Alertmanager"),
+		happens(`sed 's/"id":[0-9]*/"id":1001/; s/"test-[a-z0-9]*"/"wang"/' bank/test/customer.ndjson >wang.ndjson`),
+		happens(`netbank customers import wang.ndjson --reason test`),
+		section(installing, "6. Open the bank"), happens(archived),
+		section(backup, "Before anything fails"), section(backup, "Practise a restore"),
+		// The archive is behind: it lacks a payment and a block.
+		happens(`until rm -rf behind && cp -a /run/shared/netbank-archive behind; do :; done`),
+		happens(`netbank-lab pay bank && netbank customers block wang --reason theft --yes && netbank events >events.ndjson`),
+		happens(`wipe 10.0.0.1 && wipe 10.0.0.2 && wipe 10.0.0.3 /var/lib/netbank`),
+		happens(`rm -r /run/shared/netbank-archive && cp -a behind /run/shared/netbank-archive`),
+		section(backup, "1. Stop the old bank"), section(backup, "2. Prepare the first machine"), section(backup, "3. Restore the journal"),
+		section(backup, "4. Start the first node"), section(backup, "5. Add the other coordinators"), section(backup, "6. Repeat what was lost"),
+		// The core's file, which is exported after the gap.
+		happens(`until [[ $(date +%FT%T) > $(netbank hold show | grep -oP -- '--to \K.{19}') ]]; do sleep 0.2; done`),
+		happens(`jq -rs '"reference,amount,currency,state,payment id",
+			(.[] | select(.type == "payment.settled") | "\(.reference),0.01,CNY,debited,\(.payment)")' events.ndjson >core.csv`),
+		section(backup, "7. Reconcile and end the hold"), section(backup, "8. Open the bank again"),
+	}),
+	"the quorum is lost": slices.Concat(installed, []step{
+		happens(`wipe 10.0.0.2 && wipe 10.0.0.3`),
+		section(backup, "The quorum is lost"),
+		section(backup, "1. Stop the old bank", "10.0.0.3", "10.0.0.1"),
+		section(backup, "3. Restore the journal", "/mnt/netbank-archive", "/var/lib/netbank/last.backup"),
+		section(backup, "4. Start the first node"), section(backup, "If the hold does not end"), section(backup, "8. Open the bank again"),
+	}),
+	"the first machine gets another address": slices.Concat(installed, []step{
+		happens(archived), happens(`wipe 10.0.0.1 && wipe 10.0.0.2 && wipe 10.0.0.3 /var/lib/netbank`),
+		section(backup, "1. Stop the old bank"), section(byHand, "Restore at another address"),
+		section(backup, "2. Prepare the first machine", "10.0.0.1", "10.0.0.4"), section(backup, "3. Restore the journal", "10.0.0.1", "10.0.0.4"),
+		section(backup, "4. Start the first node", "10.0.0.1", "10.0.0.4"), section(byHand, "Wait for the new address"),
+		section(backup, "5. Add the other coordinators"),
+		section(backup, "8. Open the bank again", "ssh 10.0.0.10 sudo systemctl start haproxy", "sh bank/deploy.sh haproxy"),
+	}),
+}
+
+// archived waits until the archive has all that has happened.
+const archived = `. bank/operator/env; now=$(date +%FT%T); until [[ $(netbank archive status | grep -oP 'would reach \K.{19}') > $now ]]; do sleep 0.2; done`
+
+func TestManual_CommandsPrintWhatThePagesShow(t *testing.T) {
+	need(t, "haproxy", "promtool", "openssl", "python3")
+	for name, story := range stories {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newReader(t)
+			for _, s := range story {
+				if s.command != "" {
+					r.do(s.command)
+					continue
+				}
+				for _, e := range under(t, s.page, s.heading) {
+					changed := strings.NewReplacer(s.replace...).Replace
+					e.command, e.shown = changed(e.command), strings.Split(changed(strings.Join(e.shown, "\n")), "\n")
+					r.follow(e)
+				}
+			}
+		})
+	}
+}
+
+func under(t *testing.T, page, heading string) []example {
+	t.Helper()
+	found := slices.DeleteFunc(examples(t, page), func(e example) bool { return e.heading != heading })
+	if len(found) == 0 {
+		t.Fatalf("%s has no commands under %q", page, heading)
+	}
+	return found
+}
+
+func TestManual_EveryExampleIsRun(t *testing.T) {
+	run := map[[2]string]bool{{installing, trial}: true} // by TestFromAClone
+	for _, story := range stories {
+		for _, s := range story {
+			run[[2]string{s.page, s.heading}] = true
+		}
+	}
+	for _, page := range []string{readme, installing, backup, byHand, partners, sandbox} {
+		for _, e := range examples(t, page) {
+			if !run[[2]string{page, e.heading}] {
+				t.Errorf("%s, %q: no story runs %s", page, e.heading, e.command)
+			}
+		}
+	}
+}
