@@ -62,7 +62,7 @@ stage = +@TIMEFORMAT='== $1: %0lR, %P%% CPU'; time $(MAKE) --no-print-directory 
 IDLE = nice -n 19
 # $(call compile,FLAGS PACKAGES) compiles tests without linking or running them.
 compile = $(GO) list -export -test -f '{{""}}' $1
-REAL = NETBANK_PROGRAMS=$(CURDIR)/bin $(GOTEST) -count=1
+REAL = NETBANK_PROGRAMS=$(CURDIR)/bin $(GOTEST) -count=1 -tags system,browser,compat,install,benchmarks,strict
 
 .DEFAULT_GOAL := help
 .PHONY: $(TESTING) help build install dist run rush test-long needs

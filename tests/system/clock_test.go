@@ -1,3 +1,5 @@
+//go:build system && strict
+
 package system
 
 import (

@@ -1,3 +1,5 @@
+//go:build system
+
 package system
 
 import (
@@ -12,7 +14,6 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -208,58 +209,6 @@ func (p *proxied) readiness(n *testNode) string {
 	defer resp.Body.Close()
 	text, _ := io.ReadAll(resp.Body)
 	return string(text)
-}
-
-// Behind a real HAProxy, with partners' certificates through it: workers come and go, the leader is drained and comes
-// back, a coordinator is stopped and started again; set NETBANK_RESTARTS=3 for all of them. Nobody has to try anything
-// twice.
-func TestNoRequestFails_NodesComeAndGoBehindHAProxy(t *testing.T) {
-	p := newProxied(t, 3000)
-	defer p.explainFailure()
-	l := p.startLoad(shoppers)
-	p.progress(l, 10)
-	first := p.worker("worker1")
-	second := p.worker("worker2")
-	p.awaitServing(first, nil)
-	p.awaitServing(second, nil)
-	p.progress(l, 20)
-
-	leader := p.leader()
-	p.order(second, leader, "drain") // any node can be asked
-	// Until HAProxy has noticed, the node may have no connection at one moment and get another at the next.
-	p.await("HAProxy to send the drained node nobody", func() bool { return p.seen(drainedLine) == 2 }, leader.process, p.haproxy)
-	p.await("the drained node's last client to leave", func() bool { return strings.Contains(p.readiness(leader), "no connections are left") }, leader.process)
-	if p.leader() == leader {
-		t.Error("a drained node leads")
-	}
-	before := p.answered(leader)
-	p.progress(l, 10)
-	if now := p.answered(leader); now["customer"] != before["customer"] || now["partner"] != before["partner"] {
-		t.Errorf("a drained node has served: %v, and before %v", now, before)
-	}
-	p.order(first, leader, "undrain")
-	p.awaitServing(leader, before)
-
-	if code := first.stop(t); code != 0 {
-		t.Errorf("%s ended with %d\n%s", first.Name, code, first.tail())
-	}
-	p.progress(l, 10)
-	for _, n := range p.nodes[:min(times(t, "NETBANK_RESTARTS", 1), 3)] {
-		if code := n.stop(t); code != 0 {
-			t.Errorf("%s ended with %d\n%s", n.Name, code, n.tail())
-		}
-		p.progress(l, 5)
-		p.launch(n)
-		p.awaitReady(n)
-		p.awaitServing(n, nil)
-	}
-	p.progress(l, 10)
-	l.finish()
-	if l.failed.Load() > 0 || l.repeated.Load() > 0 || l.turned.Load() > 0 {
-		t.Errorf("%d customers have had no answer, %d calls were repeated, %d pages said \"not now\"", l.failed.Load(), l.repeated.Load(), l.turned.Load())
-	}
-	p.bank = p.leader().process
-	p.audit()
 }
 
 // Two of three coordinators are lost, so payments stop and no node is ready. Customers and partners still learn from

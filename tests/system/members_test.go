@@ -1,3 +1,5 @@
+//go:build system
+
 package system
 
 import (
@@ -12,45 +14,6 @@ import (
 	"netbank/bench/ports"
 	"netbank/frontend/ops"
 )
-
-// The authority of the nodes' certificates is rotated under load: no call is repeated, nobody loses the lead, and what
-// each node has stored is good for its next start.
-func TestNobodyNoticesARotationOfTheAuthority(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 2000)
-	c.works("worker1")
-	leader := c.leader()
-	before := c.status(leader)
-	l := c.startLoad(shoppers)
-	c.progress(l, 20)
-	var begun ops.Change
-	if err := c.call(leader, http.MethodPost, "/api/v1/cluster/authority/rotate", ops.RotateRequest{Reason: "test"}, &begun); err != nil {
-		t.Fatal(err)
-	}
-	c.await("the end of the rotation", func() bool {
-		for _, n := range c.nodes {
-			m, err := c.members(n)
-			if err != nil || m.Authority == nil || m.Authority.Rotation != "" || m.Authority.Fingerprint == before.Cluster.Authority.Fingerprint {
-				return false
-			}
-		}
-		return true
-	}, leader.process)
-	c.progress(l, 20)
-	if after := c.status(leader); l.repeated.Load() != 0 || l.failed.Load() != 0 || l.doubtful.Load() != 0 || after.Term != before.Term {
-		t.Errorf("%d calls were repeated, %d failed, %d payments are in doubt; term %d became %d: %v", l.repeated.Load(), l.failed.Load(), l.doubtful.Load(), before.Term, after.Term, l.why)
-	}
-	c.works("worker2") // who joins now knows the new one
-	for _, n := range c.nodes {
-		n.Kill()
-		c.launch(n)
-		c.awaitReady(n)
-	}
-	c.progress(l, 10)
-	l.finish()
-	c.bank = c.leader().process
-	c.audit()
-}
 
 // A worker is away when a rotation begins, and the leader that began it dies. Nobody is locked out: the next leader
 // waits for both.

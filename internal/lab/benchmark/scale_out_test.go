@@ -1,0 +1,35 @@
+//go:build benchmarks && strict
+
+package benchmark
+
+import (
+	"os"
+	"os/exec"
+	"testing"
+)
+
+// An operator asks for more workers under load, behind a real HAProxy, and for fewer. (The name is short because the
+// socket's path has it.) What is looked at is what was counted, never how fast it was.
+func TestScaleOutBehindHAProxy(t *testing.T) {
+	if _, err := os.Stat("/usr/sbin/haproxy"); err != nil {
+		if _, err := exec.LookPath("haproxy"); err != nil {
+			if os.Getenv("CI") == "true" {
+				t.Fatal("haproxy is not installed, and in CI a real one must carry the load; .ci/needs installs it")
+			}
+			t.Skip("haproxy is not installed; .ci/needs installs it")
+		}
+	}
+	// The load lasts as long as the commands may take together, of which --settle is a part: on a busy machine each
+	// takes seconds.
+	r := measured(t, "scale-out", "--workers", "1", "--workers-after", "2", "--seconds", "0.5", "--settle", "4", "--rate", "20", "--customers", "1500", "--connections", "256", "--balancer", "haproxy")
+	p := r.Phase("scale-out")
+	if p == nil || p.Completed == 0 || p.Failed > 0 || p.Abandoned > 0 {
+		t.Errorf("%+v", p)
+	}
+	if len(r.Scalings) != 2 || r.Scalings[0].Most != 2 || len(r.Scalings[0].Nodes) != 1 || r.Scalings[0].Nodes[0].PaidMs <= 0 {
+		t.Errorf("%+v", r.Scalings)
+	}
+	if a := r.Audit; a == nil || a.Settled == 0 || a.Debited != a.Settled || a.FindingsCount != 0 {
+		t.Errorf("audit %+v", a)
+	}
+}
