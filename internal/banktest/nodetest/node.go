@@ -5,9 +5,10 @@
 package nodetest
 
 import (
+	"context"
 	"crypto/rand"
-	"encoding/binary"
 	"log/slog"
+	"net"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -18,51 +19,85 @@ import (
 	"netbank/cluster/replica"
 )
 
-// Node is a cluster of one node, which leads.
+// Node is the only coordinator of a cluster, or a worker that follows it.
 type Node struct {
 	*cluster.Node
 	Core *Core
 
 	t        testing.TB
-	skipped  atomic.Int64  // nanoseconds by which Skip has put the node's clocks forward
+	config   cluster.Config
+	skipped  *atomic.Int64 // nanoseconds by which Skip has put the cluster's clocks forward
 	payments atomic.Uint64 // counts the IDs, to keep those of one millisecond in order
 }
 
-// Open opens a node with an empty journal and 8 seats, and closes it when the test ends. The options may change its configuration.
+// Open opens a node with an empty journal and 8 seats, waits until it leads, and closes it when the test ends. The options may
+// change its configuration.
 func Open(t testing.TB, options ...func(*cluster.Config)) *Node {
 	t.Helper()
-	n := &Node{Core: new(Core), t: t}
+	n := &Node{Core: new(Core), t: t, skipped: new(atomic.Int64)}
 	skipped := func() time.Duration { return time.Duration(n.skipped.Load()) }
-	config := cluster.Config{
+	n.config = cluster.Config{
 		Replica: replica.Config{Dir: t.TempDir(), Node: 1, OnFatal: func(err error) { panic(err) }},
 		Core:    n.Core, Gate: gate.Config{Limit: 8}, Logger: slog.New(slog.DiscardHandler),
 		Suspended: skipped, Wall: func() time.Time { return time.Now().Add(skipped()) },
 	}
+	n.start(cluster.Open, options)
+	return n
+}
+
+// Restart closes the coordinator, and opens its data directory again. It replaces the embedded node.
+func (n *Node) Restart(options ...func(*cluster.Config)) {
+	n.t.Helper()
+	if err := n.Close(); err != nil {
+		n.t.Fatal(err)
+	}
+	n.start(cluster.Open, options)
+}
+
+// OpenWorker opens the coordinator's one worker, with the same core, clocks and configuration, and connects it in memory.
+func (n *Node) OpenWorker(options ...func(*cluster.Config)) *Node {
+	n.t.Helper()
+	w := &Node{Core: n.Core, t: n.t, config: n.config, skipped: n.skipped}
+	w.config.Replica, w.config.Registerer = replica.Config{Node: 2}, nil
+	w.config.Coordinators = func() []journal.NodeID { return []journal.NodeID{1} }
+	w.config.Dial = func(context.Context, journal.NodeID) (net.Conn, error) {
+		near, far := net.Pipe()
+		go n.Serve(far, 2)
+		return near, nil
+	}
+	w.start(cluster.NewWorker, options)
+	return w
+}
+
+func (n *Node) start(open func(cluster.Config) (*cluster.Node, error), options []func(*cluster.Config)) {
+	n.t.Helper()
 	for _, option := range options {
-		option(&config)
+		option(&n.config)
 	}
-	var err error
-	if n.Node, err = cluster.Open(config); err != nil {
-		t.Fatal(err)
+	node, err := open(n.config)
+	if err != nil {
+		n.t.Fatal(err)
 	}
-	t.Cleanup(func() {
-		if err := n.Close(); err != nil {
-			t.Error(err)
+	n.Node = node
+	n.t.Cleanup(func() {
+		if err := node.Close(); err != nil {
+			n.t.Error(err)
 		}
 	})
-	for began := time.Now(); !n.Leading(); time.Sleep(time.Millisecond) {
-		if time.Since(began) > time.Minute {
-			t.Fatal("the node does not lead after a minute")
+	for began := time.Now(); time.Since(began) < time.Minute; {
+		time.Sleep(time.Millisecond) // before the first look too, so that every run begins at the same virtual time
+		if refusal, _ := n.Refused(gate.SignIn); n.Leading() || n.Joined() && n.Led() && refusal.Reason != gate.NoLeader {
+			return
 		}
 	}
-	return n
+	n.t.Fatal("the node has no leader after a minute")
 }
 
 // Must submits a command, and fails the test unless it is done.
 func (n *Node) Must(cmd *journal.Command) journal.Result {
-	n.t.Helper()
 	result, err := n.Submit(cmd, time.Now().Add(cluster.WaitMax))
 	if err != nil || result.Verdict != journal.Done {
+		n.t.Helper() // only now: a testing.F forbids it while its target runs
 		n.t.Fatalf("%T: verdict %v, error %v", cmd.Body, result.Verdict, err)
 	}
 	return result
@@ -77,9 +112,8 @@ func (n *Node) Skip(d time.Duration) {
 }
 
 // NewPaymentID returns a UUID of version 7 with the journal's time. Package uuid would not go back from real to virtual time.
-func (n *Node) NewPaymentID() (id journal.PaymentID) {
-	binary.BigEndian.PutUint64(id[:8], uint64(n.Now())<<16|0x7000|n.payments.Add(1)&0xfff)
-	rand.Read(id[8:])
-	id[8] = 0x80 | id[8]&0x3f
-	return id
+func (n *Node) NewPaymentID() journal.PaymentID {
+	var key journal.Key16
+	rand.Read(key[:])
+	return journal.NewPaymentID(n.Now(), key, uint16(n.payments.Add(1)))
 }
