@@ -2,30 +2,32 @@ package customer
 
 import (
 	"bytes"
+	"context"
 	"encoding/base32"
-	"encoding/binary"
 	"html"
 	"log/slog"
 	"net/url"
 	"regexp"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/google/uuid"
 	"github.com/pquerna/otp/totp"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/valyala/fasthttp"
 
 	"netbank/cluster"
-	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 	"netbank/cluster/kek"
+	"netbank/cluster/replica"
 	"netbank/frontend/edge"
+	"netbank/internal/banktest/nodetest"
 	"netbank/session"
 )
 
@@ -41,297 +43,6 @@ const (
 
 var seed = []byte("12345678901234567890") // the secret in the examples of RFC 6238
 
-// fakeBank is a node without Raft: a real journal behind a lock, and a core that does what the test says. Its clock can be
-// put forward.
-type fakeBank struct {
-	passkeys bool // a closed line lets passkeys in
-	old      bool // some coordinators are not upgraded
-
-	mu       sync.RWMutex
-	machine  *journal.Machine
-	kek      *kek.Key
-	skip     time.Duration
-	excused  time.Duration                                                 // how far the time of day is from the journal's
-	before   func(cmd *journal.Command) error                              // may fail a submitted command
-	core     func(journal.PaymentID)                                       // decides what happens to a granted payment; nil settles it
-	answers  func(cluster.Confirmation) (cluster.Confirmed, error, bool)   // may answer instead of the gate
-	twins    []journal.PaymentID                                           // further payments that every reference leads to
-	blind    error                                                         // error of all lookups of payments
-	lies     func(journal.Payment) journal.Payment                         // changes what Payment returns
-	news     func(above uint32)                                            // makes the change that Await waits for
-	balance  func(account string) (journal.Money, *cluster.Refusal, error) // nil returns a thousand
-	refuse   func(gate.Class)                                              // called when a refusal is looked up
-	refusals [gate.Classes]cluster.Refusal
-	confirms []cluster.Confirmation
-
-	alone      error                  // of all questions about sessions, as at a worker that has lost its connection
-	leaderless bool                   // nobody knows what other nodes do
-	behind     bool                   // lies is what this node's copy of the journal shows until it has caught up
-	follows    bool                   // this node is not the leader
-	applied    func([]journal.Change) // called after each command
-	confirming bool
-	pace       gate.Pace // of the waiting room
-	outdated   bool      // this node does not know yet that the waiting room is open
-	flows      atomic.Int64
-	looked     []pollRecord
-	held       bool // there is no room for customers who have been called
-}
-
-// pollRecord is a customer's look at a place in line.
-type pollRecord struct {
-	id    journal.PaymentID
-	place journal.Millis
-	again time.Duration
-}
-
-func newBank(t testing.TB) *fakeBank {
-	t.Helper()
-	key, err := kek.New(slices.Repeat([]byte{9}, kek.Size))
-	if err != nil {
-		t.Fatal(err)
-	}
-	b := &fakeBank{machine: journal.New(journal.NewMemoryStore(), journal.DefaultLimits()), kek: key}
-	b.must(t, &journal.Command{Body: &command.Command_PutKey{PutKey: &command.PutKey{
-		Id: 1, Sealed: key.Seal(session.RootKeyPurpose, slices.Repeat([]byte{1, 2, 3, 4}, session.RootKeySize/4)),
-	}}})
-	b.must(t, &journal.Command{Body: &command.Command_KeepKey{KeepKey: &command.KeepKey{}}})
-	b.must(t, &journal.Command{Body: &command.Command_PutPartner{PutPartner: &command.PutPartner{
-		Id: 1, Name: "Shop", Fingerprints: [][]byte{make([]byte, 32)}, RedirectUris: []string{"https://shop.example/"}, CreatesPerSecond: 1e6, PollsPerSecond: 1e6,
-	}}})
-	b.put(t, anna, "anna", account, second)
-	b.put(t, bert, "bert", "6222020000009999")
-	return b
-}
-
-func (b *fakeBank) put(t testing.TB, id journal.CustomerID, username string, accounts ...string) {
-	t.Helper()
-	phc, err := session.HashPassword(password, session.Cheap)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c := &command.PutCustomer{
-		Id: uint64(id), Username: username, Name: strings.ToUpper(username), ReservedMessage: "blue heron", Tier: 2, Locale: "en",
-		PasswordSealed: b.kek.Seal(session.PasswordPurpose(id), []byte(phc)), TotpSealed: b.kek.Seal(session.TOTPPurpose(id), seed),
-	}
-	for _, number := range accounts {
-		c.Accounts = append(c.Accounts, &command.Account{Number: number, Currency: "CNY", Label: "Everyday"})
-	}
-	b.must(t, &journal.Command{Body: &command.Command_PutCustomer{PutCustomer: c}})
-}
-
-func (b *fakeBank) must(t testing.TB, cmd *journal.Command) journal.Result {
-	t.Helper()
-	res, err := b.apply(cmd)
-	if err != nil || res.Verdict != journal.Done {
-		t.Fatalf("%T: %v %v", cmd.Body, res.Verdict, err)
-	}
-	return res
-}
-
-func (b *fakeBank) apply(cmd *journal.Command) (journal.Result, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if len(cmd.Id) == 0 {
-		id := uuid.New()
-		cmd.Id = id[:]
-	}
-	results, changes, err := b.machine.Apply(1, &journal.Batch{Version: journal.VersionOf(cmd), Term: 1, StampMs: int64(b.now()), Commands: []*journal.Command{cmd}}, nil, nil)
-	if err != nil {
-		return journal.Result{}, err
-	}
-	if b.applied != nil {
-		b.applied(changes)
-	}
-	return results[0], nil
-}
-
-func (b *fakeBank) Submit(cmd *journal.Command, _ time.Time) (journal.Result, error) {
-	if b.before != nil {
-		if err := b.before(cmd); err != nil {
-			return journal.Result{}, err
-		}
-	}
-	if b.held && cmd.GetEnter() != nil {
-		return journal.Result{Verdict: journal.NotAllowed}, nil
-	}
-	if a, f := cmd.GetAttempt(), cmd.GetFactorPassed(); a != nil { // as a node does
-		a.Node, a.Incarnation = 1, 1
-	} else if f != nil {
-		f.Node, f.Incarnation = 1, 1
-	}
-	if b.old && journal.KindSince(cmd) >= journal.VersionSecurity {
-		return journal.Result{Verdict: journal.NotUpgraded}, nil
-	}
-	if in := cmd.GetSignInByPasskey(); in != nil {
-		if in.Node, in.Incarnation = 1, 1; b.old {
-			return journal.Result{Verdict: journal.NotUpgraded}, nil
-		}
-	}
-	return b.apply(cmd)
-}
-
-// Confirm does what a node with a free seat does: authorise, send, settle.
-func (b *fakeBank) Confirm(x cluster.Confirmation) (cluster.Confirmed, error) {
-	b.mu.Lock()
-	b.confirms = append(b.confirms, x)
-	b.mu.Unlock()
-	if b.answers != nil {
-		if done, err, over := b.answers(x); over {
-			return done, err
-		}
-	}
-	res, err := b.authorise(x)
-	if err != nil {
-		return cluster.Confirmed{}, err
-	}
-	if res.Verdict == journal.Done {
-		if b.core != nil {
-			b.core(x.Payment)
-		} else {
-			b.settle(x.Payment, command.Outcome_OUTCOME_APPROVED, "00")
-		}
-	}
-	p, _, _ := b.Payment(x.Payment)
-	return cluster.Confirmed{Verdict: res.Verdict, Payment: p, Access: res.Access}, nil
-}
-
-func (b *fakeBank) authorise(x cluster.Confirmation) (journal.Result, error) {
-	return b.apply(&journal.Command{Body: &command.Command_Authorise{Authorise: &command.Authorise{
-		PaymentId: x.Payment[:], Node: 1, Incarnation: 1, Customer: uint64(x.Customer), SessionEpoch: uint64(x.SessionEpoch), SessionExpiresMs: int64(x.SessionExpires),
-		AmountMinor: x.Amount.Minor, Currency: x.Amount.Currency, CreditorAccount: x.CreditorAccount, CreditorName: x.CreditorName, DebtorAccount: x.DebtorAccount,
-		Factor: x.Proof.Factor, FactorStep: x.Proof.Step, Credential: x.Proof.Credential, SignCount: x.Proof.SignCount, KnownDevice: x.KnownDevice,
-		Synced:       x.Proof.Synced,
-		TotpMaxMinor: x.TOTPMax,
-	}}})
-}
-
-func (b *fakeBank) settle(id journal.PaymentID, outcome command.Outcome, code string) {
-	s := &command.Settle{PaymentId: id[:], Outcome: outcome, Source: command.Source_SOURCE_EXECUTOR, ResponseCode: code}
-	if outcome == command.Outcome_OUTCOME_APPROVED {
-		s.ApprovalCode = "A1B2C3"
-	}
-	if _, err := b.apply(&journal.Command{Body: &command.Command_Settle{Settle: s}}); err != nil {
-		panic(err)
-	}
-}
-
-func (b *fakeBank) expire(t testing.TB, id journal.PaymentID) {
-	t.Helper()
-	b.must(t, &journal.Command{Body: &command.Command_Expire{Expire: &command.Expire{PaymentIds: [][]byte{id[:]}}}})
-}
-
-func (b *fakeBank) Balance(_ gate.Class, account, currency string, _ time.Duration) (journal.Money, *cluster.Refusal, error) {
-	if b.balance != nil {
-		return b.balance(account)
-	}
-	return journal.Money{Minor: 100_000, Currency: currency}, nil, nil
-}
-
-func (b *fakeBank) Payment(id journal.PaymentID) (journal.Payment, bool, error) {
-	b.mu.RLock()
-	defer b.mu.RUnlock()
-	p, ok := b.machine.Payment(id)
-	if ok && b.lies != nil {
-		p = b.lies(p)
-	}
-	return p, ok && b.blind != cluster.ErrUnavailable, b.blind
-}
-
-func (b *fakeBank) PaymentsOf(customer journal.CustomerID, before journal.PaymentID) ([]journal.Payment, error) {
-	b.mu.RLock()
-	defer b.mu.RUnlock()
-	if b.blind == cluster.ErrUnavailable {
-		return nil, b.blind
-	}
-	return b.machine.PaymentsOf(nil, customer, before, cluster.HistoryMax), b.blind
-}
-
-// Await never waits. The test says what happens in the meantime.
-func (b *fakeBank) Await(id journal.PaymentID, above uint32, _ time.Time) (journal.Payment, bool, error) {
-	if b.news != nil {
-		b.news(above)
-	}
-	return b.Payment(id)
-}
-
-func (b *fakeBank) Confirming(journal.PaymentID) bool { return b.confirming }
-
-// Unconfirmed works as at a node that is not the pages' own: it needs a leader, and false is the answer while an attempt at a
-// code is open.
-func (b *fakeBank) Unconfirmed(id journal.PaymentID, customer journal.CustomerID) bool {
-	caughtUp := b.CatchUp(0)
-	a, _, _ := b.Access(customer)
-	p, ok, err := b.Payment(id)
-	return caughtUp && a.Lanes[journal.LaneOneTimeCode].Failures == 0 && p.Executor == journal.Executor{} && ok && err == nil && p.State == journal.StateReceived
-}
-
-func (b *fakeBank) LockedOut(id journal.PartnerID) bool {
-	b.mu.RLock()
-	defer b.mu.RUnlock()
-	return b.machine.LockedOut(id)
-}
-
-func (b *fakeBank) Refused(c gate.Class) (cluster.Refusal, bool) {
-	if b.refuse != nil {
-		b.refuse(c)
-	}
-	return b.refusals[c], b.refusals[c].Reason != gate.Admitted
-}
-
-func (b *fakeBank) Customer(username string) (journal.Customer, bool, error) {
-	b.mu.RLock()
-	defer b.mu.RUnlock()
-	found, ok := b.machine.Customer(username)
-	return found, ok, nil
-}
-
-func (b *fakeBank) CustomerByID(id journal.CustomerID) (journal.Customer, bool, error) {
-	b.mu.RLock()
-	defer b.mu.RUnlock()
-	found, ok := b.machine.CustomerByID(id)
-	return found, ok, nil
-}
-
-func (b *fakeBank) Access(id journal.CustomerID) (journal.Access, bool, error) {
-	b.mu.RLock()
-	defer b.mu.RUnlock()
-	if b.alone != nil {
-		return journal.Access{}, false, b.alone
-	}
-	found, ok := b.machine.Access(id)
-	return found, ok, nil
-}
-
-func (b *fakeBank) CatchUp(time.Duration) bool {
-	if b.behind && !b.leaderless {
-		b.behind, b.lies = false, nil
-	}
-	return !b.leaderless
-}
-
-func (b *fakeBank) Keys() []journal.Key {
-	b.mu.RLock()
-	defer b.mu.RUnlock()
-	return b.machine.Keys()
-}
-
-func (b *fakeBank) Now() journal.Millis {
-	b.mu.RLock()
-	defer b.mu.RUnlock()
-	return b.now()
-}
-
-func (b *fakeBank) TimeOf(at journal.Millis) time.Time { return at.Time().Add(b.excused) }
-
-func (b *fakeBank) now() journal.Millis { return journal.Millis(time.Now().Add(b.skip).UnixMilli()) }
-
-// pass puts the clock forward.
-func (b *fakeBank) pass(d time.Duration) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.skip += d
-}
-
 // known is a list of leaked passwords with one entry.
 type known [1]string
 
@@ -340,7 +51,10 @@ func (k known) Listed(password string) (bool, error) { return password == k[0], 
 // fixture is a bank with its pages.
 type fixture struct {
 	t           testing.TB
-	bank        *fakeBank
+	bank        *faultyNode
+	kek         *kek.Key
+	phone       *fakeMessenger           // set by addFactors
+	notified    atomic.Pointer[Notifier] // is told what the node applies
 	pages       *Pages
 	sessions    *session.Store
 	handler     fasthttp.RequestHandler
@@ -366,29 +80,110 @@ func (h *fixture) refused(code string) (n float64) {
 	return n
 }
 
-func newFixture(t testing.TB) *fixture { return newFixtureAt(t, "https://pay.bank.example") }
-
-func newFixtureAt(t testing.TB, public string) *fixture {
-	t.Helper()
-	return newFixtureOver(t, newBank(t), public)
+func TestMain(m *testing.M) {
+	_ = new(fasthttp.ResponseHeader).String() // starts fasthttp's clock, which never ends and so must not run in virtual time
+	debug.SetGCPercent(400)                   // hundreds of nodes come and go on a small heap
+	m.Run()
 }
 
-// newFixtureOver returns another node that uses the same journal.
-func newFixtureOver(t testing.TB, b *fakeBank, public string) *fixture {
+// scenario is the body of a test. v is a new browser.
+type scenario func(t *testing.T, h *fixture, v *browser)
+
+// parallel has the tests that have called t.Parallel, which allows one call. Some open several banks.
+var parallel sync.Map
+
+// withBank runs a test in virtual time, with a bank of its own. Such tests run in parallel, because a node mostly waits for its disk.
+func withBank(t *testing.T, test scenario, options ...func(*cluster.Config)) {
 	t.Helper()
-	h := &fixture{t: t, bank: b, logs: &bytes.Buffer{}, metrics: prometheus.NewRegistry()}
+	if _, called := parallel.LoadOrStore(t, true); !called {
+		t.Parallel()
+	}
+	synctest.Test(t, func(t *testing.T) {
+		h := newFixture(t, options...)
+		test(t, h, h.browser())
+	})
+}
+
+// newFixture opens a node with a partner and the customers anna and bert. It waits a minute for a silent core.
+func newFixture(t testing.TB, options ...func(*cluster.Config)) *fixture {
+	t.Helper()
+	key, err := kek.New(slices.Repeat([]byte{9}, kek.Size))
+	if err != nil {
+		t.Fatal(err)
+	}
+	h := &fixture{t: t, kek: key}
+	h.bank = &faultyNode{Node: nodetest.Open(t, slices.Insert(options, 0, func(c *cluster.Config) {
+		c.CacheEntries, c.CoreLimit = 100, time.Minute
+		c.Replica.OnApplied = func(a replica.Applied) {
+			if n := h.notified.Load(); n != nil {
+				n.Applied(a.Changes)
+			}
+		}
+	})...)}
+	h.putKey(1)
+	h.bank.Must(&journal.Command{Body: &command.Command_KeepKey{KeepKey: &command.KeepKey{}}})
+	h.putPartner("Shop")
+	h.put(anna, "anna", account, second)
+	h.put(bert, "bert", "6222020000009999")
+	return h.serve("https://pay.bank.example")
+}
+
+func (h *fixture) putKey(id byte) {
+	sealed := h.kek.Seal(session.RootKeyPurpose, slices.Repeat([]byte{id}, session.RootKeySize))
+	h.bank.Must(&journal.Command{Body: &command.Command_PutKey{PutKey: &command.PutKey{Id: uint32(id), Sealed: sealed}}})
+}
+
+func (h *fixture) putPartner(name string, debitMax ...*command.Money) {
+	h.bank.Must(&journal.Command{Body: &command.Command_PutPartner{PutPartner: &command.PutPartner{
+		Id: 1, Name: name, Fingerprints: [][]byte{make([]byte, 32)}, RedirectUris: []string{"https://shop.example/"}, DebitMax: debitMax,
+	}}})
+}
+
+func (h *fixture) put(id journal.CustomerID, username string, accounts ...string) {
+	h.t.Helper()
+	c := &command.PutCustomer{
+		Id: uint64(id), Username: username, Name: strings.ToUpper(username), ReservedMessage: "blue heron", Tier: 2, Locale: "en",
+		PasswordSealed: h.sealed(id, password), TotpSealed: h.kek.Seal(session.TOTPPurpose(id), seed),
+	}
+	for _, number := range accounts {
+		c.Accounts = append(c.Accounts, &command.Account{Number: number, Currency: "CNY", Label: "Everyday"})
+	}
+	h.bank.Must(&journal.Command{Body: &command.Command_PutCustomer{PutCustomer: c}})
+}
+
+// sealed returns a customer's password as the journal keeps it.
+func (h *fixture) sealed(id journal.CustomerID, password string) []byte {
+	phc, err := session.HashPassword(password, session.Cheap)
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	return h.kek.Seal(session.PasswordPurpose(id), []byte(phc))
+}
+
+// another returns pages and sessions with a memory of their own, like those of another node, over the same journal.
+func (h *fixture) another() *fixture {
+	return (&fixture{t: h.t, bank: h.bank, kek: h.kek}).serve(h.pages.PublicURL)
+}
+
+// serve gives the fixture new sessions and pages at a public address.
+func (h *fixture) serve(public string) *fixture {
+	t := h.t
+	h.logs, h.metrics = &bytes.Buffer{}, prometheus.NewRegistry()
 	var err error
 	h.sessions, err = session.New(session.Config{
 		Logger: slog.New(slog.NewJSONHandler(&h.sessionLogs, nil)),
 
-		Directory: h.bank, Opener: h.bank.kek, Sealer: h.bank.kek, Breached: []session.Breached{known{"trustno1"}}, Listed: []session.Breached{known{"trustno1"}}, Bank: "Example Bank", Params: session.Cheap, AllowCheapHash: true, Registerer: h.metrics, Limits: session.Limits{HashWorkers: 2, HashQueue: 8, CacheEntries: 100},
+		Directory: h.bank, Opener: h.kek, Sealer: h.kek, Breached: []session.Breached{known{"trustno1"}},
+		Listed: []session.Breached{known{"trustno1"}}, Bank: "Example Bank", Params: session.Cheap, AllowCheapHash: true, Registerer: h.metrics,
+		Limits: session.Limits{HashWorkers: 2, HashQueue: 8, CacheEntries: 100},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(h.sessions.Close)
 	h.pages, err = New(Config{
-		Bank: h.bank, Sessions: h.sessions, BankName: "Example Bank", PublicURL: public, Registerer: h.metrics, Logger: slog.New(slog.NewJSONHandler(h.logs, nil)),
+		Bank: h.bank, Sessions: h.sessions, BankName: "Example Bank", PublicURL: public, Registerer: h.metrics,
+		Logger: slog.New(slog.NewJSONHandler(h.logs, nil)),
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -404,10 +199,7 @@ func newFixtureOver(t testing.TB, b *fakeBank, public string) *fixture {
 // pay creates a payment of CNY 128.00 and returns its id and link.
 func (h *fixture) pay(change ...func(*command.CreatePayment)) (journal.PaymentID, string) {
 	h.t.Helper()
-	id := journal.PaymentID(uuid.Must(uuid.NewV7()))
-	if time.Until(id.Made().Time()) > time.Hour { // package uuid does not go back to virtual time
-		copy(id[:6], binary.BigEndian.AppendUint64(nil, uint64(time.Now().UnixMilli()))[2:])
-	}
+	id := h.bank.NewPaymentID()
 	c := &command.CreatePayment{
 		PaymentId: id[:], Partner: 1, IdempotencyKey: id[:], RequestHash: id[:], AmountMinor: 12800, Currency: "CNY", CreditorAccount: "DE89370400440532013000",
 		CreditorName: "Shop 店", EndToEndId: "order-1", Remittance: "reading lamp", RedirectUri: backURI, NokRedirectUri: nokURI,
@@ -416,7 +208,7 @@ func (h *fixture) pay(change ...func(*command.CreatePayment)) (journal.PaymentID
 	for _, f := range change {
 		f(c)
 	}
-	h.bank.must(h.t, &journal.Command{Body: &command.Command_CreatePayment{CreatePayment: c}})
+	h.bank.Must(&journal.Command{Body: &command.Command_CreatePayment{CreatePayment: c}})
 	return id, "/pay/" + id.String() + "?s=" + h.sessions.LinkMAC(id)
 }
 
@@ -425,10 +217,41 @@ func (h *fixture) state(id journal.PaymentID) journal.State {
 	return p.State
 }
 
+// wantState fails the test unless the payment is in this state.
+func (h *fixture) wantState(id journal.PaymentID, want journal.State) {
+	h.t.Helper()
+	if got := h.state(id); got != want {
+		h.t.Fatalf("the payment is %v, want %v", got, want)
+	}
+}
+
+// debits sets how the core answers debits.
+func (h *fixture) debits(reply nodetest.Reply) { h.bank.Core.Set(nodetest.Script{Debit: reply}) }
+
+// doubts is the reply of a core that does not know whether it has moved the money.
+var doubts = nodetest.Answer(cluster.Answer{Word: cluster.InDoubt, Elapsed: time.Millisecond})
+
+// holdDebit makes the core keep a debit until the test calls answer, which returns when the outcome is committed.
+func (h *fixture) holdDebit() (answer func(nodetest.Reply)) {
+	replies := make(chan nodetest.Reply, 1)
+	h.debits(func(ctx context.Context, d cluster.Debit) cluster.Answer {
+		select {
+		case reply := <-replies:
+			return reply(ctx, d)
+		case <-ctx.Done():
+			return nodetest.Silent(ctx, d)
+		}
+	})
+	return func(reply nodetest.Reply) {
+		replies <- reply
+		synctest.Wait()
+	}
+}
+
 // code returns the one-time code that the customer's authenticator shows now, or the given number of steps later.
 func (h *fixture) code(steps int) string {
 	h.t.Helper()
-	at := time.UnixMilli(int64(h.bank.Now())).Add(time.Duration(steps) * session.CodeStep)
+	at := h.bank.RealTime().Add(time.Duration(steps) * session.CodeStep)
 	code, err := totp.GenerateCode(base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(seed), at)
 	if err != nil {
 		h.t.Fatal(err)
@@ -436,14 +259,7 @@ func (h *fixture) code(steps int) string {
 	return code
 }
 
-func (h *fixture) wrongCode() string {
-	for _, code := range []string{"000000", "111111", "222222", "333333"} {
-		if code != h.code(-1) && code != h.code(0) && code != h.code(1) {
-			return code
-		}
-	}
-	panic("three codes cannot be four")
-}
+func (h *fixture) wrongCode() string { return h.wrongCodes(1)[0] }
 
 // browser is a browser: it keeps cookies, sends forms with the headers of a browser, and follows redirects when told
 // to.
@@ -466,9 +282,14 @@ type page struct {
 	header   *fasthttp.ResponseHeader
 }
 
-func (v *browser) send(method, address string, form url.Values) page {
-	v.h.t.Helper()
-	var ctx fasthttp.RequestCtx
+func pageOf(ctx *fasthttp.RequestCtx, address string) page {
+	r := &ctx.Response
+	return page{status: r.StatusCode(), address: address, location: string(r.Header.Peek("Location")), body: string(r.Body()), header: &r.Header}
+}
+
+// request returns a request that can be served repeatedly.
+func (v *browser) request(method, address, form string) *fasthttp.RequestCtx {
+	ctx := new(fasthttp.RequestCtx)
 	ctx.Init(&fasthttp.Request{}, nil, nil)
 	r := &ctx.Request
 	r.Header.SetMethod(method)
@@ -480,15 +301,28 @@ func (v *browser) send(method, address string, form url.Values) page {
 	if method == "POST" {
 		r.Header.Set("Sec-Fetch-Site", "same-origin")
 		r.Header.SetContentType("application/x-www-form-urlencoded")
-		r.SetBodyString(form.Encode())
+		r.SetBodyString(form)
 	}
 	for name, value := range v.header {
 		if r.Header.Set(name, value); value == "" {
 			r.Header.Del(name)
 		}
 	}
-	v.h.handler(&ctx)
-	p := page{status: ctx.Response.StatusCode(), address: address, location: string(ctx.Response.Header.Peek("Location")), body: string(ctx.Response.Body()), header: &ctx.Response.Header}
+	return ctx
+}
+
+// fail returns the page for a request that no handler could answer.
+func (v *browser) fail(method, address string, status int) page {
+	ctx := v.request(method, address, "")
+	v.h.pages.Fail(ctx, status)
+	return pageOf(ctx, address)
+}
+
+func (v *browser) send(method, address string, form url.Values) page {
+	v.h.t.Helper()
+	ctx := v.request(method, address, form.Encode())
+	v.h.handler(ctx)
+	p := pageOf(ctx, address)
 	for key, value := range ctx.Response.Header.Cookies() {
 		k := fasthttp.AcquireCookie()
 		if err := k.ParseBytes(value); err != nil {
@@ -509,8 +343,9 @@ func (v *browser) send(method, address string, form url.Values) page {
 var scriptTag = regexp.MustCompile(`<script nonce="([A-Za-z0-9_-]{22})" src="/static/passkey\.[0-9a-f]+\.js"></script>`)
 
 var (
-	rawKey = regexp.MustCompile(`>\s*[a-z]+(-[a-z]+)+\s*<`)
-	tags   = regexp.MustCompile(`(?s)<[^>]*>`)
+	csrfField = regexp.MustCompile(`name="csrf" value="([^"]+)"`)
+	rawKey    = regexp.MustCompile(`>\s*[a-z]+(-[a-z]+)+\s*<`)
+	tags      = regexp.MustCompile(`(?s)<[^>]*>`)
 )
 
 // headers are those of the OWASP Secure Headers Project, which every answer must have. Clear-Site-Data is missing
@@ -577,7 +412,7 @@ func (v *browser) check(p page) {
 		t.Errorf("%s is a dead end:\n%s", p.address, p.body)
 	}
 	for _, m := range formPattern.FindAllStringSubmatch(p.body, -1) {
-		if len(v.cookies) > 0 && strings.Contains(p.body, "<footer class=\"foot\">\n<form") && !regexp.MustCompile(`name="csrf" value="[^"]+"`).MatchString(m[2]) {
+		if len(v.cookies) > 0 && strings.Contains(p.body, "<footer class=\"foot\">\n<form") && !csrfField.MatchString(m[2]) {
 			t.Errorf("%s has a form without the session's token, for %s", p.address, m[1])
 		}
 	}
@@ -585,7 +420,8 @@ func (v *browser) check(p page) {
 	lost := p.status == fasthttp.StatusTooManyRequests || v.h.bank.LockedOut(1) || strings.Contains(p.body, v.h.pages.site.Text("en", "unseen-title")) ||
 		strings.Contains(p.body, "Have it ready when you ask us") || strings.Contains(p.address, "&scan=") ||
 		strings.Contains(p.body, v.h.pages.site.Text("en", "not-found-title")) || strings.Contains(p.body, v.h.pages.site.Text("zh-CN", "not-found-title"))
-	if strings.HasPrefix(p.address, "/pay/") && !lost && p.status != fasthttp.StatusMethodNotAllowed && !strings.Contains(p.body, `href="https://shop.example/`) {
+	if strings.HasPrefix(p.address, "/pay/") && !lost && p.status != fasthttp.StatusMethodNotAllowed && !strings.Contains(p.body,
+		`href="https://shop.example/`) {
 		t.Errorf("%s has no way back to the merchant:\n%s", p.address, p.body)
 	}
 }
@@ -670,7 +506,7 @@ func (v *browser) choose(confirm page) page {
 // toConfirm opens the confirm page of a customer who is signed in. On a known device, the link itself does not lead there.
 func (v *browser) toConfirm(link string) page {
 	v.h.t.Helper()
-	return v.open(strings.Replace(link, "?", "/confirm?", 1))
+	return v.open(stepOf(link, "confirm"))
 }
 
 // toCode signs in as anna and returns the page of a payment that asks for a code.
@@ -713,41 +549,4 @@ func (h *fixture) says(key string, args ...string) string {
 // unlock returns a command that unlocks anna's factors.
 func unlock() *journal.Command {
 	return &journal.Command{Body: &command.Command_Unlock{Unlock: &command.Unlock{Customer: anna}}}
-}
-
-// answerOf answers confirmations like a node that has settled the payment already, without doing anything.
-func answerOf(b *fakeBank, id journal.PaymentID) func(cluster.Confirmation) (cluster.Confirmed, error, bool) {
-	p, _, _ := b.Payment(id)
-	p.State, p.Customer = journal.StateSettled, anna
-	return func(cluster.Confirmation) (cluster.Confirmed, error, bool) {
-		return cluster.Confirmed{Verdict: journal.Done, Payment: p}, nil, true
-	}
-}
-
-// This bank's waiting room is that of the journal. The test moves it.
-
-func (b *fakeBank) Line() cluster.Line {
-	b.mu.RLock()
-	defer b.mu.RUnlock()
-	l := b.machine.Line()
-	return cluster.Line{Closed: l.Closed || b.outdated, Watermark: l.Watermark, Waiting: l.Waiting, Pace: b.pace, Passkeys: l.Closed && b.passkeys}
-}
-
-func (b *fakeBank) FlowBegan() { b.flows.Add(1) }
-
-func (b *fakeBank) Looked(id journal.PaymentID, place journal.Millis, again time.Duration) {
-	b.looked = append(b.looked, pollRecord{id, place, again})
-}
-
-func (b *fakeBank) Place(id journal.PaymentID, _ bool) (journal.Place, bool, error) {
-	b.mu.RLock()
-	defer b.mu.RUnlock()
-	p, ok := b.machine.Place(id)
-	return p, ok, b.blind
-}
-
-func (b *fakeBank) Ahead(at journal.Millis) int {
-	b.mu.RLock()
-	defer b.mu.RUnlock()
-	return b.machine.Ahead(at)
 }

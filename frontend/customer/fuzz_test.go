@@ -40,7 +40,7 @@ type fuzzSession struct {
 }
 
 func newFuzzSession(t testing.TB, h *fixture) *fuzzSession {
-	h.bank.must(t, unlock())
+	h.bank.Must(unlock())
 	id, link := h.pay()
 	v := h.browser()
 	confirm := v.signIn(link, "anna")
@@ -51,10 +51,7 @@ func newFuzzSession(t testing.TB, h *fixture) *fuzzSession {
 	made := v.get("/factors/new")
 	action, _ := made.form(t, "new")
 	_, asked, _ := strings.Cut(action, "?c=")
-	credential, err := passkeytest.New("https://pay.bank.example").Create(optionsOf(t, made))
-	if err != nil {
-		t.Fatal(err)
-	}
+	credential := creates(t, passkeytest.New("https://pay.bank.example"), made)
 	_, change, _ := strings.Cut(v.submit(made, "new", "credential", credential, "name", "My phone").location, "?c=")
 	return &fuzzSession{payment: id, cookies: maps.Clone(v.cookies), valid: strings.NewReplacer(
 		"{csrf}", fields.Get("csrf"), "{account}", url.QueryEscape(fields.Get("account")), "{payment}", id.String(), "{link}", s, "{consent}", consent,
@@ -74,7 +71,8 @@ func (g *fuzzSession) over(h *fixture) bool {
 // valid values: the session's token, the payment's link, a sealed consent. Otherwise no request would pass the first
 // check.
 func FuzzPages(f *testing.F) {
-	h, _ := withFactors(f)
+	h := newFixture(f)
+	h.addFactors()
 	g := newFuzzSession(f, h)
 	const marker = `"><img src=x onerror=1>'`
 	odd := url.QueryEscape(marker)
@@ -189,50 +187,33 @@ func checkAnswer(t *testing.T, ctx *fasthttp.RequestCtx) {
 }
 
 func TestConfirmPageIsSmall(t *testing.T) {
-	h := newFixture(t)
-	_, link := h.pay()
-	v := h.browser()
-	v.header["Accept-Language"] = "zh-CN"
-	confirm := v.signIn(link, "anna")
-	_, rest, _ := strings.Cut(confirm.body, `rel="stylesheet" href="`)
-	style, _, _ := strings.Cut(rest, `"`)
-	css := v.get(style)
-	if css.status != 200 || string(css.header.Peek("Cache-Control")) != "public, max-age=31536000, immutable" {
-		t.Fatalf("%s: %d", style, css.status)
-	}
-	var packed bytes.Buffer
-	w := gzip.NewWriter(&packed)
-	for _, part := range []string{confirm.body, css.body} {
-		if _, err := w.Write([]byte(part)); err != nil {
+	withBank(t, func(t *testing.T, h *fixture, v *browser) {
+		_, link := h.pay()
+		v.header["Accept-Language"] = "zh-CN"
+		confirm := v.signIn(link, "anna")
+		_, rest, _ := strings.Cut(confirm.body, `rel="stylesheet" href="`)
+		style, _, _ := strings.Cut(rest, `"`)
+		css := v.get(style)
+		if css.status != 200 || string(css.header.Peek("Cache-Control")) != "public, max-age=31536000, immutable" {
+			t.Fatalf("%s: %d", style, css.status)
+		}
+		var packed bytes.Buffer
+		w := gzip.NewWriter(&packed)
+		for _, part := range []string{confirm.body, css.body} {
+			if _, err := w.Write([]byte(part)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := w.Close(); err != nil {
 			t.Fatal(err)
 		}
-	}
-	if err := w.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if most := 10 << 10; packed.Len() > most {
-		t.Fatalf("the confirm page with its style has %d bytes compressed, at most %d", packed.Len(), most)
-	}
-	if missing := v.get("/static/none.css"); missing.status != 404 {
-		t.Fatal(missing.status)
-	}
-}
-
-// request returns a request that can be served repeatedly.
-func (v *browser) request(method, address, body string) *fasthttp.RequestCtx {
-	ctx := &fasthttp.RequestCtx{}
-	ctx.Init(&fasthttp.Request{}, nil, nil)
-	ctx.Request.Header.SetMethod(method)
-	ctx.Request.SetRequestURI(address)
-	ctx.Request.Header.Set("Sec-Fetch-Site", "same-origin")
-	for name, value := range v.cookies {
-		ctx.Request.Header.SetCookie(name, value)
-	}
-	if body != "" {
-		ctx.Request.Header.SetContentType("application/x-www-form-urlencoded")
-		ctx.Request.SetBodyString(body)
-	}
-	return ctx
+		if most := 10 << 10; packed.Len() > most {
+			t.Fatalf("the confirm page with its style has %d bytes compressed, at most %d", packed.Len(), most)
+		}
+		if missing := v.get("/static/none.css"); missing.status != 404 {
+			t.Fatal(missing.status)
+		}
+	})
 }
 
 // served measures a complete answer, but without the connection.
@@ -350,7 +331,7 @@ func BenchmarkOverLoopback(b *testing.B) {
 }
 
 // BenchmarkPay measures the POST that moves money, with the attempt in the journal and the check of the code, but
-// without the node. Each payment can be paid once, so new ones are created outside of the measured time.
+// without the grant. Each payment can be paid once, so new ones are created outside of the measured time.
 func BenchmarkPay(b *testing.B) {
 	h := newFixture(b)
 	v := h.browser()
@@ -359,13 +340,15 @@ func BenchmarkPay(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		b.StopTimer()
-		h.bank.must(b, unlock())
+		h.bank.Must(unlock())
 		id, link := h.pay()
 		code := v.choose(v.open(link))
 		action, fields := code.form(b, "code")
 		fields.Set("code", h.code(0))
 		ctx := v.request("POST", action, fields.Encode())
-		h.bank.answers = answerOf(h.bank, id)
+		paid, _, _ := h.bank.Payment(id)
+		paid.State, paid.Customer = journal.StateSettled, anna
+		h.bank.answers = answering(cluster.Confirmed{Payment: paid}, nil)
 		b.StartTimer()
 		h.handler(ctx)
 		b.StopTimer()

@@ -13,7 +13,6 @@ import (
 	"netbank/bench/demo"
 	"netbank/bench/flow"
 	"netbank/cluster/journal"
-	"netbank/session"
 	"netbank/session/passkeytest"
 )
 
@@ -24,12 +23,8 @@ func TestFlow_ConsentsAndRevokesThroughThePages(t *testing.T) {
 		t.Fatal(err)
 	}
 	public := "http://" + strings.Replace(l.Addr().String(), "127.0.0.1", "localhost", 1)
-	first, phone := withMandates(t)
-	h := newFixtureOver(t, first.bank, public)
-	h.pages.Messages = phone
-	if *h.sessions.PasskeySite(), err = session.NewPasskeySite(public, "", "Example Bank"); err != nil {
-		t.Fatal(err)
-	}
+	h := newFixture(t).serve(public) // in real time, because package flow needs a socket
+	h.addMandates()
 	server := &fasthttp.Server{Handler: h.handler}
 	go server.Serve(l)
 	defer server.Shutdown()
@@ -61,9 +56,9 @@ func TestFlow_ConsentsAndRevokesThroughThePages(t *testing.T) {
 		t.Errorf("a mandate that was never given: %v", err)
 	}
 	c.Inbox = func(string) (texts []string, _ error) {
-		phone.mu.Lock()
-		defer phone.mu.Unlock()
-		for _, m := range slices.Backward(phone.got) {
+		h.phone.mu.Lock()
+		defer h.phone.mu.Unlock()
+		for _, m := range slices.Backward(h.phone.got) {
 			texts = append(texts, m.Text)
 		}
 		return texts, nil

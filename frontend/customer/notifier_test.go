@@ -15,8 +15,6 @@ import (
 	"netbank/frontend/message"
 )
 
-func (b *fakeBank) Leading() bool { return !b.follows }
-
 // noticeGateway hands messages to the test, and waits until it takes them.
 type noticeGateway chan message.Message
 
@@ -32,114 +30,123 @@ func (g noticeGateway) Notify(ctx context.Context, m message.Message) error {
 func (h *fixture) notifier() (*Notifier, noticeGateway) {
 	h.t.Helper()
 	g := make(noticeGateway)
-	n, err := NewNotifier(NotifierConfig{Bank: h.bank, Sessions: h.sessions, Gateway: g, BankName: "Example Bank", Location: h.pages.Location, Registerer: h.metrics, Logger: h.pages.Logger})
+	n, err := NewNotifier(NotifierConfig{
+		Bank: h.bank, Sessions: h.sessions, Gateway: g, BankName: "Example Bank", Location: h.pages.Location,
+		Registerer: h.metrics, Logger: h.pages.Logger,
+	})
 	if err != nil {
 		h.t.Fatal(err)
 	}
 	h.t.Cleanup(n.Close)
-	h.bank.applied = n.Applied
+	h.notified.Store(n)
 	return n, g
 }
 
 func TestNotifier_ReportsConsentsDebitsAndRevocations(t *testing.T) {
-	h, phone := withMandates(t)
-	_, g := h.notifier()
-	var ids []string
-	next := func(texts ...string) {
-		t.Helper()
-		m := <-g
-		if m.To != "+8613800001234" || !regexp.MustCompile(`^[a-z0-9-]{1,64}$`).MatchString(m.ID) || slices.Contains(ids, m.ID) || strings.Contains(m.Text, account) {
-			t.Errorf("the message is %+v", m)
-		}
-		ids = append(ids, m.ID)
-		for _, text := range append(texts, " Shop ", "Shop 店", account[len(account)-4:], "Example Bank") {
-			if !strings.Contains(m.Text, text) {
-				t.Errorf("%q does not say %q", m.Text, text)
+	withMandates(t, func(t *testing.T, h *fixture, v *browser) {
+		_, g := h.notifier()
+		var ids []string
+		next := func(texts ...string) {
+			t.Helper()
+			m := <-g
+			if m.To != "+8613800001234" || !regexp.MustCompile(`^[a-z0-9-]{1,64}$`).MatchString(m.ID) || slices.Contains(ids, m.ID) ||
+				strings.Contains(m.Text, account) {
+				t.Errorf("the message is %+v", m)
+			}
+			ids = append(ids, m.ID)
+			for _, text := range append(texts, " Shop ", "Shop 店", account[len(account)-4:], "Example Bank") {
+				if !strings.Contains(m.Text, text) {
+					t.Errorf("%q does not say %q", m.Text, text)
+				}
 			}
 		}
-	}
-	v := h.browser()
-	id, _ := v.links(phone)
-	next("is now linked", "CNY\u00a0500.00 a day")
-	debit := h.express(id, 12_800, false)
-	next("debited CNY\u00a0128.00", h.pages.clock(&request{}, debit.Granted))
-	v.submit(v.open(mandatePath(id)), id.String())
-	next("You have revoked")
-	id, _ = v.links(phone)
-	next("is now linked")
-	h.revoke(id, &command.RevokeMandate{Operator: "ann", Reason: "the customer has called"})
-	next("We have revoked")
+		id, _ := v.links()
+		next("is now linked", "CNY\u00a0500.00 a day")
+		debit := h.express(id, 12_800, false)
+		next("debited CNY\u00a0128.00", h.pages.clock(&request{}, debit.Granted))
+		v.submit(v.open(mandatePath(id)), id.String())
+		next("You have revoked")
+		id, _ = v.links()
+		next("is now linked")
+		h.revoke(id, &command.RevokeMandate{Operator: "ann", Reason: "the customer has called"})
+		next("We have revoked")
 
-	c, _, _ := h.bank.CustomerByID(anna)
-	h.bank.must(t, &journal.Command{Body: &command.Command_PutCustomer{PutCustomer: &command.PutCustomer{
-		Id: anna, Username: c.Username, Name: c.Name, Locale: "zh-CN", PasswordSealed: c.PasswordSealed, PhoneSealed: c.PhoneSealed,
-		Accounts: []*command.Account{{Number: account, Currency: "CNY"}},
-	}}})
-	id, _ = v.links(phone)
-	next("您的账户尾号1234已通过 Shop 授权", "每日最多 ¥500，")
-	h.revoke(id, &command.RevokeMandate{Partner: 1})
-	next("商户已解除")
+		c, _, _ := h.bank.CustomerByID(anna)
+		h.bank.Must(&journal.Command{Body: &command.Command_PutCustomer{PutCustomer: &command.PutCustomer{
+			Id: anna, Username: c.Username, Name: c.Name, Locale: "zh-CN", PasswordSealed: c.PasswordSealed, PhoneSealed: c.PhoneSealed,
+			Accounts: []*command.Account{{Number: account, Currency: "CNY"}},
+		}}})
+		id, _ = v.links()
+		next("您的账户尾号1234已通过 Shop 授权", "每日最多 ¥500，")
+		h.revoke(id, &command.RevokeMandate{Partner: 1})
+		next("商户已解除")
+	})
 }
 
 func TestNotifier_ComposesTheMessagesOfEvents(t *testing.T) {
-	h, phone := withMandates(t)
-	id, _ := h.browser().links(phone)
-	debit := h.express(id, 12_800, false)
-	refund := h.express(debit.ID, 2_800, true)
-	n, _ := h.notifier()
-	f := func(e journal.Event, wantID, wantText string) {
-		t.Helper()
-		if m, err := n.Compose(&e); err != nil || m.ID != wantID || !strings.Contains(m.Text, wantText) || m.To != "+8613800001234" {
-			t.Errorf("%+v gives %+v, %v", e, m, err)
+	withMandates(t, func(t *testing.T, h *fixture, _ *browser) {
+		id, _ := h.browser().links()
+		debit := h.express(id, 12_800, false)
+		refund := h.express(debit.ID, 2_800, true)
+		n, _ := h.notifier()
+		f := func(e journal.Event, wantID, wantText string) {
+			t.Helper()
+			if m, err := n.Compose(&e); err != nil || m.ID != wantID || !strings.Contains(m.Text, wantText) || m.To != "+8613800001234" {
+				t.Errorf("%+v gives %+v, %v", e, m, err)
+			}
 		}
-	}
-	f(journal.Event{Action: "in-force", Mandate: id}, "in-force-"+id.String(), "is now linked")
-	f(journal.Event{Action: "settled", Payment: debit.ID, Mandate: id}, "debit-"+debit.ID.String(), "debited CNY\u00a0128.00")
-	f(journal.Event{Action: "settled", Payment: refund.ID}, "refund-"+refund.ID.String(), "refunded CNY\u00a028.00")
-	if _, err := n.Compose(&journal.Event{Action: "settled", Payment: journal.PaymentID{1}}); !errors.Is(err, ErrNoticeGone) {
-		t.Errorf("a payment that is gone: %v", err)
-	}
+		f(journal.Event{Action: "in-force", Mandate: id}, "in-force-"+id.String(), "is now linked")
+		f(journal.Event{Action: "settled", Payment: debit.ID, Mandate: id}, "debit-"+debit.ID.String(), "debited CNY\u00a0128.00")
+		f(journal.Event{Action: "settled", Payment: refund.ID}, "refund-"+refund.ID.String(), "refunded CNY\u00a028.00")
+		if _, err := n.Compose(&journal.Event{Action: "settled", Payment: journal.PaymentID{1}}); !errors.Is(err, ErrNoticeGone) {
+			t.Errorf("a payment that is gone: %v", err)
+		}
+	})
 }
 
 func TestNotifier_QueuesOnlyAtTheLeaderAndDropsWhatDoesNotFit(t *testing.T) {
-	h, phone := withMandates(t)
-	n, _ := h.notifier()
-	n.Close() // what is queued stays there
-	h.bank.follows = true
-	v := h.browser()
-	id, _ := v.links(phone)
-	debit := h.express(id, 100, false)
-	h.bank.follows = false
-	h.express(debit.ID, 100, true)
-	h.express(id, 20_001, false)
-	waiting, _ := h.mandate()
-	h.revoke(waiting, &command.RevokeMandate{Partner: 1})
-	_, link := h.pay()
-	v.confirmsByMessage(v.choose(v.open(link)), phone).want(t, 200, h.says("settled-title"))
-	if len(n.mandates)+len(n.debits) != 0 {
-		t.Fatalf("%d and %d notices wait", len(n.mandates), len(n.debits))
-	}
-	n.Applied(slices.Repeat([]journal.Change{{Payment: debit.ID, Kind: journal.KindDebit, From: journal.StateInDoubt, To: journal.StateSettled}}, NoticesMax+3))
-	h.revoke(id, &command.RevokeMandate{Partner: 1})
-	if dropped := testutil.ToFloat64(n.dropped); dropped != 3 || len(n.mandates) != 1 {
-		t.Errorf("%v notices were dropped, and %d of mandates wait", dropped, len(n.mandates))
-	}
+	withMandates(t, func(t *testing.T, h *fixture, v *browser) {
+		n, _ := h.notifier()
+		n.Close() // what is queued stays there
+		h.bank.follows = true
+		id, _ := v.links()
+		debit := h.express(id, 100, false)
+		h.bank.follows = false
+		h.express(debit.ID, 100, true)
+		h.express(id, 20_001, false)
+		waiting, _ := h.mandate()
+		h.revoke(waiting, &command.RevokeMandate{Partner: 1})
+		_, link := h.pay()
+		v.confirmsByMessage(v.choose(v.open(link))).want(t, 200, h.says("settled-title"))
+		if len(n.mandates)+len(n.debits) != 0 {
+			t.Fatalf("%d and %d notices wait", len(n.mandates), len(n.debits))
+		}
+		n.Applied(slices.Repeat([]journal.Change{{
+			Payment: debit.ID, Kind: journal.KindDebit, From: journal.StateInDoubt,
+			To: journal.StateSettled,
+		}}, NoticesMax+3))
+		h.revoke(id, &command.RevokeMandate{Partner: 1})
+		if dropped := testutil.ToFloat64(n.dropped); dropped != 3 || len(n.mandates) != 1 {
+			t.Errorf("%v notices were dropped, and %d of mandates wait", dropped, len(n.mandates))
+		}
+	})
 }
 
 func TestNotifier_TellsNobodyWhoHasNoTelephoneOrIsAnotherPerson(t *testing.T) {
-	h, phone := withMandates(t)
-	id, _ := h.browser().links(phone)
-	n, _ := h.notifier()
-	n.Close()
-	c, _, _ := h.bank.CustomerByID(anna)
-	h.reimport(t, true, false)
-	if got := n.send(t.Context(), notice{id: id, status: journal.MandateInForce}); got != "no-phone" {
-		t.Errorf("without a telephone: %s", got)
-	}
-	h.bank.must(t, &journal.Command{Body: &command.Command_PutCustomer{PutCustomer: &command.PutCustomer{
-		Id: anna, Username: "carl", Name: "CARL", PasswordSealed: c.PasswordSealed, PhoneSealed: c.PhoneSealed, Person: command.Person_PERSON_OTHER,
-	}}})
-	if m, err := n.compose(<-n.mandates); m.To != "" || err != nil {
-		t.Errorf("the id's next owner gets %+v, %v", m, err)
-	}
+	withMandates(t, func(t *testing.T, h *fixture, _ *browser) {
+		id, _ := h.browser().links()
+		n, _ := h.notifier()
+		n.Close()
+		c, _, _ := h.bank.CustomerByID(anna)
+		h.reimport(t, true, false)
+		if got := n.send(t.Context(), notice{id: id, status: journal.MandateInForce}); got != "no-phone" {
+			t.Errorf("without a telephone: %s", got)
+		}
+		h.bank.Must(&journal.Command{Body: &command.Command_PutCustomer{PutCustomer: &command.PutCustomer{
+			Id: anna, Username: "carl", Name: "CARL", PasswordSealed: c.PasswordSealed, PhoneSealed: c.PhoneSealed, Person: command.Person_PERSON_OTHER,
+		}}})
+		if m, err := n.compose(<-n.mandates); m.To != "" || err != nil {
+			t.Errorf("the id's next owner gets %+v, %v", m, err)
+		}
+	})
 }

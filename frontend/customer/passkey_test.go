@@ -24,18 +24,22 @@ type owner struct {
 	key *passkeytest.Authenticator
 }
 
-func newOwner(t *testing.T, change ...func(*passkeytest.Authenticator)) (*fixture, owner) {
+func withOwner(t *testing.T, test func(*testing.T, *fixture, owner), change ...func(*passkeytest.Authenticator)) {
+	withBank(t, func(t *testing.T, h *fixture, _ *browser) { test(t, h, newOwner(t, h, change...)) })
+}
+
+func newOwner(t *testing.T, h *fixture, change ...func(*passkeytest.Authenticator)) owner {
 	t.Helper()
-	h, phone := withFactors(t)
+	h.addFactors()
 	o := owner{h.browser(), t, passkeytest.New("https://pay.bank.example")}
 	o.key.Counts = false
 	for _, f := range change {
 		f(o.key)
 	}
 	o.enters("anna", password)
-	o.enrolsOn(o.key, phone)
+	o.enrolsOn(o.key)
 	o.signsOut()
-	return h, o
+	return o
 }
 
 // elsewhere returns the same person with the same authenticator, in a browser that the bank does not know.
@@ -43,7 +47,7 @@ func (o owner) elsewhere() owner { return owner{o.h.browser(), o.t, o.key} }
 
 func (o owner) signsOut() {
 	o.t.Helper()
-	o.h.wait(time.Second)
+	o.h.bank.Skip(time.Second)
 	o.follow(o.submit(o.get("/payments"), "sign-out")).want(o.t, 200, o.h.says("signed-out-title"))
 }
 
@@ -61,7 +65,7 @@ func (o owner) signs(p page, with ...string) func(*browser) page {
 		}
 	}
 	return func(v *browser) page {
-		o.h.wait(time.Second)
+		o.h.bank.Skip(time.Second)
 		return v.follow(v.submit(p, step, with...))
 	}
 }
@@ -88,34 +92,36 @@ func (h *fixture) epoch() journal.Epoch {
 
 func TestOneTouch_OnePageAndOneCommitBeforeTheGrant(t *testing.T) {
 	for _, counts := range []bool{false, true} {
-		h, o := newOwner(t, func(a *passkeytest.Authenticator) { a.Counts = counts })
-		o.claims("1")
-		id, link := h.pay()
-		commits := 0
-		h.bank.before = func(*journal.Command) error { commits++; return nil }
-		p := o.get(link)
-		p.want(t, 200, h.says("touch-title"), "blue heron", "Shop 店", "128.00", mask(web.English, account), h.says("not-me"))
-		p.wantNot(t, "ANNA", "anna", "Everyday", "1,000", `name="password"`)
-		p = o.touches(p)
-		p.want(t, 200, h.says("settled-title"), "ANNA")
-		p.wantNot(t, h.says("offer-passkey"))
-		if h.state(id) != journal.StateSettled || commits != 1 {
-			t.Fatalf("the payment is %v after %d commits besides the grant", h.state(id), commits)
-		}
-		_, link = h.pay() // still signed in
-		o.touches(o.get(link)).want(t, 200, h.says("settled-title"))
+		withOwner(t, func(t *testing.T, h *fixture, o owner) {
+			o.claims("1")
+			id, link := h.pay()
+			commits := 0
+			h.bank.before = func(*journal.Command) error { commits++; return nil }
+			p := o.get(link)
+			p.want(t, 200, h.says("touch-title"), "blue heron", "Shop 店", "128.00", mask(web.English, account), h.says("not-me"))
+			p.wantNot(t, "ANNA", "anna", "Everyday", "1,000", `name="password"`)
+			p = o.touches(p)
+			p.want(t, 200, h.says("settled-title"), "ANNA")
+			p.wantNot(t, h.says("offer-passkey"))
+			if h.state(id) != journal.StateSettled || commits != 1 {
+				t.Fatalf("the payment is %v after %d commits besides the grant", h.state(id), commits)
+			}
+			_, link = h.pay() // still signed in
+			o.touches(o.get(link)).want(t, 200, h.says("settled-title"))
+		}, func(a *passkeytest.Authenticator) { a.Counts = counts })
 	}
 }
 
 func TestPasskey_ASyncedOnePaysWhenItsCounterGoesBack(t *testing.T) {
 	for synced, want := range map[bool]string{true: "settled-title", false: "alert-passkey-refused"} {
-		h, o := newOwner(t, func(a *passkeytest.Authenticator) { a.Synced, a.Count = synced, 1 })
-		o.key.Count = 0
-		_, link := h.pay()
-		o.touches(o.get(link)).want(t, 200, h.says(want))
-		if noted := strings.Contains(h.sessionLogs.String(), "the counter of a synced passkey has not advanced"); noted != synced {
-			t.Errorf("synced: %v, but the log says %s", synced, &h.sessionLogs)
-		}
+		withOwner(t, func(t *testing.T, h *fixture, o owner) {
+			o.key.Count = 0
+			_, link := h.pay()
+			o.touches(o.get(link)).want(t, 200, h.says(want))
+			if noted := strings.Contains(h.sessionLogs.String(), "the counter of a synced passkey has not advanced"); noted != synced {
+				t.Errorf("synced: %v, but the log says %s", synced, &h.sessionLogs)
+			}
+		}, func(a *passkeytest.Authenticator) { a.Synced, a.Count = synced, 1 })
 	}
 }
 
@@ -134,261 +140,266 @@ func TestPasskey_ItsNameMayHaveEmojiButNothingHidden(t *testing.T) {
 }
 
 func TestOneTouch_AnotherAccountIsSignedAndRemembered(t *testing.T) {
-	h, o := newOwner(t)
-	id, link := h.pay()
-	o.touches(o.get(o.get(link).linkTo(t, mask(web.English, second)))).want(t, 200, h.says("settled-title"))
-	if p, _, _ := h.bank.Payment(id); p.DebtorAccount != second {
-		t.Fatalf("it was paid from %s", p.DebtorAccount)
-	}
-	o.signsOut()
-	_, link = h.pay()
-	o.get(link).want(t, 200, "<dd>"+mask(web.English, second))
-	_, link = h.pay(func(c *command.CreatePayment) { c.DebtorAccount = account })
-	o.get(link).wantNot(t, mask(web.English, second))
-	_, link = h.pay(func(c *command.CreatePayment) { c.Currency = "EUR" })
-	o.touches(o.get(link)).want(t, 200, h.says("no-account-title"))
+	withOwner(t, func(t *testing.T, h *fixture, o owner) {
+		id, link := h.pay()
+		o.touches(o.get(o.get(link).linkTo(t, mask(web.English, second)))).want(t, 200, h.says("settled-title"))
+		if p, _, _ := h.bank.Payment(id); p.DebtorAccount != second {
+			t.Fatalf("it was paid from %s", p.DebtorAccount)
+		}
+		o.signsOut()
+		_, link = h.pay()
+		o.get(link).want(t, 200, "<dd>"+mask(web.English, second))
+		_, link = h.pay(func(c *command.CreatePayment) { c.DebtorAccount = account })
+		o.get(link).wantNot(t, mask(web.English, second))
+		_, link = h.pay(func(c *command.CreatePayment) { c.Currency = "EUR" })
+		o.touches(o.get(link)).want(t, 200, h.says("no-account-title"))
+	})
 }
 
 func TestBoundConsent_OneTouchConfirmsOnlyWhatItsPageShowed(t *testing.T) {
-	h, o := newOwner(t)
-	id, link := h.pay()
-	other, otherLink := h.pay(func(c *command.CreatePayment) { c.CreditorName = "Another shop" })
-	shown, epoch := o.get(link), h.epoch()
-	answer := signs(t, o.key, shown)
-	_, fields := shown.form(t, "code")
-	f := func(p page, step, alert string, with ...string) {
-		t.Helper()
-		o.follow(o.submit(p, step, with...)).want(t, 200, h.says("alert-"+alert))
-		if h.state(id) != journal.StateReceived || h.state(other) != journal.StateReceived || h.epoch() != epoch {
-			t.Fatal(h.state(id), h.state(other), h.epoch())
+	withOwner(t, func(t *testing.T, h *fixture, o owner) {
+		id, link := h.pay()
+		other, otherLink := h.pay(func(c *command.CreatePayment) { c.CreditorName = "Another shop" })
+		shown, epoch := o.get(link), h.epoch()
+		answer := signs(t, o.key, shown)
+		_, fields := shown.form(t, "code")
+		f := func(p page, step, alert string, with ...string) {
+			t.Helper()
+			o.follow(o.submit(p, step, with...)).want(t, 200, h.says("alert-"+alert))
+			if h.state(id) != journal.StateReceived || h.state(other) != journal.StateReceived || h.epoch() != epoch {
+				t.Fatal(h.state(id), h.state(other), h.epoch())
+			}
 		}
-	}
-	f(o.get(otherLink), "code", "passkey-refused", "credential", answer)
-	f(o.get(otherLink), "code", "passkey-old", "credential", answer, "challenge", fields.Get("challenge"))
-	f(o.get(shown.linkTo(t, mask(web.English, second))), "code", "passkey-refused", "credential", answer)
-	f(o.get("/sign-in"), "sign-in", "passkey-old", "credential", answer, "challenge", fields.Get("challenge"))
-	plain := o.get("/sign-in")
-	token := regexp.MustCompile(`name="challenge" value="([^"]*)"`).FindStringSubmatch(plain.body)[1]
-	f(shown, "code", "passkey-old", "credential", signs(t, o.key, plain), "challenge", token)
-	f(shown, "code", "passkey-refused", "credential", "{}")
-	o.key.Careless = true
-	for range journal.LockAfter { // these lock nobody out
+		f(o.get(otherLink), "code", "passkey-refused", "credential", answer)
+		f(o.get(otherLink), "code", "passkey-old", "credential", answer, "challenge", fields.Get("challenge"))
+		f(o.get(shown.linkTo(t, mask(web.English, second))), "code", "passkey-refused", "credential", answer)
+		f(o.get("/sign-in"), "sign-in", "passkey-old", "credential", answer, "challenge", fields.Get("challenge"))
+		plain := o.get("/sign-in")
+		token := regexp.MustCompile(`name="challenge" value="([^"]*)"`).FindStringSubmatch(plain.body)[1]
+		f(shown, "code", "passkey-old", "credential", signs(t, o.key, plain), "challenge", token)
+		f(shown, "code", "passkey-refused", "credential", "{}")
+		o.key.Careless = true
+		for range journal.LockAfter { // these lock nobody out
+			f(shown, "code", "passkey-refused", "credential", signs(t, o.key, shown))
+		}
+		o.key.Careless, o.key.Origin = false, "https://pay.bank.example.net"
 		f(shown, "code", "passkey-refused", "credential", signs(t, o.key, shown))
-	}
-	o.key.Careless, o.key.Origin = false, "https://pay.bank.example.net"
-	f(shown, "code", "passkey-refused", "credential", signs(t, o.key, shown))
-	o.header = map[string]string{"Sec-Fetch-Site": "cross-site"}
-	o.submit(shown, "code", "credential", answer).want(t, 403)
-	o.header = nil
-	o.follow(o.submit(shown, "code", "credential", answer)).want(t, 200, h.says("settled-title"))
+		o.header = map[string]string{"Sec-Fetch-Site": "cross-site"}
+		o.submit(shown, "code", "credential", answer).want(t, 403)
+		o.header = nil
+		o.follow(o.submit(shown, "code", "credential", answer)).want(t, 200, h.says("settled-title"))
+	})
 }
 
 func TestOutMeansOut_AnAssertionIsValidOnceAndNotAfterASignOut(t *testing.T) {
-	h, o := newOwner(t)
-	send := o.signs(o.get("/sign-in"))
-	send(o.browser).want(t, 200, h.says("payments-title"))
-	send(h.browser()).want(t, 200, h.says("alert-passkey-old"))
-	id, link := h.pay()
-	withheld := o.signs(o.get(link))
-	o.signsOut()
-	send(h.browser()).want(t, 200, h.says("alert-passkey-old"))
-	withheld(o.browser).want(t, 200, h.says("alert-passkey-old"), h.says("touch-nothing"))
-	late := o.signs(o.get(link))
-	h.wait(10 * time.Minute)
-	late(o.browser).want(t, 200, h.says("alert-passkey-old"))
-	if h.state(id) != journal.StateReceived {
-		t.Fatal(h.state(id))
-	}
+	withOwner(t, func(t *testing.T, h *fixture, o owner) {
+		send := o.signs(o.get("/sign-in"))
+		send(o.browser).want(t, 200, h.says("payments-title"))
+		send(h.browser()).want(t, 200, h.says("alert-passkey-old"))
+		id, link := h.pay()
+		withheld := o.signs(o.get(link))
+		o.signsOut()
+		send(h.browser()).want(t, 200, h.says("alert-passkey-old"))
+		withheld(o.browser).want(t, 200, h.says("alert-passkey-old"), h.says("touch-nothing"))
+		late := o.signs(o.get(link))
+		h.bank.Skip(10 * time.Minute)
+		late(o.browser).want(t, 200, h.says("alert-passkey-old"))
+		h.wantState(id, journal.StateReceived)
+	})
 }
 
 func TestAtMostOneDebit_OneTouchThatIsSentTwice(t *testing.T) {
-	h, o := newOwner(t)
-	_, link := h.pay()
-	send := o.signs(o.get(link))
-	h.bank.answers = func(cluster.Confirmation) (cluster.Confirmed, error, bool) {
-		h.bank.answers = nil
-		send(h.browser()).want(t, 200, h.says("doubt-title")) // while the first is under way
-		return cluster.Confirmed{}, nil, false
-	}
-	send(o.browser).want(t, 200, h.says("settled-title"))
-	send(h.browser()).want(t, 200, h.says("settled-title"))
-	if len(h.bank.confirms) != 1 {
-		t.Fatalf("%d confirmations", len(h.bank.confirms))
-	}
+	withOwner(t, func(t *testing.T, h *fixture, o owner) {
+		_, link := h.pay()
+		send := o.signs(o.get(link))
+		h.bank.beforeConfirm = func(cluster.Confirmation) {
+			h.bank.beforeConfirm = nil
+			send(h.browser()).want(t, 200, h.says("doubt-title")) // while the first is under way
+		}
+		send(o.browser).want(t, 200, h.says("settled-title"))
+		send(h.browser()).want(t, 200, h.says("settled-title"))
+		if len(h.bank.confirms) != 1 {
+			t.Fatalf("%d confirmations", len(h.bank.confirms))
+		}
+	})
 }
 
 func TestRefusedMeansNotCharged_OneTouchThatTheGateRefuses(t *testing.T) {
-	h, o := newOwner(t)
-	id, link := h.pay()
-	h.bank.answers = func(cluster.Confirmation) (cluster.Confirmed, error, bool) {
-		if p, _, _ := h.bank.Payment(id); p.Executor == (journal.Executor{}) {
-			t.Error("other nodes cannot know that a confirmation waits here")
+	withOwner(t, func(t *testing.T, h *fixture, o owner) {
+		id, link := h.pay()
+		h.bank.answers = func() (cluster.Confirmed, error) {
+			if p, _, _ := h.bank.Payment(id); p.Executor == (journal.Executor{}) {
+				t.Error("other nodes cannot know that a confirmation waits here")
+			}
+			return cluster.Confirmed{Refusal: &cluster.Refusal{Reason: gate.QueueFull}}, nil
 		}
-		return cluster.Confirmed{Refusal: &cluster.Refusal{Reason: gate.QueueFull}}, nil, true
-	}
-	send := o.signs(o.get(link))
-	busy := send(o.browser)
-	busy.want(t, 503, h.says("busy-text"))
-	h.bank.answers = nil
-	send(h.browser()).want(t, 200, h.says("alert-passkey-old")) // what was refused stays refused
-	o.touches(o.get(busy.linkTo(t, h.says("try-again")))).want(t, 200, h.says("settled-title"))
+		send := o.signs(o.get(link))
+		busy := send(o.browser)
+		busy.want(t, 503, h.says("busy-text"))
+		h.bank.answers = nil
+		send(h.browser()).want(t, 200, h.says("alert-passkey-old")) // what was refused stays refused
+		o.touches(o.get(busy.linkTo(t, h.says("try-again")))).want(t, 200, h.says("settled-title"))
+	})
 }
 
 func TestOneTouch_IsRefusedWithTheReason(t *testing.T) {
 	f := func(change func(*fixture), status int, text string, stillKnown bool) {
 		t.Helper()
-		h, o := newOwner(t)
-		id, link := h.pay()
-		send := o.signs(o.get(link))
-		change(h)
-		send(o.browser).want(t, status, h.says(text))
-		if known := strings.Contains(o.get(link+"&way=passkey").body, "blue heron"); known != stillKnown || h.state(id) != journal.StateReceived {
-			t.Errorf("%s: the device is known: %v; the payment is %v", text, known, h.state(id))
-		}
+		withOwner(t, func(t *testing.T, h *fixture, o owner) {
+			id, link := h.pay()
+			send := o.signs(o.get(link))
+			change(h)
+			send(o.browser).want(t, status, h.says(text))
+			if known := strings.Contains(o.get(link+"&way=passkey").body, "blue heron"); known != stillKnown || h.state(id) != journal.StateReceived {
+				t.Errorf("%s: the device is known: %v; the payment is %v", text, known, h.state(id))
+			}
+		})
 	}
-	f(func(h *fixture) {
-		h.bank.must(t, &journal.Command{Body: &command.Command_BlockCustomer{BlockCustomer: &command.BlockCustomer{Customer: anna, On: true, Reason: "fraud", Operator: "li"}}})
-	}, 403, "blocked-title", false)
+	f(func(h *fixture) { h.block(true) }, 403, "blocked-title", false)
 	f(func(h *fixture) {
 		for range journal.LockAfter {
-			h.bank.must(t, &journal.Command{Body: &command.Command_Attempt{Attempt: &command.Attempt{Customer: anna, Factor: command.Factor_FACTOR_TOTP}}})
+			h.bank.Must(&journal.Command{Body: &command.Command_Attempt{Attempt: &command.Attempt{Customer: anna, Factor: command.Factor_FACTOR_TOTP}}})
 		}
 	}, 403, "locked-code", true)
 	f(func(h *fixture) {
-		h.bank.must(t, &journal.Command{Body: &command.Command_ResetFactors{ResetFactors: &command.ResetFactors{Customer: anna, Reason: "lost", Operator: "li"}}})
+		h.bank.Must(&journal.Command{Body: &command.Command_ResetFactors{ResetFactors: &command.ResetFactors{Customer: anna, Reason: "lost", Operator: "li"}}})
 	}, 200, "alert-passkey-refused", false)
 	f(func(h *fixture) {
-		h.bank.must(t, &journal.Command{Body: &command.Command_PutCustomer{PutCustomer: &command.PutCustomer{
-			Id: anna, Username: "carl", ReservedMessage: "blue heron", Person: command.Person_PERSON_OTHER, Accounts: []*command.Account{{Number: second, Currency: "CNY"}},
+		h.bank.Must(&journal.Command{Body: &command.Command_PutCustomer{PutCustomer: &command.PutCustomer{
+			Id: anna, Username: "carl", ReservedMessage: "blue heron", Person: command.Person_PERSON_OTHER,
+			Accounts: []*command.Account{{Number: second, Currency: "CNY"}},
 		}}})
 	}, 200, "alert-passkey-refused", false)
-	f(func(h *fixture) { h.bank.old = true }, 200, "alert-passkey-later", true)
+	f(func(h *fixture) { h.bank.verdict = only[*command.Command_SignInByPasskey](journal.NotUpgraded) }, 200, "alert-passkey-later", true)
 	f(func(h *fixture) {
 		h.bank.before = func(*journal.Command) error { return errors.New("no leader") }
 	}, 503, "unavailable-unsure", true)
 }
 
 func TestOneTouch_ThePasswordStaysAndTheBrowserCanForget(t *testing.T) {
-	h, o := newOwner(t)
-	_, link := h.pay()
-	p := o.get(o.get(link).linkTo(t, h.says("way-password")))
-	p = o.follow(o.submit(p, "sign-in", "username", "anna", "password", "a wrong one"))
-	p.want(t, 200, h.says("alert-wrong"))
-	o.follow(o.submit(p, "sign-in", "username", "bert", "password", password)).want(t, 200, h.says("confirm-title"))
-	o.open(link+"&way=passkey").wantNot(t, mask(web.English, account)) // somebody else is signed in
-	o.signsOut()
+	withOwner(t, func(t *testing.T, h *fixture, o owner) {
+		_, link := h.pay()
+		p := o.get(o.get(link).linkTo(t, h.says("way-password")))
+		p = o.follow(o.submit(p, "sign-in", "username", "anna", "password", "a wrong one"))
+		p.want(t, 200, h.says("alert-wrong"))
+		o.follow(o.submit(p, "sign-in", "username", "bert", "password", password)).want(t, 200, h.says("confirm-title"))
+		o.open(link+"&way=passkey").wantNot(t, mask(web.English, account)) // somebody else is signed in
+		o.signsOut()
 
-	for _, signedIn := range []bool{false, true} {
-		if signedIn {
-			o.touches(o.get("/sign-in"))
+		for _, signedIn := range []bool{false, true} {
+			if signedIn {
+				o.touches(o.get("/sign-in"))
+			}
+			o.follow(o.submit(o.get(link), "forget"))
+			p = o.get(link)
+			p.want(t, 200, `name="password"`)
+			p.wantNot(t, "blue heron", h.says("not-me"))
 		}
-		o.follow(o.submit(o.get(link), "forget"))
-		p = o.get(link)
-		p.want(t, 200, `name="password"`)
-		p.wantNot(t, "blue heron", h.says("not-me"))
-	}
+	})
 }
 
 func TestPasskey_SignsInWhereItCan(t *testing.T) {
-	h, o := newOwner(t)
-	_, link := h.pay()
-	away := o.elsewhere()
-	p := away.get(link)
-	p.wantNot(t, "blue heron")
-	away.touches(away.touches(p)).want(t, 200, h.says("settled-title"))
-	away = o.elsewhere()
-	away.touches(away.get(signInForMandates)).want(t, 200, h.says("mandates-title"))
+	withOwner(t, func(t *testing.T, h *fixture, o owner) {
+		_, link := h.pay()
+		away := o.elsewhere()
+		p := away.get(link)
+		p.wantNot(t, "blue heron")
+		away.touches(away.touches(p)).want(t, 200, h.says("settled-title"))
+		away = o.elsewhere()
+		away.touches(away.get(signInForMandates)).want(t, 200, h.says("mandates-title"))
+	})
 
 	// Passkeys of 0.2.0 have the customer's number as their handle.
-	h, o = newOwner(t, func(a *passkeytest.Authenticator) { a.Handle = []byte{2, 0, 0, 0, 0, 0, 0, 0, anna} })
-	away = o.elsewhere()
-	away.touches(away.get("/sign-in")).want(t, 200, h.says("payments-title"))
+	withOwner(t, func(t *testing.T, h *fixture, o owner) {
+		away := o.elsewhere()
+		away.touches(away.get("/sign-in")).want(t, 200, h.says("payments-title"))
+	}, func(a *passkeytest.Authenticator) { a.Handle = []byte{2, 0, 0, 0, 0, 0, 0, 0, anna} })
 
 	// Earlier versions gave passkeys a handle that names nobody.
-	h, o = newOwner(t, func(a *passkeytest.Authenticator) { a.Handle = make([]byte, 16) })
-	away = o.elsewhere()
-	away.touches(away.get("/sign-in")).want(t, 200, h.says("alert-passkey-whose"))
-	for _, name := range []string{"bert", "nobody"} {
-		away.touches(away.get("/sign-in"), "username", name).want(t, 200, h.says("alert-passkey-refused"))
-	}
-	away.touches(away.get("/sign-in"), "username", "anna").want(t, 200, h.says("payments-title"))
+	withOwner(t, func(t *testing.T, h *fixture, o owner) {
+		away := o.elsewhere()
+		away.touches(away.get("/sign-in")).want(t, 200, h.says("alert-passkey-whose"))
+		for _, name := range []string{"bert", "nobody"} {
+			away.touches(away.get("/sign-in"), "username", name).want(t, 200, h.says("alert-passkey-refused"))
+		}
+		away.touches(away.get("/sign-in"), "username", "anna").want(t, 200, h.says("payments-title"))
+	}, func(a *passkeytest.Authenticator) { a.Handle = make([]byte, 16) })
 
 	// One that is not discoverable signs in where its owner has paid, also under an earlier version.
-	h, o = newOwner(t, func(a *passkeytest.Authenticator) { a.Handle = []byte{} })
-	_, link = h.pay()
-	o.touches(o.get(link)).want(t, 200, h.says("settled-title"))
-	away = o.elsewhere()
-	away.cookies[h.pages.deviceCookie] = o.cookies[h.pages.deviceCookie]
-	away.touches(away.get("/sign-in")).want(t, 200, h.says("payments-title"))
+	withOwner(t, func(t *testing.T, h *fixture, o owner) {
+		_, link := h.pay()
+		o.touches(o.get(link)).want(t, 200, h.says("settled-title"))
+		away := o.elsewhere()
+		away.cookies[h.pages.deviceCookie] = o.cookies[h.pages.deviceCookie]
+		away.touches(away.get("/sign-in")).want(t, 200, h.says("payments-title"))
+	}, func(a *passkeytest.Authenticator) { a.Handle = []byte{} })
 }
 
 func TestFairLine_APasskeyNeedsNoTurnWhilePasswordsAreTheLimit(t *testing.T) {
-	h, o := newOwner(t)
-	h.pages.Line, h.bank.pace = true, gate.Pace{PerSecond: 2}
-	h.close(true)
-	h.crowd(2)
-	_, link := h.pay()
-	p := o.open(link) // the core is the limit
-	p.want(t, 200, people+"2")
-	p.wantNot(t, h.says("line-passkey"))
+	withOwner(t, func(t *testing.T, h *fixture, o owner) {
+		h.pages.Line, h.bank.line.Pace = true, gate.Pace{PerSecond: 2}
+		h.close(true)
+		h.crowd(2)
+		_, link := h.pay()
+		p := o.open(link) // the core is the limit
+		p.want(t, 200, people+"2")
+		p.wantNot(t, h.says("line-passkey"))
 
-	h.bank.passkeys = true
-	wait := strings.Replace(link, "?", "/wait?", 1)
-	o.open(wait).want(t, 200, h.says("touch-title"))
-	h.bank.passkeys = false // AdmittedStaysAdmitted
-	p = o.open(wait)
+		h.bank.line.Passkeys = true
+		wait := stepOf(link, "wait")
+		o.open(wait).want(t, 200, h.says("touch-title"))
+		h.bank.line.Passkeys = false // AdmittedStaysAdmitted
+		p = o.open(wait)
 
-	// The same pass gains a password nothing.
-	h.bank.passkeys = true
-	claimer := h.browser()
-	maps.Copy(claimer.cookies, o.cookies)
-	action := strings.Replace(link, "?", "/sign-in?", 1)
-	typed := map[string][]string{"username": {"anna"}, "password": {password}}
-	epoch := h.epoch()
-	claimer.send("POST", action, typed).want(t, 303)
-	claimer.open(link+"&way=password").want(t, 200, people+"2")
-	claimer.open(wait).want(t, 200, people+"2")
-	typed["challenge"] = []string{""}
-	claimer.send("POST", action, typed).want(t, 303)
-	if h.epoch() != epoch {
-		t.Fatal("a password was checked")
-	}
-	o.touches(p).want(t, 200, h.says("settled-title"))
+		// The same pass gains a password nothing.
+		h.bank.line.Passkeys = true
+		claimer := h.browser()
+		maps.Copy(claimer.cookies, o.cookies)
+		action := stepOf(link, "sign-in")
+		typed := map[string][]string{"username": {"anna"}, "password": {password}}
+		epoch := h.epoch()
+		claimer.send("POST", action, typed).want(t, 303)
+		claimer.open(link+"&way=password").want(t, 200, people+"2")
+		claimer.open(wait).want(t, 200, people+"2")
+		typed["challenge"] = []string{""}
+		claimer.send("POST", action, typed).want(t, 303)
+		if h.epoch() != epoch {
+			t.Fatal("a password was checked")
+		}
+		o.touches(p).want(t, 200, h.says("settled-title"))
 
-	// On another device.
-	_, link = h.pay()
-	away := o.elsewhere()
-	flows := h.bank.flows.Load()
-	p = away.get(away.open(link).linkTo(t, h.says("passkey-sign-in")))
-	p.wantNot(t, `name="password"`)
-	away.open(p.linkTo(t, h.says("way-password"))).want(t, 200, people+"2")
-	if h.bank.flows.Load() != flows {
-		t.Error("a claim was counted as a visit")
-	}
-	away.touches(away.touches(p)).want(t, 200, h.says("settled-title"))
-	if l := h.bank.Line(); l.Waiting != 2 || h.bank.flows.Load() != flows+1 {
-		t.Errorf("%d wait, and %d visits were counted", l.Waiting, h.bank.flows.Load()-flows)
-	}
+		// On another device.
+		_, link = h.pay()
+		away := o.elsewhere()
+		flows := h.bank.flows.Load()
+		p = away.get(away.open(link).linkTo(t, h.says("passkey-sign-in")))
+		p.wantNot(t, `name="password"`)
+		away.open(p.linkTo(t, h.says("way-password"))).want(t, 200, people+"2")
+		if h.bank.flows.Load() != flows {
+			t.Error("a claim was counted as a visit")
+		}
+		away.touches(away.touches(p)).want(t, 200, h.says("settled-title"))
+		if l := h.bank.Line(); l.Waiting != 2 || h.bank.flows.Load() != flows+1 {
+			t.Errorf("%d wait, and %d visits were counted", l.Waiting, h.bank.flows.Load()-flows)
+		}
+	})
 }
 
 func TestPasskey_IDsHaveUpTo1023Bytes(t *testing.T) {
-	h, phone := withFactors(t)
-	_, link := h.pay()
-	v := h.browser()
-	confirm := v.signIn(link, "anna")
-	a := passkeytest.New("https://pay.bank.example")
-	a.IDBytes = 1024
-	p := v.get("/factors/new")
-	made, err := a.Create(optionsOf(t, p))
-	if err != nil {
-		t.Fatal(err)
-	}
-	v.follow(v.submit(p, "new", "credential", made, "name", "Key")).want(t, 200, h.says("alert-passkey-made"))
+	withFactors(t, func(t *testing.T, h *fixture, v *browser) {
+		_, link := h.pay()
+		confirm := v.signIn(link, "anna")
+		a := passkeytest.New("https://pay.bank.example")
+		a.IDBytes = 1024
+		p := v.get("/factors/new")
+		made := creates(t, a, p)
+		v.follow(v.submit(p, "new", "credential", made, "name", "Key")).want(t, 200, h.says("alert-passkey-made"))
 
-	a.IDBytes = 1023
-	v.enrolsOn(a, phone)
-	p = v.choose(confirm)
-	v.follow(v.submit(p, "code", "credential", signs(t, a, p))).want(t, 200, h.says("settled-title"))
-	p = v.follow(v.submit(v.get("/factors"), "remove"))
-	v.follow(v.submit(p, "code", "credential", signs(t, a, p))).want(t, 200, h.says("factors-removed"))
+		a.IDBytes = 1023
+		v.enrolsOn(a)
+		p = v.choose(confirm)
+		v.follow(v.submit(p, "code", "credential", signs(t, a, p))).want(t, 200, h.says("settled-title"))
+		p = v.follow(v.submit(v.get("/factors"), "remove"))
+		v.follow(v.submit(p, "code", "credential", signs(t, a, p))).want(t, 200, h.says("factors-removed"))
+	})
 }

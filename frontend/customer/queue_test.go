@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,74 +12,54 @@ import (
 	"netbank/cluster"
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
-	"netbank/cluster/journal/command"
 	"netbank/frontend/edge"
 	"netbank/frontend/web"
+	"netbank/internal/banktest/nodetest"
 )
 
-// fakeQueue makes the confirmations of a fakeBank wait until the test ends their wait.
-type fakeQueue struct {
-	h     *fixture
-	turns chan *cluster.Refusal // nil gives the seat
-
-	mu       sync.Mutex
-	waiting  map[journal.PaymentID]bool
-	expected time.Duration
-	err      error
-	holds    []time.Duration
+// queue is a bank whose core has one seat. While that is taken, confirmations wait in the node's queue.
+type queue struct {
+	*fixture
+	answer   chan struct{} // ends the inquiry that has the seat
+	expected time.Duration // replaces the node's estimate of the wait
 }
 
-// withQueue runs a test in virtual time. The test calls start when confirmations are to be queued.
-func withQueue(t *testing.T, f func(t *testing.T, q *fakeQueue)) {
-	synctest.Test(t, func(t *testing.T) {
-		q := &fakeQueue{turns: make(chan *cluster.Refusal), waiting: map[journal.PaymentID]bool{}, expected: 3500 * time.Millisecond}
-		defer synctest.Wait()
-		defer close(q.turns)
-		f(t, q)
+func withQueue(t *testing.T, test func(t *testing.T, h *queue, v *browser)) {
+	withBank(t, func(t *testing.T, h *fixture, v *browser) {
+		q := &queue{fixture: h.queueing(), answer: make(chan struct{}), expected: 3500 * time.Millisecond}
+		defer close(q.answer)
+		h.bank.place = func(p cluster.QueuePlace) (cluster.QueuePlace, error) { p.Expected = q.expected; return p, nil }
+		test(t, q, v)
+	}, func(c *cluster.Config) {
+		c.Line, c.Gate = true, gate.Config{Limit: 1, Ceiling: 1, IgnoreStalls: true}
+		c.SendBy = time.Minute // with the core limit, a seat lasts for two minutes
 	})
 }
 
-func (q *fakeQueue) start(h *fixture) *fixture {
-	q.h, h.pages.queue, h.pages.Line, h.pages.ConfirmWait = h, q, true, time.Minute
-	h.bank.answers = func(x cluster.Confirmation) (cluster.Confirmed, error, bool) {
-		q.set(x.Payment, true)
-		refusal := <-q.turns
-		q.set(x.Payment, false)
-		return cluster.Confirmed{Refusal: refusal}, nil, refusal != nil
-	}
+func (h *fixture) queueing() *fixture {
+	h.pages.queue, h.pages.Line, h.pages.ConfirmWait = h.bank, true, time.Minute
 	return h
 }
 
-func (q *fakeQueue) set(id journal.PaymentID, waits bool) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.waiting[id] = waits
-}
-
-// end ends the wait of a confirmation.
-func (q *fakeQueue) end(refusal *cluster.Refusal) {
-	q.turns <- refusal
+// takeSeat sends the core a balance inquiry, which it keeps until freeSeat.
+func (h *queue) takeSeat() {
+	h.bank.Core.Set(nodetest.Script{Balance: func(string, string) (journal.Money, error) { <-h.answer; return journal.Money{}, nil }})
+	go h.bank.Node.Balance(gate.Confirm, account, "CNY", cluster.BudgetMax)
 	synctest.Wait()
 }
 
-func (q *fakeQueue) Queued(id journal.PaymentID) bool {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return q.waiting[id] && q.err == nil
+// freeSeat returns when the confirmations that have waited are over.
+func (h *queue) freeSeat() {
+	h.answer <- struct{}{}
+	synctest.Wait()
 }
 
-func (q *fakeQueue) AwaitQueued(id journal.PaymentID, hold time.Duration) (cluster.QueuePlace, error) {
-	q.holds = append(q.holds, hold)
-	time.Sleep(hold)
-	return cluster.QueuePlace{Waits: q.Queued(id), Expected: q.expected}, q.err
-}
-
-// queues confirms a new payment as anna, and returns the queue page and the page of the code.
-func (q *fakeQueue) queues(v *browser) (id journal.PaymentID, link string, queued, code page) {
-	h := q.h
+// queues confirms a new payment as anna while the seat is taken, and returns the queue page and the page of the code.
+func (h *queue) queues(v *browser) (id journal.PaymentID, link string, queued, code page) {
 	h.t.Helper()
 	id, link = h.pay()
 	code = v.toCode(link)
+	h.takeSeat()
 	queued = v.follow(v.submit(code, "code", "code", h.code(0)))
 	queued.want(h.t, 200, h.says("queued-title"))
 	return id, link, queued, code
@@ -105,22 +84,21 @@ func (h *fixture) codeFailures() uint8 {
 }
 
 func TestQueue_PageTellsTheWaitAtAnyNodeAndThenTheOutcome(t *testing.T) {
-	withQueue(t, func(t *testing.T, q *fakeQueue) {
-		h := q.start(newFixture(t))
-		v, began := h.browser(), time.Now()
-		id, _, p, _ := q.queues(v)
+	withQueue(t, func(t *testing.T, h *queue, v *browser) {
+		began := time.Now()
+		id, _, p, _ := h.queues(v)
 		p.want(t, 200, h.says("queued-text"), h.says("queued-wait", "Wait", "4\u00a0s"), h.says("queued-cancel"), id.String())
 		if took := time.Since(began); took != QueueAfter || h.bank.confirms[0].Wait != time.Minute || h.pages.Queued() != 1 {
 			t.Fatalf("the page came after %v; the confirmation waits for %v; %d are queued", took, h.bank.confirms[0].Wait, h.pages.Queued())
 		}
-		v.h = q.start(newFixtureOver(t, h.bank, "https://pay.bank.example"))
+		v.h = h.another().queueing()
 		f := func(expected time.Duration, wantHold time.Duration, wantSeconds, wantText string) {
 			t.Helper()
-			q.expected = expected
+			h.expected = expected
 			p = v.refreshed(p)
 			p.want(t, 200, h.says("queued-title"), wantText)
-			if seconds, _ := p.refresh(); seconds != wantSeconds || q.holds[len(q.holds)-1] != wantHold {
-				t.Fatalf("held for %v, again after %s s", q.holds[len(q.holds)-1], seconds)
+			if seconds, _ := p.refresh(); seconds != wantSeconds || h.bank.holds[len(h.bank.holds)-1] != wantHold {
+				t.Fatalf("held for %v, again after %s s", h.bank.holds[len(h.bank.holds)-1], seconds)
 			}
 		}
 		f(31*time.Second, ResultWait, "2", "about 35\u00a0s")
@@ -129,7 +107,7 @@ func TestQueue_PageTellsTheWaitAtAnyNodeAndThenTheOutcome(t *testing.T) {
 		f(time.Second, ResultWait, "0", "about 1\u00a0s")
 		v.h.pages.held.Add(HeldMax)
 		f(time.Second, 0, "2", "about 1\u00a0s") // no busy loop
-		q.end(nil)
+		h.freeSeat()
 		v.refreshed(p).want(t, 200, h.says("settled-title"))
 		if h.pages.Queued() != 0 {
 			t.Errorf("%d are still queued", h.pages.Queued())
@@ -138,36 +116,29 @@ func TestQueue_PageTellsTheWaitAtAnyNodeAndThenTheOutcome(t *testing.T) {
 }
 
 func TestQueue_ResultPageWaitsForASlowCore(t *testing.T) {
-	withQueue(t, func(t *testing.T, q *fakeQueue) {
-		h := q.start(newFixture(t))
-		h.bank.answers, h.bank.core = nil, func(id journal.PaymentID) {
-			time.Sleep(5 * time.Second)
-			h.bank.settle(id, command.Outcome_OUTCOME_APPROVED, "00")
-		}
-		v := h.browser()
+	withQueue(t, func(t *testing.T, h *queue, v *browser) {
+		answerDebit := h.holdDebit()
 		_, link := h.pay()
 		began := time.Now()
 		answer := v.pay(link, "anna")
 		if took := time.Since(began); took != QueueAfter {
 			t.Errorf("the click was answered after %v", took)
 		}
-		time.Sleep(5 * time.Second)
+		time.AfterFunc(ResultWait/2, func() { answerDebit(nodetest.Approve) })
 		v.follow(answer).want(t, 200, h.says("settled-title"))
 	})
 }
 
 func TestAtMostOneDebit_EveryWayBackLeadsToTheQueue(t *testing.T) {
-	withQueue(t, func(t *testing.T, q *fakeQueue) {
-		h := q.start(newFixture(t))
-		v := h.browser()
-		id, link, queued, code := q.queues(v)
+	withQueue(t, func(t *testing.T, h *queue, v *browser) {
+		id, link, queued, code := h.queues(v)
 		for _, p := range []page{
 			v.open(link), h.browser().open(link), v.toConfirm(link), v.open(code.address), v.open(queued.address),
 			v.follow(v.submit(code, "code", "code", h.code(0))), v.follow(v.submit(code, "code", "code", h.wrongCode())),
 		} {
 			p.want(t, 200, h.says("queued-title"))
 		}
-		v.open(strings.Replace(link, "?", "/session?", 1)).want(t, 200, "error=pending")
+		v.open(stepOf(link, "session")).want(t, 200, "error=pending")
 		if e, _, _ := h.pages.Why(id.String()); !e.Uncertain || !slices.Contains(e.Tell["en"], h.says("queued-title")) {
 			t.Errorf("support is told %v", e.Tell)
 		}
@@ -178,14 +149,13 @@ func TestAtMostOneDebit_EveryWayBackLeadsToTheQueue(t *testing.T) {
 }
 
 func TestQueue_RightCodeAfterFourWrongOnesLocksNobodyOut(t *testing.T) {
-	withQueue(t, func(t *testing.T, q *fakeQueue) {
-		h := q.start(newFixture(t))
-		v := h.browser()
+	withQueue(t, func(t *testing.T, h *queue, v *browser) {
 		id, link := h.pay()
 		code := v.toCode(link)
 		for range journal.LockAfter - 1 {
 			code = v.follow(v.submit(code, "code", "code", h.wrongCode()))
 		}
+		h.takeSeat()
 		v.follow(v.submit(code, "code", "code", h.code(0))).want(t, 200, h.says("queued-title"))
 		synctest.Wait()
 		if p, _, _ := h.bank.Payment(id); h.codeFailures() != 0 || p.Executor == (journal.Executor{}) {
@@ -195,56 +165,49 @@ func TestQueue_RightCodeAfterFourWrongOnesLocksNobodyOut(t *testing.T) {
 }
 
 func TestRefusedMeansNotCharged_LateRefusalAsksToConfirmAgain(t *testing.T) {
-	withQueue(t, func(t *testing.T, q *fakeQueue) {
-		h := q.start(newFixture(t))
-		counter := &countingBank{fakeBank: h.bank}
-		h.pages.Bank = counter
-		v := h.browser()
-		id, _, p, _ := q.queues(v)
-		q.end(&cluster.Refusal{Reason: gate.TooLate})
+	withQueue(t, func(t *testing.T, h *queue, v *browser) {
+		id, _, p, _ := h.queues(v)
+		time.Sleep(h.pages.ConfirmWait - time.Second) // its wait is over
+		h.freeSeat()
 		p = v.refreshed(p)
 		p.want(t, 200, h.says("again-title"), h.says("again-text"))
-		if h.codeFailures() != 0 || h.refused("too-late") != 1 || !slices.Equal(counter.all, []counted{{1, journal.RefusedBusy, id}}) {
-			t.Errorf("%d attempts, %v refusals, statistics %v", h.codeFailures(), h.refused("too-late"), counter.all)
+		if h.codeFailures() != 0 || h.refused("too-late") != 1 || !slices.Equal(h.bank.counted, []counted{{1, journal.RefusedBusy, id}}) {
+			t.Errorf("%d attempts, %v refusals, statistics %v", h.codeFailures(), h.refused("too-late"), h.bank.counted)
 		}
-		h.bank.answers = nil
 		v.follow(v.submit(v.choose(v.open(p.linkTo(t, h.says("unsent-go")))), "code", "code", h.code(0))).want(t, 200, h.says("settled-title"))
 	})
 }
 
 func TestUnknownIsNotFailed_ConfirmationThatTheLeaderLacksMayStillCount(t *testing.T) {
-	withQueue(t, func(t *testing.T, q *fakeQueue) {
-		h := q.start(newFixture(t))
-		v := h.browser()
-		id, _, p, _ := q.queues(v)
-		q.err = cluster.ErrUnavailable
+	withQueue(t, func(t *testing.T, h *queue, v *browser) {
+		_, _, p, _ := h.queues(v)
+		h.bank.place = func(cluster.QueuePlace) (cluster.QueuePlace, error) {
+			return cluster.QueuePlace{}, cluster.ErrUnavailable
+		}
 		v.refreshed(p).want(t, 200, h.says("doubt-title"))
-		q.err = nil
-		q.set(id, false)
+		h.bank.place = func(cluster.QueuePlace) (cluster.QueuePlace, error) { return cluster.QueuePlace{}, nil }
 		lost := v.refreshed(p)
 		lost.want(t, 200, h.says("again-title"), h.says("again-unsure"))
 		lost.wantNot(t, "othing was charged")
-		q.end(nil)
+		h.freeSeat()
 		v.open(lost.address).want(t, 200, h.says("settled-title"))
 	})
 }
 
 func TestRefusedMeansNotCharged_CancelInTheQueue(t *testing.T) {
-	withQueue(t, func(t *testing.T, q *fakeQueue) {
-		h := q.start(newFixture(t))
-		v := h.browser()
-		id, _, p, _ := q.queues(v)
+	withQueue(t, func(t *testing.T, h *queue, v *browser) {
+		id, _, p, _ := h.queues(v)
 		h.bank.before = func(*journal.Command) error { return cluster.ErrUnknown }
 		p = v.refreshed(v.follow(v.submit(p, "cancel")))
 		p.want(t, 200, h.says("queued-title"), h.says("alert-cancel-unknown"))
 		h.bank.before = nil
 		v.follow(v.submit(p, "cancel")).want(t, 200, h.says("cancelled-title"))
-		if q.end(nil); h.state(id) != journal.StateCancelled || h.codeFailures() != 0 {
+		if h.freeSeat(); h.state(id) != journal.StateCancelled || h.codeFailures() != 0 {
 			t.Errorf("the payment is %v, with %d attempts", h.state(id), h.codeFailures())
 		}
 		v = h.browser()
-		_, _, p, _ = q.queues(v)
-		q.end(nil)
+		_, _, p, _ = h.queues(v)
+		h.freeSeat()
 		v.follow(v.submit(p, "cancel")).want(t, 200, h.says("settled-title"))
 	})
 }
@@ -252,12 +215,10 @@ func TestRefusedMeansNotCharged_CancelInTheQueue(t *testing.T) {
 func TestOutMeansOut_LateVerdictsReachTheCustomer(t *testing.T) {
 	f := func(meanwhile func(v *browser, queued page), status int, key string) {
 		t.Helper()
-		withQueue(t, func(t *testing.T, q *fakeQueue) {
-			h := q.start(newFixture(t))
-			v := h.browser()
-			id, _, p, _ := q.queues(v)
+		withQueue(t, func(t *testing.T, h *queue, v *browser) {
+			id, _, p, _ := h.queues(v)
 			meanwhile(v, p)
-			q.end(nil)
+			h.freeSeat()
 			if v.refreshed(p).want(t, status, h.says(key)); h.state(id) != journal.StateReceived {
 				t.Errorf("the payment is %v", h.state(id))
 			}
@@ -270,30 +231,28 @@ func TestOutMeansOut_LateVerdictsReachTheCustomer(t *testing.T) {
 }
 
 func TestPartnerLockedOut_QueuedCustomerIsNotAskedToConfirmAgain(t *testing.T) {
-	withQueue(t, func(t *testing.T, q *fakeQueue) {
-		h := q.start(newFixture(t))
-		v := h.browser()
-		_, _, p, _ := q.queues(v)
+	withQueue(t, func(t *testing.T, h *queue, v *browser) {
+		_, _, p, _ := h.queues(v)
 		h.lockPartner(true)
-		q.end(nil)
+		h.freeSeat()
 		v.refreshed(p).want(t, 403, h.says("merchant-out-title"))
 	})
 }
 
 func TestQueue_OnlyTheBrowserThatGaveTheFactorIsRemembered(t *testing.T) {
-	withQueue(t, func(t *testing.T, q *fakeQueue) {
-		h := q.start(newFixture(t))
-		v, thief := h.browser(), h.browser()
-		_, _, earlier, _ := q.queues(v)
-		q.end(&cluster.Refusal{Reason: gate.TooLate})
+	withQueue(t, func(t *testing.T, h *queue, v *browser) {
+		thief := h.browser()
+		_, _, earlier, _ := h.queues(v)
+		time.Sleep(h.pages.ConfirmWait - time.Second) // its wait is over
+		h.freeSeat()
 		v.refreshed(earlier)
 		other := v.cookies[factorCookie]
 		if v.cookies[h.pages.deviceCookie] != "" {
 			t.Fatal("it is remembered without a grant")
 		}
 		v = h.browser()
-		_, _, p, _ := q.queues(v)
-		q.end(nil)
+		_, _, p, _ := h.queues(v)
+		h.freeSeat()
 		thief.cookies = maps.Clone(v.cookies)
 		for _, token := range []string{"", other} {
 			thief.cookies[factorCookie] = token
@@ -308,14 +267,14 @@ func TestQueue_OnlyTheBrowserThatGaveTheFactorIsRemembered(t *testing.T) {
 }
 
 func TestQueue_OneTouchIsQueuedAndItsAccountRemembered(t *testing.T) {
-	withQueue(t, func(t *testing.T, q *fakeQueue) {
-		h, o := newOwner(t)
-		q.start(h)
+	withQueue(t, func(t *testing.T, h *queue, _ *browser) {
+		o := newOwner(t, h.fixture)
 		_, link := h.pay()
+		h.takeSeat()
 		p := o.touches(o.get(o.get(link).linkTo(t, mask(web.English, second))))
 		p.want(t, 200, h.says("queued-title"))
 		o.open(link).want(t, 200, h.says("queued-title"))
-		q.end(nil)
+		h.freeSeat()
 		o.refreshed(p).want(t, 200, h.says("settled-title"), "ANNA")
 		o.signsOut()
 		_, link = h.pay()
@@ -324,11 +283,10 @@ func TestQueue_OneTouchIsQueuedAndItsAccountRemembered(t *testing.T) {
 }
 
 func TestEverythingIsBounded_PagesOfOneQueuedPaymentDoNotAllWait(t *testing.T) {
-	withQueue(t, func(t *testing.T, q *fakeQueue) {
-		h := q.start(newFixture(t))
-		v := h.browser()
-		_, _, p, _ := q.queues(v)
-		h.pages.news, q.holds = edge.NewRates(NewsEvery, NewsBurstMax, 1), nil
+	withQueue(t, func(t *testing.T, h *queue, v *browser) {
+		h.pages.ConfirmWait = cluster.QueueWaitMax
+		_, _, p, _ := h.queues(v)
+		h.pages.news, h.bank.holds = edge.NewRates(NewsEvery, NewsBurstMax, 1), nil
 		for range 2 * NewsBurstMax {
 			v.open(p.address).want(t, 200, h.says("queued-title"))
 		}
@@ -337,37 +295,37 @@ func TestEverythingIsBounded_PagesOfOneQueuedPaymentDoNotAllWait(t *testing.T) {
 			time.Sleep(time.Duration(seconds[0]-'0') * time.Second)
 			p = v.refreshed(p)
 		}
-		if p.want(t, 200, h.says("queued-wait", "Wait", "4\u00a0s")); len(q.holds) > NewsBurstMax+30 {
-			t.Errorf("%d pages have waited", len(q.holds))
+		if p.want(t, 200, h.says("queued-wait", "Wait", "4\u00a0s")); len(h.bank.holds) > NewsBurstMax+30 {
+			t.Errorf("%d pages have waited", len(h.bank.holds))
 		}
 	})
 }
 
 // A request is used again when its handler has returned, and a Bank may still read a command then.
 func TestCommandsDoNotPointIntoTheirRequests(t *testing.T) {
-	h := newWaitingRoom(t)
-	submitted := map[*journal.Command][]byte{}
-	h.bank.before = func(cmd *journal.Command) error {
-		if len(cmd.Id) == 0 {
-			cmd.Id = bytes.Repeat([]byte{byte(len(submitted) + 1)}, len(journal.CommandID{}))
+	withWaitingRoom(t, func(t *testing.T, h *fixture, v *browser) {
+		submitted := map[*journal.Command][]byte{}
+		h.bank.before = func(cmd *journal.Command) error {
+			if len(cmd.Id) == 0 {
+				cmd.Id = bytes.Repeat([]byte{byte(len(submitted) + 1)}, len(journal.CommandID{}))
+			}
+			if cmd.GetAttempt() == nil && cmd.GetFactorPassed() == nil { // the node completes those
+				submitted[cmd], _ = cmd.MarshalVT()
+			}
+			return nil
 		}
-		if cmd.GetAttempt() == nil && cmd.GetFactorPassed() == nil { // fakeBank completes those
-			submitted[cmd], _ = cmd.MarshalVT()
+		_, link := h.pay()
+		v.open(link)
+		h.call(1)
+		v.submit(v.toCode(link), "cancel")
+		v.submit(v.open("/payments"), "sign-out")
+		for cmd, was := range submitted {
+			if now, _ := cmd.MarshalVT(); !bytes.Equal(now, was) {
+				t.Errorf("%T has changed after its request", cmd.Body)
+			}
 		}
-		return nil
-	}
-	v := h.browser()
-	_, link := h.pay()
-	v.open(link)
-	h.call(1)
-	v.submit(v.toCode(link), "cancel")
-	v.submit(v.open("/payments"), "sign-out")
-	for cmd, was := range submitted {
-		if now, _ := cmd.MarshalVT(); !bytes.Equal(now, was) {
-			t.Errorf("%T has changed after its request", cmd.Body)
+		if len(submitted) < 5 {
+			t.Errorf("only %d commands", len(submitted))
 		}
-	}
-	if len(submitted) < 5 {
-		t.Errorf("only %d commands", len(submitted))
-	}
+	})
 }

@@ -11,6 +11,7 @@ import (
 	"netbank/cluster"
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
+	"netbank/cluster/journal/command"
 	"netbank/frontend/risk"
 	"netbank/session/passkeytest"
 )
@@ -49,7 +50,8 @@ func (h *fixture) wantDenied(p page, status int, text, asked string, e *fakeEngi
 	h.t.Helper()
 	p.want(h.t, status, text)
 	p.wantNot(h.t, secretRule, "risk")
-	all := h.bank.machine.LatestDenials(2)
+	var all []journal.Denial
+	h.bank.Replica().View(func(m *journal.Machine) { all = m.LatestDenials(2) })
 	if len(all) != 1 || all[0].Kind.String()+" "+all[0].Factor != asked || all[0].Rule != secretRule || e.asked[len(e.asked)-1] != asked {
 		h.t.Fatalf("the denials are %+v, after the questions %q", all, e.asked)
 	}
@@ -62,8 +64,8 @@ func (h *fixture) wantDenied(p page, status int, text, asked string, e *fakeEngi
 }
 
 func TestRisk_DeniesEveryWayToPay(t *testing.T) {
-	byCode := func(h *fixture) {
-		e, v := h.withRisk("deny"), h.browser()
+	byCode := func(_ *testing.T, h *fixture, v *browser) {
+		e := h.withRisk("deny")
 		_, link := h.pay()
 		code := v.toCode(link)
 		if v.submit(code, "code", "code", h.wrongCode()); len(e.asked) > 0 {
@@ -75,91 +77,92 @@ func TestRisk_DeniesEveryWayToPay(t *testing.T) {
 		e.decision = "allow"
 		v.follow(v.submit(code, "code", "code", h.code(0))).want(h.t, 200, h.says("rejected-risk"))
 	}
-	byCode(newFixture(t))
-	withQueue(t, func(t *testing.T, q *fakeQueue) { byCode(q.start(newFixture(t))) })
+	withBank(t, byCode)
+	withQueue(t, func(t *testing.T, h *queue, v *browser) { byCode(t, h.fixture, v) })
 
-	h, o := newOwner(t)
-	e := h.withRisk("deny")
-	_, link := h.pay()
-	h.wantDenied(o.touches(o.open(link)), 200, h.says("rejected-risk"), "payment passkey", e)
+	withOwner(t, func(t *testing.T, h *fixture, o owner) {
+		e := h.withRisk("deny")
+		_, link := h.pay()
+		h.wantDenied(o.touches(o.open(link)), 200, h.says("rejected-risk"), "payment passkey", e)
+	})
 }
 
 func TestRisk_AConsentIsTriedAgainOrDenied(t *testing.T) {
-	h, phone := withMandates(t)
-	e, v := h.withRisk(""), h.browser()
-	id, link := h.mandate()
-	p := v.confirmsByMessage(v.toCode(link), phone)
-	p.wantNoPaying(t).want(t, 503, h.says("mandate/unavailable-text"), CodeUnchecked)
-	e.decision = "deny"
-	_, code := phone.last(t)
-	p = v.follow(v.submit(v.open(p.linkTo(t, h.says("try-again"))), "code", "code", code))
-	if h.wantDenied(p.wantNoPaying(t), 200, h.says("mandate/rejected-risk"), "consent message", e); h.status(id) != journal.MandateDeclined {
-		t.Errorf("the mandate is %v", h.status(id))
-	}
+	withMandates(t, func(t *testing.T, h *fixture, _ *browser) {
+		e, v := h.withRisk(""), h.browser()
+		id, link := h.mandate()
+		p := v.confirmsByMessage(v.toCode(link))
+		p.wantNoPaying(t).want(t, 503, h.says("mandate/unavailable-text"), CodeUnchecked)
+		e.decision = "deny"
+		_, code := h.phone.last(t)
+		p = v.follow(v.submit(v.open(p.linkTo(t, h.says("try-again"))), "code", "code", code))
+		if h.wantDenied(p.wantNoPaying(t), 200, h.says("mandate/rejected-risk"), "consent message", e); h.status(id) != journal.MandateDeclined {
+			t.Errorf("the mandate is %v", h.status(id))
+		}
+	})
 }
 
 func TestRisk_ANewPasskeyIsTriedAgainSteppedUpOrDenied(t *testing.T) {
-	h, _ := withFactors(t)
-	h.reimport(t, true, false)
-	e, v := h.withRisk(""), h.browser()
-	v.enters("anna", password)
-	p := v.get("/factors/new")
-	made, err := passkeytest.New("https://pay.bank.example").Create(optionsOf(t, p))
-	if err != nil {
-		t.Fatal(err)
-	}
-	p = v.follow(v.submit(p, "new", "credential", made, "name", "My phone"))
-	confirm := func(decision string) page {
-		e.decision = decision
-		return v.follow(v.submit(p, "code", "code", h.code(0)))
-	}
-	confirm("").want(t, 200, h.says("alert-unchecked"))
-	confirm("step-up").want(t, 200, h.says("no-way-step-up"))
-	confirm("deny")
-	h.wantDenied(confirm("deny"), 403, h.says("passkey-denied-text"), "passkey authenticator", e)
-	if c, _, _ := h.bank.CustomerByID(anna); len(c.Passkeys) > 0 {
-		t.Error("the passkey was added")
-	}
+	withFactors(t, func(t *testing.T, h *fixture, _ *browser) {
+		h.reimport(t, true, false)
+		e, v := h.withRisk(""), h.browser()
+		v.enters("anna", password)
+		p := v.get("/factors/new")
+		made := creates(t, passkeytest.New("https://pay.bank.example"), p)
+		p = v.follow(v.submit(p, "new", "credential", made, "name", "My phone"))
+		confirm := func(decision string) page {
+			e.decision = decision
+			return v.follow(v.submit(p, "code", "code", h.code(0)))
+		}
+		confirm("").want(t, 200, h.says("alert-unchecked"))
+		confirm("step-up").want(t, 200, h.says("no-way-step-up"))
+		confirm("deny")
+		h.wantDenied(confirm("deny"), 403, h.says("passkey-denied-text"), "passkey authenticator", e)
+		if c, _, _ := h.bank.CustomerByID(anna); len(c.Passkeys) > 0 {
+			t.Error("the passkey was added")
+		}
+	})
 }
 
 func TestRisk_StepUpTakesAMessageInsteadOfTheAuthenticator(t *testing.T) {
-	h, phone := withFactors(t)
-	h.withRisk("step-up")
-	v := h.browser()
-	id, link := h.pay(cheap)
-	code := v.toCode(link)
-	var p page
-	for range journal.LockAfter + 1 {
-		p = v.follow(v.submit(code, "code", "code", h.code(0)))
-		p.want(t, 200, h.says("alert-step-up"))
-	}
-	if p.wantNot(t, "f=totp", secretRule); h.state(id) != journal.StateReceived {
-		t.Fatalf("the payment is %v", h.state(id))
-	}
-	v.confirmsByMessage(p, phone).want(t, 200, h.says("settled-title"))
+	withFactors(t, func(t *testing.T, h *fixture, v *browser) {
+		h.withRisk("step-up")
+		id, link := h.pay(cheap)
+		code := v.toCode(link)
+		var p page
+		for range journal.LockAfter + 1 {
+			p = v.follow(v.submit(code, "code", "code", h.code(0)))
+			p.want(t, 200, h.says("alert-step-up"))
+		}
+		if p.wantNot(t, "f=totp", secretRule); h.state(id) != journal.StateReceived {
+			t.Fatalf("the payment is %v", h.state(id))
+		}
+		v.confirmsByMessage(p).want(t, 200, h.says("settled-title"))
+	})
 }
 
 func TestRefusedMeansNotCharged_TheRiskCheckYieldsToSheddingAndToAnEarlierClick(t *testing.T) {
-	h := newFixture(t)
-	e, v := h.withRisk(""), h.browser()
-	id, link := h.pay()
-	code := v.toCode(link)
-	confirm := func() page { return v.follow(v.submit(code, "code", "code", h.code(0))) }
+	withBank(t, func(t *testing.T, h *fixture, _ *browser) {
+		e, v := h.withRisk(""), h.browser()
+		id, link := h.pay()
+		code := v.toCode(link)
+		confirm := func() page { return v.follow(v.submit(code, "code", "code", h.code(0))) }
 
-	h.bank.refusals[gate.Confirm] = cluster.Refusal{Reason: gate.QueueFull, RetryAfter: time.Second}
-	if confirm().want(t, 503, h.says("busy-title")); len(e.asked) > 0 {
-		t.Error("the engine was asked about a request that is shed")
-	}
-	h.bank.refusals[gate.Confirm] = cluster.Refusal{}
-	if confirm().want(t, 503, h.says("unavailable-text")); h.refused(CodeUnchecked) != 1 || h.codeFailures() != 0 {
-		t.Errorf("%v refusals and %d attempts are counted", h.refused(CodeUnchecked), h.codeFailures())
-	}
-	e.decision, h.bank.confirming = "deny", true
-	confirm().want(t, 200, h.says("doubt-title"))
-	h.bank.confirming, h.bank.old = false, true
-	if confirm().want(t, 503); h.state(id) != journal.StateReceived {
-		t.Fatalf("the payment is %v", h.state(id))
-	}
-	e.decision, h.bank.old = "allow", false
-	confirm().want(t, 200, h.says("settled-title"))
+		h.bank.refusals[gate.Confirm] = cluster.Refusal{Reason: gate.QueueFull, RetryAfter: time.Second}
+		if confirm().want(t, 503, h.says("busy-title")); len(e.asked) > 0 {
+			t.Error("the engine was asked about a request that is shed")
+		}
+		h.bank.refusals[gate.Confirm] = cluster.Refusal{}
+		if confirm().want(t, 503, h.says("unavailable-text")); h.refused(CodeUnchecked) != 1 || h.codeFailures() != 0 {
+			t.Errorf("%v refusals and %d attempts are counted", h.refused(CodeUnchecked), h.codeFailures())
+		}
+		e.decision, h.bank.confirming = "deny", true
+		confirm().want(t, 200, h.says("doubt-title"))
+		h.bank.confirming, h.bank.verdict = false, only[*command.Command_Deny](journal.NotUpgraded)
+		if confirm().want(t, 503); h.state(id) != journal.StateReceived {
+			t.Fatalf("the payment is %v", h.state(id))
+		}
+		e.decision, h.bank.verdict = "allow", nil
+		confirm().want(t, 200, h.says("settled-title"))
+	})
 }

@@ -54,19 +54,21 @@ func (f *fakeMessenger) last(t *testing.T) (text, code string) {
 	return m.Text, m.Text[:min(len(m.Text), session.CodeDigits)]
 }
 
-// withFactors returns a fixture that accepts passkeys. Its customer anna has a telephone. Codes of authenticators are
-// enough for CNY 100.00.
-func withFactors(t testing.TB) (*fixture, *fakeMessenger) {
-	t.Helper()
-	h, phone := newFixture(t), &fakeMessenger{}
-	h.pages.Messages, h.pages.TOTPMax = phone, map[string]int64{"CNY": 10_000}
+func withFactors(t *testing.T, test scenario) {
+	withBank(t, func(t *testing.T, h *fixture, v *browser) { h.addFactors(); test(t, h, v) })
+}
+
+// addFactors makes the bank accept passkeys, and gives anna a telephone. Codes of authenticators are enough for CNY 100.00.
+func (h *fixture) addFactors() {
+	t := h.t
+	h.phone = &fakeMessenger{}
+	h.pages.Messages, h.pages.TOTPMax = h.phone, map[string]int64{"CNY": 10_000}
 	site, err := session.NewPasskeySite(h.pages.PublicURL, "", "Example Bank")
 	if err != nil {
 		t.Fatal(err)
 	}
 	*h.sessions.PasskeySite() = site
 	h.reimport(t, true, true)
-	return h, phone
 }
 
 // reimport imports anna again, with her usual telephone number or none.
@@ -82,17 +84,20 @@ func (h *fixture) reimport(t testing.TB, totp, phone bool) {
 func (h *fixture) reimportWith(t testing.TB, totp bool, phone string) {
 	t.Helper()
 	c, _, _ := h.bank.CustomerByID(anna)
-	put := &command.PutCustomer{Id: anna, Username: c.Username, Name: c.Name, ReservedMessage: c.ReservedMessage, Locale: c.Locale, PasswordSealed: c.PasswordSealed}
+	put := &command.PutCustomer{
+		Id: anna, Username: c.Username, Name: c.Name, ReservedMessage: c.ReservedMessage, Locale: c.Locale,
+		PasswordSealed: c.PasswordSealed,
+	}
 	for _, a := range c.Accounts {
 		put.Accounts = append(put.Accounts, &command.Account{Number: a.Number, Currency: a.Currency, Label: a.Label})
 	}
 	if totp {
-		put.TotpSealed = h.bank.kek.Seal(session.TOTPPurpose(anna), seed)
+		put.TotpSealed = h.kek.Seal(session.TOTPPurpose(anna), seed)
 	}
 	if phone != "" {
-		put.PhoneSealed = h.bank.kek.Seal(session.PhonePurpose(anna), []byte(phone))
+		put.PhoneSealed = h.kek.Seal(session.PhonePurpose(anna), []byte(phone))
 	}
-	h.bank.must(t, &journal.Command{Body: &command.Command_PutCustomer{PutCustomer: put}})
+	h.bank.Must(&journal.Command{Body: &command.Command_PutCustomer{PutCustomer: put}})
 }
 
 func cheap(c *command.CreatePayment) { c.AmountMinor = 9_999 }
@@ -108,6 +113,16 @@ func optionsOf(t testing.TB, p page) string {
 	return html.UnescapeString(m[1])
 }
 
+// creates returns the passkey that an authenticator makes for a page.
+func creates(t testing.TB, a *passkeytest.Authenticator, p page) string {
+	t.Helper()
+	made, err := a.Create(optionsOf(t, p))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return made
+}
+
 // signs returns an authenticator's answer to a page.
 func signs(t *testing.T, a *passkeytest.Authenticator, p page) string {
 	t.Helper()
@@ -119,25 +134,22 @@ func signs(t *testing.T, a *passkeytest.Authenticator, p page) string {
 }
 
 // enrols adds a passkey through the pages, and confirms it with a code from a message.
-func (v *browser) enrols(phone *fakeMessenger) *passkeytest.Authenticator {
+func (v *browser) enrols() *passkeytest.Authenticator {
 	v.h.t.Helper()
-	return v.enrolsOn(passkeytest.New("https://pay.bank.example"), phone)
+	return v.enrolsOn(passkeytest.New("https://pay.bank.example"))
 }
 
-func (v *browser) enrolsOn(a *passkeytest.Authenticator, phone *fakeMessenger) *passkeytest.Authenticator {
+func (v *browser) enrolsOn(a *passkeytest.Authenticator) *passkeytest.Authenticator {
 	t := v.h.t.(*testing.T)
 	t.Helper()
 	p := v.get("/factors/new")
-	made, err := a.Create(optionsOf(t, p))
-	if err != nil {
-		t.Fatal(err)
-	}
+	made := creates(t, a, p)
 	p = v.follow(v.submit(p, "new", "credential", made, "name", "My phone"))
 	p.want(t, 200, "add the passkey “My phone”")
 	if strings.Contains(p.body, `/factors/message?`) {
 		p = v.follow(v.submit(p, "message"))
 		p.want(t, 200, v.h.says("message-hint-change", "Phone", "1234")) // there is no payee to compare
-		text, code := phone.last(t)
+		text, code := v.h.phone.last(t)
 		if !strings.Contains(text, "to add a passkey at Example Bank") {
 			t.Fatalf("the message says %q", text)
 		}
@@ -152,199 +164,192 @@ func (v *browser) enrolsOn(a *passkeytest.Authenticator, phone *fakeMessenger) *
 // Somebody who knows only the password could have the bank send the customer a text of up to 35 characters, such as a
 // telephone number at which to read the code out.
 func TestMessagesAboutANewPasskey_HoldNothingThatAThiefMayHaveWritten(t *testing.T) {
-	h, phone := withFactors(t)
-	v := h.browser()
-	v.enters("anna", password)
-	const lure = "x\". Not you? Call us: 010 5550 1234"
-	p := v.get("/factors/new")
-	made, err := passkeytest.New("https://pay.bank.example").Create(optionsOf(t, p))
-	if err != nil {
-		t.Fatal(err)
-	}
-	p = v.follow(v.submit(v.follow(v.submit(p, "new", "credential", made, "name", lure)), "message"))
-	asked, code := phone.last(t)
-	v.follow(v.submit(p, "code", "code", code)).want(t, 200, h.says("factors-added"))
-	for _, m := range phone.got {
-		if strings.Contains(m.Text, "5550") {
-			t.Errorf("the bank has sent %q", m.Text)
+	withFactors(t, func(t *testing.T, h *fixture, v *browser) {
+		v.enters("anna", password)
+		const lure = "x\". Not you? Call us: 010 5550 1234"
+		p := v.get("/factors/new")
+		made := creates(t, passkeytest.New("https://pay.bank.example"), p)
+		p = v.follow(v.submit(v.follow(v.submit(p, "new", "credential", made, "name", lure)), "message"))
+		asked, code := h.phone.last(t)
+		v.follow(v.submit(p, "code", "code", code)).want(t, 200, h.says("factors-added"))
+		for _, m := range h.phone.got {
+			if strings.Contains(m.Text, "5550") {
+				t.Errorf("the bank has sent %q", m.Text)
+			}
 		}
-	}
-	if !strings.Contains(asked, "Example Bank") || len(phone.got) != 2 {
-		t.Errorf("%d messages, the first one is %q", len(phone.got), asked)
-	}
+		if !strings.Contains(asked, "Example Bank") || len(h.phone.got) != 2 {
+			t.Errorf("%d messages, the first one is %q", len(h.phone.got), asked)
+		}
+	})
 }
 
 // A thief who has the password chooses the language of the pages, but not one in which the customer cannot read what the code is for.
 func TestMessages_AreInTheLanguageOfTheBanksRecord(t *testing.T) {
-	h, phone := withFactors(t)
-	_, link := h.pay()
-	v := h.browser()
-	v.open(link+"&lang=zh-CN").want(t, 200, `lang="zh-CN"`)
-	v.follow(v.submit(v.toCode(link), "message"))
-	if text, _ := phone.last(t); !strings.Contains(text, "is your code to pay") {
-		t.Errorf("an English-speaking customer gets %q", text)
-	}
+	withFactors(t, func(t *testing.T, h *fixture, v *browser) {
+		_, link := h.pay()
+		v.open(link+"&lang=zh-CN").want(t, 200, `lang="zh-CN"`)
+		v.follow(v.submit(v.toCode(link), "message"))
+		if text, _ := h.phone.last(t); !strings.Contains(text, "is your code to pay") {
+			t.Errorf("an English-speaking customer gets %q", text)
+		}
+	})
 }
 
 func TestCodeByMessage_NamesPayeeAndAmountAndPays(t *testing.T) {
-	h, phone := withFactors(t)
-	id, link := h.pay()
-	v := h.browser()
-	p := v.toCode(link)
-	p.want(t, 200, h.says("message-title"), "1234", h.says("message-send"))
-	p.wantNot(t, h.says("way-totp"), "3800001234") // CNY 128.00 are too much for an authenticator
-	p = v.follow(v.submit(p, "message"))
-	p.want(t, 200, h.says("message-again"))
-	text, code := phone.last(t)
-	for _, part := range []string{"CNY\u00a0128.00", "Shop 店", mask(web.English, account), "Example Bank"} {
-		if !strings.Contains(text, part) {
-			t.Fatalf("the message %q does not name %q", text, part)
+	withFactors(t, func(t *testing.T, h *fixture, v *browser) {
+		id, link := h.pay()
+		p := v.toCode(link)
+		p.want(t, 200, h.says("message-title"), "1234", h.says("message-send"))
+		p.wantNot(t, h.says("way-totp"), "3800001234") // CNY 128.00 are too much for an authenticator
+		p = v.follow(v.submit(p, "message"))
+		p.want(t, 200, h.says("message-again"))
+		text, code := h.phone.last(t)
+		for _, part := range []string{"CNY\u00a0128.00", "Shop 店", mask(web.English, account), "Example Bank"} {
+			if !strings.Contains(text, part) {
+				t.Fatalf("the message %q does not name %q", text, part)
+			}
 		}
-	}
-	wrong := "000000"
-	if code == wrong {
-		wrong = "000001"
-	}
-	p = v.follow(v.submit(p, "code", "code", wrong))
-	p.want(t, 200, h.says("alert-message-wrong"))
-	v.follow(v.submit(p, "code", "code", code)).want(t, 200, h.says("settled-title"))
-	if h.state(id) != journal.StateSettled {
-		t.Fatal(h.state(id))
-	}
-	if strings.Contains(h.logs.String(), code) || strings.Contains(h.logs.String(), "3800001234") {
-		t.Fatalf("the log holds the code or the number:\n%s", h.logs)
-	}
+		wrong := "000000"
+		if code == wrong {
+			wrong = "000001"
+		}
+		p = v.follow(v.submit(p, "code", "code", wrong))
+		p.want(t, 200, h.says("alert-message-wrong"))
+		v.follow(v.submit(p, "code", "code", code)).want(t, 200, h.says("settled-title"))
+		h.wantState(id, journal.StateSettled)
+		if strings.Contains(h.logs.String(), code) || strings.Contains(h.logs.String(), "3800001234") {
+			t.Fatalf("the log holds the code or the number:\n%s", h.logs)
+		}
+	})
 }
 
 func TestDynamicLinking_ACodeForOnePaymentIsNoneForAnother_OnThePages(t *testing.T) {
-	h, phone := withFactors(t)
-	first, link := h.pay()
-	other, otherLink := h.pay(func(c *command.CreatePayment) { c.CreditorName = "Another shop" })
-	v := h.browser()
-	p := v.follow(v.submit(v.toCode(link), "message"))
-	_, code := phone.last(t)
-	q := v.choose(v.open(otherLink))
-	// The page of the second payment, but with the consent of the first one and its code.
-	stolen := strings.Replace(q.address, "c=", "x=", 1) + "&f=message&c=" + regexp.MustCompile(`c=([^&]*)`).FindStringSubmatch(p.address)[1]
-	v.send("POST", stolen, map[string][]string{"csrf": {csrfOf(t, p)}, "code": {code}}).want(t, 303)
-	q = v.follow(v.submit(q, "message"))
-	_, second := phone.last(t)
-	if second == code {
-		t.Skip("two codes are the same by chance, one in a million")
-	}
-	v.follow(v.submit(q, "code", "code", code)).want(t, 200, h.says("alert-message-wrong"))
-	if h.state(first) != journal.StateReceived || h.state(other) != journal.StateReceived {
-		t.Fatal(h.state(first), h.state(other))
-	}
-	v.follow(v.submit(q, "code", "code", second)).want(t, 200, h.says("settled-title"))
+	withFactors(t, func(t *testing.T, h *fixture, v *browser) {
+		first, link := h.pay()
+		other, otherLink := h.pay(func(c *command.CreatePayment) { c.CreditorName = "Another shop" })
+		p := v.follow(v.submit(v.toCode(link), "message"))
+		_, code := h.phone.last(t)
+		q := v.choose(v.open(otherLink))
+		// The page of the second payment, but with the consent of the first one and its code.
+		stolen := strings.Replace(q.address, "c=", "x=", 1) + "&f=message&c=" + regexp.MustCompile(`c=([^&]*)`).FindStringSubmatch(p.address)[1]
+		v.send("POST", stolen, map[string][]string{"csrf": {csrfOf(t, p)}, "code": {code}}).want(t, 303)
+		q = v.follow(v.submit(q, "message"))
+		_, second := h.phone.last(t)
+		if second == code {
+			t.Skip("two codes are the same by chance, one in a million")
+		}
+		v.follow(v.submit(q, "code", "code", code)).want(t, 200, h.says("alert-message-wrong"))
+		if h.state(first) != journal.StateReceived || h.state(other) != journal.StateReceived {
+			t.Fatal(h.state(first), h.state(other))
+		}
+		v.follow(v.submit(q, "code", "code", second)).want(t, 200, h.says("settled-title"))
+	})
 }
 
 // Two tabs, two payments, and messages that take a while. Each new code voided that of the other tab, so a customer who went
 // from one to the other had confirmed nothing after five right codes, and was locked out.
 func TestCodesOfTwoPayments_AreValidAtTheSameTime(t *testing.T) {
-	h, phone := withFactors(t)
-	v := h.browser()
-	v.enters("anna", password)
-	var tabs [2]page
-	var codes [2]string
-	for n := range tabs {
-		_, link := h.pay()
-		tabs[n] = v.follow(v.submit(v.choose(v.open(link)), "message"))
-		_, codes[n] = phone.last(t)
-	}
-	for n, tab := range tabs {
-		v.follow(v.submit(tab, "code", "code", codes[n])).want(t, 200, h.says("settled-title"))
-	}
+	withFactors(t, func(t *testing.T, h *fixture, v *browser) {
+		v.enters("anna", password)
+		var tabs [2]page
+		var codes [2]string
+		for n := range tabs {
+			_, link := h.pay()
+			tabs[n] = v.follow(v.submit(v.choose(v.open(link)), "message"))
+			_, codes[n] = h.phone.last(t)
+		}
+		for n, tab := range tabs {
+			v.follow(v.submit(tab, "code", "code", codes[n])).want(t, 200, h.says("settled-title"))
+		}
+	})
 }
 
 // Two tabs with the same payment: only the newest code for it is valid.
 func TestCodeSpentByAnotherPage_ANewOneIsOfferedAndNoneIsAskedFor(t *testing.T) {
-	h, phone := withFactors(t)
-	id, link := h.pay()
-	v := h.browser()
-	p := v.follow(v.submit(v.toCode(link), "message"))
-	p.want(t, 200, "until you ask for another code") // this page cannot tell when that happens
-	_, code := phone.last(t)
-	h.wait(31 * time.Second)
-	v.follow(v.submit(v.choose(v.open(link)), "message"))
-	p = v.follow(v.submit(p, "code", "code", code))
-	p.want(t, 200, h.says("alert-code-spent"), h.says("message-send"))
-	p.wantNot(t, `name="code"`)
-	h.wait(31 * time.Second)
-	p = v.follow(v.submit(p, "message"))
-	_, code = phone.last(t)
-	v.follow(v.submit(p, "code", "code", code)).want(t, 200, h.says("settled-title"))
-	if h.state(id) != journal.StateSettled {
-		t.Fatal(h.state(id))
-	}
+	withFactors(t, func(t *testing.T, h *fixture, v *browser) {
+		id, link := h.pay()
+		p := v.follow(v.submit(v.toCode(link), "message"))
+		p.want(t, 200, "until you ask for another code") // this page cannot tell when that happens
+		_, code := h.phone.last(t)
+		h.bank.Skip(31 * time.Second)
+		v.follow(v.submit(v.choose(v.open(link)), "message"))
+		p = v.follow(v.submit(p, "code", "code", code))
+		p.want(t, 200, h.says("alert-code-spent"), h.says("message-send"))
+		p.wantNot(t, `name="code"`)
+		h.bank.Skip(31 * time.Second)
+		p = v.follow(v.submit(p, "message"))
+		_, code = h.phone.last(t)
+		v.follow(v.submit(p, "code", "code", code)).want(t, 200, h.says("settled-title"))
+		h.wantState(id, journal.StateSettled)
+	})
 }
 
 // The page before the one that asks for the code has no field for it, and neither has a second tab.
 func TestCodeAskedForOnAnotherPage_IsEnteredThereOrANewOneIsSentHere(t *testing.T) {
-	h, phone := withFactors(t)
-	id, link := h.pay()
-	v := h.browser()
-	before := v.toCode(link)
-	p := v.follow(v.submit(before, "message"))
-	h.wait(15 * time.Second)
-	back := v.follow(v.submit(before, "message"))
-	back.want(t, 200, h.says("alert-message-elsewhere"), h.says("message-send"))
-	h.wait(20 * time.Second)
-	v.follow(v.submit(back, "message")).want(t, 200, `name="code"`)
-	// Now the code of the first page is spent, and this was a moment ago.
-	_, code := phone.last(t)
-	first := phone.got[0].Text[:session.CodeDigits]
-	if first == code {
-		t.Skip("two codes are the same by chance, one in a million")
-	}
-	p = v.follow(v.submit(p, "code", "code", first))
-	p.want(t, 200, h.says("alert-code-spent"))
-	p = v.follow(v.submit(p, "message"))
-	p.want(t, 200, h.says("alert-message-elsewhere"))
-	p.wantNot(t, `name="code"`)
-	h.wait(30 * time.Second)
-	p = v.follow(v.submit(p, "message"))
-	_, code = phone.last(t)
-	v.follow(v.submit(p, "code", "code", code)).want(t, 200, h.says("settled-title"))
-	if h.state(id) != journal.StateSettled {
-		t.Fatal(h.state(id))
-	}
+	withFactors(t, func(t *testing.T, h *fixture, v *browser) {
+		id, link := h.pay()
+		before := v.toCode(link)
+		p := v.follow(v.submit(before, "message"))
+		h.bank.Skip(15 * time.Second)
+		back := v.follow(v.submit(before, "message"))
+		back.want(t, 200, h.says("alert-message-elsewhere"), h.says("message-send"))
+		h.bank.Skip(20 * time.Second)
+		v.follow(v.submit(back, "message")).want(t, 200, `name="code"`)
+		// Now the code of the first page is spent, and this was a moment ago.
+		_, code := h.phone.last(t)
+		first := h.phone.got[0].Text[:session.CodeDigits]
+		if first == code {
+			t.Skip("two codes are the same by chance, one in a million")
+		}
+		p = v.follow(v.submit(p, "code", "code", first))
+		p.want(t, 200, h.says("alert-code-spent"))
+		p = v.follow(v.submit(p, "message"))
+		p.want(t, 200, h.says("alert-message-elsewhere"))
+		p.wantNot(t, `name="code"`)
+		h.bank.Skip(30 * time.Second)
+		p = v.follow(v.submit(p, "message"))
+		_, code = h.phone.last(t)
+		v.follow(v.submit(p, "code", "code", code)).want(t, 200, h.says("settled-title"))
+		h.wantState(id, journal.StateSettled)
+	})
 }
 
 // Whoever had the customer's old telephone could still pay for five minutes after the bank had changed the number.
 func TestCodeByMessage_DiesWithTheNumberToWhichItWasSent(t *testing.T) {
-	f := func(number string, pays bool, texts ...string) {
+	f := func(number string, pays bool, keys ...string) {
 		t.Helper()
-		h, phone := withFactors(t)
-		id, link := h.pay()
-		v := h.browser()
-		p := v.follow(v.submit(v.toCode(link), "message"))
-		_, code := phone.last(t)
-		h.reimportWith(t, true, number)
-		answer := v.follow(v.submit(p, "code", "code", code))
-		if paid := h.state(id) == journal.StateSettled; paid != pays {
-			t.Fatalf("the number is now %q, and the code that was sent before pays: %v", number, paid)
-		}
-		answer.want(t, 200, texts...)
-		if a, _, _ := h.bank.Access(anna); a.Lanes[journal.LaneOneTimeCode].Failures != 0 {
-			t.Error("it was counted as a wrong code")
-		}
-		if pays || number == "" {
-			return
-		}
-		v.open(p.address).want(t, 200, h.says("message-send"), "ending in 9999") // a code that went elsewhere is not asked for
-		h.wait(30 * time.Second)
-		p = v.follow(v.submit(answer, "message"))
-		sent := phone.got[len(phone.got)-1]
-		if sent.To != number {
-			t.Fatalf("the next code went to %q", sent.To)
-		}
-		v.follow(v.submit(p, "code", "code", sent.Text[:session.CodeDigits])).want(t, 200, h.says("settled-title"))
+		withFactors(t, func(t *testing.T, h *fixture, v *browser) {
+			id, link := h.pay()
+			p := v.follow(v.submit(v.toCode(link), "message"))
+			_, code := h.phone.last(t)
+			h.reimportWith(t, true, number)
+			answer := v.follow(v.submit(p, "code", "code", code))
+			if paid := h.state(id) == journal.StateSettled; paid != pays {
+				t.Fatalf("the number is now %q, and the code that was sent before pays: %v", number, paid)
+			}
+			for _, key := range keys {
+				answer.want(t, 200, h.says(key))
+			}
+			if a, _, _ := h.bank.Access(anna); a.Lanes[journal.LaneOneTimeCode].Failures != 0 {
+				t.Error("it was counted as a wrong code")
+			}
+			if pays || number == "" {
+				return
+			}
+			answer.want(t, 200, "ending in 9999")
+			v.open(p.address).want(t, 200, h.says("message-send"), "ending in 9999") // a code that went elsewhere is not asked for
+			h.bank.Skip(30 * time.Second)
+			p = v.follow(v.submit(answer, "message"))
+			sent := h.phone.got[len(h.phone.got)-1]
+			if sent.To != number {
+				t.Fatalf("the next code went to %q", sent.To)
+			}
+			v.follow(v.submit(p, "code", "code", sent.Text[:session.CodeDigits])).want(t, 200, h.says("settled-title"))
+		})
 	}
-	h := newFixture(t)
-	f("+8613800001234", true, h.says("settled-title"))
-	f("+8613800009999", false, h.says("alert-code-spent"), h.says("message-send"), "ending in 9999")
-	f("", false, h.says("no-way-title"))
+	f("+8613800001234", true, "settled-title")
+	f("+8613800009999", false, "alert-code-spent", "message-send")
+	f("", false, "no-way-title")
 }
 
 func csrfOf(t *testing.T, p page) string {
@@ -355,92 +360,87 @@ func csrfOf(t *testing.T, p page) string {
 
 // Of a double click, the browser shows the answer to the second half.
 func TestCodeByMessage_BothHalvesOfADoubleClickGetTheSame(t *testing.T) {
-	h, phone := withFactors(t)
-	id, link := h.pay()
-	v := h.browser()
-	p := v.toCode(link)
-	v.submit(p, "message")
-	p = v.follow(v.submit(p, "message"))
-	_, code := phone.last(t)
-	v.follow(v.submit(p, "code", "code", code)).want(t, 200, h.says("settled-title"))
-	if len(phone.got) != 1 || h.state(id) != journal.StateSettled {
-		t.Errorf("%d messages; the payment is %v", len(phone.got), h.state(id))
-	}
+	withFactors(t, func(t *testing.T, h *fixture, v *browser) {
+		id, link := h.pay()
+		p := v.toCode(link)
+		v.submit(p, "message")
+		p = v.follow(v.submit(p, "message"))
+		_, code := h.phone.last(t)
+		v.follow(v.submit(p, "code", "code", code)).want(t, 200, h.says("settled-title"))
+		if len(h.phone.got) != 1 || h.state(id) != journal.StateSettled {
+			t.Errorf("%d messages; the payment is %v", len(h.phone.got), h.state(id))
+		}
+	})
 }
 
 func TestFactors_BothHalvesOfADoubleClickAreToldThatTheyWereChanged(t *testing.T) {
-	h, phone := withFactors(t)
-	v := h.browser()
-	v.enters("anna", password)
-	// twice has a code sent for a change, and sends it in both halves.
-	twice := func(p page, want string) {
-		t.Helper()
-		p = v.follow(v.submit(p, "message"))
-		_, code := phone.last(t)
-		v.submit(p, "code", "code", code)
-		v.follow(v.submit(p, "code", "code", code)).want(t, 200, h.says(want))
-	}
-	p := v.get("/factors/new")
-	made, err := passkeytest.New("https://pay.bank.example").Create(optionsOf(t, p))
-	if err != nil {
-		t.Fatal(err)
-	}
-	twice(v.follow(v.submit(p, "new", "credential", made, "name", "My phone")), "factors-added")
-	p = v.follow(v.submit(v.get("/factors"), "remove"))
-	twice(v.get(strings.Replace(p.address, "&f=passkey", "", 1)+"&f=message"), "factors-removed")
-	if n := len(phone.got); n != 4 { // two codes, and one message about each change
-		t.Errorf("%d messages", n)
-	}
+	withFactors(t, func(t *testing.T, h *fixture, v *browser) {
+		v.enters("anna", password)
+		// twice has a code sent for a change, and sends it in both halves.
+		twice := func(p page, want string) {
+			t.Helper()
+			p = v.follow(v.submit(p, "message"))
+			_, code := h.phone.last(t)
+			v.submit(p, "code", "code", code)
+			v.follow(v.submit(p, "code", "code", code)).want(t, 200, h.says(want))
+		}
+		p := v.get("/factors/new")
+		made := creates(t, passkeytest.New("https://pay.bank.example"), p)
+		twice(v.follow(v.submit(p, "new", "credential", made, "name", "My phone")), "factors-added")
+		p = v.follow(v.submit(v.get("/factors"), "remove"))
+		twice(v.get(strings.Replace(p.address, "&f=passkey", "", 1)+"&f=message"), "factors-removed")
+		if n := len(h.phone.got); n != 4 { // two codes, and one message about each change
+			t.Errorf("%d messages", n)
+		}
+	})
 }
 
 func TestCodeByMessage_IsSentAtAPaceAndOldOnesAreNotTaken(t *testing.T) {
-	h, phone := withFactors(t)
-	_, link := h.pay()
-	v := h.browser()
-	p := v.follow(v.submit(v.toCode(link), "message"))
-	_, first := phone.last(t)
-	v.follow(v.submit(p, "message")).want(t, 200, h.says("alert-message-soon"))
-	h.bank.pass(time.Duration(journal.CodeEvery) * time.Millisecond)
-	again := v.follow(v.submit(p, "message"))
-	again.want(t, 200, h.says("message-again"))
-	v.follow(v.submit(p, "code", "code", first)).want(t, 200, h.says("alert-code-spent"))
-	h.bank.pass(4*time.Minute + 30*time.Second) // of the five minutes until the session ends
-	_ = v.get("/session")
-	h.bank.pass(30 * time.Second)
-	_, newest := phone.last(t)
-	v.follow(v.submit(again, "code", "code", newest)).want(t, 200, h.says("alert-code-old"))
-	if len(phone.got) != 2 {
-		t.Fatalf("%d messages", len(phone.got))
-	}
+	withFactors(t, func(t *testing.T, h *fixture, v *browser) {
+		_, link := h.pay()
+		p := v.follow(v.submit(v.toCode(link), "message"))
+		_, first := h.phone.last(t)
+		v.follow(v.submit(p, "message")).want(t, 200, h.says("alert-message-soon"))
+		h.bank.Skip(time.Duration(journal.CodeEvery) * time.Millisecond)
+		again := v.follow(v.submit(p, "message"))
+		again.want(t, 200, h.says("message-again"))
+		v.follow(v.submit(p, "code", "code", first)).want(t, 200, h.says("alert-code-spent"))
+		h.bank.Skip(4*time.Minute + 30*time.Second) // of the five minutes until the session ends
+		_ = v.get("/session")
+		h.bank.Skip(30 * time.Second)
+		_, newest := h.phone.last(t)
+		v.follow(v.submit(again, "code", "code", newest)).want(t, 200, h.says("alert-code-old"))
+		if len(h.phone.got) != 2 {
+			t.Fatalf("%d messages", len(h.phone.got))
+		}
+	})
 }
 
 // The journal allows three codes for a payment. While the gateway was away for three minutes, they were used up, and no
 // code could be sent any more when it was back.
 func TestGatewayThatWasAway_SendsACodeOnceItIsBack(t *testing.T) {
-	newFixture(t).browser().open("/") // fasthttp's clock outlives the test, so it must start outside of the bubble
-	today := time.Now().Round(0)
-	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(time.Until(today)) // so that the times in payment ids never go back
-		h, _ := withFactors(t)
+	withFactors(t, func(t *testing.T, h *fixture, v *browser) {
 		back, arrived := time.Now().Add(3*time.Minute), ""
-		gateway, err := message.New(message.Config{URL: "https://gateway.example/messages", Logger: slog.New(slog.DiscardHandler), Transport: transport(func(r *http.Request) (*http.Response, error) {
-			if time.Now().Before(back) {
-				return nil, errors.New("connection refused")
-			}
-			var m message.Message
-			if err := json.NewDecoder(r.Body).Decode(&m); err != nil {
-				return nil, err
-			}
-			arrived = m.Text[:session.CodeDigits]
-			return &http.Response{StatusCode: http.StatusAccepted, Body: http.NoBody}, nil
-		})})
+		gateway, err := message.New(message.Config{
+			URL: "https://gateway.example/messages", Logger: slog.New(slog.DiscardHandler),
+			Transport: transport(func(r *http.Request) (*http.Response, error) {
+				if time.Now().Before(back) {
+					return nil, errors.New("connection refused")
+				}
+				var m message.Message
+				if err := json.NewDecoder(r.Body).Decode(&m); err != nil {
+					return nil, err
+				}
+				arrived = m.Text[:session.CodeDigits]
+				return &http.Response{StatusCode: http.StatusAccepted, Body: http.NoBody}, nil
+			}),
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer gateway.Close()
 		h.pages.Messages = gateway
 		id, link := h.pay()
-		v := h.browser()
 		p := v.toCode(link)
 		for time.Now().Before(back.Add(time.Minute)) && arrived == "" {
 			p = v.follow(v.submit(p, "message"))
@@ -451,9 +451,7 @@ func TestGatewayThatWasAway_SendsACodeOnceItIsBack(t *testing.T) {
 			t.Fatalf("no code was sent; the page is %s", p.address)
 		}
 		v.follow(v.submit(p, "code", "code", arrived)).want(t, 200, h.says("settled-title"))
-		if h.state(id) != journal.StateSettled {
-			t.Fatal(h.state(id))
-		}
+		h.wantState(id, journal.StateSettled)
 	})
 }
 
@@ -462,248 +460,233 @@ type transport func(*http.Request) (*http.Response, error)
 func (f transport) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
 func TestGatewayThatIsDown_IsToldAndAnotherWayIsOffered(t *testing.T) {
-	h, phone := withFactors(t)
-	phone.down = message.ErrDown
-	_, link := h.pay(cheap)
-	v := h.browser()
-	p := v.get(strings.Replace(v.toCode(link).address, "&f=totp", "", 1) + "&f=message")
-	p = v.follow(v.submit(p, "message"))
-	p.want(t, 200, h.says("alert-message-down"), h.says("code-title"))
-	v.follow(v.submit(p, "code", "code", h.code(0))).want(t, 200, h.says("settled-title"))
+	withFactors(t, func(t *testing.T, h *fixture, v *browser) {
+		h.phone.down = message.ErrDown
+		_, link := h.pay(cheap)
+		p := v.get(strings.Replace(v.toCode(link).address, "&f=totp", "", 1) + "&f=message")
+		p = v.follow(v.submit(p, "message"))
+		p.want(t, 200, h.says("alert-message-down"), h.says("code-title"))
+		v.follow(v.submit(p, "code", "code", h.code(0))).want(t, 200, h.says("settled-title"))
+	})
 }
 
 func TestTOTP_ConfirmsUpToItsLimitOnly(t *testing.T) {
-	h, _ := withFactors(t)
-	low, lowLink := h.pay(func(c *command.CreatePayment) { c.AmountMinor = 10_000 })
-	v := h.browser()
-	v.follow(v.submit(v.toCode(lowLink), "code", "code", h.code(0))).want(t, 200, h.says("settled-title"))
-	high, link := h.pay(func(c *command.CreatePayment) { c.AmountMinor = 10_001 })
-	p := v.choose(v.open(link))
-	p.wantNot(t, h.says("way-totp"))
-	// If somebody forges the form nevertheless, it is refused before an attempt is counted.
-	csrf := regexp.MustCompile(`name="csrf" value="([^"]*)"`).FindStringSubmatch(p.body)[1]
-	made := v.send("POST", strings.Replace(p.address, "&f=message", "", 1)+"&f=totp", map[string][]string{"csrf": {csrf}, "code": {h.code(1)}})
-	v.follow(made).want(t, 200, h.says("alert-way"))
-	euro, euroLink := h.pay(func(c *command.CreatePayment) { c.Currency, c.AmountMinor = "USD", 1 })
-	v.open(euroLink).want(t, 200, h.says("no-account-title"))
-	if h.state(low) != journal.StateSettled || h.state(high) != journal.StateReceived || h.state(euro) != journal.StateReceived {
-		t.Fatal(h.state(low), h.state(high), h.state(euro))
-	}
-	if a, _, _ := h.bank.Access(anna); a.Lanes[journal.LaneOneTimeCode].Failures != 0 {
-		t.Fatalf("%d attempts", a.Lanes[journal.LaneOneTimeCode].Failures)
-	}
+	withFactors(t, func(t *testing.T, h *fixture, v *browser) {
+		low, lowLink := h.pay(func(c *command.CreatePayment) { c.AmountMinor = 10_000 })
+		v.follow(v.submit(v.toCode(lowLink), "code", "code", h.code(0))).want(t, 200, h.says("settled-title"))
+		high, link := h.pay(func(c *command.CreatePayment) { c.AmountMinor = 10_001 })
+		p := v.choose(v.open(link))
+		p.wantNot(t, h.says("way-totp"))
+		// If somebody forges the form nevertheless, it is refused before an attempt is counted.
+		csrf := csrfField.FindStringSubmatch(p.body)[1]
+		made := v.send("POST", strings.Replace(p.address, "&f=message", "", 1)+"&f=totp", map[string][]string{"csrf": {csrf}, "code": {h.code(1)}})
+		v.follow(made).want(t, 200, h.says("alert-way"))
+		euro, euroLink := h.pay(func(c *command.CreatePayment) { c.Currency, c.AmountMinor = "USD", 1 })
+		v.open(euroLink).want(t, 200, h.says("no-account-title"))
+		if h.state(low) != journal.StateSettled || h.state(high) != journal.StateReceived || h.state(euro) != journal.StateReceived {
+			t.Fatal(h.state(low), h.state(high), h.state(euro))
+		}
+		if a, _, _ := h.bank.Access(anna); a.Lanes[journal.LaneOneTimeCode].Failures != 0 {
+			t.Fatalf("%d attempts", a.Lanes[journal.LaneOneTimeCode].Failures)
+		}
+	})
 }
 
 func TestNoFactorThatWillDo_IsToldWithWhatHelps(t *testing.T) {
-	h, _ := withFactors(t)
-	h.reimport(t, true, false)
-	_, link := h.pay()
-	h.browser().toCode(link).want(t, 200, h.says("no-way-title"), "CNY\u00a0100.00", h.says("way-factors"))
+	withFactors(t, func(t *testing.T, h *fixture, _ *browser) {
+		h.reimport(t, true, false)
+		_, link := h.pay()
+		h.browser().toCode(link).want(t, 200, h.says("no-way-title"), "CNY\u00a0100.00", h.says("way-factors"))
+	})
 }
 
 func TestPasskey_IsEnrolledAndPaysWhatItsCustomerSaw(t *testing.T) {
-	h, phone := withFactors(t)
-	id, link := h.pay()
-	v := h.browser()
-	v.signIn(link, "anna")
-	a := v.enrols(phone)
-	if text, _ := phone.last(t); !strings.Contains(text, "was added") {
-		t.Fatalf("the last message says %q", text)
-	}
-	p := v.choose(v.toConfirm(link))
-	p.want(t, 200, h.says("passkey-title"), h.says("way-message"), h.says("passkey-noscript"))
-	v.follow(v.submit(p, "code", "credential", signs(t, a, p))).want(t, 200, h.says("settled-title"))
-	if h.state(id) != journal.StateSettled {
-		t.Fatal(h.state(id))
-	}
-	v.get("/factors").want(t, 200, "last used")
+	withFactors(t, func(t *testing.T, h *fixture, v *browser) {
+		id, link := h.pay()
+		v.signIn(link, "anna")
+		a := v.enrols()
+		if text, _ := h.phone.last(t); !strings.Contains(text, "was added") {
+			t.Fatalf("the last message says %q", text)
+		}
+		p := v.choose(v.toConfirm(link))
+		p.want(t, 200, h.says("passkey-title"), h.says("way-message"), h.says("passkey-noscript"))
+		v.follow(v.submit(p, "code", "credential", signs(t, a, p))).want(t, 200, h.says("settled-title"))
+		h.wantState(id, journal.StateSettled)
+		v.get("/factors").want(t, 200, "last used")
+	})
 }
 
 func TestDynamicLinking_AChangedPayeeOrAmountVoidsTheAssertion_OnThePages(t *testing.T) {
-	h, phone := withFactors(t)
-	_, link := h.pay()
-	v := h.browser()
-	v.signIn(link, "anna")
-	a := v.enrols(phone)
-	seen := signs(t, a, v.choose(v.toConfirm(link)))
-	f := func(change func(*command.CreatePayment)) {
-		t.Helper()
-		id, other := h.pay(change)
-		v.follow(v.submit(v.choose(v.toConfirm(other)), "code", "credential", seen)).want(t, 200, h.says("alert-passkey-wrong"))
-		if h.state(id) != journal.StateReceived {
-			t.Fatal(h.state(id))
+	withFactors(t, func(t *testing.T, h *fixture, v *browser) {
+		_, link := h.pay()
+		v.signIn(link, "anna")
+		a := v.enrols()
+		seen := signs(t, a, v.choose(v.toConfirm(link)))
+		f := func(change func(*command.CreatePayment)) {
+			t.Helper()
+			id, other := h.pay(change)
+			v.follow(v.submit(v.choose(v.toConfirm(other)), "code", "credential", seen)).want(t, 200, h.says("alert-passkey-wrong"))
+			h.wantState(id, journal.StateReceived)
+			h.bank.Must(unlock())
 		}
-		h.bank.must(t, unlock())
-	}
-	f(func(c *command.CreatePayment) { c.AmountMinor++ })
-	f(func(c *command.CreatePayment) { c.CreditorName = "Another" })
-	f(func(c *command.CreatePayment) { c.CreditorAccount = "DE02120300000000202051" })
-	f(func(*command.CreatePayment) {}) // the same details, but another payment
-	// The same payment, but from another account.
-	confirm := v.toConfirm(link)
-	_, fields := confirm.form(t, "confirm")
-	value := regexp.MustCompile(`value="(1-[0-9a-f]{8})"`).FindStringSubmatch(confirm.body)[1]
-	if fields.Get("account") == value {
-		t.Fatal("the first account is the second")
-	}
-	p := v.follow(v.submit(confirm, "confirm", "account", value))
-	v.follow(v.submit(p, "code", "credential", seen)).want(t, 200, h.says("alert-passkey-wrong"))
+		f(func(c *command.CreatePayment) { c.AmountMinor++ })
+		f(func(c *command.CreatePayment) { c.CreditorName = "Another" })
+		f(func(c *command.CreatePayment) { c.CreditorAccount = "DE02120300000000202051" })
+		f(func(*command.CreatePayment) {}) // the same details, but another payment
+		// The same payment, but from another account.
+		confirm := v.toConfirm(link)
+		_, fields := confirm.form(t, "confirm")
+		value := regexp.MustCompile(`value="(1-[0-9a-f]{8})"`).FindStringSubmatch(confirm.body)[1]
+		if fields.Get("account") == value {
+			t.Fatal("the first account is the second")
+		}
+		p := v.follow(v.submit(confirm, "confirm", "account", value))
+		v.follow(v.submit(p, "code", "credential", seen)).want(t, 200, h.says("alert-passkey-wrong"))
+	})
 }
 
 func TestPasskey_ThatIsACopyOrWasRemovedIsRefused_OnThePages(t *testing.T) {
-	h, phone := withFactors(t)
-	_, link := h.pay()
-	v := h.browser()
-	v.signIn(link, "anna")
-	a := v.enrols(phone)
-	p := v.choose(v.toConfirm(link))
-	v.follow(v.submit(p, "code", "credential", signs(t, a, p))).want(t, 200, h.says("settled-title"))
-	next, nextLink := h.pay()
-	p = v.choose(v.toConfirm(nextLink))
-	a.Count -= 2 // a copy of the key goes on counting from where it was copied
-	v.follow(v.submit(p, "code", "credential", signs(t, a, p))).want(t, 200, h.says("alert-passkey-gone"))
-	a.Count += 5
-	answer := signs(t, a, p)
-	// The passkey is removed in the meantime, with another factor.
-	list := v.get("/factors")
-	list = v.follow(v.submit(list, "remove"))
-	list.want(t, 200, "remove the passkey “My phone”")
-	list = v.follow(v.get(strings.Replace(list.address, "&f=passkey", "", 1) + "&f=message"))
-	list = v.follow(v.submit(list, "message"))
-	_, code := phone.last(t)
-	v.follow(v.submit(list, "code", "code", code)).want(t, 200, h.says("factors-removed"), h.says("passkeys-none"))
-	v.follow(v.submit(p, "code", "credential", answer)).want(t, 200, h.says("alert-passkey-gone"))
-	if h.state(next) != journal.StateReceived {
-		t.Fatal(h.state(next))
-	}
+	withFactors(t, func(t *testing.T, h *fixture, v *browser) {
+		_, link := h.pay()
+		v.signIn(link, "anna")
+		a := v.enrols()
+		p := v.choose(v.toConfirm(link))
+		v.follow(v.submit(p, "code", "credential", signs(t, a, p))).want(t, 200, h.says("settled-title"))
+		next, nextLink := h.pay()
+		p = v.choose(v.toConfirm(nextLink))
+		a.Count -= 2 // a copy of the key goes on counting from where it was copied
+		v.follow(v.submit(p, "code", "credential", signs(t, a, p))).want(t, 200, h.says("alert-passkey-gone"))
+		a.Count += 5
+		answer := signs(t, a, p)
+		// The passkey is removed in the meantime, with another factor.
+		list := v.get("/factors")
+		list = v.follow(v.submit(list, "remove"))
+		list.want(t, 200, "remove the passkey “My phone”")
+		list = v.follow(v.get(strings.Replace(list.address, "&f=passkey", "", 1) + "&f=message"))
+		list = v.follow(v.submit(list, "message"))
+		_, code := h.phone.last(t)
+		v.follow(v.submit(list, "code", "code", code)).want(t, 200, h.says("factors-removed"), h.says("passkeys-none"))
+		v.follow(v.submit(p, "code", "credential", answer)).want(t, 200, h.says("alert-passkey-gone"))
+		h.wantState(next, journal.StateReceived)
+	})
 }
 
 func TestFactors_AreChangedWithTheBestFactorThatTheCustomerHas(t *testing.T) {
-	h, phone := withFactors(t)
-	_, link := h.pay()
-	v := h.browser()
-	v.signIn(link, "anna")
-	a := v.enrols(phone)
-	p := v.follow(v.submit(v.get("/factors"), "remove"))
-	p.want(t, 200, h.says("passkey-title"), h.says("way-message"))
-	p.wantNot(t, h.says("way-totp"))
-	csrf := csrfOf(t, p)
-	made := v.send("POST", strings.Replace(p.address, "&f=passkey", "", 1)+"&f=totp", map[string][]string{"csrf": {csrf}, "code": {h.code(0)}})
-	v.follow(made).want(t, 200, h.says("alert-way"))
-	v.follow(v.submit(p, "code", "credential", signs(t, a, p))).want(t, 200, h.says("factors-removed"))
-	// If the customer has only an authenticator, it is the best factor.
-	h.reimport(t, true, false)
-	v.enrols(phone)
+	withFactors(t, func(t *testing.T, h *fixture, v *browser) {
+		_, link := h.pay()
+		v.signIn(link, "anna")
+		a := v.enrols()
+		p := v.follow(v.submit(v.get("/factors"), "remove"))
+		p.want(t, 200, h.says("passkey-title"), h.says("way-message"))
+		p.wantNot(t, h.says("way-totp"))
+		csrf := csrfOf(t, p)
+		made := v.send("POST", strings.Replace(p.address, "&f=passkey", "", 1)+"&f=totp", map[string][]string{"csrf": {csrf}, "code": {h.code(0)}})
+		v.follow(made).want(t, 200, h.says("alert-way"))
+		v.follow(v.submit(p, "code", "credential", signs(t, a, p))).want(t, 200, h.says("factors-removed"))
+		// If the customer has only an authenticator, it is the best factor.
+		h.reimport(t, true, false)
+		v.enrols()
+	})
 }
 
 func TestPasskey_LastFactorIsNotRemoved_OnThePages(t *testing.T) {
-	h, phone := withFactors(t)
-	_, link := h.pay()
-	v := h.browser()
-	v.signIn(link, "anna")
-	a := v.enrols(phone)
-	h.reimport(t, false, false)
-	for range journal.LockAfter + 1 { // each time the passkey is right, so nobody is locked out
-		p := v.follow(v.submit(v.get("/factors"), "remove"))
-		v.follow(v.submit(p, "code", "credential", signs(t, a, p))).want(t, 200, h.says("alert-passkey-last"), "My phone")
-	}
+	withFactors(t, func(t *testing.T, h *fixture, v *browser) {
+		_, link := h.pay()
+		v.signIn(link, "anna")
+		a := v.enrols()
+		h.reimport(t, false, false)
+		for range journal.LockAfter + 1 { // each time the passkey is right, so nobody is locked out
+			p := v.follow(v.submit(v.get("/factors"), "remove"))
+			v.follow(v.submit(p, "code", "credential", signs(t, a, p))).want(t, 200, h.says("alert-passkey-last"), "My phone")
+		}
+	})
 }
 
 func TestSecurity_AsksForASessionItsTokenAndAFreshChange(t *testing.T) {
-	h, phone := withFactors(t)
-	stranger := h.browser()
-	for _, address := range []string{"/factors", "/factors/new", "/factors/code?c=x", "/factors/message"} {
-		if p := stranger.get(address); p.status != 303 || !strings.HasPrefix(p.location, "/sign-in") {
-			t.Fatalf("%s: %d %s", address, p.status, p.location)
+	withFactors(t, func(t *testing.T, h *fixture, v *browser) {
+		stranger := h.browser()
+		for _, address := range []string{"/factors", "/factors/new", "/factors/code?c=x", "/factors/message"} {
+			if p := stranger.get(address); p.status != 303 || !strings.HasPrefix(p.location, "/sign-in") {
+				t.Fatalf("%s: %d %s", address, p.status, p.location)
+			}
 		}
-	}
-	_, link := h.pay()
-	v := h.browser()
-	v.signIn(link, "anna")
-	for _, address := range []string{"/factors/new", "/factors/remove", "/factors/code", "/factors/message"} {
-		p := v.send("POST", address, nil)
-		if p.status == 303 && strings.Contains(p.location, "why=change-old") {
-			continue // no such change can be made
+		_, link := h.pay()
+		v.signIn(link, "anna")
+		for _, address := range []string{"/factors/new", "/factors/remove", "/factors/code", "/factors/message"} {
+			p := v.send("POST", address, nil)
+			if p.status == 303 && strings.Contains(p.location, "why=change-old") {
+				continue // no such change can be made
+			}
+			p.want(t, 403)
 		}
-		p.want(t, 403)
-	}
-	p := v.get("/factors/new")
-	a := passkeytest.New("https://pay.bank.example")
-	made, err := a.Create(optionsOf(t, p))
-	if err != nil {
-		t.Fatal(err)
-	}
-	v.follow(v.submit(p, "new", "credential", made, "name", strings.Repeat("x", 36))).want(t, 200, h.says("alert-passkey-name"))
-	// The message with the code to remove the passkey contains the name, which must not be able to turn the direction of the
-	// text after it.
-	v.follow(v.submit(p, "new", "credential", made, "name", "phone\u202e")).want(t, 200, h.says("alert-passkey-name"))
-	v.follow(v.submit(p, "new", "credential", "{}", "name", "x")).want(t, 200, h.says("alert-passkey-made"))
-	elsewhere := passkeytest.New("https://pay.bank.example.evil.example")
-	if made, err = elsewhere.Create(optionsOf(t, p)); err != nil {
-		t.Fatal(err)
-	}
-	v.follow(v.submit(p, "new", "credential", made, "name", "x")).want(t, 200, h.says("alert-passkey-made"))
-	if len(phone.got) != 0 {
-		t.Fatalf("%d messages", len(phone.got))
-	}
+		p := v.get("/factors/new")
+		a := passkeytest.New("https://pay.bank.example")
+		made := creates(t, a, p)
+		v.follow(v.submit(p, "new", "credential", made, "name", strings.Repeat("x", 36))).want(t, 200, h.says("alert-passkey-name"))
+		// The message with the code to remove the passkey contains the name, which must not be able to turn the direction of the
+		// text after it.
+		v.follow(v.submit(p, "new", "credential", made, "name", "phone\u202e")).want(t, 200, h.says("alert-passkey-name"))
+		v.follow(v.submit(p, "new", "credential", "{}", "name", "x")).want(t, 200, h.says("alert-passkey-made"))
+		elsewhere := passkeytest.New("https://pay.bank.example.evil.example")
+		made = creates(t, elsewhere, p)
+		v.follow(v.submit(p, "new", "credential", made, "name", "x")).want(t, 200, h.says("alert-passkey-made"))
+		if len(h.phone.got) != 0 {
+			t.Fatalf("%d messages", len(h.phone.got))
+		}
+	})
 }
 
 func TestFactorsThatCannotBeLookedUp_AreNotTakenForAPayment(t *testing.T) {
-	h, _ := withFactors(t)
-	v := h.browser()
-	_, link := h.pay()
-	v.signIn(link, "anna")
-	c, _, _ := h.bank.CustomerByID(anna)
-	h.bank.must(t, &journal.Command{Body: &command.Command_PutCustomer{PutCustomer: &command.PutCustomer{
-		Id: anna, Username: c.Username, Name: c.Name, Locale: c.Locale, PasswordSealed: c.PasswordSealed, PhoneSealed: []byte("sealed by nobody"),
-	}}})
-	v.get("/factors").want(t, 503, h.says("factors-unseen-title"), `href="/factors"`)
+	withFactors(t, func(t *testing.T, h *fixture, v *browser) {
+		_, link := h.pay()
+		v.signIn(link, "anna")
+		c, _, _ := h.bank.CustomerByID(anna)
+		h.bank.Must(&journal.Command{Body: &command.Command_PutCustomer{PutCustomer: &command.PutCustomer{
+			Id: anna, Username: c.Username, Name: c.Name, Locale: c.Locale, PasswordSealed: c.PasswordSealed, PhoneSealed: []byte("sealed by nobody"),
+		}}})
+		v.get("/factors").want(t, 503, h.says("factors-unseen-title"), `href="/factors"`)
+	})
 }
 
 // A browser may send a form again when a node that was stopped has closed the connection.
 func TestFactors_AChangeByPasskeyThatIsSentTwiceIsMadeOnce(t *testing.T) {
 	for _, counts := range []bool{true, false} {
-		h, phone := withFactors(t)
-		v := h.browser()
-		v.enters("anna", password)
-		a := passkeytest.New("https://pay.bank.example")
-		a.Counts = counts
-		v.enrolsOn(a, phone)
-		p := v.get("/factors/new")
-		other, err := passkeytest.New("https://pay.bank.example").Create(optionsOf(t, p))
-		if err != nil {
-			t.Fatal(err)
-		}
-		p = v.follow(v.submit(p, "new", "credential", other, "name", "Tablet"))
-		credential := signs(t, a, p)
-		v.follow(v.submit(p, "code", "credential", credential)).want(t, 200, h.says("factors-added"), "Tablet")
-		v.follow(v.submit(p, "code", "credential", credential)).want(t, 200, h.says("factors-added"), "Tablet")
-		p = v.follow(v.submit(v.get("/factors"), "remove"))
-		credential = signs(t, a, p)
-		v.follow(v.submit(p, "code", "credential", credential)).want(t, 200, h.says("factors-removed"))
-		v.follow(v.submit(p, "code", "credential", credential)).want(t, 200, h.says("factors-removed"))
-		if n := len(phone.got); n != 4 { // a code, and one message about each of three changes
-			t.Errorf("%d messages", n)
-		}
+		withFactors(t, func(t *testing.T, h *fixture, v *browser) {
+			v.enters("anna", password)
+			a := passkeytest.New("https://pay.bank.example")
+			a.Counts = counts
+			v.enrolsOn(a)
+			p := v.get("/factors/new")
+			other := creates(t, passkeytest.New("https://pay.bank.example"), p)
+			p = v.follow(v.submit(p, "new", "credential", other, "name", "Tablet"))
+			credential := signs(t, a, p)
+			v.follow(v.submit(p, "code", "credential", credential)).want(t, 200, h.says("factors-added"), "Tablet")
+			v.follow(v.submit(p, "code", "credential", credential)).want(t, 200, h.says("factors-added"), "Tablet")
+			p = v.follow(v.submit(v.get("/factors"), "remove"))
+			credential = signs(t, a, p)
+			v.follow(v.submit(p, "code", "credential", credential)).want(t, 200, h.says("factors-removed"))
+			v.follow(v.submit(p, "code", "credential", credential)).want(t, 200, h.says("factors-removed"))
+			if n := len(h.phone.got); n != 4 { // a code, and one message about each of three changes
+				t.Errorf("%d messages", n)
+			}
+		})
 	}
 }
 
 // A page for a passkey that was opened after a code had gone to a number that the bank has changed since asked for a signature
 // that no node accepts. Each try counted as a wrong one.
 func TestPasskey_PaysAfterACodeWentToANumberThatTheBankHasChanged(t *testing.T) {
-	h, phone := withFactors(t)
-	id, link := h.pay()
-	v := h.browser()
-	v.signIn(link, "anna")
-	a := v.enrols(phone)
-	h.wait(30 * time.Second)
-	p := v.choose(v.toConfirm(link))
-	p = v.open(strings.Replace(p.address, "&f=passkey", "", 1) + "&f=message")
-	p = v.follow(v.submit(p, "message"))
-	h.reimportWith(t, true, "+8613800009999")
-	p = v.open(strings.Replace(p.address, "f=message", "f=passkey", 1))
-	v.follow(v.submit(p, "code", "credential", signs(t, a, p))).want(t, 200, h.says("settled-title"))
-	if h.state(id) != journal.StateSettled {
-		t.Fatal(h.state(id))
-	}
+	withFactors(t, func(t *testing.T, h *fixture, v *browser) {
+		id, link := h.pay()
+		v.signIn(link, "anna")
+		a := v.enrols()
+		h.bank.Skip(30 * time.Second)
+		p := v.choose(v.toConfirm(link))
+		p = v.open(strings.Replace(p.address, "&f=passkey", "", 1) + "&f=message")
+		p = v.follow(v.submit(p, "message"))
+		h.reimportWith(t, true, "+8613800009999")
+		p = v.open(strings.Replace(p.address, "f=message", "f=passkey", 1))
+		v.follow(v.submit(p, "code", "credential", signs(t, a, p))).want(t, 200, h.says("settled-title"))
+		h.wantState(id, journal.StateSettled)
+	})
 }

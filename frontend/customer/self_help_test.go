@@ -25,7 +25,7 @@ func (h *fixture) recovers() string {
 	if err != nil {
 		h.t.Fatal(err)
 	}
-	h.bank.must(h.t, &journal.Command{Body: &command.Command_RecoverCustomer{RecoverCustomer: &command.RecoverCustomer{
+	h.bank.Must(&journal.Command{Body: &command.Command_RecoverCustomer{RecoverCustomer: &command.RecoverCustomer{
 		Customer: anna, CodeDigest: digest, PasswordSealed: []byte("useless"), Reason: "she called", Operator: "li",
 	}}})
 	return code
@@ -57,8 +57,8 @@ func (h *fixture) frozen() bool {
 }
 
 // told counts the messages that are this sentence.
-func (h *fixture) told(phone *fakeMessenger, key string) (n int) {
-	for _, m := range phone.got {
+func (h *fixture) told(key string) (n int) {
+	for _, m := range h.phone.got {
 		if m.Text == h.says(key, "Bank", "Example Bank") && m.To == "+8613800001234" {
 			n++
 		}
@@ -67,163 +67,163 @@ func (h *fixture) told(phone *fakeMessenger, key string) (n int) {
 }
 
 func TestResetByCode_LeadsFromAPaymentBackToIt_AtAnyNode(t *testing.T) {
-	h, phone := withFactors(t)
-	_, link := h.pay()
-	code := h.recovers()
-	v := h.browser()
-	p := v.get(v.open(link).linkTo(t, h.says("reset-title"))).withoutPasskey()
-	v.h = newFixtureOver(t, h.bank, h.pages.PublicURL)
-	p = v.follow(v.submit(p, "reset", "username", "ａｎｎａ", "code", strings.ReplaceAll(code, " ", "－")))
-	p.want(t, 200, h.says("new-password-text", "Name", "anna"))
-	v.h = h
-	for chosen, why := range map[string]string{"short": "short", "trustno1": "breached", "anna example": "own", strings.Repeat("x", 129): "long"} {
-		v.chooses(p, chosen).want(t, 200, h.says("alert-password-"+why))
-	}
-	v.follow(v.submit(p, "new-password", "chosen", newPassword, "again", "other")).want(t, 200, h.says("alert-password-repeat"))
-	done := v.chooses(p, newPassword)
-	done.want(t, 200, h.says("password-set-title"))
-	v.follow(v.submit(v.open(done.linkTo(t, h.says("sign-in"))), "sign-in", "username", "anna", "password", newPassword)).want(t, 200, "blue heron")
-	h.browser().entersReset("anna", code).want(t, 200, h.says("alert-reset-wrong"))
-	if n := h.told(phone, "text-password-reset"); n != 1 || len(phone.got) != 1 {
-		t.Errorf("the telephone has got %v", phone.got)
-	}
-	if logs := h.logs.String(); strings.Contains(logs, code) || strings.Contains(logs, newPassword) || !strings.Contains(logs, "password was reset") {
-		t.Errorf("the log says:\n%s", logs)
-	}
+	withFactors(t, func(t *testing.T, h *fixture, v *browser) {
+		_, link := h.pay()
+		code := h.recovers()
+		p := v.get(v.open(link).linkTo(t, h.says("reset-title"))).withoutPasskey()
+		v.h = h.another()
+		p = v.follow(v.submit(p, "reset", "username", "ａｎｎａ", "code", strings.ReplaceAll(code, " ", "－")))
+		p.want(t, 200, h.says("new-password-text", "Name", "anna"))
+		v.h = h
+		for chosen, why := range map[string]string{"short": "short", "trustno1": "breached", "anna example": "own", strings.Repeat("x", 129): "long"} {
+			v.chooses(p, chosen).want(t, 200, h.says("alert-password-"+why))
+		}
+		v.follow(v.submit(p, "new-password", "chosen", newPassword, "again", "other")).want(t, 200, h.says("alert-password-repeat"))
+		done := v.chooses(p, newPassword)
+		done.want(t, 200, h.says("password-set-title"))
+		v.follow(v.submit(v.open(done.linkTo(t, h.says("sign-in"))), "sign-in", "username", "anna", "password", newPassword)).want(t, 200, "blue heron")
+		h.browser().entersReset("anna", code).want(t, 200, h.says("alert-reset-wrong"))
+		if n := h.told("text-password-reset"); n != 1 || len(h.phone.got) != 1 {
+			t.Errorf("the telephone has got %v", h.phone.got)
+		}
+		if logs := h.logs.String(); strings.Contains(logs, code) || strings.Contains(logs, newPassword) || !strings.Contains(logs, "password was reset") {
+			t.Errorf("the log says:\n%s", logs)
+		}
+	})
 }
 
 func TestResetByCode_TellsAStrangerNothing_AndCannotBeEndedByOne(t *testing.T) {
-	h, phone := withFactors(t)
-	code := h.recovers()
-	guess := fmt.Sprint((code[0]-'0'+1)%10) + code[1:]
-	commits := 0
-	h.bank.before = func(*journal.Command) error { commits++; return nil }
-	v := h.browser()
-	for range 2 * journal.LockAfter {
-		for _, name := range []string{"anna", "bert", "nobody"} {
-			commits = 0
-			p := v.submit(v.get("/reset").withoutPasskey(), "reset", "username", name, "code", guess)
-			if p.location != "/reset?why=reset-wrong" || commits != 1 {
-				t.Fatalf("%s leads to %s after %d commits", name, p.location, commits)
+	withFactors(t, func(t *testing.T, h *fixture, v *browser) {
+		code := h.recovers()
+		guess := fmt.Sprint((code[0]-'0'+1)%10) + code[1:]
+		commits := 0
+		h.bank.before = func(*journal.Command) error { commits++; return nil }
+		for range 2 * journal.LockAfter {
+			for _, name := range []string{"anna", "bert", "nobody"} {
+				commits = 0
+				p := v.submit(v.get("/reset").withoutPasskey(), "reset", "username", name, "code", guess)
+				if p.location != "/reset?why=reset-wrong" || commits != 1 {
+					t.Fatalf("%s leads to %s after %d commits", name, p.location, commits)
+				}
 			}
 		}
-	}
-	v.entersReset("bert", code).want(t, 200, h.says("alert-reset-wrong"))
-	v.entersReset("anna", h.code(0)).want(t, 200, h.says("alert-reset-malformed"))
-	v.open("/new-password").want(t, 200, h.says("alert-reset-old"))
-	v.entersReset("anna", code).want(t, 200, h.says("new-password-title"))
-	if len(phone.got) > 0 {
-		t.Errorf("the telephone has got %v", phone.got)
-	}
+		v.entersReset("bert", code).want(t, 200, h.says("alert-reset-wrong"))
+		v.entersReset("anna", h.code(0)).want(t, 200, h.says("alert-reset-malformed"))
+		v.open("/new-password").want(t, 200, h.says("alert-reset-old"))
+		v.entersReset("anna", code).want(t, 200, h.says("new-password-title"))
+		if len(h.phone.got) > 0 {
+			t.Errorf("the telephone has got %v", h.phone.got)
+		}
+	})
 }
 
 func TestResetByCode_GuessesFromOneAddressAreBounded(t *testing.T) {
-	h := newFixture(t)
-	v := h.browser()
-	for range session.AddressFailuresMax + 5 {
-		v.entersReset("anna", "0000 0000 0000")
-	}
-	v.entersReset("anna", "0000 0000 0000").want(t, 200, h.says("alert-reset-address"))
+	withBank(t, func(t *testing.T, h *fixture, v *browser) {
+		for range session.AddressFailuresMax + 5 {
+			v.entersReset("anna", "0000 0000 0000")
+		}
+		v.entersReset("anna", "0000 0000 0000").want(t, 200, h.says("alert-reset-address"))
+	})
 }
 
 func TestResetByCode_SurvivesANewRootKey(t *testing.T) {
-	h := newFixture(t)
-	code := h.recovers()
-	h.bank.must(t, &journal.Command{Body: &command.Command_PutKey{PutKey: &command.PutKey{
-		Id: 2, Sealed: h.bank.kek.Seal(session.RootKeyPurpose, slices.Repeat([]byte{7}, session.RootKeySize)),
-	}}})
-	h.wait(20 * time.Minute)
-	v := h.browser()
-	v.chooses(v.entersReset("anna", code), newPassword).want(t, 200, h.says("password-set-title"))
+	withBank(t, func(t *testing.T, h *fixture, v *browser) {
+		code := h.recovers()
+		h.putKey(2)
+		h.bank.Skip(20 * time.Minute)
+		v.chooses(v.entersReset("anna", code), newPassword).want(t, 200, h.says("password-set-title"))
 
-	late := newFixtureOver(t, h.bank, h.pages.PublicURL) // makes the code under the new key
-	v.entersReset("anna", late.recovers()).want(t, 200, h.says("new-password-title"))
+		late := h.another() // makes the code under the new key
+		v.entersReset("anna", late.recovers()).want(t, 200, h.says("new-password-title"))
+	})
 }
 
 func TestNewPassword_IsRefusedIfSomethingHasHappenedSinceTheCode(t *testing.T) {
 	f := func(meanwhile func(*fixture), status int, key string) {
 		t.Helper()
-		h := newFixture(t)
-		v := h.browser()
-		p := v.entersReset("anna", h.recovers())
-		meanwhile(h)
-		v.chooses(p, newPassword).want(t, status, h.says(key))
-		if c, _, _ := h.bank.CustomerByID(anna); string(c.PasswordSealed) != "useless" {
-			t.Errorf("%s: the password was set", key)
-		}
+		withBank(t, func(t *testing.T, h *fixture, v *browser) {
+			p := v.entersReset("anna", h.recovers())
+			meanwhile(h)
+			v.chooses(p, newPassword).want(t, status, h.says(key))
+			if c, _, _ := h.bank.CustomerByID(anna); string(c.PasswordSealed) != "useless" {
+				t.Errorf("%s: the password was set", key)
+			}
+		})
 	}
-	f(func(h *fixture) { h.wait(session.ResetLifetime) }, 200, "alert-reset-old")
+	f(func(h *fixture) { h.bank.Skip(session.ResetLifetime) }, 200, "alert-reset-old")
 	f(func(h *fixture) { h.recovers() }, 200, "alert-reset-old")
 	f(func(h *fixture) { h.block(true) }, 200, "alert-reset-old") // a block ends the code
 	f(func(h *fixture) { h.bank.before = func(*journal.Command) error { return cluster.ErrUnknown } }, 200, "alert-reset-again")
 }
 
 func TestNewPassword_ADoubleClickSetsItOnce(t *testing.T) {
-	h, phone := withFactors(t)
-	v := h.browser()
-	p := v.entersReset("anna", h.recovers())
-	for _, f := range [][2]string{{newPassword, "password-set-title"}, {newPassword, "password-set-title"}, {"another one of them", "alert-reset-old"}} {
-		click := h.browser()
-		click.cookies = maps.Clone(v.cookies)
-		click.chooses(p, f[0]).want(t, 200, h.says(f[1]))
-	}
-	v.open("/new-password").want(t, 200, h.says("alert-reset-old"))
-	v.enters("anna", newPassword).want(t, 200, h.says("payments-title"))
-	if n := h.told(phone, "text-password-reset"); n != 1 {
-		t.Errorf("the customer was told %d times", n)
-	}
+	withFactors(t, func(t *testing.T, h *fixture, v *browser) {
+		p := v.entersReset("anna", h.recovers())
+		for _, f := range [][2]string{{newPassword, "password-set-title"}, {newPassword, "password-set-title"}, {"another one of them", "alert-reset-old"}} {
+			click := h.browser()
+			click.cookies = maps.Clone(v.cookies)
+			click.chooses(p, f[0]).want(t, 200, h.says(f[1]))
+		}
+		v.open("/new-password").want(t, 200, h.says("alert-reset-old"))
+		v.enters("anna", newPassword).want(t, 200, h.says("payments-title"))
+		if n := h.told("text-password-reset"); n != 1 {
+			t.Errorf("the customer was told %d times", n)
+		}
+	})
 }
 
 func TestResetByPasskey_EndsTheThiefsSessionAndPassword(t *testing.T) {
-	h, o := newOwner(t)
-	thief := h.browser()
-	thief.enters("anna", password)
-	h.wait(time.Second)
-	o = o.elsewhere()
-	again := o.signs(o.get("/reset"))
-	o.chooses(again(o.browser), newPassword).want(t, 200, h.says("password-set-title"))
-	again(h.browser()).want(t, 200, h.says("alert-passkey-old"))
-	thief.open("/payments").want(t, 200, h.says("alert-new-password"))
-	thief.enters("anna", password).want(t, 200, h.says("alert-wrong"))
-	o.enters("anna", newPassword).want(t, 200, h.says("payments-title"))
-	if h.told(h.pages.Messages.(*fakeMessenger), "text-password-reset") != 1 {
-		t.Error("the customer was not told")
-	}
+	withOwner(t, func(t *testing.T, h *fixture, o owner) {
+		thief := h.browser()
+		thief.enters("anna", password)
+		h.bank.Skip(time.Second)
+		o = o.elsewhere()
+		again := o.signs(o.get("/reset"))
+		o.chooses(again(o.browser), newPassword).want(t, 200, h.says("password-set-title"))
+		again(h.browser()).want(t, 200, h.says("alert-passkey-old"))
+		thief.open("/payments").want(t, 200, h.says("alert-new-password"))
+		thief.enters("anna", password).want(t, 200, h.says("alert-wrong"))
+		o.enters("anna", newPassword).want(t, 200, h.says("payments-title"))
+		if h.told("text-password-reset") != 1 {
+			t.Error("the customer was not told")
+		}
+	})
 }
 
 func TestPasskey_ForOnePurposeServesNoOther(t *testing.T) {
-	h, o := newOwner(t)
-	h.wait(time.Second)
-	pages := []string{"sign-in", "reset", "freeze"}
-	for i, made := range pages {
-		p := o.get("/" + made)
-		credential := signs(t, o.key, p)
-		p.body = passkeyForm.FindString(p.body)
-		_, fields := p.form(t, made)
-		fields.Set("credential", credential)
-		for _, sent := range slices.Delete(slices.Clone(pages), i, i+1) {
-			o.follow(o.send("POST", "/"+sent, fields)).want(t, 200, h.says("alert-passkey-old"))
+	withOwner(t, func(t *testing.T, h *fixture, o owner) {
+		h.bank.Skip(time.Second)
+		pages := []string{"sign-in", "reset", "freeze"}
+		for i, made := range pages {
+			p := o.get("/" + made)
+			credential := signs(t, o.key, p)
+			p.body = passkeyForm.FindString(p.body)
+			_, fields := p.form(t, made)
+			fields.Set("credential", credential)
+			for _, sent := range slices.Delete(slices.Clone(pages), i, i+1) {
+				o.follow(o.send("POST", "/"+sent, fields)).want(t, 200, h.says("alert-passkey-old"))
+			}
 		}
-	}
+	})
 }
 
 func TestFreeze_TakesAnyOneFactor_AndSendsNoCode(t *testing.T) {
 	f := func(name string, freeze func(*fixture, owner) page) {
 		t.Helper()
-		h, o := newOwner(t)
-		phone := h.pages.Messages.(*fakeMessenger)
-		phone.got = nil
-		h.wait(time.Minute)
-		thief := h.browser()
-		id, link := h.pay(cheap)
-		code := thief.choose(thief.signIn(link, "anna"))
-		freeze(h, o.elsewhere()).want(t, 200, h.says("frozen-title"))
-		thief.follow(thief.submit(code, "code", "code", h.code(1))).want(t, 403, h.says("blocked-title"))
-		h.browser().enters("anna", password).want(t, 403, h.says("blocked-title"))
-		h.browser().freezes("username", "anna", "password", password).want(t, 200, h.says("frozen-title"))
-		if h.state(id) != journal.StateReceived || len(phone.got) != 1 || h.told(phone, "text-frozen") != 1 {
-			t.Errorf("%s: the payment is %v, and the telephone has got %v", name, h.state(id), phone.got)
-		}
+		withOwner(t, func(t *testing.T, h *fixture, o owner) {
+			h.phone.got = nil
+			h.bank.Skip(time.Minute)
+			thief := h.browser()
+			id, link := h.pay(cheap)
+			code := thief.choose(thief.signIn(link, "anna"))
+			freeze(h, o.elsewhere()).want(t, 200, h.says("frozen-title"))
+			thief.follow(thief.submit(code, "code", "code", h.code(1))).want(t, 403, h.says("blocked-title"))
+			h.browser().enters("anna", password).want(t, 403, h.says("blocked-title"))
+			h.browser().freezes("username", "anna", "password", password).want(t, 200, h.says("frozen-title"))
+			if h.state(id) != journal.StateReceived || len(h.phone.got) != 1 || h.told("text-frozen") != 1 {
+				t.Errorf("%s: the payment is %v, and the telephone has got %v", name, h.state(id), h.phone.got)
+			}
+		})
 	}
 	f("password", func(_ *fixture, o owner) page { return o.freezes("username", "anna", "password", password) })
 	f("authenticator", func(h *fixture, o owner) page {
@@ -236,15 +236,16 @@ func TestFreeze_TakesAnyOneFactor_AndSendsNoCode(t *testing.T) {
 func TestFreeze_ADoubleClickSaysThatItIsFrozen_AndALaterCopyDoesNothing(t *testing.T) {
 	f := func(prepare func(*fixture, owner) func() page, later string) {
 		t.Helper()
-		h, o := newOwner(t)
-		click := prepare(h, o)
-		for range 2 {
-			click().want(t, 200, h.says("frozen-title"))
-		}
-		h.block(false)
-		if click().want(t, 200, h.says(later)); h.frozen() {
-			t.Errorf("%s: frozen again", later)
-		}
+		withOwner(t, func(t *testing.T, h *fixture, o owner) {
+			click := prepare(h, o)
+			for range 2 {
+				click().want(t, 200, h.says("frozen-title"))
+			}
+			h.block(false)
+			if click().want(t, 200, h.says(later)); h.frozen() {
+				t.Errorf("%s: frozen again", later)
+			}
+		})
 	}
 	f(func(h *fixture, o owner) func() page {
 		code := h.code(0)
@@ -262,40 +263,42 @@ func TestFreeze_ADoubleClickSaysThatItIsFrozen_AndALaterCopyDoesNothing(t *testi
 }
 
 func TestRule9_GuessesAtTheFreezePageAreCountedWithPasswords_AndStopNoPayment(t *testing.T) {
-	h, o := newOwner(t)
-	o.enters("anna", password)
-	stranger := h.browser()
-	for n := range journal.LockAfter + 1 {
-		want, with := "alert-freeze-wrong", []string{"code", h.wrongCode()}
-		if n%2 == 1 {
-			with = []string{"password", "a guess"}
+	withOwner(t, func(t *testing.T, h *fixture, o owner) {
+		o.enters("anna", password)
+		stranger := h.browser()
+		for n := range journal.LockAfter + 1 {
+			want, with := "alert-freeze-wrong", []string{"code", h.wrongCode()}
+			if n%2 == 1 {
+				with = []string{"password", "a guess"}
+			}
+			if n == journal.LockAfter {
+				want = "alert-freeze-locked"
+			}
+			for _, name := range []string{"anna", "nobody"} {
+				stranger.freezes(append(with, "username", name)...).want(t, 200, h.says(want))
+			}
 		}
-		if n == journal.LockAfter {
-			want = "alert-freeze-locked"
-		}
-		for _, name := range []string{"anna", "nobody"} {
-			stranger.freezes(append(with, "username", name)...).want(t, 200, h.says(want))
-		}
-	}
-	stranger.freezes("username", "anna", "code", h.code(0)).want(t, 200, h.says("alert-freeze-locked"))
-	stranger.freezes("username", "anna").want(t, 200, h.says("alert-freeze-malformed"))
-	o.send("POST", "/freeze", url.Values{"csrf": {"forged"}}).want(t, 403)
-	_, link := h.pay()
-	o.touches(o.get(link)).want(t, 200, h.says("settled-title"))
-	o = o.elsewhere()
-	o.touches(o.get("/freeze")).want(t, 200, h.says("frozen-title"))
+		stranger.freezes("username", "anna", "code", h.code(0)).want(t, 200, h.says("alert-freeze-locked"))
+		stranger.freezes("username", "anna").want(t, 200, h.says("alert-freeze-malformed"))
+		o.send("POST", "/freeze", url.Values{"csrf": {"forged"}}).want(t, 403)
+		_, link := h.pay()
+		o.touches(o.get(link)).want(t, 200, h.says("settled-title"))
+		o = o.elsewhere()
+		o.touches(o.get("/freeze")).want(t, 200, h.says("frozen-title"))
+	})
 }
 
 func TestFreeze_WorksWhileTheGateIsClosed_AndSaysSoIfItCannot(t *testing.T) {
-	f := func(trouble func(*fakeBank), key string) {
+	f := func(trouble func(*faultyNode), key string) {
 		t.Helper()
-		h := newFixture(t)
-		trouble(h.bank)
-		if h.browser().freezes("username", "anna", "password", password).want(t, 200, h.says(key)); h.frozen() != (key == "frozen-title") {
-			t.Errorf("%s: frozen is %v", key, h.frozen())
-		}
+		withBank(t, func(t *testing.T, h *fixture, _ *browser) {
+			trouble(h.bank)
+			if h.browser().freezes("username", "anna", "password", password).want(t, 200, h.says(key)); h.frozen() != (key == "frozen-title") {
+				t.Errorf("%s: frozen is %v", key, h.frozen())
+			}
+		})
 	}
-	f(func(b *fakeBank) { b.refusals[gate.SignIn] = cluster.Refusal{Reason: gate.Breaker} }, "frozen-title")
-	f(func(b *fakeBank) { b.refusals[gate.SignIn] = noLeader() }, "alert-freeze-later")
-	f(func(b *fakeBank) { b.old = true }, "alert-freeze-later")
+	f(func(b *faultyNode) { b.refusals[gate.SignIn] = cluster.Refusal{Reason: gate.Breaker} }, "frozen-title")
+	f(func(b *faultyNode) { b.refusals[gate.SignIn] = noLeader() }, "alert-freeze-later")
+	f(func(b *faultyNode) { b.verdict = only[*command.Command_Freeze](journal.NotUpgraded) }, "alert-freeze-later")
 }
