@@ -25,7 +25,7 @@ import (
 
 var updateCommands = flag.Bool("update-commands", false, "write "+commandsFile+" anew")
 
-// commandsFile has the command that the console shows for each action. A test of cmd/netbank parses them.
+// commandsFile has the command that the console shows for each action. A test of internal/commands parses them.
 const commandsFile = "testdata/console-commands.txt"
 
 // drainable is a cluster whose nodes are drained when it is asked to.

@@ -1,0 +1,132 @@
+package commands
+
+import (
+	"cmp"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"netbank/frontend/ops"
+	"netbank/frontend/reconcile"
+)
+
+type holdCommand struct {
+	Show    holdShow    `cmd:"" default:"withargs" help:"Show the gap, what is covered, what is open, and the next step (the default)."`
+	Release holdRelease `cmd:"" help:"Let debits and refunds through again, although reconciliation has not shown that this is safe."`
+}
+
+// Help is what `netbank hold --help` says first.
+func (*holdCommand) Help() string {
+	return `Examples:
+  netbank hold show
+  netbank hold release --reason "all partners have checked their orders"
+
+After a restore, new debits and refunds are held. The gap runs from the last entry that was kept to the next start. "netbank reconcile" ends the hold if
+files with named periods cover the whole gap, no disagreement is open, and every lost payment was found with its payment ID. Closing the last
+disagreement does not end it: reconcile once more. "netbank hold release" ends it in any case, with a second operator if that rule is on.`
+}
+
+type holdShow struct {
+	operator
+	JSON bool `name:"json" help:"Print JSON."`
+}
+
+// Run prints the hold.
+func (c *holdShow) Run(t *terminal) error {
+	text, err := c.call(http.MethodGet, "/api/v1/hold", nil)
+	if err != nil {
+		return err
+	}
+	var h ops.Hold
+	if err := decodeAnswer(text, &h); err != nil {
+		return err
+	}
+	return t.print(c.JSON, text, func() {
+		if h.Held {
+			t.printHold(&h)
+		} else {
+			t.say("Debits and refunds are not held.")
+		}
+	})
+}
+
+func (t *terminal) printHold(h *ops.Hold) {
+	t.say("Debits and refunds are held after a restore.")
+	t.say("gap       %s", periodsText(h.Gap))
+	t.say("covered   %s", cmp.Or(periodsText(h.Covered...), "nothing"))
+	if len(h.Missing) > 0 {
+		t.say("missing   %s", periodsText(h.Missing...))
+	}
+	t.say("open      %s", plural(int(h.Open), "disagreement"))
+	t.say("blocked   %s of lost payments", plural(int(h.BlockedKeys), "idempotency key"))
+	if h.Unidentified {
+		t.say("          Other lost payments were found without their payment IDs, so their keys cannot be blocked.")
+	}
+	t.say("next      %s", h.Next)
+}
+
+func periodsText(all ...ops.Period) string {
+	const layout = "2006-01-02T15:04:05.000Z07:00"
+	var texts []string
+	for _, p := range all {
+		to := "a time that is not known"
+		if !p.To.IsZero() {
+			to = p.To.UTC().Format(layout)
+		}
+		texts = append(texts, p.From.UTC().Format(layout)+" to "+to)
+	}
+	return strings.Join(texts, ", ")
+}
+
+type holdRelease struct{ changeCommand }
+
+// Run ends the hold.
+func (c *holdRelease) Run(t *terminal) error {
+	return c.change(t, "/api/v1/hold/release", ops.ReasonRequest{Reason: c.Reason}, nil)
+}
+
+// afterRestore adds to a reconciliation what a restored bank needs. It sends the differences beyond those in body ahead of
+// it, so that their keys are blocked although the list has no room for them.
+func (c *reconcileCommand) afterRestore(body *ops.ReconciliationRequest, period reconcile.Period, found *reconcile.Report) error {
+	if !period.From.IsZero() && !period.To.IsZero() && found.InPeriod > 0 && comparedInFull(found) {
+		to := slices.MinFunc([]time.Time{period.To, period.Written}, time.Time.Compare) // a file knows nothing of what came after it
+		body.Covers = &ops.Coverage{Period: ops.Period{From: period.From, To: to}, MarginMs: uint32(period.Margin.Milliseconds())}
+	}
+	if c.DryRun {
+		return nil
+	}
+	for some := range slices.Chunk(found.Differences.List[len(body.Differences):], ops.DifferencesMax) {
+		part := ops.ReconciliationRequest{Until: body.Until, KeysOnly: true, Reason: body.Reason}
+		for i := range some {
+			part.Differences = append(part.Differences, some[i].Difference)
+		}
+		if err := c.post("/api/v1/reconciliation", part, new(ops.Reconciled)); err != nil {
+			return outcomeUnknown(err)
+		}
+		body.Sent += uint32(len(some))
+	}
+	return nil
+}
+
+// comparedInFull reports whether no line that was left out, or may have been misread, can hide a lost payment.
+func comparedInFull(r *reconcile.Report) bool { return r.TooOld == 0 && len(r.Warnings) == 0 }
+
+// printHoldAfter says what a reconciliation has done to the hold.
+func (t *terminal) printHoldAfter(r *reconciliation) {
+	switch l := &r.Listed; {
+	case l.Released:
+		t.say("The hold has ended: debits and refunds are taken again.")
+	case l.Hold != nil:
+		t.say("")
+		t.printHold(l.Hold)
+		if r.InPeriod == 0 {
+			t.say("A file without a line from the gap or later covers nothing, because an older file would look the same.")
+			t.say(`If it was exported after the gap, the core has booked nothing in that time: end the hold with "netbank hold release".`)
+		} else if !comparedInFull(r.Report) {
+			t.say(`This file covers nothing, because some lines were not compared or have warnings. Get a better one, or use "netbank hold release".`)
+		}
+	case l.Restored != nil: // a node of an earlier version
+		t.say("The bank is still restored, not reconciled, and holds debits and refunds.")
+	}
+}

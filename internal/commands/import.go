@@ -1,0 +1,212 @@
+package commands
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/url"
+	"runtime/debug"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"netbank/frontend/ops"
+	"netbank/frontend/record"
+)
+
+// importFile has the flags of every import.
+type importFile struct {
+	File                 string `arg:"" optional:"" help:"CSV, TSV, xlsx, JSON or JSON lines, in UTF-8, UTF-16 or GB18030; - is standard input." type:"existingfile"`
+	Reason               string `help:"Reason, for the audit log. Do not include customer data."`
+	DryRun               bool   `help:"Check the file and count the records; change nothing."`
+	Strict               bool   `help:"Check the whole file first, and import nothing if any record is rejected."`
+	Template             bool   `help:"Print a CSV file to start from."`
+	Sheet                string `help:"The sheet of a workbook. Default: the only one that has the header." placeholder:"NAME"`
+	IgnoreUnknownColumns bool   `help:"Also leave out an unknown column whose name resembles a known one, instead of refusing the file."`
+}
+
+type importCommand struct {
+	operator
+	importFile
+	PhoneRegion string `help:"For customers: the country of telephone numbers without a country code, such as CN." placeholder:"COUNTRY"`
+	JSON        bool   `name:"json" help:"Print JSON."`
+}
+
+// Help is what `netbank partners import --help` and `netbank customers import --help` say first.
+func (*importCommand) Help() string {
+	return `Examples:
+  netbank customers import --template > customers.csv
+  netbank customers import customers.xlsx --dry-run
+  netbank customers import customers.csv --strict --phone-region CN
+  netbank partners import partners.ndjson --reason "new contract"
+
+The whole file is read, and searched for duplicates, before anything is changed. Bad records are rejected and named; all others are imported.
+Importing a file twice has the same effect as importing it once, so an import that was interrupted can simply be repeated. In a table, rows with the
+same id add accounts.
+
+A customer's line that changes the name or the user name and keeps none of the accounts is rejected, unless it has "samePerson":true or
+"samePerson":false. With false, the id goes to another person, who inherits no session, passkey, password, mandate or payment. The output counts
+what is revoked, removed and replaced. What a reset or a recovery has set is replaced only with "resetPassword", "resetTotp" or "resetPhone".
+
+Each plain password takes the node a few hundredths of a second of a processor. Progress and remaining time are shown on standard error.
+
+Exit codes: 0 all records are imported; 1 some are rejected; 64 the file cannot be read, and nothing was changed.`
+}
+
+// importMemoryLimit makes the garbage collector work harder before an import reaches 1 GB.
+const importMemoryLimit = 800 << 20
+
+// Run imports the file.
+func (i *importCommand) Run(ctx *kong.Context, t *terminal) error {
+	kind, read, template := strings.Fields(ctx.Command())[0], ops.ReadCustomers, ops.CustomersTemplate
+	if kind == "partners" {
+		read, template = ops.ReadPartners, ops.PartnersTemplate
+	}
+	file, err := i.openFile(t, template)
+	if file == nil {
+		return err
+	}
+	defer file.Close()
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(importMemoryLimit))
+	if t.live {
+		fmt.Fprint(t.err, "reading the file")
+	}
+	batch, err := read(file, i.options())
+	if t.live {
+		fmt.Fprint(t.err, "\r\x1b[K")
+	}
+	if err != nil {
+		return i.unreadable(err)
+	}
+	defer batch.Close()
+	dry := i.DryRun || i.Strict
+	result, err := i.submit(t, kind, batch, dry)
+	if err == nil && dry && !i.DryRun && result.Failed == 0 {
+		dry = false
+		result, err = i.submit(t, kind, batch, dry)
+	}
+	if err != nil {
+		return err
+	}
+	return i.print(t, &result, dry)
+}
+
+// openFile returns the file, or nil after an error or after it has printed the template.
+func (i *importFile) openFile(t *terminal, template func() []byte) (io.ReadCloser, error) {
+	switch {
+	case i.Template == (i.File != ""):
+		return nil, usage("name a file to import, or give --template alone to print one to start from")
+	case i.Template:
+		_, err := t.out.Write(template())
+		return nil, err
+	}
+	return t.open(i.File)
+}
+
+func (i *importFile) options() record.Options {
+	return record.Options{Sheet: i.Sheet, IgnoreUnknown: i.IgnoreUnknownColumns}
+}
+
+func (i *importFile) unreadable(err error) error {
+	name, flag := i.File, ""
+	if name == "-" {
+		name = "standard input"
+	}
+	if errors.Is(err, record.ErrUnknownColumn) {
+		flag = ", or add --ignore-unknown-columns"
+	} else if errors.Is(err, record.ErrSeveralSheets) {
+		flag = ", or choose one with --sheet"
+	}
+	return usage("%s: %w%s. Nothing was changed", name, err, flag)
+}
+
+// submit has the node check or import the records, and returns its result together with what reading the file has found.
+func (i *importCommand) submit(t *terminal, kind string, batch *record.Batch, dry bool) (ops.Imported, error) {
+	query := url.Values{"reason": {i.Reason}, "progress": {"1"}, "allErrors": {"1"}}
+	if i.PhoneRegion != "" {
+		query.Set("phoneRegion", i.PhoneRegion)
+	}
+	p := &progress{to: t.err, live: t.live, verb: "imported", lines: batch.Count}
+	if dry {
+		query.Set("dryRun", "1")
+		p.verb = "checked"
+	}
+	result, err := i.upload("/api/v1/"+kind+"?"+query.Encode(), dry, batch, p)
+	if err != nil {
+		return result, err
+	}
+	// The batch's faults are added to at most once: after any, --strict does not go on.
+	warnings := record.Faults{Keep: ops.ImportWarningsMax}
+	err = errors.Join(inFile(&batch.Faults, batch, result.Errors, result.Failed), inFile(&warnings, batch, result.Warnings, result.Warned))
+	result.Failed, result.Errors = batch.Faults.Count, batch.Faults.Texts()
+	result.Warned, result.Warnings = len(batch.Warnings)+warnings.Count, slices.Concat(batch.Warnings, warnings.Texts())
+	return result, err
+}
+
+func (i *importCommand) print(t *terminal, result *ops.Imported, dry bool) error {
+	for _, warning := range withRest(result.Warnings, result.Warned) {
+		fmt.Fprintf(t.err, "netbank: warning: %s\n", warning)
+	}
+	summary := fmt.Sprintf("imported %d", result.Imported)
+	if dry {
+		summary = fmt.Sprintf("%d lines can be imported", result.Imported)
+	}
+	if result.OldHashes > 0 {
+		summary += fmt.Sprintf(" (%d with the password hash of another system, which the next sign-in replaces)", result.OldHashes)
+	}
+	if result.Failed > 0 {
+		summary += fmt.Sprintf(", rejected %d", result.Failed)
+	}
+	summary += endedBy(result, dry)
+	if dry {
+		summary += "; nothing was changed"
+	}
+	if dry && !i.DryRun {
+		summary += ", because of --strict"
+		*result = ops.Imported{Failed: result.Failed, Errors: result.Errors, Warned: result.Warned, Warnings: result.Warnings}
+	}
+	if i.JSON {
+		if err := json.NewEncoder(t.out).Encode(result); err != nil {
+			return err
+		}
+	}
+	if result.Failed > 0 {
+		return fmt.Errorf("%s:\n  %s", summary, strings.Join(withRest(result.Errors, result.Failed), "\n  "))
+	}
+	if !i.JSON {
+		t.say("%s", summary)
+	}
+	return nil
+}
+
+// endedBy continues the summary with what the import takes from customers, if anything.
+func endedBy(result *ops.Imported, dry bool) string {
+	var parts []string
+	count := func(what string, n int) {
+		if n > 0 {
+			parts = append(parts, fmt.Sprintf("%s: %d", what, n))
+		}
+	}
+	count("mandates revoked", result.RevokedMandates)
+	count("passkeys removed", result.RemovedPasskeys)
+	count("passwords replaced", result.ReplacedPasswords)
+	count("authenticators replaced", result.ReplacedAuthenticators)
+	count("phones replaced", result.ReplacedPhones)
+	switch {
+	case len(parts) == 0:
+		return ""
+	case dry:
+		return "; the import would end with " + strings.Join(parts, ", ")
+	}
+	return "; " + strings.Join(parts, ", ")
+}
+
+// withRest ends a list with the number of those that it lacks.
+func withRest(listed []string, all int) []string {
+	if all > len(listed) {
+		return append(slices.Clip(listed), fmt.Sprintf("and %d more", all-len(listed)))
+	}
+	return listed
+}

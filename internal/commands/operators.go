@@ -1,0 +1,149 @@
+package commands
+
+import (
+	"fmt"
+	"net/http"
+	"net/url"
+	"text/tabwriter"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"netbank/frontend/ops"
+)
+
+type operatorsCommand struct {
+	List   operatorsList   `cmd:"" default:"withargs" help:"List who has a personal token (the default)."`
+	Add    operatorsAdd    `cmd:"" help:"Issue a personal token."`
+	Remove operatorsRemove `cmd:"" help:"End a personal token, with its sessions and its requests."`
+}
+
+// Help is what `netbank operators --help` says first.
+func (*operatorsCommand) Help() string {
+	return `Examples:
+  netbank operators add li.na --role operator --out li.na.token --reason "joins the night shift"
+  netbank operators add zhao --role support --out zhao.token --reason "hotline"
+  netbank operators remove li.na --reason "has left"
+
+A personal token is used like the shared one, with --operator-token-file or in the console, and the audit log has its name. The role support can look
+up payments and customers, and block a customer. With approval on and two operators, adding another needs a second operator.`
+}
+
+type operatorsList struct {
+	operator
+	JSON bool `name:"json" help:"Print JSON."`
+}
+
+// Run lists the operators.
+func (c *operatorsList) Run(t *terminal) error {
+	text, err := c.call(http.MethodGet, "/api/v1/operators", nil)
+	if err != nil {
+		return err
+	}
+	var all ops.Operators
+	if err := decodeAnswer(text, &all); err != nil {
+		return err
+	}
+	return t.print(c.JSON, text, func() {
+		table := tabwriter.NewWriter(t.out, 0, 0, 2, ' ', 0)
+		fmt.Fprintln(table, "NAME\tROLE\tADDED\tBY")
+		for _, o := range all.Operators {
+			fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", o.Name, o.Role, o.Added.Format(time.DateTime), o.AddedBy)
+		}
+		_ = table.Flush()
+	})
+}
+
+type operatorsAdd struct {
+	changeCommand
+	Name string `arg:"" help:"Name for the audit log: letters, digits and . - _ @"`
+	Role string `help:"What the token opens: operator or support." enum:"operator,support" required:""`
+	Out  string `help:"File for the token, readable by its owner only; it must not exist. - is standard output." required:""`
+}
+
+// Run issues a token.
+func (c *operatorsAdd) Run(t *terminal) error {
+	return c.changeForToken(t, "/api/v1/operators", ops.OperatorRequest{Name: c.Name, Role: c.Role, Reason: c.Reason}, c.Out,
+		"Remove the operator, and repeat the command with another --out")
+}
+
+type operatorsRemove struct {
+	changeCommand
+	Name string `arg:"" help:"Name of the operator."`
+}
+
+// Run ends a token.
+func (c *operatorsRemove) Run(t *terminal) error {
+	return c.change(t, "/api/v1/operators/"+url.PathEscape(c.Name)+"/remove", ops.ReasonRequest{Reason: c.Reason}, nil)
+}
+
+type approvalsCommand struct {
+	List    approvalsList   `cmd:"" default:"withargs" help:"Show the rule, and the requests that wait (the default)."`
+	Approve approvalsDecide `cmd:"" help:"Approve another operator's request, which takes effect at once."`
+	Reject  approvalsDecide `cmd:"" help:"Drop a request, also your own."`
+	On      approvalsRule   `cmd:"" help:"Require a second operator from now on."`
+	Off     approvalsRule   `cmd:"" help:"End the rule. With two operators, this needs approval."`
+}
+
+// Help is what `netbank approvals --help` says first.
+func (*approvalsCommand) Help() string {
+	return `Examples:
+  netbank approvals on --reason "two operators for sensitive changes"
+  netbank approvals list
+  netbank approvals approve 3 --reason "called the customer back"
+
+A request and its approval need two personal tokens, or two personal certificates. A request expires after an hour. Those about workers, the level,
+plans and payments in doubt are approved with "netbank scale approve", "netbank plan approve" and "netbank payments approve".`
+}
+
+type approvalsList operatorsList
+
+// Run lists the requests.
+func (c *approvalsList) Run(t *terminal) error {
+	text, err := c.call(http.MethodGet, "/api/v1/approvals", nil)
+	if err != nil {
+		return err
+	}
+	var all ops.Approvals
+	if err := decodeAnswer(text, &all); err != nil {
+		return err
+	}
+	return t.print(c.JSON, text, func() {
+		switch {
+		case !all.Approval:
+			t.say("Approval is off.")
+		case !all.Guarded:
+			t.say("Approval is on. Until two operators have personal tokens, one alone can add operators or turn it off.")
+		default:
+			t.say("Approval is on.")
+		}
+		if len(all.Requests) == 0 {
+			t.say("No request waits.")
+			return
+		}
+		table := tabwriter.NewWriter(t.out, 0, 0, 2, ' ', 0)
+		fmt.Fprintln(table, "REQUEST\tWHAT\tWHO\tEXPIRES\tWHY")
+		for _, r := range all.Requests {
+			what := auditEventText(ops.Act{Verb: r.Verb, Detail: r.Detail})
+			fmt.Fprintf(table, "%d\t%s\t%s\t%s\t%s\n", r.Number, what, r.Operator, r.Expires.Format(time.DateTime), r.Reason)
+		}
+		_ = table.Flush()
+	})
+}
+
+type approvalsDecide struct {
+	changeCommand
+	Request uint64 `arg:"" help:"Number of the request."`
+}
+
+// Run approves or rejects a request.
+func (c *approvalsDecide) Run(t *terminal, k *kong.Context) error {
+	return c.change(t, fmt.Sprintf("/api/v1/approvals/%d/%s", c.Request, k.Selected().Name), ops.ReasonRequest{Reason: c.Reason}, nil)
+}
+
+type approvalsRule struct{ changeCommand }
+
+// Run turns the rule on or off.
+func (c *approvalsRule) Run(t *terminal, k *kong.Context) error {
+	return c.change(t, "/api/v1/approvals/"+k.Selected().Name, ops.ReasonRequest{Reason: c.Reason}, nil)
+}

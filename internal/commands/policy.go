@@ -1,0 +1,168 @@
+package commands
+
+import (
+	"maps"
+	"math"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"netbank/frontend/ops"
+)
+
+type policyCommand struct {
+	Show policyShow `cmd:"" help:"Show the admission policy."`
+	Set  policySet  `cmd:"" help:"Change the admission policy, without a restart."`
+}
+
+// Help is what `netbank policy --help` says first.
+func (*policyCommand) Help() string {
+	return `Examples:
+  netbank policy show
+  netbank policy set --close inquiry --reason "the core is slow"       # show no balances
+  netbank policy set --open inquiry --reason "the core has recovered"
+  netbank policy set --weight 7=3 --reason "their campaign"            # partner 7 gets three times the turns of others
+  netbank policy set --share express=0.2 --reason "sale on 11 November" --dry-run
+  netbank policy set --redirect-share 0.3 --reason "most pay by mandate"
+  netbank policy set --core-capacity 800 --reason "load test of 3 November"
+
+The policy decides which calls get to the core first when not all can. It is kept in the journal: it applies on every node at once, and stays in force
+after a restart or a change of leader.
+
+Commands that change something show the effect and ask first. --yes skips the question; --dry-run changes nothing. Exit code 75 means that the
+outcome is not known yet: look with "netbank policy show". All exit codes: "netbank --help".`
+}
+
+type policyShow struct {
+	operator
+	JSON bool `name:"json" help:"Print JSON."`
+}
+
+// fetchPolicy fetches the policy.
+func (o *operator) fetchPolicy() (p ops.Policy, text []byte, err error) {
+	if text, err = o.call(http.MethodGet, "/api/v1/policy", nil); err == nil {
+		err = decodeAnswer(text, &p)
+	}
+	return p, text, err
+}
+
+// Run prints the policy.
+func (c *policyShow) Run(t *terminal) error {
+	p, text, err := c.fetchPolicy()
+	if err != nil {
+		return err
+	}
+	return t.print(c.JSON, text, func() { t.printPolicy(&p) })
+}
+
+// classOrder lists the classes by priority, highest first.
+var classOrder = []string{"resolve", "confirm", "express", "sign-in", "inquiry"}
+
+func (t *terminal) printPolicy(p *ops.Policy) {
+	if p.At == nil {
+		t.say("policy    never changed: the values that the coordinators were started with")
+	} else {
+		t.say("policy    version %d, set at %s by %s: %s", p.Version, p.At.Format(time.RFC3339), p.Operator, p.Reason)
+	}
+	t.say("seats     at most %d calls inside the core at level normal; can be set to 1 to %d", p.Seats, p.SeatsMax)
+	if p.CoreCapacity > 0 {
+		t.say("capacity  the core can do %d payments a second, as stated by an operator", p.CoreCapacity)
+	} else {
+		t.say("capacity  not stated: the waiting room measures what the core can do")
+	}
+	for _, class := range classOrder {
+		state := ""
+		if slices.Contains(p.Closed, class) {
+			state = ", closed"
+		}
+		t.say("class     %-8s %5.1f %% of the seats guaranteed%s", class, 100*p.Shares[class], state)
+	}
+	if p.RedirectShare > 0 {
+		t.say("redirect  customers get %.3g %% of the core in a rush of express debits; what either leaves is lent", 100*p.RedirectShare)
+	}
+	if len(p.Weights) == 0 {
+		t.say("partners  all have weight 1")
+	}
+	for _, partner := range slices.Sorted(maps.Keys(p.Weights)) {
+		t.say("partner   %-8s weight %.4g", partner, p.Weights[partner])
+	}
+}
+
+type policySet struct {
+	changeCommand
+	Share         []string `help:"CLASS=SHARE: guarantee the class this share of the seats, 0 to 1; all shares together at most 0.9. Can be repeated."`
+	Weight        []string `help:"PARTNER=WEIGHT: the partner's share of the seats relative to other partners, 0.01 to 100; the default is 1. Can be repeated."`
+	Seats         *int     `help:"Maximum concurrent calls to the core while the level is normal."`
+	RedirectShare *float64 `help:"Share of the core that customers who come by redirect get during a rush of express debits, 0.05 to 0.95; 0.5 until it is set."`
+	CoreCapacity  *int     `help:"Payments a second that the core can do. The waiting room and campaigns plan with it; 0 clears it, and the capacity is measured."`
+	Close         []string `help:"Refuse this class: confirm, express, sign-in or inquiry. Can be repeated."`
+	Open          []string `help:"Accept this class again. Can be repeated."`
+}
+
+// Help is what `netbank policy set --help` says first.
+func (*policySet) Help() string {
+	return `Examples:
+  netbank policy set --close inquiry --reason "the core is slow"
+  netbank policy set --seats 48 --weight 7=3 --reason "their campaign" --dry-run
+
+Classes, highest priority first: resolve (finding out about payments in doubt), confirm, express, sign-in, inquiry (balances). What is not named stays
+as it is.`
+}
+
+// Run changes what the flags name, and keeps the rest of the policy.
+func (c *policySet) Run(t *terminal) error {
+	if len(c.Share)+len(c.Weight)+len(c.Close)+len(c.Open) == 0 && c.Seats == nil && c.RedirectShare == nil && c.CoreCapacity == nil {
+		return usage("nothing to change; give --share, --weight, --seats, --redirect-share, --core-capacity, --close or --open")
+	}
+	if share := c.RedirectShare; share != nil && (math.IsNaN(*share) || math.IsInf(*share, 0)) {
+		return usage("--redirect-share is %v; choose 0.05 to 0.95", *share)
+	}
+	now, _, err := c.fetchPolicy()
+	if err != nil {
+		return err
+	}
+	if c.RedirectShare != nil && now.RedirectShare == 0 {
+		return usage("this node runs a release without a redirect share; upgrade all coordinators first")
+	}
+	next := ops.PolicyRequest{Fence: now.Version, Shares: now.Shares, Weights: now.Weights, Seats: now.Seats, Closed: now.Closed, Reason: c.Reason, RedirectShare: c.RedirectShare}
+	next.CoreCapacity = c.CoreCapacity
+	if c.Seats != nil {
+		next.Seats = *c.Seats
+	}
+	if err := pairs("--share", c.Share, next.Shares); err != nil {
+		return err
+	}
+	if err := pairs("--weight", c.Weight, next.Weights); err != nil {
+		return err
+	}
+	for _, class := range c.Close {
+		if slices.Contains(c.Open, class) {
+			return usage("--close and --open both name %s; give one of them", class)
+		}
+		if !slices.Contains(next.Closed, class) {
+			next.Closed = append(next.Closed, class)
+		}
+	}
+	for _, class := range c.Open {
+		if !slices.Contains(classOrder, class) {
+			return usage("--open is %.40q; the classes are %s", class, strings.Join(classOrder, ", "))
+		}
+	}
+	next.Closed = slices.DeleteFunc(next.Closed, func(class string) bool { return slices.Contains(c.Open, class) })
+	return c.change(t, "/api/v1/policy", next, nil)
+}
+
+// pairs parses NAME=NUMBER flags into a map.
+func pairs(flag string, all []string, into map[string]float64) error {
+	for _, pair := range all {
+		name, number, ok := strings.Cut(pair, "=")
+		v, err := strconv.ParseFloat(number, 64)
+		if !ok || err != nil || math.IsNaN(v) || math.IsInf(v, 0) {
+			return usage("%s is %.60q; write NAME=NUMBER", flag, pair)
+		}
+		into[name] = v
+	}
+	return nil
+}

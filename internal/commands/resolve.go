@@ -1,0 +1,77 @@
+package commands
+
+import (
+	"fmt"
+	"net/url"
+	"strings"
+
+	"netbank/frontend/ops"
+)
+
+// resolveFlags has what both operators say about a payment in doubt.
+type resolveFlags struct {
+	changeFlags
+	Payment    string `arg:"" help:"The payment's ID."`
+	Paid       bool   `help:"The core has debited the payment, and the debit stands."`
+	NotCharged bool   `help:"The core has not debited the payment, or has reversed the debit."`
+}
+
+func (d *resolveFlags) decide(t *terminal, node operator, verb string, approval bool) error {
+	if d.Paid == d.NotCharged {
+		return usage("give either --paid or --not-charged, as the core's records say")
+	}
+	body := ops.ResolveRequest{Outcome: ops.OutcomeNotCharged, Reason: d.Reason, Approval: approval}
+	if d.Paid {
+		body.Outcome = ops.OutcomePaid
+	}
+	c := changeCommand{operator: node, changeFlags: d.changeFlags}
+	return c.change(t, "/api/v1/payments/"+url.PathEscape(strings.TrimSpace(d.Payment))+"/"+verb, body, func(done *ops.Change) error {
+		// A reversal may have been decided while the operator read the question.
+		for _, line := range done.Effect {
+			if !d.Yes && strings.HasPrefix(line, ops.Warning) {
+				fmt.Fprintln(t.err, line)
+			}
+		}
+		return nil
+	})
+}
+
+type paymentsResolve struct {
+	resolveFlags
+	Approval bool `help:"Wait until a second operator approves."`
+}
+
+// Help is what `netbank payments resolve --help` says first.
+func (*paymentsResolve) Help() string {
+	return `Examples:
+  netbank payments resolve 019ab0c4-5b7e-7c3a-9d2f-0123456789ab --paid --reason "booked at the core, ticket 4711" --dry-run
+  netbank payments resolve 019ab0c4-5b7e-7c3a-9d2f-0123456789ab --not-charged --reason "unknown at the core, ticket 4712" --approval
+
+Ends a payment that is in doubt or being reversed. This cannot be undone: partner and customer are told the outcome. No money is moved, but a reversal
+that is under way may still reach the core. If the core says otherwise later, "netbank disagreements" lists it. Any coordinator can be asked.
+
+With --approval, and always if the node requires approval, nothing happens until another operator runs "netbank payments approve" within an hour.`
+}
+
+// Run ends the payment, or proposes that.
+func (c *paymentsResolve) Run(t *terminal, p *payments) error {
+	return c.decide(t, p.operator, "resolve", c.Approval)
+}
+
+type paymentsApprove struct {
+	resolveFlags
+}
+
+// Help is what `netbank payments approve --help` says first.
+func (*paymentsApprove) Help() string {
+	return `Examples:
+  netbank payments approve 019ab0c4-5b7e-7c3a-9d2f-0123456789ab --not-charged --reason "checked with the core"
+
+"netbank status" shows the decisions that wait. Name the same outcome as the first operator, and use a client certificate of your own: all who use only
+the token count as one operator.`
+}
+
+// Run approves the decision.
+func (c *paymentsApprove) Run(t *terminal, p *payments) error {
+	return c.decide(t, p.operator, "approve", false)
+}

@@ -1,0 +1,179 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"os/signal"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"netbank/cluster/gate"
+	"netbank/cluster/verdict"
+	"netbank/frontend/ops"
+	"netbank/internal/agent"
+	"netbank/internal/cli"
+)
+
+type status struct {
+	operator
+	JSON  bool `name:"json" help:"Print JSON."`
+	Watch bool `xor:"mode" help:"Show the status every second, until interrupted."`
+	Check bool `xor:"mode" help:"Exit by the verdict: 0 good, 1 degraded, 2 failing, 3 unknown."`
+}
+
+// Help is what `netbank status --help` says first.
+func (*status) Help() string {
+	return `Examples:
+  netbank status --operator-token-file /etc/netbank/operator.token
+  netbank status --watch
+  netbank status --check || echo "payments are in trouble"
+  netbank status --json | jq .health
+  netbank status --operator https://node2.bank.example:9090 --operator-ca ca.pem --operator-cert me.pem --operator-key me-key.pem
+
+Exit codes: 0 the node is ready for customers; 75 it is not, and the output says why; 69 it does not answer; 77 it refused the token or the
+certificate; 64 a flag or a file is wrong. With --check, the verdict takes the place of 0 and 75.`
+}
+
+// Run prints the node's state on one screen.
+func (s *status) Run(t *terminal) error {
+	if s.Watch {
+		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+		defer stop()
+		context.AfterFunc(ctx, stop) // a second signal ends a request that hangs
+		ticker := time.NewTicker(watchEvery)
+		defer ticker.Stop()
+		return s.watch(ctx, t, ticker.C)
+	}
+	v, text, err := s.ask()
+	if code := cli.Code(err); s.Check && (code == cli.ExitFailure || code == exitNotNow) { // 1 would mean degraded
+		return &agent.Error{Code: checkCodes[verdict.Unknown], Err: err}
+	}
+	if err != nil {
+		return err
+	}
+	if err := t.print(s.JSON, text, func() { t.printStatus(v, &s.operator) }); err != nil {
+		return err
+	}
+	if s.Check {
+		return check(v)
+	}
+	if !v.Ready {
+		return &agent.Error{Code: exitNotNow, Err: fmt.Errorf("the node is not ready for customers")}
+	}
+	return nil
+}
+
+// ask returns the node's status, and its JSON.
+func (s *status) ask() (*ops.Status, []byte, error) {
+	text, err := s.call(http.MethodGet, "/api/v1/status", nil)
+	if err != nil {
+		return nil, nil, err
+	}
+	v := new(ops.Status)
+	return v, text, decodeAnswer(text, v)
+}
+
+func (t *terminal) printStatus(v *ops.Status, asked *operator) {
+	t.printVerdict(v)
+	t.say("")
+	if v.Health != nil {
+		t.printFigures(v.Health)
+	}
+	if v.Role == ops.RoleWorker {
+		t.say("node      %d, a worker: it has no journal, and the gate is at the leader", v.Node)
+	} else {
+		t.say("node      %d, %s in term %d, journal entry %d at %s", v.Node, v.Role, v.Term, v.Applied, v.Stamp.Format(time.RFC3339))
+	}
+	if v.Version != "" {
+		t.say("version   %s", v.Version)
+	}
+	if v.Role == "leader" || v.FiguresFrom != 0 {
+		t.say("gate      %d of %d seats taken", v.Seats, v.Limit)
+		t.printQueue(v.Classes)
+	}
+	if v.Role != ops.RoleWorker {
+		t.say("journal   %d unfinished payments, %d of them in doubt; %d notifications to deliver", v.Open, v.InDoubt, v.Outbox)
+	}
+	if v.OutboxLagSeconds > 0 {
+		t.say("webhooks  %v behind", time.Duration(v.OutboxLagSeconds)*time.Second)
+	}
+	if v.Storage != nil {
+		t.say("mandates  %d in force", v.Mandates)
+		t.say("stored    %s", v.Storage.Usage())
+	}
+	if v.NoLimits {
+		t.say("limits    %s", noLimits)
+	}
+	if v.ReferenceRange > 0 {
+		t.say("range     %d: references at the core begin with %s", v.ReferenceRange, strings.ToUpper(strconv.FormatInt(int64(v.ReferenceRange), 36)))
+	}
+	if v.OldHashes > 0 {
+		t.say("passwords %d with the hash of another system, which the customer's next sign-in replaces", v.OldHashes)
+	}
+	if v.Disk != nil {
+		t.say("disk      %s free", v.Disk.Free())
+	}
+	if v.Archive != nil {
+		t.printArchive(v.Archive)
+	}
+	if l := v.Line; l != nil {
+		t.printLine(l)
+	}
+	for _, c := range v.Classes {
+		if c.Refused != "" {
+			t.say("          refused now: %s (%s)", c.Class, c.Refused)
+		}
+	}
+	if v.Core.Reachable {
+		t.say("core      reachable from this node since %s", v.Core.Since.Format(time.RFC3339))
+	} else {
+		t.say("core      not reachable from this node since %s: %s", v.Core.Since.Format(time.RFC3339), v.Core.LastError)
+	}
+	if r := v.Reads; r != nil && r.Node != 0 {
+		t.say("reads     from node %d since %s", r.Node, r.Since.Format(time.RFC3339))
+	} else if r != nil {
+		t.say("reads     impossible since %s: no coordinator can be reached", r.Since.Format(time.RFC3339))
+	}
+	for _, c := range v.Checks {
+		if c.OK {
+			t.say("check     [+] %s", c.Name)
+		} else {
+			t.say("check     [-] %s", c.Name)
+		}
+	}
+	if v.Cluster != nil {
+		t.say("")
+		t.printMembers(v.Cluster, asked)
+	}
+}
+
+// printQueue prints the queue of confirmations. A leader of version 0.2.0 or earlier does not tell its wait.
+func (t *terminal) printQueue(classes []ops.ClassStatus) {
+	for _, c := range classes {
+		switch {
+		case c.Class != gate.Confirm.String():
+		case c.WaitMillis == 0:
+			t.say("queue     %d confirmations wait for a seat", c.Queued)
+		default:
+			t.say("queue     %d confirmations wait for a seat, for about %s", c.Queued, verdict.Latency(c.WaitMillis))
+		}
+	}
+}
+
+// printLine prints the state of the waiting line.
+func (t *terminal) printLine(l *ops.LineStatus) {
+	carried := ""
+	if pace := l.Pace(); pace != "" {
+		carried = "; capacity " + pace
+	}
+	if l.Closed {
+		t.say("line      %d waiting%s, %.3g admitted a second; everybody who came before %s has been called%s", l.Waiting, l.Staying(), l.PerSecond, l.Watermark.Format(time.RFC3339), carried)
+	} else {
+		t.say("line      not needed: customers are served at once%s", carried)
+	}
+	t.say("          %s", l.Waits.Told())
+}
