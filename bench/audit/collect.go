@@ -51,6 +51,9 @@ func NewBank(d *demo.Demo) (*Bank, error) {
 	}, nil
 }
 
+// SetTransport replaces the way to the operator port and the core. Call it before any other method.
+func (b *Bank) SetTransport(t http.RoundTripper) { b.client.Transport = t }
+
 func (b *Bank) get(ctx context.Context, url, token string) (io.ReadCloser, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {

@@ -3,6 +3,7 @@ package flow
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"crypto/ed25519"
 	"crypto/tls"
 	"crypto/x509"
@@ -42,6 +43,10 @@ type Options struct {
 	ConnectTo string
 	// Roots are the authorities of customer pages with https; nil: this machine's.
 	Roots *x509.CertPool
+	// Dialer makes the connections; nil: TCP.
+	Dialer interface {
+		DialContext(ctx context.Context, network, addr string) (net.Conn, error)
+	}
 }
 
 // ErrClosed means that the server closed the connection without an answer.
@@ -57,11 +62,15 @@ func (o Options) client(address string, config *tls.Config) *fasthttp.HostClient
 	if o.Idle == 0 {
 		o.Idle = idleMax
 	}
-	dialer := &net.Dialer{Timeout: o.Timeout}
+	if o.Dialer == nil {
+		o.Dialer = &net.Dialer{Timeout: o.Timeout}
+	}
 	return &fasthttp.HostClient{
 		Addr: address, IsTLS: config != nil, TLSConfig: config, MaxConns: o.Conns, MaxConnWaitTimeout: o.Timeout,
 		ReadTimeout: o.Timeout, WriteTimeout: o.Timeout, MaxIdleConnDuration: o.Idle, MaxResponseBodySize: cmp.Or(o.BodyMax, BodyMax),
-		Dial:                     func(addr string) (net.Conn, error) { return dialer.Dial("tcp", cmp.Or(o.ConnectTo, addr)) },
+		Dial: func(addr string) (net.Conn, error) {
+			return o.Dialer.DialContext(context.Background(), "tcp", cmp.Or(o.ConnectTo, addr))
+		},
 		NoDefaultUserAgentHeader: true, DisablePathNormalizing: true,
 	}
 }

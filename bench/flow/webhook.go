@@ -59,13 +59,18 @@ func Listen(notificationURI string, keys func() ([]ed25519.PublicKey, error), to
 	if err != nil {
 		return nil, fmt.Errorf("flow: %w", err)
 	}
-	r := &Receiver{listener: listener, path: u.Path, ask: keys, told: told}
+	return Receive(listener, u.Path, keys, told), nil
+}
+
+// Receive is Listen for a listener that is open.
+func Receive(listener net.Listener, path string, keys func() ([]ed25519.PublicKey, error), told func(Notification)) *Receiver {
+	r := &Receiver{listener: listener, path: path, ask: keys, told: told}
 	r.server = &fasthttp.Server{
 		Handler: r.handle, ReadTimeout: 10 * time.Second, WriteTimeout: 10 * time.Second, IdleTimeout: time.Minute,
 		MaxRequestBodySize: 64 << 10, Concurrency: 4096, CloseOnShutdown: true, NoDefaultServerHeader: true,
 	}
 	go r.server.Serve(listener)
-	return r, nil
+	return r
 }
 
 // Close stops the server.

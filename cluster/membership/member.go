@@ -44,6 +44,7 @@ type Config struct {
 	// WorkerExpiry is how long any worker may be down before it is removed; zero: 72 hours, or 15 minutes for a worker
 	// without a data directory.
 	WorkerExpiry time.Duration
+	Network      peer.Network // nil: TCP
 
 	Registerer prometheus.Registerer
 	Logger     *slog.Logger // required
@@ -91,6 +92,7 @@ func Open(ctx context.Context, c Config) (*Member, error) {
 		addr = ""
 	}
 	mb.port, err = peer.Listen(addr, peer.Config{
+		Network:   mb.config.Network,
 		Identity:  mb.id.credentials,
 		Admitted:  func(who peer.Peer) error { return mb.members.Load().admitted(who) },
 		AddressOf: func(node journal.NodeID) (string, error) { return mb.members.Load().addressOf(node) },

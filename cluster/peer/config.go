@@ -188,6 +188,8 @@ type Config struct {
 	// Told receives the members named in the answer to a renewal. In this way, a node without a journal learns where
 	// the coordinators are. It is called before the renewed identity is stored. nil means that it is not called.
 	Told func([]Member)
+	// Network carries the connections. nil means TCP.
+	Network Network
 	// Now is the clock for checking certificates and tokens. nil means time.Now.
 	Now func() time.Time
 	// Logger receives at most one line per second about refused connections. nil means slog.Default().

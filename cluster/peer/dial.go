@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -51,7 +52,7 @@ func (p *Port) dial(ctx context.Context, node journal.NodeID, k kind, with *tlsI
 		return p.admitted(peer)
 	}
 	at := Name(node) + " at " + addr
-	s, err := connect(ctx, addr, config)
+	s, err := connect(ctx, p.cfg.Network, addr, config)
 	if err != nil {
 		return nil, dialError(at, k, err)
 	}
@@ -102,10 +103,25 @@ func clientConfig(k kind, now func() time.Time, roots *x509.CertPool, cluster st
 	}
 }
 
+// Network takes the place of TCP, for nodes that run in one process. TLS is added to its connections.
+type Network interface {
+	Listen(addr string) (net.Listener, error)
+	DialContext(ctx context.Context, network, addr string) (net.Conn, error)
+}
+
+type tcp struct{}
+
+func (tcp) Listen(addr string) (net.Listener, error) {
+	return (&net.ListenConfig{KeepAliveConfig: keepAlive}).Listen(context.Background(), "tcp", addr)
+}
+
+func (tcp) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
+	return (&net.Dialer{KeepAliveConfig: keepAlive}).DialContext(ctx, network, addr)
+}
+
 // connect establishes the TCP connection and completes the TLS handshake, both within ctx.
-func connect(ctx context.Context, addr string, config *tls.Config) (*tls.Conn, error) {
-	d := net.Dialer{KeepAliveConfig: keepAlive}
-	raw, err := d.DialContext(ctx, "tcp", addr)
+func connect(ctx context.Context, network Network, addr string, config *tls.Config) (*tls.Conn, error) {
+	raw, err := cmp.Or[Network](network, tcp{}).DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return nil, err
 	}

@@ -29,6 +29,8 @@ type JoinConfig struct {
 	Logger *slog.Logger
 	// Limits bounds each attempt. Zero means DefaultLimits.
 	Limits Limits
+	// Network carries the connections. nil means TCP.
+	Network Network
 }
 
 // Join creates a key and asks the token's coordinators for a certificate. It asks one after the other, again and again,
@@ -106,7 +108,7 @@ func (cfg *JoinConfig) ask(ctx context.Context, addr string, key *ecdsa.PrivateK
 		}
 		return clientConfig(kindJoin, cfg.Now, roots, cfg.Token.Cluster, &peer).VerifyConnection(s)
 	}
-	s, err := connect(dialing, addr, config)
+	s, err := connect(dialing, cfg.Network, addr, config)
 	if err != nil {
 		return nil, nil, dialError("the coordinator at "+addr, kindJoin, err)
 	}

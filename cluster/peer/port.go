@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -82,8 +83,7 @@ func Listen(addr string, cfg Config) (*Port, error) {
 	if addr == "" {
 		return p, nil
 	}
-	lc := net.ListenConfig{KeepAliveConfig: keepAlive}
-	p.listener, err = lc.Listen(p.ctx, "tcp", addr)
+	p.listener, err = cmp.Or[Network](cfg.Network, tcp{}).Listen(addr)
 	if err != nil {
 		p.metrics.unregister(cfg.Registerer)
 		p.cancel()

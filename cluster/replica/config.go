@@ -70,6 +70,8 @@ type Config struct {
 	Founders []Founder
 	// Limits bounds the state machine. It must be the same on every node. Zero means journal.DefaultLimits.
 	Limits journal.Limits
+	// SegmentBytes is the size of a new file of the log; a start reads the whole last one. Zero means the constant SegmentBytes.
+	SegmentBytes int
 	// Logger also receives the messages of Raft and Pebble. nil means slog.Default().
 	Logger *slog.Logger
 	// OnApplied is called after each entry, in the order of the log, on the state machine's goroutine, with no lock

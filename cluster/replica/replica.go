@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -54,7 +55,9 @@ type Replica struct {
 // Open opens the data directory and starts Raft. An empty directory becomes what Config.Beginning says. Open does not
 // wait for other nodes; Waiting tells what is missing. The errors are ErrLocked, ErrNewer, ErrUnwritable, ErrDamaged,
 // ErrOtherNode and ErrOtherCluster, or those of Raft, its log or Pebble.
-func Open(cfg Config) (*Replica, error) { return open(cfg, testHooks{segmentBytes: SegmentBytes}) }
+func Open(cfg Config) (*Replica, error) {
+	return open(cfg, testHooks{segmentBytes: cmp.Or(cfg.SegmentBytes, SegmentBytes)})
+}
 
 // testHooks holds what tests replace.
 type testHooks struct {

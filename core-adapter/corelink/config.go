@@ -73,8 +73,8 @@ type Config struct {
 	// Logger logs when connections are made and lost. Nil means no log.
 	Logger *slog.Logger
 
-	// dial replaces TCP and TLS in tests.
-	dial func(context.Context) (net.Conn, error)
+	// Dial replaces TCP and TLS, for a core in the same process. nil means a connection to Addr.
+	Dial func(context.Context) (net.Conn, error)
 }
 
 // Credentials secure a connection with TLS. They may change from one connection to the next.
@@ -157,8 +157,8 @@ func (c Config) withDefaults() (Config, error) {
 	if c.OnLate == nil {
 		c.OnLate = func(coreadapter.LateAnswer) {}
 	}
-	if c.dial == nil {
-		c.dial = c.dialTCP
+	if c.Dial == nil {
+		c.Dial = c.dialTCP
 	}
 	return c, c.check()
 }

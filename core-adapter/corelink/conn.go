@@ -118,7 +118,7 @@ func (l *Link) connect() (*conn, error) {
 }
 
 func (l *Link) dialAndSignOn(ctx context.Context) (*conn, error) {
-	nc, err := l.cfg.dial(ctx)
+	nc, err := l.cfg.Dial(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -34,7 +34,7 @@ func (r *Recorder) add(to *[]byte, b []byte) {
 // Recorded returns the configuration of a link with one connection, whose bytes go to r as well.
 func (c Config) Recorded(r *Recorder) Config {
 	dial := c.dialTCP
-	c.Conns, c.dial = 1, func(ctx context.Context) (net.Conn, error) {
+	c.Conns, c.Dial = 1, func(ctx context.Context) (net.Conn, error) {
 		nc, err := dial(ctx)
 		if err != nil {
 			return nil, err

@@ -133,7 +133,7 @@ func (s *scripted) open(change func(*Config)) *Link {
 		Addr: "127.0.0.1:8583", Acquirer: "102", Terminal: "NETBANK1", Acceptor: "NETBANKING", Conns: 1,
 		Location: time.FixedZone("CST", 8*3600), Logger: slog.New(slog.NewTextHandler(lockedWriter{&s.mu, &s.log}, nil)),
 		OnLate: func(a coreadapter.LateAnswer) { s.mu.Lock(); s.late = append(s.late, a); s.mu.Unlock() },
-		dial:   s.dial,
+		Dial:   s.dial,
 	}
 	if change != nil {
 		change(&cfg)

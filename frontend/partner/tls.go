@@ -45,7 +45,12 @@ func ListenTLS(addr string, config *tls.Config, limits edge.Limits, logger *slog
 	if err != nil {
 		return nil, fmt.Errorf("partner: %w", err)
 	}
-	return &Listener{Listener: ln, config: config}, nil
+	return NewListener(ln, config), nil
+}
+
+// NewListener is ListenTLS for a listener that is open.
+func NewListener(ln *edge.Listener, config *tls.Config) *Listener {
+	return &Listener{Listener: ln, config: config}
 }
 
 // Accept returns a connection whose handshake has not begun. The server's worker performs it, within the read timeout.

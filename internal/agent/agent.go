@@ -223,7 +223,7 @@ func (a *Agent) openJournal(ctx context.Context) (err error) {
 	}
 	inner, err := c.Connect(ConnectOptions{
 		Credentials: a.core.Load, Calls: max(seats, c.CoreReserve, c.CoreEmergency), Logger: a.logger,
-		Now: now,
+		Now: now, Network: c.Lab.Network,
 		OnLate: func(l coreadapter.LateAnswer) {
 			select {
 			case <-opened:
@@ -245,6 +245,7 @@ func (a *Agent) openJournal(ctx context.Context) (err error) {
 		AdmissionOff: c.Lab.AdmissionOff, Wall: c.Lab.Wall, Line: c.hasLine(), SignIns: a.signIns, Statistics: true, CacheEntries: c.SessionCache,
 		ReferenceRange: c.ReferenceRange, Registerer: a.registry, Logger: a.logger,
 	}
+	config.Replica.SegmentBytes = c.Lab.SegmentBytes
 	if c.Lab.Core != nil {
 		config.Core = c.Lab.Core(config.Core)
 	}

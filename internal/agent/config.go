@@ -142,6 +142,21 @@ type Lab struct {
 	Core func(cluster.Core) cluster.Core
 	// Partner, if set, changes the configuration of the partner API.
 	Partner func(*partner.Config, *cluster.Node)
+	// Network, if set, takes the place of TCP for a node that runs inside a test's process.
+	Network peer.Network
+	// SegmentBytes is replica.Config.SegmentBytes.
+	SegmentBytes int
+}
+
+// ownsProcess reports whether the node may tune Go's runtime, and take the load of the process for its own.
+func (l *Lab) ownsProcess() bool { return l.Network == nil }
+
+// transport returns the way to webhook receivers, the message gateway and the risk engine; nil: each client's own.
+func (l *Lab) transport() http.RoundTripper {
+	if l.Network == nil {
+		return nil
+	}
+	return &http.Transport{DialContext: l.Network.DialContext}
 }
 
 // partnerAPI returns the partner API, as the lab wants it.

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"netbank/cluster"
+	"netbank/cluster/peer"
 	coreadapter "netbank/core-adapter"
 	"netbank/core-adapter/corehttp"
 	"netbank/core-adapter/corelink"
@@ -214,6 +216,7 @@ type ConnectOptions struct {
 	Now         func() time.Time
 	OnLate      func(coreadapter.LateAnswer)
 	Logger      *slog.Logger
+	Network     peer.Network // for ISO 8583 without TLS; nil: TCP
 }
 
 // Connect opens the connector that the flags choose. Check must have passed.
@@ -248,6 +251,9 @@ func (c *CoreConnection) LinkConfig(o ConnectOptions) corelink.Config {
 	config := corelink.Config{
 		Addr: c.CoreAddr, Dialect: c.Dialect, Refunds: c.CoreRefunds, Conns: c.CoreConns, InFlightMax: min(max(corelink.DefaultInFlightMax, 2*o.Calls/max(c.CoreConns, 1)), corelink.MaxInFlight),
 		Acquirer: c.CoreAcquirer, Terminal: c.CoreTerminal, Acceptor: c.CoreAcceptor, Now: o.Now, OnLate: o.OnLate, Logger: o.Logger,
+	}
+	if o.Network != nil {
+		config.Dial = func(ctx context.Context) (net.Conn, error) { return o.Network.DialContext(ctx, "tcp", c.CoreAddr) }
 	}
 	if c.secured() {
 		config.Credentials = func() *corelink.Credentials { return &o.Credentials().Credentials }

@@ -44,14 +44,16 @@ func (a *Agent) listen() (*listeners, error) {
 	a.customerLimits, a.partnerLimits, a.filesNote = connectionLimits()
 	a.customerLimits = customer.Limits(a.customerLimits)
 	var d listeners
-	if d.customer, err = edge.Listen(c.CustomerAddr, a.customerLimits, a.logger); err != nil {
+	if d.customer, err = a.listenEdge(c.CustomerAddr, a.customerLimits); err != nil {
 		return nil, listenError("--customer-addr", err)
 	}
-	if d.partner, err = partner.ListenTLS(c.PartnerAddr, reloadingTLS(&a.partnerTLS), a.partnerLimits, a.logger); err != nil {
+	partners, err := a.listenEdge(c.PartnerAddr, a.partnerLimits)
+	if err != nil {
 		d.customer.Close()
-		return nil, listenError("--partner-addr", err)
+		return nil, listenError("--partner-addr", fmt.Errorf("partner: %w", err))
 	}
-	if d.operator, err = net.Listen("tcp", c.OperatorAddr); err != nil {
+	d.partner = partner.NewListener(partners, reloadingTLS(&a.partnerTLS))
+	if d.operator, err = a.listenOn(c.OperatorAddr); err != nil {
 		d.customer.Close()
 		d.partner.Close()
 		return nil, listenError("--operator-addr", fmt.Errorf("bank: cannot listen on %s: %w", c.OperatorAddr, err))
@@ -65,12 +67,30 @@ func (a *Agent) listen() (*listeners, error) {
 	return &d, nil
 }
 
+func (a *Agent) listenOn(addr string) (net.Listener, error) {
+	if network := a.config.Lab.Network; network != nil {
+		return network.Listen(addr)
+	}
+	return net.Listen("tcp", addr)
+}
+
+func (a *Agent) listenEdge(addr string, limits edge.Limits) (*edge.Listener, error) {
+	if a.config.Lab.Network == nil {
+		return edge.Listen(addr, limits, a.logger)
+	}
+	l, err := a.listenOn(addr)
+	if err != nil {
+		return nil, err
+	}
+	return edge.NewListener(l, limits, a.logger), nil
+}
+
 // serveMetrics opens the port of --metrics-addr, if there is one, and returns what closes it.
 func (a *Agent) serveMetrics() (stop func(), err error) {
 	if a.config.MetricsAddr == "" {
 		return func() {}, nil
 	}
-	l, err := net.Listen("tcp", a.config.MetricsAddr)
+	l, err := a.listenOn(a.config.MetricsAddr)
 	if err != nil {
 		return nil, listenError("--metrics-addr", fmt.Errorf("bank: cannot listen on %s: %w", a.config.MetricsAddr, err))
 	}

@@ -32,7 +32,7 @@ func (a *Agent) membershipConfig() membership.Config {
 	config := membership.Config{
 		Cluster: c.Cluster, Role: c.Role, DataDir: c.DataDir, PeerAddr: c.PeerAddr, PeerAdvertise: c.PeerAdvertise,
 		Key: a.key, CheckKey: func(n *cluster.Node) error { return checkKey(n, a.key) },
-		WorkerExpiry: c.Lab.WorkerAway, Registerer: a.registry, Logger: a.logger,
+		WorkerExpiry: c.Lab.WorkerAway, Network: c.Lab.Network, Registerer: a.registry, Logger: a.logger,
 	}
 	if c.BootstrapExpect > 0 {
 		config.Founders = c.founders()

@@ -61,7 +61,9 @@ func (a *Agent) startNotifier() (stop func(), err error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { sender.Run(ctx) })
-	running.Go(func() { a.watchRush(ctx, &rush) })
+	if a.config.Lab.ownsProcess() {
+		running.Go(func() { a.watchRush(ctx, &rush) })
+	}
 	return func() {
 		cancel()
 		running.Wait()

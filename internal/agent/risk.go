@@ -52,6 +52,7 @@ func (a *Agent) openRisk() error {
 	}
 	engine, err := risk.New(risk.Config{
 		URL: c.RiskURL, Token: token, Timeout: c.RiskTimeout, SilentMax: c.riskSilentMax(), Registerer: a.registry, Logger: a.logger,
+		Transport: c.Lab.transport(),
 	})
 	a.risk.Store(engine)
 	return err

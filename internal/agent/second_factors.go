@@ -78,7 +78,7 @@ func (a *Agent) openMessages() (customer.Messenger, func(), error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	g, err := message.New(message.Config{URL: c.MessageGateway, Token: token, Proxy: proxy, Registerer: a.registry, Logger: a.logger})
+	g, err := message.New(message.Config{URL: c.MessageGateway, Token: token, Proxy: proxy, Transport: c.Lab.transport(), Registerer: a.registry, Logger: a.logger})
 	if err != nil {
 		return nil, nil, fmt.Errorf("bank: %w", err)
 	}

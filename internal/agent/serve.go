@@ -93,8 +93,10 @@ func (a *Agent) serve(ctx context.Context, d *listeners, ready func()) error {
 	group.Go(func() error { a.rekey(ctx); return nil })
 	group.Go(func() error { a.watchDrain(ctx); return nil })
 	group.Go(func() error { a.hooks.Load().Run(ctx); return nil })
-	group.Go(func() error { boundMemory(ctx); return nil })
-	group.Go(func() error { a.watchProcessors(ctx, d); return nil })
+	if c.Lab.ownsProcess() {
+		group.Go(func() error { boundMemory(ctx); return nil })
+		group.Go(func() error { a.watchProcessors(ctx, d); return nil })
+	}
 	group.Go(func() error { a.measurePressure(ctx, d); return nil })
 	group.Go(func() error { a.runLoadShedding(ctx); return nil })
 	if a.filesNote != "" {
@@ -130,10 +132,14 @@ func (a *Agent) openPartner() (err error) {
 		return err
 	}
 	currencies, _ := a.config.currencies() // checked at the start
-	hooks, err := webhook.New(webhook.Config{
+	config := webhook.Config{
 		Outbox: a.node, PartnerSigner: a.signer, Transport: webhook.NewProxyTransport(nil, proxy), Logger: a.logger, Registerer: a.registry,
 		History: &a.hookHistory, Secrets: a.key, Load: nodeLoad{a.node},
-	})
+	}
+	if lab := &a.config.Lab; !lab.ownsProcess() {
+		config.Transport, config.Load = lab.transport(), nil
+	}
+	hooks, err := webhook.New(config)
 	if err != nil {
 		return err
 	}

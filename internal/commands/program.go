@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"reflect"
 	"strings"
 
 	"github.com/alecthomas/kong"
@@ -95,18 +96,25 @@ type Program struct {
 // Main runs a command with the standard streams of the process, and returns the exit code.
 func Main(args []string) int { return run(args, openTerminal(os.Stdin)) }
 
-// Run runs a command without input, which reaches nodes through dial and prints to out. --help and --version end the process.
+// Run runs a command without input, which reaches nodes through dial and prints to out. --help ends the process.
 func Run(args []string, dial Dial, out io.Writer) int {
-	return run(args, &terminal{in: strings.NewReader(""), out: out, err: out, dial: dial})
+	// To build the grammar of all commands takes far longer than to run one.
+	var others []string
+	for command := range reflect.TypeFor[Program]().Fields() {
+		if !strings.EqualFold(command.Name, args[0]) {
+			others = append(others, command.Name)
+		}
+	}
+	return run(args, &terminal{in: strings.NewReader(""), out: out, err: out, dial: dial}, kong.IgnoreFields(`^Program\.(`+strings.Join(others, "|")+`)$`))
 }
 
-func parserFor(t *terminal) *kong.Kong {
-	return cli.Parser(&Program{}, "netbank", description, kong.Writers(t.out, t.err), kong.Bind(t))
+func parserFor(t *terminal, more ...kong.Option) *kong.Kong {
+	return cli.Parser(&Program{}, "netbank", description, append(more, kong.Writers(t.out, t.err), kong.Bind(t))...)
 }
 
 // run runs a command and returns the exit code.
-func run(args []string, t *terminal) int {
-	ctx, err := cli.Parse(parserFor(t), args)
+func run(args []string, t *terminal, more ...kong.Option) int {
+	ctx, err := cli.Parse(parserFor(t, more...), args)
 	if err != nil {
 		return cli.Exit("netbank", err, t.err)
 	}

@@ -90,6 +90,8 @@ type Dev struct {
 	BehindAddr string `kong:"-"`
 	// BalancerLog takes the balancer's warnings; nil: standard error.
 	BalancerLog io.Writer `kong:"-"`
+	// Transport carries the requests of Seed; nil: the default.
+	Transport http.RoundTripper `kong:"-"`
 	// RecommendedWebhooks gives the demo partner a secret, only its signature, and only final states.
 	RecommendedWebhooks bool `kong:"-"`
 
@@ -396,7 +398,7 @@ func (d *Dev) seedLimits(ctx context.Context) error {
 		{Tier: new(0), Payment: cny(200_000), Day: cny(500_000), Reason: "demo data"},
 		{Payment: cny(20_000), Day: cny(50_000), MandateDay: cny(5000), Reason: "demo data"},
 	} {
-		if err := SetLimits(ctx, harness.Client{URL: "http://" + d.OperatorAddr, Token: token}, &set); err != nil {
+		if err := SetLimits(ctx, harness.Client{URL: "http://" + d.OperatorAddr, Token: token, Transport: d.Transport}, &set); err != nil {
 			return err
 		}
 	}
@@ -432,7 +434,7 @@ func (d *Dev) seedCustomers(ctx context.Context, there int) error {
 		_ = toCustomers.Encode(p.Customer)
 	}
 	if d.startsCore() {
-		if err := importLines(ctx, harness.Client{URL: "http://" + d.CoreAdmin}, "/accounts", accounts); err != nil {
+		if err := importLines(ctx, harness.Client{URL: "http://" + d.CoreAdmin, Transport: d.Transport}, "/accounts", accounts); err != nil {
 			return err
 		}
 	}
@@ -482,7 +484,7 @@ func (d *Dev) post(ctx context.Context, path string, lines io.Reader) error {
 	if err != nil {
 		return err
 	}
-	return importLines(ctx, harness.Client{URL: "http://" + d.OperatorAddr, Token: token}, path+"?reason=demo+data", lines)
+	return importLines(ctx, harness.Client{URL: "http://" + d.OperatorAddr, Token: token, Transport: d.Transport}, path+"?reason=demo+data", lines)
 }
 
 func importLines(ctx context.Context, to harness.Client, path string, lines io.Reader) error {
