@@ -13,15 +13,10 @@ type LogPosition struct {
 	Stamp      journal.Millis // the journal's time after that entry, or after a later one
 }
 
-// LogPosition returns the position of this coordinator.
+// LogPosition returns the position of this coordinator. It is zero on a worker.
 func (n *Node) LogPosition() (p LogPosition) {
-	if n.Worker() {
-		return p
-	}
-	p.Applied = n.log.Stats().AppliedIndex
-	n.log.View(func(m *journal.Machine) {
-		p.ArchiveNote, p.Generation, p.Stamp = m.ArchiveNote(), m.Generation(), m.Now()
-	})
+	applied := n.log.Stats().AppliedIndex
+	_ = n.View(func(m *journal.Machine) { p = LogPosition{m.ArchiveNote(), m.Generation(), applied, m.Now()} })
 	return p
 }
 

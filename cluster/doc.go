@@ -51,7 +51,7 @@
 //	submit              commands that need no seat
 //	leader_             also load shedding, the concurrency limit, policy, quotas, versions, housekeeping, leadership transfer
 //	forward_            also dialling, accepting and decoding streams
-//	read_               the journalReader of coordinators (local) and of workers (remote), its server, and the cache
+//	read_               View, the journalReader of coordinators (local) and of workers (remote), its server, and the cache
 //	line_               the waiting room
 //	circuit_breaker     for connections to the core, and for balance inquiries
 //	clock               the journal's time

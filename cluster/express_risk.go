@@ -120,21 +120,3 @@ func (n *Node) unlessRepeated(c *call, refusal ExpressResult) (ExpressResult, er
 		}
 	}
 }
-
-// Denial returns the risk check's denial of a payment, a debit, a mandate or a passkey. The error is ErrWorker.
-func (n *Node) Denial(id journal.PaymentID) (d journal.Denial, ok bool, err error) {
-	log, err := n.reader.ownJournal()
-	if err == nil {
-		log.View(func(m *journal.Machine) { d, ok = m.Denial(id) })
-	}
-	return d, ok, err
-}
-
-// LatestDenials returns at most max denials, the latest first. The error is ErrWorker.
-func (n *Node) LatestDenials(max int) (all []journal.Denial, err error) {
-	log, err := n.reader.ownJournal()
-	if err == nil {
-		log.View(func(m *journal.Machine) { all = m.LatestDenials(max) })
-	}
-	return all, err
-}

@@ -49,7 +49,7 @@ func (n *Node) PolicyUnder(a *journal.Activation) Policy {
 		return p
 	}
 	var partners int
-	n.log.View(func(m *journal.Machine) { partners = m.Counts().Partners })
+	_ = n.View(func(m *journal.Machine) { partners = m.Counts().Partners })
 	set := schedule.Weighted(p.stored(), partners)
 	if a != nil {
 		set = a.Plan.Over(set)
@@ -88,9 +88,7 @@ func (p *Policy) adopt(set *journal.Policy) {
 // storedPolicy returns the settings of operators from this node's copy of the journal.
 func (n *Node) storedPolicy() *journal.Policy {
 	set := new(journal.Policy)
-	if log, err := n.reader.ownJournal(); err == nil {
-		log.View(func(m *journal.Machine) { set = m.Policy() })
-	}
+	_ = n.View(func(m *journal.Machine) { set = m.Policy() }) // a worker has only its configuration
 	return set
 }
 

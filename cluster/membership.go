@@ -1,20 +1,11 @@
 package cluster
 
-import (
-	"netbank/cluster/journal"
-	"netbank/cluster/replica"
-)
+import "netbank/cluster/replica"
 
 // Replica returns this node's copy of the journal, for changing the members, or nil if it keeps none.
 func (n *Node) Replica() *replica.Replica {
 	r, _ := n.log.(*replica.Replica)
 	return r
-}
-
-// Membership returns the cluster's membership according to this node's copy of the journal.
-func (n *Node) Membership() (m *journal.Membership) {
-	n.log.View(func(machine *journal.Machine) { m = machine.Membership() })
-	return m
 }
 
 // Led reports whether this node has a leader that takes this node's calls: this node itself, or one at the other end of

@@ -319,7 +319,9 @@ func (c *countsCollector) Describe(to chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (c *countsCollector) Collect(to chan<- prometheus.Metric) {
 	var counts journal.Counts
-	c.n.log.View(func(m *journal.Machine) { counts = m.Counts() })
+	if c.n.View(func(m *journal.Machine) { counts = m.Counts() }) != nil {
+		counts.StoredMax = uint64(c.n.cfg.Replica.Limits.Stored) // a worker stores nothing, but alerts divide by this gauge
+	}
 	for state := journal.StateReceived; state <= journal.StateReversing; state++ {
 		to <- prometheus.MustNewConstMetric(paymentsDesc, prometheus.GaugeValue, float64(counts.ByState[state]), state.String())
 	}
@@ -329,11 +331,9 @@ func (c *countsCollector) Collect(to chan<- prometheus.Metric) {
 	awaiting := counts.MandatesAwaiting + counts.MandatesToActivate
 	to <- prometheus.MustNewConstMetric(mandatesDesc, prometheus.GaugeValue, float64(awaiting), journal.MandateAwaiting.String())
 	to <- prometheus.MustNewConstMetric(mandatesDesc, prometheus.GaugeValue, float64(counts.Mandates-awaiting), journal.MandateInForce.String())
-	if counts.StoredMax > 0 { // a worker stores nothing
-		to <- prometheus.MustNewConstMetric(oldHashesDesc, prometheus.GaugeValue, float64(counts.OldHashes))
-		to <- prometheus.MustNewConstMetric(storedDesc, prometheus.GaugeValue, float64(counts.Stored))
-		to <- prometheus.MustNewConstMetric(storedMaxDesc, prometheus.GaugeValue, float64(counts.StoredMax))
-	}
+	to <- prometheus.MustNewConstMetric(oldHashesDesc, prometheus.GaugeValue, float64(counts.OldHashes))
+	to <- prometheus.MustNewConstMetric(storedDesc, prometheus.GaugeValue, float64(counts.Stored))
+	to <- prometheus.MustNewConstMetric(storedMaxDesc, prometheus.GaugeValue, float64(counts.StoredMax))
 	if s := c.n.log.Stats(); s.DiskLow > 0 { // a worker has no such disk
 		to <- prometheus.MustNewConstMetric(diskFreeDesc, prometheus.GaugeValue, float64(s.DiskFree))
 		to <- prometheus.MustNewConstMetric(diskLowDesc, prometheus.GaugeValue, float64(s.DiskLow))

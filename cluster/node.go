@@ -155,8 +155,7 @@ func open(cfg Config, openLog func(replica.Config) (Log, error)) (*Node, error) 
 	}
 	n.log, n.reader = log, localReader{n}
 	if cfg.CacheEntries > 0 {
-		_, worker := log.(*workerLog)
-		n.cache = newPageCache(cfg.CacheEntries, worker)
+		n.cache = newPageCache(cfg.CacheEntries, n.Worker())
 	}
 	if w, ok := log.(*workerLog); ok {
 		n.reader, w.reader.n = w.reader, n

@@ -41,8 +41,6 @@ type journalReader interface {
 	keys() []journal.Key
 	draining() (since journal.Millis, reason string)
 
-	// ownJournal returns the node's copy of the journal for reads that only coordinators serve, or ErrWorker.
-	ownJournal() (Log, error)
 	// joined reports whether partners and keys are available.
 	joined() bool
 	// behind reports whether reads lack what the leader had applied CatchUpMax ago.
@@ -203,20 +201,6 @@ func (n *Node) CustomerByID(id journal.CustomerID) (c journal.Customer, ok bool,
 	return n.reader.customerByID(id)
 }
 
-// CustomersPage is how many customers Customers returns at once.
-const CustomersPage = 200
-
-// Customers returns the next customers with ids above after, without their passkeys; none: there are no more. The error is
-// ErrWorker.
-func (n *Node) Customers(after journal.CustomerID) (page []journal.Customer, err error) {
-	log, err := n.reader.ownJournal()
-	if err != nil {
-		return nil, err
-	}
-	log.View(func(m *journal.Machine) { page = m.Customers(after, CustomersPage) })
-	return page, nil
-}
-
 // HistoryMax is the most payments that PaymentsOf returns. With the longest texts, they fill a tenth of a frame of the
 // stream.
 const HistoryMax = 20
@@ -246,20 +230,6 @@ func (n *Node) Access(id journal.CustomerID) (a journal.Access, ok bool, err err
 // Block returns when and why a customer's online access was blocked, or the zero Block if it is not.
 func (n *Node) Block(id journal.CustomerID) (b journal.Block, err error) {
 	return n.reader.block(id)
-}
-
-// BlockedPage is how many blocked customers Blocked returns at once.
-const BlockedPage = 1000
-
-// Blocked returns the next blocked customers with ids above after, whether there are more, and the number of all. The
-// error is ErrWorker.
-func (n *Node) Blocked(after journal.CustomerID) (page []journal.Blocked, more bool, all int, err error) {
-	log, err := n.reader.ownJournal()
-	if err != nil {
-		return nil, false, 0, err
-	}
-	log.View(func(m *journal.Machine) { page, more, all = m.Blocked(after, BlockedPage) })
-	return page, more, all, nil
 }
 
 // Partner returns the partner with that id.
@@ -317,30 +287,4 @@ func firstRunes(text string, max int) string {
 		}
 	}
 	return text
-}
-
-// Notices returns at most max undelivered notices of a partner whose sequence numbers are above after, oldest first.
-// The leading node delivers them. A worker never leads, so it has none.
-func (n *Node) Notices(partner journal.PartnerID, after uint64, max int) (all []journal.Notice) {
-	n.log.View(func(m *journal.Machine) { all = m.Notices(partner, after, max) })
-	return all
-}
-
-// SurplusNotices returns how many of a partner's oldest notices must be dropped to leave room for other partners.
-func (n *Node) SurplusNotices(partner journal.PartnerID) (surplus int) {
-	n.log.View(func(m *journal.Machine) { surplus = m.SurplusNotices(partner) })
-	return surplus
-}
-
-// Contradictions returns the reconciliation list, and how many further contradictions it had no room for. The error is
-// ErrWorker.
-func (n *Node) Contradictions() (all []journal.Contradiction, dropped uint64, err error) {
-	log, err := n.reader.ownJournal()
-	if err != nil {
-		return nil, 0, err
-	}
-	log.View(func(m *journal.Machine) {
-		all, dropped = m.Contradictions(journal.DefaultLimits().Contradictions), m.Counts().ContradictionsDropped
-	})
-	return all, dropped, nil
 }

@@ -86,28 +86,3 @@ func (r *readSession) campaigns(ask *wire.Campaigns) (encoded [][]byte, possible
 	}
 	return encoded, err == nil
 }
-
-// CampaignDecided is journal.Machine.Decided on this node's copy of the journal. A worker has none, and reports false.
-func (n *Node) CampaignDecided(id journal.CampaignID, grants []uint32) (c journal.Campaign, ok bool) {
-	n.viewOwn(func(m *journal.Machine) { c, ok = m.Decided(id, grants) })
-	return c, ok
-}
-
-// CampaignRoom is journal.Machine.Room in the same way.
-func (n *Node) CampaignRoom(id journal.CampaignID) (room []uint32) {
-	n.viewOwn(func(m *journal.Machine) { room = m.Room(id) })
-	return room
-}
-
-// CoreCapacity is journal.Machine.CoreCapacity in the same way.
-func (n *Node) CoreCapacity() (perSecond uint32) {
-	n.viewOwn(func(m *journal.Machine) { perSecond = m.CoreCapacity() })
-	return perSecond
-}
-
-// viewOwn calls f with this node's copy of the journal, if it has one.
-func (n *Node) viewOwn(f func(*journal.Machine)) {
-	if log, err := n.reader.ownJournal(); err == nil {
-		log.View(f)
-	}
-}

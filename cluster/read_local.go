@@ -134,8 +134,6 @@ func (r localReader) draining() (since journal.Millis, reason string) {
 	return r.n.drainingOf(r.n.executor.Node)
 }
 
-func (r localReader) ownJournal() (Log, error) { return r.n.log, nil }
-
 func (r localReader) joined() bool { return true }
 
 func (r localReader) behind() bool {

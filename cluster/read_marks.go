@@ -47,12 +47,6 @@ func (n *Node) restored() (at journal.Millis) {
 	return at
 }
 
-// Hold returns the hold after a restore, according to this node's copy of the journal. A worker knows of none.
-func (n *Node) Hold() (h journal.Hold, held bool) {
-	n.log.View(func(m *journal.Machine) { h, held = m.Hold() })
-	return h, held
-}
-
 // sendMarks sends the marks unless they are those that were sent last, and returns them.
 func (r *readSession) sendMarks(last *wire.Marks) *wire.Marks {
 	w := new(wire.Marks)

@@ -36,12 +36,11 @@ func (n *Node) Payments(f func(journal.Payment) bool) error { return n.PaymentsI
 // state at some later moment; newer payments may be included. Entries are applied meanwhile, so f may take its time. Only
 // the range's part of the store is read. Requests for consent (journal.KindMandate) are left out. The error is ErrWorker.
 func (n *Node) PaymentsIn(r PaymentRange, f func(journal.Payment) bool) error {
-	log, err := n.reader.ownJournal()
-	if err != nil {
-		return err
+	if n.Worker() {
+		return ErrWorker
 	}
 	var open []journal.PaymentID
-	log.View(func(m *journal.Machine) { open = m.OpenIDs() })
+	n.log.View(func(m *journal.Machine) { open = m.OpenIDs() })
 	byID := func(a, b journal.PaymentID) int { return bytes.Compare(a[:], b[:]) }
 	slices.SortFunc(open, byID)
 	var last journal.PaymentID // below every id of that time, because an id contains its version
@@ -57,12 +56,12 @@ func (n *Node) PaymentsIn(r PaymentRange, f func(journal.Payment) bool) error {
 			p  journal.Payment
 			ok bool
 		)
-		if log.View(func(m *journal.Machine) { p, ok = m.Payment(id) }); ok && !visit(&p) {
+		if n.log.View(func(m *journal.Machine) { p, ok = m.Payment(id) }); ok && !visit(&p) {
 			return nil
 		}
 	}
 	for page := make([]journal.Payment, 0, PaymentsPage); ; {
-		log.View(func(m *journal.Machine) { page, open = m.Page(page[:0], last, open, PaymentsPage) })
+		n.log.View(func(m *journal.Machine) { page, open = m.Page(page[:0], last, open, PaymentsPage) })
 		for i := range page {
 			if !visit(&page[i]) {
 				return nil

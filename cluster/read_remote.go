@@ -245,8 +245,6 @@ func (r *remoteReader) draining() (since journal.Millis, reason string) {
 	return d.since, d.reason
 }
 
-func (r *remoteReader) ownJournal() (Log, error) { return nil, ErrWorker }
-
 func (r *remoteReader) joined() bool {
 	select {
 	case <-r.ready:

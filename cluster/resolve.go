@@ -161,7 +161,7 @@ type task struct {
 func (r *resolver) due() (tasks []task) {
 	hurry := r.hurry.Swap(false)
 	var open []journal.Open
-	r.n.log.View(func(m *journal.Machine) {
+	_ = r.n.View(func(m *journal.Machine) { // a worker has nothing to resolve
 		m.Unresolved(func(o journal.Open) bool {
 			open = append(open, o)
 			return len(open) < DoubtfulMax

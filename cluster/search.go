@@ -22,15 +22,14 @@ const (
 // IDsOf returns the ids of the payments and mandates that are kept and have this ShortID, in order. It is nearly always at
 // most one. The error is ErrWorker, or ErrUnavailable if there is none and no leader confirms that (rule 8).
 func (n *Node) IDsOf(short journal.ShortID) (ids []journal.PaymentID, err error) {
-	log, err := n.reader.ownJournal()
-	if err != nil {
-		return nil, err
+	if n.Worker() {
+		return nil, ErrWorker
 	}
-	if ids = idsOf(log, short); len(ids) > 0 {
+	if ids = idsOf(n.log, short); len(ids) > 0 {
 		return ids, nil // without waiting for a leader: customers call most while there is none
 	}
 	current := n.upToDate()
-	if ids = idsOf(log, short); len(ids) == 0 && !current {
+	if ids = idsOf(n.log, short); len(ids) == 0 && !current {
 		return nil, ErrUnavailable
 	}
 	return ids, nil
@@ -73,15 +72,14 @@ type SearchResult struct {
 // Search finds the payments of a range that a query selects, newest first, in this node's copy of the journal. Entries are
 // applied meanwhile. The range's EarlierOpen is ignored. The error is ErrWorker, or ErrStale with the result if no leader
 // confirms that the copy is current.
-func (n *Node) Search(q journal.Query, r PaymentRange) (SearchResult, error) {
-	log, err := n.reader.ownJournal()
-	if err != nil {
-		return SearchResult{}, err
+func (n *Node) Search(q journal.Query, r PaymentRange) (_ SearchResult, err error) {
+	if n.Worker() {
+		return SearchResult{}, ErrWorker
 	}
 	if !n.Led() || !n.upToDate() {
 		err = ErrStale
 	}
-	return search(log, q, r, SearchReadMax), err
+	return search(n.log, q, r, SearchReadMax), err
 }
 
 func search(log Log, q journal.Query, r PaymentRange, readMax int) (found SearchResult) {

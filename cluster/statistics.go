@@ -21,16 +21,6 @@ const (
 	refusalRowsMax = 1024
 )
 
-// Statistics calls f with the statistics in this node's copy of the journal. No entry is applied meanwhile, so f must be
-// brief. The error is ErrWorker.
-func (n *Node) Statistics(f func(journal.Statistics)) error {
-	log, err := n.reader.ownJournal()
-	if err == nil {
-		log.View(func(m *journal.Machine) { f(m.Statistics()) })
-	}
-	return err
-}
-
 // startStatistics makes the journal count payments, and keep statements, each as soon as all nodes know how.
 func (l *leader) startStatistics() {
 	if !l.n.cfg.Statistics || l.startingIn == l.term || l.version < journal.VersionStatistics {

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"cmp"
+	"errors"
 	"time"
 
 	"netbank/cluster/gate"
@@ -79,10 +80,10 @@ func (n *Node) Status() Status {
 		}
 	}
 	s.Line = LineStatus{On: n.cfg.Line, Line: n.Line()}
-	n.log.View(func(m *journal.Machine) { s.Counts, s.Stamp = m.Counts(), m.Now() })
+	err := n.View(func(m *journal.Machine) { s.Counts, s.Stamp = m.Counts(), m.Now() })
 	s.Counts.Restored = n.restored()
 	switch {
-	case n.Worker():
+	case errors.Is(err, ErrWorker):
 		s.Role, s.Reads = "worker", n.reader.status()
 	case n.Leading():
 		s.Role, s.Gate, s.CoreShut = "leader", *n.gateSnapshot.Load(), n.allCutOff.Load()

@@ -22,7 +22,7 @@ func NewWorker(cfg Config) (*Node, error) {
 	if cfg.Leader == nil {
 		cfg.Leader = r.leader
 	}
-	return open(cfg, func(replica.Config) (Log, error) { return newWorkerLog(r, cfg.Replica.Limits), nil })
+	return open(cfg, func(replica.Config) (Log, error) { return &workerLog{r}, nil })
 }
 
 // Joined reports whether this node has what it needs to serve, besides a leader. A node without a journal must have
@@ -31,25 +31,20 @@ func (n *Node) Joined() bool { return n.reader.joined() }
 
 // Worker reports whether this node has no journal. Its Status.Counts are empty.
 func (n *Node) Worker() bool {
-	_, err := n.reader.ownJournal()
-	return err != nil
+	_, worker := n.log.(*workerLog)
+	return worker
 }
 
-// workerLog is the Log of a worker: it never leads, and its state is empty.
-type workerLog struct {
-	reader *remoteReader
-	empty  *journal.Machine // nothing is ever applied to it
-}
-
-func newWorkerLog(reader *remoteReader, limits journal.Limits) *workerLog {
-	return &workerLog{reader: reader, empty: journal.New(journal.NewMemoryStore(), limits)}
-}
+// workerLog is the Log of a worker: it never leads, and has no state.
+type workerLog struct{ reader *remoteReader }
 
 // Propose accepts nothing.
 func (w *workerLog) Propose([]byte) replica.Future { return notTaken{} }
 
-// View shows an empty state.
-func (w *workerLog) View(f func(*journal.Machine)) { f(w.empty) }
+// View is for code that only coordinators run. An empty state would pass for a bank without limits, holds or payments.
+func (w *workerLog) View(func(*journal.Machine)) {
+	panic("cluster: a worker has no journal; read through Node.View")
+}
 
 // Leadership is never this node's.
 func (w *workerLog) Leadership() (uint64, bool) { return 0, false }

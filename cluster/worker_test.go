@@ -34,6 +34,24 @@ func (r *testCluster) asks(worker int) int {
 	return 0
 }
 
+func TestView_FailsOnAWorker(t *testing.T) {
+	withWorkers(t, func(t *testing.T, r *testCluster) {
+		for i, n := range r.nodes[:firstWorker] {
+			var found bool
+			if err := errors.Join(n.Current(), n.View(func(m *journal.Machine) { _, found = m.CustomerByID(7) })); err != nil || !found {
+				t.Errorf("coordinator %d finds the customer: %v, %v", i+1, found, err)
+			}
+		}
+		worker := r.nodes[firstWorker]
+		if err := worker.View(func(*journal.Machine) { t.Error("a worker shows a journal") }); !errors.Is(err, ErrWorker) {
+			t.Errorf("View = %v", err)
+		}
+		if counts := worker.Status().Counts; counts != (journal.Counts{}) {
+			t.Errorf("a worker counts %+v", counts)
+		}
+	})
+}
+
 func TestWorker_ServesCustomersAndPartners(t *testing.T) {
 	withWorkers(t, func(t *testing.T, r *testCluster) {
 		time.Sleep(13 * time.Second) // until nothing that an earlier process may have left is inside the core any more
@@ -619,7 +637,7 @@ func FuzzFar(f *testing.F) {
 			return
 		}
 		remote := newRemoteReader(nil)
-		n := &Node{reader: remote, log: newWorkerLog(newRemoteReader(nil), journal.DefaultLimits()), closing: make(chan struct{})}
+		n := &Node{reader: remote, log: &workerLog{remote}, closing: make(chan struct{})}
 		remote.n, n.cache, n.metrics = n, cache, newMetrics(n)
 		close(n.closing)
 		remote.begin(&wire.Ask{What: wire.What_WHAT_PAYMENT}, func(told *wire.Told) {
