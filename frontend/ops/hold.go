@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"netbank/cluster"
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
@@ -15,14 +14,6 @@ import (
 	"netbank/frontend/ops/internal/api"
 	"netbank/frontend/ops/internal/console"
 )
-
-// restoreReader is what a Bank has that knows of restores.
-type restoreReader interface {
-	Hold() (journal.Hold, bool)
-	LostIDs() journal.Span
-}
-
-var _ restoreReader = (*cluster.Node)(nil)
 
 func (p *port) holdRoutes() []route {
 	return []route{
@@ -34,22 +25,18 @@ func (p *port) holdRoutes() []route {
 	}
 }
 
-// lostIDs returns when the ids were made that a restore may have lost.
-func (p *port) lostIDs() journal.Span {
-	if bank, ok := p.Bank.(restoreReader); ok {
-		return bank.LostIDs()
-	}
-	return journal.Span{}
+// restoredLately reports whether the journal still knows of ids that a restore may have lost. Call catchUp first.
+func (p *port) restoredLately() bool {
+	var lost journal.Span
+	err := p.view(func(m *journal.Machine) { lost = m.LostIDs() })
+	return err == nil && lost.To != 0
 }
 
-// hold returns the hold according to this node's copy of the journal, or nil.
+// hold returns the hold according to this node's copy of the journal; nil: there is none, or this is a worker.
 func (p *port) hold() *Hold {
-	bank, ok := p.Bank.(restoreReader)
-	if !ok {
-		return nil
-	}
-	h, held := bank.Hold()
-	if !held {
+	var h journal.Hold
+	var held bool
+	if err := p.view(func(m *journal.Machine) { h, held = m.Hold() }); err != nil || !held {
 		return nil
 	}
 	out := &Hold{Held: true, Gap: periodOf(h.Gap), Open: h.Open, Unidentified: h.Unidentified, BlockedKeys: h.LostKeys}

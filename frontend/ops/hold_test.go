@@ -20,8 +20,7 @@ const (
 	closeManyPath = "/api/v1/disagreements/close"
 )
 
-func (j *journalBank) Hold() (journal.Hold, bool) { return j.m.Hold() }
-func (j *journalBank) LostIDs() journal.Span      { return j.m.LostIDs() }
+func (j *journalBank) View(f func(*journal.Machine)) error { f(j.m); return nil }
 
 // restore restores the bank after a gap of a minute, and returns the request for a file that covers it.
 func (j *journalBank) restore(differences ...Difference) string {

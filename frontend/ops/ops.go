@@ -61,6 +61,10 @@ type Bank interface {
 
 // Config of the port.
 type Config struct {
+	// Node is the node that the port serves. It stands for each of Bank, Plans, Campaigns, Records, Archive, Mandates, Partners,
+	// Search, Denials, Operators, Statements and InDoubt that is nil. If Node is nil itself, Bank is required.
+	Node *cluster.Node
+
 	Bank        Bank
 	Credentials Credentials
 	Gatherer    prometheus.Gatherer
@@ -228,6 +232,9 @@ func (p *port) routes() []route {
 
 // New makes the handler of the port.
 func New(c Config) (http.Handler, error) {
+	if c.Node != nil {
+		c.fillFromNode()
+	}
 	if c.Tokens == nil {
 		c.Tokens = func() Tokens { return Tokens{} }
 	}

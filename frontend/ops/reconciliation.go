@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -40,25 +39,13 @@ type Records interface {
 	Proposals() []journal.Proposal
 }
 
-// catchUp waits until the node's journal has everything that was committed before the call.
-func (p *port) catchUp() error {
-	err := cluster.ErrWorker
-	if p.Records != nil {
-		err = p.Records.Current()
-	}
-	if errors.Is(err, cluster.ErrWorker) {
-		return p.noJournal("subject.this")
-	}
-	return err
-}
-
 func (p *port) reconciliationBasis(w http.ResponseWriter, r *http.Request) {
 	if err := p.catchUp(); err != nil {
 		failWith(w, err)
 		return
 	}
 	basis := ReconciliationBasis{Now: timeOf(p.Bank.Now()), ClockAheadMs: p.Bank.Status().Clock.Deviation.Milliseconds(), PrunedReference: p.Records.PrunedReference()}
-	basis.Restored, basis.GapFromMs, basis.Reopens = p.lostIDs().To != 0, int64(p.Bank.Status().Counts.Restored), true
+	basis.Restored, basis.GapFromMs, basis.Reopens = p.restoredLately(), int64(p.Bank.Status().Counts.Restored), true
 	if p.Archive != nil {
 		basis.ReceiptsKeptMs = int64(p.Archive.Retention().Receipts)
 	}
@@ -168,7 +155,7 @@ func (p *port) refutes(in *ReconciliationRequest, c *journal.Contradiction) bool
 }
 
 func (p *port) commitReconciliation(r *http.Request, in *ReconciliationRequest, all, fresh []*command.Difference, out *Reconciled) error {
-	if p.lostIDs().To == 0 { // otherwise those that are listed already, or do not fit, still block their keys
+	if !p.restoredLately() { // otherwise those that are listed already, or do not fit, still block their keys
 		all = fresh[:out.New]
 	}
 	for some := range slices.Chunk(all, journal.DefaultLimits().Differences) {

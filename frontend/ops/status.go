@@ -286,7 +286,7 @@ func (p *port) statusOf(s cluster.Status) nodeStatus {
 		workers := leverOf(&p.Levers.Wishes().Workers)
 		out.leaving = scaleInWarning(&workers, p.Bank.Now)
 	}
-	if out.Restored = timeOrNil(s.Counts.Restored); p.Records != nil {
+	if out.Restored = timeOrNil(s.Counts.Restored); p.Records != nil && !p.worker() {
 		for _, waiting := range p.Records.Proposals() {
 			out.Proposals = append(out.Proposals, proposalOf(&waiting))
 		}

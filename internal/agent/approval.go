@@ -26,7 +26,7 @@ func (a *Agent) commitApprovalFlag(ctx context.Context) {
 
 // approvalAdvice says that the flag has no effect, which its operator would not expect.
 func (a *Agent) approvalAdvice() []*phrase.Phrase {
-	if a.config.ScaleApproval && a.node.Operators().Rule == journal.ApprovalOff {
+	if a.config.ScaleApproval && !a.node.Worker() && a.node.Operators().Rule == journal.ApprovalOff {
 		return []*phrase.Phrase{phrase.New("advice.approval-flag")}
 	}
 	return nil

@@ -33,10 +33,6 @@ func (a *Agent) openOperator(ctx context.Context) error {
 	if a.member != nil {
 		members, peers = a.opsCluster(), a.member
 	}
-	var operators ops.OperatorReader
-	if !a.node.Worker() {
-		operators = a.node
-	}
 	scaleSettings, err := a.openScaleSettings(ctx)
 	if err != nil {
 		return err
@@ -49,14 +45,13 @@ func (a *Agent) openOperator(ctx context.Context) error {
 		archiveKeep, eventsKeep = c.ArchiveKeep+c.ArchiveSnapshotEvery, max(eventsKeep, c.ArchiveEventsKeep)
 	}
 	handler, err := ops.New(ops.Config{
-		ArchiveKeep: archiveKeep, EventsKeep: eventsKeep,
-		Monitor: a.monitor, ArchiveStatus: a.archiveStatus, OutboxLag: a.outboxLag, Checked: func() { a.arrivals.checks.Add(1) },
-		Cluster: members, Peers: peers, Levers: scaleSettings, Plans: a.node, Campaigns: a.node, Records: a.node, Archive: a.node, Mandates: a.node, Reports: a.reports(),
-		Bank: a.node, Credentials: newCredentials(a.key, params, c.Lab.AllowCheapHash, deriver, a.node, a.signingIn), Gatherer: a.registry, Registerer: a.registry,
-		Why: a.why, Denials: a.node, Statements: a.node, Waits: a.waits, Location: time.Local, InDoubt: a.node.InDoubt, Events: a.eventPages(),
-		Tokens: func() ops.Tokens { return *a.tokens.Load() }, ClientCertificates: c.OperatorCert != "", Checks: a.checks(), Version: c.Version, BankName: c.BankName, ChineseBankName: c.BankNameZH, Logger: a.logger,
+		Node: a.node, Cluster: members, Peers: peers, Levers: scaleSettings, Monitor: a.monitor, Reports: a.reports(), Webhooks: &a.hookHistory,
+		ArchiveKeep: archiveKeep, EventsKeep: eventsKeep, ArchiveStatus: a.archiveStatus, Events: a.eventPages(), OutboxLag: a.outboxLag,
+		Credentials: newCredentials(a.key, params, c.Lab.AllowCheapHash, deriver, a.node, a.signingIn), Gatherer: a.registry, Registerer: a.registry,
+		Tokens: func() ops.Tokens { return *a.tokens.Load() }, ClientCertificates: c.OperatorCert != "", Why: a.why, Waits: a.waits,
+		Version: c.Version, BankName: c.BankName, ChineseBankName: c.BankNameZH, Location: time.Local, Logger: a.logger,
 		ResetCode: a.resetCode, ResetPage: strings.TrimSuffix(c.CustomerURL, "/") + "/reset", Notify: a.notifyOfCredentials(),
-		Search: a.node, Partners: a.node, Webhooks: &a.hookHistory, Operators: operators, Started: func() bool { return a.pages.Load() != nil },
+		Checks: a.checks(), Checked: func() { a.arrivals.checks.Add(1) }, Started: func() bool { return a.pages.Load() != nil },
 		Extra: c.Lab.Operator, Backup: a.backup, LeaderAdvicePhrases: a.leaderAdvice, AdvicePhrases: func() []*phrase.Phrase {
 			return slices.Concat(a.coreAdvice(), a.gatewayAdvice(), a.certificateAdvice(), a.joinTokenAdvice(), a.sheddingAdvice(),
 				a.contentionAdvice(), a.proxyAdvice(), a.riskAdvice(), a.approvalAdvice(), a.referenceRangeAdvice(), a.archiveAdvice())
