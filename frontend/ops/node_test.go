@@ -1,18 +1,13 @@
 package ops
 
 import (
-	"context"
 	"log/slog"
-	"net"
 	"strings"
 	"testing"
 	"testing/synctest"
 
-	"netbank/cluster"
-	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
-	"netbank/cluster/replica"
 	"netbank/internal/banktest/nodetest"
 )
 
@@ -20,15 +15,7 @@ func TestNode_StandsForEveryReader_AndAWorkerSaysThatItHasNoJournal(t *testing.T
 	synctest.Test(t, func(t *testing.T) {
 		coordinator, quiet := nodetest.Open(t), slog.New(slog.DiscardHandler)
 		coordinator.Must(&journal.Command{Body: &command.Command_BumpEpoch{BumpEpoch: &command.BumpEpoch{Restored: true}}})
-		worker, err := cluster.NewWorker(cluster.Config{
-			Replica: replica.Config{Node: 2}, Core: coordinator.Core, Gate: gate.Config{Limit: 1}, Logger: quiet,
-			Coordinators: func() []journal.NodeID { return nil },
-			Dial:         func(context.Context, journal.NodeID) (net.Conn, error) { return nil, net.ErrClosed },
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer worker.Close()
+		worker := coordinator.OpenWorker().Node
 		f := func(c Config, path string, status int, want string) {
 			t.Helper()
 			c.Logger, c.Tokens = quiet, func() Tokens { return Tokens{Operator: token} }
