@@ -1,35 +1,34 @@
 package session
 
 import (
-	"errors"
-	"maps"
 	"slices"
 	"sync"
 	"testing"
 	"time"
 
+	"netbank/cluster"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 	"netbank/cluster/kek"
+	"netbank/internal/banktest/nodetest"
 )
 
-// fakeBank stands for the journal. It applies the commands for signing in one after another, as every node does. It also
-// counts the calls it gets, so that tests can check the order of things.
-type fakeBank struct {
-	mu        sync.Mutex
-	customers map[journal.CustomerID]journal.Customer
-	access    map[journal.CustomerID]journal.Access
-	keys      []journal.Key
-	kek       *kek.Key
+// bank is a real node. It only adds faults, and records the calls that it gets.
+type bank struct {
+	*nodetest.Node
+	kek *kek.Key
+
+	fail    error                      // returned by Submit instead of a result
+	before  func(*journal.Command)     // called by Submit
+	answer  map[string]journal.Verdict // by kind of command: the verdict that Submit returns instead
+	ahead   time.Duration              // by how much Now is wrong
+	again   bool                       // the first answer to each command is lost, so that its result is Repeated
+	missing bool                       // CustomerByID finds nobody, as when a removal comes between two reads
+
+	mu        sync.Mutex // guards the fields below
 	submitted []*journal.Command
-	fail      error                      // returned by Submit instead of a result
-	before    func(*journal.Command)     // called by Submit, outside the lock
-	answer    map[string]journal.Verdict // by kind of command: the verdict that Submit returns instead
-	ahead     time.Duration              // how far the journal's time is ahead of the machine's
-	again     bool                       // each command needs two tries, so its result is Repeated
-	asked     map[journal.CustomerID]int // calls of CustomerByID
-	named     []string                   // user names that were looked up
-	attempts  map[journal.CustomerID]int // attempts that were allowed
+	asked     int      // calls of CustomerByID
+	named     []string // user names that were looked up
 }
 
 const (
@@ -43,118 +42,125 @@ var nowhere Client
 var seed = []byte("12345678901234567890") // from the examples in RFC 6238
 
 // newBank returns a bank with one root key and the customer anna. It uses t's time, which may be synthetic.
-func newBank(t testing.TB) *fakeBank {
+func newBank(t testing.TB) *bank {
 	t.Helper()
-	key, err := kek.New(slices.Repeat([]byte{9}, kek.Size))
-	if err != nil {
-		t.Fatal(err)
-	}
-	b := &fakeBank{
-		customers: map[journal.CustomerID]journal.Customer{},
-		access:    map[journal.CustomerID]journal.Access{},
-		asked:     map[journal.CustomerID]int{},
-		attempts:  map[journal.CustomerID]int{},
-		answer:    map[string]journal.Verdict{},
-		kek:       key,
-	}
+	b := bankWithoutKey(t)
 	b.rotate(1)
+	return b
+}
+
+func bankWithoutKey(t testing.TB) *bank {
+	t.Helper()
+	node := nodetest.Open(t, func(c *cluster.Config) { c.CacheEntries = 100 })
+	b := &bank{Node: node, kek: newKEK(t, 9), answer: map[string]journal.Verdict{}}
 	b.put(t, anna, "anna", secret)
 	return b
 }
 
-func (b *fakeBank) put(t testing.TB, id journal.CustomerID, username, password string) {
+func newKEK(t testing.TB, fill byte) *kek.Key {
+	t.Helper()
+	key, err := kek.New(slices.Repeat([]byte{fill}, kek.Size))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return key
+}
+
+func (b *bank) sealedPassword(t testing.TB, id journal.CustomerID, password string) []byte {
 	t.Helper()
 	phc, err := HashPassword(password, Cheap)
 	if err != nil {
 		t.Fatal(err)
 	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.customers[id] = journal.Customer{
-		ID: id, Username: username, Name: "Anna Li", ReservedMessage: "blue heron", Tier: 2, Locale: "zh-CN",
-		PasswordSealed: b.kek.Seal(PasswordPurpose(id), []byte(phc)),
-		TOTPSealed:     b.kek.Seal(TOTPPurpose(id), seed),
-		Accounts:       []journal.Account{{Number: "6222020000000001", Currency: "CNY", Label: "everyday"}},
+	return b.kek.Seal(PasswordPurpose(id), []byte(phc))
+}
+
+func (b *bank) put(t testing.TB, id journal.CustomerID, username, password string) {
+	t.Helper()
+	b.edit(id, func(c *command.PutCustomer) {
+		c.Username, c.PasswordSealed, c.TotpSealed = username, b.sealedPassword(t, id, password), b.kek.Seal(TOTPPurpose(id), seed)
+	})
+}
+
+// edit imports a customer's record with a change, and otherwise with the present credentials.
+func (b *bank) edit(id journal.CustomerID, change func(*command.PutCustomer)) {
+	old, _, _ := b.Node.CustomerByID(id)
+	put := &command.PutCustomer{
+		Id: uint64(id), Username: old.Username, Name: "Anna Li", ReservedMessage: "blue heron", Tier: 2, Locale: "en",
+		PasswordSealed: old.PasswordSealed, TotpSealed: old.TOTPSealed,
+		Accounts: []*command.Account{{Number: "6222020000000001", Currency: "CNY", Label: "everyday"}},
 	}
+	change(put)
+	b.Must(&journal.Command{Body: &command.Command_PutCustomer{PutCustomer: put}})
+}
+
+func sealedRootKey(under *kek.Key, id uint32) []byte {
+	return under.Seal(RootKeyPurpose, slices.Repeat([]byte{byte(id), byte(id >> 8), 3, 4}, RootKeySize/4))
 }
 
 // rotate adds the root key with this id, as the leader does.
-func (b *fakeBank) rotate(id uint32) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.keys = append(b.keys, journal.Key{ID: id, Sealed: b.kek.Seal(RootKeyPurpose, slices.Repeat([]byte{byte(id), byte(id >> 8), 3, 4}, RootKeySize/4)), Created: b.Now()})
+func (b *bank) rotate(id uint32) { b.putKey(id, sealedRootKey(b.kek, id)) }
+
+func (b *bank) putKey(id uint32, sealed []byte) {
+	b.Must(&journal.Command{Body: &command.Command_PutKey{PutKey: &command.PutKey{Id: id, Sealed: sealed}}})
 }
 
-func (b *fakeBank) Now() journal.Millis { return journal.Millis(time.Now().Add(b.ahead).UnixMilli()) }
-
-func (b *fakeBank) Keys() []journal.Key {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return slices.Clone(b.keys)
+// spend uses up the step of a code, by confirming a daily limit with it.
+func (b *bank) spend(session *Session, step int64) {
+	b.Must(&journal.Command{Body: &command.Command_SetDailyLimit{SetDailyLimit: &command.SetDailyLimit{
+		Customer: uint64(session.Customer), SessionEpoch: uint64(session.Epoch), Currency: "CNY",
+		Subject: payment[:], Proof: &command.Proof{Factor: command.Factor_FACTOR_TOTP, Step: step},
+	}}})
 }
 
-func (b *fakeBank) Customer(username string) (journal.Customer, bool, error) {
+// unlock clears anna's failed attempts.
+func (b *bank) unlock() {
+	b.Must(&journal.Command{Body: &command.Command_Unlock{Unlock: &command.Unlock{Customer: uint64(anna)}}})
+}
+
+func (b *bank) Now() journal.Millis { return b.Node.Now() + journal.Millis(b.ahead.Milliseconds()) }
+
+func (b *bank) Customer(username string) (journal.Customer, bool, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.named = append(b.named, username)
-	for customer := range maps.Values(b.customers) {
-		if customer.Username == username {
-			return customer, true, nil
-		}
+	return b.Node.Customer(username)
+}
+
+func (b *bank) CustomerByID(id journal.CustomerID) (journal.Customer, bool, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.asked++; b.missing {
+		return journal.Customer{}, false, nil
 	}
-	return journal.Customer{}, false, nil
+	return b.Node.CustomerByID(id)
 }
 
-func (b *fakeBank) CustomerByID(id journal.CustomerID) (journal.Customer, bool, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.asked[id]++
-	customer, ok := b.customers[id]
-	return customer, ok, nil
-}
-
-func (b *fakeBank) Access(id journal.CustomerID) (journal.Access, bool, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	access, ok := b.access[id]
-	return access, ok, nil
-}
-
-func (b *fakeBank) CatchUp(time.Duration) bool { return true }
-
-func (b *fakeBank) Submit(cmd *journal.Command, deadline time.Time) (journal.Result, error) {
+func (b *bank) Submit(cmd *journal.Command, deadline time.Time) (journal.Result, error) {
 	if b.before != nil {
 		b.before(cmd)
-	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if len(cmd.Id) != 16 {
-		return journal.Result{}, errors.New("bank: a command without an id")
 	}
 	if b.fail != nil {
 		return journal.Result{}, b.fail
 	}
+	// In virtual time a commit takes none, so the node might still make it.
 	if !time.Now().Before(deadline) {
-		return journal.Result{}, errors.New("bank: too late")
+		return journal.Result{}, cluster.ErrUnknown
 	}
+	b.mu.Lock()
 	b.submitted = append(b.submitted, cmd)
+	b.mu.Unlock()
 	if verdict, ok := b.answer[kindOf(cmd)]; ok {
 		return journal.Result{Verdict: verdict}, nil
 	}
-	switch body := cmd.Body.(type) {
-	case *command.Command_Attempt:
-		result := b.attempt(body.Attempt)
-		if b.again && result.Verdict == journal.Done {
-			result.Verdict = journal.Repeated
-		}
-		return result, nil
-	case *command.Command_SignIn:
-		return b.signIn(body.SignIn), nil
-	case *command.Command_EndSession:
-		return b.endSession(body.EndSession), nil
+	if b.again {
+		b.Must(cmd)
 	}
-	return journal.Result{Verdict: journal.BadCommand}, nil
+	return b.Node.Submit(cmd, deadline)
 }
+
+// unrevised is a node as a Directory that is not Revised.
+type unrevised struct{ Directory }
 
 func kindOf(cmd *journal.Command) string {
 	switch cmd.Body.(type) {
@@ -166,68 +172,7 @@ func kindOf(cmd *journal.Command) string {
 	return "end"
 }
 
-func laneOf(factor command.Factor, known bool) int {
-	switch {
-	case factor == command.Factor_FACTOR_TOTP:
-		return journal.LaneOneTimeCode
-	case known:
-		return journal.LaneKnownDevice
-	}
-	return journal.LaneUnknownDevice
-}
-
-func (b *fakeBank) attempt(a *command.Attempt) journal.Result {
-	id := journal.CustomerID(a.Customer)
-	if _, ok := b.customers[id]; !ok {
-		return journal.Result{Verdict: journal.NotFound}
-	}
-	access, now := b.access[id], b.Now()
-	lane := &access.Lanes[laneOf(a.Factor, a.KnownDevice)]
-	if lane.Failures >= journal.LockAfter {
-		if now-lane.LastAttempt < journal.LockFor {
-			return journal.Result{Verdict: journal.Locked, Access: access}
-		}
-		lane.Failures = 0
-	}
-	lane.Failures++
-	lane.LastAttempt = now
-	b.access[id] = access
-	b.attempts[id]++
-	return journal.Result{Access: access}
-}
-
-func (b *fakeBank) signIn(s *command.SignIn) journal.Result {
-	id := journal.CustomerID(s.Customer)
-	access := b.access[id]
-	access.Epoch++
-	access.SignedIn, access.Ended = b.Now(), false
-	access.Lanes[laneOf(command.Factor_FACTOR_PASSWORD, s.KnownDevice)] = journal.Lane{}
-	b.access[id] = access
-	return journal.Result{Access: access}
-}
-
-func (b *fakeBank) endSession(e *command.EndSession) journal.Result {
-	id := journal.CustomerID(e.Customer)
-	access := b.access[id]
-	if access.Epoch != journal.Epoch(e.SessionEpoch) || access.Ended {
-		return journal.Result{Verdict: journal.NoSession, Access: access}
-	}
-	access.Ended = true
-	b.access[id] = access
-	return journal.Result{Access: access}
-}
-
-// spend uses up the step of a code, as Authorise does.
-func (b *fakeBank) spend(id journal.CustomerID, step int64) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	access := b.access[id]
-	access.TOTPStep = step
-	access.Lanes[journal.LaneOneTimeCode] = journal.Lane{}
-	b.access[id] = access
-}
-
-func (b *fakeBank) count(kind string) int {
+func (b *bank) count(kind string) int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	n := 0
@@ -254,7 +199,7 @@ func (k kept) set(key journal.CustomerID, p *Profile)      { k[key] = p }
 func (kept) close()                                        {}
 
 // newStore returns a node's Store over a bank, with the given cache.
-func newStore(t testing.TB, b *fakeBank, cache profiles) *Store {
+func newStore(t testing.TB, b *bank, cache profiles) *Store {
 	t.Helper()
 	s, err := New(Config{Directory: b, Opener: b.kek, Sealer: b.kek, Params: Cheap, AllowCheapHash: true, Limits: Limits{HashWorkers: 2, HashQueue: 8}})
 	if err != nil {

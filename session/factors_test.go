@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
@@ -17,16 +18,10 @@ import (
 var site = PasskeySite{Domain: "bank.example", Origin: "https://pay.bank.example", Name: "Bank"}
 
 // withPhone gives anna a telephone number.
-func (l *journalBank) withPhone(t *testing.T) { l.withNumber(t, "+8613800001234") }
+func (b *bank) withPhone() { b.withNumber("+8613800001234") }
 
-func (l *journalBank) withNumber(t *testing.T, number string) {
-	t.Helper()
-	c, _, _ := l.CustomerByID(anna)
-	l.must(t, &journal.Command{Id: commandID(), Body: &command.Command_PutCustomer{PutCustomer: &command.PutCustomer{
-		Id: uint64(anna), Username: c.Username, Name: c.Name, Locale: c.Locale, PasswordSealed: c.PasswordSealed, TotpSealed: c.TOTPSealed,
-		Accounts:    []*command.Account{{Number: c.Accounts[0].Number, Currency: c.Accounts[0].Currency}},
-		PhoneSealed: l.kek.Seal(PhonePurpose(anna), []byte(number)),
-	}}})
+func (b *bank) withNumber(number string) {
+	b.edit(anna, func(c *command.PutCustomer) { c.PhoneSealed = b.kek.Seal(PhonePurpose(anna), []byte(number)) })
 }
 
 // withPasskey enrols a passkey of an authenticator, as a customer does.
@@ -97,10 +92,10 @@ func resealed(t *testing.T, s *Store, session *Session, c Consent) Consent {
 
 // The list of passkeys that followed said that there was none.
 func TestFactors_ShowAChangeAtTheFollowerThatMadeIt(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, l *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, b *bank, node func() *Store) {
 		s := withSite(node())
 		session := signedIn(t, s).Session
-		follow(s, l, false)
+		follow(s, b, false)
 		withPasskey(t, s, session)
 		if have, err := s.Factors(session); err != nil || len(have.Passkeys) != 1 {
 			t.Errorf("the customer has %d passkeys, %v", len(have.Passkeys), err)
@@ -109,7 +104,7 @@ func TestFactors_ShowAChangeAtTheFollowerThatMadeIt(t *testing.T) {
 }
 
 func TestDynamicLinking_AChangedPayeeOrAmountVoidsTheAssertion(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, l *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, b *bank, node func() *Store) {
 		s := withSite(node())
 		session := signedIn(t, s).Session
 		a := withPasskey(t, s, session)
@@ -152,7 +147,7 @@ func TestDynamicLinking_AChangedPayeeOrAmountVoidsTheAssertion(t *testing.T) {
 				t.Fatalf("CheckPasskey = %+v, %v", proof, err)
 			}
 		}
-		if access, _, _ := l.Access(anna); access.Lanes[journal.LaneOneTimeCode].Failures != 1 {
+		if access, _, _ := b.Access(anna); access.Lanes[journal.LaneOneTimeCode].Failures != 1 {
 			t.Errorf("a double click counts as %d attempts", access.Lanes[journal.LaneOneTimeCode].Failures)
 		}
 		if n := testutil.ToFloat64(s.metrics.passkeys.WithLabelValues("ok")); n != 2 {
@@ -162,7 +157,7 @@ func TestDynamicLinking_AChangedPayeeOrAmountVoidsTheAssertion(t *testing.T) {
 }
 
 func TestPasskey_OfAnotherOriginUnverifiedUnknownOrUnsignedIsRefused(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, _ *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, _ *bank, node func() *Store) {
 		s := withSite(node())
 		session := signedIn(t, s).Session
 		a := withPasskey(t, s, session)
@@ -204,7 +199,7 @@ func TestPasskey_OfAnotherOriginUnverifiedUnknownOrUnsignedIsRefused(t *testing.
 }
 
 func TestNewPasskey_MadeElsewhereUnverifiedOrForAnotherChangeIsRefused(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, _ *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, _ *bank, node func() *Store) {
 		s := withSite(node())
 		session := signedIn(t, s).Session
 		change := Change{Kind: NewPasskey}
@@ -233,7 +228,7 @@ func TestNewPasskey_MadeElsewhereUnverifiedOrForAnotherChangeIsRefused(t *testin
 }
 
 func TestSentCode_IsValidOnceAndOnlyForItsPurpose(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, l *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, b *bank, node func() *Store) {
 		here, there := node(), node()
 		session := signedIn(t, here).Session
 		if _, _, err := here.PrepareCode(session, &Bond{}, journal.Subject{1}, soon()); !errors.Is(err, ErrNoPhone) {
@@ -242,7 +237,7 @@ func TestSentCode_IsValidOnceAndOnlyForItsPurpose(t *testing.T) {
 		if to, err := here.Phone(session); to != "" || err != nil {
 			t.Fatalf("Phone = %q, %v", to, err)
 		}
-		l.withPhone(t)
+		b.withPhone()
 		consent := resealed(t, here, session, seen)
 		code, to, err := here.PrepareCode(session, &consent.Bond, seen.Subject(), soon())
 		if err != nil || to != "+8613800001234" || len(code.Digits()) != CodeDigits {
@@ -276,7 +271,7 @@ func TestSentCode_IsValidOnceAndOnlyForItsPurpose(t *testing.T) {
 		if _, err := there.CheckSentCode(session, seen.Subject(), &consent.Bond, code.Digits(), soon()); err != nil {
 			t.Fatalf("the second half of a double click: %v", err)
 		}
-		if access, _, _ := l.Access(anna); access.Lanes[journal.LaneOneTimeCode].Failures != 2 { // the wrong code, and the right one once
+		if access, _, _ := b.Access(anna); access.Lanes[journal.LaneOneTimeCode].Failures != 2 { // the wrong code, and the right one once
 			t.Fatalf("the attempts are %+v", access.Lanes)
 		}
 		if n := there.metrics.messages; testutil.ToFloat64(n.WithLabelValues("ok")) != 2 || testutil.ToFloat64(n.WithLabelValues("wrong")) != 1 {
@@ -296,10 +291,10 @@ func TestSentCode_IsValidOnceAndOnlyForItsPurpose(t *testing.T) {
 // A confirmation may wait for seconds after its code was checked. Somebody with the customer's old telephone must not get in
 // behind the import of the new number.
 func TestSentCode_IsVoidIfTheNumberIsReplacedAfterItWasChecked(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, l *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, b *bank, node func() *Store) {
 		f := func(number string, want error) {
 			t.Helper()
-			l.withPhone(t)
+			b.withPhone()
 			s := node()
 			session := signedIn(t, s).Session
 			token, err := s.SealChange(session, Change{Kind: DropPasskey, Passkey: journal.Passkey{ID: []byte("k"), Name: "Telephone"}})
@@ -320,7 +315,7 @@ func TestSentCode_IsVoidIfTheNumberIsReplacedAfterItWasChecked(t *testing.T) {
 				t.Fatal(err)
 			}
 			if number != "" {
-				l.withNumber(t, number)
+				b.withNumber(number)
 			}
 			if err := s.Enact(session, &change, proof, soon()); !errors.Is(err, want) {
 				t.Errorf("with the new number %q: %v, want %v", number, err, want)
@@ -334,34 +329,36 @@ func TestSentCode_IsVoidIfTheNumberIsReplacedAfterItWasChecked(t *testing.T) {
 // The code that a page gets changes from time to time. When that happened between the two halves of a double click, the
 // customer was told that a code had been asked for elsewhere, and got no field to enter it.
 func TestSentCode_IsTheSameForBothHalvesOfADoubleClickAtAnyTime(t *testing.T) {
-	for wait := time.Duration(0); wait < 4*resendDedupWindow; wait += 250 * time.Millisecond {
-		onTheJournal(t, func(t *testing.T, l *journalBank, node func() *Store) {
-			s := node()
-			l.withPhone(t)
+	onTheJournal(t, func(t *testing.T, b *bank, node func() *Store) {
+		s := node()
+		b.withPhone()
+		for wait := time.Duration(0); wait < 4*resendDedupWindow; wait += 250 * time.Millisecond {
+			b.Skip(s.clock().Truncate(RotateEvery).Add(RotateEvery).Sub(s.clock())) // each round begins a day, when no earlier code counts
 			session := signedIn(t, s).Session
 			consent := resealed(t, s, session, seen)
+			subject := journal.Subject(b.NewPaymentID())
 			time.Sleep(wait)
-			code, _, err := s.PrepareCode(session, &consent.Bond, seen.Subject(), soon())
+			code, _, err := s.PrepareCode(session, &consent.Bond, subject, soon())
 			if err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(300 * time.Millisecond)
-			again, _, err := s.PrepareCode(session, &consent.Bond, seen.Subject(), soon())
+			again, _, err := s.PrepareCode(session, &consent.Bond, subject, soon())
 			if err != nil || again.Number != code.Number || again.Digits() != code.Digits() {
 				t.Fatalf("%v after the sign-in, the second half of a double click got %+v, %v", wait, again, err)
 			}
-		})
-	}
+		}
+	})
 }
 
 func TestRule9_OnTheJournal_GuessesAtSentCodesAndPasskeysAreCountedTogether(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, l *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, b *bank, node func() *Store) {
 		s := withSite(node())
-		l.withPhone(t)
+		b.withPhone()
 		session := signedIn(t, s).Session
 		a := withPasskey(t, s, session)
 		have, _ := s.Factors(session)
-		sent := Bond{Sent: SentCode{Number: 1, At: l.Now(), digits: [CodeDigits]byte([]byte("123456"))}}
+		sent := Bond{Sent: SentCode{Number: 1, At: b.Now(), digits: [CodeDigits]byte([]byte("123456"))}}
 		for n := range journal.LockAfter {
 			if n%2 == 0 {
 				if _, err := s.CheckSentCode(session, seen.Subject(), &sent, "654321", soon()); !errors.Is(err, ErrWrong) || errors.Is(err, ErrLocked) != (n == journal.LockAfter-1) {
@@ -384,7 +381,7 @@ func TestRule9_OnTheJournal_GuessesAtSentCodesAndPasskeysAreCountedTogether(t *t
 }
 
 func TestChange_IsValidForItsSessionAndTenMinutes(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, _ *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, _ *bank, node func() *Store) {
 		s := node()
 		session := signedIn(t, s).Session
 		c := Change{Kind: NewPasskey, Passkey: journal.Passkey{ID: []byte("k"), PublicKey: []byte("p"), SignCount: 7, Name: "Telephone"}}
@@ -415,19 +412,21 @@ func TestChange_IsValidForItsSessionAndTenMinutes(t *testing.T) {
 
 // The libraries that read passkeys call themselves for each level, so an attacker's text could exhaust the stack.
 func TestPasskey_TextsThatAreNestedTooDeeplyAreNotParsed(t *testing.T) {
-	for text, want := range map[string]int{"": 0, "{}": 1, `{"a":[[1],{}]}`: 3, "]]][": 0} {
-		if got := depth([]byte(text)); got != want {
-			t.Errorf("%s is nested %d deep, want %d", text, got, want)
+	synctest.Test(t, func(t *testing.T) {
+		for text, want := range map[string]int{"": 0, "{}": 1, `{"a":[[1],{}]}`: 3, "]]][": 0} {
+			if got := depth([]byte(text)); got != want {
+				t.Errorf("%s is nested %d deep, want %d", text, got, want)
+			}
 		}
-	}
-	deep := []byte(strings.Repeat("[", passkeyDepth+1) + strings.Repeat("]", passkeyDepth+1))
-	s := withSite(newStore(t, newBank(t), dropped{}))
-	if _, err := parseAssertion(deep); !errors.Is(err, ErrMalformed) {
-		t.Errorf("parseAssertion = %v", err)
-	}
-	if _, err := s.MadePasskey([32]byte{}, deep); !errors.Is(err, ErrMalformed) {
-		t.Errorf("MadePasskey = %v", err)
-	}
+		deep := []byte(strings.Repeat("[", passkeyDepth+1) + strings.Repeat("]", passkeyDepth+1))
+		s := withSite(newStore(t, newBank(t), dropped{}))
+		if _, err := parseAssertion(deep); !errors.Is(err, ErrMalformed) {
+			t.Errorf("parseAssertion = %v", err)
+		}
+		if _, err := s.MadePasskey([32]byte{}, deep); !errors.Is(err, ErrMalformed) {
+			t.Errorf("MadePasskey = %v", err)
+		}
+	})
 }
 
 func TestPasskeySite_BelongsToTheHostOrADomainThatItIsIn(t *testing.T) {
@@ -532,9 +531,9 @@ func FuzzChange(f *testing.F) {
 }
 
 func TestChange_TheLargestPasskeyFitsIntoAToken(t *testing.T) {
-	l := journal.DefaultLimits()
+	b := journal.DefaultLimits()
 	c := Change{Kind: AddPasskey, Passkey: journal.Passkey{
-		ID: make([]byte, l.CredentialBytes), PublicKey: make([]byte, l.PublicKeyBytes), Name: strings.Repeat("😀", l.LabelRunes),
+		ID: make([]byte, b.CredentialBytes), PublicKey: make([]byte, b.PublicKeyBytes), Name: strings.Repeat("😀", b.LabelRunes),
 	}}
 	if n := encoding.EncodedLen(tokenOverhead + len(c.encode(nil))); n > tokenSizeMax {
 		t.Errorf("its token has %d characters; at most %d are opened", n, tokenSizeMax)

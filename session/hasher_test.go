@@ -164,19 +164,21 @@ func TestOverload_ChangingThePasswordIsRefusedWithoutAnAttempt(t *testing.T) {
 
 // While there is no leader, every sign-in fails after it has taken a place. Nobody could sign in afterwards if they kept it.
 func TestEverythingIsBounded_WhoeverFailsGivesThePlaceBack(t *testing.T) {
-	b := newBank(t)
-	s := newStore(t, b, dropped{})
-	session := signedIn(t, s).Session
-	b.fail = errors.New("no leader")
-	if _, err := s.SignIn(nowhere, "anna", secret, soon()); !errors.Is(err, ErrUnavailable) {
-		t.Errorf("SignIn = %v", err)
-	}
-	if _, err := s.PreparePassword(session, secret, "a new password, longer", soon()); !errors.Is(err, ErrUnavailable) {
-		t.Errorf("PreparePassword = %v", err)
-	}
-	if places, turns := s.hasher.reserved.Load(), s.hasher.turns.Taken(); places != 0 || turns != 0 {
-		t.Errorf("%d places and %d turns are still taken", places, turns)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		b := newBank(t)
+		s := newStore(t, b, dropped{})
+		session := signedIn(t, s).Session
+		b.fail = errors.New("no leader")
+		if _, err := s.SignIn(nowhere, "anna", secret, soon()); !errors.Is(err, ErrUnavailable) {
+			t.Errorf("SignIn = %v", err)
+		}
+		if _, err := s.PreparePassword(session, secret, "a new password, longer", soon()); !errors.Is(err, ErrUnavailable) {
+			t.Errorf("PreparePassword = %v", err)
+		}
+		if places, turns := s.hasher.reserved.Load(), s.hasher.turns.Taken(); places != 0 || turns != 0 {
+			t.Errorf("%d places and %d turns are still taken", places, turns)
+		}
+	})
 }
 
 func TestMeanFollowsTheMeasuredTime(t *testing.T) {
@@ -197,33 +199,35 @@ func TestMeanFollowsTheMeasuredTime(t *testing.T) {
 }
 
 func TestMetricsAreLintedAndCountByResult(t *testing.T) {
-	b := newBank(t)
-	registry := prometheus.NewPedanticRegistry()
-	s, err := New(Config{Directory: b, Opener: b.kek, Sealer: b.kek, Params: Cheap, AllowCheapHash: true, Registerer: registry})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Close()
-	in := signedIn(t, s)
-	opened(t, s, in.Cookie)
-	refused(t, s, "", ErrNoSession)
-	if _, err := s.SignIn(nowhere, "anna", "wrong password", soon()); !errors.Is(err, ErrWrong) {
-		t.Fatal(err)
-	}
-	if _, err := checkCode(s, in.Session, codeAt(t, time.Now()), soon()); err != nil {
-		t.Fatal(err)
-	}
-	if s.SignInsPerSecond() <= 0 {
-		t.Fatal("no sign-in succeeds")
-	}
-	if p := s.Pool(); p.Workers < 1 || p.Worked <= 0 || p.Wait != 0 {
-		t.Fatalf("after two sign-ins the pool is %+v", p)
-	}
-	problems, err := testutil.GatherAndLint(registry)
-	if err != nil || len(problems) != 0 {
-		t.Fatalf("lint: %v, %v", problems, err)
-	}
-	want := `
+	synctest.Test(t, func(t *testing.T) {
+		b := newBank(t)
+		registry := prometheus.NewPedanticRegistry()
+		s, err := New(Config{Directory: b, Opener: b.kek, Sealer: b.kek, Params: Cheap, AllowCheapHash: true, Registerer: registry})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.Close()
+		s.hasher.matches = func(h Hash, password string) bool { time.Sleep(time.Millisecond); return h.matches(password) }
+		in := signedIn(t, s)
+		opened(t, s, in.Cookie)
+		refused(t, s, "", ErrNoSession)
+		if _, err := s.SignIn(nowhere, "anna", "wrong password", soon()); !errors.Is(err, ErrWrong) {
+			t.Fatal(err)
+		}
+		if _, err := checkCode(s, in.Session, codeAt(t, time.Now()), soon()); err != nil {
+			t.Fatal(err)
+		}
+		if s.SignInsPerSecond() <= 0 {
+			t.Fatal("no sign-in succeeds")
+		}
+		if p := s.Pool(); p.Workers < 1 || p.Worked <= 0 || p.Wait != 0 {
+			t.Fatalf("after two sign-ins the pool is %+v", p)
+		}
+		problems, err := testutil.GatherAndLint(registry)
+		if err != nil || len(problems) != 0 {
+			t.Fatalf("lint: %v, %v", problems, err)
+		}
+		want := `
 # HELP netbank_signin_total Sign-ins by result: ok, wrong, locked, blocked, malformed, busy, address, unavailable, credential, no-key.
 # TYPE netbank_signin_total counter
 netbank_signin_total{result="ok"} 1
@@ -236,15 +240,16 @@ netbank_signin_codes_total{result="ok"} 1
 netbank_session_opened_total{result="none"} 1
 netbank_session_opened_total{result="ok"} 1
 `
-	if err := testutil.GatherAndCompare(registry, strings.NewReader(want), "netbank_signin_total", "netbank_signin_codes_total", "netbank_session_opened_total"); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := New(Config{Directory: b, Opener: b.kek, Sealer: b.kek, Params: Cheap, AllowCheapHash: true, Registerer: registry}); err == nil {
-		t.Fatal("metrics were registered twice")
-	}
-	if outcomeOf(errors.New("x")) != "error" {
-		t.Fatal("an error without a name")
-	}
+		if err := testutil.GatherAndCompare(registry, strings.NewReader(want), "netbank_signin_total", "netbank_signin_codes_total", "netbank_session_opened_total"); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := New(Config{Directory: b, Opener: b.kek, Sealer: b.kek, Params: Cheap, AllowCheapHash: true, Registerer: registry}); err == nil {
+			t.Fatal("metrics were registered twice")
+		}
+		if outcomeOf(errors.New("x")) != "error" {
+			t.Fatal("an error without a name")
+		}
+	})
 }
 
 // The waiting room calls no more customers than can sign in. A hash that had to wait for a processor must not stop it.

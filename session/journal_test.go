@@ -4,128 +4,38 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
-	"netbank/cluster/kek"
 )
 
-// journalBank is the real journal, applied in one place. The same tests run on it and on bank, so that the two cannot drift
-// apart.
-type journalBank struct {
-	mu      sync.RWMutex
-	machine *journal.Machine
-	kek     *kek.Key
-}
-
-func newJournalBank(t *testing.T) *journalBank {
-	t.Helper()
-	key, err := kek.New(slices.Repeat([]byte{9}, kek.Size))
-	if err != nil {
-		t.Fatal(err)
-	}
-	l := &journalBank{machine: journal.New(journal.NewMemoryStore(), journal.DefaultLimits()), kek: key}
-	phc, err := HashPassword(secret, Cheap)
-	if err != nil {
-		t.Fatal(err)
-	}
-	l.must(t, &journal.Command{Id: commandID(), Body: &command.Command_PutKey{PutKey: &command.PutKey{
-		Id: 1, Sealed: key.Seal(RootKeyPurpose, make([]byte, RootKeySize)),
-	}}})
-	l.must(t, &journal.Command{Id: commandID(), Body: &command.Command_PutCustomer{PutCustomer: &command.PutCustomer{
-		Id: uint64(anna), Username: "anna", Name: "Anna Li", ReservedMessage: "blue heron", Locale: "en",
-		PasswordSealed: key.Seal(PasswordPurpose(anna), []byte(phc)),
-		TotpSealed:     key.Seal(TOTPPurpose(anna), seed),
-		Accounts:       []*command.Account{{Number: "6222020000000001", Currency: "CNY"}},
-	}}})
-	return l
-}
-
-func (l *journalBank) must(t *testing.T, cmd *journal.Command) journal.Result {
-	t.Helper()
-	result, err := l.Submit(cmd, soon())
-	if err != nil || result.Verdict != journal.Done {
-		t.Fatalf("Submit = %v, %v", result.Verdict, err)
-	}
-	return result
-}
-
 // imports replaces anna's record, as a bank does that imports all customers.
-func (l *journalBank) imports(t *testing.T, password string, reset bool) {
-	t.Helper()
-	phc, err := HashPassword(password, Cheap)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c, _, _ := l.CustomerByID(anna)
-	l.must(t, &journal.Command{Id: commandID(), Body: &command.Command_PutCustomer{PutCustomer: &command.PutCustomer{
-		Id: uint64(anna), Username: c.Username, Name: c.Name, Locale: c.Locale, TotpSealed: c.TOTPSealed,
-		PasswordSealed: l.kek.Seal(PasswordPurpose(anna), []byte(phc)), ResetPassword: reset,
-	}}})
+func (b *bank) imports(t *testing.T, password string, reset bool) {
+	b.edit(anna, func(c *command.PutCustomer) {
+		c.PasswordSealed, c.ResetPassword = b.sealedPassword(t, anna, password), reset
+	})
 }
 
-func (l *journalBank) Submit(cmd *journal.Command, _ time.Time) (journal.Result, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	batch := &journal.Batch{Version: journal.VersionOf(cmd), Term: 1, StampMs: int64(l.Now()), Commands: []*journal.Command{cmd}}
-	results, _, err := l.machine.Apply(1, batch, nil, nil)
-	if err != nil {
-		return journal.Result{}, err
-	}
-	return results[0], nil
-}
+// knownPasswords is a list of breached passwords.
+type knownPasswords struct{}
 
-func (l *journalBank) Customer(username string) (journal.Customer, bool, error) {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	found, ok := l.machine.Customer(username)
-	return found, ok, nil
-}
-
-func (l *journalBank) CustomerByID(id journal.CustomerID) (journal.Customer, bool, error) {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	found, ok := l.machine.CustomerByID(id)
-	return found, ok, nil
-}
-
-func (l *journalBank) Access(id journal.CustomerID) (journal.Access, bool, error) {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	found, ok := l.machine.Access(id)
-	return found, ok, nil
-}
-
-func (l *journalBank) CatchUp(time.Duration) bool { return true }
-
-func (l *journalBank) Keys() []journal.Key {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	return l.machine.Keys()
-}
-
-// Listed makes the bank a list of known passwords as well.
-func (l *journalBank) Listed(password string) (bool, error) {
+func (knownPasswords) Listed(password string) (bool, error) {
 	if password == "cannot be asked" {
 		return false, errors.New("the list is away")
 	}
 	return password == "trustno1", nil
 }
 
-func (l *journalBank) Now() journal.Millis { return journal.Millis(time.Now().UnixMilli()) }
-
 // onTheJournal runs a test with nodes that share one journal.
-func onTheJournal(t *testing.T, test func(t *testing.T, l *journalBank, node func() *Store)) {
+func onTheJournal(t *testing.T, test func(t *testing.T, b *bank, node func() *Store)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		l := newJournalBank(t)
-		test(t, l, func() *Store {
-			s, err := New(Config{Directory: l, Opener: l.kek, Sealer: l.kek, Breached: []Breached{l}, Bank: "Example Bank", Params: Cheap, AllowCheapHash: true})
+		b := newBank(t)
+		test(t, b, func() *Store {
+			s, err := New(Config{Directory: b, Opener: b.kek, Sealer: b.kek, Breached: []Breached{knownPasswords{}}, Bank: "Example Bank", Params: Cheap, AllowCheapHash: true})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -135,37 +45,8 @@ func onTheJournal(t *testing.T, test func(t *testing.T, l *journalBank, node fun
 	})
 }
 
-func TestRule9_OnTheJournal_ParallelGuessesAtFourNodesGetFiveChecks(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, _ *journalBank, node func() *Store) {
-		var checked atomic.Int64
-		var all sync.WaitGroup
-		for range 4 {
-			s := node()
-			s.hasher.matches = func(h Hash, password string) bool {
-				if string(h.Digest) != string(s.dummy.Digest) {
-					checked.Add(1)
-				}
-				return h.matches(password)
-			}
-			for range 10 {
-				all.Go(func() {
-					if _, err := s.SignIn(nowhere, "anna", "wrong password", soon()); !errors.Is(err, ErrWrong) && !errors.Is(err, ErrLocked) {
-						t.Errorf("SignIn = %v", err)
-					}
-				})
-			}
-		}
-		all.Wait()
-		if checked.Load() != journal.LockAfter {
-			t.Fatalf("%d checks, want %d", checked.Load(), journal.LockAfter)
-		}
-		time.Sleep(time.Duration(journal.LockFor) * time.Millisecond)
-		signedIn(t, node())
-	})
-}
-
 func TestRule9_OnTheJournal_GuessingCodesLocksTheLaneAndEndsTheSession(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, _ *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, _ *bank, node func() *Store) {
 		s := node()
 		in := signedIn(t, s)
 		right := codeAt(t, time.Now())
@@ -186,7 +67,7 @@ func TestRule9_OnTheJournal_GuessingCodesLocksTheLaneAndEndsTheSession(t *testin
 }
 
 func TestRightCodesOfRefusedPaymentsLockNobodyOut_OnTheJournal(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, _ *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, _ *bank, node func() *Store) {
 		s := node()
 		in := signedIn(t, s)
 		for range 3 * journal.LockAfter {
@@ -202,7 +83,7 @@ func TestRightCodesOfRefusedPaymentsLockNobodyOut_OnTheJournal(t *testing.T) {
 
 // Each confirmation needs an attempt that names its payment, also if the customer types the same code in two tabs.
 func TestRightCodes_AreCountedOnceForEachPayment_OnTheJournal(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, l *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, b *bank, node func() *Store) {
 		s := node()
 		in := signedIn(t, s)
 		have, err := s.Factors(in.Session)
@@ -213,7 +94,7 @@ func TestRightCodes_AreCountedOnceForEachPayment_OnTheJournal(t *testing.T) {
 			if _, err := s.CheckCode(in.Session, journal.Subject{byte(n / 2)}, &have, codeAt(t, time.Now()), soon()); err != nil {
 				t.Fatalf("CheckCode = %v", err)
 			}
-			if access, _, _ := l.Access(anna); access.Lanes[journal.LaneOneTimeCode].Failures != want {
+			if access, _, _ := b.Access(anna); access.Lanes[journal.LaneOneTimeCode].Failures != want {
 				t.Errorf("click %d: %d attempts, want %d", n+1, access.Lanes[journal.LaneOneTimeCode].Failures, want)
 			}
 		}
@@ -222,7 +103,7 @@ func TestRightCodes_AreCountedOnceForEachPayment_OnTheJournal(t *testing.T) {
 
 // The customer's own browser has been idle for too long, but a copy of its cookie has not. Signing out must end both.
 func TestOutMeansOut_SigningOutAfterIdlingEndsACopyThatWasKeptAlive_OnTheJournal(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, _ *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, _ *bank, node func() *Store) {
 		s := node()
 		in := signedIn(t, s)
 		time.Sleep(IdleLimit - time.Minute)
@@ -247,14 +128,14 @@ func TestOutMeansOut_SigningOutAfterIdlingEndsACopyThatWasKeptAlive_OnTheJournal
 }
 
 func TestOutMeansOut_OnTheJournal(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, l *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, b *bank, node func() *Store) {
 		here, there := node(), node()
 		first := signedIn(t, here)
 		opened(t, there, first.Cookie)
 		second := signedIn(t, there)
 		refused(t, here, first.Cookie, ErrReplaced)
 		session := opened(t, here, second.Cookie)
-		if access, ok, _ := l.Access(anna); !ok || !access.InForce(session.Epoch, l.Now()) || session.Expires() <= l.Now() {
+		if access, ok, _ := b.Access(anna); !ok || !access.InForce(session.Epoch, b.Now()) || session.Expires() <= b.Now() {
 			t.Fatalf("the journal did not accept the session: %+v", access)
 		}
 		if err := there.SignOut(session, soon()); err != nil {
@@ -270,27 +151,27 @@ func TestOutMeansOut_OnTheJournal(t *testing.T) {
 // forgetful is a journal whose first answer to each command that begins a session is lost. The node then commits the
 // command again, under the same id.
 type forgetful struct {
-	*journalBank
+	*bank
 	meanwhile func()
 }
 
 func (f forgetful) Submit(cmd *journal.Command, deadline time.Time) (journal.Result, error) {
 	if cmd.GetSignIn() != nil || cmd.GetReplacePassword() != nil {
-		if _, err := f.journalBank.Submit(cmd, deadline); err != nil {
+		if _, err := f.bank.Submit(cmd, deadline); err != nil {
 			return journal.Result{}, err
 		}
 		f.meanwhile()
 	}
-	return f.journalBank.Submit(cmd, deadline)
+	return f.bank.Submit(cmd, deadline)
 }
 
 // A thief signs in while the leader changes, and the customer changes the password before the thief is answered.
 func TestOutMeansOut_SignInThatIsAnsweredLateGetsNoLaterSession_OnTheJournal(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, l *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, b *bank, node func() *Store) {
 		here, there := node(), node()
-		there.directory = forgetful{l, func() {}}
+		there.directory = forgetful{b, func() {}}
 		opened(t, here, signedIn(t, there).Cookie)
-		there.directory = forgetful{l, func() {
+		there.directory = forgetful{b, func() {
 			if _, err := changes(here, signedIn(t, here).Session, secret, chosen); err != nil {
 				t.Error(err)
 			}
@@ -300,9 +181,9 @@ func TestOutMeansOut_SignInThatIsAnsweredLateGetsNoLaterSession_OnTheJournal(t *
 }
 
 func TestOutMeansOut_ChangeOfPasswordThatIsAnsweredLateGetsNoLaterSession_OnTheJournal(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, l *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, b *bank, node func() *Store) {
 		here, there := node(), node()
-		there.directory = forgetful{l, func() {
+		there.directory = forgetful{b, func() {
 			if _, err := here.SignIn(nowhere, "anna", chosen, soon()); err != nil {
 				t.Error(err)
 			}
@@ -318,17 +199,17 @@ func TestOutMeansOut_ChangeOfPasswordThatIsAnsweredLateGetsNoLaterSession_OnTheJ
 // follower is the journal as a node sees it that has not applied the last entries yet. If it is stuck, for example because
 // its disk is slow, it cannot catch up.
 type follower struct {
-	*journalBank
+	Directory
 	stuck    bool
 	access   *journal.Access // as the node shows it; nil: it has applied everything
 	customer journal.Customer
 }
 
 // follow makes a node a follower, which stops here.
-func follow(s *Store, l *journalBank, stuck bool) *follower {
-	f := &follower{journalBank: l, stuck: stuck}
-	access, _, _ := l.Access(anna)
-	f.customer, _, _ = l.CustomerByID(anna)
+func follow(s *Store, b *bank, stuck bool) *follower {
+	f := &follower{Directory: b, stuck: stuck}
+	access, _, _ := b.Access(anna)
+	f.customer, _, _ = b.CustomerByID(anna)
 	f.access = &access
 	s.directory = f
 	return f
@@ -345,21 +226,21 @@ func (f *follower) Access(id journal.CustomerID) (journal.Access, bool, error) {
 	if f.access != nil {
 		return *f.access, true, nil
 	}
-	return f.journalBank.Access(id)
+	return f.Directory.Access(id)
 }
 
 func (f *follower) CustomerByID(id journal.CustomerID) (journal.Customer, bool, error) {
 	if f.access != nil {
 		return f.customer, true, nil
 	}
-	return f.journalBank.CustomerByID(id)
+	return f.Directory.CustomerByID(id)
 }
 
 // The customer was told to have signed in elsewhere.
 func TestSessionThatANodeFarBehindDoesNotKnow_MayBeInForce_OnTheJournal(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, l *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, b *bank, node func() *Store) {
 		here, there := node(), node()
-		follows := follow(there, l, true)
+		follows := follow(there, b, true)
 		in := signedIn(t, here)
 		time.Sleep(LagMax + time.Second)
 		refused(t, there, in.Cookie, ErrUnavailable)
@@ -369,9 +250,9 @@ func TestSessionThatANodeFarBehindDoesNotKnow_MayBeInForce_OnTheJournal(t *testi
 }
 
 func TestOutMeansOut_SigningOutAtANodeThatIsFarBehindEndsTheSession_OnTheJournal(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, l *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, b *bank, node func() *Store) {
 		here, there := node(), node()
-		follow(there, l, true)
+		follow(there, b, true)
 		in := signedIn(t, here)
 		time.Sleep(LagMax + time.Second)
 		ending, err := there.OpenToEnd([]byte(in.Cookie))
@@ -385,19 +266,18 @@ func TestOutMeansOut_SigningOutAtANodeThatIsFarBehindEndsTheSession_OnTheJournal
 	})
 }
 
-func (l *journalBank) block(t *testing.T, on bool) {
-	t.Helper()
-	l.must(t, &journal.Command{Id: commandID(), Body: &command.Command_BlockCustomer{BlockCustomer: &command.BlockCustomer{
+func (b *bank) block(on bool) {
+	b.Must(&journal.Command{Body: &command.Command_BlockCustomer{BlockCustomer: &command.BlockCustomer{
 		Customer: uint64(anna), On: on, Reason: "password stolen", Operator: "li",
 	}}})
 }
 
 func TestOutMeansOut_BlockedCustomerIsOutAndStaysOut_OnTheJournal(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, l *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, b *bank, node func() *Store) {
 		here, there := node(), node()
 		first := signedIn(t, here)
 		second := signedIn(t, there)
-		l.block(t, true)
+		b.block(true)
 		for _, s := range []*Store{here, there} {
 			refused(t, s, second.Cookie, ErrBlocked)
 			refused(t, s, first.Cookie, ErrBlocked)
@@ -410,7 +290,7 @@ func TestOutMeansOut_BlockedCustomerIsOutAndStaysOut_OnTheJournal(t *testing.T) 
 				}
 			}
 		}
-		l.block(t, false)
+		b.block(false)
 		refused(t, here, second.Cookie, ErrEnded)
 		opened(t, there, signedIn(t, here).Cookie)
 	})
@@ -419,10 +299,10 @@ func TestOutMeansOut_BlockedCustomerIsOutAndStaysOut_OnTheJournal(t *testing.T) 
 // Whoever does not know the password learns nothing of a block: neither from the answers nor from the counters.
 func TestBlock_IsHiddenFromStrangers_OnTheJournal(t *testing.T) {
 	guess := func(blocked bool) (answers []string, access journal.Access) {
-		onTheJournal(t, func(t *testing.T, l *journalBank, node func() *Store) {
+		onTheJournal(t, func(t *testing.T, b *bank, node func() *Store) {
 			s := node()
-			l.block(t, true)
-			l.block(t, blocked)
+			b.block(true)
+			b.block(blocked)
 			for range 2 * journal.LockAfter {
 				_, err := s.SignIn(nowhere, "anna", "wrong password", soon())
 				answers = append(answers, err.Error())
@@ -430,7 +310,7 @@ func TestBlock_IsHiddenFromStrangers_OnTheJournal(t *testing.T) {
 			// Nor does the right password, while the lane is locked.
 			_, err := s.SignIn(nowhere, "anna", secret, soon())
 			answers = append(answers, err.Error())
-			access, _, _ = l.Access(anna)
+			access, _, _ = b.Access(anna)
 		})
 		return answers, access
 	}
@@ -443,10 +323,10 @@ func TestBlock_IsHiddenFromStrangers_OnTheJournal(t *testing.T) {
 
 // The password is checked for a while. Whoever is blocked meanwhile does not get in.
 func TestOutMeansOut_BlockedWhileThePasswordIsChecked_OnTheJournal(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, l *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, b *bank, node func() *Store) {
 		s := node()
 		s.hasher.matches = func(h Hash, password string) bool {
-			l.block(t, true)
+			b.block(true)
 			return h.matches(password)
 		}
 		if _, err := s.SignIn(nowhere, "anna", secret, soon()); !errors.Is(err, ErrBlocked) {
@@ -455,30 +335,15 @@ func TestOutMeansOut_BlockedWhileThePasswordIsChecked_OnTheJournal(t *testing.T)
 	})
 }
 
-func TestStrangersCannotLockOutTheUsualDevice_OnTheJournal(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, _ *journalBank, node func() *Store) {
-		s := node()
-		device := []byte(s.RememberDevice(signedIn(t, s).Session, nil))
-		for range 3 * journal.LockAfter {
-			if _, err := s.SignIn(nowhere, "anna", "wrong password", soon()); err == nil {
-				t.Fatal("a wrong password signed in")
-			}
-		}
-		if in, err := s.SignIn(Client{Device: device}, "anna", secret, soon()); err != nil || !in.Session.KnownDevice {
-			t.Fatalf("SignIn = %v", err)
-		}
-	})
-}
-
 func TestUnknownNameLeavesNoTraceInTheJournal(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, l *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, b *bank, node func() *Store) {
 		s := node()
 		for range 3 {
 			if _, err := s.SignIn(nowhere, "nobody", "wrong password", soon()); !errors.Is(err, ErrWrong) {
 				t.Fatalf("SignIn = %v", err)
 			}
 		}
-		if access, ok, _ := l.Access(nobody); ok {
+		if access, ok, _ := b.Access(nobody); ok {
 			t.Fatalf("the journal has an entry %+v for an unknown name", access)
 		}
 	})

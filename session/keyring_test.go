@@ -34,7 +34,9 @@ func TestRotation_OldCookiesOpenUntilTheKeyGoesAndNewOnesAreSealedWithTheNew(t *
 		opened(t, s, underOld)
 		opened(t, s, again.Cookie)
 
-		b.keys = slices.DeleteFunc(b.keys, func(k journal.Key) bool { return k.ID == 1 })
+		for id := uint32(3); b.Keys()[0].ID == 1; id++ { // until the journal drops the oldest
+			b.rotate(id)
+		}
 		if err := s.Refresh(); err != nil {
 			t.Fatal(err)
 		}
@@ -49,7 +51,7 @@ func TestRotation_AReplacedKeyOpensOnlyForAsLongAsWhatItHasSealedIsValid(t *test
 	synctest.Test(t, func(t *testing.T) {
 		b := newBank(t)
 		s := newStore(t, b, dropped{})
-		time.Sleep(10 * RotateEvery)
+		b.Skip(10 * RotateEvery)
 		in := signedIn(t, s)
 		copied := &KeyRing{}
 		copied.generations.Store(new(slices.Clone(*s.generations.Load())))
@@ -57,18 +59,18 @@ func TestRotation_AReplacedKeyOpensOnlyForAsLongAsWhatItHasSealedIsValid(t *test
 		if err := s.Refresh(); err != nil {
 			t.Fatal(err)
 		}
-		replaced := time.Now()
+		replaced := s.clock()
 		opened(t, s, in.Cookie)
 		for _, k := range []kind{consentKind, cookieKind, passKind, deviceKind} {
 			opens := func() bool {
-				token, err := copied.seal(&k, []byte("forged"), new(scratch), time.Now())
+				token, err := copied.seal(&k, []byte("forged"), new(scratch), s.clock())
 				if err != nil {
 					t.Fatal(err)
 				}
-				_, err = s.KeyRing.open(&k, []byte(token), new(scratch), time.Now())
+				_, err = s.KeyRing.open(&k, []byte(token), new(scratch), s.clock())
 				return err == nil
 			}
-			time.Sleep(time.Until(replaced.Add(SealDelay + SealedLateMax + k.lifetime)))
+			b.Skip(replaced.Add(SealDelay + SealedLateMax + k.lifetime).Sub(s.clock()))
 			if !opens() {
 				t.Errorf("%s: what may still be valid is refused", k.purpose)
 			}
@@ -85,7 +87,7 @@ func TestRotation_AMissingNewKeyEndsNoSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBank(t)
 		s := newStore(t, b, dropped{})
-		time.Sleep(30 * RotateEvery)
+		b.Skip(30 * RotateEvery)
 		opened(t, s, signedIn(t, s).Cookie)
 		if !s.CheckLink(payment, []byte(s.LinkMAC(payment))) {
 			t.Fatal("a link was refused")
@@ -146,75 +148,84 @@ func TestUnknownKeysAreLookedUpOncePerSecond(t *testing.T) {
 }
 
 func TestRotation_UnderLoadLosesNoSession(t *testing.T) {
-	b := newBank(t)
-	s := newStore(t, b, nil)
-	in := signedIn(t, s)
-	var all sync.WaitGroup
-	for range 4 {
-		all.Go(func() {
-			for range 200 {
-				session, err := s.Open([]byte(in.Cookie))
-				if err != nil {
-					t.Errorf("Open = %v", err)
-					return
+	synctest.Test(t, func(t *testing.T) {
+		b := newBank(t)
+		s := newStore(t, b, nil)
+		in := signedIn(t, s)
+		var all sync.WaitGroup
+		for range 4 {
+			all.Go(func() {
+				for range 200 {
+					session, err := s.Open([]byte(in.Cookie))
+					if err != nil {
+						t.Errorf("Open = %v", err)
+						return
+					}
+					if !s.CheckLink(payment, []byte(s.LinkMAC(payment))) || !session.CheckCSRF([]byte(session.CSRFToken())) {
+						t.Error("a link or a form was refused")
+					}
 				}
-				if !s.CheckLink(payment, []byte(s.LinkMAC(payment))) || !session.CheckCSRF([]byte(session.CSRFToken())) {
-					t.Error("a link or a form was refused")
-				}
-			}
-		})
-	}
-	for id := range uint32(20) {
-		b.rotate(id + 2)
-		if err := s.Refresh(); err != nil {
-			t.Error(err)
+			})
 		}
-	}
-	all.Wait()
+		for id := range uint32(20) {
+			b.rotate(id + 2)
+			if err := s.Refresh(); err != nil {
+				t.Error(err)
+			}
+		}
+		all.Wait()
+	})
 }
 
 func TestRefreshUsesValidKeysAndNamesInvalidOnes(t *testing.T) {
-	b := newBank(t)
-	s := newStore(t, b, dropped{})
-	b.keys = append(b.keys, journal.Key{ID: 3, Sealed: []byte("damaged")})
-	b.keys = append(b.keys, journal.Key{ID: 4, Sealed: b.kek.Seal(RootKeyPurpose, []byte("short"))})
-	err := s.Refresh()
-	if err == nil || !strings.Contains(err.Error(), "root key 3") || !strings.Contains(err.Error(), "root key 4 has 5 bytes") {
-		t.Fatalf("Refresh = %v", err)
-	}
-	opened(t, s, signedIn(t, s).Cookie)
+	synctest.Test(t, func(t *testing.T) {
+		b := newBank(t)
+		s := newStore(t, b, dropped{})
+		b.putKey(3, []byte("damaged"))
+		b.putKey(4, b.kek.Seal(RootKeyPurpose, []byte("short")))
+		err := s.Refresh()
+		if err == nil || !strings.Contains(err.Error(), "root key 3") || !strings.Contains(err.Error(), "root key 4 has 5 bytes") {
+			t.Fatalf("Refresh = %v", err)
+		}
+		opened(t, s, signedIn(t, s).Cookie)
+	})
 }
 
 func TestRingIsBounded(t *testing.T) {
-	b := newBank(t)
+	under := newKEK(t, 9)
+	var keys []journal.Key // more than a journal keeps
 	for id := range uint32(KeysMax + 10) {
-		b.rotate(id + 1)
+		keys = append(keys, journal.Key{ID: id + 1, Sealed: sealedRootKey(under, id+1), Created: journal.MillisOf(time.Now())})
 	}
-	s := newStore(t, b, dropped{})
-	if n := len(*s.generations.Load()); n != KeysMax {
+	ring, err := NewKeyRing(func() []journal.Key { return keys }, under, time.Now)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if n := len(*ring.generations.Load()); n != KeysMax {
 		t.Fatalf("%d keys in the ring, want %d", n, KeysMax)
 	}
 }
 
 func TestWithoutAKeyNothingIsSealedAndNoAttemptIsCounted(t *testing.T) {
-	b := newBank(t)
-	session := signedIn(t, newStore(t, b, dropped{})).Session
-	b.keys = nil
-	s := newStore(t, b, dropped{})
-	attempts := b.count("attempt")
-	if _, err := s.SignIn(nowhere, "anna", secret, soon()); !errors.Is(err, ErrNoKey) || b.count("attempt") != attempts {
-		t.Fatalf("SignIn = %v", err)
-	}
-	if _, err := s.PreparePassword(session, secret, chosen, soon()); !errors.Is(err, ErrNoKey) || b.count("attempt") != attempts {
-		t.Fatalf("PreparePassword = %v", err)
-	}
-	if _, err := s.SealConsent(session, Consent{Amount: journal.Money{Currency: "CNY"}}); !errors.Is(err, ErrNoKey) {
-		t.Fatalf("SealConsent = %v", err)
-	}
-	session.Seen = session.Seen.Add(time.Minute)
-	if s.LinkMAC(journal.PaymentID{}) != "" || s.RememberDevice(session, nil) != "" || s.Renew(session) != "" {
-		t.Fatal("something was sealed without a key")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		b := bankWithoutKey(t)
+		session := signedIn(t, newStore(t, newBank(t), dropped{})).Session
+		s := newStore(t, b, dropped{})
+		attempts := b.count("attempt")
+		if _, err := s.SignIn(nowhere, "anna", secret, soon()); !errors.Is(err, ErrNoKey) || b.count("attempt") != attempts {
+			t.Fatalf("SignIn = %v", err)
+		}
+		if _, err := s.PreparePassword(session, secret, chosen, soon()); !errors.Is(err, ErrNoKey) || b.count("attempt") != attempts {
+			t.Fatalf("PreparePassword = %v", err)
+		}
+		if _, err := s.SealConsent(session, Consent{Amount: journal.Money{Currency: "CNY"}}); !errors.Is(err, ErrNoKey) {
+			t.Fatalf("SealConsent = %v", err)
+		}
+		session.Seen = session.Seen.Add(time.Minute)
+		if s.LinkMAC(journal.PaymentID{}) != "" || s.RememberDevice(session, nil) != "" || s.Renew(session) != "" {
+			t.Fatal("something was sealed without a key")
+		}
+	})
 }
 
 func TestRotationIsDueOnceADayAndAtTheBeginning(t *testing.T) {

@@ -28,7 +28,7 @@ type overloadResult struct {
 
 // overload sends sign-ins at regular intervals to a pool of two workers. hash returns how long a hash takes that begins at
 // a time since the start. A commit takes 5 ms.
-func overload(t *testing.T, every, lasts time.Duration, hash func(since time.Duration) time.Duration) (overloadResult, *fakeBank, *Store) {
+func overload(t *testing.T, every, lasts time.Duration, hash func(since time.Duration) time.Duration) (overloadResult, *bank, *Store) {
 	t.Helper()
 	b := newBank(t)
 	b.before = func(*journal.Command) { time.Sleep(5 * time.Millisecond) }
@@ -142,9 +142,9 @@ func TestStorm_OfGuessesFromManyAddressesKeepsNoCustomerOut(t *testing.T) {
 		s := newStore(t, b, dropped{})
 		s.hasher = newHasher(2, 256, Limits{}.withDefaults(true).SignInWait)
 		own := Client{Device: []byte(s.RememberDevice(signedIn(t, s).Session, nil))}
-		s.hasher.matches = func(h Hash, password string) bool {
+		s.hasher.matches = func(_ Hash, password string) bool {
 			time.Sleep(20 * time.Millisecond)
-			return h.matches(password)
+			return password == secret
 		}
 		var all sync.WaitGroup
 		over := make(chan struct{})
@@ -187,9 +187,9 @@ func TestStorm_FromOneCustomersOwnDeviceKeepsNoOtherCustomerOut(t *testing.T) {
 					t.Fatal(err)
 				}
 				device := []byte(s.RememberDevice(his.Session, nil))
-				s.hasher.matches = func(h Hash, password string) bool {
+				s.hasher.matches = func(_ Hash, password string) bool {
 					time.Sleep(20 * time.Millisecond)
-					return h.matches(password)
+					return password == secret
 				}
 				var all sync.WaitGroup
 				over := make(chan struct{})
@@ -271,31 +271,33 @@ func (e *elsewhere) Key(r *derive.Request) ([]byte, error) {
 }
 
 func TestHashesAreComputedElsewhereOrHereIfThatFails(t *testing.T) {
-	b := newBank(t)
-	d := &elsewhere{}
-	s, err := New(Config{Directory: b, Opener: b.kek, Sealer: b.kek, Params: Cheap, AllowCheapHash: true, Deriver: d})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Close()
-	f := func(password string, want error, fallbacks float64) {
-		t.Helper()
-		before := d.asked.Load()
-		if _, err := s.SignIn(nowhere, "anna", password, soon()); !errors.Is(err, want) {
-			t.Fatalf("SignIn = %v, want %v", err, want)
+	synctest.Test(t, func(t *testing.T) {
+		b := newBank(t)
+		d := &elsewhere{}
+		s, err := New(Config{Directory: b, Opener: b.kek, Sealer: b.kek, Params: Cheap, AllowCheapHash: true, Deriver: d})
+		if err != nil {
+			t.Fatal(err)
 		}
-		if d.asked.Load() != before+1 {
-			t.Fatal("the other process was not asked for the hash")
+		defer s.Close()
+		f := func(password string, want error, fallbacks float64) {
+			t.Helper()
+			before := d.asked.Load()
+			if _, err := s.SignIn(nowhere, "anna", password, soon()); !errors.Is(err, want) {
+				t.Fatalf("SignIn = %v, want %v", err, want)
+			}
+			if d.asked.Load() != before+1 {
+				t.Fatal("the other process was not asked for the hash")
+			}
+			if got := testutil.ToFloat64(s.hasher.fallback); got != fallbacks {
+				t.Fatalf("%v hashes were computed in this process, want %v", got, fallbacks)
+			}
 		}
-		if got := testutil.ToFloat64(s.hasher.fallback); got != fallbacks {
-			t.Fatalf("%v hashes were computed in this process, want %v", got, fallbacks)
-		}
-	}
-	f(secret, nil, 0)
-	f("wrong password", ErrWrong, 0)
-	d.err = derive.ErrGone
-	f(secret, nil, 1)
-	f("wrong password", ErrWrong, 2)
+		f(secret, nil, 0)
+		f("wrong password", ErrWrong, 0)
+		d.err = derive.ErrGone
+		f(secret, nil, 1)
+		f("wrong password", ErrWrong, 2)
+	})
 }
 
 func TestImportsAreHashedElsewhereOrHereIfThatFails(t *testing.T) {

@@ -2,18 +2,18 @@ package session
 
 import (
 	"bytes"
-	"slices"
 	"testing"
 	"time"
 
-	"netbank/cluster/kek"
+	"netbank/cluster/journal"
 )
 
 func TestUserHandle_HidesTheCustomerAndOutlivesOtherKeys(t *testing.T) {
-	b := newBank(t)
+	under, now := newKEK(t, 9), time.Now()
+	keys := []journal.Key{{ID: 1, Sealed: sealedRootKey(under, 1), Created: journal.MillisOf(now)}}
 	node := func() *KeyRing {
 		t.Helper()
-		r, err := NewKeyRing(b.Keys, b.kek, func() time.Time { return b.Now().Time() })
+		r, err := NewKeyRing(func() []journal.Key { return keys }, under, func() time.Time { return now })
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -25,18 +25,17 @@ func TestUserHandle_HidesTheCustomerAndOutlivesOtherKeys(t *testing.T) {
 		t.Errorf("during an upgrade the handle is %x, but older nodes read only %x", old, want)
 	}
 
-	b.keys[0].Kept, b.ahead = true, refreshEvery
+	keys[0].Kept, now = true, now.Add(refreshEvery)
 	handle := first.userHandle(anna)
 	if bytes.Contains(handle, old[1:]) || bytes.Equal(handle[:9], first.userHandle(anna + 1)[:9]) || second.openUserHandle(handle) != anna {
 		t.Errorf("the handle is %x, which another node reads as %d", handle, second.openUserHandle(handle))
 	}
 
-	secret, _ := b.kek.Open(RootKeyPurpose, b.keys[0].Sealed)
-	b.kek, _ = kek.New(slices.Repeat([]byte{10}, kek.Size))
-	b.keys[0].Sealed = b.kek.Seal(RootKeyPurpose, secret)
+	under = newKEK(t, 10)
+	keys[0].Sealed = sealedRootKey(under, 1)
 	for id := range uint32(KeysMax - 1) {
-		b.ahead += RotateEvery
-		b.rotate(1000 + id)
+		now = now.Add(RotateEvery)
+		keys = append(keys, journal.Key{ID: 1000 + id, Sealed: sealedRootKey(under, 1000+id), Created: journal.MillisOf(now)})
 	}
 	later := node()
 	if later.openUserHandle(handle) != anna || later.openUserHandle(old) != anna || !bytes.Equal(later.userHandle(anna), handle) {
@@ -46,7 +45,7 @@ func TestUserHandle_HidesTheCustomerAndOutlivesOtherKeys(t *testing.T) {
 		t.Error("the kept key opens cookies for good")
 	}
 
-	b.keys[0].Kept, b.keys[1].Kept = false, true
+	keys[0].Kept, keys[1].Kept = false, true
 	for _, other := range [][]byte{handle, nil, handle[:16], old[:8]} {
 		if id := node().openUserHandle(other); id != 0 {
 			t.Errorf("another bank reads %x as customer %d", other, id)

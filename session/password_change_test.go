@@ -38,7 +38,7 @@ func mayNot(t *testing.T, s *Store, password string) {
 }
 
 func TestChangedPassword_CountsAtEveryNodeAndTheOldOneDoesNot(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, _ *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, _ *bank, node func() *Store) {
 		here, there := node(), node()
 		in := signedIn(t, here)
 		copied := in.Cookie
@@ -70,10 +70,10 @@ func TestChangedPassword_CountsAtEveryNodeAndTheOldOneDoesNot(t *testing.T) {
 // A follower applies a change a moment after the leader has answered it. It went on with the older record, and for a minute
 // the page said that the password was the one given by the bank.
 func TestChangedPassword_IsShownAsChangedAtAFollower(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, l *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, b *bank, node func() *Store) {
 		s := node()
 		in := signedIn(t, s)
-		follow(s, l, false)
+		follow(s, b, false)
 		changed, err := changes(s, in.Session, secret, chosen)
 		if err != nil {
 			t.Fatal(err)
@@ -87,7 +87,7 @@ func TestChangedPassword_IsShownAsChangedAtAFollower(t *testing.T) {
 // Somebody who has once paid at the same browser, such as a former partner, could lock all of the customer's devices for
 // ever, whatever the customer changed.
 func TestChangedPassword_OnlyTheDeviceOfTheChangeStaysKnown_OnTheJournal(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, _ *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, _ *bank, node func() *Store) {
 		s := node()
 		in := signedIn(t, s)
 		shared := s.RememberDevice(in.Session, nil)
@@ -114,7 +114,7 @@ func TestChangedPassword_OnlyTheDeviceOfTheChangeStaysKnown_OnTheJournal(t *test
 // Whoever had got hold of the account could go on to lock out the customer's own devices, and a reset even brought back
 // the devices that an earlier change of the password had made unknown.
 func TestResetPassword_NoDeviceStaysKnown_OnTheJournal(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, l *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, b *bank, node func() *Store) {
 		s := node()
 		in := signedIn(t, s)
 		before := s.RememberDevice(in.Session, nil)
@@ -124,11 +124,11 @@ func TestResetPassword_NoDeviceStaysKnown_OnTheJournal(t *testing.T) {
 			t.Fatal(err)
 		}
 		thief := s.RememberDevice(changed.Session, nil)
-		l.imports(t, secret, false) // every night
+		b.imports(t, secret, false) // every night
 		if in, err := s.SignIn(Client{Device: []byte(thief)}, "anna", chosen, soon()); err != nil || !in.Session.KnownDevice {
 			t.Fatalf("an import that keeps the password makes the device unknown: %v", err)
 		}
-		l.imports(t, "of the bank's letter", true)
+		b.imports(t, "of the bank's letter", true)
 		for name, device := range map[string]string{"before the change": before, "after the change": thief} {
 			in, err := s.SignIn(Client{Device: []byte(device)}, "anna", "of the bank's letter", soon())
 			if err != nil {
@@ -144,7 +144,7 @@ func TestResetPassword_NoDeviceStaysKnown_OnTheJournal(t *testing.T) {
 // Checking a password takes a while, and on a busy day seconds. Who knows only the old one must not get in behind its
 // change.
 func TestOutMeansOut_PasswordThatIsReplacedWhileItIsCheckedSignsNobodyIn(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, _ *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, _ *bank, node func() *Store) {
 		here, there := node(), node()
 		in := signedIn(t, here)
 		var changed SignedIn
@@ -161,7 +161,7 @@ func TestOutMeansOut_PasswordThatIsReplacedWhileItIsCheckedSignsNobodyIn(t *test
 }
 
 func TestRule9_ChangingAPasswordAndSigningInShareTheirAttempts(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, l *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, b *bank, node func() *Store) {
 		s := node()
 		in := signedIn(t, s)
 		var all sync.WaitGroup
@@ -174,7 +174,7 @@ func TestRule9_ChangingAPasswordAndSigningInShareTheirAttempts(t *testing.T) {
 			})
 		}
 		all.Wait()
-		access, _, _ := l.Access(anna)
+		access, _, _ := b.Access(anna)
 		if n := access.Lanes[journal.LaneUnknownDevice].Failures; n != journal.LockAfter {
 			t.Errorf("%d attempts are counted, want %d", n, journal.LockAfter)
 		}
@@ -192,7 +192,7 @@ func TestRule9_ChangingAPasswordAndSigningInShareTheirAttempts(t *testing.T) {
 
 // Whoever gives the right password but not the second factor has made no wrong attempt at the password.
 func TestChangedPassword_BegunManyTimesLocksNobody(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, l *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, b *bank, node func() *Store) {
 		s := node()
 		in := signedIn(t, s)
 		for range journal.LockAfter + 1 {
@@ -200,7 +200,7 @@ func TestChangedPassword_BegunManyTimesLocksNobody(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if access, _, _ := l.Access(anna); access.Lanes[journal.LaneUnknownDevice].Failures != 0 {
+		if access, _, _ := b.Access(anna); access.Lanes[journal.LaneUnknownDevice].Failures != 0 {
 			t.Errorf("after right passwords the sign-in state is %+v", access)
 		}
 		signedIn(t, node())
@@ -208,7 +208,7 @@ func TestChangedPassword_BegunManyTimesLocksNobody(t *testing.T) {
 }
 
 func TestChangedPassword_OnlyOneOfTwoConcurrentChangesCounts_OnTheJournal(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, _ *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, _ *bank, node func() *Store) {
 		s := node()
 		in := signedIn(t, s)
 		var all sync.WaitGroup
@@ -235,7 +235,7 @@ func TestChangedPassword_OnlyOneOfTwoConcurrentChangesCounts_OnTheJournal(t *tes
 }
 
 func TestChosenPassword_UnfitOnesAreRefusedWithoutAnAttempt(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, l *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, b *bank, node func() *Store) {
 		s := node()
 		in := signedIn(t, s)
 		f := func(password string, want Unfit) {
@@ -262,7 +262,7 @@ func TestChosenPassword_UnfitOnesAreRefusedWithoutAnAttempt(t *testing.T) {
 		if _, err := changes(s, in.Session, "", chosen); !errors.Is(err, ErrWrong) { // nobody can have that password
 			t.Errorf("the change: %v", err)
 		}
-		if access, _, _ := l.Access(anna); access.Lanes[journal.LaneUnknownDevice].Failures != 0 {
+		if access, _, _ := b.Access(anna); access.Lanes[journal.LaneUnknownDevice].Failures != 0 {
 			t.Errorf("attempts were counted: %+v", access)
 		}
 		signedIn(t, s)
@@ -270,7 +270,7 @@ func TestChosenPassword_UnfitOnesAreRefusedWithoutAnAttempt(t *testing.T) {
 }
 
 func TestChosenPassword_SixtyFourCharactersOfAnyScriptAreTaken(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, _ *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, _ *bank, node func() *Store) {
 		s := node()
 		long := strings.Repeat("李子四颗", 16)
 		if _, err := changes(s, signedIn(t, s).Session, secret, long); err != nil {
@@ -284,7 +284,7 @@ func TestChosenPassword_SixtyFourCharactersOfAnyScriptAreTaken(t *testing.T) {
 
 // Keyboards write the same letter in different ways: as one character, or as a letter and an accent.
 func TestChosenPassword_IsTheSameFromEveryKeyboard(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, _ *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, _ *bank, node func() *Store) {
 		s := node()
 		changed, err := changes(s, signedIn(t, s).Session, secret, "cafe\u0301 in the long alley")
 		if err != nil {
@@ -297,7 +297,7 @@ func TestChosenPassword_IsTheSameFromEveryKeyboard(t *testing.T) {
 }
 
 func TestChosenPassword_AnUnavailableListIsSkippedAndCounted(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, _ *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, _ *bank, node func() *Store) {
 		s := node()
 		if _, err := changes(s, signedIn(t, s).Session, secret, "cannot be asked"); err != nil {
 			t.Fatal(err)
@@ -309,7 +309,7 @@ func TestChosenPassword_AnUnavailableListIsSkippedAndCounted(t *testing.T) {
 }
 
 func TestChangedPassword_NeedsASessionInForce(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, l *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, b *bank, node func() *Store) {
 		s := node()
 		in := signedIn(t, s)
 		if err := s.SignOut(in.Session, soon()); err != nil {
@@ -322,14 +322,14 @@ func TestChangedPassword_NeedsASessionInForce(t *testing.T) {
 		if _, err := changes(s, in.Session, "wrong password", chosen); !errors.Is(err, ErrReplaced) {
 			t.Errorf("the change: %v", err)
 		}
-		if access, _, _ := l.Access(anna); access.Lanes[journal.LaneUnknownDevice].Failures != 0 {
+		if access, _, _ := b.Access(anna); access.Lanes[journal.LaneUnknownDevice].Failures != 0 {
 			t.Errorf("attempts were counted: %+v", access)
 		}
 	})
 }
 
 func TestChangedPassword_AsksForTheSecondFactorAndIsSealedForItsSession(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, _ *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, _ *bank, node func() *Store) {
 		here, there := node(), node()
 		in := signedIn(t, here)
 		prepared, err := here.PreparePassword(in.Session, secret, chosen, soon())

@@ -27,19 +27,16 @@ func vectors(t testing.TB) (all []vector) {
 }
 
 // importsHash gives anna a hash of another system.
-func (l *journalBank) importsHash(t *testing.T, hash string) {
-	t.Helper()
-	c, _, _ := l.CustomerByID(anna)
-	l.must(t, &journal.Command{Id: commandID(), Body: &command.Command_PutCustomer{PutCustomer: &command.PutCustomer{
-		Id: uint64(anna), Username: c.Username, TotpSealed: c.TOTPSealed,
-		PasswordSealed: l.kek.Seal(PasswordPurpose(anna), []byte(hash)), OldHash: IsOldHash(hash, Cheap),
-	}}})
+func (b *bank) importsHash(hash string) {
+	b.edit(anna, func(c *command.PutCustomer) {
+		c.PasswordSealed, c.OldHash = b.kek.Seal(PasswordPurpose(anna), []byte(hash)), IsOldHash(hash, Cheap)
+	})
 }
 
-func (l *journalBank) hash(t *testing.T) string {
+func (b *bank) hash(t *testing.T) string {
 	t.Helper()
-	c, _, _ := l.CustomerByID(anna)
-	phc, err := l.kek.Open(PasswordPurpose(anna), c.PasswordSealed)
+	c, _, _ := b.CustomerByID(anna)
+	phc, err := b.kek.Open(PasswordPurpose(anna), c.PasswordSealed)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -47,14 +44,14 @@ func (l *journalBank) hash(t *testing.T) string {
 }
 
 func TestImportedHash_SignsInAndIsReplaced(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, l *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, b *bank, node func() *Store) {
 		s, all := node(), vectors(t)
 		for i, v := range all {
 			if err := CheckPHC(v.hash, false); err != nil {
 				t.Fatalf("%s: %v", v.hash, err)
 			}
-			l.importsHash(t, v.hash)
-			if _, err := s.SignIn(nowhere, "anna", "?"+v.password, soon()); !errors.Is(err, ErrWrong) || l.machine.Counts().OldHashes != 1 {
+			b.importsHash(v.hash)
+			if _, err := s.SignIn(nowhere, "anna", "?"+v.password, soon()); !errors.Is(err, ErrWrong) || b.Status().Counts.OldHashes != 1 {
 				t.Errorf("%s: a wrong password: %v", v.hash, err)
 			}
 			for _, when := range []string{"before", "after"} {
@@ -66,8 +63,8 @@ func TestImportedHash_SignsInAndIsReplaced(t *testing.T) {
 					t.Errorf("%s of %s, %s the rehash: %v", v.hash, v.maker, when, err)
 				}
 			}
-			now := l.hash(t)
-			if IsOldHash(now, Cheap) || l.machine.Counts().OldHashes != 0 || !Rehashed(now, v.hash) || Rehashed(now, all[(i+1)%len(all)].hash) {
+			now := b.hash(t)
+			if IsOldHash(now, Cheap) || b.Status().Counts.OldHashes != 0 || !Rehashed(now, v.hash) || Rehashed(now, all[(i+1)%len(all)].hash) {
 				t.Errorf("%s became %s", v.hash, now)
 			}
 		}
@@ -135,15 +132,15 @@ func TestImportedHash_IsRefusedWithTheReason(t *testing.T) {
 
 // Between the check of the old hash and the commits, something else happens to the password.
 func TestRehash_YieldsToAnImportAndAgreesWithAnotherSignIn(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, l *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, b *bank, node func() *Store) {
 		v, s := vectors(t)[0], node()
 		during := func(meanwhile func()) error {
-			l.importsHash(t, v.hash)
+			b.importsHash(v.hash)
 			s.hasher.matches = func(h Hash, password string) bool { meanwhile(); return h.matches(password) }
 			_, err := s.SignIn(nowhere, "anna", v.password, soon())
 			return err
 		}
-		if err := during(func() { l.imports(t, secret, false) }); !errors.Is(err, ErrWrong) {
+		if err := during(func() { b.imports(t, secret, false) }); !errors.Is(err, ErrWrong) {
 			t.Errorf("during an import: %v", err)
 		}
 		signedIn(t, node())
@@ -154,10 +151,10 @@ func TestRehash_YieldsToAnImportAndAgreesWithAnotherSignIn(t *testing.T) {
 }
 
 func TestRehash_KeepsKnownDevices(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, l *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, b *bank, node func() *Store) {
 		v, s := vectors(t)[0], node()
-		l.importsHash(t, v.hash)
-		c, _, _ := l.CustomerByID(anna)
+		b.importsHash(v.hash)
+		c, _, _ := b.CustomerByID(anna)
 		profile := profileOf(&c)
 		device := s.RememberDevice(&Session{Customer: anna, Profile: &profile}, nil)
 		for range 2 {
@@ -169,7 +166,7 @@ func TestRehash_KeepsKnownDevices(t *testing.T) {
 }
 
 func TestPadding_FailuresTakeEquallyLongOnceAnOldHashWasSeen(t *testing.T) {
-	onTheJournal(t, func(t *testing.T, l *journalBank, node func() *Store) {
+	onTheJournal(t, func(t *testing.T, b *bank, node func() *Store) {
 		s := node()
 		s.hasher.matches = func(h Hash, _ string) bool {
 			time.Sleep(map[bool]time.Duration{false: 20 * time.Millisecond, true: 200 * time.Millisecond}[h.isOld(Cheap)])
@@ -184,14 +181,16 @@ func TestPadding_FailuresTakeEquallyLongOnceAnOldHashWasSeen(t *testing.T) {
 		}
 		f("anna", "wrong", 20)
 		f("nobody", "ｗrong", 40)
-		l.importsHash(t, vectors(t)[0].hash)
+		b.importsHash(vectors(t)[0].hash)
 		for range journal.LockAfter + 1 {
 			f("anna", "wrong", 300)
 			f("nobody", "wrong", 300)
 		}
 		f("anna", "ｗrong", 600)
 		f("nobody", "ｗrong", 600)
+		_ = b.Close() // the padding goes by time.Now, and a week of an idle node is expensive
 		time.Sleep(paddingFor)
+		s.directory = newBank(t)
 		f("nobody", "wrong", 20)
 	})
 }

@@ -17,7 +17,7 @@ import (
 var form = Client{Address: netip.MustParseAddr("192.0.2.1"), Form: "/pay/1/sign-in Firefox"}
 
 // slowly returns a bank and a node at which checking a password takes a second.
-func slowly(t *testing.T) (*fakeBank, *Store) {
+func slowly(t *testing.T) (*bank, *Store) {
 	b := newBank(t)
 	s := newStore(t, b, dropped{})
 	s.hasher.matches = func(h Hash, password string) bool {
@@ -65,8 +65,10 @@ func TestDoubleClick_AFailureIsCountedOnceAndReportedTwice(t *testing.T) {
 		b, s := slowly(t)
 		for n := range 5 {
 			_, errs := together(s, "anna", []string{"a wrong password"}, form, form)
-			if !errors.Is(errs[0], ErrWrong) || !errors.Is(errs[1], ErrWrong) || b.attempts[anna] != n+1 {
-				t.Fatalf("double click %d: %v, %d attempts", n, errs, b.attempts[anna])
+			access, _, _ := b.Access(anna)
+			attempts := int(access.Lanes[journal.LaneUnknownDevice].Failures)
+			if !errors.Is(errs[0], ErrWrong) || !errors.Is(errs[1], ErrWrong) || attempts != n+1 {
+				t.Fatalf("double click %d: %v, %d attempts", n, errs, attempts)
 			}
 		}
 		// If the first half is refused, so is the second, with the same answer.

@@ -28,7 +28,7 @@ func TestRule9_FiveParallelGuessesOverSeveralNodesGetFiveChecksAtMost(t *testing
 				}
 				return h.matches(password)
 			}
-			for i := range 5 {
+			for i := range 10 {
 				all.Go(func() {
 					_, err := s.SignIn(nowhere, "anna", fmt.Sprintf("wrong guess %d", i), soon())
 					switch {
@@ -44,11 +44,13 @@ func TestRule9_FiveParallelGuessesOverSeveralNodesGetFiveChecksAtMost(t *testing
 		}
 		all.Wait()
 		if checked.Load() != journal.LockAfter {
-			t.Fatalf("20 guesses at 4 nodes got %d checks, want %d", checked.Load(), journal.LockAfter)
+			t.Fatalf("40 guesses at 4 nodes got %d checks, want %d", checked.Load(), journal.LockAfter)
 		}
 		if _, err := newStore(t, b, dropped{}).SignIn(nowhere, "anna", secret, soon()); !errors.Is(err, ErrWrong) {
 			t.Fatalf("the right password opened a locked lane: %v", err)
 		}
+		b.Skip(time.Duration(journal.LockFor) * time.Millisecond)
+		signedIn(t, newStore(t, b, dropped{}))
 	})
 }
 
@@ -96,9 +98,7 @@ func TestSignInDoesNotRevealWhoIsACustomer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBank(t)
 		b.put(t, 8, "broken", secret)
-		broken := b.customers[8]
-		broken.PasswordSealed = []byte("damaged")
-		b.customers[8] = broken
+		b.edit(8, func(c *command.PutCustomer) { c.PasswordSealed = []byte("damaged") })
 		s := newStore(t, b, dropped{})
 		hashed := 0
 		s.hasher.matches = func(h Hash, password string) bool { hashed++; return h.matches(password) }
@@ -198,7 +198,7 @@ func TestKnownDeviceIsToldUntilWhenItIsLocked(t *testing.T) {
 		if _, err := s.PreparePassword(session, secret, chosen, soon()); !errors.As(err, &locked) || !locked.Until.Equal(lockedAt.Add(15*time.Minute)) {
 			t.Fatalf("PreparePassword = %v", err)
 		}
-		time.Sleep(14 * time.Minute)
+		b.Skip(14 * time.Minute)
 		if _, err := s.SignIn(Client{Device: device}, "anna", secret, soon()); err != nil {
 			t.Fatalf("after the lock: %v", err)
 		}
@@ -223,42 +223,46 @@ func TestSuccessForgivesEarlierMistakes(t *testing.T) {
 }
 
 func TestMalformedInputIsRefusedWithoutAnAttempt(t *testing.T) {
-	b := newBank(t)
-	s := newStore(t, b, dropped{})
-	f := func(username, password string) {
-		t.Helper()
-		if _, err := s.SignIn(nowhere, username, password, soon()); !errors.Is(err, ErrMalformed) {
-			t.Fatalf("SignIn = %v", err)
+	synctest.Test(t, func(t *testing.T) {
+		b := newBank(t)
+		s := newStore(t, b, dropped{})
+		f := func(username, password string) {
+			t.Helper()
+			if _, err := s.SignIn(nowhere, username, password, soon()); !errors.Is(err, ErrMalformed) {
+				t.Fatalf("SignIn = %v", err)
+			}
 		}
-	}
-	f("", secret)
-	f("   ", secret)
-	f(strings.Repeat("a", UsernameMax+1), secret)
-	f("anna\x00", secret)
-	f("anna\xff", secret)
-	f("anna", "")
-	f("anna", strings.Repeat("a", PasswordMax+1))
-	f("anna", strings.Repeat("a", 1<<20))
-	f("anna", "1234\n5678")
-	f("anna", "1234567\xc3\x28")
-	session := signedIn(t, s).Session
-	for _, code := range []string{"", "12345", "1234567", "12345a", "１２３４５", "12345\n"} {
-		if _, err := checkCode(s, session, code, soon()); !errors.Is(err, ErrMalformed) {
-			t.Fatalf("CheckCode(%q) = %v", code, err)
+		f("", secret)
+		f("   ", secret)
+		f(strings.Repeat("a", UsernameMax+1), secret)
+		f("anna\x00", secret)
+		f("anna\xff", secret)
+		f("anna", "")
+		f("anna", strings.Repeat("a", PasswordMax+1))
+		f("anna", strings.Repeat("a", 1<<20))
+		f("anna", "1234\n5678")
+		f("anna", "1234567\xc3\x28")
+		session := signedIn(t, s).Session
+		for _, code := range []string{"", "12345", "1234567", "12345a", "１２３４５", "12345\n"} {
+			if _, err := checkCode(s, session, code, soon()); !errors.Is(err, ErrMalformed) {
+				t.Fatalf("CheckCode(%q) = %v", code, err)
+			}
 		}
-	}
-	if n := b.count("attempt"); n != 1 {
-		t.Fatalf("%d attempts were counted", n)
-	}
+		if n := b.count("attempt"); n != 1 {
+			t.Fatalf("%d attempts were counted", n)
+		}
+	})
 }
 
 func TestPasswordIsTheSameFromEveryKeyboard(t *testing.T) {
-	b := newBank(t)
-	b.put(t, 8, "zoé", "crème brûlée") // composed
-	s := newStore(t, b, dropped{})
-	if _, err := s.SignIn(nowhere, " zoe\u0301 ", "cre\u0300me bru\u0302le\u0301e", soon()); err != nil {
-		t.Fatal(err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		b := newBank(t)
+		b.put(t, 8, "zoé", "crème brûlée") // composed
+		s := newStore(t, b, dropped{})
+		if _, err := s.SignIn(nowhere, " zoe\u0301 ", "cre\u0300me bru\u0302le\u0301e", soon()); err != nil {
+			t.Fatal(err)
+		}
+	})
 }
 
 func TestUnusableCredentialIsForTheLogOnly(t *testing.T) {
@@ -266,11 +270,6 @@ func TestUnusableCredentialIsForTheLogOnly(t *testing.T) {
 		b := newBank(t)
 		s := newStore(t, b, dropped{})
 		session := signedIn(t, s).Session
-		spoil := func(change func(*journal.Customer)) {
-			customer := b.customers[anna]
-			change(&customer)
-			b.customers[anna] = customer
-		}
 		f := func(err error, want string) {
 			t.Helper()
 			if !errors.Is(err, ErrWrong) || !errors.Is(err, ErrCredential) || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "m=64,t=1,p=1$") {
@@ -278,7 +277,7 @@ func TestUnusableCredentialIsForTheLogOnly(t *testing.T) {
 			}
 		}
 		password := func(sealed []byte) error {
-			spoil(func(c *journal.Customer) { c.PasswordSealed = sealed })
+			b.edit(anna, func(c *command.PutCustomer) { c.PasswordSealed = sealed })
 			_, err := s.SignIn(nowhere, "anna", secret, soon())
 			return err
 		}
@@ -292,7 +291,7 @@ func TestUnusableCredentialIsForTheLogOnly(t *testing.T) {
 		}
 		f(password(b.kek.Seal(PasswordPurpose(anna), []byte(phc))), "weaker than")
 
-		spoil(func(c *journal.Customer) { c.TOTPSealed = b.kek.Seal(TOTPPurpose(anna), []byte("short")) })
+		b.edit(anna, func(c *command.PutCustomer) { c.TotpSealed = b.kek.Seal(TOTPPurpose(anna), []byte("short")) })
 		_, err = checkCode(s, session, "123456", soon())
 		f(err, "seed of 5 bytes")
 	})
@@ -337,22 +336,24 @@ func TestAttemptThatWasCountedMayCommitAfterItsDeadline(t *testing.T) {
 }
 
 func TestAttemptsNameTheLaneAndNoSecret(t *testing.T) {
-	b := newBank(t)
-	s := newStore(t, b, dropped{})
-	in := signedIn(t, s)
-	device := s.RememberDevice(in.Session, nil)
-	if _, err := s.SignIn(Client{Device: []byte(device)}, "anna", secret, soon()); err != nil {
-		t.Fatal(err)
-	}
-	known := b.submitted[len(b.submitted)-2].Body.(*command.Command_Attempt).Attempt
-	if !known.KnownDevice || known.Factor != command.Factor_FACTOR_PASSWORD || known.Customer != uint64(anna) {
-		t.Fatalf("attempt %v", known)
-	}
-	for _, cmd := range b.submitted {
-		if strings.Contains(cmd.String(), secret) {
-			t.Fatal("a command contains the password")
+	synctest.Test(t, func(t *testing.T) {
+		b := newBank(t)
+		s := newStore(t, b, dropped{})
+		in := signedIn(t, s)
+		device := s.RememberDevice(in.Session, nil)
+		if _, err := s.SignIn(Client{Device: []byte(device)}, "anna", secret, soon()); err != nil {
+			t.Fatal(err)
 		}
-	}
+		known := b.submitted[len(b.submitted)-2].Body.(*command.Command_Attempt).Attempt
+		if !known.KnownDevice || known.Factor != command.Factor_FACTOR_PASSWORD || known.Customer != uint64(anna) {
+			t.Fatalf("attempt %v", known)
+		}
+		for _, cmd := range b.submitted {
+			if strings.Contains(cmd.String(), secret) {
+				t.Fatal("a command contains the password")
+			}
+		}
+	})
 }
 
 func TestGuessesAreBoundedAndForgottenAfterTheLock(t *testing.T) {

@@ -8,11 +8,12 @@ import (
 	"time"
 
 	"netbank/cluster/journal"
+	"netbank/cluster/journal/command"
 )
 
 // everyCache runs a test with a cache that keeps nothing, with one that keeps everything, and with the real one. The
 // results must be the same.
-func everyCache(t *testing.T, test func(t *testing.T, b *fakeBank, s *Store)) {
+func everyCache(t *testing.T, test func(t *testing.T, b *bank, s *Store)) {
 	t.Helper()
 	for name, cache := range map[string]func() profiles{
 		"every Set is dropped": func() profiles { return dropped{} },
@@ -46,7 +47,7 @@ func opened(t *testing.T, s *Store, cookie string) *Session {
 }
 
 func TestSessionOpensAtEveryNodeWithWhatPagesShow(t *testing.T) {
-	everyCache(t, func(t *testing.T, b *fakeBank, s *Store) {
+	everyCache(t, func(t *testing.T, b *bank, s *Store) {
 		in := signedIn(t, s)
 		if len(in.Cookie) != CookieSize || CookieSize >= 200 {
 			t.Fatalf("the cookie has %d characters, want %d", len(in.Cookie), CookieSize)
@@ -71,7 +72,7 @@ func TestSessionOpensAtEveryNodeWithWhatPagesShow(t *testing.T) {
 }
 
 func TestSessionEndsAfterFiveIdleMinutes(t *testing.T) {
-	everyCache(t, func(t *testing.T, _ *fakeBank, s *Store) {
+	everyCache(t, func(t *testing.T, _ *bank, s *Store) {
 		in := signedIn(t, s)
 		time.Sleep(IdleLimit - time.Millisecond)
 		opened(t, s, in.Cookie)
@@ -81,16 +82,16 @@ func TestSessionEndsAfterFiveIdleMinutes(t *testing.T) {
 }
 
 func TestSessionEndsAfterThirtyMinutesHoweverBusy(t *testing.T) {
-	everyCache(t, func(t *testing.T, _ *fakeBank, s *Store) {
+	everyCache(t, func(t *testing.T, b *bank, s *Store) {
 		cookie := signedIn(t, s).Cookie
-		for began := time.Now(); time.Since(began) < AbsoluteLimit-time.Minute; {
-			time.Sleep(time.Minute)
+		for began := s.clock(); s.clock().Sub(began) < AbsoluteLimit-time.Minute; {
+			b.Skip(time.Minute)
 			session := opened(t, s, cookie)
 			if cookie = s.Renew(session); cookie == "" {
 				t.Fatal("a cookie a minute old was not renewed")
 			}
 		}
-		if left := time.Until(time.UnixMilli(int64(opened(t, s, cookie).Expires()))); left != time.Minute {
+		if left := opened(t, s, cookie).Expires().Time().Sub(s.clock()); left != time.Minute {
 			t.Fatalf("expires in %s, want the absolute limit in 1m", left)
 		}
 		time.Sleep(time.Minute)
@@ -99,7 +100,7 @@ func TestSessionEndsAfterThirtyMinutesHoweverBusy(t *testing.T) {
 }
 
 func TestRenewKeepsTheSessionAndRenewsOnlyOldCookies(t *testing.T) {
-	everyCache(t, func(t *testing.T, _ *fakeBank, s *Store) {
+	everyCache(t, func(t *testing.T, _ *bank, s *Store) {
 		in := signedIn(t, s)
 		time.Sleep(RenewAfter - time.Millisecond)
 		if cookie := s.Renew(opened(t, s, in.Cookie)); cookie != "" {
@@ -118,7 +119,7 @@ func TestRenewKeepsTheSessionAndRenewsOnlyOldCookies(t *testing.T) {
 }
 
 func TestOutMeansOut_ReplacedByANewerSignIn(t *testing.T) {
-	everyCache(t, func(t *testing.T, b *fakeBank, s *Store) {
+	everyCache(t, func(t *testing.T, b *bank, s *Store) {
 		first := signedIn(t, s)
 		opened(t, s, first.Cookie)
 		second := signedIn(t, newStore(t, b, nil))
@@ -128,7 +129,7 @@ func TestOutMeansOut_ReplacedByANewerSignIn(t *testing.T) {
 }
 
 func TestOutMeansOut_SignedOutAtAnotherNode(t *testing.T) {
-	everyCache(t, func(t *testing.T, b *fakeBank, s *Store) {
+	everyCache(t, func(t *testing.T, b *bank, s *Store) {
 		in := signedIn(t, s)
 		session := opened(t, s, in.Cookie)
 		other := newStore(t, b, nil)
@@ -147,6 +148,7 @@ func TestOutMeansOut_StaleEntryOfAnOlderEpochIsNeverServed(t *testing.T) {
 		b := newBank(t)
 		cache := kept{}
 		s := newStore(t, b, cache)
+		s.directory = unrevised{b} // every record has the revision 1
 		in := signedIn(t, s)
 		session := opened(t, s, in.Cookie)
 		now := journal.Millis(time.Now().UnixMilli())
@@ -167,12 +169,11 @@ func TestOutMeansOut_StaleEntryOfAnOlderEpochIsNeverServed(t *testing.T) {
 
 func TestOutMeansOut_SessionsOfARestoredJournalsFutureAreNotInForce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newBank(t)
-		s := newStore(t, b, dropped{})
+		s, restored := newStore(t, newBank(t), dropped{}), newBank(t)
 		in := signedIn(t, s)
 		later := signedIn(t, s)
 		// The backup is older than both sign-ins. The customer signs in once more.
-		b.access[anna] = journal.Access{}
+		s.directory = restored
 		time.Sleep(LagMax + time.Millisecond)
 		refused(t, s, later.Cookie, ErrReplaced)
 		again := signedIn(t, s)
@@ -186,10 +187,9 @@ func TestOutMeansOut_SessionsOfARestoredJournalsFutureAreNotInForce(t *testing.T
 
 func TestSessionIsAcceptedByANodeWhoseJournalIsBehind(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newBank(t)
-		s := newStore(t, b, dropped{})
+		s, behind := newStore(t, newBank(t), dropped{}), newBank(t)
 		in := signedIn(t, s)
-		b.access[anna] = journal.Access{}
+		s.directory = behind
 		time.Sleep(LagMax)
 		opened(t, s, in.Cookie)
 		time.Sleep(time.Millisecond)
@@ -201,29 +201,33 @@ func TestProfileIsReloadedAfterAMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBank(t)
 		s := newStore(t, b, kept{})
+		s.directory = unrevised{b}
 		in := signedIn(t, s)
-		customer := b.customers[anna]
-		customer.ReservedMessage = "grey heron"
-		b.customers[anna] = customer
+		b.setMessage("grey heron")
 		time.Sleep(profileLifetime)
 		if got := opened(t, s, in.Cookie).ReservedMessage; got != "grey heron" {
 			t.Fatalf("reserved message %q", got)
 		}
-		asked := b.asked[anna]
+		asked := b.asked
 		opened(t, s, in.Cookie)
 		opened(t, s, in.Cookie)
-		if b.asked[anna] != asked {
+		if b.asked != asked {
 			t.Fatal("a cached profile was loaded again")
 		}
 	})
 }
 
 func TestSessionOfARemovedCustomerIsEnded(t *testing.T) {
-	everyCache(t, func(t *testing.T, b *fakeBank, s *Store) {
+	everyCache(t, func(t *testing.T, b *bank, s *Store) {
 		in := signedIn(t, s)
-		delete(b.customers, anna)
+		b.missing = true
 		time.Sleep(profileLifetime)
 		refused(t, s, in.Cookie, ErrEnded)
+		b.missing = false
+		b.Must(&journal.Command{Body: &command.Command_RemoveCustomer{RemoveCustomer: &command.RemoveCustomer{
+			Customer: uint64(anna), Reason: "has left", Operator: "li",
+		}}})
+		refused(t, s, in.Cookie, ErrReplaced)                                              // a removal begins a new epoch
 		if phone, _, err := s.Contact(anna, in.Session.Epoch); phone != "" || err != nil { // an error would hold up the notices after it
 			t.Errorf("Contact = %q, %v", phone, err)
 		}
@@ -276,18 +280,20 @@ func TestCSRFTokenIsValidOnlyForItsSession(t *testing.T) {
 }
 
 func TestNewRefusesInvalidConfigurations(t *testing.T) {
-	b := newBank(t)
-	f := func(c Config, want string) {
-		t.Helper()
-		if s, err := New(c); err == nil || !strings.Contains(err.Error(), want) {
-			t.Fatalf("New = %v, %v, want an error with %q", s, err, want)
+	synctest.Test(t, func(t *testing.T) {
+		b := newBank(t)
+		f := func(c Config, want string) {
+			t.Helper()
+			if s, err := New(c); err == nil || !strings.Contains(err.Error(), want) {
+				t.Fatalf("New = %v, %v, want an error with %q", s, err, want)
+			}
 		}
-	}
-	f(Config{}, "needs Directory, Opener and Sealer")
-	f(Config{Directory: b, Opener: b.kek, Sealer: b.kek, Params: Cheap}, "weaker than")
-	f(Config{Directory: b, Opener: b.kek, Sealer: b.kek, Params: Params{MemoryKiB: MemoryMaxKiB + 1, Passes: 2, Lanes: 1}}, "out of bounds")
-	b.keys = append(b.keys, journal.Key{ID: 5, Sealed: []byte("not sealed")})
-	f(Config{Directory: b, Opener: b.kek, Sealer: b.kek}, "root key 5")
+		f(Config{}, "needs Directory, Opener and Sealer")
+		f(Config{Directory: b, Opener: b.kek, Sealer: b.kek, Params: Cheap}, "weaker than")
+		f(Config{Directory: b, Opener: b.kek, Sealer: b.kek, Params: Params{MemoryKiB: MemoryMaxKiB + 1, Passes: 2, Lanes: 1}}, "out of bounds")
+		b.putKey(5, []byte("not sealed"))
+		f(Config{Directory: b, Opener: b.kek, Sealer: b.kek}, "root key 5")
+	})
 }
 
 // flip changes one character of a token into another valid one.

@@ -15,6 +15,7 @@ import (
 
 // tokens holds one valid token of each kind, and what opens it.
 type tokens struct {
+	bank                          *bank
 	store                         *Store
 	session                       *Session
 	cookie, device, consent, link string
@@ -32,13 +33,14 @@ var seen = Consent{
 
 func newTokens(t testing.TB) tokens {
 	t.Helper()
-	s := newStore(t, newBank(t), dropped{})
+	b := newBank(t)
+	s := newStore(t, b, dropped{})
 	in := signedIn(t, s)
 	consent, err := s.SealConsent(in.Session, seen)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return tokens{s, in.Session, in.Cookie, s.RememberDevice(in.Session, nil), consent, s.LinkMAC(payment)}
+	return tokens{b, s, in.Session, in.Cookie, s.RememberDevice(in.Session, nil), consent, s.LinkMAC(payment)}
 }
 
 func (k *tokens) opensCookie(b []byte) bool { _, err := k.store.Open(b); return err == nil }
@@ -141,7 +143,7 @@ func TestTokensFromAClockFarAheadAreRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := newTokens(t)
 		k.all(func(kind, token string, opens func([]byte) bool) {
-			clock := &k.store.directory.(*fakeBank).ahead
+			clock := &k.bank.ahead
 			if *clock = -skewMax; !opens([]byte(token)) {
 				t.Errorf("%s: refused at a node that is %s behind", kind, skewMax)
 			}
@@ -225,23 +227,25 @@ func TestConsentIsValidForTenMinutesAndItsOwnSession(t *testing.T) {
 }
 
 func TestConsentOfTheLargestPaymentFitsAndALargerOneIsRefused(t *testing.T) {
-	k := newTokens(t)
-	text := strings.Repeat("图", ConsentTextMax/3)
-	largest := Consent{Amount: journal.Money{Currency: "CNY"}, CreditorAccount: text, CreditorName: text, DebtorAccount: text}
-	token, err := k.store.SealConsent(k.session, largest)
-	if err != nil || len(token) > tokenSizeMax {
-		t.Fatalf("%d characters, %v", len(token), err)
-	}
-	if got, err := k.store.OpenConsent(k.session, []byte(token)); err != nil || got.DebtorAccount != text {
-		t.Fatal(err)
-	}
-	largest.CreditorName += "12"
-	if _, err := k.store.SealConsent(k.session, largest); err == nil || !strings.Contains(err.Error(), "281 bytes") {
-		t.Fatalf("SealConsent = %v", err)
-	}
-	if _, err := k.store.SealConsent(k.session, Consent{Amount: journal.Money{Currency: "CN"}}); err == nil || !strings.Contains(err.Error(), `"CN"`) {
-		t.Fatalf("SealConsent = %v", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		k := newTokens(t)
+		text := strings.Repeat("图", ConsentTextMax/3)
+		largest := Consent{Amount: journal.Money{Currency: "CNY"}, CreditorAccount: text, CreditorName: text, DebtorAccount: text}
+		token, err := k.store.SealConsent(k.session, largest)
+		if err != nil || len(token) > tokenSizeMax {
+			t.Fatalf("%d characters, %v", len(token), err)
+		}
+		if got, err := k.store.OpenConsent(k.session, []byte(token)); err != nil || got.DebtorAccount != text {
+			t.Fatal(err)
+		}
+		largest.CreditorName += "12"
+		if _, err := k.store.SealConsent(k.session, largest); err == nil || !strings.Contains(err.Error(), "281 bytes") {
+			t.Fatalf("SealConsent = %v", err)
+		}
+		if _, err := k.store.SealConsent(k.session, Consent{Amount: journal.Money{Currency: "CN"}}); err == nil || !strings.Contains(err.Error(), `"CN"`) {
+			t.Fatalf("SealConsent = %v", err)
+		}
+	})
 }
 
 func TestLinkIsShortAndValidOnlyForItsPaymentAndKeys(t *testing.T) {
@@ -257,8 +261,7 @@ func TestLinkIsShortAndValidOnlyForItsPaymentAndKeys(t *testing.T) {
 			t.Fatal("a link was accepted for another payment")
 		}
 		// After 256 rotations another key has the same last byte, and both must be tried.
-		bank := s.directory.(*fakeBank)
-		bank.rotate(257)
+		k.bank.rotate(257)
 		if err := s.Refresh(); err != nil {
 			t.Fatal(err)
 		}
@@ -266,7 +269,7 @@ func TestLinkIsShortAndValidOnlyForItsPaymentAndKeys(t *testing.T) {
 		if s.LinkMAC(payment) == k.link || !s.CheckLink(payment, []byte(k.link)) || !s.CheckLink(payment, []byte(s.LinkMAC(payment))) {
 			t.Fatal("links of two keys whose ids end in the same byte are confused")
 		}
-		time.Sleep(SealedLateMax + LinkLifetime + time.Millisecond)
+		k.bank.Skip(SealedLateMax + LinkLifetime + time.Millisecond)
 		if !s.CheckLink(payment, []byte(s.LinkMAC(payment))) {
 			t.Fatal("the newest key's link was refused")
 		}
@@ -290,11 +293,11 @@ func TestDeviceIsKnownToItsCustomerForHalfAYear(t *testing.T) {
 		if !k.store.KnowsDevice(k.session, []byte(k.device)) || k.store.KnowsDevice(&stranger, []byte(k.device)) || k.store.KnowsDevice(&stranger, nil) {
 			t.Fatal("a device is known to another customer than its own")
 		}
-		time.Sleep(deviceRenewAfter)
+		k.bank.Skip(deviceRenewAfter)
 		if k.store.RememberDevice(k.session, []byte(k.device)) == "" {
 			t.Fatal("an old device cookie was not replaced")
 		}
-		time.Sleep(DeviceLifetime - deviceRenewAfter - time.Millisecond)
+		k.bank.Skip(DeviceLifetime - deviceRenewAfter - time.Millisecond)
 		if !k.opensDevice([]byte(k.device)) {
 			t.Fatal("a device was forgotten too early")
 		}

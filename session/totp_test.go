@@ -58,7 +58,7 @@ func TestCodeIsAcceptedOneStepEarlyOrLate(t *testing.T) {
 		f(-1, nil)
 		f(0, nil)
 		f(1, nil)
-		b.spend(anna, 0)
+		b.unlock()
 		f(-2, ErrWrong)
 		f(2, ErrWrong)
 	})
@@ -74,7 +74,7 @@ func TestCodeIsUsedOnce(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		b.spend(anna, step)
+		b.spend(session, step)
 		for _, c := range []string{code, earlier} {
 			if _, err := checkCode(newStore(t, b, dropped{}), session, c, soon()); !errors.Is(err, ErrUsed) {
 				t.Fatalf("CheckCode = %v, want ErrUsed", err)
@@ -125,12 +125,12 @@ func TestOutMeansOut_AnEndedSessionCannotTryCodes(t *testing.T) {
 		if _, err := checkCode(s, second, "123456", soon()); !errors.Is(err, ErrEnded) {
 			t.Fatalf("CheckCode = %v", err)
 		}
-		delete(b.customers, anna)
-		b.access[anna] = journal.Access{Epoch: second.Epoch, SignedIn: journal.Millis(second.SignedIn.UnixMilli())}
-		if _, err := checkCode(s, second, "123456", soon()); !errors.Is(err, ErrEnded) {
+		third := signedIn(t, s).Session
+		b.missing, s.directory = true, unrevised{b} // or the factors would come from the session
+		if _, err := checkCode(s, third, "123456", soon()); !errors.Is(err, ErrEnded) {
 			t.Fatalf("CheckCode = %v", err)
 		}
-		if b.count("attempt") != attempts {
+		if b.count("attempt") != attempts+1 { // that of the third sign-in
 			t.Fatal("an ended session used up attempts")
 		}
 	})
@@ -163,8 +163,13 @@ func TestRepeatedRightCodeIsNotAGuess(t *testing.T) {
 		if _, err := checkCode(s, session, "000000", soon()); !errors.Is(err, ErrLocked) {
 			t.Errorf("after five attempts: %v, want ErrLocked", err)
 		}
-		// Codes that were used or are too old are still refused.
-		b.spend(anna, step)
+		// Codes that were used or are too old are still refused. The lock has ended the session.
+		b.unlock()
+		session = signedIn(t, s).Session
+		if _, err := checkCode(s, session, code, soon()); err != nil {
+			t.Fatal(err)
+		}
+		b.spend(session, step)
 		if _, err := checkCode(s, session, code, soon()); !errors.Is(err, ErrUsed) {
 			t.Errorf("a spent code: %v, want ErrUsed", err)
 		}
