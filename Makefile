@@ -1,68 +1,46 @@
 # netbank. `make help` lists the targets.
 SHELL := /bin/bash
 GO ?= go
-# `make check` runs go vet; without -vet=off it would run again, for every way of compiling. Go's cache of results does not know the seed.
-GOTEST = $(GO) test -vet=off -timeout 20m $(if $(and $(SWEEP),$(filter 1,$(RAPID_SEED))),,-count=1)
 TOOL = $(GO) tool -modfile=.ci/tools.mod
 
-# A package that is not named here is tested with the race detector, and so are all its tests that are not named here.
-# Packages whose tests run the real programs.
-SYSTEM = netbank/tests/system
-BROWSER = netbank/tests/browser
-COMPAT = netbank/tests/compat
-INSTALL = netbank/tests/install
-BENCHMARK = netbank/internal/lab/benchmark
-# Packages in whose tests no goroutines share state. The race detector would find nothing, compile them again, and take five times as long.
-PLAIN = netbank/bench/external netbank/bench/report netbank/bench/scenario netbank/cluster/gate netbank/cluster/journal netbank/cluster/scaling/expansion \
-	netbank/cluster/verdict netbank/internal/cli netbank/tests/repository netbank/internal/lab/simulate netbank/internal/setup \
-	netbank/internal/cli/helppage netbank/cmd/netbank netbank/cmd/netbank-lab netbank/core-adapter/yamlfile \
-	netbank/frontend/reconcile netbank/frontend/record netbank/frontend/report
-SIM = netbank/bench/sim
+# A test file declares its tier with one of these build tags, or has none and runs in process. See docs/internals/testing.md.
+TAGS = smoke,external,system,browser,strict,compat,benchmarks,simulator,generated,install
+RELEASES = $(notdir $(wildcard tests/compat/testdata/[0-9]*))
+# `make lint` runs go vet; without -vet=off it would run again, for every way of compiling. Go's cache of results does not know the seed.
+GOTEST = $(GO) test -vet=off -timeout 20m $(if $(and $(SWEEP),$(filter 1,$(RAPID_SEED))),,-count=1)
+# $(call tier,TAG) runs the tests of a tier. Their results are not cached, because Go cannot see what other programs do.
+tier = NETBANK_PROGRAMS=$(CURDIR)/bin .ci/tier $1 $(GOTEST) -count=1 -tags $(TAGS)
 # Packages without tests are left out, because `go test` would compile them and all that they import.
-RACY = $(filter-out $(SYSTEM) $(BROWSER) $(COMPAT) $(INSTALL) $(BENCHMARK) $(PLAIN) $(SIM),$(TESTED))
-TESTED = $(shell $(GO) list -e -f '{{if or .TestGoFiles .XTestGoFiles .Error}}{{.ImportPath}}{{end}}' ./...)
-# Packages that `make quick` leaves out, because their tests run programs, wait for real time, or simulate hours.
-SLOW = $(BENCHMARK) $(SIM) netbank/bench/external netbank/tests/% netbank/internal/agent netbank/cluster/replica netbank/core-adapter/postgres
-
-# Tests of the real programs that allow no failed request, or that have only seconds for a step. They run after the others, one at a time.
-STRICT = TestNoRequestFails_|TestNobodyNotices|TestScaleOut|TestRule7_
-# The benchmark that `make test` tries.
-SMOKE = TestSingleMeasuresARealBank
-# Tests that simulate days or thousands of customers, or only calculate for long. They run without the race detector.
-LONG := TestPrune_|TestFoundLimit_|TestMandate_TheLeaderRecordsItsExpiry|TestFairLine_StandsStillWhileNobodyCanPoll
-LONG := $(LONG)|TestLine_(LeaderLearns|ACrowdThatStays|ThoseWhoLooked)
-LONG := $(LONG)|TestFailedDeliveryIsRepeatedForThreeDays|TestRetryAfterDoesNotEndTheAttempts|TestImport_TakesAsManyLines
-LONG := $(LONG)|TestReplay_GivesTheSameBook|TestAtMostOneDebit_RefundsInWhateverOrder
-HISTORIES = TestInvariants_HoldInRandomHistoriesOfThree
-# Tests that compile the code generators.
-GENERATED = TestGenerated(Pages|Code)
-# The unit tests skip these, and $(call only,PATTERN) runs them in whichever packages have them.
-APART = $(LONG)|$(HISTORIES)|$(GENERATED)
-only = -run '$1' $(sort $(dir $(shell grep -rlE --include='*_test.go' '^func \w*($1)' .)))
+tested = $(shell $(GO) list $1 -e -f '{{if or .TestGoFiles .XTestGoFiles .Error}}{{.ImportPath}}{{end}}' ./...)
+# Packages in whose tests no goroutines share state. The race detector would find nothing, compile them again, and take five times as long.
+SEQUENTIAL = bench/external bench/report bench/scenario cluster/gate cluster/journal cluster/scaling/expansion cluster/verdict cmd/% \
+	core-adapter/yamlfile frontend/reconcile frontend/record frontend/report internal/cli internal/cli/helppage internal/commands \
+	internal/lab/benchmark internal/lab/simulate internal/setup tests/repository
+CONCURRENT = $(filter-out $(addprefix netbank/,$(SEQUENTIAL)),$(call tested,-tags external))
 
 # The seed of all random choices in tests. `make test-long` draws a new one.
 TEST_SEED ?= 1
 export RAPID_SEED ?= $(TEST_SEED)
 export NETBANK_SEED ?= $(TEST_SEED)
 SWEEP ?= -short
-# $(call checks,A,B) runs A random histories, or B with `make test-long`.
-checks = -rapid.checks=$(if $(SWEEP),$1,$2)
 BASE ?= HEAD~1
 # Only the race detector needs cgo. All else is compiled without it, so that less is compiled twice.
 export CGO_ENABLED = 0
 # With cgo, Pebble would bring a C library that the product does not use, and that takes long to compile.
-RACE = -race -tags pebblegozstd
-# Tests need no information for debuggers, which takes a sixth of the compiler's time. With -trimpath, a copy of this tree is not compiled again.
-TESTING = quick test test-extra unit plain race race-build long programs system system-1 system-2 browser strict compat
-TESTING += benchmarks installation simulator generated reference check format lint chaos
-$(TESTING): export GOFLAGS := $(filter-out -trimpath -gcflags=all=-dwarf=false,$(shell $(GO) env GOFLAGS 2>/dev/null)) -trimpath -gcflags=all=-dwarf=false
+RACE = -race -tags pebblegozstd,external
+# Compiling is half of the tests' time. It takes 40 % less without information for debuggers, with one thread for each package, and with
+# fewer garbage collections. With -trimpath, a copy of this tree is not compiled again.
+GCFLAGS = '-gcflags=all=-dwarf=false -c=1'
+TESTING = test test-all test-extra unit unit-build smoke race race-build programs system system-1 system-2 browser strict compat
+TESTING += benchmarks installation simulator generated reference check format lint chaos quick plain long pure histories
+$(TESTING): export GOFLAGS := $(filter-out -trimpath $(GCFLAGS),$(shell $(GO) env GOFLAGS 2>/dev/null)) -trimpath $(GCFLAGS)
+build programs unit unit-build race-build simulator generated format lint: export GOGC ?= 400
 # $(call stage,TARGETS) makes targets at the same time, and prints how long they took.
-stage = +@TIMEFORMAT='== $1: %0lR, %P%% CPU'; time $(MAKE) --no-print-directory -O $(if $(filter -j%,$(MAKEFLAGS)),,-j 4) $1
+stage = +@TIMEFORMAT='== $1: %0lR, %P%% CPU'; time $(MAKE) --no-print-directory $(if $(word 2,$1),-O $(if $(filter -j%,$(MAKEFLAGS)),,-j 4)) $1
 # What only calculates takes the processor time that the tests of the real programs leave idle.
 IDLE = nice -n 19
 # $(call compile,FLAGS PACKAGES) compiles tests without linking or running them.
 compile = $(GO) list -export -test -f '{{""}}' $1
-REAL = NETBANK_PROGRAMS=$(CURDIR)/bin $(GOTEST) -count=1 -tags system,browser,compat,install,benchmarks,strict
 
 .DEFAULT_GOAL := help
 .PHONY: $(TESTING) help build install dist run rush test-long needs
@@ -93,27 +71,33 @@ run: build ## run a whole bank on this machine, with a shop to try it; as a clus
 rush: build ## watch a sale hit a small cluster for three minutes, with narration and the console; KEEP=1 leaves the bank running
 	@exec bin/netbank-lab rush $(if $(KEEP),--keep)
 
-# The system tests come first because they mostly wait: meanwhile the unit tests are compiled.
-test: go-version ## run the unit and property tests, and test the real programs with browsers and crashes
-	$(call stage,needs programs)
-	$(call stage,system long)
-	$(call stage,plain)
-	$(call stage,race)
+test: go-version ## run the tests in process, and a smoke test of the real programs; needs Go alone
+	$(call stage,unit-build)
+	$(call stage,unit)
+	$(call stage,smoke)
+	@echo "Left out, and run by 'make test-all': the race detector, outside programs (PostgreSQL, HAProxy, tshark), killed processes, browsers,"
+	@echo "old releases, the benchmarks, the simulator, generated code, the installation, lint and chaos."
+	@[ $$UID = 0 ] || echo "Also left out, because they need root: the tests that mount a full disk or give files away."
 
-test-extra: go-version ## run what `make test` leaves out: lint, the simulator, the benchmarks' tests and the installation
+# The system tests mostly wait: meanwhile the tests are compiled for the race detector.
+test-all: test ## also the race detector, processes, browsers, old releases, lint and chaos; installs what they need
+	$(call stage,needs programs)
+	$(call stage,system race-build)
+	$(call stage,race)
+	$(call stage,test-extra)
+	$(call stage,chaos) SECONDS=45 SEED=11
+
+test-extra: go-version
 	$(call stage,needs build format)
 	$(call stage,benchmarks lint simulator)
 	$(call stage,generated)
 	$(call stage,installation)
 
-test-long: ## both, with every seed and scenario of the simulator, more random histories, and a new seed
+test-long: ## test-all with every seed and scenario of the simulator, four times as many random histories, and a new seed
 	@seed=$$((RANDOM + 1)); echo "TEST_SEED=$$seed"; \
-	for target in test test-extra; do $(MAKE) --no-print-directory $$target SWEEP= RAPID_SEED=$$seed NETBANK_SEED=$$seed || exit; done
+	$(MAKE) --no-print-directory test-all SWEEP= RAPID_CHECKS=400 RAPID_SEED=$$seed NETBANK_SEED=$$seed
 
-quick: go-version ## run the unit tests, without race detector, browsers and crashes
-	$(GOTEST) -p $$((2 * $$(nproc))) -short -skip '$(APART)' $(filter-out $(SLOW),$(TESTED))
-
-needs: ## install what the tests need besides Go
+needs: ## install what `make test-all` needs besides Go
 	.ci/needs
 
 check: format lint ## check the formatting, and run go vet and staticcheck
@@ -123,80 +107,71 @@ format: go-version
 	@for page in $$(find . -name '*.templ'); do $(TOOL) templ fmt -log-level error -stdout $$page | cmp -s - $$page || { echo "$$page is not formatted; run '$(TOOL) templ fmt $$page'"; exit 1; }; done
 
 lint: go-version
-	$(IDLE) $(GO) vet ./...
-	$(IDLE) $(TOOL) staticcheck ./...
+	$(IDLE) $(GO) vet -tags $(TAGS) ./...
+	$(IDLE) $(TOOL) staticcheck -tags $(TAGS) ./...
 
 generated:
-	$(GOTEST) $(call only,$(GENERATED))
+	$(call tier,generated)
 
-unit: go-version ## run the unit and property tests
-	$(call stage,plain)
-	$(call stage,race)
-	$(call stage,long)
+unit-build:
+	$(call compile,./...)
 
-plain:
-	$(GOTEST) -skip '$(APART)' $(PLAIN)
+# Some packages mostly wait, so more run at once than there are processors.
+unit: go-version ## run the tests in process; those whose code is unchanged are not repeated
+	@$(GOTEST) -p $$((2 * $$(nproc))) $(call tested)
 
-race:
-	CGO_ENABLED=1 $(GOTEST) $(RACE) -p $$(($$(nproc) + 1)) -parallel 4 -skip '$(APART)' $(RACY)
+# Names from earlier releases.
+quick plain long pure histories: unit
+
+smoke: build
+	$(call tier,smoke)
+
+race: ## run the tests in process, and those with outside programs, under the race detector
+	@CGO_ENABLED=1 $(GOTEST) $(RACE) -p $$(($$(nproc) + 1)) -parallel 4 $(CONCURRENT)
 
 race-build:
-	CGO_ENABLED=1 $(IDLE) $(call compile,$(RACE) $(RACY))
-
-long: race-build
-	CGO_ENABLED=1 $(IDLE) $(GOTEST) $(RACE) $(call only,$(HISTORIES)) $(call checks,3,10)
-	$(IDLE) $(GOTEST) $(call only,$(LONG))
-	$(IDLE) $(GOTEST) $(call only,$(HISTORIES)) $(call checks,30,100)
-	$(IDLE) $(GOTEST) ./cluster -run 'Invariants_HoldInRandomHistories$$' $(call checks,500,2000)
+	@CGO_ENABLED=1 $(IDLE) $(call compile,$(RACE) $(CONCURRENT))
 
 simulator:
-	$(IDLE) $(GOTEST) $(SWEEP) -skip '$(APART)' $(SIM)
+	$(IDLE) .ci/tier simulator $(GOTEST) -tags simulator $(SWEEP)
 
 # After the build, or all would compile the same dependencies at once.
 bin/netbank-%: tests/compat/testdata/%/source.tar.gz | build
 	GO=$(GO) .ci/build-release $* $@
 
 # All that the system tests need is compiled before they begin, because a compiler beside them would starve their nodes.
-programs: build bin/netbank-0.1.0 bin/netbank-0.2.0 bin/netbank-0.3.0
+programs: build $(addprefix bin/netbank-,$(RELEASES))
 	$(GO) build -o bin/ ./tests/testhost
-	$(call compile,$(SYSTEM) $(BROWSER) $(COMPAT) $(BENCHMARK))
+	$(call compile,-tags $(TAGS) ./tests/... ./internal/lab/benchmark)
 
-system: programs ## test the real programs, with browsers and crashes
+system: programs ## test the real programs, with crashes, browsers and old releases
 	$(call stage,system-1 system-2 browser)
 	$(call stage,strict)
 	$(call stage,compat)
 
 # Many system tests wait, one after the other, so each half of them has a process.
-system-1:
-	$(REAL) -run '^Test[A-D]' -skip '$(STRICT)' $(SYSTEM)
-	$(REAL) -run '$(SMOKE)' $(BENCHMARK)
+system-1 system-2:
+	$(call tier,system:$(@:system-%=%)/2)
 
-system-2:
-	$(REAL) -skip '^Test[A-D]|$(STRICT)' $(SYSTEM)
-
-browser:
-	$(REAL) -skip '$(STRICT)' $(BROWSER)
+browser compat:
+	$(call tier,$@)
 
 strict:
-	$(REAL) -p 1 -parallel 1 -run '$(STRICT)' $(SYSTEM) $(BROWSER)
-
-compat:
-	$(REAL) $(COMPAT)
+	$(call tier,strict) -p 1 -parallel 1
 
 benchmarks: build
-	$(REAL) -skip '$(SMOKE)|$(STRICT)' $(BENCHMARK)
-	$(REAL) -parallel 1 -run '$(STRICT)' $(BENCHMARK)
+	$(call tier,benchmarks)
 
 installation: build
-	$(REAL) $(INSTALL)
+	$(call tier,install)
 
 screenshots: go-version needs ## save pictures of the customer pages and the console in results/screenshots, in both languages, light and dark
 	@mkdir -p results/screenshots
-	NETBANK_SCREENSHOTS=$(CURDIR)/results/screenshots $(GO) test -count=1 \
+	NETBANK_SCREENSHOTS=$(CURDIR)/results/screenshots $(GO) test -tags browser -count=1 \
 		-run 'TestAxeFindsNothingOnAnyPage|TestTheLineInABrowser|TestComputerAndPhone|TestConsole|TestNow' ./tests/browser
 
 console-picture: go-version needs ## take docs/img/console.png again, of a demo cluster under load (two minutes)
-	NETBANK_CONSOLE_PICTURE=$(CURDIR)/docs/img/console.png $(GO) test -count=1 -run TestPictureOfTheConsole ./tests/browser
+	NETBANK_CONSOLE_PICTURE=$(CURDIR)/docs/img/console.png $(GO) test -tags browser -count=1 -run TestPictureOfTheConsole ./tests/browser
 
 generate: ## regenerate the Go code of the pages and of the protocol buffers; needs protoc (Debian: protobuf-compiler)
 	.ci/generate frontend/web
@@ -205,7 +180,7 @@ generate: ## regenerate the Go code of the pages and of the protocol buffers; ne
 
 # One package at a time, because both write to commands.md.
 reference: go-version ## regenerate docs/reference/commands.md and the flags in configuration.md from the programs' help
-	$(GOTEST) -p 1 ./cmd/netbank ./cmd/netbank-lab -run TestReference_ -update
+	$(GOTEST) -p 1 ./internal/commands ./cmd/netbank-lab -run TestReference_ -update
 
 VULNFLAGS ?=
 vuln: go-version ## look for known vulnerabilities in the code that netbank calls; needs the network

@@ -292,7 +292,8 @@ func TestMandate_TheLeaderRecordsItsExpiry(t *testing.T) {
 		mandate := r.link(1)
 		r.boot()
 		for _, want := range []journal.MandateStatus{journal.MandateInForce, journal.MandateExpired} {
-			time.Sleep(24*time.Hour + time.Second)
+			r.restartAfter(24*time.Hour - time.Minute)
+			time.Sleep(time.Minute + time.Second)
 			if m, _, _ := r.node.Mandate(mandate); m.Status != want {
 				t.Errorf("the mandate is %v, want %v", m.Status, want)
 			}

@@ -124,6 +124,13 @@ func (r *testNode) close() {
 	r.core.ends.Wait()
 }
 
+// restartAfter lets time pass without the node, whose ticks would take seconds of processor time for each day.
+func (r *testNode) restartAfter(d time.Duration) {
+	r.close()
+	time.Sleep(d)
+	r.boot()
+}
+
 // create creates a payment.
 func (r *testNode) create() Confirmation {
 	r.t.Helper()

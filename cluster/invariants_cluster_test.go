@@ -471,7 +471,7 @@ func runClusterHistory(t *testing.T, steps []step, limit int, workers bool) (wro
 func TestInvariants_HoldInRandomHistoriesOfThreeNodes(t *testing.T) {
 	const limit = 3
 	settled := 0
-	rapid.Check(t, func(rt *rapid.T) {
+	checkHistories(t, clusterHistories, func(rt *rapid.T) {
 		steps := rapid.Custom(func(t *rapid.T) []step { return drawSteps(t, 3) }).Draw(rt, "steps")
 		wrong, n := runClusterHistory(t, steps, limit, false)
 		settled += n
@@ -488,7 +488,7 @@ func TestInvariants_HoldInRandomHistoriesOfThreeNodes(t *testing.T) {
 func TestInvariants_HoldInRandomHistoriesOfThreeNodesAndTwoWorkers(t *testing.T) {
 	const limit = 3
 	settled := 0
-	rapid.Check(t, func(rt *rapid.T) {
+	checkHistories(t, clusterHistories, func(rt *rapid.T) {
 		steps := rapid.Custom(func(t *rapid.T) []step { return drawSteps(t, 5) }).Draw(rt, "steps")
 		wrong, n := runClusterHistory(t, steps, limit, true)
 		settled += n

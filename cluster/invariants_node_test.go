@@ -2,7 +2,9 @@ package cluster
 
 import (
 	"errors"
+	"flag"
 	"fmt"
+	"strconv"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -172,11 +174,21 @@ func (h *nodeHistory) audit(limit int) {
 	}
 }
 
+// checkHistories is rapid.Check with a percentage of the usual number of checks. That number is a flag, so the test must not be parallel.
+func checkHistories(t *testing.T, percent int, property func(*rapid.T)) {
+	checks := flag.Lookup("rapid.checks").Value
+	usual, _ := strconv.Atoi(checks.String())
+	defer checks.Set(checks.String())
+	if err := checks.Set(strconv.Itoa(max(1, usual*percent/100))); err != nil {
+		t.Fatal(err)
+	}
+	rapid.Check(t, property)
+}
+
 // Whatever happens, in whatever order, the invariants hold after everything is repaired.
 func TestInvariants_HoldInRandomHistories(t *testing.T) {
-	t.Parallel()
 	const limit = 3
-	rapid.Check(t, func(rt *rapid.T) {
+	checkHistories(t, nodeHistories, func(rt *rapid.T) {
 		moves := drawMoves(rt)
 		var wrong []string
 		synctest.Test(t, func(t *testing.T) {

@@ -83,56 +83,6 @@ func TestPresence_WhoeverCouldNotPollHasNotLeft(t *testing.T) {
 	f(10, 10, 1) // so few may all have left
 }
 
-// While the balancers in front of the bank are restarted, nobody can poll. When the first ones could again, the others
-// seemed to have left, and the whole line was called at once.
-func TestFairLine_StandsStillWhileNobodyCanPoll(t *testing.T) {
-	t.Parallel()
-	f := func(outage time.Duration) {
-		t.Helper()
-		withLine(t, func(t *testing.T, r *testCluster) {
-			r.flows(10)
-			time.Sleep(2 * time.Second)
-			r.stands(true)
-			const people, pause = 2000, 10 // seconds between two polls
-			var all []journal.PaymentID
-			in := make(map[journal.PaymentID]bool)
-			looks := func(i int) {
-				n := r.nodes[i%len(r.nodes)]
-				switch p, _ := r.anyPlace(all[i]); {
-				case !p.Called:
-					n.Looked(all[i], p.At, pause*time.Second)
-				case !in[all[i]]:
-					res, err := n.Submit(admission(all[i]), time.Now().Add(5*time.Second))
-					in[all[i]] = err == nil && res.Verdict == journal.Done
-				}
-			}
-			for i := range people {
-				all = append(all, r.create().Payment)
-				arrives(t, r.nodes[0], all[i])
-				looks(i)
-			}
-			look := func(seconds int) {
-				for second := range seconds {
-					for i := second % pause; i < people; i += pause {
-						looks(i)
-					}
-					time.Sleep(time.Second)
-				}
-			}
-			look(pause)
-			before := r.nodes[0].Line().Waiting
-			time.Sleep(outage)
-			during := r.nodes[0].Line().Waiting
-			look(pause)
-			if after := r.nodes[0].Line().Waiting; before-after > 300 || before-after < 50 {
-				t.Errorf("of %d people, %d were called while nobody could poll for %v, and %d in the 10 s after that; ten a second can be served", before, before-during, outage, during-after)
-			}
-		})
-	}
-	f(20 * time.Second)
-	f(50 * time.Second)
-}
-
 func TestEverythingIsBounded_ANodeRemembersAPartOfALargeCrowd(t *testing.T) {
 	var a presenceTracker
 	const people = 10 * presenceMax

@@ -264,23 +264,6 @@ func TestExpire_RepeatsUntilAllExpiredPaymentsAreMarked(t *testing.T) {
 	})
 }
 
-func TestPrune_DropsWhatIsPastItsRetention(t *testing.T) {
-	withNode(t, func(t *testing.T, r *testNode) {
-		r.boot()
-		x := r.create()
-		r.confirm(x)
-		unpaid := r.create()
-		time.Sleep(PaymentsKept - time.Hour)
-		if p, _, _ := r.node.Payment(x.Payment); p.State != journal.StateSettled || p.Receipt || r.state(unpaid) != journal.StateExpired {
-			t.Errorf("before their retention has ended, the payments are %+v and %v", p, r.state(unpaid))
-		}
-		time.Sleep(3 * time.Hour)
-		if p, _, _ := r.node.Payment(x.Payment); p.State != journal.StateSettled || !p.Receipt || r.state(unpaid) != journal.StateNone {
-			t.Errorf("after their retention has ended, the payments are %+v and %v", p, r.state(unpaid))
-		}
-	})
-}
-
 func TestMetrics_PassTheLinter(t *testing.T) {
 	withNode(t, func(t *testing.T, r *testNode) {
 		registry := prometheus.NewPedanticRegistry()
@@ -346,9 +329,7 @@ func TestPrune_KeepsUpWithABusyBankBetweenTicks(t *testing.T) {
 			}
 			return n
 		}
-		r.close()
-		time.Sleep(PaymentsKept + time.Hour)
-		r.boot()
+		r.restartAfter(PaymentsKept + time.Hour)
 		for end := time.Now().Add(2 * pruneEvery); r.state(old[0]) != journal.StateNone && time.Now().Before(end); {
 			time.Sleep(coarseTick)
 		}

@@ -14,7 +14,22 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  test:
+  tier:
+    name: ${{ matrix.tier }}
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - {tier: test, targets: test}
+          - {tier: race, targets: needs race}
+          - {tier: system, targets: needs programs system-1 system-2 strict}
+          - {tier: browser, targets: needs programs browser}
+          - {tier: compat, targets: programs compat}
+          - {tier: lint, targets: needs check generated}
+          - {tier: benchmarks, targets: needs benchmarks}
+          - {tier: simulator, targets: simulator}
+          - {tier: install, targets: needs installation}
+          - {tier: chaos, targets: needs chaos SECONDS=45 SEED=11}
     runs-on: ubuntu-latest
     # Debian has Chromium as a package, and Ubuntu only as a snap. --init reaps the orphans of the processes that tests kill.
     container:
@@ -27,4 +42,4 @@ jobs:
           persist-credentials: false
       # The checkout belongs to another user than the container's, so git would refuse to tell Go the commit.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: .ci/run
+      - run: make ${{ matrix.targets }}

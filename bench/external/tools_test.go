@@ -1,8 +1,11 @@
+//go:build benchmarks
+
 package external
 
 import (
 	"bytes"
 	"encoding/json"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,6 +14,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/getkin/kin-openapi/openapi3filter"
+	"github.com/getkin/kin-openapi/routers"
+
+	"netbank/bench/demo"
 	"netbank/bench/ports"
 )
 
@@ -174,4 +181,60 @@ func TestScriptsDriveABank(t *testing.T) {
 		}
 		call(t, `./payments.sh "$1" 1`, data) // the bank must still work
 	})
+}
+
+// The output of targets.sh is validated against the OpenAPI document like a real request. This needs jq.
+func TestTargetsAreValidAndDifferentCreates(t *testing.T) {
+	needs(t, "bash", "jq", "curl")
+	d := demo.Demo{Version: demo.Version, Partner: demo.Partner{URL: "https://bank.example", RedirectURI: "http://127.0.0.1:1/return?a=b&c='d'"}}
+	dir := t.TempDir()
+	if err := d.Write(dir); err != nil {
+		t.Fatal(err)
+	}
+	spec := document(t)
+	item := spec.Paths.Value(createsAt)
+	once := map[string]bool{}
+	for range 2 {
+		out, err := exec.Command("./targets.sh", dir, "3").Output()
+		if err != nil {
+			t.Fatal(err)
+		}
+		for line := range strings.Lines(string(out)) {
+			var target struct {
+				Method, URL string
+				Header      http.Header
+				Body        []byte
+			}
+			if err := json.Unmarshal([]byte(line), &target); err != nil {
+				t.Fatalf("%v: %s", err, line)
+			}
+			r, err := http.NewRequestWithContext(t.Context(), target.Method, target.URL, strings.NewReader(string(target.Body)))
+			if err != nil {
+				t.Fatal(err)
+			}
+			for name, values := range target.Header {
+				r.Header.Set(name, strings.Join(values, ","))
+			}
+			if err := openapi3filter.ValidateRequest(t.Context(), &openapi3filter.RequestValidationInput{
+				Request: r,
+				Route:   &routers.Route{Spec: spec, Path: createsAt, PathItem: item, Method: target.Method, Operation: item.GetOperation(target.Method)},
+				Options: &openapi3filter.Options{AuthenticationFunc: openapi3filter.NoopAuthenticationFunc},
+			}); err != nil || target.URL != d.Partner.URL+createsAt || r.Header.Get("TPP-Redirect-URI") != d.Partner.RedirectURI {
+				t.Errorf("%v: %s", err, line)
+			}
+			once[r.Header.Get("Idempotency-Key")], once[r.Header.Get("X-Request-ID")] = true, true
+		}
+	}
+	if len(once) != 2*6 {
+		t.Errorf("6 creates of two runs have %d keys and ids of 12", len(once))
+	}
+}
+
+func needs(t *testing.T, programs ...string) {
+	t.Helper()
+	for _, p := range programs {
+		if _, err := exec.LookPath(p); err != nil {
+			t.Skipf("%s is not installed here; bench/external/README.md says what its scripts need, and the build machines have none of it", p)
+		}
+	}
 }

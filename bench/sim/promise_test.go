@@ -1,3 +1,5 @@
+//go:build simulator
+
 package sim
 
 import (
@@ -8,7 +10,7 @@ import (
 // one runs a scenario with one seed.
 func one(t *testing.T, s Scenario, p Policy) Result { return with(t, s, p, TuningSeed) }
 
-// sample returns the first n cases with -short, as `make test-extra` runs these tests, and all of them for `make test-long`.
+// sample returns the first n cases with -short, as `make test-all` runs these tests, and all of them for `make test-long`.
 func sample[T any](n int, all ...T) []T {
 	if testing.Short() {
 		return all[:n]

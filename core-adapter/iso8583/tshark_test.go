@@ -1,3 +1,5 @@
+//go:build external
+
 package iso8583
 
 import (

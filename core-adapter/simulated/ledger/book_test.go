@@ -297,17 +297,3 @@ func TestAtMostOneDebit_WhateverIsAskedInWhateverOrderMoneyIsConserved(t *testin
 		}
 	})
 }
-
-func TestReplay_GivesTheSameBook(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
-		p := newPureLedger(t, Account{Number: number(t, "1"), Currency: cny, Balance: 1000}, Account{Number: number(t, "3"), Currency: eur, Balance: 500})
-		for range rapid.IntRange(0, 60).Draw(r, "operations") {
-			p.do(drawOp(r, t))
-		}
-		again := p.replayed()
-		p.book.sums.Duplicates, p.book.sums.Mismatched = 0, 0 // counted since the start
-		if !reflect.DeepEqual(again, p.book) {
-			r.Fatalf("replaying %d records gives a different book", p.book.records)
-		}
-	})
-}

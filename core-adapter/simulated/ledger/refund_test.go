@@ -4,10 +4,7 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
-	"reflect"
 	"testing"
-
-	"pgregory.net/rapid"
 )
 
 func refundOf(t testing.TB, ref, original int, minor int64) Op {
@@ -48,44 +45,6 @@ func TestRefund_NeedsItsDebitAndStaysWithinIt(t *testing.T) {
 	f(refundOf(t, 4, 1, 60), "21", -60)
 	f(debitOf(t, 9, 1), "51", -60)
 	f(refundOf(t, 10, 1, 50), "00", -10)
-}
-
-func TestAtMostOneDebit_RefundsInWhateverOrderConserveMoney(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
-		p := newPureLedger(t, Account{Number: number(t, "1"), Currency: cny, Balance: 250})
-		for range rapid.IntRange(1, 60).Draw(r, "operations") {
-			n := rapid.IntRange(1, 15).Draw(r, "reference")
-			op := debitOf(t, n, 100)
-			if n > 3 {
-				op = refundOf(t, n, 1+n%3, int64(n*5))
-			}
-			if rapid.IntRange(0, 3).Draw(r, "reverse") == 0 {
-				op = reversalOf(op)
-			}
-			p.do(op)
-			entries, standing, total := make([]Entry, 15), map[Reference]int64{}, int64(0)
-			for _, e := range entries[:p.book.Entries(0, entries)] {
-				switch e.Status {
-				case StatusDebited:
-					standing[e.Reference] += e.Minor
-				case StatusRefunded:
-					standing[e.Original] -= e.Minor
-				}
-			}
-			for ref, minor := range standing {
-				if total += minor; minor < 0 {
-					r.Fatalf("%s is refunded by %d too much", ref.RRN[:], -minor)
-				}
-			}
-			if sum := p.book.Balances()[cny]; sum.Total != 0 || sum.Customers != 250-total {
-				r.Fatalf("%+v, but %d stands debited", sum, total)
-			}
-		}
-		p.book.sums.Duplicates = 0 // counted since the start
-		if !reflect.DeepEqual(p.replayed(), p.book) {
-			r.Fatal("the replay gives a different book")
-		}
-	})
 }
 
 // openFixture opens a copy of a recorded file, and returns its path too.

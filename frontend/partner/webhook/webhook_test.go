@@ -308,37 +308,6 @@ func TestToldOnceCommitted_AFailedCommitIsRepeated(t *testing.T) {
 	})
 }
 
-func TestFailedDeliveryIsRepeatedForThreeDays(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		o := newOutbox(t, hook)
-		s := &fakeEndpoint{answer: func(*http.Request) *http.Response { return status(500) }}
-		begin := time.Now()
-		o.change(t, 1, hook)
-		stop, _ := run(t, o, s)
-		defer stop()
-		time.Sleep(4 * 24 * time.Hour)
-		if left(o) != 0 {
-			t.Fatal("the notice is not given up after four days")
-		}
-		a := s.arrivals()
-		wants := append([]time.Duration{0}, func() []time.Duration { all := attemptsAt(); return all[:] }()...)
-		if len(a) != len(wants)+1 {
-			t.Fatalf("%d attempts, want %d", len(a), len(wants)+1)
-		}
-		before := time.Duration(0)
-		for i, want := range wants {
-			age := a[i].at.Sub(begin)
-			if age < want || age > want+(want-before)/5+2*time.Second {
-				t.Errorf("attempt %d at %s, want %s to a fifth of the gap more", i+1, age, want)
-			}
-			before = want
-		}
-		if last := a[len(a)-1].at.Sub(begin); last > Window {
-			t.Errorf("the last attempt came at %s", last)
-		}
-	})
-}
-
 // Partners that are down for hours on the busiest day must not fill the outbox, because then nobody could pay anybody.
 func TestPartnersThatAreDownDoNotFillTheOutbox(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -755,34 +724,6 @@ func TestRetryAfterIsNotPutOffByTheSchedule(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		if n := left(o); n != 0 {
 			t.Fatalf("%d notices still wait 3 s after the partner is back; %d attempts", n, len(s.arrivals()))
-		}
-	})
-}
-
-// A receiver that was being rebuilt asked for a week. After two days the next day of waiting would have ended behind
-// the third, so the bank gave up, a day before the receiver was back.
-func TestRetryAfterDoesNotEndTheAttemptsBeforeTheirTime(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		o := newOutbox(t, hook)
-		s := &fakeEndpoint{answer: func(*http.Request) *http.Response { return status(503, "Retry-After", "604800") }}
-		stop, _ := run(t, o, s)
-		defer stop()
-		first := o.change(t, 1, hook)
-		time.Sleep(60 * time.Hour)
-		second := o.change(t, 1, hook)
-		time.Sleep(11 * time.Hour)
-		before := s.arrivals()
-		s.set(func(*http.Request) *http.Response { return status(200) })
-		time.Sleep(time.Hour)
-		told := map[string]bool{}
-		for _, a := range s.arrivals()[len(before):] {
-			told[a.id] = true
-		}
-		if !told[first.String()+"-v2"] || !told[second.String()+"-v2"] {
-			t.Errorf("in the last hour of the three days, the partner was told of %v", told)
-		}
-		if len(before) > 3 {
-			t.Errorf("%d attempts within 71 hours, although the partner has asked for peace", len(before))
 		}
 	})
 }

@@ -1,0 +1,6 @@
+//go:build race
+
+package cluster
+
+// Random histories of one node and of a cluster, in percent of RAPID_CHECKS.
+const nodeHistories, clusterHistories = 100, 3

@@ -1,0 +1,32 @@
+//go:build smoke
+
+package smoke
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"netbank/bench/ports"
+	"netbank/internal/lab/harness"
+	"netbank/tests/programs"
+)
+
+func TestMain(m *testing.M) { os.Exit(programs.Test(m)) }
+
+func TestABankMadeByInitTakesAPayment(t *testing.T) {
+	t.Chdir(t.TempDir())
+	run := func(program, args, want string) {
+		t.Helper()
+		if out, err := exec.Command(program, strings.Fields(args)...).CombinedOutput(); err != nil || !strings.Contains(string(out), want) {
+			t.Fatalf("%s does not say %q (%v):\n%s", args, want, err, out)
+		}
+	}
+	run(programs.Bank, fmt.Sprint("init --nodes 3 --first-port ", ports.ForTest(t, 15).First), "netbank-lab up bank")
+	bank := programs.Start(t, harness.Command{Program: programs.Lab, Args: []string{"up", "bank"}})
+	defer bank.Stop(harness.StopLimit)
+	run(programs.Lab, "pay bank --enroll", "the payment is settled (ACSC)")
+	run(programs.Lab, "core --dir bank/simulated-core/data --audit", `"debits": 1,`)
+}
