@@ -32,6 +32,7 @@ func overload(t *testing.T, every, lasts time.Duration, hash func(since time.Dur
 	t.Helper()
 	b := newBank(t)
 	b.before = func(*journal.Command) { time.Sleep(5 * time.Millisecond) }
+	b.answer["attempt"] = journal.NotFound // as for any unknown name, without the cost of thousands of commits
 	s := newStore(t, b, dropped{})
 	s.hasher = newHasher(2, 256, Limits{}.withDefaults(true).SignInWait)
 	began := time.Now()
