@@ -40,6 +40,9 @@ type fuzzSession struct {
 }
 
 func newFuzzSession(t testing.TB, h *fixture) *fuzzSession {
+	if h.frozen() { // by an earlier input
+		h.block(false)
+	}
 	h.bank.Must(unlock())
 	id, link := h.pay()
 	v := h.browser()
@@ -73,6 +76,7 @@ func (g *fuzzSession) over(h *fixture) bool {
 func FuzzPages(f *testing.F) {
 	h := newFixture(f)
 	h.addFactors()
+	h.bank.lies = func(*journal.Payment) {} // so that no page waits for news, which takes real time here
 	g := newFuzzSession(f, h)
 	const marker = `"><img src=x onerror=1>'`
 	odd := url.QueryEscape(marker)
