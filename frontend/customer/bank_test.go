@@ -11,7 +11,6 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -89,15 +88,9 @@ func TestMain(m *testing.M) {
 // scenario is the body of a test. v is a new browser.
 type scenario func(t *testing.T, h *fixture, v *browser)
 
-// parallel has the tests that have called t.Parallel, which allows one call. Some open several banks.
-var parallel sync.Map
-
-// withBank runs a test in virtual time, with a bank of its own. Such tests run in parallel, because a node mostly waits for its disk.
+// withBank runs a test in virtual time, with a bank of its own.
 func withBank(t *testing.T, test scenario, options ...func(*cluster.Config)) {
 	t.Helper()
-	if _, called := parallel.LoadOrStore(t, true); !called {
-		t.Parallel()
-	}
 	synctest.Test(t, func(t *testing.T) {
 		h := newFixture(t, options...)
 		test(t, h, h.browser())

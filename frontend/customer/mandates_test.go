@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/uuid"
@@ -257,6 +258,7 @@ func (h *fixture) express(parent journal.PaymentID, minor int64, refund bool) jo
 	if err != nil || result.Refusal != nil || result.Verdict != journal.Done {
 		h.t.Fatal(result.Verdict, result.Refusal, err)
 	}
+	synctest.Wait()              // for the notifier
 	time.Sleep(time.Millisecond) // so that the next one is newer
 	return result.Payment
 }

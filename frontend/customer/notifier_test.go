@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
@@ -118,6 +119,7 @@ func TestNotifier_QueuesOnlyAtTheLeaderAndDropsWhatDoesNotFit(t *testing.T) {
 		h.revoke(waiting, &command.RevokeMandate{Partner: 1})
 		_, link := h.pay()
 		v.confirmsByMessage(v.choose(v.open(link))).want(t, 200, h.says("settled-title"))
+		synctest.Wait()
 		if len(n.mandates)+len(n.debits) != 0 {
 			t.Fatalf("%d and %d notices wait", len(n.mandates), len(n.debits))
 		}

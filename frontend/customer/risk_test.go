@@ -51,7 +51,7 @@ func (h *fixture) wantDenied(p page, status int, text, asked string, e *fakeEngi
 	p.want(h.t, status, text)
 	p.wantNot(h.t, secretRule, "risk")
 	var all []journal.Denial
-	h.bank.Replica().View(func(m *journal.Machine) { all = m.LatestDenials(2) })
+	_ = h.bank.View(func(m *journal.Machine) { all = m.LatestDenials(2) })
 	if len(all) != 1 || all[0].Kind.String()+" "+all[0].Factor != asked || all[0].Rule != secretRule || e.asked[len(e.asked)-1] != asked {
 		h.t.Fatalf("the denials are %+v, after the questions %q", all, e.asked)
 	}

@@ -39,7 +39,7 @@ func (h *fixture) close(closed bool) {
 func (h *fixture) call(n int) {
 	h.t.Helper()
 	var to journal.Millis
-	h.bank.Replica().View(func(m *journal.Machine) { to = m.WatermarkFor(n) })
+	_ = h.bank.View(func(m *journal.Machine) { to = m.WatermarkFor(n) })
 	h.bank.Must(&journal.Command{Body: &command.Command_MoveLine{MoveLine: &command.MoveLine{Closed: true, WatermarkMs: int64(to)}}})
 	h.bank.Skip(10 * time.Millisecond) // so that the next customer comes in a later millisecond
 }

@@ -1,4 +1,4 @@
-// Package nodetest opens a real node for a test: Raft, the log on disk, the store, the journal and the gate, in front of a
+// Package nodetest opens a real node for a test: Raft, its log, the store, the journal and the gate, in front of a
 // scripted core. Inside synctest.Test it runs in virtual time, and outside, as in fuzz targets and benchmarks, in real time.
 //
 // It imports neither session nor frontend, so that their own tests can use it. Package banktest has the whole bank.
@@ -9,6 +9,7 @@ import (
 	"crypto/rand"
 	"log/slog"
 	"net"
+	"os"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -37,12 +38,22 @@ func Open(t testing.TB, options ...func(*cluster.Config)) *Node {
 	n := &Node{Core: new(Core), t: t, skipped: new(atomic.Int64)}
 	skipped := func() time.Duration { return time.Duration(n.skipped.Load()) }
 	n.config = cluster.Config{
-		Replica: replica.Config{Dir: t.TempDir(), Node: 1, OnFatal: func(err error) { panic(err) }},
+		Replica: replica.Config{Dir: TempDir(t), Node: 1, SegmentBytes: 256 << 10, OnFatal: func(err error) { panic(err) }},
 		Core:    n.Core, Gate: gate.Config{Limit: 8}, Logger: slog.New(slog.DiscardHandler),
 		Suspended: skipped, Wall: func() time.Time { return time.Now().Add(skipped()) },
 	}
 	n.start(cluster.Open, options)
 	return n
+}
+
+// TempDir is like t.TempDir, but in memory where the system allows that. On a disk, a test spends most of its time in fsync.
+func TempDir(t testing.TB) string {
+	dir, err := os.MkdirTemp("/dev/shm", "netbank-test-")
+	if err != nil {
+		return t.TempDir()
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	return dir
 }
 
 // Restart closes the coordinator, and opens its data directory again. It replaces the embedded node.
