@@ -66,7 +66,7 @@ func (v *Visit) Think(d time.Duration) bool {
 	d = max(d, 0)
 	v.due += d
 	v.thought += d
-	if !v.sleep(v.due - v.Now()) {
+	if !v.Wait(v.due - v.Now()) {
 		return false
 	}
 	if now := v.Now(); d > 0 && v.measured(now) {
@@ -77,9 +77,7 @@ func (v *Visit) Think(d time.Duration) bool {
 
 // Wait waits for d within a step, for example before a repeat. It returns false if the run is over. The step's latency
 // includes the wait.
-func (v *Visit) Wait(d time.Duration) bool { return v.sleep(d) }
-
-func (v *Visit) sleep(d time.Duration) bool {
+func (v *Visit) Wait(d time.Duration) bool {
 	ctx := v.crowd.ctx
 	if d <= 0 {
 		return ctx.Err() == nil

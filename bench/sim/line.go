@@ -10,12 +10,11 @@ import (
 // Behaviour of customers in the line. Orders live for 15 minutes, so nobody in a run loses patience there. A called
 // customer notices it at the next look at the page.
 const (
-	linePatience = 15 * time.Minute
-	lineTick     = 10 * time.Millisecond
-	lineLooks    = 2 * time.Second // between two looks of a customer who has been shown no range yet
-	lineQueue    = time.Minute     // for which the calls of an admitted customer may queue, and the customer waits for them
-	lineNotices  = 3 * time.Second // the longest time until a called customer notices it
-	lineCounts   = time.Second     // between two counts of those who are still there
+	lineTick    = 10 * time.Millisecond
+	lineLooks   = 2 * time.Second // between two looks of a customer who has been shown no range yet
+	lineQueue   = time.Minute     // for which the calls of an admitted customer may queue, and the customer waits for them
+	lineNotices = 3 * time.Second // the longest time until a called customer notices it
+	lineCounts  = time.Second     // between two counts of those who are still there
 )
 
 // line is the waiting line of a run. It uses the real gate.Room. The queue that the journal would keep is a slice.
