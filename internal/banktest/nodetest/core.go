@@ -34,11 +34,9 @@ func Silent(ctx context.Context, _ cluster.Debit) cluster.Answer {
 	return cluster.Answer{Word: cluster.InDoubt, Err: ctx.Err()}
 }
 
-// Script says how the core answers.
+// Script says how the core answers. It answers no inquiry about a payment and no reversal, so a payment in doubt stays so.
 type Script struct {
 	Debit   Reply                                                 // also for refunds; nil means Approve
-	Inquire Reply                                                 // nil means Silent, so that a payment in doubt stays so
-	Reverse Reply                                                 // nil means Silent
 	Balance func(account, currency string) (journal.Money, error) // nil means 100,000 minor units
 }
 
@@ -69,29 +67,25 @@ func (c *Core) current() Script {
 	return c.script
 }
 
-func (r Reply) or(fallback Reply) Reply {
-	if r == nil {
-		return fallback
-	}
-	return r
-}
-
 // Debit implements cluster.Core.
 func (c *Core) Debit(ctx context.Context, d cluster.Debit, _ time.Time) cluster.Answer {
 	c.mu.Lock()
 	c.debits = append(c.debits, d)
 	c.mu.Unlock()
-	return c.current().Debit.or(Approve)(ctx, d)
+	if reply := c.current().Debit; reply != nil {
+		return reply(ctx, d)
+	}
+	return Approve(ctx, d)
 }
 
 // Inquire implements cluster.Core.
 func (c *Core) Inquire(ctx context.Context, d cluster.Debit) cluster.Answer {
-	return c.current().Inquire.or(Silent)(ctx, d)
+	return Silent(ctx, d)
 }
 
 // Reverse implements cluster.Core.
 func (c *Core) Reverse(ctx context.Context, d cluster.Debit, _ bool) cluster.Answer {
-	return c.current().Reverse.or(Silent)(ctx, d)
+	return Silent(ctx, d)
 }
 
 // Balance implements cluster.Core.
