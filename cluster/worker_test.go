@@ -647,7 +647,7 @@ func FuzzFar(f *testing.F) {
 		_ = remote.handleMessage(&m)
 		_, _ = remote.partner(1)
 		// The same on the node that is asked.
-		n.reader = localReader{n}
+		n.reader, n.log = localReader{n}, &fakeLog{disk: &disk{machine: journal.New(journal.NewMemoryStore(), journal.DefaultLimits())}}
 		near, far := net.Pipe()
 		defer near.Close()
 		go func() { _, _ = io.Copy(io.Discard, near) }()
