@@ -35,7 +35,10 @@ func onTheJournal(t *testing.T, test func(t *testing.T, b *bank, node func() *St
 	synctest.Test(t, func(t *testing.T) {
 		b := newBank(t)
 		test(t, b, func() *Store {
-			s, err := New(Config{Directory: b, Opener: b.kek, Sealer: b.kek, Breached: []Breached{knownPasswords{}}, Bank: "Example Bank", Params: Cheap, AllowCheapHash: true})
+			s, err := New(Config{
+				Directory: b, Opener: b.kek, Sealer: b.kek, Params: Cheap, AllowCheapHash: true,
+				Breached: []Breached{knownPasswords{}}, Bank: "Example Bank",
+			})
 			if err != nil {
 				t.Fatal(err)
 			}
