@@ -468,29 +468,19 @@ func runClusterHistory(t *testing.T, steps []step, limit int, workers bool) (wro
 
 // Whatever happens to three nodes and the streams between them, in whatever order, the invariants hold after everything
 // is repaired.
-func TestInvariants_HoldInRandomHistoriesOfThreeNodes(t *testing.T) {
-	const limit = 3
-	settled := 0
-	checkHistories(t, clusterHistories, func(rt *rapid.T) {
-		steps := rapid.Custom(func(t *rapid.T) []step { return drawSteps(t, 3) }).Draw(rt, "steps")
-		wrong, n := runClusterHistory(t, steps, limit, false)
-		settled += n
-		for _, w := range wrong {
-			rt.Error(w)
-		}
-	})
-	if settled == 0 {
-		t.Error("no payment was settled, so the histories check nothing")
-	}
-}
+func TestInvariants_HoldInRandomHistoriesOfThreeNodes(t *testing.T) { checkClusterHistories(t, 0) }
 
 // The same with two more nodes that have no journal and look everything up at the others.
 func TestInvariants_HoldInRandomHistoriesOfThreeNodesAndTwoWorkers(t *testing.T) {
+	checkClusterHistories(t, 2)
+}
+
+func checkClusterHistories(t *testing.T, workers int) {
 	const limit = 3
 	settled := 0
 	checkHistories(t, clusterHistories, func(rt *rapid.T) {
-		steps := rapid.Custom(func(t *rapid.T) []step { return drawSteps(t, 5) }).Draw(rt, "steps")
-		wrong, n := runClusterHistory(t, steps, limit, true)
+		steps := rapid.Custom(func(t *rapid.T) []step { return drawSteps(t, 3+workers) }).Draw(rt, "steps")
+		wrong, n := runClusterHistory(t, steps, limit, workers > 0)
 		settled += n
 		for _, w := range wrong {
 			rt.Error(w)

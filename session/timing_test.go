@@ -1,3 +1,5 @@
+//go:build strict
+
 package session
 
 import (

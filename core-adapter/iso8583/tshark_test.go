@@ -21,10 +21,7 @@ import (
 func TestTsharkReadsEveryVectorAsWeDo(t *testing.T) {
 	tshark, err := exec.LookPath("tshark")
 	if err != nil {
-		if os.Getenv("CI") == "true" {
-			t.Fatal("tshark is not installed, but CI must check the codec with it; install Debian's tshark")
-		}
-		t.Skip("tshark is not installed; with it this test holds the codec against its ISO 8583 dissector (Debian: apt-get install tshark)")
+		t.Fatal("tshark is not installed; run `make needs`")
 	}
 	vectors := readVectors(t)
 	for i := range vectors {

@@ -225,10 +225,7 @@ func startBrowser(t *testing.T) context.Context {
 		}
 	}
 	if program == "" {
-		if os.Getenv("CI") == "true" {
-			t.Fatal("no chromium in the path, and CI must not skip the browser tests: run .ci/needs")
-		}
-		t.Skip("no chromium in the path: install Debian's chromium-headless-shell to run the browser tests")
+		t.Fatal("chromium is not installed; run `make needs`")
 	}
 	options := []chromedp.ExecAllocatorOption{
 		chromedp.ExecPath(program), chromedp.NoFirstRun, chromedp.NoDefaultBrowserCheck, chromedp.Headless, chromedp.NoSandbox, chromedp.DisableGPU,

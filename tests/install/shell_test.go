@@ -31,16 +31,13 @@ func read(t *testing.T, path ...string) string {
 	return string(text)
 }
 
-// need skips the test if a program is missing, which in CI it must not be.
+// need fails the test if a program is missing.
 func need(t *testing.T, programs ...string) {
 	t.Helper()
 	for _, name := range programs {
-		if exec.Command("sh", "-c", `PATH=$PATH:/usr/sbin command -v "$0"`, name).Run() == nil {
-			continue
-		} else if os.Getenv("CI") == "true" {
+		if exec.Command("sh", "-c", `PATH=$PATH:/usr/sbin command -v "$0"`, name).Run() != nil {
 			t.Fatalf("%s is not installed", name)
 		}
-		t.Skipf("%s is not installed", name)
 	}
 }
 

@@ -22,14 +22,10 @@ func TestGeneratedPagesAreFresh(t *testing.T) {
 	}
 }
 
-// TestGeneratedCodeIsFresh makes the code of every *.proto anew and compares. Continuous integration must have protoc;
-// a reader's machine need not.
+// TestGeneratedCodeIsFresh makes the code of every *.proto anew and compares.
 func TestGeneratedCodeIsFresh(t *testing.T) {
 	if _, err := exec.LookPath("protoc"); err != nil {
-		if os.Getenv("CI") == "true" {
-			t.Fatal("protoc is needed to see whether the generated code is fresh: apt-get install protobuf-compiler")
-		}
-		t.Skip("protoc is not on this machine (Debian: protobuf-compiler), so nobody looks whether the generated code is fresh")
+		t.Fatal("protoc is not installed; run `make needs`")
 	}
 	protos, err := filepath.Glob(root + "/cluster/*/*/*.proto")
 	if err != nil || len(protos) < 2 {

@@ -44,10 +44,7 @@ func haproxy(t *testing.T, level string) *HAProxy {
 		program, err = exec.LookPath("/usr/sbin/haproxy")
 	}
 	if err != nil {
-		if os.Getenv("CI") == "true" {
-			t.Fatal("haproxy is not installed, and in CI a real one must do what it is told; install Debian's haproxy")
-		}
-		t.Skip("haproxy is not installed; with it this test steers a real one (Debian: apt-get install haproxy)")
+		t.Fatal("haproxy is not installed; run `make needs`")
 	}
 	// The path of a unix socket has at most 107 characters, and the test's own directory may have a longer one.
 	dir, err := os.MkdirTemp("", "traffic")

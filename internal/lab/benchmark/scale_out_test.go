@@ -3,22 +3,12 @@
 package benchmark
 
 import (
-	"os"
-	"os/exec"
 	"testing"
 )
 
 // An operator asks for more workers under load, behind a real HAProxy, and for fewer. (The name is short because the
 // socket's path has it.) What is looked at is what was counted, never how fast it was.
 func TestScaleOutBehindHAProxy(t *testing.T) {
-	if _, err := os.Stat("/usr/sbin/haproxy"); err != nil {
-		if _, err := exec.LookPath("haproxy"); err != nil {
-			if os.Getenv("CI") == "true" {
-				t.Fatal("haproxy is not installed, and in CI a real one must carry the load; .ci/needs installs it")
-			}
-			t.Skip("haproxy is not installed; .ci/needs installs it")
-		}
-	}
 	// The load lasts as long as the commands may take together, of which --settle is a part: on a busy machine each
 	// takes seconds.
 	r := measured(t, "scale-out", "--workers", "1", "--workers-after", "2", "--seconds", "0.5", "--settle", "4", "--rate", "20", "--customers", "1500", "--connections", "256", "--balancer", "haproxy")

@@ -3,7 +3,6 @@
 package chaos
 
 import (
-	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
@@ -11,12 +10,6 @@ import (
 
 // The script planted must still be able to apply its patches. Even an edited comment can prevent that.
 func TestPlantedBugsFitTheCode(t *testing.T) {
-	if _, err := exec.LookPath("git"); err != nil {
-		if os.Getenv("CI") == "true" {
-			t.Fatal("git is not installed, so no patch can be tried; CI needs it")
-		}
-		t.Skip("git is not installed, so no patch can be tried")
-	}
 	patches, err := filepath.Glob("testdata/planted/*.patch")
 	if err != nil || len(patches) == 0 {
 		t.Fatalf("no patches in testdata/planted: %v", err)
