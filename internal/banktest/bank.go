@@ -11,6 +11,7 @@ import (
 	"netbank/bench/audit"
 	"netbank/bench/demo"
 	"netbank/bench/flow"
+	"netbank/internal/banktest/nodetest"
 	"netbank/internal/lab"
 	"netbank/internal/lab/harness"
 )
@@ -59,17 +60,20 @@ func Run(t *testing.T, test func(*Bank), flags ...string) {
 // Prepare makes a bank's keys and certificates, and starts nothing.
 func Prepare(t Machine, customers int) *Bank {
 	t.Helper()
-	addr, transport := t.Addrs(7), &http.Transport{DialContext: t.DialContext}
+	addr, transport := t.Addrs(7), &http.Transport{DialContext: t.DialContext, DisableCompression: true}
 	t.Cleanup(transport.CloseIdleConnections)
-	_, simulated := t.(*simulation)
 	b := &Bank{
 		T: t, HTTP: &http.Client{Timeout: CallWait, Transport: transport}, Gateway: new(Gateway),
 		Options: flow.Options{Timeout: 20 * time.Second, Dialer: t}, OnWebhook: func(flow.Notification) {},
 		Dev: lab.Dev{
 			DataDir: t.TempDir(), CustomerAddr: addr[0], PartnerAddr: addr[1], OperatorAddr: addr[2], ShopAddr: addr[3], NotifyAddr: addr[4],
 			CoreAddr: addr[5], CoreAdmin: addr[6], CoreModel: "fixed:15ms", CoreSeats: 64, Customers: customers, PasswordHash: "cheap",
-			TOTPMax: lab.TOTPMaxForLoads, NoPhone: simulated, Transport: transport,
+			TOTPMax: lab.TOTPMaxForLoads, Transport: transport,
 		},
+	}
+	if b.simulated() {
+		b.Dev.DataDir, b.Dev.NoPhone = nodetest.TempDir(t), true
+		b.Options.Conns = 1 << 20 // to wait for a connection, fasthttp would reuse timers of other simulations
 	}
 	must(t, b.Dev.Prepare())
 	_, err := b.Dev.WriteDemo()
@@ -79,6 +83,11 @@ func Prepare(t Machine, customers int) *Bank {
 	b.Token, err = b.Dev.OperatorToken()
 	must(t, err)
 	return b
+}
+
+func (b *Bank) simulated() bool {
+	_, ok := b.T.(*simulation)
+	return ok
 }
 
 // AllowPasskeys gives the pages a host name, which passkeys need. Call it before Open.
@@ -179,17 +188,20 @@ func (b *Bank) Start() {
 // Await waits for a condition, or fails the test: after UpWait, or when one of the processes ends.
 func (b *Bank) Await(what string, ok func() bool, alive ...*Process) {
 	b.T.Helper()
-	for limit := time.Now().Add(UpWait); !ok(); time.Sleep(PollPause) {
+	for began := time.Now(); !ok(); time.Sleep(PollPause) {
 		for _, p := range alive {
 			if p.Ended() {
 				b.T.Fatalf("waiting for %s: the process has ended with %d\n%s", what, p.ExitCode(), p.Tail())
 			}
 		}
-		if time.Now().After(limit) {
+		if time.Since(began) > UpWait {
 			for _, p := range alive {
 				b.T.Log(p.Tail())
 			}
 			b.T.Fatalf("%s: not within %v", what, UpWait)
+		}
+		if b.simulated() { // waiting costs less than asking
+			time.Sleep(time.Since(began) / 16)
 		}
 	}
 }

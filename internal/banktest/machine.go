@@ -19,7 +19,7 @@ type Machine interface {
 	Addrs(n int) []string
 	// Start starts `netbank-lab bank` or `netbank-lab core`, whose output is appended to a file. It ends with the test.
 	Start(log string, args ...string) *Process
-	// Netbank runs a command to its end, and returns what it has printed and its exit code.
+	// Netbank runs a command to its end, and returns its standard output followed by its standard error, and its exit code.
 	Netbank(args ...string) (out string, code int)
 }
 

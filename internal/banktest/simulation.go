@@ -61,9 +61,9 @@ func (s *simulation) Addrs(n int) (addrs []string) {
 func (s *simulation) Netbank(args ...string) (string, int) {
 	alive, end := context.WithCancel(s.alive)
 	defer end()
-	var out strings.Builder
-	code := commands.Run(args, sockets{s.listeners, alive, s.latency}.DialContext, &out)
-	return out.String(), code
+	var out, diagnostics strings.Builder
+	code := commands.Run(args, sockets{s.listeners, alive, s.latency}.DialContext, &out, &diagnostics)
+	return out.String() + diagnostics.String(), code
 }
 
 func (s *simulation) Start(log string, args ...string) *Process {

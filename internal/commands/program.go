@@ -96,8 +96,8 @@ type Program struct {
 // Main runs a command with the standard streams of the process, and returns the exit code.
 func Main(args []string) int { return run(args, openTerminal(os.Stdin)) }
 
-// Run runs a command without input, which reaches nodes through dial and prints to out. --help ends the process.
-func Run(args []string, dial Dial, out io.Writer) int {
+// Run runs a command without input, which reaches nodes through dial. --help ends the process.
+func Run(args []string, dial Dial, out, err io.Writer) int {
 	// To build the grammar of all commands takes far longer than to run one.
 	var others []string
 	for command := range reflect.TypeFor[Program]().Fields() {
@@ -105,7 +105,7 @@ func Run(args []string, dial Dial, out io.Writer) int {
 			others = append(others, command.Name)
 		}
 	}
-	return run(args, &terminal{in: strings.NewReader(""), out: out, err: out, dial: dial}, kong.IgnoreFields(`^Program\.(`+strings.Join(others, "|")+`)$`))
+	return run(args, &terminal{in: strings.NewReader(""), out: out, err: err, dial: dial}, kong.IgnoreFields(`^Program\.(`+strings.Join(others, "|")+`)$`))
 }
 
 func parserFor(t *terminal, more ...kong.Option) *kong.Kong {

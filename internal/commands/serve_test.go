@@ -32,7 +32,7 @@ func parseServe(t testing.TB, dir, text string, flags ...string) (agent.Config, 
 		}
 		args = append(args, "--config", path)
 	}
-	var p program
+	var p Program
 	_, err := cli.Parse(cli.Parser(&p, "netbank", "", kong.Writers(io.Discard, io.Discard)), args)
 	return p.Serve.Node.Config, err
 }

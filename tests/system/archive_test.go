@@ -17,10 +17,10 @@ import (
 
 func TestArchive(t *testing.T) {
 	c := prepareCluster(t, 2)
-	dir, key := filepath.Join(c.dev.DataDir, "shared"), filepath.Join(c.dev.DataDir, "kek")
-	inbox := c.openGateway()
+	dir, key := filepath.Join(c.Dev.DataDir, "shared"), filepath.Join(c.Dev.DataDir, "kek")
+	c.OpenGateway()
 	c.open(c.addFounders("--drain-notice=0s", "--archive", dir)...)
-	mandate, _ := c.link("archive", inbox)
+	mandate, _ := c.link("archive")
 	var paid []string
 	pay := func() {
 		paid = append(paid, c.mustEnd(transfer{parent: mandate, key: fmt.Sprint("archive-", len(paid)), minor: 1}, "").PaymentID)
@@ -30,20 +30,20 @@ func TestArchive(t *testing.T) {
 		return s
 	}
 	says := func(n *testNode, text string) {
-		c.await(n.Name+" to say: "+text, func() bool { return strings.Contains(fmt.Sprint(status(n).Advice, status(n).Cluster), text) })
+		c.Await(n.Name+" to say: "+text, func() bool { return strings.Contains(fmt.Sprint(status(n).Advice, status(n).Cluster), text) })
 	}
 	// whole waits until every node says that the archive has all payments, and checks that.
 	whole := func(t *testing.T) {
 		now := time.Now()
 		for _, n := range c.nodes {
-			c.await("the archive", func() bool { a := status(n).Archive; return a != nil && a.Problem == "" && a.Reaches.After(now) })
+			c.Await("the archive", func() bool { a := status(n).Archive; return a != nil && a.Problem == "" && a.Reaches.After(now) })
 		}
-		if said := c.command(0, "archive", "verify", dir, "--kek-file", key); !strings.Contains(said, "A restore would reach") {
+		if said := c.Command(0, "archive", "verify", dir, "--kek-file", key); !strings.Contains(said, "A restore would reach") {
 			t.Errorf("verify says %s", said)
 		}
-		c.await("every payment's event, once", func() bool {
+		c.Await("every payment's event, once", func() bool {
 			var settled []string
-			for line := range strings.Lines(c.command(0, "events", "--from", dir, "--kek-file", key)) {
+			for line := range strings.Lines(c.Command(0, "events", "--from", dir, "--kek-file", key)) {
 				if _, id, ok := strings.Cut(line, `"payment.settled","payment":"`); ok {
 					settled = append(settled, id[:len(paid[0])])
 				}
@@ -74,8 +74,8 @@ func TestArchive(t *testing.T) {
 		for _, n := range c.nodes {
 			says(n, "mount the archive's storage")
 		}
-		c.command(1, "archive", "status", "--operator", "http://"+c.nodes[0].Operator, "--operator-token-file", c.dev.OperatorTokenFile())
-		if metrics := string(c.send(http.MethodGet, "http://"+c.leader().Operator+"/metrics", "")); !strings.Contains(metrics, "netbank_archive_failing 1") {
+		c.Command(1, "archive", "status", "--operator", "http://"+c.nodes[0].Operator, "--operator-token-file", c.Dev.OperatorTokenFile())
+		if metrics := string(c.Send(http.MethodGet, "http://"+c.leader().Operator+"/metrics", "")); !strings.Contains(metrics, "netbank_archive_failing 1") {
 			t.Error("the metrics do not show it")
 		}
 		if err := os.Rename(dir+".away", dir); err != nil {

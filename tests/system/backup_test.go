@@ -6,8 +6,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
-	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -23,34 +21,16 @@ import (
 	"netbank/bench/audit"
 	"netbank/bench/flow"
 	"netbank/internal/agent"
-	"netbank/internal/lab/harness"
 	"netbank/tests/programs"
 )
 
-// command runs a command of the product to its end, wants its exit code, and gives what it printed.
-func (r *rig) command(code int, args ...string) string {
-	r.t.Helper()
-	cmd := exec.Command(programs.Bank, args...)
-	cmd.Dir = r.t.TempDir()
-	var out bytes.Buffer
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(""), &out, &out // a pipe: nobody can be asked
-	err := cmd.Run()
-	if err != nil && cmd.ProcessState == nil {
-		r.t.Fatal(err)
-	}
-	if got := cmd.ProcessState.ExitCode(); got != code {
-		r.t.Errorf("%v: exit code %d, want %d\n%s", args, got, code, out.String())
-	}
-	return out.String()
-}
-
 func (r *rig) backup(out string, more ...string) string {
-	r.t.Helper()
-	return r.command(0, r.backupArgs(out, more...)...)
+	r.T.Helper()
+	return r.Command(0, r.backupArgs(out, more...)...)
 }
 
 func (r *rig) backupArgs(out string, more ...string) []string {
-	return append([]string{"backup", "--out", out, "--operator", r.demo.Operator.URL, "--operator-token-file", r.demo.Path(r.demo.Operator.TokenFile)}, more...)
+	return append([]string{"backup", "--out", out, "--operator", r.Demo.Operator.URL, "--operator-token-file", r.Demo.Path(r.Demo.Operator.TokenFile)}, more...)
 }
 
 // entry is a line of the core's ledger.
@@ -70,49 +50,32 @@ type booked struct {
 	RRN   string `json:"rrn"`
 }
 
-func readLines[T any](r *rig, url string) (all []T) {
-	r.t.Helper()
-	text, err := harness.Client{Token: r.token, Timeout: callWait}.Send(r.t.Context(), http.MethodGet, url, "", nil)
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	for d := json.NewDecoder(bytes.NewReader(text)); ; {
-		var one T
-		if err := d.Decode(&one); errors.Is(err, io.EOF) {
-			return all
-		} else if err != nil {
-			r.t.Fatal(err)
-		}
-		all = append(all, one)
-	}
-}
-
 // books compares the journal of a restored bank with the core's ledger. lost are the payments that the core has
 // debited, and that the journal does not hold as settled: what a restore cannot know, and what an operator has to look
 // for.
 func (r *rig) books() (ledger map[string]entry, lost map[string]entry) {
-	r.t.Helper()
-	ctx, cancel := context.WithTimeout(r.t.Context(), resolveWait)
+	r.T.Helper()
+	ctx, cancel := context.WithTimeout(r.T.Context(), resolveWait)
 	defer cancel()
-	if err := r.auditor.Await(ctx, false); err != nil {
-		r.t.Errorf("%v\n%s", err, r.bank.tail())
+	if err := r.Auditor.Await(ctx, false); err != nil {
+		r.T.Errorf("%v\n%s", err, r.Node.Tail())
 	}
 	journal := make(map[string]booked)
-	for _, p := range readLines[booked](r, r.demo.Operator.URL+"/api/v1/payments") {
+	for _, p := range readLines[booked](r, r.Demo.Operator.URL+"/api/v1/payments") {
 		journal[p.ID] = p
 	}
 	ledger, lost = make(map[string]entry), make(map[string]entry)
 	standing := make(map[string]int)
-	for _, e := range readLines[entry](r, r.demo.Core.Admin+"/ledger/references") {
+	for _, e := range readLines[entry](r, r.Demo.Core.Admin+"/ledger/references") {
 		ledger[e.Reference] = e
 		if e.Debits > 1 {
-			r.t.Errorf("reference %s was debited %d times", e.Reference, e.Debits)
+			r.T.Errorf("reference %s was debited %d times", e.Reference, e.Debits)
 		}
 		if e.Debits == 0 || e.Reversed {
 			continue
 		}
 		if standing[e.Payment]++; standing[e.Payment] > 1 {
-			r.t.Errorf("payment %s is debited twice; the second time as %s", e.Payment, e.Reference)
+			r.T.Errorf("payment %s is debited twice; the second time as %s", e.Payment, e.Reference)
 		}
 		if journal[e.Payment].State != "settled" {
 			lost[e.Payment] = e
@@ -123,23 +86,10 @@ func (r *rig) books() (ledger map[string]entry, lost map[string]entry) {
 			continue
 		}
 		if e := ledger[p.RRN]; e.Payment != p.ID || e.Minor != p.Minor || e.Debits != 1 || e.Reversed {
-			r.t.Errorf("payment %s is settled as %s with %d, and there the core has %+v", p.ID, p.RRN, p.Minor, e)
+			r.T.Errorf("payment %s is settled as %s with %d, and there the core has %+v", p.ID, p.RRN, p.Minor, e)
 		}
 	}
 	return ledger, lost
-}
-
-// restoreInto makes a data directory of a backup, and starts the bank on it.
-func (r *rig) restoreInto(from string) (said string) {
-	r.t.Helper()
-	dir := filepath.Join(r.t.TempDir(), "restored")
-	said = r.command(0, "restore", "--from", from, "--data-dir", dir, "--yes")
-	r.t.Log(said)
-	r.bankArgs = append(r.bankArgs, "--data-dir="+dir)
-	r.startBank()
-	r.partner.Close() // connections of the bank's earlier life
-	r.site.Close()
-	return said
 }
 
 // Invariant AtMostOneDebit and rule 5: a bank that was restored from a backup gives no reference that the core has
@@ -162,11 +112,11 @@ func TestAtMostOneDebit_RestoredFromABackup(t *testing.T) {
 	if said, err := payer.Pay(open.Link, false); err != nil || said != flow.ToldSettled {
 		t.Fatal(said, err)
 	}
-	r.bank.Kill()
+	r.Node.Kill()
 	lives := []map[string]entry{} // what the core's ledger held at the end of each life
 	for life := range 3 {
 		if life > 0 {
-			r.restoreInto(file) // the same backup, each time
+			r.Restore(file) // the same backup, each time
 			r.mustStand(l, told, open)
 			r.payAgain(open)
 			next := r.startLoad(shoppers)
@@ -194,59 +144,30 @@ func TestAtMostOneDebit_RestoredFromABackup(t *testing.T) {
 			if fresh < 100 {
 				t.Errorf("only %d new references", fresh)
 			}
-			r.bank.Kill()
+			r.Node.Kill()
 		}
 		ledger := make(map[string]entry)
-		for _, e := range readLines[entry](r, r.demo.Core.Admin+"/ledger/references") {
+		for _, e := range readLines[entry](r, r.Demo.Core.Admin+"/ledger/references") {
 			ledger[e.Reference] = e
 		}
 		lives = append(lives, ledger)
 	}
 }
 
-// The disks of a majority are lost. One coordinator is restored and started with the flags that it always had. Others join
-// it, and a worker of the old cluster learns that it must join again.
-func TestARestoredClusterGrowsAgainWithoutItsOldNodes(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 40)
-	worker, first := c.works("worker1"), c.leader()
-	file := filepath.Join(t.TempDir(), "netbank.backup")
-	c.command(0, "backup", "--out", file, "--operator", "http://"+first.Operator, "--operator-token-file", c.demo.Path(c.demo.Operator.TokenFile))
-	for _, n := range c.nodes {
-		n.Kill()
-	}
-	first.Dir += "-restored"
-	t.Log(c.command(0, "restore", "--from", file, "--data-dir", first.Dir, "--yes"))
-	c.launch(first)
-	c.awaitReady(first)
-	c.launch(worker)
-	if code := worker.exit(t, upWait); code != agent.ExitUsage || !strings.Contains(worker.tail(), "no longer a member") {
-		t.Errorf("a worker of the old cluster ended with %d\n%s", code, worker.tail())
-	}
-	for _, n := range []*testNode{c.joins("second"), c.joins("third"), c.works("worker2")} {
-		if number := c.number(n); number <= 1000 {
-			t.Errorf("%s has number %d, as an old node may have", n.Name, number)
-		}
-	}
-	if m, err := c.members(c.leader()); err != nil || len(m.Nodes) != 4 || m.Voters != 3 || !m.Well {
-		t.Errorf("the cluster is %+v (%v)", m, err)
-	}
-}
-
 // payAgain has a customer try to pay what is paid.
 func (r *rig) payAgain(open flow.Created) {
-	r.t.Helper()
-	payer := r.people.take(r.t.Context())
+	r.T.Helper()
+	payer := r.people.take(r.T.Context())
 	defer r.people.give(payer)
 	payer.Forget()
 	if said, err := payer.Pay(open.Link, true); err != nil || said != flow.ToldInDoubt { // this bank cannot know that it was paid
-		r.t.Errorf("who pays what was paid after the backup is told %v (%v)", said, err)
+		r.T.Errorf("who pays what was paid after the backup is told %v (%v)", said, err)
 	}
 }
 
 // mustStand holds a restored bank to what was told for good before the backup, and to the keys of that time.
 func (r *rig) mustStand(l *load, told []audit.Told, open flow.Created) {
-	r.t.Helper()
+	r.T.Helper()
 	final := make(map[string]string)
 	for _, one := range told {
 		if one.Status == "ACSC" || one.Status == "RJCT" || one.Status == "CANC" {
@@ -258,19 +179,19 @@ func (r *rig) mustStand(l *load, told []audit.Told, open flow.Created) {
 		if checked++; checked > 300 {
 			break
 		}
-		if s, err := r.partner.Status(id); err != nil || s.Status != status {
-			r.t.Errorf("payment %s was told as %s and is %s (%v)", id, status, s.Status, err)
+		if s, err := r.Partner.Status(id); err != nil || s.Status != status {
+			r.T.Errorf("payment %s was told as %s and is %s (%v)", id, status, s.Status, err)
 		}
 	}
 	if checked < 200 {
-		r.t.Errorf("only %d payments were final before the backup", checked)
+		r.T.Errorf("only %d payments were final before the backup", checked)
 	}
 	// An idempotency key from before the backup gives the same payment.
 	if again, ok := l.create(1_000_001); !ok || again.PaymentID != open.PaymentID {
-		r.t.Errorf("the key of payment %s gives %s", open.PaymentID, again.PaymentID)
+		r.T.Errorf("the key of payment %s gives %s", open.PaymentID, again.PaymentID)
 	}
-	if s, err := r.partner.Status(open.PaymentID); err != nil || s.Status != "PDNG" || s.Reason != "restored" {
-		r.t.Errorf("the payment that was open at the backup is %s (%v)", s.Status, err)
+	if s, err := r.Partner.Status(open.PaymentID); err != nil || s.Status != "PDNG" || s.Reason != "restored" {
+		r.T.Errorf("the payment that was open at the backup is %s (%v)", s.Status, err)
 	}
 }
 
@@ -303,12 +224,12 @@ func TestAnInterruptedBackupLeavesNothingThatLooksWhole(t *testing.T) {
 	partial := out + ".partial"
 	interrupt := func(how func(*process)) {
 		t.Helper()
-		p := start(t, programs.Bank, r.log("interrupted"), r.backupArgs(out, "--operator", slow.URL)...)
-		r.await("half a backup", func() bool {
+		p := start(t, programs.Bank, r.LogFile("interrupted"), r.backupArgs(out, "--operator", slow.URL)...)
+		r.Await("half a backup", func() bool {
 			info, err := os.Stat(partial)
 			return err == nil && info.Size() == int64(len(text)/2)
 		}, p)
-		if said := r.command(agent.ExitUsage, r.backupArgs(out)...); !strings.Contains(said, "another") {
+		if said := r.Command(agent.ExitUsage, r.backupArgs(out)...); !strings.Contains(said, "another") {
 			t.Errorf("a second backup to the same file: %s", said)
 		}
 		how(p)
@@ -317,22 +238,22 @@ func TestAnInterruptedBackupLeavesNothingThatLooksWhole(t *testing.T) {
 		}
 	}
 	interrupt(func(p *process) {
-		if code := p.stop(t); code != 1 {
-			t.Errorf("interrupted, it ended with %d\n%s", code, p.tail())
+		if code := p.Stop(t); code != 1 {
+			t.Errorf("interrupted, it ended with %d\n%s", code, p.Tail())
 		}
 		if _, err := os.Stat(partial); err == nil {
 			t.Error("interrupted, it left its half behind")
 		}
 	})
 	interrupt((*process).Kill)
-	if said := r.command(agent.ExitUsage, "restore", "--from", partial, "--data-dir", filepath.Join(t.TempDir(), "x"), "--yes"); !strings.Contains(said, "ends at byte "+strconv.Itoa(len(text)/2)) {
+	if said := r.Command(agent.ExitUsage, "restore", "--from", partial, "--data-dir", filepath.Join(t.TempDir(), "x"), "--yes"); !strings.Contains(said, "ends at byte "+strconv.Itoa(len(text)/2)) {
 		t.Errorf("half a backup was refused with: %s", said)
 	}
 	r.backup(out)
-	if said := r.command(agent.ExitUsage, r.backupArgs(out)...); !strings.Contains(said, "exists") {
+	if said := r.Command(agent.ExitUsage, r.backupArgs(out)...); !strings.Contains(said, "exists") {
 		t.Errorf("a backup was overwritten: %s", said)
 	}
-	r.command(0, "restore", "--from", out, "--data-dir", filepath.Join(t.TempDir(), "x"), "--dry-run")
+	r.Command(0, "restore", "--from", out, "--data-dir", filepath.Join(t.TempDir(), "x"), "--dry-run")
 }
 
 // A pod has no shell and no tar, so a backup can leave it on standard output only, and come back on standard input.
@@ -345,7 +266,7 @@ func TestABackupLeavesAPodAndComesBack(t *testing.T) {
 	if err != nil || !strings.Contains(said.String(), "restoring it needs key-encryption key") {
 		t.Fatalf("%v\n%s", err, said.String())
 	}
-	r.command(agent.ExitUsage, r.backupArgs("-", "--json")...)
+	r.Command(agent.ExitUsage, r.backupArgs("-", "--json")...)
 
 	var pod struct {
 		Spec struct{ Containers []struct{ Args []string } }
@@ -355,7 +276,7 @@ func TestABackupLeavesAPodAndComesBack(t *testing.T) {
 		t.Fatal(pod, err)
 	}
 	disk := t.TempDir()
-	inPod := strings.NewReplacer("/data", disk, "/kek/kek", r.demo.Path("kek"))
+	inPod := strings.NewReplacer("/data", disk, "/kek/kek", r.Demo.Path("kek"))
 	restore := func(code int, backup []byte, words string, more ...string) {
 		t.Helper()
 		var args []string
@@ -400,7 +321,7 @@ func TestABackupThatIsDamagedNewerOrMisplacedIsToldInOneLine(t *testing.T) {
 		if err := os.WriteFile(from, damaged, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		said := r.command(code, "restore", "--from", from, "--data-dir", to, "--yes")
+		said := r.Command(code, "restore", "--from", from, "--data-dir", to, "--yes")
 		if strings.Count(said, "\n") != 1 {
 			t.Errorf("not one line: %s", said)
 		}
@@ -421,16 +342,16 @@ func TestABackupThatIsDamagedNewerOrMisplacedIsToldInOneLine(t *testing.T) {
 	newer[len("netbank\x00backup\x00")+1] = 9
 	f(agent.ExitNewer, newer, "format 9", "later one")
 
-	own := filepath.Join(r.dev.DataDir, "bank") // in use, too
-	if said := r.command(agent.ExitDirectory, "restore", "--from", good, "--data-dir", own, "--yes"); !strings.Contains(said, "not empty") {
+	own := filepath.Join(r.Dev.DataDir, "bank") // in use, too
+	if said := r.Command(agent.ExitDirectory, "restore", "--from", good, "--data-dir", own, "--yes"); !strings.Contains(said, "not empty") {
 		t.Error(said)
 	}
 	missing := filepath.Join(dir, "missing")
-	if said := r.command(agent.ExitUsage, "restore", "--from", missing, "--data-dir", filepath.Join(dir, "new"), "--yes"); !strings.Contains(said, missing) {
+	if said := r.Command(agent.ExitUsage, "restore", "--from", missing, "--data-dir", filepath.Join(dir, "new"), "--yes"); !strings.Contains(said, missing) {
 		t.Error(said)
 	}
 	// Nobody has said yes: standard input is empty.
-	if said := r.command(agent.ExitUsage, "restore", "--from", good, "--data-dir", filepath.Join(dir, "new")); !strings.Contains(said, "--yes") {
+	if said := r.Command(agent.ExitUsage, "restore", "--from", good, "--data-dir", filepath.Join(dir, "new")); !strings.Contains(said, "--yes") {
 		t.Error(said)
 	}
 	var v struct {
@@ -441,15 +362,15 @@ func TestABackupThatIsDamagedNewerOrMisplacedIsToldInOneLine(t *testing.T) {
 	}
 	try := func(code int, key, word string) {
 		t.Helper()
-		if said := r.command(code, "restore", "--from", good, "--data-dir", filepath.Join(dir, "new"), "--kek-file", key, "--dry-run"); !strings.Contains(said, word) {
+		if said := r.Command(code, "restore", "--from", good, "--data-dir", filepath.Join(dir, "new"), "--kek-file", key, "--dry-run"); !strings.Contains(said, word) {
 			t.Errorf("it does not say %q: %s", word, said)
 		}
 	}
 	other := filepath.Join(dir, "kek")
-	r.command(0, "keygen", "--kek-file", other)
-	try(0, r.demo.Path("kek"), "nothing was written")
+	r.Command(0, "keygen", "--kek-file", other)
+	try(0, r.Demo.Path("kek"), "nothing was written")
 	try(agent.ExitUsage, other, v.KEK)
-	if said := r.command(0, "restore", "--help"); strings.Index(said, "Examples:") > strings.Index(said, "Flags:") || !strings.Contains(said, "Examples:") {
+	if said := r.Command(0, "restore", "--help"); strings.Index(said, "Examples:") > strings.Index(said, "Flags:") || !strings.Contains(said, "Examples:") {
 		t.Errorf("the help does not begin with examples:\n%s", said)
 	}
 }
@@ -462,7 +383,7 @@ func TestABackupOrRestoreOntoAFullDiskSaysSoAndLeavesNothing(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) })
 	free := fill(t, dir)
-	if said := r.command(1, r.backupArgs(filepath.Join(dir, "backup"))...); !strings.Contains(said, "no space left") || !strings.Contains(said, "another disk") {
+	if said := r.Command(1, r.backupArgs(filepath.Join(dir, "backup"))...); !strings.Contains(said, "no space left") || !strings.Contains(said, "another disk") {
 		t.Error(said)
 	}
 	if left, err := filepath.Glob(filepath.Join(dir, "backup*")); err != nil || len(left) > 0 {
@@ -471,7 +392,7 @@ func TestABackupOrRestoreOntoAFullDiskSaysSoAndLeavesNothing(t *testing.T) {
 	free()
 	whole := filepath.Join(t.TempDir(), "whole")
 	r.backup(whole)
-	if said := r.command(agent.ExitDirectory, "restore", "--from", whole, "--data-dir", filepath.Join(dir, "new"), "--yes"); !strings.Contains(said, "no space left") {
+	if said := r.Command(agent.ExitDirectory, "restore", "--from", whole, "--data-dir", filepath.Join(dir, "new"), "--yes"); !strings.Contains(said, "no space left") {
 		t.Error(said)
 	}
 	if left, err := filepath.Glob(filepath.Join(dir, "new", "*")); err != nil || len(left) > 1 {

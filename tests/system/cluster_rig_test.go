@@ -1,5 +1,3 @@
-//go:build system
-
 package system
 
 import (
@@ -7,16 +5,17 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	"netbank/bench/ports"
+	"netbank/bench/flow"
 	"netbank/frontend/ops"
 	"netbank/internal/lab/harness"
-	"netbank/tests/programs"
 )
 
 // testNode is one node of a cluster under test.
@@ -26,7 +25,7 @@ type testNode struct {
 	args []string // how it came to the cluster
 }
 
-// testCluster is a cluster of real processes behind the addresses of the rig's one bank.
+// testCluster is a cluster behind the addresses of the rig's one bank.
 type testCluster struct {
 	*rig
 	cluster harness.Cluster // without nodes: each request names the one that it is for
@@ -37,7 +36,7 @@ type testCluster struct {
 }
 
 // newCluster founds a cluster of three and seeds it.
-func newCluster(t *testing.T, customers int) *testCluster {
+func newCluster(t testing.TB, customers int) *testCluster {
 	t.Helper()
 	c := prepareCluster(t, customers)
 	c.open(c.addFounders()...)
@@ -46,8 +45,8 @@ func newCluster(t *testing.T, customers int) *testCluster {
 
 // addFounders prepares three coordinators that found a cluster, with further flags.
 func (c *testCluster) addFounders(more ...string) []*testNode {
-	c.t.Helper()
-	addr := ports.ForTest(c.t, 12).Addrs
+	c.T.Helper()
+	addr := c.T.Addrs(12)
 	for i := range 3 {
 		c.add(fmt.Sprintf("founder%d", i+1), addr[4*i:4*i+4], append(harness.BootstrapFlags(addr[3], addr[7], addr[11]), more...)...)
 	}
@@ -55,49 +54,49 @@ func (c *testCluster) addFounders(more ...string) []*testNode {
 }
 
 // prepareCluster opens the listeners in front of a cluster, and starts nothing.
-func prepareCluster(t *testing.T, customers int) *testCluster {
+func prepareCluster(t testing.TB, customers int) *testCluster {
 	t.Helper()
 	c := prepareNodes(t, customers)
-	c.forward(c.dev.CustomerAddr, func(n *testNode) string { return n.Customer })
-	c.forward(c.dev.PartnerAddr, func(n *testNode) string { return n.Partner })
+	c.forward(c.Dev.CustomerAddr, func(n *testNode) string { return n.Customer })
+	c.forward(c.Dev.PartnerAddr, func(n *testNode) string { return n.Partner })
 	return c
 }
 
 // prepareNodes opens the operator's listener in front of a cluster, and starts nothing.
-func prepareNodes(t *testing.T, customers int) *testCluster {
+func prepareNodes(t testing.TB, customers int) *testCluster {
 	t.Helper()
 	c := &testCluster{rig: prepare(t, customers, "fixed:15ms")}
 	c.told.newest = make(map[string]uint32)
-	c.cluster = harness.Cluster{Token: c.token, Timeout: callWait}
+	c.cluster = harness.Cluster{Token: c.Token, Timeout: callWait, Transport: c.HTTP.Transport}
 	c.front.Store(&[]*testNode{})
-	c.forward(c.dev.OperatorAddr, func(n *testNode) string { return n.Operator })
+	c.forward(c.Dev.OperatorAddr, func(n *testNode) string { return n.Operator })
 	return c
 }
 
 // open starts the core and the nodes, and seeds them.
 func (c *testCluster) open(nodes ...*testNode) {
-	c.t.Helper()
-	c.startCore()
+	c.T.Helper()
+	c.StartCore()
 	for _, n := range nodes {
 		c.launch(n)
 	}
 	c.awaitReady(nodes...)
-	c.bank = nodes[0].process
+	c.Node = nodes[0].process
 	c.use()
 }
 
 // add prepares a coordinator with four addresses, or three if it runs alone, and does not start it.
 func (c *testCluster) add(name string, addr []string, args ...string) *testNode {
-	return c.keep(&testNode{Node: harness.NewNode(c.dev.DataDir, name, ops.RoleCoordinator, addr...), args: args})
+	return c.keep(&testNode{Node: harness.NewNode(c.Dev.DataDir, name, ops.RoleCoordinator, addr...), args: args})
 }
 
 // invite prepares a node that joins with a token for so many starts, and does not start it.
 func (c *testCluster) invite(name, role string, uses int, addr []string, more ...string) *testNode {
-	c.t.Helper()
-	n := harness.NewNode(c.dev.DataDir, name, role, addr...)
+	c.T.Helper()
+	n := harness.NewNode(c.Dev.DataDir, name, role, addr...)
 	terms := ops.TokenRequest{Role: role, Uses: uses, LifetimeSeconds: 600, Reason: "test"}
-	if err := c.cluster.At(c.leader().Node).Invite(c.t.Context(), n, terms); err != nil {
-		c.t.Fatal(err)
+	if err := c.cluster.At(c.leader().Node).Invite(c.T.Context(), n, terms); err != nil {
+		c.T.Fatal(err)
 	}
 	return c.keep(&testNode{Node: n, args: append(n.JoinFlags(), more...)})
 }
@@ -110,30 +109,28 @@ func (c *testCluster) keep(n *testNode) *testNode {
 }
 
 func (c *testCluster) launch(n *testNode) {
-	c.t.Helper()
-	n.process = start(c.t, programs.Lab, n.Log, c.nodeArgs(n)...)
+	c.T.Helper()
+	n.process = c.T.Start(n.Log, c.nodeArgs(n)...)
 }
 
 func (c *testCluster) nodeArgs(n *testNode) []string {
-	return append(c.dev.NodeArgs(n.Node), n.args...)
+	return append(c.Dev.NodeArgs(n.Node), n.args...)
 }
 
 func (c *testCluster) awaitReady(nodes ...*testNode) {
-	c.t.Helper()
+	c.T.Helper()
 	for _, n := range nodes {
-		c.await(n.Name, func() bool { return c.answers(n.ReadyURL()) }, n.process)
+		c.Await(n.Name, func() bool { return c.Answers(n.ReadyURL()) }, n.process)
 	}
 	c.look()
 }
 
 // use makes customers, a partner and an audit, as open does with one bank.
 func (c *testCluster) use() {
-	t := c.t
+	t := c.T
 	t.Helper()
-	if err := c.dev.Seed(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	c.meet()
+	c.Seed()
+	c.Connect()
 	stop, stopped := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(stopped)
@@ -155,11 +152,14 @@ func (c *testCluster) look() {
 	c.lock.Lock()
 	nodes := slices.Clone(c.nodes)
 	c.lock.Unlock()
+	before := *c.front.Load()
+	// A follower passes the question on with a TLS handshake, so it is asked only when the leader has changed.
+	same := len(before) > 0 && c.cluster.Leads(context.Background(), before[0].Node)
 	for _, n := range nodes {
-		if !c.answers(n.ReadyURL()) {
+		if !c.Answers(n.ReadyURL()) {
 			continue
 		}
-		if c.cluster.Leads(context.Background(), n.Node) {
+		if same && n == before[0] || !same && c.cluster.Leads(context.Background(), n.Node) {
 			ready = slices.Insert(ready, 0, n)
 			continue
 		}
@@ -170,14 +170,14 @@ func (c *testCluster) look() {
 
 // forward passes connections on to the first node that takes them.
 func (c *testCluster) forward(addr string, addrOf func(*testNode) string) {
-	c.t.Helper()
-	l, err := net.Listen("tcp", addr)
+	c.T.Helper()
+	l, err := c.T.Listen(addr)
 	if err != nil {
-		c.t.Fatal(err)
+		c.T.Fatal(err)
 	}
-	c.t.Cleanup(func() { l.Close() })
+	c.T.Cleanup(func() { l.Close() })
 	var turn atomic.Uint64
-	leaderOnly := addr == c.dev.OperatorAddr
+	leaderOnly := addr == c.Dev.OperatorAddr
 	go func() {
 		for {
 			in, err := l.Accept()
@@ -195,7 +195,7 @@ func (c *testCluster) forward(addr string, addrOf func(*testNode) string) {
 					if !leaderOnly { // every node has its share
 						at = int((turn.Add(1) + uint64(i)) % uint64(len(nodes)))
 					}
-					out, err := net.DialTimeout("tcp", addrOf(nodes[at]), time.Second)
+					out, err := c.T.DialContext(context.Background(), "tcp", addrOf(nodes[at]))
 					if err != nil {
 						continue
 					}
@@ -223,14 +223,14 @@ func (c *testCluster) members(n *testNode) (ops.Members, error) {
 
 // leader waits until a node that is ready leads.
 func (c *testCluster) leader() *testNode {
-	c.t.Helper()
+	c.T.Helper()
 	var leader *testNode
-	c.await("a leader", func() bool {
+	c.Await("a leader", func() bool {
 		for _, n := range c.nodes {
-			if n.process == nil || n.ended() {
+			if n.process == nil || n.Ended() {
 				continue
 			}
-			if c.cluster.Leads(c.t.Context(), n.Node) && c.answers(n.ReadyURL()) {
+			if c.cluster.Leads(c.T.Context(), n.Node) && c.Answers(n.ReadyURL()) {
 				leader = n
 				return true
 			}
@@ -242,21 +242,21 @@ func (c *testCluster) leader() *testNode {
 
 // number gives a node's number in the cluster.
 func (c *testCluster) number(n *testNode) uint32 {
-	c.t.Helper()
+	c.T.Helper()
 	m, err := c.members(n)
 	if err != nil {
-		c.t.Fatal(err)
+		c.T.Fatal(err)
 	}
 	return m.Self
 }
 
 // joins starts a new coordinator with a token, and waits until it has a vote.
 func (c *testCluster) joins(name string) *testNode {
-	c.t.Helper()
-	n := c.invite(name, ops.RoleCoordinator, 1, ports.ForTest(c.t, 4).Addrs)
+	c.T.Helper()
+	n := c.invite(name, ops.RoleCoordinator, 1, c.T.Addrs(4))
 	c.launch(n)
 	c.awaitReady(n)
-	c.await(name+"'s vote", func() bool {
+	c.Await(name+"'s vote", func() bool {
 		m, err := c.members(n)
 		return err == nil && slices.ContainsFunc(m.Nodes, func(one ops.Node) bool { return one.Self && one.Voter })
 	}, n.process)
@@ -265,9 +265,41 @@ func (c *testCluster) joins(name string) *testNode {
 
 // works starts a new worker with a token.
 func (c *testCluster) works(name string, more ...string) *testNode {
-	c.t.Helper()
-	n := c.invite(name, ops.RoleWorker, 1, ports.ForTest(c.t, 3).Addrs, more...)
+	c.T.Helper()
+	n := c.invite(name, ops.RoleWorker, 1, c.T.Addrs(3), more...)
 	c.launch(n)
 	c.awaitReady(n)
 	return n
+}
+
+func (c *testCluster) partnerAt(n *testNode) *flow.Partner { return c.NewPartner(c.Demo, n.Partner) }
+func (c *testCluster) siteAt(n *testNode) *flow.Site       { return c.NewSite(n.Customer) }
+
+// operatesAt is Operate at one node.
+func (c *testCluster) operatesAt(n *testNode, code int, args []string, words ...string) string {
+	c.T.Helper()
+	return c.OperateAt(n.Operator, c.Dev.OperatorTokenFile(), code, args, words...)
+}
+
+// addOperators returns the files with the personal tokens of new operators, by name.
+func (c *testCluster) addOperators(at *testNode, names ...string) map[string]string {
+	c.T.Helper()
+	files := map[string]string{}
+	for _, name := range names {
+		var added ops.Change
+		if err := c.call(at, http.MethodPost, "/api/v1/operators", ops.OperatorRequest{Name: name, Role: "operator", Reason: "test"}, &added); err != nil {
+			c.T.Fatal(err)
+		}
+		files[name] = c.File("token", added.Token)
+	}
+	return files
+}
+
+// awaitForwarding waits until a command that reads gets the leader's answer. A worker is ready before it knows of a new leader.
+func (c *testCluster) awaitForwarding(args ...string) {
+	c.T.Helper()
+	c.Await("an answer of the leader", func() bool {
+		said, code := c.T.Netbank(args...)
+		return code == 0 && !strings.Contains(said, "may be out of date")
+	})
 }

@@ -22,7 +22,7 @@ func TestNothingAcknowledgedIsLost_KillTheLeader(t *testing.T) {
 	c := newCluster(t, 4000)
 	l := c.startLoad(shoppers)
 	for range kills {
-		c.bank = c.leader().process // whose end must not fail the waiting for progress
+		c.Node = c.leader().process // whose end must not fail the waiting for progress
 		leader := c.leader()
 		c.progress(l, 20)
 		<-time.After(time.Duration(c.random.IntN(400)) * time.Millisecond) // the random point
@@ -33,7 +33,7 @@ func TestNothingAcknowledgedIsLost_KillTheLeader(t *testing.T) {
 	}
 	c.progress(l, 20)
 	l.finish()
-	c.bank = c.leader().process
+	c.Node = c.leader().process
 	report := c.audit()
 	if report.Settled < 40*kills {
 		t.Errorf("only %d payments were settled", report.Settled)
@@ -63,8 +63,8 @@ func TestNodesAreReplacedAndRestartedUnderLoad(t *testing.T) {
 	c.nodes = slices.DeleteFunc(c.nodes, func(n *testNode) bool { return n == dead })
 	c.lock.Unlock()
 	for _, n := range slices.Clone(c.nodes) {
-		if code := n.stop(t); code != 0 {
-			t.Errorf("%s ended with %d\n%s", n.Name, code, n.tail())
+		if code := n.Stop(t); code != 0 {
+			t.Errorf("%s ended with %d\n%s", n.Name, code, n.Tail())
 		}
 		c.progress(l, 5)
 		c.launch(n)
@@ -79,12 +79,12 @@ func TestNodesAreReplacedAndRestartedUnderLoad(t *testing.T) {
 	if m.Voters != 4 || slices.ContainsFunc(m.Nodes, func(n ops.Node) bool { return n.Node == number }) {
 		t.Errorf("%d voters of %+v", m.Voters, m.Nodes)
 	}
-	c.bank = c.leader().process
+	c.Node = c.leader().process
 	c.audit()
 	// A node that was removed stays out, whatever it remembers.
 	c.launch(dead)
-	c.await("the removed node to see that it is alone", func() bool { return !dead.ended() && c.answers("http://"+dead.Operator+"/livez") })
-	if c.answers(dead.ReadyURL()) {
+	c.Await("the removed node to see that it is alone", func() bool { return !dead.Ended() && c.Answers("http://"+dead.Operator+"/livez") })
+	if c.Answers(dead.ReadyURL()) {
 		t.Error("a removed node is ready")
 	}
 }
@@ -98,8 +98,8 @@ func TestANodeAloneBecomesACluster(t *testing.T) {
 	c.open(first)
 	l := c.startLoad(shoppers)
 	c.progress(l, 10)
-	if code := first.stop(t); code != 0 {
-		t.Fatalf("it ended with %d\n%s", code, first.tail())
+	if code := first.Stop(t); code != 0 {
+		t.Fatalf("it ended with %d\n%s", code, first.Tail())
 	}
 	first.Peer = addr[3]
 	c.launch(first)
@@ -112,19 +112,25 @@ func TestANodeAloneBecomesACluster(t *testing.T) {
 	c.launch(first)
 	c.awaitReady(first)
 	l.finish()
-	c.bank = c.leader().process
+	c.Node = c.leader().process
 	c.audit()
-	first.stop(t)
+	first.Stop(t)
 	first.Peer = ""
 	c.launch(first)
-	if code := first.exit(t, upWait); code != agent.ExitUsage {
-		t.Errorf("without --peer-addr a member of a cluster ended with %d\n%s", code, first.tail())
+	if code := first.Exit(t, upWait); code != agent.ExitUsage {
+		t.Errorf("without --peer-addr a member of a cluster ended with %d\n%s", code, first.Tail())
 	}
 }
 
 // progress waits until so many more customers were told that they have paid, by whichever nodes there are.
 func (c *testCluster) progress(l *load, n int64) {
-	c.t.Helper()
+	c.T.Helper()
 	goal := l.settled.Load() + n
-	c.await("progress of the load", func() bool { return l.settled.Load() >= goal }, c.core)
+	c.Await("progress of the load", func() bool { return l.settled.Load() >= goal }, c.Core)
+}
+
+// Replication takes no virtual time, so only processes can show a node that acts on what it knew before.
+func TestRacesAgainstReplication(t *testing.T) {
+	t.Run("attacker", TestAttacker_GetsNothingAtFiveNodes)
+	t.Run("partners", TestPartners_LocksAndQuotasHold)
 }

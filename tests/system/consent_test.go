@@ -1,5 +1,3 @@
-//go:build system
-
 package system
 
 import (
@@ -15,6 +13,7 @@ import (
 
 	"netbank/bench/flow"
 	"netbank/frontend/ops"
+	"netbank/internal/banktest"
 )
 
 // The rig's partner, as the lab registers it.
@@ -24,44 +23,35 @@ const (
 )
 
 func TestConsent_ALinkThatWasPassedOnDebitsNobody(t *testing.T) {
-	t.Parallel()
-	r := newExpressRig(t)
-	run := func(name string, story func()) {
-		t.Run(name, func(sub *testing.T) {
-			r.t = sub
-			defer func() { r.t = t }()
-			story()
-		})
-	}
-	run("no other browser is led back as a success", r.passedOnWithoutActivation)
-	run("pages and messages name the partner", r.partnerIsNamed)
-	run("the bank requires activation, and an older file does not end that", r.bankRequiresActivation)
-	run("only the code activates, at any node and under a new leader", r.onlyTheCodeActivates)
-	r.audit()
+	inProcess(t, func(t banktest.Machine) {
+		r := newExpressRig(t)
+		r.step("no other browser is led back as a success", r.passedOnWithoutActivation)
+		r.step("pages and messages name the partner", r.partnerIsNamed)
+		r.step("the bank requires activation, and an older file does not end that", r.bankRequiresActivation)
+		r.step("only the code activates, at any node and under a new leader", r.onlyTheCodeActivates)
+		r.audit()
+	})
 }
 
 // passOn has one browser open a new mandate's link, and the next customer consent in another. The first then reloads.
 func (r *expressRig) passOn(activation bool) (m flow.Mandate, consenting *flow.Customer) {
-	t := r.t
+	t := r.T
 	t.Helper()
-	terms := usualTerms()
+	terms := banktest.Terms()
 	terms.CreditorName, terms.Activation = "City Water Works", activation
 	r.linked++
-	m, err := r.partner.CreateMandate(terms, fmt.Sprint("mandate-", r.linked))
-	if err == nil {
-		consenting, err = r.site.NewCustomer(r.demo.Customers[r.linked])
-	}
+	m, err := r.Partner.CreateMandate(terms, fmt.Sprint("mandate-", r.linked))
 	if err != nil {
 		t.Fatal(err)
 	}
 	r.pageAt(r.worker, m.Link, "") // which that node now caches
-	consenting.Inbox = r.inboxes.Texts
+	consenting = r.Customer(r.linked)
 	if told, err := consenting.Consent(m.Link); told != flow.ToldSettled {
 		t.Fatalf("the consent ended with %q at %s: %v", told, consenting.Last, err)
 	}
 	for _, n := range r.nodes {
 		var page string
-		r.await("the result at "+n.Name, func() bool {
+		r.Await("the result at "+n.Name, func() bool {
 			page = r.pageAt(n, m.Link, "")
 			return !strings.Contains(page, `name="password"`)
 		})
@@ -74,36 +64,36 @@ func (r *expressRig) passOn(activation bool) (m flow.Mandate, consenting *flow.C
 
 // pageAt opens a link at one node, with the cookie of a session or without one.
 func (r *expressRig) pageAt(n *testNode, link, session string) string {
-	r.t.Helper()
+	r.T.Helper()
 	address, err := url.Parse(link)
 	if err != nil {
-		r.t.Fatal(err)
+		r.T.Fatal(err)
 	}
 	address.Host = n.Customer
-	resp, err := r.client.Do(&http.Request{URL: address, Header: http.Header{"Cookie": {"netbank=" + session}}})
+	resp, err := r.HTTP.Do(&http.Request{URL: address, Header: http.Header{"Cookie": {"netbank=" + session}}})
 	if err != nil {
-		r.t.Fatal(err)
+		r.T.Fatal(err)
 	}
 	defer resp.Body.Close()
 	page, err := io.ReadAll(resp.Body)
 	if err != nil {
-		r.t.Fatal(err)
+		r.T.Fatal(err)
 	}
 	return string(page)
 }
 
 // debitEnds makes a debit that the audit knows of.
 func (r *expressRig) debitEnds(mandate, key, status string) {
-	r.t.Helper()
+	r.T.Helper()
 	if x := r.outcome(transfer{parent: mandate, key: key, minor: 1_00}); x.Status.Status != status {
-		r.t.Fatalf("the debit %s ended as %+v, want %s", key, x, status)
+		r.T.Fatalf("the debit %s ended as %+v, want %s", key, x, status)
 	}
 }
 
 // activates repeats an activation at a node until the bank has decided, and returns the status or the problem's code.
 func (r *expressRig) activates(n *testNode, mandate, code string) (answer string) {
-	r.t.Helper()
-	r.await("the answer to an activation", func() bool {
+	r.T.Helper()
+	r.Await("the answer to an activation", func() bool {
 		m, err := r.partners[n].Activate(mandate, code)
 		if problem, ok := errors.AsType[*flow.Problem](err); ok && !problem.Refused() {
 			answer = problem.Code
@@ -118,43 +108,43 @@ func (r *expressRig) activates(n *testNode, mandate, code string) (answer string
 func (r *expressRig) passedOnWithoutActivation() {
 	m, consenting := r.passOn(false)
 	if r.debitEnds(m.MandateID, "as-before", "ACSC"); consenting.ActivationCode != "" {
-		r.t.Error("a partner that has asked for no code gets one")
+		r.T.Error("a partner that has asked for no code gets one")
 	}
 }
 
 func (r *expressRig) partnerIsNamed() {
 	m, consenting := r.passOn(false)
 	r.debitEnds(m.MandateID, "named", "ACSC")
-	for _, address := range []string{m.Link, r.demo.Customer.URL + "/mandates", r.demo.Customer.URL + "/payments"} {
+	for _, address := range []string{m.Link, r.Demo.Customer.URL + "/mandates", r.Demo.Customer.URL + "/payments"} {
 		page := r.pageAt(r.worker, address, consenting.Cookie("netbank"))
 		if !strings.Contains(page, rigPartnerName) || !strings.Contains(page, "City Water Works") {
-			r.t.Errorf("the page does not name both:\n%s", page)
+			r.T.Errorf("the page does not name both:\n%s", page)
 		}
 	}
 	var texts []string
-	r.await("the code, and the notices of consent and debit", func() bool {
-		texts, _ = r.inboxes.Texts(r.demo.Customers[r.linked].Phone)
+	r.Await("the code, and the notices of consent and debit", func() bool {
+		texts, _ = r.Gateway.Texts(r.Demo.Customers[r.linked].Phone)
 		return len(texts) == 3
 	})
 	if slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(text, rigPartnerName) }) {
-		r.t.Errorf("not every message names the partner: %q", texts)
+		r.T.Errorf("not every message names the partner: %q", texts)
 	}
 }
 
 func (r *expressRig) bankRequiresActivation() {
 	var p ops.PartnerState
 	if err := r.call(r.leader(), http.MethodGet, fmt.Sprint("/api/v1/partners/", rigPartnerID), nil, &p); err != nil {
-		r.t.Fatal(err)
+		r.T.Fatal(err)
 	}
 	imports := func(require *bool, warned bool, words ...string) {
-		r.t.Helper()
+		r.T.Helper()
 		line, _ := json.Marshal(ops.Partner{
 			ID: p.ID, Name: p.Name, Fingerprints: p.Fingerprints, RedirectURIs: p.RedirectURIs, NotificationURIs: p.NotificationURIs, DebitMax: p.DebitMax,
 			RequireActivation: require,
 		})
-		r.operates(0, []string{"partners", "import", r.saved(string(line))}, words...)
-		if said := r.operates(0, []string{"partners", "list"}); strings.Contains(said, "without activation: 1, 2.") != warned {
-			r.t.Errorf("after %s, the list says:\n%s", line, said)
+		r.Import("partners", string(line), words...)
+		if said := r.Operate(0, []string{"partners", "list"}); strings.Contains(said, "without activation: 1, 2.") != warned {
+			r.T.Errorf("after %s, the list says:\n%s", line, said)
 		}
 	}
 	imports(nil, true)
@@ -162,16 +152,16 @@ func (r *expressRig) bankRequiresActivation() {
 	imports(nil, false)
 	m, consenting := r.passOn(false)
 	r.debitEnds(m.MandateID, "required", "RJCT")
-	r.operates(0, []string{"mandates", "list", consenting.Username()}, m.MandateID, "awaits activation")
-	r.operates(0, []string{"why", m.MandateID}, "awaiting-activation (AWAU)", "ten minutes")
+	r.Operate(0, []string{"mandates", "list", consenting.Username()}, m.MandateID, "awaits activation")
+	r.Operate(0, []string{"why", m.MandateID}, "awaiting-activation (AWAU)", "ten minutes")
 	if err := consenting.Revoke(m.MandateID); err != nil {
-		r.t.Fatal(err)
+		r.T.Fatal(err)
 	}
 	if got := r.activates(r.worker, m.MandateID, consenting.ActivationCode); got != "STATUS_INVALID" {
-		r.t.Errorf("the activation of a revoked mandate gets %s", got)
+		r.T.Errorf("the activation of a revoked mandate gets %s", got)
 	}
 	imports(new(false), true, "loses requireActivation")
-	r.operates(0, []string{"audit"}, "activation-optional")
+	r.Operate(0, []string{"audit"}, "activation-optional")
 }
 
 func (r *expressRig) onlyTheCodeActivates() {
@@ -181,7 +171,7 @@ func (r *expressRig) onlyTheCodeActivates() {
 		page := r.pageAt(n, m.Link, consenting.Cookie("netbank"))
 		read, err := r.partners[n].Mandate(m.MandateID)
 		if wrong := r.activates(n, m.MandateID, "wrong"); !strings.Contains(page, ";code="+code+`"`) || read.Status != "AWAU" || wrong != "CODE_INVALID" {
-			r.t.Fatalf("at %s the mandate is %s (%v), a wrong code gets %s, and the customer reads:\n%s", n.Name, read.Status, err, wrong, page)
+			r.T.Fatalf("at %s the mandate is %s (%v), a wrong code gets %s, and the customer reads:\n%s", n.Name, read.Status, err, wrong, page)
 		}
 	}
 	r.debitEnds(m.MandateID, "early", "RJCT")
@@ -189,14 +179,14 @@ func (r *expressRig) onlyTheCodeActivates() {
 	old.Kill()
 	for _, n := range slices.Backward(r.nodes) {
 		if n != old && r.activates(n, m.MandateID, code) != "AUTH" {
-			r.t.Errorf("the code is refused at %s", n.Name)
+			r.T.Errorf("the code is refused at %s", n.Name)
 		}
 	}
-	r.bank = r.leader().process
+	r.Node = r.leader().process
 	r.debitEnds(m.MandateID, "activated", "ACSC")
 	for _, n := range r.nodes {
-		if strings.Contains(read(r.t, n.Node.Log), code) {
-			r.t.Errorf("the code is in the log of %s", n.Name)
+		if strings.Contains(read(r.T, n.Node.Log), code) {
+			r.T.Errorf("the code is in the log of %s", n.Name)
 		}
 	}
 }

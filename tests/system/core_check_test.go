@@ -225,11 +225,11 @@ func TestCoreCheck_ReversesWhenInterrupted(t *testing.T) {
 	t.Parallel()
 	host := programs.StartHost(t, "--behaviour", `{"latencyMillis":300}`)
 	p := start(t, programs.Bank, filepath.Join(t.TempDir(), "log"), checkArgs("--core-addr", host.Addr)...)
-	for host.Status().Debits == 0 && !p.ended() {
+	for host.Status().Debits == 0 && !p.Ended() {
 		time.Sleep(pollPause)
 	}
-	code := p.stop(t)
-	out, err := os.ReadFile(p.Log)
+	code := p.Stop(t)
+	out, err := os.ReadFile(p.Output)
 	if err != nil || code != 1 || !bytes.Contains(out, []byte("the check was interrupted")) {
 		t.Errorf("exit code %d (%v):\n%s", code, err, out)
 	}
@@ -240,18 +240,18 @@ func TestCoreCheck_PassesTheLabsCores(t *testing.T) {
 	t.Parallel()
 	for _, core := range []string{"simulated", "postgres"} {
 		r := prepare(t, 2, "ps")
-		r.dev.Core = core
-		if err := r.dev.Prepare(); err != nil {
+		r.Dev.Core = core
+		if err := r.Dev.Prepare(); err != nil {
 			t.Fatal(err)
 		}
-		r.startCore()
+		r.StartCore()
 		account := fmt.Sprintf(`{"number":%q,"currency":"CNY","balanceMinor":5000}`, checkedAccount)
-		resp, err := r.client.Post(r.demo.Core.Admin+"/accounts", "application/x-ndjson", strings.NewReader(account))
+		resp, err := r.HTTP.Post(r.Demo.Core.Admin+"/accounts", "application/x-ndjson", strings.NewReader(account))
 		if err != nil || resp.Body.Close() != nil || resp.StatusCode != http.StatusOK {
 			t.Fatalf("opening the account: %v, %v", resp, err)
 		}
 		var flags []string
-		for args := r.dev.BankArgs(); len(args) > 0; args = args[1:] {
+		for args := r.Dev.BankArgs(); len(args) > 0; args = args[1:] {
 			if name, _, joined := strings.Cut(args[0], "="); name == "--core-addr" && !joined {
 				flags = append(flags, args[:2]...)
 			} else if joined && strings.HasPrefix(name, "--core-") {
@@ -262,6 +262,6 @@ func TestCoreCheck_PassesTheLabsCores(t *testing.T) {
 			t.Fatal("the bank's flags name no core")
 		}
 		t.Log(coreCheck(t, 0, flags, "holds       A refund is approved and credited", "The balance is as it was: CNY 50.00"))
-		r.core.stop(t)
+		r.Core.Stop(t)
 	}
 }

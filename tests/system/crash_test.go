@@ -31,13 +31,13 @@ func crashLoad(t *testing.T) (payments, customers int) {
 // be lost, or take more than a minute, and the core's end-of-day file must reconcile. The core's admin port must serve its
 // ledger as bench/audit reads it.
 func (r *rig) payThroughCrashes(payments int, core crashingCore) {
-	r.t.Helper()
+	r.T.Helper()
 	const kills = 3
 	l := r.startLoad(shoppers)
 	for part := 1; part <= kills+1; part++ {
 		for goal := int64(payments * part / (kills + 1)); l.settled.Load() < goal; {
 			next := min(goal, l.settled.Load()+100)
-			r.await("progress of the load", func() bool { return l.settled.Load() >= next }, r.bank)
+			r.Await("progress of the load", func() bool { return l.settled.Load() >= next }, r.Node)
 		}
 		if part <= kills {
 			core.kill()
@@ -49,11 +49,11 @@ func (r *rig) payThroughCrashes(payments int, core crashingCore) {
 	report := r.audit()
 	r.withinAMinute(report)
 	if report.Settled < payments {
-		r.t.Errorf("%d payments were settled, want at least %d", report.Settled, payments)
+		r.T.Errorf("%d payments were settled, want at least %d", report.Settled, payments)
 	}
 	file := core.endOfDay()
 	if debited := bytes.Count(file, []byte(",debited")); debited != report.Settled {
-		r.t.Fatalf("the end-of-day file has %d debits, and %d payments were settled", debited, report.Settled)
+		r.T.Fatalf("the end-of-day file has %d debits, and %d payments were settled", debited, report.Settled)
 	}
 	r.reconcilesWithPlantedDifferences(file)
 }
@@ -61,10 +61,10 @@ func (r *rig) payThroughCrashes(payments int, core crashingCore) {
 // reconcilesWithPlantedDifferences wants no difference in a core's true end-of-day file, and exactly the planted one in each
 // of three copies.
 func (r *rig) reconcilesWithPlantedDifferences(file []byte) {
-	r.t.Helper()
+	r.T.Helper()
 	rows, err := csv.NewReader(bytes.NewReader(file)).ReadAll()
 	if err != nil || len(rows) == 0 || !slices.Equal(rows[0], []string{"reference", "amount", "currency", "state"}) {
-		r.t.Fatalf("the end-of-day file begins with %.60q (%v)", file, err)
+		r.T.Fatalf("the end-of-day file begins with %.60q (%v)", file, err)
 	}
 	var debits []int
 	for i, row := range rows {
@@ -80,24 +80,24 @@ func (r *rig) reconcilesWithPlantedDifferences(file []byte) {
 
 	listed := map[string]string{}
 	f := func(rows [][]string, reference, said string) {
-		r.t.Helper()
+		r.T.Helper()
 		var text bytes.Buffer
 		if err := csv.NewWriter(&text).WriteAll(rows); err != nil {
-			r.t.Fatal(err)
+			r.T.Fatal(err)
 		}
 		code, want := 0, "No differences."
 		if reference != "" {
 			code, want, listed[reference] = 1, "Differences: 1\n", said
 		}
-		if out := r.operatorCommand(code, "reconcile", r.file("core.csv", text.Bytes())); !strings.Contains(out, want) || !strings.Contains(out, reference) {
-			r.t.Errorf("netbank reconcile does not say %q and %q:\n%s", want, reference, out)
+		if out := r.Operate(code, []string{"reconcile", r.saved(text.String())}); !strings.Contains(out, want) || !strings.Contains(out, reference) {
+			r.T.Errorf("netbank reconcile does not say %q and %q:\n%s", want, reference, out)
 		}
 		got := map[string]string{}
 		for _, d := range r.disagreements() {
 			got[d.Reference] = d.Said
 		}
 		if !maps.Equal(got, listed) {
-			r.t.Errorf("the disagreements are %v, want %v", got, listed)
+			r.T.Errorf("the disagreements are %v, want %v", got, listed)
 		}
 	}
 	f(rows, "", "")
@@ -108,6 +108,6 @@ func (r *rig) reconcilesWithPlantedDifferences(file []byte) {
 
 // disagreements returns the open ones.
 func (r *rig) disagreements() []ops.Disagreement {
-	r.t.Helper()
-	return readLines[ops.Disagreements](r, r.demo.Operator.URL+"/api/v1/disagreements")[0].Disagreements
+	r.T.Helper()
+	return readLines[ops.Disagreements](r, r.Demo.Operator.URL+"/api/v1/disagreements")[0].Disagreements
 }

@@ -33,7 +33,7 @@ import (
 )
 
 // deployed gives the path of something under deploy/.
-func deployed(t *testing.T, path ...string) string {
+func deployed(t testing.TB, path ...string) string {
 	t.Helper()
 	abs, err := filepath.Abs(filepath.Join(append([]string{"..", "..", "deploy"}, path...)...))
 	if err != nil {
@@ -43,7 +43,7 @@ func deployed(t *testing.T, path ...string) string {
 }
 
 // tool finds a program, or skips the test, which in CI it must not.
-func tool(t *testing.T, name string) string {
+func tool(t testing.TB, name string) string {
 	t.Helper()
 	for _, path := range []string{name, "/usr/sbin/" + name} {
 		if found, err := exec.LookPath(path); err == nil {
@@ -55,15 +55,6 @@ func tool(t *testing.T, name string) string {
 	}
 	t.Skipf("%s is not installed; .ci/needs installs it", name)
 	return ""
-}
-
-func read(t *testing.T, path string) string {
-	t.Helper()
-	text, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(text)
 }
 
 var flagNames = regexp.MustCompile(`--[a-z][a-z-]*`)
@@ -206,7 +197,7 @@ func TestDeployedHAProxyConfigurationIsValid(t *testing.T) {
 	haproxy := tool(t, "haproxy")
 	r := prepare(t, 2, "fixed:1ms")
 	both := filepath.Join(t.TempDir(), "both.pem")
-	if err := os.WriteFile(both, []byte(read(t, r.demo.Path(r.demo.Partner.Cert))+read(t, r.demo.Path(r.demo.Partner.Key))), 0o600); err != nil {
+	if err := os.WriteFile(both, []byte(read(t, r.Demo.Path(r.Demo.Partner.Cert))+read(t, r.Demo.Path(r.Demo.Partner.Key))), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	base := map[string]string{
@@ -215,7 +206,7 @@ func TestDeployedHAProxyConfigurationIsValid(t *testing.T) {
 	}
 	whole := maps.Clone(base)
 	maps.Copy(whole, map[string]string{
-		"COORDINATOR_2": "10.0.0.2", "COORDINATOR_3": "10.0.0.3", "COORDINATOR_4": "10.0.0.4", "COORDINATOR_5": "10.0.0.5", "USER": "root", "CUSTOMERS_CRT": both, "CHECK_PEM": both, "CHECK_CA": r.demo.Path(r.demo.Partner.CA),
+		"COORDINATOR_2": "10.0.0.2", "COORDINATOR_3": "10.0.0.3", "COORDINATOR_4": "10.0.0.4", "COORDINATOR_5": "10.0.0.5", "USER": "root", "CUSTOMERS_CRT": both, "CHECK_PEM": both, "CHECK_CA": r.Demo.Path(r.Demo.Partner.CA),
 		"502": deployed(t, "haproxy", "502.http"), "431": deployed(t, "haproxy", "431.http"),
 	})
 	for name, variables := range map[string]map[string]string{"one coordinator": base, "five, with TLS": whole} {
@@ -280,7 +271,7 @@ func TestDeployedHAProxyKeepsNodesWhoseHandshakesAreSlow(t *testing.T) {
 		node.StartTLS()
 		defer node.Close()
 		for path, text := range map[string]string{
-			own: read(t, r.demo.Path(r.demo.Partner.Cert)) + read(t, r.demo.Path(r.demo.Partner.Key)), authority: string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: node.Certificate().Raw})),
+			own: read(t, r.Demo.Path(r.Demo.Partner.Cert)) + read(t, r.Demo.Path(r.Demo.Partner.Key)), authority: string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: node.Certificate().Raw})),
 		} {
 			if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 				t.Fatal(err)

@@ -39,66 +39,66 @@ func newDemo(t *testing.T, customers int, words string, flags ...string) *rig {
 	t.Helper()
 	r := prepare(t, customers, "fixed:15ms")
 	r.told.newest = make(map[string]uint32)
-	r.bank = start(t, programs.Lab, r.log("dev"), append(r.devArgs(150), flags...)...)
-	r.await("the demo bank", func() bool {
-		text, err := os.ReadFile(r.log("dev"))
+	r.Node = start(t, programs.Lab, r.LogFile("dev"), append(r.devArgs(150), flags...)...)
+	r.Await("the demo bank", func() bool {
+		text, err := os.ReadFile(r.LogFile("dev"))
 		return err == nil && bytes.Contains(text, []byte(words))
-	}, r.bank)
-	r.meet()
+	}, r.Node)
+	r.Connect()
 	return r
 }
 
 // devArgs is the command line of a demo cluster whose nodes have free ports of their own.
 func (r *rig) devArgs(room int) []string {
-	r.t.Helper()
+	r.T.Helper()
 	return []string{
-		"dev", "--node-port=" + strconv.Itoa(ports.ForTest(r.t, room).First), "--control-addr=" + ports.ForTest(r.t, 1).Addrs[0], "--data-dir=" + r.dev.DataDir,
-		"--customer-addr=" + r.dev.CustomerAddr, "--partner-addr=" + r.dev.PartnerAddr, "--operator-addr=" + r.dev.OperatorAddr, "--shop-addr=" + r.dev.ShopAddr,
-		"--notify-addr=" + r.dev.NotifyAddr, "--core-addr=" + r.dev.CoreAddr, "--core-admin=" + r.dev.CoreAdmin, "--core-model=" + r.dev.CoreModel,
-		"--customers=" + strconv.Itoa(r.dev.Customers), "--password-hash=cheap", "--no-sandbox", // loads have all amounts
+		"dev", "--node-port=" + strconv.Itoa(ports.ForTest(r.T, room).First), "--control-addr=" + ports.ForTest(r.T, 1).Addrs[0], "--data-dir=" + r.Dev.DataDir,
+		"--customer-addr=" + r.Dev.CustomerAddr, "--partner-addr=" + r.Dev.PartnerAddr, "--operator-addr=" + r.Dev.OperatorAddr, "--shop-addr=" + r.Dev.ShopAddr,
+		"--notify-addr=" + r.Dev.NotifyAddr, "--core-addr=" + r.Dev.CoreAddr, "--core-admin=" + r.Dev.CoreAdmin, "--core-model=" + r.Dev.CoreModel,
+		"--customers=" + strconv.Itoa(r.Dev.Customers), "--password-hash=cheap", "--no-sandbox", // loads have all amounts
 	}
 }
 
 // nodes reads what demo.json says of the nodes now.
 func (r *rig) nodes() []demo.Node {
-	r.t.Helper()
-	d, err := demo.Load(r.dev.DataDir)
+	r.T.Helper()
+	d, err := demo.Load(r.Dev.DataDir)
 	if err != nil {
-		r.t.Fatal(err)
+		r.T.Fatal(err)
 	}
 	return d.Nodes
 }
 
 // leads gives the node that leads by demo.json, and waits for one.
 func (r *rig) leads(ok func(demo.Node) bool) demo.Node {
-	r.t.Helper()
+	r.T.Helper()
 	var leader demo.Node
-	r.await("a leader in demo.json", func() bool {
+	r.Await("a leader in demo.json", func() bool {
 		all := r.nodes()
 		i := slices.IndexFunc(all, func(n demo.Node) bool { return n.Leader })
 		if i >= 0 {
 			leader = all[i]
 		}
 		return i >= 0 && ok(leader)
-	}, r.bank)
+	}, r.Node)
 	return leader
 }
 
 // honest holds demo.json to what is: each process that it names runs as the node that it says, and is ready.
 func (r *rig) honest(alive int) {
-	r.t.Helper()
-	r.await(fmt.Sprintf("%d nodes that are as demo.json has them", alive), func() bool {
+	r.T.Helper()
+	r.Await(fmt.Sprintf("%d nodes that are as demo.json has them", alive), func() bool {
 		found := 0
 		for _, n := range r.nodes() {
 			line, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", n.PID))
-			if n.PID != 0 && err == nil && bytes.Contains(line, []byte(filepath.Join(r.dev.DataDir, n.DataDir))) && n.Number > 0 && r.answers(n.OperatorURL+"/readyz") {
+			if n.PID != 0 && err == nil && bytes.Contains(line, []byte(filepath.Join(r.Dev.DataDir, n.DataDir))) && n.Number > 0 && r.Answers(n.OperatorURL+"/readyz") {
 				found++
 			} else if n.PID != 0 {
 				return false
 			}
 		}
 		return found == alive
-	}, r.bank)
+	}, r.Node)
 }
 
 // once is shoppers who repeat what broke, and count how often once was not enough.
@@ -132,7 +132,7 @@ func (r *rig) startOnce(shoppers int) *once {
 func (o *once) shop(c *flow.Customer) {
 	created, ok := o.create(o.orders.Add(1))
 	if !ok {
-		o.rig.t.Error("no payment was created")
+		o.rig.T.Error("no payment was created")
 		return
 	}
 	told, err := c.Pay(created.Link, false)
@@ -155,11 +155,11 @@ func (o *once) shop(c *flow.Customer) {
 	status := map[flow.Told]string{flow.ToldSettled: "ACSC", flow.ToldRejected: "RJCT", flow.ToldExpired: "RJCT", flow.ToldCancelled: "CANC", flow.ToldRefused: audit.Refused}[told]
 	switch {
 	case err != nil:
-		o.rig.t.Errorf("no definite answer after three repetitions: %v, last %s", err, c.Last)
+		o.rig.T.Errorf("no definite answer after three repetitions: %v, last %s", err, c.Last)
 	case told == flow.ToldSettled:
 		o.whole.Add(1)
 	case status == "" && told != flow.ToldInDoubt:
-		o.rig.t.Errorf("told %q after three repetitions, last %s", told, c.Last)
+		o.rig.T.Errorf("told %q after three repetitions, last %s", told, c.Last)
 	}
 	if status != "" {
 		o.rig.told.add(audit.Told{Payment: created.PaymentID, Source: audit.ByPage, Status: status})
@@ -168,9 +168,9 @@ func (o *once) shop(c *flow.Customer) {
 }
 
 func (o *once) progress(n int64) {
-	o.rig.t.Helper()
+	o.rig.T.Helper()
 	goal := o.whole.Load() + n
-	o.rig.await("progress of the shoppers", func() bool { return o.whole.Load() >= goal }, o.rig.bank)
+	o.rig.Await("progress of the shoppers", func() bool { return o.whole.Load() >= goal }, o.rig.Node)
 }
 
 // One command runs a cluster; whoever leads is killed while customers pay at one address. After a repetition, seldom
@@ -192,7 +192,7 @@ func TestAtMostOneDebit_KillTheLeaderBehindTheBalancer(t *testing.T) {
 		r.leads(func(n demo.Node) bool { return n.Name != old.Name })
 		r.honest(3)
 		o.progress(20)
-		if out, err := exec.Command(programs.Lab, "node", "start", old.Name, "--data-dir", r.dev.DataDir).CombinedOutput(); err != nil {
+		if out, err := exec.Command(programs.Lab, "node", "start", old.Name, "--data-dir", r.Dev.DataDir).CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, out)
 		}
 		r.honest(4)
@@ -206,8 +206,8 @@ func TestAtMostOneDebit_KillTheLeaderBehindTheBalancer(t *testing.T) {
 	if report.Settled < 40*kills {
 		t.Errorf("only %d payments were settled", report.Settled)
 	}
-	if code := r.bank.stop(t); code != 0 {
-		t.Errorf("the demo bank ended with %d\n%s", code, r.bank.tail())
+	if code := r.Node.Stop(t); code != 0 {
+		t.Errorf("the demo bank ended with %d\n%s", code, r.Node.Tail())
 	}
 	for _, n := range r.nodes() {
 		if n.PID != 0 || n.Leader {
@@ -222,18 +222,18 @@ func TestADemoClusterThatCannotBeSaysWhyInOneLine(t *testing.T) {
 	args := append(r.devArgs(30), "--nodes=3")
 	r.refusedAs(append(slices.Clone(args), "--nodes=2"), agent.ExitUsage, "--nodes is 2", "1, 3 or 5")
 	r.refusedAs(append(slices.Clone(args), "--node-port=65530"), agent.ExitUsage, "--node-port is 65530")
-	if err := os.Mkdir(filepath.Join(r.dev.DataDir, "bank"), 0o700); err != nil {
+	if err := os.Mkdir(filepath.Join(r.Dev.DataDir, "bank"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	r.refusedAs(args, agent.ExitUsage, r.dev.DataDir, "one process", "--alone", "netbank-lab reset")
-	if err := os.Remove(filepath.Join(r.dev.DataDir, "bank")); err != nil {
+	r.refusedAs(args, agent.ExitUsage, r.Dev.DataDir, "one process", "--alone", "netbank-lab reset")
+	if err := os.Remove(filepath.Join(r.Dev.DataDir, "bank")); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(filepath.Join(r.dev.DataDir, "cluster.json"), []byte(`{"nodes":5,"nodePort":7110}`), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(r.Dev.DataDir, "cluster.json"), []byte(`{"nodes":5,"nodePort":7110}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	r.refusedAs(args, agent.ExitUsage, "--nodes 5", "--node-port 7110", "netbank-lab reset")
-	if err := os.Remove(filepath.Join(r.dev.DataDir, "cluster.json")); err != nil {
+	if err := os.Remove(filepath.Join(r.Dev.DataDir, "cluster.json")); err != nil {
 		t.Fatal(err)
 	}
 	port := strings.TrimPrefix(args[1], "--node-port=")
@@ -243,5 +243,5 @@ func TestADemoClusterThatCannotBeSaysWhyInOneLine(t *testing.T) {
 	}
 	defer l.Close()
 	r.refusedAs(args, agent.ExitAddress, port, "--node-port")
-	r.refusedAs([]string{"node", "list", "--data-dir", r.dev.DataDir}, agent.ExitAddress, "no demo bank is running in "+r.dev.DataDir)
+	r.refusedAs([]string{"node", "list", "--data-dir", r.Dev.DataDir}, agent.ExitAddress, "no demo bank is running in "+r.Dev.DataDir)
 }

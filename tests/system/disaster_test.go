@@ -4,7 +4,6 @@ package system
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -25,8 +24,7 @@ import (
 
 // disaster is a cluster with an archive that loses all its disks under load.
 type disaster struct {
-	*expressRig
-	archive  string
+	archiving
 	mandates []string // of customers 1 and up
 
 	lock         sync.Mutex
@@ -43,12 +41,6 @@ type sentDebit struct {
 type restriction struct {
 	mandate, reason string // with which the mandate's debits are rejected since
 	at              time.Time
-}
-
-// restoredBank is what `netbank restore --json` prints.
-type restoredBank struct {
-	Stamp   journal.Millis `json:"stampMs"`
-	Archive struct{ Reaches time.Time }
 }
 
 // NETBANK_DISASTERS=10 runs ten rounds at 500 debits a second, of which none may lose more than two seconds.
@@ -95,12 +87,8 @@ func TestAtMostOneDebit_EveryDiskIsLost(t *testing.T) {
 }
 
 func newDisaster(t *testing.T, customers int) *disaster {
-	d := &disaster{expressRig: &expressRig{testCluster: prepareCluster(t, customers+1)}, archive: t.TempDir()}
-	var err error
-	if d.inboxes, err = d.dev.OpenInboxes(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { d.inboxes.Close() })
+	d := &disaster{archiving: archiving{expressRig: &expressRig{testCluster: prepareCluster(t, customers+1)}, archive: t.TempDir()}}
+	d.OpenGateway()
 	d.open(d.addFounders("--archive", d.archive)...)
 	for range customers {
 		d.mandates = append(d.mandates, d.link(1000_00))
@@ -109,12 +97,12 @@ func newDisaster(t *testing.T, customers int) *disaster {
 }
 
 func (d *disaster) debit(mandate, key string) (flow.Express, error) {
-	return d.partner.Debit(mandate, &flow.Debit{EndToEndID: key, Amount: "0.01", Currency: "CNY"}, key)
+	return d.Partner.Debit(mandate, &flow.Debit{EndToEndID: key, Amount: "0.01", Currency: "CNY"}, key)
 }
 
 // strike debits all mandates, ends two thirds of them one after the other, and kills every node at the time that it returns.
 func (d *disaster) strike(rate int, pause time.Duration) time.Time {
-	ctx, stop := context.WithCancel(d.t.Context())
+	ctx, stop := context.WithCancel(d.T.Context())
 	var calls sync.WaitGroup
 	defer calls.Wait()
 	defer stop()
@@ -140,10 +128,10 @@ func (d *disaster) strike(rate int, pause time.Duration) time.Time {
 		<-time.After(pause)
 		d.restrict(i)
 		if i == 1 { // so that a revocation and a block are certainly in the archive
-			d.await("the archive", func() bool { return d.archived().After(d.restrictions[i].at) })
+			d.Await("the archive", func() bool { return d.archived().After(d.restrictions[i].at) })
 		}
 	}
-	d.await("a last debit", func() bool {
+	d.Await("a last debit", func() bool {
 		return d.send(d.mandates[len(d.mandates)-1], fmt.Sprint("last-", d.random.Uint32())).Status.Status == "ACSC"
 	})
 	killed := time.Now()
@@ -166,50 +154,23 @@ func (d *disaster) send(mandate, key string) flow.Express {
 // restrict revokes a mandate or blocks its customer.
 func (d *disaster) restrict(i int) {
 	one := restriction{mandate: d.mandates[i], reason: [...]string{"mandate-not-in-force", journal.ReasonBlocked.String()}[i%2]}
-	d.await("a revocation or a block", func() bool {
+	d.Await("a revocation or a block", func() bool {
 		if i%2 == 0 {
-			certain, err := d.partner.Revoke(one.mandate)
+			certain, err := d.Partner.Revoke(one.mandate)
 			return certain && err == nil
 		}
-		path := "/api/v1/customers/" + d.demo.Customers[i+1].Username + "/block"
+		path := "/api/v1/customers/" + d.Demo.Customers[i+1].Username + "/block"
 		return d.call(d.nodes[0], "POST", path, ops.CustomerRequest{Reason: "theft"}, nil) == nil
 	})
 	one.at = time.Now()
 	d.restrictions = append(d.restrictions, one)
 }
 
-func (d *disaster) restoreArgs(dir string, more ...string) []string {
-	return append([]string{"restore", "--from", d.archive, "--kek-file", d.demo.Path("kek"), "--data-dir", filepath.Join(d.dev.DataDir, dir)}, more...)
-}
-
-func (d *disaster) decode(said string, into any) {
-	d.t.Helper()
-	if err := json.NewDecoder(strings.NewReader(said)).Decode(into); err != nil {
-		d.t.Fatalf("%v\n%s", err, said)
-	}
-}
-
 // archived returns the time of the last entry in the archive.
 func (d *disaster) archived() time.Time {
 	var r restoredBank
-	d.decode(d.command(0, d.restoreArgs("unused", "--dry-run", "--json")...), &r)
+	d.decode(d.Command(0, d.restoreArgs("unused", "--dry-run", "--json")...), &r)
 	return r.Stamp.Time()
-}
-
-// restore starts a bank of one node from the archive, and waits until nothing is in doubt.
-func (d *disaster) restore(name string, flags ...string) (r restoredBank) {
-	d.t.Helper()
-	d.decode(d.command(0, d.restoreArgs(name, "--yes", "--json")...), &r)
-	n := d.nodes[0]
-	n.Dir, n.args = filepath.Join(d.dev.DataDir, name), flags
-	d.launch(n)
-	d.awaitReady(n)
-	d.bank = n.process
-	d.partner.Close() // connections to the earlier nodes
-	d.await("the end of all doubt", func() bool {
-		return !slices.ContainsFunc(d.listing(), func(p ops.Payment) bool { return p.Status == "ACSP" || p.Status == "PDNG" })
-	}, n.process)
-	return r
 }
 
 // lost returns the references of the debits that only the core knows, by their payments' ids.
@@ -224,34 +185,34 @@ func (d *disaster) lost() map[string]string {
 
 // reconcile compares a file that covers the gap.
 func (d *disaster) reconcile(file string, from time.Time, differences int) string {
-	d.t.Helper()
+	d.T.Helper()
 	period := []string{"--from", from.Format(time.RFC3339Nano), "--to", time.Now().Format(time.RFC3339Nano)}
-	return d.operates(min(differences, 1), append([]string{"reconcile", d.saved(file), "--reason", "after the restore"}, period...))
+	return d.Operate(min(differences, 1), append([]string{"reconcile", d.saved(file), "--reason", "after the restore"}, period...))
 }
 
 // closeAll closes the open disagreements, and returns their references.
 func (d *disaster) closeAll() (references []string) {
 	var open ops.Disagreements
-	d.decode(d.operates(0, []string{"disagreements", "--json"}), &open)
+	d.decode(d.Operate(0, []string{"disagreements", "--json"}), &open)
 	for _, one := range open.Disagreements {
 		references = append(references, one.Reference)
 	}
 	if len(references) > 0 {
-		d.operates(0, []string{"disagreements", "close", "--lost", "--reason", "the orders were delivered", "--yes"})
+		d.Operate(0, []string{"disagreements", "close", "--lost", "--reason", "the orders were delivered", "--yes"})
 	}
 	return slices.Sorted(slices.Values(references))
 }
 
 func (d *disaster) held() bool {
 	var h ops.Hold
-	d.decode(d.operates(0, []string{"hold", "show", "--json"}), &h)
+	d.decode(d.Operate(0, []string{"hold", "show", "--json"}), &h)
 	return h.Held
 }
 
 // withoutPaymentIDsTheHoldStays is a drill, which leaves the archive as it is.
 func (d *disaster) withoutPaymentIDsTheHoldStays(from time.Time) {
 	d.restore("drill")
-	defer d.bank.Kill()
+	defer d.Node.Kill()
 	file, lost := "reference,amount,currency,state\n", d.lost()
 	for _, e := range d.standing() {
 		file += e.Reference + ",0.01,CNY,debited\n"
@@ -260,20 +221,20 @@ func (d *disaster) withoutPaymentIDsTheHoldStays(from time.Time) {
 	d.closeAll()
 	d.reconcile(file, from, len(lost))
 	if !d.held() {
-		d.t.Errorf("with %d lost debits and no payment IDs, the hold has ended", len(lost))
+		d.T.Errorf("with %d lost debits and no payment IDs, the hold has ended", len(lost))
 	}
 }
 
 // secondRestore restores again while the restored bank runs and is held.
 func (d *disaster) secondRestore(gap journal.Millis) {
-	d.await("the new generation's snapshot", func() bool {
+	d.Await("the new generation's snapshot", func() bool {
 		all, _ := filepath.Glob(filepath.Join(d.archive, "[1-9]*", "snapshots", "*"))
 		return len(all) > 0
 	})
 	says := func(code int, text string, flags ...string) {
-		d.t.Helper()
-		if said := d.command(code, d.restoreArgs("second", flags...)...); !strings.Contains(said, text) {
-			d.t.Errorf("%v does not say %q:\n%s", flags, text, said)
+		d.T.Helper()
+		if said := d.Command(code, d.restoreArgs("second", flags...)...); !strings.Contains(said, text) {
+			d.T.Errorf("%v does not say %q:\n%s", flags, text, said)
 		}
 	}
 	says(agent.ExitUsage, "still being written", "--yes")
@@ -284,7 +245,7 @@ func (d *disaster) secondRestore(gap journal.Millis) {
 
 // standing returns the debits that the core has booked and not reversed.
 func (d *disaster) standing() []entry {
-	return slices.DeleteFunc(readLines[entry](d.rig, d.demo.Core.Admin+"/ledger/references"), func(e entry) bool { return e.Debits == 0 || e.Reversed })
+	return slices.DeleteFunc(readLines[entry](d.rig, d.Demo.Core.Admin+"/ledger/references"), func(e entry) bool { return e.Debits == 0 || e.Reversed })
 }
 
 func (d *disaster) reconciliationListsWhatIsLost(from time.Time) map[string]string {
@@ -292,19 +253,19 @@ func (d *disaster) reconciliationListsWhatIsLost(from time.Time) map[string]stri
 	for _, e := range d.standing() {
 		file += e.Reference + "," + e.Payment + ",0.01,CNY,debited\n"
 	}
-	d.refusesFor("held", debitOf(d.partner, d.mandates[len(d.mandates)-1], "0.01", "during-the-hold"))
+	d.refusesFor("held", debitOf(d.Partner, d.mandates[len(d.mandates)-1], "0.01", "during-the-hold"))
 	d.reconcile(file, from, len(lost))
 	if !d.held() {
-		d.t.Errorf("with %d open disagreements, the hold has ended", len(lost))
+		d.T.Errorf("with %d open disagreements, the hold has ended", len(lost))
 	}
 	if listed, want := d.closeAll(), slices.Sorted(maps.Values(lost)); !slices.Equal(listed, want) {
-		d.t.Errorf("reconciliation lists %v, but lost are %v", listed, want)
+		d.T.Errorf("reconciliation lists %v, but lost are %v", listed, want)
 	}
 	if len(lost) == 0 { // the file looks like one from before the gap
-		d.operates(0, []string{"hold", "release", "--reason", "nothing was lost", "--yes"})
+		d.Operate(0, []string{"hold", "release", "--reason", "nothing was lost", "--yes"})
 	}
 	if said := d.reconcile(file, from, len(lost)); d.held() {
-		d.t.Fatalf("the hold has not ended:\n%s", said)
+		d.T.Fatalf("the hold has not ended:\n%s", said)
 	}
 	return lost
 }
@@ -313,7 +274,7 @@ func (d *disaster) reconciliationListsWhatIsLost(from time.Time) map[string]stri
 func (d *disaster) requestOf(payment string) journal.PaymentID {
 	id, err := journal.ParsePaymentID(payment)
 	if err != nil {
-		d.t.Fatal(err)
+		d.T.Fatal(err)
 	}
 	return id.Request()
 }
@@ -326,10 +287,10 @@ func (d *disaster) partnersRepeat(lost map[string]string) (repeated int) {
 			continue
 		}
 		repeated++
-		d.await("an answer to "+x.key, func() bool {
+		d.Await("an answer to "+x.key, func() bool {
 			again, _ := d.debit(x.mandate, x.key)
 			if wasLost && again.Final() {
-				d.t.Errorf("%s was debited before the restore, and is now answered %+v", x.key, again)
+				d.T.Errorf("%s was debited before the restore, and is now answered %+v", x.key, again)
 			}
 			return again.Final() || again.Reason == "restored"
 		})
@@ -338,7 +299,7 @@ func (d *disaster) partnersRepeat(lost map[string]string) (repeated int) {
 	debited := make(map[journal.PaymentID]entry)
 	for _, e := range d.standing() {
 		if first, twice := debited[d.requestOf(e.Payment)]; twice || e.Debits > 1 {
-			d.t.Errorf("one key was debited twice: %+v and %+v", first, e)
+			d.T.Errorf("one key was debited twice: %+v and %+v", first, e)
 		}
 		debited[d.requestOf(e.Payment)] = e
 	}
@@ -354,34 +315,34 @@ func (d *disaster) restrictionsAreBack(restored time.Time) (kept int) {
 		}
 	}
 	if kept < 2 {
-		d.t.Errorf("the restore ends at %v, before the revocation and the block that were in the archive", restored)
+		d.T.Errorf("the restore ends at %v, before the revocation and the block that were in the archive", restored)
 	}
 	return kept
 }
 
 // oneDiskGivesABackup restarts a node without its quorum, and follows its advice.
 func (d *disaster) oneDiskGivesABackup() {
-	n, file := d.nodes[1], filepath.Join(d.t.TempDir(), "last.backup")
+	n, file := d.nodes[1], filepath.Join(d.T.TempDir(), "last.backup")
 	d.launch(n)
-	d.await("the end of its start", func() bool {
+	d.Await("the end of its start", func() bool {
 		refusal, ok := errors.AsType[*harness.StatusError](d.call(n, "GET", "/api/v1/backup", nil, nil))
 		return ok && refusal.Code != "starting"
 	}, n.process)
-	refused := d.command(1, "backup", "--out", file, "--operator", "http://"+n.Operator, "--operator-token-file", d.demo.Path(d.demo.Operator.TokenFile))
-	running := d.command(agent.ExitDirectory, "backup", "--out", file, "--from-data-dir", n.Dir)
+	refused := d.Command(1, "backup", "--out", file, "--operator", "http://"+n.Operator, "--operator-token-file", d.Demo.Path(d.Demo.Operator.TokenFile))
+	running := d.Command(agent.ExitDirectory, "backup", "--out", file, "--from-data-dir", n.Dir)
 	n.Kill()
-	said := d.command(0, "backup", "--out", file, "--from-data-dir", n.Dir)
-	d.t.Log(refused, running, said)
+	said := d.Command(0, "backup", "--out", file, "--from-data-dir", n.Dir)
+	d.T.Log(refused, running, said)
 	if !strings.Contains(refused, "--from-data-dir") || !strings.Contains(running, "stop it") || !strings.Contains(said, "behind or cut off") {
-		d.t.Error("the messages do not lead to the backup")
+		d.T.Error("the messages do not lead to the backup")
 	}
 	restore := []string{"restore", "--from", file, "--data-dir", file + ".restored", "--dry-run", "--json", "--kek-file"}
 	var r restoredBank
-	if d.decode(d.command(0, append(restore, d.demo.Path("kek"))...), &r); r.Stamp.Time().Before(d.restrictions[0].at) {
-		d.t.Errorf("the backup ends at %v, before the first revocation", r.Stamp.Time())
+	if d.decode(d.Command(0, append(restore, d.Demo.Path("kek"))...), &r); r.Stamp.Time().Before(d.restrictions[0].at) {
+		d.T.Errorf("the backup ends at %v, before the first revocation", r.Stamp.Time())
 	}
-	d.command(0, "keygen", "--kek-file", file+".kek")
-	d.command(agent.ExitUsage, append(restore, file+".kek")...)
+	d.Command(0, "keygen", "--kek-file", file+".kek")
+	d.Command(agent.ExitUsage, append(restore, file+".kek")...)
 }
 
 // damageIsNamed damages and then removes the last part of the first generation's log, and follows the advice.
@@ -393,21 +354,21 @@ func (d *disaster) damageIsNamed() {
 	})
 	args, part := d.restoreArgs("damaged", "--yes", "--drill", "--generation", filepath.Base(generation)), parts[len(parts)-2]
 	f := func(err error, names string) {
-		d.t.Helper()
+		d.T.Helper()
 		if err != nil {
-			d.t.Fatal(err)
+			d.T.Fatal(err)
 		}
-		said := d.command(agent.ExitUsage, args...)
+		said := d.Command(agent.ExitUsage, args...)
 		_, until, _ := strings.Cut(said, "--until ")
 		until, _, _ = strings.Cut(until, ". ")
-		if _, err := os.Stat(filepath.Join(d.dev.DataDir, "damaged")); err == nil || !strings.Contains(said, names) {
-			d.t.Errorf("it has made a directory, or does not name %s:\n%s", names, said)
+		if _, err := os.Stat(filepath.Join(d.Dev.DataDir, "damaged")); err == nil || !strings.Contains(said, names) {
+			d.T.Errorf("it has made a directory, or does not name %s:\n%s", names, said)
 		}
-		d.t.Log(said, d.command(0, append(args, "--until", until, "--dry-run")...))
+		d.T.Log(said, d.Command(0, append(args, "--until", until, "--dry-run")...))
 	}
 	f(os.WriteFile(part, []byte("damaged"), 0o600), part)
 	f(os.Remove(part), "missing")
-	if left, _ := filepath.Glob(filepath.Join(d.dev.DataDir, "netbank-re*")); len(left) > 0 {
-		d.t.Errorf("left behind: %v", left)
+	if left, _ := filepath.Glob(filepath.Join(d.Dev.DataDir, "netbank-re*")); len(left) > 0 {
+		d.T.Errorf("left behind: %v", left)
 	}
 }

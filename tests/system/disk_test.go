@@ -40,7 +40,7 @@ func fill(t *testing.T, dir string) (free func()) {
 // bank goes on with all that it had promised.
 func TestNothingAcknowledgedIsLost_FullDisk(t *testing.T) {
 	r := prepare(t, 2000, "fixed:1ms")
-	dir := filepath.Join(r.dev.DataDir, "bank")
+	dir := filepath.Join(r.Dev.DataDir, "bank")
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -48,26 +48,26 @@ func TestNothingAcknowledgedIsLost_FullDisk(t *testing.T) {
 		t.Skipf("a small disk has to be mounted, which only the superuser may: %v", err)
 	}
 	t.Cleanup(func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) })
-	r.bankArgs = []string{"--snapshot-bytes=1048576"}
-	r.open()
+	r.Flags = []string{"--snapshot-bytes=1048576"}
+	r.Open()
 	l := r.startLoad(shoppers)
 	l.progress(50)
 	free := fill(t, dir)
-	if code := r.bank.exit(t, 2*time.Minute); code != agent.ExitFatal {
-		t.Errorf("the full disk ended the bank with %d, want %d\n%s", code, agent.ExitFatal, r.bank.tail())
+	if code := r.Node.Exit(t, 2*time.Minute); code != agent.ExitFatal {
+		t.Errorf("the full disk ended the bank with %d, want %d\n%s", code, agent.ExitFatal, r.Node.Tail())
 	}
 	// Full is full: a start must not harm what is there.
-	p := r.launchBank()
-	r.await("a bank that gives up, or goes on", func() bool { return p.ended() || r.answers(r.demo.Operator.URL+"/readyz") })
-	t.Logf("started on the full disk: ended %v; %s", p.ended(), p.tail())
-	if p.ended() {
-		if code := p.exit(t, time.Minute); code != agent.ExitDirectory && code != agent.ExitFatal {
+	p := r.Launch()
+	r.Await("a bank that gives up, or goes on", func() bool { return p.Ended() || r.Answers(r.Demo.Operator.URL+"/readyz") })
+	t.Logf("started on the full disk: ended %v; %s", p.Ended(), p.Tail())
+	if p.Ended() {
+		if code := p.Exit(t, time.Minute); code != agent.ExitDirectory && code != agent.ExitFatal {
 			t.Errorf("the start on the full disk ended with %d, want %d or %d", code, agent.ExitDirectory, agent.ExitFatal)
 		}
 	}
 	p.Kill()
 	free()
-	r.startBank()
+	r.Start()
 	l.progress(50)
 	l.finish()
 	r.audit()

@@ -1,7 +1,11 @@
-// Package system holds tests of the whole: the real programs as processes, reached through their real listeners, killed,
-// starved and attacked, and then audited. It has no code of its own.
+// Package system holds tests of the whole: banks and clusters that are reached through their real listeners, and then
+// audited. It has no code of its own.
 //
-//	TestMain builds netbank-lab ──> rig: core and bank as processes, seeded through the operator's port
+// Files without a build tag test business rules in process and in virtual time (inProcess, on internal/banktest). Those with
+// the tag system run the real programs, to kill, starve and attack them. Both use the same rig. So `go test -tags system -run NAME`
+// also runs a test of the first kind with the real programs.
+//
+//	a simulation, or processes  ──> rig: core and bank, seeded through the operator's port
 //	                                 │
 //	     load: shoppers, a third of whom click twice ──> kill, fault, attack ──> await the resolver ──> audit
 //

@@ -20,21 +20,21 @@ import (
 // refused starts a bank that cannot run, and wants the exit code and exactly one line, which names what is wrong and
 // what to do.
 func (r *rig) refused(code int, words ...string) {
-	r.t.Helper()
-	r.refusedAs(append(r.dev.BankArgs(), r.bankArgs...), code, words...)
+	r.T.Helper()
+	r.refusedAs(append(r.Dev.BankArgs(), r.Flags...), code, words...)
 }
 
 func (r *rig) refusedAs(args []string, code int, words ...string) {
-	r.t.Helper()
-	log := r.log("refused")
+	r.T.Helper()
+	log := r.LogFile("refused")
 	os.Remove(log)
-	p := start(r.t, programs.Lab, log, args...)
-	if got := p.exit(r.t, 30*time.Second); got != code {
-		r.t.Errorf("exit code %d, want %d\n%s", got, code, p.tail())
+	p := start(r.T, programs.Lab, log, args...)
+	if got := p.Exit(r.T, 30*time.Second); got != code {
+		r.T.Errorf("exit code %d, want %d\n%s", got, code, p.Tail())
 	}
 	text, err := os.ReadFile(log)
 	if err != nil {
-		r.t.Fatal(err)
+		r.T.Fatal(err)
 	}
 	// What went well until then may stand in the log.
 	told := 0
@@ -44,11 +44,11 @@ func (r *rig) refusedAs(args []string, code int, words ...string) {
 		}
 	}
 	if told != 1 {
-		r.t.Errorf("not one line:\n%s", text)
+		r.T.Errorf("not one line:\n%s", text)
 	}
 	for _, word := range words {
 		if !strings.Contains(string(text), word) {
-			r.t.Errorf("the line does not say %q: %s", word, text)
+			r.T.Errorf("the line does not say %q: %s", word, text)
 		}
 	}
 }
@@ -64,10 +64,10 @@ func TestATakenPortIsToldInOneLine(t *testing.T) {
 		defer l.Close()
 		r.refused(agent.ExitAddress, addr, flag, "address already in use")
 	}
-	f(r.dev.CustomerAddr, "--customer-addr")
-	f(r.dev.PartnerAddr, "--partner-addr")
-	f(r.dev.OperatorAddr, "--operator-addr")
-	if _, err := os.Stat(filepath.Join(r.dev.DataDir, "bank", "log")); err == nil {
+	f(r.Dev.CustomerAddr, "--customer-addr")
+	f(r.Dev.PartnerAddr, "--partner-addr")
+	f(r.Dev.OperatorAddr, "--operator-addr")
+	if _, err := os.Stat(filepath.Join(r.Dev.DataDir, "bank", "log")); err == nil {
 		t.Error("a journal was made although the bank cannot be reached")
 	}
 }
@@ -85,9 +85,9 @@ func TestAnUnknownTimeZoneIsToldInOneLine(t *testing.T) {
 
 func TestADataDirectoryInUseOrUnusableIsToldInOneLine(t *testing.T) {
 	r := newRig(t, 2, "fixed:0ms")
-	own := r.dev
+	own := r.Dev
 	addr := ports.ForTest(t, 3).Addrs
-	r.dev.CustomerAddr, r.dev.PartnerAddr, r.dev.OperatorAddr = addr[0], addr[1], addr[2]
+	r.Dev.CustomerAddr, r.Dev.PartnerAddr, r.Dev.OperatorAddr = addr[0], addr[1], addr[2]
 	dir := filepath.Join(own.DataDir, "bank")
 	r.refused(agent.ExitDirectory, dir, "another")
 
@@ -96,9 +96,9 @@ func TestADataDirectoryInUseOrUnusableIsToldInOneLine(t *testing.T) {
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	r.bankArgs = []string{"--data-dir=" + file}
+	r.Flags = []string{"--data-dir=" + file}
 	r.refused(agent.ExitDirectory, file)
-	if !r.answers(r.demo.Operator.URL + "/readyz") {
+	if !r.Answers(r.Demo.Operator.URL + "/readyz") {
 		t.Error("the bank that has the directory was disturbed")
 	}
 }
@@ -107,7 +107,7 @@ func TestADataDirectoryInUseOrUnusableIsToldInOneLine(t *testing.T) {
 func TestAStartOnAFullOrReadOnlyDiskIsTriedAgain(t *testing.T) {
 	r := newRig(t, 2, "fixed:0ms")
 	addr := ports.ForTest(t, 3).Addrs
-	r.dev.CustomerAddr, r.dev.PartnerAddr, r.dev.OperatorAddr = addr[0], addr[1], addr[2]
+	r.Dev.CustomerAddr, r.Dev.PartnerAddr, r.Dev.OperatorAddr = addr[0], addr[1], addr[2]
 	dir := t.TempDir()
 	f := func(flags uintptr, options, why string) {
 		t.Helper()
@@ -115,9 +115,9 @@ func TestAStartOnAFullOrReadOnlyDiskIsTriedAgain(t *testing.T) {
 			t.Skipf("a small disk has to be mounted, which only the superuser may: %v", err)
 		}
 		defer func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) }()
-		r.bankArgs = []string{"--data-dir=" + dir}
+		r.Flags = []string{"--data-dir=" + dir}
 		r.refused(agent.ExitFatal, dir, why)
-		r.bankArgs = append(r.bankArgs, "--peer-addr="+ports.ForTest(t, 1).Addrs[0])
+		r.Flags = append(r.Flags, "--peer-addr="+ports.ForTest(t, 1).Addrs[0])
 		r.refused(agent.ExitFatal, dir, why)
 	}
 	f(0, "nr_inodes=1", "no space left on device")
@@ -126,10 +126,10 @@ func TestAStartOnAFullOrReadOnlyDiskIsTriedAgain(t *testing.T) {
 
 func TestANewerDataDirectoryIsToldInOneLineAndLeftAlone(t *testing.T) {
 	r := newRig(t, 2, "fixed:0ms")
-	if code := r.bank.stop(t); code != 0 {
+	if code := r.Node.Stop(t); code != 0 {
 		t.Errorf("the bank ended with %d", code)
 	}
-	version := filepath.Join(r.dev.DataDir, "bank", "version")
+	version := filepath.Join(r.Dev.DataDir, "bank", "version")
 	old, err := os.ReadFile(version)
 	if err != nil {
 		t.Fatal(err)
@@ -145,30 +145,30 @@ func TestANewerDataDirectoryIsToldInOneLineAndLeftAlone(t *testing.T) {
 	if err := os.WriteFile(version, old, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	r.startBank()
+	r.Start()
 }
 
 // What a person meets who types `netbank-lab dev`.
 func TestADemoBankThatCannotRunSaysWhyInOneLine(t *testing.T) {
 	r := prepare(t, 2, "fixed:0ms")
-	r.startCore()
-	r.startBank()
-	r.bank.stop(t)
-	r.core.stop(t)
+	r.StartCore()
+	r.Start()
+	r.Node.Stop(t)
+	r.Core.Stop(t)
 	dev := func() []string {
 		return []string{
-			"dev", "--alone", "--data-dir=" + r.dev.DataDir, "--customer-addr=" + r.dev.CustomerAddr, "--partner-addr=" + r.dev.PartnerAddr, "--operator-addr=" + r.dev.OperatorAddr,
-			"--shop-addr=" + r.dev.ShopAddr, "--core-addr=" + r.dev.CoreAddr, "--core-admin=" + r.dev.CoreAdmin, "--customers=2", "--password-hash=cheap",
+			"dev", "--alone", "--data-dir=" + r.Dev.DataDir, "--customer-addr=" + r.Dev.CustomerAddr, "--partner-addr=" + r.Dev.PartnerAddr, "--operator-addr=" + r.Dev.OperatorAddr,
+			"--shop-addr=" + r.Dev.ShopAddr, "--core-addr=" + r.Dev.CoreAddr, "--core-admin=" + r.Dev.CoreAdmin, "--customers=2", "--password-hash=cheap",
 		}
 	}
-	l, err := net.Listen("tcp", r.dev.ShopAddr)
+	l, err := net.Listen("tcp", r.Dev.ShopAddr)
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.refusedAs(dev(), agent.ExitAddress, r.dev.ShopAddr, "--shop-addr")
+	r.refusedAs(dev(), agent.ExitAddress, r.Dev.ShopAddr, "--shop-addr")
 	l.Close()
 
-	version := filepath.Join(r.dev.DataDir, "bank", "version")
+	version := filepath.Join(r.Dev.DataDir, "bank", "version")
 	if err := os.WriteFile(version, []byte("netbank data 99 node 1\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -186,11 +186,11 @@ func TestTheProductRefusesWhatIsForMeasuring(t *testing.T) {
 	r := prepare(t, 2, "fixed:0ms")
 	f := func(code int, args ...string) {
 		t.Helper()
-		log := r.log("product")
+		log := r.LogFile("product")
 		os.Remove(log)
 		p := start(t, programs.Bank, log, args...)
-		if got := p.exit(t, 30*time.Second); got != code {
-			t.Errorf("%v: exit code %d, want %d\n%s", args, got, code, p.tail())
+		if got := p.Exit(t, 30*time.Second); got != code {
+			t.Errorf("%v: exit code %d, want %d\n%s", args, got, code, p.Tail())
 		}
 	}
 	f(agent.ExitUsage, "serve", "--data-dir", t.TempDir(), "--password-hash", "cheap")

@@ -33,11 +33,11 @@ type expanding struct {
 func newExpanding(t *testing.T, customers int) *expanding {
 	t.Helper()
 	c := prepareCluster(t, customers)
-	c.dev.CoreSeats = 2
-	c.dev.PasswordHash = "standard" // what a sign-in costs is what this is about
+	c.Dev.CoreSeats = 2
+	c.Dev.PasswordHash = "standard" // what a sign-in costs is what this is about
 	addr := ports.ForTest(t, 4).Addrs
-	first := ports.ForTest(c.t, 2*agent.WorkerPorts).First
-	dir := filepath.Join(c.dev.DataDir, "scaled")
+	first := ports.ForTest(c.T, 2*agent.WorkerPorts).First
+	dir := filepath.Join(c.Dev.DataDir, "scaled")
 	x := &expanding{testCluster: c}
 	x.lead = c.add("coordinator", addr, "--bootstrap-expect=1", "--join="+addr[3], "--scale=local", "--scale-dir="+dir, "--scale-port="+strconv.Itoa(first),
 		"--scale-auto=max=2,out-after=1s,out-pause=2s,in-after=1s,in-pause=1s", "--while-locked="+x.locked(), "--drain-notice=200ms")
@@ -61,39 +61,39 @@ func newExpanding(t *testing.T, customers int) *expanding {
 
 // locked gives a file that is locked as long as the test runs: its workers are nobody's children, and end with it.
 func (x *expanding) locked() string {
-	x.t.Helper()
-	f, err := os.Create(filepath.Join(x.dev.DataDir, "lives"))
+	x.T.Helper()
+	f, err := os.Create(filepath.Join(x.Dev.DataDir, "lives"))
 	if err != nil {
-		x.t.Fatal(err)
+		x.T.Fatal(err)
 	}
 	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX); err != nil {
-		x.t.Fatal(err)
+		x.T.Fatal(err)
 	}
-	x.t.Cleanup(func() { f.Close() })
+	x.T.Cleanup(func() { f.Close() })
 	return f.Name()
 }
 
 func (x *expanding) scale() (s ops.Scale) {
-	x.t.Helper()
+	x.T.Helper()
 	if err := x.call(x.lead, "GET", "/api/v1/scale", nil, &s); err != nil {
-		x.t.Fatal(err)
+		x.T.Fatal(err)
 	}
 	return s
 }
 
 // wishes lists what automatic expansion has wished for, by the journal's audit.
 func (x *expanding) wishes() (all []ops.Act) {
-	x.t.Helper()
+	x.T.Helper()
 	var out struct{ Acts []ops.Act }
 	if err := x.call(x.lead, "GET", "/api/v1/audit", nil, &out); err != nil {
-		x.t.Fatal(err)
+		x.T.Fatal(err)
 	}
 	return slices.DeleteFunc(out.Acts, func(a ops.Act) bool { return a.Operator != expansion.Operator })
 }
 
 // rush has so many customers sign in again and again until stop is called.
 func (x *expanding) rush(customers int) (stop func()) {
-	ctx, cancel := context.WithCancel(x.t.Context())
+	ctx, cancel := context.WithCancel(x.T.Context())
 	var all sync.WaitGroup
 	for range customers {
 		all.Go(func() {
@@ -112,19 +112,19 @@ func (x *expanding) rush(customers int) (stop func()) {
 		})
 	}
 	stop = func() { cancel(); all.Wait() }
-	x.t.Cleanup(stop)
+	x.T.Cleanup(stop)
 	return stop
 }
 
 // signInQuietly has everybody sign in, one after the other, with a pause as long as each took: the pool is half busy at
 // most, on any machine.
 func (x *expanding) signInQuietly() {
-	x.t.Helper()
+	x.T.Helper()
 	for range cap(x.people.free) {
 		c := <-x.people.free
 		from := time.Now()
 		if err := c.SignIn(); err != nil {
-			x.t.Fatal(err)
+			x.T.Fatal(err)
 		}
 		time.Sleep(time.Since(from))
 		x.people.give(c)
@@ -140,12 +140,12 @@ func TestItExpandsForARushOfSignInsAndNotForASlowCore(t *testing.T) {
 		return s.Workers.Value == 0 && s.Provider.Running == 0 && s.Provider.Leaving == 0
 	}
 	x.signInQuietly()
-	x.await("no worker, although a busy machine may have made quiet sign-ins look like a rush", noWorker, x.lead.process)
+	x.Await("no worker, although a busy machine may have made quiet sign-ins look like a rush", noWorker, x.lead.process)
 	before := len(x.wishes())
-	x.faults(`{"extraLatencyMillis":1000}`)
+	x.Faults(`{"extraLatencyMillis":1000}`)
 	l := x.startLoad(12)
 	looks := 0
-	x.await("the core to be found slow", func() bool {
+	x.Await("the core to be found slow", func() bool {
 		s := x.scale()
 		if s.Limit != nil && s.Limit.What == "core" {
 			looks++
@@ -156,10 +156,10 @@ func TestItExpandsForARushOfSignInsAndNotForASlowCore(t *testing.T) {
 		t.Errorf("while the core was slow: %v; %+v", wishes, s.Limit)
 	}
 	l.end()
-	x.faults("{}")
+	x.Faults("{}")
 
 	stop := x.rush(16)
-	x.await("two workers that serve", func() bool {
+	x.Await("two workers that serve", func() bool {
 		s := x.scale()
 		ready := 0
 		for _, n := range s.Nodes {
@@ -170,7 +170,7 @@ func TestItExpandsForARushOfSignInsAndNotForASlowCore(t *testing.T) {
 		return s.Workers.Value == 2 && ready == 2
 	}, x.lead.process)
 	stop()
-	x.await("no worker", noWorker, x.lead.process)
+	x.Await("no worker", noWorker, x.lead.process)
 
 	wishes := x.wishes()[before:]
 	text, _ := json.MarshalIndent(wishes, "", " ")

@@ -1,5 +1,3 @@
-//go:build system
-
 package system
 
 import (
@@ -7,11 +5,17 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"testing"
 	"time"
 
 	"netbank/bench/audit"
 	"netbank/bench/flow"
 	"netbank/frontend/ops"
+)
+
+const (
+	payeeName    = "示例商店"
+	payeeAccount = "6228480000000000017"
 )
 
 // began is the origin of the clients' clock.
@@ -36,7 +40,7 @@ func (r *rig) request(p *flow.Partner, x transfer) (a flow.Express, err error) {
 	}
 	if problem := new(flow.Problem); errors.As(err, &problem) {
 		if q.Refused = problem.Refused() || problem.HTTP == http.StatusRequestTimeout; !q.Refused {
-			r.t.Errorf("%+v: %v", x, err)
+			r.T.Errorf("%+v: %v", x, err)
 		}
 	}
 	if a.Version > 0 {
@@ -51,9 +55,9 @@ func (r *rig) request(p *flow.Partner, x transfer) (a flow.Express, err error) {
 
 // outcome repeats a request until its payment is final.
 func (r *rig) outcome(x transfer) (a flow.Express) {
-	r.t.Helper()
-	r.await("the end of "+x.key, func() bool {
-		a, _ = r.request(r.partner, x)
+	r.T.Helper()
+	r.Await("the end of "+x.key, func() bool {
+		a, _ = r.request(r.Partner, x)
 		return a.Final()
 	})
 	return a
@@ -62,8 +66,8 @@ func (r *rig) outcome(x transfer) (a flow.Express) {
 // decided is outcome for a payment that the core is to decide or the journal to reject. If a busy machine kept it from
 // the core, or its answer from the bank, it orders the payment again.
 func (r *rig) decided(x transfer) (a flow.Express) {
-	r.t.Helper()
-	r.await("a decision on "+x.key, func() bool {
+	r.T.Helper()
+	r.Await("a decision on "+x.key, func() bool {
 		a = r.outcome(x)
 		x.key += "."
 		return !slices.Contains([]string{"not-sent", "reversed", "core-unavailable"}, a.Reason)
@@ -73,36 +77,66 @@ func (r *rig) decided(x transfer) (a flow.Express) {
 
 // mustEnd wants a payment to be settled, or, if there is a reason, rejected for it.
 func (r *rig) mustEnd(x transfer, reason string) flow.Express {
-	r.t.Helper()
+	r.T.Helper()
 	a := r.decided(x)
 	if a.Reason != reason || (a.Status.Status == "ACSC") != (reason == "") {
-		r.t.Fatalf("%+v ended as %+v, want the reason %q", x, a, reason)
+		r.T.Fatalf("%+v ended as %+v, want the reason %q", x, a, reason)
 	}
 	return a
 }
 
 func (r *rig) listing() []ops.Payment {
-	r.t.Helper()
-	return readLines[ops.Payment](r, r.demo.Operator.URL+"/api/v1/payments")
+	r.T.Helper()
+	return readLines[ops.Payment](r, r.Demo.Operator.URL+"/api/v1/payments")
 }
 
-// refundsWork refunds one settled payment in two parts and another in full, and audits.
-func (r *rig) refundsWork() {
-	r.t.Helper()
-	paid := slices.DeleteFunc(r.listing(), func(p ops.Payment) bool { return p.Status != "ACSC" || p.Minor < 2 })
-	if len(paid) < 2 {
-		r.t.Fatalf("%d payments are settled, want two to refund", len(paid))
+// connsPerNode bounds the partner's connections; more calls wait for one. A thousand TLS handshakes at once would starve
+// the other tests of this process.
+const connsPerNode = 50
+
+// expressRig is three coordinators and a worker, with a partner's client for each.
+type expressRig struct {
+	*testCluster
+	partners map[*testNode]*flow.Partner
+	worker   *testNode
+	linked   int // customers
+}
+
+func newExpressRig(t testing.TB) *expressRig {
+	r := &expressRig{testCluster: prepareCluster(t, 20), partners: make(map[*testNode]*flow.Partner)}
+	r.Dev.CoreLimit = 2 * time.Second
+	r.OpenGateway()
+	r.open(r.addFounders()...)
+	r.worker = r.works("worker")
+	r.Options.Conns, r.Options.Timeout = connsPerNode, callWait
+	for _, n := range r.nodes {
+		r.partners[n] = r.partnerAt(n)
 	}
-	refund := func(p ops.Payment, key string, minor int64, reason string) {
-		r.t.Helper()
-		r.mustEnd(transfer{parent: p.ID, key: key, minor: minor, refund: true}, reason)
+	return r
+}
+
+// link returns a new customer's mandate. Its limit is for the week from the consent, so no period ends during the test.
+func (r *expressRig) link(limitMinor int64) string {
+	t := r.T
+	t.Helper()
+	r.linked++
+	customer := r.Customer(r.linked)
+	limit := decimal(limitMinor)
+	terms := &flow.Terms{
+		CreditorAccount: payeeAccount, CreditorName: payeeName, ValidTo: time.Now().AddDate(0, 1, 0).Format(time.DateOnly), Currency: "CNY",
+		DebitMax: limit, Limits: []flow.Limit{{Period: "day", Amount: limit}, {Period: "week", Alignment: "consent", Amount: limit}},
 	}
-	part := paid[0].Minor / 2
-	refund(paid[0], "part", part, "")
-	refund(paid[0], "too-much", paid[0].Minor-part+1, "refund-limit")
-	refund(paid[0], "rest", paid[0].Minor-part, "")
-	refund(paid[1], "all", paid[1].Minor, "")
-	if report := r.audit(); report.Refunds != 3 || report.Credited != 3 {
-		r.t.Errorf("%d refunds are settled and %d credited, want 3", report.Refunds, report.Credited)
-	}
+	var m flow.Mandate
+	r.Await("a mandate", func() bool {
+		m, _ = r.Partner.CreateMandate(terms, fmt.Sprint("mandate-", r.linked))
+		return m.Link != ""
+	})
+	r.Await("the consent", func() bool {
+		told, err := customer.Consent(m.Link)
+		if told != flow.ToldSettled {
+			t.Logf("the customer is told %v at %s: %v", told, customer.Last, err)
+		}
+		return told == flow.ToldSettled
+	})
+	return m.MandateID
 }

@@ -14,21 +14,7 @@ import (
 	"netbank/bench/flow"
 	"netbank/cluster/journal"
 	"netbank/frontend/ops"
-	"netbank/internal/lab"
 )
-
-// connsPerNode bounds the partner's connections; more calls wait for one. A thousand TLS handshakes at once would starve
-// the other tests of this process.
-const connsPerNode = 50
-
-// expressRig is three coordinators and a worker, with a partner's client for each.
-type expressRig struct {
-	*testCluster
-	inboxes  *lab.Inboxes
-	partners map[*testNode]*flow.Partner
-	worker   *testNode
-	linked   int // customers
-}
 
 // The races of debits and refunds share one cluster. The audit at the end covers all of them.
 func TestAtMostOneDebit_BoundConsent_DebitsAndRefunds(t *testing.T) {
@@ -36,63 +22,12 @@ func TestAtMostOneDebit_BoundConsent_DebitsAndRefunds(t *testing.T) {
 	r := newExpressRig(t)
 	r.oneKeyAtTwoNodesIsOneDebit()
 	limited := r.aThousandDebitsWhileTheLeaderIsKilled()
-	r.bank = r.leader().process
+	r.Node = r.leader().process
 	lost := r.lostAnswersAreResolved()
 	r.audit()
 	listing := r.listing()
 	r.neverMoreThanTen(listing, limited)
 	r.onlyLateOutcomesHaveWebhooks(listing, lost)
-}
-
-func newExpressRig(t *testing.T) *expressRig {
-	r := &expressRig{testCluster: prepareCluster(t, 20), partners: make(map[*testNode]*flow.Partner)}
-	r.dev.CoreLimit = 2 * time.Second
-	var err error
-	if r.inboxes, err = r.dev.OpenInboxes(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { r.inboxes.Close() })
-	r.open(r.addFounders()...)
-	r.worker = r.works("worker")
-	for _, n := range r.nodes {
-		d := *r.demo
-		d.Partner.URL = "https://" + n.Partner
-		if r.partners[n], err = flow.NewPartner(&d, flow.Options{Conns: connsPerNode}); err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(r.partners[n].Close)
-	}
-	return r
-}
-
-// link returns a new customer's mandate. Its limit is for the week from the consent, so no period ends during the test.
-func (r *expressRig) link(limitMinor int64) string {
-	t := r.t
-	t.Helper()
-	r.linked++
-	customer, err := r.site.NewCustomer(r.demo.Customers[r.linked])
-	if err != nil {
-		t.Fatal(err)
-	}
-	customer.Inbox = r.inboxes.Texts
-	limit := decimal(limitMinor)
-	terms := &flow.Terms{
-		CreditorAccount: payeeAccount, CreditorName: payeeName, ValidTo: time.Now().AddDate(0, 1, 0).Format(time.DateOnly), Currency: "CNY",
-		DebitMax: limit, Limits: []flow.Limit{{Period: "day", Amount: limit}, {Period: "week", Alignment: "consent", Amount: limit}},
-	}
-	var m flow.Mandate
-	r.await("a mandate", func() bool {
-		m, _ = r.partner.CreateMandate(terms, fmt.Sprint("mandate-", r.linked))
-		return m.Link != ""
-	})
-	r.await("the consent", func() bool {
-		told, err := customer.Consent(m.Link)
-		if told != flow.ToldSettled {
-			t.Logf("the customer is told %v at %s: %v", told, customer.Last, err)
-		}
-		return told == flow.ToldSettled
-	})
-	return m.MandateID
 }
 
 func (r *expressRig) oneKeyAtTwoNodesIsOneDebit() {
@@ -109,13 +44,13 @@ func (r *expressRig) oneKeyAtTwoNodesIsOneDebit() {
 		final := r.outcome(x)
 		for _, a := range answers {
 			if a.Version > 0 && a.PaymentID != final.PaymentID {
-				r.t.Errorf("one key has two debits: %+v and %+v", a, final)
+				r.T.Errorf("one key has two debits: %+v and %+v", a, final)
 			}
 		}
 	}
 	debits := slices.DeleteFunc(r.listing(), func(p ops.Payment) bool { return p.Mandate != mandate })
 	if len(debits) != keys || !slices.ContainsFunc(debits, func(p ops.Payment) bool { return p.Status == "ACSC" }) {
-		r.t.Errorf("%d keys have %d debits: %+v", keys, len(debits), debits)
+		r.T.Errorf("%d keys have %d debits: %+v", keys, len(debits), debits)
 	}
 }
 
@@ -125,24 +60,24 @@ func (r *expressRig) lostAnswersAreResolved() (ids []string) {
 	paid := r.mustEnd(transfer{parent: mandate, key: "paid", minor: 100_00}, "")
 	refund := transfer{parent: paid.PaymentID, key: "lost-refund", minor: 60_00, refund: true}
 	lost := []transfer{{parent: mandate, key: "lost-debit", minor: 7_00}, refund}
-	r.faults(`{"dropAnswers":1}`)
+	r.Faults(`{"dropAnswers":1}`)
 	for i := range lost {
-		r.await(lost[i].key+" to be in doubt", func() bool {
+		r.Await(lost[i].key+" to be in doubt", func() bool {
 			a, _ := r.request(r.partners[r.worker], lost[i])
 			switch {
 			case a.Reason == "not-sent": // the machine is busy
 				lost[i].key += "."
 			case a.Final():
-				r.t.Fatalf("%s has ended without an answer from the core: %+v", lost[i].key, a)
+				r.T.Fatalf("%s has ended without an answer from the core: %+v", lost[i].key, a)
 			}
 			return a.Status.Status == "PDNG" && a.Version > 0
 		})
 	}
-	r.faults(`{}`)
+	r.Faults(`{}`)
 	for _, x := range lost {
 		a := r.outcome(x)
 		if a.Status.Status != "ACSC" && a.Reason != "reversed" {
-			r.t.Errorf("%s ended as %+v", x.key, a)
+			r.T.Errorf("%s ended as %+v", x.key, a)
 		}
 		ids = append(ids, a.PaymentID)
 	}
@@ -152,7 +87,7 @@ func (r *expressRig) lostAnswersAreResolved() (ids []string) {
 // aThousandDebitsWhileTheLeaderIsKilled returns their mandate, whose limit is for ten.
 func (r *expressRig) aThousandDebitsWhileTheLeaderIsKilled() string {
 	mandate, leader := r.link(10_00), r.leader()
-	r.faults(`{"extraLatencyMillis":500}`) // so that the first rejection comes while the ten are at the core
+	r.Faults(`{"extraLatencyMillis":500}`) // so that the first rejection comes while the ten are at the core
 	answered, deadline := make(chan struct{}), time.Now().Add(upWait)
 	first := sync.OnceFunc(func() { close(answered) })
 	var all sync.WaitGroup
@@ -167,7 +102,7 @@ func (r *expressRig) aThousandDebitsWhileTheLeaderIsKilled() string {
 					return
 				}
 				if time.Now().After(deadline) {
-					failed.Do(func() { r.t.Errorf("%s has no answer within %v: %+v, %v", x.key, upWait, a, err) })
+					failed.Do(func() { r.T.Errorf("%s has no answer within %v: %+v, %v", x.key, upWait, a, err) })
 					return
 				}
 				<-time.After(time.Duration(200+i) * time.Millisecond) // as Retry-After spreads the repeats
@@ -176,11 +111,11 @@ func (r *expressRig) aThousandDebitsWhileTheLeaderIsKilled() string {
 	}
 	<-answered
 	leader.Kill()
-	r.faults(`{}`)
+	r.Faults(`{}`)
 	all.Wait()
 	// What was not sent or was reversed can be used again, and no more than that.
 	n := 0
-	r.await("ten settled debits", func() bool {
+	r.Await("ten settled debits", func() bool {
 		n++
 		r.outcome(transfer{parent: mandate, key: fmt.Sprint("after-", n), minor: 1_00})
 		return len(slices.DeleteFunc(r.listing(), func(p ops.Payment) bool { return p.Mandate != mandate || p.Status != "ACSC" })) >= 10
@@ -201,11 +136,11 @@ func (r *expressRig) neverMoreThanTen(listing []ops.Payment, mandate string) {
 			}
 		}
 		if n > 10 {
-			r.t.Errorf("%d debits were charged or in doubt when %s was granted", n, p.ID)
+			r.T.Errorf("%d debits were charged or in doubt when %s was granted", n, p.ID)
 		}
 		ends = append(ends, strings.TrimSpace(fmt.Sprint(p.Status, "/", p.Version, " ", p.Reason)))
 	}
-	r.t.Logf("the debits that were granted under the limit for ten: %q", ends)
+	r.T.Logf("the debits that were granted under the limit for ten: %q", ends)
 }
 
 // onlyLateOutcomesHaveWebhooks wants one for each payment that was in doubt, and none for those that ended in time.
@@ -221,16 +156,37 @@ func (r *expressRig) onlyLateOutcomesHaveWebhooks(listing []ops.Payment, inDoubt
 		id, err := journal.ParsePaymentID(p.ID)
 		switch {
 		case err != nil:
-			r.t.Fatal(err)
+			r.T.Fatal(err)
 		case slices.Contains(inDoubt, p.ID) && hooked[p.ID] != p.Version:
-			r.t.Errorf("no webhook has reported the end of %+v", p)
+			r.T.Errorf("no webhook has reported the end of %+v", p)
 		case p.Version <= 2 && journal.Millis(p.Changed) < id.Made()+journal.AnsweredWithin:
 			if inTime++; hooked[p.ID] != 0 {
-				r.t.Errorf("a webhook has repeated the final answer %+v", p)
+				r.T.Errorf("a webhook has repeated the final answer %+v", p)
 			}
 		}
 	}
 	if inTime == 0 {
-		r.t.Error("no debit has ended in time")
+		r.T.Error("no debit has ended in time")
+	}
+}
+
+// refundsWork refunds one settled payment in two parts and another in full, and audits.
+func (r *rig) refundsWork() {
+	r.T.Helper()
+	paid := slices.DeleteFunc(r.listing(), func(p ops.Payment) bool { return p.Status != "ACSC" || p.Minor < 2 })
+	if len(paid) < 2 {
+		r.T.Fatalf("%d payments are settled, want two to refund", len(paid))
+	}
+	refund := func(p ops.Payment, key string, minor int64, reason string) {
+		r.T.Helper()
+		r.mustEnd(transfer{parent: p.ID, key: key, minor: minor, refund: true}, reason)
+	}
+	part := paid[0].Minor / 2
+	refund(paid[0], "part", part, "")
+	refund(paid[0], "too-much", paid[0].Minor-part+1, "refund-limit")
+	refund(paid[0], "rest", paid[0].Minor-part, "")
+	refund(paid[1], "all", paid[1].Minor, "")
+	if report := r.audit(); report.Refunds != 3 || report.Credited != 3 {
+		r.T.Errorf("%d refunds are settled and %d credited, want 3", report.Refunds, report.Credited)
 	}
 }

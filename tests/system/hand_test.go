@@ -1,5 +1,3 @@
-//go:build system
-
 package system
 
 import (
@@ -19,6 +17,7 @@ import (
 	"netbank/bench/audit"
 	"netbank/bench/demo"
 	"netbank/bench/flow"
+	"netbank/internal/banktest"
 )
 
 // hand is a browser that somebody drives himself, at whichever node he likes: past the balancer, from page
@@ -46,7 +45,7 @@ func (h *hand) at(addr string) *hand {
 
 // send asks once, and follows nothing.
 func (h *hand) send(method, address string, form url.Values) (*shown, error) {
-	at, err := url.Parse(h.demo.Customer.URL)
+	at, err := url.Parse(h.Demo.Customer.URL)
 	if err != nil {
 		return nil, err
 	}
@@ -63,9 +62,12 @@ func (h *hand) send(method, address string, form url.Values) (*shown, error) {
 	}
 	if method == http.MethodPost {
 		req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-		req.Header.Set("Origin", h.demo.Customer.URL)
+		req.Header.Set("Origin", h.Demo.Customer.URL)
 	}
 	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
+		if h.from == nil {
+			return h.T.DialContext(ctx, network, h.addr)
+		}
 		return (&net.Dialer{LocalAddr: &net.TCPAddr{IP: h.from}}).DialContext(ctx, network, h.addr)
 	}}
 	defer transport.CloseIdleConnections()
@@ -90,11 +92,11 @@ func (h *hand) send(method, address string, form url.Values) (*shown, error) {
 
 // goOn asks, and follows whatever is shown to its end.
 func (h *hand) goOn(method, address string, form url.Values) *shown {
-	h.t.Helper()
+	h.T.Helper()
 	for range 12 {
 		p, err := h.send(method, address, form)
 		if err != nil {
-			h.t.Fatal(err)
+			h.T.Fatal(err)
 		}
 		if p.location == "" {
 			return p
@@ -105,16 +107,16 @@ func (h *hand) goOn(method, address string, form url.Values) *shown {
 			at, err = at.Parse(p.location)
 		}
 		if err != nil {
-			h.t.Fatal(err)
+			h.T.Fatal(err)
 		}
 		address = at.String()
 	}
-	h.t.Fatalf("%s leads in circles", address)
+	h.T.Fatalf("%s leads in circles", address)
 	return nil
 }
 
 func (h *hand) open(address string) *shown {
-	h.t.Helper()
+	h.T.Helper()
 	return h.goOn(http.MethodGet, address, nil)
 }
 
@@ -140,10 +142,10 @@ func filled(f *flow.Form, typed map[string]string) url.Values {
 
 // signIn signs in on the page of a link, or of none, and gives the page behind it.
 func (h *hand) signIn(p *shown, who demo.Identity) *shown {
-	h.t.Helper()
+	h.T.Helper()
 	f := p.Asks("current-password")
 	if f == nil {
-		h.t.Fatalf("%s asks for no password:\n%s", p.URL, p.Body)
+		h.T.Fatalf("%s asks for no password:\n%s", p.URL, p.Body)
 	}
 	return h.goOn(http.MethodPost, address(p, f), filled(f, map[string]string{"username": who.Username, "current-password": who.Password}))
 }
@@ -160,7 +162,7 @@ func address(p *shown, f *flow.Form) string {
 
 // toCode goes from a link to the page that asks for a code, and gives where its form is sent and with what.
 func (h *hand) toCode(link string, who demo.Identity) (string, url.Values) {
-	h.t.Helper()
+	h.T.Helper()
 	p := h.open(link)
 	if p.Asks("current-password") != nil {
 		p = h.signIn(p, who)
@@ -170,7 +172,7 @@ func (h *hand) toCode(link string, who demo.Identity) (string, url.Values) {
 	}
 	f := p.Asks("one-time-code")
 	if f == nil {
-		h.t.Fatalf("%s asks for no code:\n%s", p.URL, p.Body)
+		h.T.Fatalf("%s asks for no code:\n%s", p.URL, p.Body)
 	}
 	return address(p, f), filled(f, nil)
 }
@@ -183,7 +185,7 @@ func typed(form url.Values, code string) url.Values {
 }
 
 // codeOf gives a customer's code, so many steps from now.
-func codeOf(t *testing.T, who demo.Identity, steps int) string {
+func codeOf(t testing.TB, who demo.Identity, steps int) string {
 	t.Helper()
 	code, err := totp.GenerateCode(who.TOTP, time.Now().Add(time.Duration(steps)*flow.CodeStep))
 	if err != nil {
@@ -193,7 +195,7 @@ func codeOf(t *testing.T, who demo.Identity, steps int) string {
 }
 
 // wrongCodes gives n codes that are not a customer's now, nor soon.
-func wrongCodes(t *testing.T, who demo.Identity, n int) (all []string) {
+func wrongCodes(t testing.TB, who demo.Identity, n int) (all []string) {
 	t.Helper()
 	right := map[string]bool{}
 	for step := -2; step <= 4; step++ {
@@ -209,14 +211,14 @@ func wrongCodes(t *testing.T, who demo.Identity, n int) (all []string) {
 
 // order has the partner create a payment.
 func (r *rig) order(name string, change func(*flow.Order)) flow.Created {
-	r.t.Helper()
-	o := &flow.Order{EndToEndID: "order-" + name, Amount: "12.34", Currency: "CNY", CreditorAccount: "6228480000000000017", CreditorName: "System Shop"}
+	r.T.Helper()
+	o := banktest.Order("order-" + name)
 	if change != nil {
 		change(o)
 	}
-	created, err := r.partner.Create(o, name)
+	created, err := r.Partner.Create(o, name)
 	if err != nil || created.Link == "" {
-		r.t.Fatalf("%s: no payment: %v", name, err)
+		r.T.Fatalf("%s: no payment: %v", name, err)
 	}
 	r.told.add(audit.Told{Payment: created.PaymentID, Source: audit.ByAPI, Status: created.Status.Status, Version: created.Version})
 	return created
@@ -224,10 +226,30 @@ func (r *rig) order(name string, change func(*flow.Order)) flow.Created {
 
 // stands gives where a payment stands, as the partner is told.
 func (r *rig) stands(id string) string {
-	r.t.Helper()
-	s, err := r.partner.Status(id)
+	r.T.Helper()
+	s, err := r.Partner.Status(id)
 	if err != nil {
-		r.t.Fatal(err)
+		r.T.Fatal(err)
 	}
 	return s.Status
+}
+
+// browse asks for a page, or sends a form, and follows no redirect.
+func (r *rig) browse(at *testNode, path, session string, form url.Values) (*http.Response, string) {
+	r.T.Helper()
+	req, err := http.NewRequestWithContext(r.T.Context(), http.MethodGet, "http://"+at.Operator+path, strings.NewReader(form.Encode()))
+	if err != nil {
+		r.T.Fatal(err)
+	}
+	if req.AddCookie(&http.Cookie{Name: "netbank-console-" + req.URL.Port(), Value: session}); form != nil {
+		req.Method = http.MethodPost
+		req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	}
+	resp, err := (&http.Transport{DisableKeepAlives: true, DialContext: r.T.DialContext}).RoundTrip(req)
+	if err != nil {
+		r.T.Fatal(err)
+	}
+	defer resp.Body.Close()
+	page, _ := io.ReadAll(resp.Body)
+	return resp, string(page)
 }

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"netbank/bench/ports"
+	"netbank/internal/banktest"
 )
 
 // announcedListener counts its connections, and drops their PROXY headers.
@@ -69,7 +70,8 @@ func TestDeployedHAProxy_ACustomerNeedsOneHandshakeEvenIfItIsSlow(t *testing.T) 
 	}
 	sockets := socketDir(t)
 	balance(t, sockets, fmt.Sprint(port), env...)
-	(&rig{t: t}).await("HAProxy to see three nodes", func() bool { return len(servingLine.FindAll(statistics(filepath.Join(sockets, "admin")), -1)) == 6 })
+	(&banktest.Bank{T: processes{t}}).Await("HAProxy to see three nodes",
+		func() bool { return len(servingLine.FindAll(statistics(filepath.Join(sockets, "admin")), -1)) == 6 })
 
 	browser := &http.Client{Transport: &http.Transport{MaxConnsPerHost: 1, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "unix", filepath.Join(sockets, "customers"))

@@ -21,6 +21,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"netbank/bench/ports"
+	"netbank/internal/banktest"
 )
 
 // silence makes the kernel drop all packets that arrive for a connection, so the other side sees what it sees of a cut link.
@@ -110,7 +111,7 @@ func TestDeployedHAProxy_EndsRequestsAtASilentNodeButNotAtASlowOne(t *testing.T)
 			admin := filepath.Join(dir, "admin")
 			await := func(server string) {
 				up := regexp.MustCompile(`(?m)^(customers|partners),` + server + `,.*,UP,.*,L7OK,`)
-				(&rig{t: t}).await("HAProxy to see "+server, func() bool { return len(up.FindAll(statistics(admin), -1)) == 2 })
+				(&banktest.Bank{T: processes{t}}).Await("HAProxy to see "+server, func() bool { return len(up.FindAll(statistics(admin), -1)) == 2 })
 			}
 			await("coordinator1")
 			if server != "coordinator1" {

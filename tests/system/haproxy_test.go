@@ -37,7 +37,7 @@ func newProxied(t *testing.T, customers int) *proxied {
 	t.Helper()
 	program := tool(t, "haproxy")
 	p := &proxied{testCluster: prepareNodes(t, customers)}
-	p.idle = time.Second / 5 // the client looks about that often, so it is twice as much; well below that of a listener that is drained
+	p.Options.Idle = time.Second / 5 // the client looks about that often, so it is twice as much; well below that of a listener that is drained
 	// A connection stays with its node. Real customers bring new ones, but the shoppers share theirs, and would reach a
 	// new node only after half a minute.
 	p.turnover = 20
@@ -50,7 +50,7 @@ func newProxied(t *testing.T, customers int) *proxied {
 		founders = append(founders, net.JoinHostPort(p.host(i), p.ports[3]))
 	}
 	p.socket = filepath.Join(socketDir(t), "admin")
-	pki := filepath.Join(p.dev.DataDir, "pki")
+	pki := filepath.Join(p.Dev.DataDir, "pki")
 	p.flags = []string{
 		"--proxy-from=127.0.0.0/8", "--customer-cert=" + filepath.Join(pki, "server.pem"), "--customer-key=" + filepath.Join(pki, "server-key.pem"),
 	}
@@ -59,17 +59,17 @@ func newProxied(t *testing.T, customers int) *proxied {
 		p.add(fmt.Sprintf("founder%d", i+1), p.addresses(i), append(flags, p.flags...)...)
 	}
 	for name, value := range map[string]string{
-		"CUSTOMERS": p.dev.CustomerAddr, "PARTNERS": p.dev.PartnerAddr, "SOCKET": p.socket, "503": deployed(t, "haproxy", "503.http"), "502": deployed(t, "haproxy", "502.http"),
+		"CUSTOMERS": p.Dev.CustomerAddr, "PARTNERS": p.Dev.PartnerAddr, "SOCKET": p.socket, "503": deployed(t, "haproxy", "503.http"), "502": deployed(t, "haproxy", "502.http"),
 		"COORDINATOR_1": p.host(0), "COORDINATOR_2": p.host(1), "COORDINATOR_3": p.host(2),
 		"CUSTOMER_CA": filepath.Join(pki, "ca.pem"), "CUSTOMER_PORT": p.ports[0], "PARTNER_PORT": p.ports[1], "OPERATOR_PORT": p.ports[2],
 	} {
 		t.Setenv("NETBANK_"+name, value)
 	}
-	p.haproxy = start(t, program, p.log("haproxy"), "-db", "-f", deployed(t, "haproxy", "haproxy.cfg"))
+	p.haproxy = start(t, program, p.LogFile("haproxy"), "-db", "-f", deployed(t, "haproxy", "haproxy.cfg"))
 	p.open(p.nodes...)
 	// It begins by taking every node for one that serves, finds that none does, and looks again a quarter of a second
 	// later.
-	p.await("HAProxy to see three nodes behind both frontends", func() bool { return p.seen(servingLine) == 6 }, p.haproxy)
+	p.Await("HAProxy to see three nodes behind both frontends", func() bool { return p.seen(servingLine) == 6 }, p.haproxy)
 	return p
 }
 
@@ -109,7 +109,7 @@ var (
 // explainFailure logs what tells the causes of failed requests apart: HAProxy's counters, the nodes that it took for
 // down, and elections. Tests defer it, because cleanups kill the nodes.
 func (p *proxied) explainFailure() {
-	if !p.t.Failed() {
+	if !p.T.Failed() {
 		return
 	}
 	stats := csv.NewReader(bytes.NewReader(statistics(p.socket)))
@@ -123,14 +123,14 @@ func (p *proxied) explainFailure() {
 			return "?"
 		}
 		if column("svname") == "BACKEND" && column("stot") != "0" {
-			p.t.Logf("HAProxy's %s: %s requests, %s new connections to nodes (the slowest took %s ms), %s went to another node, %s failed; %s answers broke off",
+			p.T.Logf("HAProxy's %s: %s requests, %s new connections to nodes (the slowest took %s ms), %s went to another node, %s failed; %s answers broke off",
 				row[0], column("stot"), column("connect"), column("ctime_max"), column("wredis"), column("econ"), column("eresp"))
 		}
 	}
 	show := func(name string, line *regexp.Regexp) {
-		text, _ := os.ReadFile(p.log(name))
+		text, _ := os.ReadFile(p.LogFile(name))
 		for _, found := range line.FindAll(text, 20) {
-			p.t.Logf("%s: %s", name, found)
+			p.T.Logf("%s: %s", name, found)
 		}
 	}
 	show("haproxy", downLine)
@@ -157,7 +157,7 @@ func (p *proxied) addresses(i int) (all []string) {
 
 // worker starts a new worker. The leader tells HAProxy of it.
 func (p *proxied) worker(name string) *testNode {
-	p.t.Helper()
+	p.T.Helper()
 	n := p.invite(name, ops.RoleWorker, 1, p.addresses(len(p.nodes)), p.flags...)
 	p.launch(n)
 	p.awaitReady(n)
@@ -168,7 +168,7 @@ var answeredLine = regexp.MustCompile(`(?m)^netbank_http_requests_total\{.*liste
 
 // answered counts the requests that a node has answered, by listener.
 func (p *proxied) answered(n *testNode) map[string]int {
-	resp, err := p.client.Get("http://" + n.Operator + "/metrics")
+	resp, err := p.HTTP.Get("http://" + n.Operator + "/metrics")
 	if err != nil {
 		return nil
 	}
@@ -184,8 +184,8 @@ func (p *proxied) answered(n *testNode) map[string]int {
 
 // awaitServing waits until a node has answered customers and partners since it had answered so many.
 func (p *proxied) awaitServing(n *testNode, before map[string]int) {
-	p.t.Helper()
-	p.await(n.Name+" to serve customers and partners", func() bool {
+	p.T.Helper()
+	p.Await(n.Name+" to serve customers and partners", func() bool {
 		now := p.answered(n)
 		return now["customer"] > before["customer"] && now["partner"] > before["partner"]
 	}, n.process, p.haproxy)
@@ -193,16 +193,16 @@ func (p *proxied) awaitServing(n *testNode, before map[string]int) {
 
 // order drains or undrains a node by asking another one.
 func (p *proxied) order(by, n *testNode, verb string) {
-	p.t.Helper()
+	p.T.Helper()
 	var done ops.Change
 	if err := p.call(by, http.MethodPost, fmt.Sprintf("/api/v1/cluster/nodes/%d/%s", p.number(n), verb), ops.NodeRequest{Reason: "test"}, &done); err != nil {
-		p.t.Fatal(err)
+		p.T.Fatal(err)
 	}
 }
 
 // readiness gives what a node says to balancers.
 func (p *proxied) readiness(n *testNode) string {
-	resp, err := p.client.Get("http://" + n.Operator + "/readyz?verbose")
+	resp, err := p.HTTP.Get("http://" + n.Operator + "/readyz?verbose")
 	if err != nil {
 		return err.Error()
 	}
@@ -216,15 +216,15 @@ func (p *proxied) readiness(n *testNode) string {
 func TestWithoutAMajority_HAProxyLeadsToTheBanksOwnPages(t *testing.T) {
 	p := newProxied(t, 10)
 	defer p.explainFailure()
-	p.checkLargeHeaders(p.dev.CustomerAddr) // here, because a cluster of its own would take seconds
+	p.checkLargeHeaders(p.Dev.CustomerAddr) // here, because a cluster of its own would take seconds
 	order := p.rig.order("open", nil)
 	left := p.nodes[0]
 	for _, n := range p.nodes[1:] {
 		n.Kill()
 	}
-	p.await("HAProxy to find no node ready", func() bool { return p.seen(unreadyLine) == 2 }, left.process, p.haproxy)
-	p.await("the bank's own page", func() bool {
-		page, err := p.hand(p.dev.CustomerAddr).send(http.MethodGet, order.Link, nil)
+	p.Await("HAProxy to find no node ready", func() bool { return p.seen(unreadyLine) == 2 }, left.process, p.haproxy)
+	p.Await("the bank's own page", func() bool {
+		page, err := p.hand(p.Dev.CustomerAddr).send(http.MethodGet, order.Link, nil)
 		return err == nil && page.Status == http.StatusOK && page.Asks("current-password") != nil
 	}, left.process, p.haproxy)
 	if state := p.stands(order.PaymentID); state != "RCVD" {

@@ -17,9 +17,9 @@ import (
 
 // hashing gives the process that hashes passwords for the bank, its child, or 0.
 func (r *rig) hashing() int {
-	r.t.Helper()
+	r.T.Helper()
 	var all []string
-	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", r.bank.PID))
+	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", r.Node.PID))
 	for _, path := range lists {
 		text, err := os.ReadFile(path)
 		if err != nil {
@@ -35,11 +35,11 @@ func (r *rig) hashing() int {
 		return 0
 	}
 	if len(all) > 1 {
-		r.t.Fatalf("children of the bank: %v; want the hashing process alone", all)
+		r.T.Fatalf("children of the bank: %v; want the hashing process alone", all)
 	}
 	pid, err := strconv.Atoi(all[0])
 	if err != nil {
-		r.t.Fatal(err)
+		r.T.Fatal(err)
 	}
 	return pid
 }
@@ -48,14 +48,6 @@ func (r *rig) hashing() int {
 func gone(pid int) bool {
 	line, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
 	return err != nil || len(line) == 0
-}
-
-// lacksCore reports whether the bank says that it cannot reach the core. It stays ready then.
-func (r *rig) lacksCore() bool { return r.metric("netbank_core_reachable 0") }
-
-func (r *rig) metric(line string) bool {
-	r.t.Helper()
-	return strings.Contains("\n"+string(r.fetch(r.demo.Operator.URL+"/metrics")), "\n"+line+"\n")
 }
 
 func TestIsolation_PasswordsAreHashedByAProcessThatEndsWithTheBankHoweverThatEnds(t *testing.T) {
@@ -73,20 +65,20 @@ func TestIsolation_PasswordsAreHashedByAProcessThatEndsWithTheBankHoweverThatEnd
 	if err := hashing.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	r.await("the end of the hashing process", func() bool { return gone(first) }, r.bank)
+	r.Await("the end of the hashing process", func() bool { return gone(first) }, r.Node)
 	second, tries := 0, 0
-	r.await("another hashing process", func() bool {
+	r.Await("another hashing process", func() bool {
 		tries++ // a name of its own for each, or it would be the first one's payment again
 		r.customersPay(fmt.Sprint("after the hashing process was killed ", tries), 1)
 		second = r.hashing()
 		return second != 0
-	}, r.bank)
-	r.bank.Kill()
-	r.await("the end of the hashing process of a killed bank", func() bool { return gone(second) })
-	r.startBank()
+	}, r.Node)
+	r.Node.Kill()
+	r.Await("the end of the hashing process of a killed bank", func() bool { return gone(second) })
+	r.Start()
 	third := r.hashing()
-	if code := r.bank.stop(t); code != 0 {
-		t.Errorf("exit code %d\n%s", code, r.bank.tail())
+	if code := r.Node.Stop(t); code != 0 {
+		t.Errorf("exit code %d\n%s", code, r.Node.Tail())
 	}
 	if third == 0 || !gone(third) {
 		t.Errorf("hashing process %d, and it outlived a bank that was stopped", third)

@@ -1,92 +1,87 @@
-//go:build system
-
 package system
 
 import (
 	"errors"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"netbank/bench/flow"
+	"netbank/internal/banktest"
 )
 
 func TestAtMostOneDebit_KeysThatARestoreHasLostAreRepeated(t *testing.T) {
-	t.Parallel()
-	r, mandate, _ := newMandateRig(t)
-	kept := r.mustEnd(transfer{parent: mandate, key: "kept", minor: 1000}, "")
-	backup := filepath.Join(t.TempDir(), "netbank.backup")
-	r.backup(backup)
-	debit, refund := transfer{parent: mandate, key: "lost", minor: 200}, transfer{parent: kept.PaymentID, key: "back", minor: 700, refund: true}
-	lost := map[transfer]string{debit: r.mustEnd(debit, "").PaymentID, refund: r.mustEnd(refund, "").PaymentID}
-	order, _ := r.paysFor(1, flow.ToldSettled)
-	r.bank.Kill()
-	r.restoreInto(backup)
+	inProcess(t, func(t banktest.Machine) {
+		r, mandate, _ := newMandateRig(t)
+		kept := r.mustEnd(transfer{parent: mandate, key: "kept", minor: 1000}, "")
+		backup := r.Backup()
+		debit, refund := transfer{parent: mandate, key: "lost", minor: 200}, transfer{parent: kept.PaymentID, key: "back", minor: 700, refund: true}
+		lost := map[transfer]string{debit: r.mustEnd(debit, "").PaymentID, refund: r.mustEnd(refund, "").PaymentID}
+		order, _ := r.paysFor(1, flow.ToldSettled)
+		r.Restore(backup)
 
-	expires := time.Now().UTC().Format(time.RFC3339Nano)
-	search := func(key string) flow.Matches {
-		t.Helper()
-		found, err := r.partner.Search("mandateId=" + mandate + "&expiresAt=" + expires + "&idempotencyKey=" + key)
-		if err != nil {
-			t.Fatal(err)
+		expires := time.Now().UTC().Format(time.RFC3339Nano)
+		search := func(key string) flow.Matches {
+			t.Helper()
+			found, err := r.Partner.Search("mandateId=" + mandate + "&expiresAt=" + expires + "&idempotencyKey=" + key)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return found
 		}
-		return found
-	}
-	pending := func() {
-		t.Helper()
-		if found := search("never-sent"); found.Certain || found.Reason != "restored" {
-			t.Errorf("the search for a key from the gap gets %+v", found)
-		}
-		for _, id := range []string{lost[debit], lost[refund], order.PaymentID} {
-			if s, err := r.partner.Status(id); err != nil || s.Status != "PDNG" || s.Reason != "restored" {
-				t.Errorf("%s is %+v (%v)", id, s, err)
+		pending := func() {
+			t.Helper()
+			if found := search("never-sent"); found.Certain || found.Reason != "restored" {
+				t.Errorf("the search for a key from the gap gets %+v", found)
+			}
+			for _, id := range []string{lost[debit], lost[refund], order.PaymentID} {
+				if s, err := r.Partner.Status(id); err != nil || s.Status != "PDNG" || s.Reason != "restored" {
+					t.Errorf("%s is %+v (%v)", id, s, err)
+				}
 			}
 		}
-	}
-	pending()
-	r.operates(1, []string{"status", "--check"}, "held after a restore")
-	reconcile := func(code int, file string, words ...string) {
-		t.Helper()
-		from, to := time.Now().Add(-time.Hour).Format(time.RFC3339), time.Now().Add(time.Hour).Format(time.RFC3339)
-		t.Log(r.operates(code, []string{"reconcile", r.saved(file), "--from", from, "--to", to}, words...))
-	}
-	t.Log(r.operates(0, []string{"hold", "show"}, "covered   nothing", "netbank reconcile FILE --from"))
-	file := r.text(r.demo.Core.Admin + "/end-of-day?ids=1")
-	reconcile(1, file, "3 new", "blocked   3 idempotency keys")
-	t.Log(r.operates(0, []string{"disagreements", "close", "--lost", "--reason", "delivered", "--yes"}, "Lost refunds stay open: 1"))
-	r.operates(0, []string{"disagreements", "close", lost[refund], "--refund-of", kept.PaymentID, "--reason", "found", "--yes"}, "CNY 3.00")
-	reconcile(1, file, "The hold has ended")
-
-	pending()
-	for x, id := range lost {
-		if a, err := r.request(r.partner, x); err != nil || a.PaymentID != id || a.Status.Status != "PDNG" || a.Reason != "restored" {
-			t.Errorf("the repeat of %s gets %+v (%v)", x.key, a, err)
+		pending()
+		r.Operate(1, []string{"status", "--check"}, "held after a restore")
+		reconcile := func(code int, file string, words ...string) {
+			t.Helper()
+			from, to := time.Now().Add(-time.Hour).Format(time.RFC3339), time.Now().Add(time.Hour).Format(time.RFC3339)
+			t.Log(r.Operate(code, []string{"reconcile", r.saved(file), "--from", from, "--to", to}, words...))
 		}
-	}
-	if found := search(debit.key).Payments; len(found) != 1 || found[0].PaymentID != lost[debit] || found[0].Reason != "restored" {
-		t.Errorf("the search for the lost debit gets %+v", found)
-	}
-	again, err := r.partner.Create(&flow.Order{
-		EndToEndID: "order-1", Amount: "12.34", Currency: "CNY", CreditorAccount: "6228480000000000017", CreditorName: "System Shop",
-	}, "order-1")
-	if again.PaymentID != order.PaymentID || again.Link != "" {
-		t.Errorf("the repeated order gets %+v (%v)", again, err)
-	}
-	if now := r.text(r.demo.Core.Admin + "/end-of-day?ids=1"); strings.Count(now, "\n") != strings.Count(file, "\n") {
-		t.Errorf("the core has booked more:\n%s", now)
-	}
-	r.mustEnd(transfer{parent: kept.PaymentID, key: "more", minor: 301, refund: true}, "refund-limit")
-	paid := r.mustEnd(transfer{parent: mandate, key: "new", minor: 100}, "")
-	found, err := r.partner.Search("transactionStatus=ACSC&mandateId=" + mandate)
-	if err != nil || len(found.Payments) != 2 || found.Payments[1].PaymentID != paid.PaymentID || found.Reason != "restored" {
-		t.Errorf("the list is %+v (%v)", found, err)
-	}
+		t.Log(r.Operate(0, []string{"hold", "show"}, "covered   nothing", "netbank reconcile FILE --from"))
+		file := r.text(r.Demo.Core.Admin + "/end-of-day?ids=1")
+		reconcile(1, file, "3 new", "blocked   3 idempotency keys")
+		t.Log(r.Operate(0, []string{"disagreements", "close", "--lost", "--reason", "delivered", "--yes"}, "Lost refunds stay open: 1"))
+		r.Operate(0, []string{"disagreements", "close", lost[refund], "--refund-of", kept.PaymentID, "--reason", "found", "--yes"}, "CNY 3.00")
+		reconcile(1, file, "The hold has ended")
 
-	expires = time.Now().UTC().Format(time.RFC3339Nano)
-	r.await("a certain answer after the hold", func() bool { return search("late&from=" + expires).Certain })
-	late, err := r.partner.Debit(mandate, &flow.Debit{Amount: "1.00", Currency: "CNY", ExpiresAt: expires}, "late")
-	if problem := new(flow.Problem); !errors.As(err, &problem) || problem.HTTP != 400 {
-		t.Errorf("the call that comes after it gets %+v (%v)", late, err)
-	}
+		pending()
+		for x, id := range lost {
+			if a, err := r.request(r.Partner, x); err != nil || a.PaymentID != id || a.Status.Status != "PDNG" || a.Reason != "restored" {
+				t.Errorf("the repeat of %s gets %+v (%v)", x.key, a, err)
+			}
+		}
+		if found := search(debit.key).Payments; len(found) != 1 || found[0].PaymentID != lost[debit] || found[0].Reason != "restored" {
+			t.Errorf("the search for the lost debit gets %+v", found)
+		}
+		again, err := r.Partner.Create(banktest.Order("order-1"), "order-1")
+		if again.PaymentID != order.PaymentID || again.Link != "" {
+			t.Errorf("the repeated order gets %+v (%v)", again, err)
+		}
+		if now := r.text(r.Demo.Core.Admin + "/end-of-day?ids=1"); strings.Count(now, "\n") != strings.Count(file, "\n") {
+			t.Errorf("the core has booked more:\n%s", now)
+		}
+		r.mustEnd(transfer{parent: kept.PaymentID, key: "more", minor: 301, refund: true}, "refund-limit")
+		paid := r.mustEnd(transfer{parent: mandate, key: "new", minor: 100}, "")
+		found, err := r.Partner.Search("transactionStatus=ACSC&mandateId=" + mandate)
+		if err != nil || len(found.Payments) != 2 || found.Payments[1].PaymentID != paid.PaymentID || found.Reason != "restored" {
+			t.Errorf("the list is %+v (%v)", found, err)
+		}
+
+		expires = time.Now().UTC().Format(time.RFC3339Nano)
+		r.Await("a certain answer after the hold", func() bool { return search("late&from=" + expires).Certain })
+		late, err := r.Partner.Debit(mandate, &flow.Debit{Amount: "1.00", Currency: "CNY", ExpiresAt: expires}, "late")
+		if problem := new(flow.Problem); !errors.As(err, &problem) || problem.HTTP != 400 {
+			t.Errorf("the call that comes after it gets %+v (%v)", late, err)
+		}
+	})
 }

@@ -56,7 +56,7 @@ func TestHost_DialectReadsAnswers(t *testing.T) {
 			r.isNotCharged(lost, "voided")
 			r.isNotCharged(booked, "reversed")
 			if n := r.host.Status().Inquiries; n > 0 {
-				r.t.Errorf("%d inquiries were sent", n)
+				r.T.Errorf("%d inquiries were sent", n)
 			}
 			r.audit()
 		})

@@ -19,7 +19,7 @@ func TestHost_Oddities(t *testing.T) {
 	cases.run("unionpay", hostSetup{preset: "unionpay", acquirer: "01020000", customers: 30}, func(r *hostRig) {
 		r.behave(`{"declineCode":"21"}`)
 		if p, _ := r.ends(r.pay(), "RJCT", 0); p.Reason != "declined" {
-			r.t.Errorf("a card that is not activated: %+v", p)
+			r.T.Errorf("a card that is not activated: %+v", p)
 		}
 
 		signOns := r.host.Status().SignOns
@@ -28,19 +28,19 @@ func TestHost_Oddities(t *testing.T) {
 		r.isPaid(r.pay())
 		r.behave(`{"lateApprovals":1}`)
 		undone := r.pay()
-		r.await("the debit", func() bool { _, e := r.payment(undone); return e.Debits == 1 }, r.bank)
+		r.Await("the debit", func() bool { _, e := r.payment(undone); return e.Debits == 1 }, r.Node)
 		r.isNotCharged(rejected, "voided")
 		r.isNotCharged(undone, "reversed")
-		log, _ := os.ReadFile(r.bank.Log)
+		log, _ := os.ReadFile(r.Node.Output)
 		if s := r.host.Status(); s.SignOns != signOns || !strings.Contains(string(log), "10045") {
-			r.t.Errorf("after a reject message: %d sign-ons, before %d; the log must have its code", s.SignOns, signOns)
+			r.T.Errorf("after a reject message: %d sign-ons, before %d; the log must have its code", s.SignOns, signOns)
 		}
 
 		r.behave(`{"lateApprovals":1,"delayDebits":1,"forgetEarlyReversals":true}`)
 		late := r.pay()
-		r.await("the repeated reversal", func() bool { _, e := r.payment(late); return e.Debits == 1 && e.Credits == 1 }, r.bank)
+		r.Await("the repeated reversal", func() bool { _, e := r.payment(late); return e.Debits == 1 && e.Credits == 1 }, r.Node)
 		if all := r.disagreements(); len(all) > 0 {
-			r.t.Errorf("debits that were undone are disagreements: %+v", all)
+			r.T.Errorf("debits that were undone are disagreements: %+v", all)
 		}
 
 		r.behave(`{"everyCode":"A0"}`)
@@ -49,12 +49,12 @@ func TestHost_Oddities(t *testing.T) {
 			r.pay()
 		}
 		r.statusSays("response code A0")
-		r.await("a failing verdict that quotes the answer", func() bool {
-			log, _ := os.ReadFile(r.bank.Log)
+		r.Await("a failing verdict that quotes the answer", func() bool {
+			log, _ := os.ReadFile(r.Node.Output)
 			return regexp.MustCompile(`"verdict":"failing","cause":"core-stopped".*response code A0`).Match(log)
-		}, r.bank)
+		}, r.Node)
 		if refused.confirm(); r.host.Status().Debits != before+5 {
-			r.t.Errorf("the host got %d debits that it answered with A0, want 5", r.host.Status().Debits-before)
+			r.T.Errorf("the host got %d debits that it answered with A0, want 5", r.host.Status().Debits-before)
 		}
 	})
 	standby := programs.StartHost(t)
@@ -63,11 +63,11 @@ func TestHost_Oddities(t *testing.T) {
 		r.host.Kill()
 		r.statusSays("standby address")
 		c := r.pay()
-		r.await("the payment", func() bool { return r.stands(c.PaymentID) == "ACSC" }, r.bank)
+		r.Await("the payment", func() bool { return r.stands(c.PaymentID) == "ACSC" }, r.Node)
 		r.host.Start()
-		r.await("the primary", func() bool { return !strings.Contains(r.status(), "standby address") }, r.bank)
+		r.Await("the primary", func() bool { return !strings.Contains(r.status(), "standby address") }, r.Node)
 		if r.isPaid(r.pay()); standby.Status().Debits != 1 {
-			r.t.Errorf("the standby: %+v", standby.Status())
+			r.T.Errorf("the standby: %+v", standby.Status())
 		}
 	})
 }

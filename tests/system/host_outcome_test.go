@@ -22,12 +22,12 @@ func TestHost_NoWrongOutcome(t *testing.T) {
 	cases.run("InquiryAndReversalAreAnswered21", hostSetup{behaviour: `{"inquiryCode":"21"}`}, func(r *hostRig) {
 		r.behave(`{"loseAnswers":2,"reversalCode":"21"}`)
 		c, resolved := r.pay(), r.pay()
-		r.await("a repeated reversal", func() bool { return r.host.Status().Reversals >= 4 || r.stands(c.PaymentID) == "RJCT" }, r.bank)
+		r.Await("a repeated reversal", func() bool { return r.host.Status().Reversals >= 4 || r.stands(c.PaymentID) == "RJCT" }, r.Node)
 		if p, e := r.payment(c); p.Status != "PDNG" || e.Taken() != priceMinor {
-			r.t.Fatalf("netbank says %s and the host took %d, want PDNG and %d", p.Status, e.Taken(), priceMinor)
+			r.T.Fatalf("netbank says %s and the host took %d, want PDNG and %d", p.Status, e.Taken(), priceMinor)
 		}
 		r.statusSays(untrustedInquiries)
-		r.operatorCommand(0, "payments", "resolve", resolved.PaymentID, "--paid", "--yes", "--reason", "booked at the host")
+		r.Operate(0, []string{"payments", "resolve", resolved.PaymentID, "--paid", "--yes", "--reason", "booked at the host"})
 		r.isPaid(resolved)
 		r.behave(`{}`)
 		r.isNotCharged(c, "reversed")
@@ -36,22 +36,22 @@ func TestHost_NoWrongOutcome(t *testing.T) {
 		r.behave(`{"bookedReversalCode":"96"}`) // or its repeat would undo the debit
 		c := r.pay()
 		r.ends(c, "RJCT", priceMinor)
-		r.await("the disagreement", func() bool { return len(r.disagreements()) == 1 }, r.bank)
-		if out := r.operatorCommand(0, "disagreements"); !strings.Contains(out, c.PaymentID) {
-			r.t.Errorf("netbank disagreements does not list %s:\n%s", c.PaymentID, out)
+		r.Await("the disagreement", func() bool { return len(r.disagreements()) == 1 }, r.Node)
+		if out := r.Operate(0, []string{"disagreements"}); !strings.Contains(out, c.PaymentID) {
+			r.T.Errorf("netbank disagreements does not list %s:\n%s", c.PaymentID, out)
 		}
 	})
 	cases.run("DebitAfterAForgottenReversal_IsFoundByReconciliation", hostSetup{preset: "iso1987-ascii", behaviour: forgetsAReversal}, func(r *hostRig) {
 		c := r.pay()
 		r.ends(c, "RJCT", priceMinor)
-		r.operatorCommand(1, "reconcile", r.file("core.csv", r.host.Get("/end-of-day")))
+		r.Operate(1, []string{"reconcile", r.saved(string(r.host.Get("/end-of-day")))})
 		if all := r.disagreements(); len(all) != 1 || all[0].Payment != c.PaymentID || all[0].DebitedMinor != priceMinor {
-			r.t.Errorf("the disagreements are %+v, want the debit of %s", all, c.PaymentID)
+			r.T.Errorf("the disagreements are %+v, want the debit of %s", all, c.PaymentID)
 		}
 	})
 	cases.run("DebitAfterARememberedReversal_MovesNothing", hostSetup{behaviour: `{"delayDebits":1}`}, func(r *hostRig) {
 		r.isNotCharged(r.pay(), "voided")
-		r.await("the later inquiry", func() bool { return r.host.Status().LaterInquiries > 0 }, r.bank)
+		r.Await("the later inquiry", func() bool { return r.host.Status().LaterInquiries > 0 }, r.Node)
 		r.audit()
 	})
 	cases.run("TruthfulInquiriesWithoutDetails_KeepWorking", hostSetup{behaviour: `{"bareInquiries":true}`}, func(r *hostRig) {
@@ -60,7 +60,7 @@ func TestHost_NoWrongOutcome(t *testing.T) {
 		r.behave(`{"loseAnswers":1,"declineCode":"51"}`)
 		r.isNotCharged(r.pay(), "declined")
 		if n := r.host.Status().Reversals; n != 0 {
-			r.t.Errorf("%d reversals were sent, although inquiries tell the truth", n)
+			r.T.Errorf("%d reversals were sent, although inquiries tell the truth", n)
 		}
 		r.behave(`{"loseDebits":1}`)
 		r.isNotCharged(r.pay(), "voided")

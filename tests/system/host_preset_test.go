@@ -26,7 +26,7 @@ func TestHost_Presets(t *testing.T) {
 func everyOperationWorks(r *hostRig) {
 	paid := r.pay()
 	if e := r.isPaid(paid); e.PayeeName != payeeName || e.PayeeAccount != payeeAccount || e.Currency != "CNY" {
-		r.t.Errorf("the host booked %+v, want CNY to %s, %s", e, payeeName, payeeAccount)
+		r.T.Errorf("the host booked %+v, want CNY to %s, %s", e, payeeName, payeeAccount)
 	}
 	r.balanceShows(paid, "99,987.66")
 
@@ -42,7 +42,7 @@ func everyOperationWorks(r *hostRig) {
 	c := r.confirm(r.checkout("200000.00")) // more than the account has
 	r.isNotCharged(c, "declined")
 	if page := c.browser.open(c.Link); !strings.Contains(string(page.Body), "not enough") {
-		r.t.Errorf("the customer is not told why the payment was declined:\n%s", page.Body)
+		r.T.Errorf("the customer is not told why the payment was declined:\n%s", page.Body)
 	}
 	r.audit()
 }
@@ -55,32 +55,32 @@ func refundsWorkToo(r *hostRig) {
 	book := r.host.Book()
 	for _, e := range book {
 		if original := book[e.RefundOf]; e.Status == "refunded" && (e.Account != original.Account || e.Taken() >= 0) {
-			r.t.Errorf("the host has booked the refund %+v of %+v", e, original)
+			r.T.Errorf("the host has booked the refund %+v of %+v", e, original)
 		}
 	}
 }
 
 // balanceShows has a customer who is signed in ask for the balances on the page of a new payment.
 func (r *hostRig) balanceShows(c *checkout, want string) {
-	r.t.Helper()
+	r.T.Helper()
 	confirm := c.browser.open(r.order("balance", nil).Link)
 	var page *shown
-	r.await("a page with balances", func() bool { // the gate refuses balances first
+	r.Await("a page with balances", func() bool { // the gate refuses balances first
 		page = c.browser.open(confirm.URL + "&balances=1")
 		return strings.Contains(string(page.Body), "account-balance")
-	}, r.bank)
+	}, r.Node)
 	if !strings.Contains(string(page.Body), want) {
-		r.t.Errorf("the page does not show the balance %s:\n%s", want, page.Body)
+		r.T.Errorf("the page does not show the balance %s:\n%s", want, page.Body)
 	}
 }
 
 // hostsNetworkMessagesAreAnswered waits for an echo and both cut-over messages on every connection.
 func hostsNetworkMessagesAreAnswered(r *hostRig) {
-	r.await("answers to the host's network messages", func() bool {
+	r.Await("answers to the host's network messages", func() bool {
 		s := r.host.Status()
 		return s.NetworkAnswered >= 3*s.SignOns || len(s.Complaints) > 0
-	}, r.bank)
+	}, r.Node)
 	if s := r.host.Status(); s.SignOns != s.Connections {
-		r.t.Errorf("%d sign-ons for %d connections", s.SignOns, s.Connections)
+		r.T.Errorf("%d sign-ons for %d connections", s.SignOns, s.Connections)
 	}
 }

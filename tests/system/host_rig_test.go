@@ -4,13 +4,10 @@ package system
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -63,7 +60,7 @@ func (c *hostCases) run(name string, s hostSetup, test func(r *hostRig)) {
 			r := newHostRig(t, s)
 			defer func() {
 				if t.Failed() {
-					t.Logf("the host: %+v\nthe bank: %s\n%s", r.host.Status(), r.status(), r.bank.tail())
+					t.Logf("the host: %+v\nthe bank: %s\n%s", r.host.Status(), r.status(), r.Node.Tail())
 				}
 			}()
 			test(r)
@@ -80,72 +77,50 @@ func newHostRig(t *testing.T, s hostSetup) *hostRig {
 	s.behaviour = cmp.Or(s.behaviour, "{}")
 	r := &hostRig{rig: prepare(t, max(s.customers, 20), ""), setup: s}
 	r.host = programs.StartHost(t, slices.Concat(s.flags,
-		[]string{"--listen", r.dev.CoreAddr, "--admin", r.dev.CoreAdmin, "--wire", cmp.Or(s.preset, "netbank"), "--behaviour", s.behaviour, "--zone", zone})...)
-	r.dev.CoreDialect, r.dev.CoreAcquirer, r.dev.CoreLimit = s.preset, s.acquirer, time.Second
-	r.dev.CoreRefunds, r.dev.NoLine = s.refunds, s.noLine
+		[]string{"--listen", r.Dev.CoreAddr, "--admin", r.Dev.CoreAdmin, "--wire", cmp.Or(s.preset, "netbank"), "--behaviour", s.behaviour, "--zone", zone})...)
+	r.Dev.CoreDialect, r.Dev.CoreAcquirer, r.Dev.CoreLimit = s.preset, s.acquirer, time.Second
+	r.Dev.CoreRefunds, r.Dev.NoLine = s.refunds, s.noLine
 	if s.dialect != "" {
-		r.dev.CoreDialect = r.file("dialect.yaml", []byte(s.dialect))
+		r.Dev.CoreDialect = r.File("dialect.yaml", s.dialect)
 	}
-	args := append([]string{"TZ=" + zone, programs.Lab}, r.dev.BankArgs()...)
+	args := append([]string{"TZ=" + zone, programs.Lab}, r.Dev.BankArgs()...)
 	if s.standby != "" {
-		args = append(args, "--core-addr", r.dev.CoreAddr+","+s.standby)
+		args = append(args, "--core-addr", r.Dev.CoreAddr+","+s.standby)
 	}
-	r.bank = start(t, "env", r.log("bank"), args...)
-	r.await("the bank", func() bool { return r.answers(r.demo.Operator.URL + "/readyz") }, r.bank)
-	ctx, cancel := context.WithTimeout(t.Context(), upWait)
-	defer cancel()
-	if err := r.dev.Seed(ctx); err != nil {
-		t.Fatal(err)
-	}
-	r.meet()
+	r.Node = start(t, "env", r.LogFile("bank"), args...)
+	r.Await("the bank", func() bool { return r.Answers(r.Demo.Operator.URL + "/readyz") }, r.Node)
+	r.Seed()
+	r.Connect()
 	return r
-}
-
-// file writes a temporary file and returns its path.
-func (r *rig) file(name string, content []byte) string {
-	r.t.Helper()
-	path := filepath.Join(r.t.TempDir(), name)
-	if err := os.WriteFile(path, content, 0o600); err != nil {
-		r.t.Fatal(err)
-	}
-	return path
-}
-
-// operatorCommand runs a command of netbank against the bank, wants this exit code, and returns the output.
-func (r *rig) operatorCommand(code int, args ...string) string {
-	r.t.Helper()
-	return r.command(code, append(args, "--operator", r.demo.Operator.URL, "--operator-token-file", r.demo.Path(r.demo.Operator.TokenFile))...)
 }
 
 // noComplaints fails the test if the host has received a request that is not of its wire.
 func (r *hostRig) noComplaints() {
-	r.t.Helper()
+	r.T.Helper()
 	if complaints := r.host.Status().Complaints; len(complaints) > 0 {
-		r.t.Errorf("the host complains: %q", complaints)
+		r.T.Errorf("the host complains: %q", complaints)
 	}
 }
 
 // behave gives the host these switches beside those of its setup.
 func (r *hostRig) behave(format string, args ...any) {
-	r.t.Helper()
+	r.T.Helper()
 	all := map[string]json.RawMessage{}
 	for _, text := range []string{r.setup.behaviour, fmt.Sprintf(format, args...)} {
 		if err := json.Unmarshal([]byte(text), &all); err != nil {
-			r.t.Fatalf("%s: %v", text, err)
+			r.T.Fatalf("%s: %v", text, err)
 		}
 	}
 	text, err := json.Marshal(all)
 	if err != nil {
-		r.t.Fatal(err)
+		r.T.Fatal(err)
 	}
 	r.host.Behave(string(text))
 }
 
 const (
-	payeeName    = "示例商店"
-	payeeAccount = "6228480000000000017"
-	price        = "12.34"
-	priceMinor   = 1234
+	price      = "12.34"
+	priceMinor = 1234
 )
 
 // checkout is a customer with a payment, at the page that asks for the code.
@@ -157,14 +132,14 @@ type checkout struct {
 }
 
 func (r *hostRig) checkout(amount string) *checkout {
-	r.t.Helper()
+	r.T.Helper()
 	r.used++
-	c := &checkout{browser: r.hand(r.dev.CustomerAddr), who: r.demo.Customers[r.used]}
+	c := &checkout{browser: r.hand(r.Dev.CustomerAddr), who: r.Demo.Customers[r.used]}
 	c.Created = r.order(c.who.Username, func(o *flow.Order) { o.Amount, o.CreditorName, o.CreditorAccount = amount, payeeName, payeeAccount })
 	to, form := c.browser.toCode(c.Link, c.who)
 	c.confirm = func() {
-		if _, err := c.browser.send(http.MethodPost, to, typed(form, codeOf(r.t, c.who, 0))); err != nil {
-			r.t.Error(err)
+		if _, err := c.browser.send(http.MethodPost, to, typed(form, codeOf(r.T, c.who, 0))); err != nil {
+			r.T.Error(err)
 		}
 	}
 	return c
@@ -172,71 +147,71 @@ func (r *hostRig) checkout(amount string) *checkout {
 
 // pay has a new customer confirm a payment of the usual price.
 func (r *hostRig) pay() *checkout {
-	r.t.Helper()
+	r.T.Helper()
 	return r.confirm(r.checkout(price))
 }
 
 // confirm confirms a payment, again if the bank says "not now".
 func (r *hostRig) confirm(c *checkout) *checkout {
-	r.t.Helper()
-	r.await("the bank to take a confirmation", func() bool {
+	r.T.Helper()
+	r.Await("the bank to take a confirmation", func() bool {
 		c.confirm()
 		return r.stands(c.PaymentID) != "RCVD"
-	}, r.bank)
+	}, r.Node)
 	return c
 }
 
 // payment returns the journal's line about a payment, and the host's entry, which is empty if it has none.
 func (r *hostRig) payment(c *checkout) (ops.Payment, programs.HostEntry) {
-	r.t.Helper()
-	for _, p := range readLines[ops.Payment](r.rig, r.demo.Operator.URL+"/api/v1/payments") {
+	r.T.Helper()
+	for _, p := range readLines[ops.Payment](r.rig, r.Demo.Operator.URL+"/api/v1/payments") {
 		if p.ID == c.PaymentID {
 			return p, r.host.Book()[p.RRN]
 		}
 	}
-	r.t.Fatalf("the payment %s is not in the journal", c.PaymentID)
+	r.T.Fatalf("the payment %s is not in the journal", c.PaymentID)
 	return ops.Payment{}, programs.HostEntry{}
 }
 
 // ends waits for a payment's final status, and wants this one, and that the host has taken this much.
 func (r *hostRig) ends(c *checkout, status string, takenMinor int64) (ops.Payment, programs.HostEntry) {
-	r.t.Helper()
-	r.await("the payment to end as "+status, func() bool { return flow.Status{Status: r.stands(c.PaymentID)}.Final() }, r.bank)
+	r.T.Helper()
+	r.Await("the payment to end as "+status, func() bool { return flow.Status{Status: r.stands(c.PaymentID)}.Final() }, r.Node)
 	p, e := r.payment(c)
 	if p.Status != status || e.Taken() != takenMinor {
-		r.t.Fatalf("netbank says %s and the host took %d, want %s and %d\n%+v\n%+v\nbehaviour: %s", p.Status, e.Taken(), status, takenMinor, p, e, r.host.Get("/behaviour"))
+		r.T.Fatalf("netbank says %s and the host took %d, want %s and %d\n%+v\n%+v\nbehaviour: %s", p.Status, e.Taken(), status, takenMinor, p, e, r.host.Get("/behaviour"))
 	}
 	return p, e
 }
 
 func (r *hostRig) isPaid(c *checkout) programs.HostEntry {
-	r.t.Helper()
+	r.T.Helper()
 	_, e := r.ends(c, "ACSC", priceMinor)
 	return e
 }
 
 // isNotCharged wants a rejected payment that the host has in this state.
 func (r *hostRig) isNotCharged(c *checkout, atTheHost string) {
-	r.t.Helper()
+	r.T.Helper()
 	if _, e := r.ends(c, "RJCT", 0); e.Status != atTheHost {
-		r.t.Errorf("the host has the payment as %q, want %q", e.Status, atTheHost)
+		r.T.Errorf("the host has the payment as %q, want %q", e.Status, atTheHost)
 	}
 }
 
 // status returns the sentences of `netbank status`.
 func (r *hostRig) status() string {
-	r.t.Helper()
-	s := readLines[ops.Status](r.rig, r.demo.Operator.URL+"/api/v1/status")[0]
+	r.T.Helper()
+	s := readLines[ops.Status](r.rig, r.Demo.Operator.URL+"/api/v1/status")[0]
 	return fmt.Sprintf("%s %s %v", s.Verdict, s.Advice, s.Checks)
 }
 
 // statusSays waits until the status has these words, and wants the command to print them.
 func (r *hostRig) statusSays(words string) {
-	r.t.Helper()
-	r.await(fmt.Sprintf("the status to say %q", words), func() bool { return strings.Contains(r.status(), words) }, r.bank)
+	r.T.Helper()
+	r.Await(fmt.Sprintf("the status to say %q", words), func() bool { return strings.Contains(r.status(), words) }, r.Node)
 	// Its exit code depends on the verdict.
-	out, _ := exec.Command(programs.Bank, "status", "--operator", r.demo.Operator.URL, "--operator-token-file", r.demo.Path(r.demo.Operator.TokenFile)).CombinedOutput()
+	out, _ := exec.Command(programs.Bank, "status", "--operator", r.Demo.Operator.URL, "--operator-token-file", r.Demo.Path(r.Demo.Operator.TokenFile)).CombinedOutput()
 	if !strings.Contains(strings.Join(strings.Fields(string(out)), " "), words) {
-		r.t.Errorf("netbank status does not say %q:\n%s", words, out)
+		r.T.Errorf("netbank status does not say %q:\n%s", words, out)
 	}
 }

@@ -47,10 +47,10 @@ func declinesAreFinalAndExplained(r *hostRig) {
 		r.behave(`{"declineCode":%q}`, code)
 		c := r.pay()
 		if p, _ := r.ends(c, "RJCT", 0); p.Reason != "declined" || p.ResponseCode != code {
-			r.t.Errorf("declined with %s: %+v", code, p)
+			r.T.Errorf("declined with %s: %+v", code, p)
 		}
 		if page := c.browser.open(c.Link); !strings.Contains(string(page.Body), reason) {
-			r.t.Errorf("declined with %s, and the page does not say %q:\n%s", code, reason, page.Body)
+			r.T.Errorf("declined with %s, and the page does not say %q:\n%s", code, reason, page.Body)
 		}
 		r.behave(`{"declineCode":%q,"loseAnswers":1}`, code) // the inquiry repeats the code
 		r.isNotCharged(r.pay(), "declined")
@@ -90,7 +90,7 @@ func unreadableAnswersStopDebits(r *hostRig) {
 	}
 	r.audit()
 	if debits := r.host.Status().Debits; debits != 3 {
-		r.t.Errorf("the host got %d debits; after three unreadable answers none may follow", debits)
+		r.T.Errorf("the host got %d debits; after three unreadable answers none may follow", debits)
 	}
 }
 
@@ -101,7 +101,7 @@ func firstInquiryDoesNotWait(r *hostRig) {
 	for range ignored {
 		all = append(all, r.checkout(price))
 	}
-	r.await("forty debits", func() bool {
+	r.Await("forty debits", func() bool {
 		var pressing sync.WaitGroup
 		for _, c := range all {
 			if r.stands(c.PaymentID) == "RCVD" {
@@ -110,14 +110,14 @@ func firstInquiryDoesNotWait(r *hostRig) {
 		}
 		pressing.Wait()
 		return r.host.Status().Debits == ignored
-	}, r.bank)
-	r.await("unanswered inquiries", func() bool { return r.host.Status().Inquiries >= ignored/2 }, r.bank)
+	}, r.Node)
+	r.Await("unanswered inquiries", func() bool { return r.host.Status().Inquiries >= ignored/2 }, r.Node)
 	r.behave(`{"ignorePayments":%d,"loseAnswers":1}`, ignored)
 	p, _ := r.ends(r.pay(), "ACSC", priceMinor)
 	if took := time.Duration(p.Changed-p.Granted) * time.Millisecond; took > 15*time.Second {
-		r.t.Errorf("the payment was settled after %v; 15 s are promised", took)
+		r.T.Errorf("the payment was settled after %v; 15 s are promised", took)
 	}
-	if s, err := r.auditor.Standing(r.t.Context()); err != nil || s.InDoubt != ignored {
-		r.t.Errorf("%d payments are in doubt (%v), want the %d that the host ignores", s.InDoubt, err, ignored)
+	if s, err := r.Auditor.Standing(r.T.Context()); err != nil || s.InDoubt != ignored {
+		r.T.Errorf("%d payments are in doubt (%v), want the %d that the host ignores", s.InDoubt, err, ignored)
 	}
 }

@@ -9,14 +9,18 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"net/url"
 	"os"
+	"os/exec"
 	"strconv"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
 	"time"
+
+	"netbank/tests/programs"
 )
 
 // What the issue asks for.
@@ -98,42 +102,21 @@ func (c *crowd) leave() {
 	c.conns = nil
 }
 
-// customersPay lets some customers pay, one after the other, and wants each to be told so.
-func (r *rig) customersPay(name string, n int) {
-	r.t.Helper()
-	l := &load{rig: r, ctx: r.t.Context(), stop: func() {}, name: strings.ReplaceAll(name, " ", "-")}
-	started := time.Now()
-	for i := range n {
-		c := r.people.take(l.ctx)
-		c.Forget()
-		created, ok := l.create(int64(i))
-		if !ok {
-			r.t.Fatalf("%s: a payment could not be created", name)
-		}
-		l.pay(c, &created, false)
-		r.people.give(c)
-	}
-	if l.settled.Load() != int64(n) {
-		r.t.Errorf("%s: %d of %d customers were served", name, l.settled.Load(), n)
-	}
-	r.t.Logf("%s: %d customers signed in and paid in %v", name, n, time.Since(started).Round(time.Millisecond))
-}
-
 // bounded reports the bank's memory and holds it to the bound.
 func (r *rig) bounded(when string) {
-	r.t.Helper()
-	now, peak := r.bank.memory(r.t)
-	r.t.Logf("%s: the bank has %d MiB in memory, at most it had %d MiB (%s)", when, now>>20, peak>>20, r.goMemory())
+	r.T.Helper()
+	now, peak := memory(r.T, r.Node)
+	r.T.Logf("%s: the bank has %d MiB in memory, at most it had %d MiB (%s)", when, now>>20, peak>>20, r.goMemory())
 	if peak > memoryMax {
-		r.t.Errorf("%s: the bank had %d MiB in memory; %d are allowed", when, peak>>20, memoryMax>>20)
+		r.T.Errorf("%s: the bank had %d MiB in memory; %d are allowed", when, peak>>20, memoryMax>>20)
 	}
 }
 
 // goMemory says what Go's runtime has the memory for, in MiB.
 func (r *rig) goMemory() string {
-	r.t.Helper()
+	r.T.Helper()
 	var parts []string
-	for line := range strings.Lines(string(r.fetch(r.demo.Operator.URL + "/metrics"))) {
+	for line := range strings.Lines(string(r.fetch(r.Demo.Operator.URL + "/metrics"))) {
 		for _, name := range []string{"heap_inuse", "heap_idle", "heap_released", "stack_inuse"} {
 			if value, ok := strings.CutPrefix(line, "go_memstats_"+name+"_bytes "); ok {
 				if bytes, err := strconv.ParseFloat(strings.TrimSpace(value), 64); err == nil {
@@ -164,8 +147,8 @@ func files(t *testing.T, want int) int {
 func TestEverythingIsBounded_StrangersWhoNeverFinish(t *testing.T) {
 	t.Parallel()
 	r := prepare(t, 200, "fixed:1ms")
-	r.dev.PasswordHash = "standard"
-	r.open()
+	r.Dev.PasswordHash = "standard"
+	r.Open()
 	r.bounded("at rest")
 	r.customersPay("before", served)
 
@@ -173,8 +156,8 @@ func TestEverythingIsBounded_StrangersWhoNeverFinish(t *testing.T) {
 	var crowds [2]crowd
 	t.Cleanup(crowds[0].leave)
 	t.Cleanup(crowds[1].leave)
-	open := crowds[0].join(r.dev.CustomerAddr, slow, func(i int) string {
-		return fmt.Sprintf("GET /pay/%d HTTP/1.1\r\nHost: %s\r\nX-Slow: ", i, r.dev.CustomerAddr)
+	open := crowds[0].join(r.Dev.CustomerAddr, slow, func(i int) string {
+		return fmt.Sprintf("GET /pay/%d HTTP/1.1\r\nHost: %s\r\nX-Slow: ", i, r.Dev.CustomerAddr)
 	})
 	t.Logf("slowloris: %d connections open", open)
 	r.customersPay("during slowloris", served)
@@ -191,9 +174,9 @@ func TestEverythingIsBounded_StrangersWhoNeverFinish(t *testing.T) {
 		t.Fatal(err)
 	}
 	half := slow * halfOpen / slowConns
-	open = crowds[1].join(r.dev.CustomerAddr, half, func(i int) string {
+	open = crowds[1].join(r.Dev.CustomerAddr, half, func(i int) string {
 		return fmt.Sprintf("POST %s/sign-in?%s HTTP/1.1\r\nHost: %s\r\nContent-Type: application/x-www-form-urlencoded\r\nContent-Length: 80\r\n\r\nusername=customer%06d&pass",
-			link.Path, link.RawQuery, r.dev.CustomerAddr, i)
+			link.Path, link.RawQuery, r.Dev.CustomerAddr, i)
 	})
 	t.Logf("half-open sign-ins: %d connections open", open)
 	r.customersPay("during half-open sign-ins", served)
@@ -202,7 +185,7 @@ func TestEverythingIsBounded_StrangersWhoNeverFinish(t *testing.T) {
 	crowds[1].ended(t)
 
 	// The partner's listener: a handshake that never comes, and one that breaks off.
-	open = crowds[0].join(r.dev.PartnerAddr, slow/5, func(i int) string { return []string{"", "\x16\x03\x01\x02\x00\x01"}[i%2] })
+	open = crowds[0].join(r.Dev.PartnerAddr, slow/5, func(i int) string { return []string{"", "\x16\x03\x01\x02\x00\x01"}[i%2] })
 	t.Logf("half-open handshakes: %d connections open", open)
 	r.customersPay("during half-open handshakes", served)
 	crowds[0].ended(t)
@@ -251,9 +234,9 @@ func TestEverythingIsBounded_HeadersOfAMegabyte(t *testing.T) {
 	plain := func(addr string) func() (net.Conn, error) {
 		return func() (net.Conn, error) { return net.Dial("tcp", addr) }
 	}
-	flood("customer", " 431 ", plain(r.dev.CustomerAddr))
-	flood("operator", " 431 ", plain(r.dev.OperatorAddr))
-	flood("partner", " 431 ", func() (net.Conn, error) { return tls.Dial("tcp", r.dev.PartnerAddr, partnerTLS) })
+	flood("customer", " 431 ", plain(r.Dev.CustomerAddr))
+	flood("operator", " 431 ", plain(r.Dev.OperatorAddr))
+	flood("partner", " 431 ", func() (net.Conn, error) { return tls.Dial("tcp", r.Dev.PartnerAddr, partnerTLS) })
 	r.customersPay("after headers of a megabyte", served)
 	r.bounded("after headers of a megabyte")
 	r.audit()
@@ -265,7 +248,7 @@ func TestNoRequestIsHiddenInAnother(t *testing.T) {
 	r := newRig(t, 2, "fixed:0ms")
 	f := func(request string) {
 		t.Helper()
-		conn, err := net.Dial("tcp", r.dev.CustomerAddr)
+		conn, err := net.Dial("tcp", r.Dev.CustomerAddr)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -286,4 +269,53 @@ func TestNoRequestIsHiddenInAnother(t *testing.T) {
 	f("POST /sign-out HTTP/1.1\nHost: bank\nTransfer-Encoding: xchunked\nContent-Length: 4\n\n" + hidden)
 	f("POST /sign-out HTTP/1.1\nHost: bank\nTransfer-Encoding: chunked, identity\n\n0\n\n" + hidden)
 	f("GET / HTTP/1.1\nHost: bank\nContent-Length : 5\n\n" + hidden)
+}
+
+// startBankWith starts the bank with so many open files at most.
+func (r *rig) startBankWith(files int) {
+	r.T.Helper()
+	args := append([]string{"-c", fmt.Sprintf(`ulimit -n %d && exec "$0" "$@"`, files), programs.Lab}, r.Dev.BankArgs()...)
+	r.Node = start(r.T, "/bin/sh", r.LogFile("bank"), args...)
+	r.Await("the bank", func() bool { return r.Answers(r.Demo.Operator.URL + "/readyz") }, r.Node)
+}
+
+// Failures: "metrics and console stay". Who fills the listeners for customers and partners takes no file descriptor from
+// the operator.
+func TestOperatorPortAnswersWhileTheOtherListenersAreFull(t *testing.T) {
+	const (
+		files  = 1_024
+		asked  = 1_200 // by strangers, of each listener: more than the process has files
+		served = 448   // of them; the rest is shed
+	)
+	r := prepare(t, 2, "fixed:0ms")
+	r.StartCore()
+	r.startBankWith(files)
+	var strangers crowd
+	t.Cleanup(strangers.leave)
+	nothing := func(int) string { return "" }
+	strangers.join(r.Dev.CustomerAddr, asked, nothing)
+	strangers.join(r.Dev.PartnerAddr, asked, nothing)
+
+	// Each call comes over a connection of its own.
+	client := &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
+	for range 20 {
+		for _, path := range []string{"/livez", "/readyz?verbose", "/metrics", "/", "/cluster"} {
+			resp, err := client.Get(r.Demo.Operator.URL + path)
+			if err != nil {
+				t.Fatalf("%s: %v\n%s", path, err, r.Node.Tail())
+			}
+			resp.Body.Close()
+			if resp.StatusCode != http.StatusOK {
+				t.Errorf("%s answered %d", path, resp.StatusCode)
+			}
+		}
+	}
+	metrics := string(r.fetch(r.Demo.Operator.URL + "/metrics"))
+	if open := fmt.Sprintf(`netbank_http_connections_open{listener="customer"} %d`, served); !strings.Contains(metrics, open) {
+		t.Errorf("the customers' listener is not full: it lacks %q in\n%s", open, metrics)
+	}
+	out, err := exec.Command(programs.Bank, "status", "--operator", r.Demo.Operator.URL, "--operator-token-file", r.Demo.Path(r.Demo.Operator.TokenFile)).CombinedOutput()
+	if err != nil || !strings.HasPrefix(string(out), "Payments are getting through.\n") {
+		t.Errorf("netbank status: %v\n%s", err, out)
+	}
 }

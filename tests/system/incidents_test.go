@@ -9,14 +9,11 @@ import (
 	"encoding/hex"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"net/http"
 	"os"
 	"os/exec"
 	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -28,19 +25,11 @@ import (
 	"netbank/tests/programs"
 )
 
-// watched is three coordinators and a worker behind a balancer that sends the PROXY protocol, under steady load.
-type watched struct {
-	*testCluster
-	worker   *testNode
-	balancer *balancer.Balancer
-	orders   atomic.Int64
-}
-
 const trustLoopback = "--proxy-from=127.0.0.1"
 
 func newWatched(t *testing.T, customers int) *watched {
 	w := &watched{testCluster: prepareNodes(t, customers)}
-	w.dev.WorkerSignIns = 10
+	w.Dev.WorkerSignIns = 10
 	w.open(w.addFounders(trustLoopback)...)
 	w.worker = w.invite("worker", ops.RoleWorker, 1, ports.ForTest(t, 3).Addrs, trustLoopback)
 	w.startWorker(trustLoopback)
@@ -58,10 +47,10 @@ func (w *watched) startWorker(proxyFrom string) {
 func (w *watched) startBalancer() {
 	var err error
 	w.balancer, err = balancer.Listen(balancer.Config{Logger: slog.New(slog.DiscardHandler), Fronts: []balancer.Front{
-		{Name: "customers", Addr: w.dev.CustomerAddr, ProxyHeader: true}, {Name: "partners", Addr: w.dev.PartnerAddr, ProxyHeader: true},
+		{Name: "customers", Addr: w.Dev.CustomerAddr, ProxyHeader: true}, {Name: "partners", Addr: w.Dev.PartnerAddr, ProxyHeader: true},
 	}})
 	if err != nil {
-		w.t.Fatal(err)
+		w.T.Fatal(err)
 	}
 	var backends []balancer.Backend
 	for _, n := range w.nodes {
@@ -69,43 +58,7 @@ func (w *watched) startBalancer() {
 		backends = append(backends, balancer.Backend{Name: n.Name, Ready: n.ReadyURL(), Addrs: addrs})
 	}
 	if err := w.balancer.Set(backends); err != nil {
-		w.t.Fatal(err)
-	}
-}
-
-// arrive calls visit at random times, whether earlier ones have ended or not, until stop is called.
-func (w *watched) arrive(perSecond float64, visit func(context.Context)) (stop func()) {
-	ctx, cancel := context.WithCancel(w.t.Context())
-	random := rand.New(rand.NewPCG(w.random.Uint64(), 3))
-	var all sync.WaitGroup
-	all.Go(func() {
-		for next := time.Now(); ; {
-			next = next.Add(time.Duration(random.ExpFloat64() / perSecond * float64(time.Second)))
-			select {
-			case <-ctx.Done():
-				return
-			case <-time.After(time.Until(next)):
-				all.Go(func() { visit(ctx) })
-			}
-		}
-	})
-	w.t.Cleanup(func() { cancel(); all.Wait() })
-	return cancel
-}
-
-func (w *watched) create(p *flow.Partner) (flow.Created, error) {
-	name := fmt.Sprint("order-", w.orders.Add(1))
-	return p.Create(&flow.Order{EndToEndID: name, Amount: "1.00", Currency: "CNY", CreditorAccount: "6228480000000000017", CreditorName: "System Shop"}, name)
-}
-
-// pay is a customer who tries once. What the bank makes of it is what the test looks at.
-func (w *watched) pay(ctx context.Context) {
-	if c := w.people.take(ctx); c != nil {
-		defer w.people.give(c)
-		if created, err := w.create(w.partner); err == nil && created.Link != "" {
-			w.site.Close() // customers do not share connections
-			_, _ = c.Pay(created.Link, false)
-		}
+		w.T.Fatal(err)
 	}
 }
 
@@ -119,11 +72,11 @@ func (w *watched) signIn(ctx context.Context) {
 
 // flooder gives the demo shop a small quota, and returns its client.
 func (w *watched) flooder() *flow.Partner {
-	d := *w.demo
+	d := *w.Demo
 	d.Partner.Cert, d.Partner.Key, d.Partner.NotificationURI = "pki/shop.pem", "pki/shop-key.pem", ""
 	pair, err := tls.LoadX509KeyPair(d.Path(d.Partner.Cert), d.Path(d.Partner.Key))
 	if err != nil {
-		w.t.Fatal(err)
+		w.T.Fatal(err)
 	}
 	sum := sha256.Sum256(pair.Certificate[0])
 	record := ops.Partner{
@@ -131,13 +84,13 @@ func (w *watched) flooder() *flow.Partner {
 		OpenPaymentsMax: 100_000, CreatesPerSecond: 2, PollsPerSecond: 10,
 	}
 	if err := w.call(w.leader(), http.MethodPost, "/api/v1/partners?reason=test", record, &struct{}{}); err != nil {
-		w.t.Fatal(err)
+		w.T.Fatal(err)
 	}
 	p, err := flow.NewPartner(&d, flow.Options{})
 	if err != nil {
-		w.t.Fatal(err)
+		w.T.Fatal(err)
 	}
-	w.t.Cleanup(p.Close)
+	w.T.Cleanup(p.Close)
 	return p
 }
 
@@ -146,14 +99,14 @@ func (w *watched) all(says func(*ops.Series) bool) func() bool {
 	return func() bool {
 		return !slices.ContainsFunc(w.nodes, func(n *testNode) bool {
 			var s ops.Series
-			return !n.ended() && (w.call(n, http.MethodGet, "/api/v1/series", nil, &s) != nil || !says(&s))
+			return !n.Ended() && (w.call(n, http.MethodGet, "/api/v1/series", nil, &s) != nil || !says(&s))
 		})
 	}
 }
 
 // until waits for the verdict of every node to be so, and returns how long that took and what was named meanwhile.
 func (w *watched) until(what string, so func(*ops.Health) bool) (took time.Duration, named []verdict.Cause) {
-	w.t.Helper()
+	w.T.Helper()
 	began := time.Now()
 	var last *ops.Health
 	for ticks := time.Tick(200 * time.Millisecond); ; <-ticks {
@@ -164,7 +117,7 @@ func (w *watched) until(what string, so func(*ops.Health) bool) (took time.Durat
 			named = append(named, last.Cause)
 		}
 		if time.Since(began) > 2*upWait {
-			w.t.Fatalf("waiting for %s: the verdict is %+v, after %v", what, last, named)
+			w.T.Fatalf("waiting for %s: the verdict is %+v, after %v", what, last, named)
 		}
 	}
 }
@@ -175,7 +128,7 @@ func (w *watched) check() (code int, out string) {
 	if n == w.leader() {
 		n = w.nodes[1]
 	}
-	cmd := exec.Command(programs.Bank, "status", "--check", "--operator", "http://"+n.Operator, "--operator-token-file", w.demo.Path(w.demo.Operator.TokenFile))
+	cmd := exec.Command(programs.Bank, "status", "--check", "--operator", "http://"+n.Operator, "--operator-token-file", w.Demo.Path(w.Demo.Operator.TokenFile))
 	text, _ := cmd.CombinedOutput()
 	return cmd.ProcessState.ExitCode(), string(text)
 }
@@ -189,9 +142,9 @@ type incident struct {
 func (w *watched) incidents() []incident {
 	worker := fmt.Sprint("node ", w.number(w.worker))
 	core := func(faults string) func() func() {
-		return func() func() { w.faults(faults); return func() { w.faults("{}") } }
+		return func() func() { w.Faults(faults); return func() { w.Faults("{}") } }
 	}
-	restart := func(proxyFrom string) { w.worker.stop(w.t); w.startWorker(proxyFrom) }
+	restart := func(proxyFrom string) { w.worker.Stop(w.T); w.startWorker(proxyFrom) }
 	return []incident{
 		{verdict.NodeDown, []string{worker, "start it again"}, func() func() { w.worker.Kill(); return func() { w.startWorker(trustLoopback) } }},
 		{verdict.CoreErrors, []string{"code 91", "core's operators"}, core(`{"decline":"91"}`)},
@@ -220,7 +173,7 @@ func TestEveryNodeNamesTheCauseOfAnIncident(t *testing.T) {
 	}
 	w := newWatched(t, customers)
 	w.arrive(6, w.pay)
-	w.await("payments in the figures of every node", w.all(func(s *ops.Series) bool {
+	w.Await("payments in the figures of every node", w.all(func(s *ops.Series) bool {
 		return s.Health.LastMinute != nil && s.Health.LastMinute.Settled >= 5 && s.Samples[len(s.Samples)-1].Workers == 1
 	}))
 	for i, one := range w.incidents() {
@@ -231,7 +184,7 @@ func TestEveryNodeNamesTheCauseOfAnIncident(t *testing.T) {
 		end := one.begin()
 		took, before := w.until(string(one.cause), named)
 		var out string
-		w.await(fmt.Sprintf("a status with exit code 1 or 2 and %q", one.words), func() bool {
+		w.Await(fmt.Sprintf("a status with exit code 1 or 2 and %q", one.words), func() bool {
 			var code int
 			code, out = w.check()
 			return (code == 1 || code == 2) && !slices.ContainsFunc(one.words, func(word string) bool { return !strings.Contains(out, word) })
@@ -259,11 +212,11 @@ func TestEveryNodeNamesTheCauseOfAnIncident(t *testing.T) {
 
 // lasts lets an incident go on for 20 more samples, and fails the test if any of them is good.
 func (w *watched) lasts(cause verdict.Cause) {
-	w.t.Helper()
+	w.T.Helper()
 	var s ops.Series
 	path := "/api/v1/series?after=" + time.Now().UTC().Format(time.RFC3339)
-	w.await("20 more seconds", func() bool { return w.call(w.nodes[0], http.MethodGet, path, nil, &s) == nil && len(s.Samples) >= 20 })
+	w.Await("20 more seconds", func() bool { return w.call(w.nodes[0], http.MethodGet, path, nil, &s) == nil && len(s.Samples) >= 20 })
 	if s.Health.Cause != cause || slices.ContainsFunc(s.Samples, func(one verdict.Sample) bool { return one.Level == verdict.Good }) {
-		w.t.Errorf("%s does not stay named: %+v\n%+v", cause, s.Health, s.Samples)
+		w.T.Errorf("%s does not stay named: %+v\n%+v", cause, s.Health, s.Samples)
 	}
 }

@@ -7,16 +7,6 @@ import (
 	"time"
 )
 
-// shoppers is enough to keep payments inside the core at any moment, on two busy processors.
-const shoppers = 24
-
-// progress waits until so many more customers were told that they have paid.
-func (l *load) progress(n int64) {
-	l.rig.t.Helper()
-	goal := l.settled.Load() + n
-	l.rig.await("progress of the load", func() bool { return l.settled.Load() >= goal }, l.rig.bank, l.rig.core)
-}
-
 // Invariants AtMostOneDebit and NothingAcknowledgedIsLost: the bank's process is killed at random points under load,
 // and started again. Set NETBANK_KILLS for more than the normal run's six.
 func TestAtMostOneDebit_NothingAcknowledgedIsLost_KillTheBank(t *testing.T) {
@@ -28,9 +18,9 @@ func TestAtMostOneDebit_NothingAcknowledgedIsLost_KillTheBank(t *testing.T) {
 	for range kills {
 		l.progress(20)
 		<-time.After(time.Duration(r.random.IntN(400)) * time.Millisecond) // the random point
-		r.bank.Kill()
+		r.Node.Kill()
 		killed := time.Now()
-		r.startBank()
+		r.Start()
 		down += time.Since(killed)
 	}
 	l.progress(20)
@@ -53,8 +43,8 @@ func TestAtMostOneDebit_NothingAcknowledgedIsLost_KillTheCore(t *testing.T) {
 	for range kills {
 		l.progress(20)
 		<-time.After(time.Duration(r.random.IntN(400)) * time.Millisecond) // the random point
-		r.core.Kill()
-		r.startCore()
+		r.Core.Kill()
+		r.StartCore()
 	}
 	l.progress(20)
 	l.finish()

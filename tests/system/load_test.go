@@ -1,5 +1,3 @@
-//go:build system
-
 package system
 
 import (
@@ -8,34 +6,35 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"regexp"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"netbank/bench/audit"
-	"netbank/bench/demo"
 	"netbank/bench/flow"
+	"netbank/internal/banktest"
 )
 
 // people are customers, used in turn so that each has an unused one-time code when it is due.
 type people struct {
 	free chan *flow.Customer
+	fill func() // at the first use, when the bank is open
 }
 
-func newPeople(site *flow.Site, who []demo.Identity) (*people, error) {
-	p := &people{free: make(chan *flow.Customer, len(who))}
-	for _, w := range who {
-		c, err := site.NewCustomer(w)
-		if err != nil {
-			return nil, err
+func newPeople(b *banktest.Bank) *people {
+	p := &people{free: make(chan *flow.Customer, len(b.Demo.Customers))}
+	p.fill = sync.OnceFunc(func() {
+		for i := range b.Demo.Customers {
+			p.free <- b.Customer(i)
 		}
-		p.free <- c
-	}
-	return p, nil
+	})
+	return p
 }
 
 // take gives the customer who has rested longest, once there is an unused code.
 func (p *people) take(ctx context.Context) *flow.Customer {
+	p.fill()
 	select {
 	case c := <-p.free:
 		select {
@@ -89,9 +88,9 @@ var identifiers = regexp.MustCompile(`[0-9a-f]{8}-[0-9a-f-]{27}|127\.0\.0\.1:\d+
 
 // startLoad sets shoppers going. Each customer pays, cancels or leaves; a third of those who pay click twice.
 func (r *rig) startLoad(shoppers int) *load {
-	r.t.Helper()
+	r.T.Helper()
 	l := &load{rig: r, name: fmt.Sprintf("%x", r.random.Uint64())}
-	l.ctx, l.stop = context.WithCancel(r.t.Context())
+	l.ctx, l.stop = context.WithCancel(r.T.Context())
 	for range shoppers {
 		random := rand.New(rand.NewPCG(r.random.Uint64(), 2))
 		l.wait.Go(func() {
@@ -103,7 +102,7 @@ func (r *rig) startLoad(shoppers int) *load {
 			}
 		})
 	}
-	r.t.Cleanup(l.end)
+	r.T.Cleanup(l.end)
 	return l
 }
 
@@ -115,9 +114,9 @@ func (l *load) end() {
 
 // finish ends the load and says what it came to.
 func (l *load) finish() {
-	l.rig.t.Helper()
+	l.rig.T.Helper()
 	l.end()
-	l.rig.t.Logf("load: %d orders; told last: %d settled, %d refused or not charged, %d in doubt, %d left, %d without an answer: %v; %d calls repeated: %v; %d pages said \"not now\"",
+	l.rig.T.Logf("load: %d orders; told last: %d settled, %d refused or not charged, %d in doubt, %d left, %d without an answer: %v; %d calls repeated: %v; %d pages said \"not now\"",
 		l.orders.Load(), l.settled.Load(), l.refused.Load(), l.doubtful.Load(), l.left.Load(), l.failed.Load(), l.why, l.repeated.Load(), l.hung, l.turned.Load())
 }
 
@@ -137,7 +136,7 @@ func (l *load) up() {
 	if l.rig.hasty {
 		limit = time.After(500 * time.Millisecond)
 	}
-	for l.rig.hasty || !l.rig.answers(l.rig.demo.Operator.URL+"/readyz") {
+	for l.rig.hasty || !l.rig.Answers(l.rig.Demo.Operator.URL+"/readyz") {
 		select {
 		case <-limit:
 			return
@@ -152,7 +151,7 @@ func (l *load) up() {
 func (l *load) shop(c *flow.Customer, random *rand.Rand) {
 	n := l.orders.Add(1)
 	if every := l.rig.turnover; every > 0 && n%every == 0 {
-		l.rig.site.Close()
+		l.rig.Site.Close()
 	}
 	created, err := l.tryToCreate(n)
 	if err != nil {
@@ -185,7 +184,7 @@ func (l *load) tryToCreate(n int64) (created flow.Created, err error) {
 	}
 	key := fmt.Sprintf("%s-%d", l.name, n)
 	for range patience {
-		created, err = l.rig.partner.Create(&order, key)
+		created, err = l.rig.Partner.Create(&order, key)
 		if err == nil && created.Link == "" {
 			err = fmt.Errorf("status %s, no link", created.Status.Status)
 		}
@@ -250,7 +249,7 @@ func (l *load) pay(c *flow.Customer, created *flow.Created, twice bool) {
 func (l *load) cancel(id string) {
 	l.refused.Add(1)
 	for range patience {
-		certain, err := l.rig.partner.Cancel(id)
+		certain, err := l.rig.Partner.Cancel(id)
 		if err == nil && certain {
 			l.rig.told.add(audit.Told{Payment: id, Source: audit.ByPage, Status: "CANC"})
 			break
@@ -266,8 +265,39 @@ func (l *load) cancel(id string) {
 // poll asks for the status two times: what it says may not go back in between.
 func (l *load) poll(id string) {
 	for range 2 {
-		if s, err := l.rig.partner.Status(id); err == nil {
+		if s, err := l.rig.Partner.Status(id); err == nil {
 			l.rig.told.add(audit.Told{Payment: id, Source: audit.ByAPI, Status: s.Status, Version: s.Version})
 		}
 	}
+}
+
+// shoppers is enough to keep payments inside the core at any moment, on two busy processors.
+const shoppers = 24
+
+// progress waits until so many more customers were told that they have paid.
+func (l *load) progress(n int64) {
+	l.rig.T.Helper()
+	goal := l.settled.Load() + n
+	l.rig.Await("progress of the load", func() bool { return l.settled.Load() >= goal }, l.rig.Node, l.rig.Core)
+}
+
+// customersPay lets some customers pay, one after the other, and wants each to be told so.
+func (r *rig) customersPay(name string, n int) {
+	r.T.Helper()
+	l := &load{rig: r, ctx: r.T.Context(), stop: func() {}, name: strings.ReplaceAll(name, " ", "-")}
+	started := time.Now()
+	for i := range n {
+		c := r.people.take(l.ctx)
+		c.Forget()
+		created, ok := l.create(int64(i))
+		if !ok {
+			r.T.Fatalf("%s: a payment could not be created", name)
+		}
+		l.pay(c, &created, false)
+		r.people.give(c)
+	}
+	if l.settled.Load() != int64(n) {
+		r.T.Errorf("%s: %d of %d customers were served", name, l.settled.Load(), n)
+	}
+	r.T.Logf("%s: %d customers signed in and paid in %v", name, n, time.Since(started).Round(time.Millisecond))
 }

@@ -21,7 +21,7 @@ func TestTheExamplesOfTheGuideToMandatesRun(t *testing.T) {
 	t.Parallel()
 	tool(t, "curl")
 	r := newDemo(t, 2, "Start here, at the shop")
-	guide := strings.NewReplacer("127.0.0.1:8443", r.dev.PartnerAddr, "127.0.0.1:8081", r.dev.ShopAddr, "127.0.0.1:8082", r.dev.NotifyAddr).
+	guide := strings.NewReplacer("127.0.0.1:8443", r.Dev.PartnerAddr, "127.0.0.1:8081", r.Dev.ShopAddr, "127.0.0.1:8082", r.Dev.NotifyAddr).
 		Replace(read(t, "../../docs/mandates.md"))
 	examples := regexp.MustCompile("(?s)```sh\n(.*?)```\n(?:```json\n(.*?)```)?").FindAllStringSubmatch(guide, -1)
 	if len(examples) < 7 {
@@ -31,7 +31,7 @@ func TestTheExamplesOfTheGuideToMandatesRun(t *testing.T) {
 	var mandate, code, payment string
 	for _, example := range examples[1:] {
 		cmd := exec.Command("sh", "-ec", examples[0][1]+example[1])
-		cmd.Dir, cmd.Env = r.dev.DataDir, append(os.Environ(), "MANDATE="+mandate, "CODE="+code, "PAYMENT="+payment, "no_proxy=*")
+		cmd.Dir, cmd.Env = r.Dev.DataDir, append(os.Environ(), "MANDATE="+mandate, "CODE="+code, "PAYMENT="+payment, "no_proxy=*")
 		out, err := cmd.CombinedOutput()
 		var answer struct {
 			MandateID, PaymentID string
@@ -51,28 +51,28 @@ func TestTheExamplesOfTheGuideToMandatesRun(t *testing.T) {
 		}
 	}
 	want := []string{"mandate.authorised AUTH " + mandate, "mandate.revoked CANC " + mandate}
-	r.await("the webhooks of the mandate", func() bool {
+	r.Await("the webhooks of the mandate", func() bool {
 		var got []string
 		for event := range r.mandateEvents.Range {
 			got = append(got, event.(string))
 		}
 		slices.Sort(got)
 		return slices.Equal(got, want)
-	}, r.bank)
+	}, r.Node)
 }
 
 // consentByMessage returns the activation code.
 func (r *rig) consentByMessage(link string) string {
-	r.t.Helper()
-	c, err := r.site.NewCustomer(r.demo.Customers[0])
+	r.T.Helper()
+	c, err := r.Site.NewCustomer(r.Demo.Customers[0])
 	if err == nil {
-		c.Inbox, err = flow.DemoInbox(r.demo)
+		c.Inbox, err = flow.DemoInbox(r.Demo)
 	}
 	if err != nil {
-		r.t.Fatal(err)
+		r.T.Fatal(err)
 	}
 	if told, err := c.Consent(link); err != nil || told != flow.ToldSettled {
-		r.t.Fatalf("the consent ended with %q at %s: %v", told, c.Last, err)
+		r.T.Fatalf("the consent ended with %q at %s: %v", told, c.Last, err)
 	}
 	return c.ActivationCode
 }

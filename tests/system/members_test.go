@@ -30,7 +30,7 @@ func TestARotationWaitsForWhoIsAwayAndOutlivesItsLeader(t *testing.T) {
 	}
 	waits := func(n *testNode, numbers ...uint32) {
 		t.Helper()
-		c.await("the leader to wait for those who are away", func() bool {
+		c.Await("the leader to wait for those who are away", func() bool {
 			m, err := c.members(n)
 			return err == nil && m.Authority != nil && m.Authority.Rotation == ops.RotationTrust && m.Authority.Fingerprint == before && slices.Equal(m.Authority.Waiting, numbers)
 		}, n.process)
@@ -43,7 +43,7 @@ func TestARotationWaitsForWhoIsAwayAndOutlivesItsLeader(t *testing.T) {
 		c.launch(n)
 		c.awaitReady(n)
 	}
-	c.await("the end of the rotation", func() bool {
+	c.Await("the end of the rotation", func() bool {
 		for _, n := range c.nodes {
 			m, err := c.members(n)
 			if err != nil || m.Authority == nil || m.Authority.Rotation != "" || m.Authority.Fingerprint == before {
@@ -58,7 +58,7 @@ func TestARotationWaitsForWhoIsAwayAndOutlivesItsLeader(t *testing.T) {
 	l := c.startLoad(shoppers)
 	c.progress(l, 10)
 	l.finish()
-	c.bank = c.leader().process
+	c.Node = c.leader().process
 	c.audit()
 }
 
@@ -83,7 +83,7 @@ func TestAWorkerNeedsNoDisk(t *testing.T) {
 	if first == second {
 		t.Errorf("both lives have number %d", first)
 	}
-	c.await("the leader to tell its two lives apart", func() bool {
+	c.Await("the leader to tell its two lives apart", func() bool {
 		m, err := c.members(c.leader())
 		if err != nil {
 			return false
@@ -99,14 +99,14 @@ func TestAWorkerNeedsNoDisk(t *testing.T) {
 	if err := c.call(c.leader(), http.MethodPost, fmt.Sprintf("/api/v1/cluster/nodes/%d/remove", second), ops.NodeRequest{Reason: "test"}, &done); err != nil {
 		t.Fatal(err)
 	}
-	c.await("the worker to say that it was removed", func() bool {
+	c.Await("the worker to say that it was removed", func() bool {
 		s := c.status(w)
 		return !s.Ready && strings.Contains(strings.Join(s.Advice, " "), "no longer a member")
 	}, w.process)
-	if _, err := os.Stat(filepath.Join(c.dev.DataDir, "memory")); err == nil {
+	if _, err := os.Stat(filepath.Join(c.Dev.DataDir, "memory")); err == nil {
 		t.Error("it has a directory after all")
 	}
-	c.bank = c.leader().process
+	c.Node = c.leader().process
 	c.audit()
 }
 
@@ -119,13 +119,13 @@ func TestACoordinatorComesBackAtAnotherAddress(t *testing.T) {
 	c.progress(l, 10)
 	for _, n := range c.nodes[:2] {
 		number := c.number(n)
-		if code := n.stop(t); code != 0 {
-			t.Fatalf("%s ended with %d\n%s", n.Name, code, n.tail())
+		if code := n.Stop(t); code != 0 {
+			t.Fatalf("%s ended with %d\n%s", n.Name, code, n.Tail())
 		}
 		n.Peer, n.args = ports.ForTest(t, 1).Addrs[0], nil
 		c.launch(n)
 		c.awaitReady(n)
-		c.await("the others to know where it is", func() bool {
+		c.Await("the others to know where it is", func() bool {
 			for _, other := range c.nodes {
 				m, err := c.members(other)
 				if err != nil || m.Nodes[number-1].Address != n.Peer {
@@ -141,15 +141,15 @@ func TestACoordinatorComesBackAtAnotherAddress(t *testing.T) {
 		c.awaitReady(other)
 	}
 	l.finish()
-	c.bank = c.leader().process
+	c.Node = c.leader().process
 	c.audit()
 }
 
 // status is what a node says of itself.
 func (c *testCluster) status(n *testNode) (s ops.Status) {
-	c.t.Helper()
+	c.T.Helper()
 	if err := c.call(n, http.MethodGet, "/api/v1/status", nil, &s); err != nil {
-		c.t.Fatal(err)
+		c.T.Fatal(err)
 	}
 	return s
 }

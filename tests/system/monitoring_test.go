@@ -93,11 +93,11 @@ func checkSelectors(t *testing.T, metrics, query string) {
 
 func TestDeployedMonitoringFitsTheMetricsOfARealNode(t *testing.T) {
 	r := newRig(t, 20, "fixed:0ms")
-	scrape := func() string { return string(r.fetch(r.demo.Operator.URL + "/metrics")) }
+	scrape := func() string { return string(r.fetch(r.Demo.Operator.URL + "/metrics")) }
 	awaitMetric := func(pattern string) (line string) {
 		t.Helper()
 		wanted := regexp.MustCompile(`(?m)^` + pattern + `.*$`)
-		r.await("the metric "+pattern, func() bool { line = wanted.FindString(scrape()); return line != "" }, r.bank)
+		r.Await("the metric "+pattern, func() bool { line = wanted.FindString(scrape()); return line != "" }, r.Node)
 		return line
 	}
 	awaitMetric(`netbank_backup_last_timestamp_seconds 0`)
@@ -120,15 +120,15 @@ func TestDeployedMonitoringFitsTheMetricsOfARealNode(t *testing.T) {
 	}
 
 	backup := exec.Command(programs.Bank, "backup", "--out", filepath.Join(t.TempDir(), "backup"),
-		"--operator", r.demo.Operator.URL, "--operator-token-file", r.demo.Path(r.demo.Operator.TokenFile))
+		"--operator", r.Demo.Operator.URL, "--operator-token-file", r.Demo.Path(r.Demo.Operator.TokenFile))
 	if out, err := backup.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	const backedUp, accepted = `netbank_backup_last_timestamp_seconds [1-9]`, `netbank_payments_accepted_total\{channel="redirect"\}`
 	awaitMetric(backedUp)
 	before := awaitMetric(accepted)
-	r.bank.stop(t)
-	r.startBank()
+	r.Node.Stop(t)
+	r.Start()
 	awaitMetric(backedUp)
 	if after := awaitMetric(accepted); after != before {
 		t.Errorf("%s before the restart, and %s after it", before, after)

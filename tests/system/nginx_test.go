@@ -29,9 +29,9 @@ func otherSites(kib int) map[string]string {
 
 // checkLargeHeaders pays at a balancer's address with 32 KiB of cookies, and is led back with more.
 func (r *rig) checkLargeHeaders(front string) {
-	t := r.t
+	t := r.T
 	t.Helper()
-	order, who, h := r.order("cookies", nil), r.demo.Customers[0], r.hand(front)
+	order, who, h := r.order("cookies", nil), r.Demo.Customers[0], r.hand(front)
 	h.cookies = otherSites(64)
 	p := h.open(order.Link)
 	for _, want := range []string{"Delete the cookies", "返回商户", `class="go" href="http`} {
@@ -42,12 +42,12 @@ func (r *rig) checkLargeHeaders(front string) {
 	h.cookies = otherSites(32)
 	action, form := h.toCode(order.Link, who)
 	h.goOn(http.MethodPost, action, typed(form, codeOf(t, who, 0)))
-	r.await("the payment with 32 KiB of cookies", func() bool { return r.stands(order.PaymentID) == "ACSC" })
+	r.Await("the payment with 32 KiB of cookies", func() bool { return r.stands(order.PaymentID) == "ACSC" })
 }
 
 // startNginx runs nginx with the files of deploy/nginx, in which only addresses, names and paths are replaced.
 func (r *rig) startNginx(replace ...string) (partners bool) {
-	t, dir := r.t, r.t.TempDir()
+	t, dir := r.T, r.T.TempDir()
 	t.Helper()
 	write := func(name, text string) string {
 		path := filepath.Join(dir, name)
@@ -69,8 +69,8 @@ func (r *rig) startNginx(replace ...string) (partners bool) {
 			main, partners = "load_module "+module+";\n"+main+include("partners.conf"), true
 		}
 	}
-	nginx := start(t, tool(t, "nginx"), r.log("nginx"), "-p", dir, "-c", write("nginx.conf", main))
-	r.await("nginx", func() bool { return r.answers(r.demo.Customer.URL + "/readyz") }, nginx)
+	nginx := start(t, tool(t, "nginx"), r.LogFile("nginx"), "-p", dir, "-c", write("nginx.conf", main))
+	r.Await("nginx", func() bool { return r.Answers(r.Demo.Customer.URL + "/readyz") }, nginx)
 	return partners
 }
 
@@ -80,13 +80,13 @@ func TestBehindNginx_CustomersPayAndAreToldApart(t *testing.T) {
 	r := prepare(t, 10, "fixed:1ms")
 	addr := ports.ForTest(t, 5).Addrs
 	node, secure, partnerFront, down, metrics := addr[0], addr[1], addr[2], addr[3], addr[4]
-	pki := func(name string) string { return filepath.Join(r.dev.DataDir, "pki", name) }
-	r.dev.BehindAddr = node
-	r.bankArgs = []string{"--proxy-from=127.0.0.1", "--customer-cert=" + pki("server.pem"), "--customer-key=" + pki("server-key.pem"), "--metrics-addr=" + metrics}
-	r.open()
-	front := r.dev.CustomerAddr
+	pki := func(name string) string { return filepath.Join(r.Dev.DataDir, "pki", name) }
+	r.Dev.BehindAddr = node
+	r.Flags = []string{"--proxy-from=127.0.0.1", "--customer-cert=" + pki("server.pem"), "--customer-key=" + pki("server-key.pem"), "--metrics-addr=" + metrics}
+	r.Open()
+	front := r.Dev.CustomerAddr
 	partners := r.startNginx(
-		"10.0.0.1:8080", node, "10.0.0.1:8443", r.dev.PartnerAddr, "10.0.0.2:8080", down, "10.0.0.3:8080", down, "10.0.0.2:8443", down, "10.0.0.3:8443", down,
+		"10.0.0.1:8080", node, "10.0.0.1:8443", r.Dev.PartnerAddr, "10.0.0.2:8080", down, "10.0.0.3:8080", down, "10.0.0.2:8443", down, "10.0.0.3:8443", down,
 		"listen 443 ssl http2;", "listen "+secure+" ssl http2; listen "+front+";", "listen 8443;", "listen "+partnerFront+";",
 		"node.netbank.internal", "localhost",
 		"/etc/nginx/netbank/pay.pem", pki("server.pem"), "/etc/nginx/netbank/pay-key.pem", pki("server-key.pem"), "/etc/nginx/netbank/operators-ca.pem", pki("ca.pem"),
@@ -138,7 +138,7 @@ func TestBehindNginx_CustomersPayAndAreToldApart(t *testing.T) {
 	f("http://"+front+"/sign-in", 100, 431, "返回 · Go back")
 	// Health checks come with neither a client's address nor a certificate.
 	f("https://"+node+"/readyz", 0, 200, "ok\n")
-	f("https://"+r.dev.PartnerAddr+"/readyz", 0, 200, "ok\n")
+	f("https://"+r.Dev.PartnerAddr+"/readyz", 0, 200, "ok\n")
 	f("http://"+metrics+"/metrics", 0, 200, `netbank_http_connections_unannounced_total{listener="customer"} 0`)
 	f("http://"+metrics+"/api/v1/status", 0, 404, "")
 	if partners {
@@ -149,6 +149,6 @@ func TestBehindNginx_CustomersPayAndAreToldApart(t *testing.T) {
 	if report := r.audit(); report.Settled != 1 {
 		t.Errorf("%d payments were settled", report.Settled)
 	}
-	r.bank.Kill()
+	r.Node.Kill()
 	f("https://"+secure+"/sign-in", 0, 502, "do not pay in another way yet")
 }

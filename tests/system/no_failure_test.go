@@ -33,8 +33,8 @@ func TestNoRequestFails_NodesComeAndGoBehindHAProxy(t *testing.T) {
 	leader := p.leader()
 	p.order(second, leader, "drain") // any node can be asked
 	// Until HAProxy has noticed, the node may have no connection at one moment and get another at the next.
-	p.await("HAProxy to send the drained node nobody", func() bool { return p.seen(drainedLine) == 2 }, leader.process, p.haproxy)
-	p.await("the drained node's last client to leave", func() bool { return strings.Contains(p.readiness(leader), "no connections are left") }, leader.process)
+	p.Await("HAProxy to send the drained node nobody", func() bool { return p.seen(drainedLine) == 2 }, leader.process, p.haproxy)
+	p.Await("the drained node's last client to leave", func() bool { return strings.Contains(p.readiness(leader), "no connections are left") }, leader.process)
 	if p.leader() == leader {
 		t.Error("a drained node leads")
 	}
@@ -46,13 +46,13 @@ func TestNoRequestFails_NodesComeAndGoBehindHAProxy(t *testing.T) {
 	p.order(first, leader, "undrain")
 	p.awaitServing(leader, before)
 
-	if code := first.stop(t); code != 0 {
-		t.Errorf("%s ended with %d\n%s", first.Name, code, first.tail())
+	if code := first.Stop(t); code != 0 {
+		t.Errorf("%s ended with %d\n%s", first.Name, code, first.Tail())
 	}
 	p.progress(l, 10)
 	for _, n := range p.nodes[:min(times(t, "NETBANK_RESTARTS", 1), 3)] {
-		if code := n.stop(t); code != 0 {
-			t.Errorf("%s ended with %d\n%s", n.Name, code, n.tail())
+		if code := n.Stop(t); code != 0 {
+			t.Errorf("%s ended with %d\n%s", n.Name, code, n.Tail())
 		}
 		p.progress(l, 5)
 		p.launch(n)
@@ -64,7 +64,7 @@ func TestNoRequestFails_NodesComeAndGoBehindHAProxy(t *testing.T) {
 	if l.failed.Load() > 0 || l.repeated.Load() > 0 || l.turned.Load() > 0 {
 		t.Errorf("%d customers have had no answer, %d calls were repeated, %d pages said \"not now\"", l.failed.Load(), l.repeated.Load(), l.turned.Load())
 	}
-	p.bank = p.leader().process
+	p.Node = p.leader().process
 	p.audit()
 }
 
@@ -82,7 +82,7 @@ func TestNobodyNoticesARotationOfTheAuthority(t *testing.T) {
 	if err := c.call(leader, http.MethodPost, "/api/v1/cluster/authority/rotate", ops.RotateRequest{Reason: "test"}, &begun); err != nil {
 		t.Fatal(err)
 	}
-	c.await("the end of the rotation", func() bool {
+	c.Await("the end of the rotation", func() bool {
 		for _, n := range c.nodes {
 			m, err := c.members(n)
 			if err != nil || m.Authority == nil || m.Authority.Rotation != "" || m.Authority.Fingerprint == before.Cluster.Authority.Fingerprint {
@@ -103,7 +103,7 @@ func TestNobodyNoticesARotationOfTheAuthority(t *testing.T) {
 	}
 	c.progress(l, 10)
 	l.finish()
-	c.bank = c.leader().process
+	c.Node = c.leader().process
 	c.audit()
 }
 
@@ -118,10 +118,10 @@ func TestScaleOutAndIn_NobodyHasToTryAnythingTwice(t *testing.T) {
 	if strings.Count(out, "serving customers: node") != 3 {
 		t.Errorf("three nodes should serve:\n%s", out)
 	}
-	r.await("three workers in demo.json", func() bool { return len(r.scaled()) == 3 }, r.bank)
+	r.Await("three workers in demo.json", func() bool { return len(r.scaled()) == 3 }, r.Node)
 	o.progress(60)
 	t.Log(r.scale("in", "--reason", "it is over", "--yes", "--wait", "1m"))
-	r.await("no worker in demo.json", func() bool { return len(r.scaled()) == 0 }, r.bank)
+	r.Await("no worker in demo.json", func() bool { return len(r.scaled()) == 0 }, r.Node)
 	o.progress(20)
 	close(o.stop)
 	o.shoppers.Wait()
@@ -137,8 +137,8 @@ func TestScaleOutAndIn_NobodyHasToTryAnythingTwice(t *testing.T) {
 func TestNoRequestFails_ACoordinatorIsStoppedWithItsWorkers(t *testing.T) {
 	c := prepareCluster(t, 40)
 	addr := ports.ForTest(t, 4).Addrs
-	first := ports.ForTest(c.t, agent.WorkerPorts).First
-	workers := &scaling.Local{Dir: filepath.Join(c.dev.DataDir, "scaled")}
+	first := ports.ForTest(c.T, agent.WorkerPorts).First
+	workers := &scaling.Local{Dir: filepath.Join(c.Dev.DataDir, "scaled")}
 	lead := c.add("coordinator", addr, "--bootstrap-expect=1", "--join="+addr[3], "--scale=local", "--scale-dir="+workers.Dir, "--scale-port="+strconv.Itoa(first), "--drain-notice=200ms")
 	var of [3]string
 	for i := range 3 {
@@ -155,19 +155,19 @@ func TestNoRequestFails_ACoordinatorIsStoppedWithItsWorkers(t *testing.T) {
 	if err := c.call(lead, "POST", "/api/v1/scale/workers", ops.WishRequest{Value: 1, Reason: "test"}, &made); err != nil {
 		t.Fatal(err)
 	}
-	c.await("the worker", func() bool { return c.answers(worker.ReadyURL()) }, lead.process)
+	c.Await("the worker", func() bool { return c.Answers(worker.ReadyURL()) }, lead.process)
 	c.look()
 	c.only.Store(&[]*testNode{worker})
 
-	c.faults(`{"extraLatencyMillis":1000}`)
+	c.Faults(`{"extraLatencyMillis":1000}`)
 	paid := make(chan struct{})
 	go func() {
 		defer close(paid)
 		c.customersPay("through the worker", 1)
 	}()
-	c.await("the payment to be in the core", func() bool { s, err := c.auditor.Standing(t.Context()); return err == nil && s.Seats == 1 }, lead.process)
+	c.Await("the payment to be in the core", func() bool { s, err := c.Auditor.Standing(t.Context()); return err == nil && s.Seats == 1 }, lead.process)
 	c.only.Store(nil) // as balancers do once the worker is not ready any more
-	if code := lead.stop(t); code != 0 {
+	if code := lead.Stop(t); code != 0 {
 		t.Errorf("the coordinator ended with %d", code)
 	}
 	s, err := workers.Status(t.Context())

@@ -1,5 +1,3 @@
-//go:build system
-
 package system
 
 import (
@@ -7,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -18,6 +14,7 @@ import (
 
 	"netbank/bench/flow"
 	"netbank/frontend/ops"
+	"netbank/internal/banktest"
 )
 
 // partnerRig is an expressRig whose partner has a mandate, and a line in a nightly file.
@@ -29,39 +26,29 @@ type partnerRig struct {
 }
 
 func TestPartners_LocksAndQuotasHold(t *testing.T) {
-	t.Parallel()
-	r := &partnerRig{expressRig: newExpressRig(t)}
-	var p ops.PartnerState
-	if err := r.call(r.worker, http.MethodGet, "/api/v1/partners/2", nil, &p); err != nil {
-		t.Fatal(err)
-	}
-	r.record = ops.Partner{
-		ID: p.ID, Name: p.Name, Fingerprints: p.Fingerprints, RedirectURIs: p.RedirectURIs, NotificationURIs: p.NotificationURIs,
-		CreatesPerSecond: p.CreatesPerSecond, DebitMax: p.DebitMax, DebitsPerSecond: p.DebitsPerSecond,
-	}
-	r.mandate = r.link(1000_00)
-	r.operates(0, []string{"policy", "set", "--core-capacity", "1000", "--reason", "load test", "--yes"})
-	story := func(name string, run func()) {
-		t.Run(name, func(sub *testing.T) {
-			r.t = sub
-			defer func() { r.t = t }()
-			run()
-		})
-	}
-	story("long and large campaigns wait for an operator", r.campaignsWait)
-	story("a campaign does not lift the quota", r.quotaHolds)
-	story("an empty list of fingerprints stops debits at once", r.withdrawalHolds)
-	story("a lock outlasts the nightly file and the leader", r.lockHolds)
+	inProcess(t, func(t banktest.Machine) {
+		r := &partnerRig{expressRig: newExpressRig(t)}
+		var p ops.PartnerState
+		if err := r.call(r.worker, http.MethodGet, "/api/v1/partners/2", nil, &p); err != nil {
+			t.Fatal(err)
+		}
+		r.record = ops.Partner{
+			ID: p.ID, Name: p.Name, Fingerprints: p.Fingerprints, RedirectURIs: p.RedirectURIs, NotificationURIs: p.NotificationURIs,
+			CreatesPerSecond: p.CreatesPerSecond, DebitMax: p.DebitMax, DebitsPerSecond: p.DebitsPerSecond,
+		}
+		r.mandate = r.link(1000_00)
+		r.Operate(0, []string{"policy", "set", "--core-capacity", "1000", "--reason", "load test", "--yes"})
+		r.step("long and large campaigns wait for an operator", r.campaignsWait)
+		r.step("a campaign does not lift the quota", r.quotaHolds)
+		r.step("an empty list of fingerprints stops debits at once", r.withdrawalHolds)
+		r.step("a lock outlasts the nightly file and the leader", r.lockHolds)
+	})
 }
 
 func (r *partnerRig) imports(record ops.Partner, words ...string) {
-	r.t.Helper()
-	line, err := json.Marshal(record)
-	file := filepath.Join(r.dev.DataDir, "nightly.ndjson")
-	if err = errors.Join(err, os.WriteFile(file, line, 0o600)); err != nil {
-		r.t.Fatal(err)
-	}
-	r.operates(0, []string{"partners", "import", file, "--reason", "nightly"}, words...)
+	r.T.Helper()
+	line, _ := json.Marshal(record)
+	r.Import("partners", string(line), words...)
 }
 
 func (r *partnerRig) newKey() string { return fmt.Sprint("key-", r.keys.Add(1)) }
@@ -76,16 +63,16 @@ func (r *partnerRig) createAt(n *testNode) (flow.Created, error) {
 }
 
 func (r *partnerRig) announces(in, length time.Duration, tps int, want string) string {
-	r.t.Helper()
+	r.T.Helper()
 	start, key := time.Now().Add(in), r.newKey()
 	notice := flow.Notice{Name: "sale", Start: start, End: start.Add(length), Expected: []flow.Step{{TPS: tps}}, MandateShare: 1}
 	var c flow.Campaign
-	r.await("an answer to the notice", func() bool {
+	r.Await("an answer to the notice", func() bool {
 		c, _ = r.partners[r.worker].Announce(&notice, key)
 		return c.Status != ""
 	})
 	if c.Status != want {
-		r.t.Errorf("%d a second for %v: %s, want %s", tps, length, c.Status, want)
+		r.T.Errorf("%d a second for %v: %s, want %s", tps, length, c.Status, want)
 	}
 	return c.CampaignID
 }
@@ -96,9 +83,9 @@ func (r *partnerRig) campaignsWait() {
 	r.announces(day, 20*time.Hour, 300, "ACCEPTED")
 	r.announces(day, time.Hour, 300, "PROPOSED")
 	split := r.announces(2*day, 20*time.Hour, 300, "PROPOSED")
-	r.operates(0, []string{"status"}, "more than 50 % of the core", all)
-	r.operates(0, []string{"campaign", "grant", all, "--anew", "--reason", "just looking", "--dry-run"}, "the campaign is long")
-	r.operates(0, []string{"campaign", "grant", split, "--anew", "--reason", "agreed", "--yes"}, "is ACCEPTED instead of PROPOSED")
+	r.Operate(0, []string{"status"}, "more than 50 % of the core", all)
+	r.Operate(0, []string{"campaign", "grant", all, "--anew", "--reason", "just looking", "--dry-run"}, "the campaign is long")
+	r.Operate(0, []string{"campaign", "grant", split, "--anew", "--reason", "agreed", "--yes"}, "is ACCEPTED instead of PROPOSED")
 }
 
 // quotaHolds judges counts against the time that has passed, so a slow machine cannot fail it.
@@ -113,7 +100,7 @@ func (r *partnerRig) quotaHolds() {
 		"debits":   func() error { _, err := r.debitAt(r.worker, r.newKey()); return err },
 		"payments": func() error { _, err := r.createAt(r.worker); return err },
 	} {
-		r.await("a refusal of "+what, func() bool { return problemOf(call()).HTTP == http.StatusTooManyRequests })
+		r.Await("a refusal of "+what, func() bool { return problemOf(call()).HTTP == http.StatusTooManyRequests })
 		taken, since := 0, time.Now()
 		for range 40 {
 			if call() == nil {
@@ -121,7 +108,7 @@ func (r *partnerRig) quotaHolds() {
 			}
 		}
 		if took := time.Since(since); float64(taken) > quota*(1+took.Seconds()) {
-			r.t.Errorf("%d %s were taken in %v, under a quota of %d and a grant of 1", taken, what, took, quota)
+			r.T.Errorf("%d %s were taken in %v, under a quota of %d and a grant of 1", taken, what, took, quota)
 		}
 	}
 	r.imports(r.record)
@@ -135,11 +122,11 @@ func problemOf(err error) *flow.Problem {
 
 // stops runs a command while debits come at every node. Each that was sent after its return must be refused.
 func (r *partnerRig) stops(command func()) {
-	r.t.Helper()
+	r.T.Helper()
 	var returned atomic.Bool
 	var clients sync.WaitGroup
 	for _, n := range r.nodes {
-		r.await("a debit", func() bool { a, _ := r.debitAt(n, r.newKey()); return a.Version > 0 })
+		r.Await("a debit", func() bool { a, _ := r.debitAt(n, r.newKey()); return a.Version > 0 })
 	}
 	for _, n := range r.nodes {
 		clients.Go(func() {
@@ -150,7 +137,7 @@ func (r *partnerRig) stops(command func()) {
 					continue
 				}
 				if late++; a.Version > 0 {
-					r.t.Errorf("%s took a debit after the command had returned: %+v, %v", n.Name, a, err)
+					r.T.Errorf("%s took a debit after the command had returned: %+v, %v", n.Name, a, err)
 				}
 			}
 		})
@@ -165,37 +152,34 @@ func (r *partnerRig) withdrawalHolds() {
 	out.Fingerprints = nil
 	r.stops(func() { r.imports(out, "so it is locked out") })
 	r.imports(r.record, "this line ends its lock-out")
-	r.operates(0, []string{"audit"}, "lock-out-ended")
+	r.Operate(0, []string{"audit"}, "lock-out-ended")
 }
 
 func (r *partnerRig) lockHolds() {
-	t := r.t
+	t := r.T
 	var open flow.Created
-	r.await("a payment", func() bool { open, _ = r.createAt(r.worker); return open.Link != "" })
+	r.Await("a payment", func() bool { open, _ = r.createAt(r.worker); return open.Link != "" })
 	before := transfer{parent: r.mandate, key: "before", minor: 1}
 	first := r.outcome(before)
 	r.stops(func() {
-		r.operates(0, []string{"partners", "lock", "2", "--reason", "fraud", "--yes"}, "is cancelled for good")
+		r.Operate(0, []string{"partners", "lock", "2", "--reason", "fraud", "--yes"}, "is cancelled for good")
 	})
 	r.imports(r.record, "partner 2 stays locked")
-	r.operates(0, []string{"partners", "list"}, "Demo partner (locked)")
-	r.operates(0, []string{"partners", "show", "2"}, "fraud")
-	r.operates(0, []string{"status"}, "have locked these partners: 2.")
-	r.operates(0, []string{"why", open.PaymentID}, "have locked partner 2")
-	customer, err := r.site.NewCustomer(r.demo.Customers[0])
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.await("the worker's page", func() bool {
-		page, _ := customer.Open("http://" + r.worker.Customer + strings.TrimPrefix(open.Link, r.demo.Customer.URL))
+	r.Operate(0, []string{"partners", "list"}, "Demo partner (locked)")
+	r.Operate(0, []string{"partners", "show", "2"}, "fraud")
+	r.Operate(0, []string{"status"}, "have locked these partners: 2.")
+	r.Operate(0, []string{"why", open.PaymentID}, "have locked partner 2")
+	customer := r.Customer(0)
+	r.Await("the worker's page", func() bool {
+		page, _ := customer.Open("http://" + r.worker.Customer + strings.TrimPrefix(open.Link, r.Demo.Customer.URL))
 		return page != nil && page.Status == http.StatusForbidden
 	})
 
 	r.leader().Kill()
 	leader := r.leader()
-	r.bank = leader.process
+	r.Node = leader.process
 	for _, n := range []*testNode{leader, r.worker} {
-		r.await("a refusal for the lock", func() bool {
+		r.Await("a refusal for the lock", func() bool {
 			a, err := r.debitAt(n, r.newKey())
 			if a.Version > 0 {
 				t.Fatalf("under a new leader: %+v", a)

@@ -20,7 +20,7 @@ import (
 
 // postmaster returns the process ID of the core's private PostgreSQL server; 0 if it has been shut down.
 func (r *rig) postmaster() int {
-	text, _ := os.ReadFile(filepath.Join(r.dev.DataDir, "core-postgres", "postgres", "data", "postmaster.pid"))
+	text, _ := os.ReadFile(filepath.Join(r.Dev.DataDir, "core-postgres", "postgres", "data", "postmaster.pid"))
 	first, _, _ := strings.Cut(string(text), "\n")
 	pid, _ := strconv.Atoi(first)
 	return pid
@@ -28,14 +28,14 @@ func (r *rig) postmaster() int {
 
 // endOfDayByCommand returns the file that the command of the rig's core writes.
 func (r *rig) endOfDayByCommand() []byte {
-	r.t.Helper()
-	path := filepath.Join(r.t.TempDir(), "end-of-day.csv")
-	if out, err := exec.Command(programs.Lab, append(r.dev.CoreArgs(), "--end-of-day", path)...).CombinedOutput(); err != nil {
-		r.t.Fatalf("--end-of-day: %v\n%s", err, out)
+	r.T.Helper()
+	path := filepath.Join(r.T.TempDir(), "end-of-day.csv")
+	if out, err := exec.Command(programs.Lab, append(r.Dev.CoreArgs(), "--end-of-day", path)...).CombinedOutput(); err != nil {
+		r.T.Fatalf("--end-of-day: %v\n%s", err, out)
 	}
 	file, err := os.ReadFile(path)
 	if err != nil {
-		r.t.Fatal(err)
+		r.T.Fatal(err)
 	}
 	return file
 }
@@ -46,13 +46,13 @@ func TestPostgres_LoadWithLostAnswersAndCrashes(t *testing.T) {
 	t.Parallel()
 	payments, customers := crashLoad(t)
 	r := prepare(t, customers, "")
-	r.dev.Core, r.dev.CoreLimit = "postgres", 2*time.Second
-	if err := r.dev.Prepare(); err != nil {
+	r.Dev.Core, r.Dev.CoreLimit = "postgres", 2*time.Second
+	if err := r.Dev.Prepare(); err != nil {
 		t.Fatal(err)
 	}
-	r.open()
+	r.Open()
 	const faults = `{"dropAnswers":0.01}`
-	r.faults(faults)
+	r.Faults(faults)
 	kills := 0
 	r.payThroughCrashes(payments, crashingCore{
 		kill: func() {
@@ -61,13 +61,13 @@ func TestPostgres_LoadWithLostAnswersAndCrashes(t *testing.T) {
 					t.Fatalf("cannot kill the database server, process %d", pid)
 				}
 			}
-			r.core.Kill()
+			r.Core.Kill()
 		},
-		start:    func() { r.startCore(); r.faults(faults) },
+		start:    func() { r.StartCore(); r.Faults(faults) },
 		endOfDay: r.endOfDayByCommand,
 	})
-	if code := r.core.stop(t); code != 0 || r.postmaster() != 0 {
-		t.Errorf("the core ended with %d, and left the database server %d\n%s", code, r.postmaster(), r.core.tail())
+	if code := r.Core.Stop(t); code != 0 || r.postmaster() != 0 {
+		t.Errorf("the core ended with %d, and left the database server %d\n%s", code, r.postmaster(), r.Core.Tail())
 	}
 }
 
@@ -75,21 +75,21 @@ func TestPostgres_LoadWithLostAnswersAndCrashes(t *testing.T) {
 func TestPostgres_TheDemoClusterPaysOverMutualTLS(t *testing.T) {
 	t.Parallel()
 	r := newDemo(t, 60, "its ledger in PostgreSQL", "--core=postgres", "--core-model=ps", "--nodes=3")
-	t.Cleanup(func() { r.bank.stop(t) })
+	t.Cleanup(func() { r.Node.Stop(t) })
 	l := r.startLoad(4)
-	r.await("payments", func() bool { return l.settled.Load() >= 10 }, r.bank)
+	r.Await("payments", func() bool { return l.settled.Load() >= 10 }, r.Node)
 	l.finish()
 	r.refundsWork()
 
 	roots := x509.NewCertPool()
-	if text, err := os.ReadFile(filepath.Join(r.dev.DataDir, "core-pki", "ca.pem")); err != nil || !roots.AppendCertsFromPEM(text) {
+	if text, err := os.ReadFile(filepath.Join(r.Dev.DataDir, "core-pki", "ca.pem")); err != nil || !roots.AppendCertsFromPEM(text) {
 		t.Fatalf("the core's authority: %v", err)
 	}
 	admitted := func(dir, name string) bool {
 		var shown tls.Certificate
 		if name != "" {
 			var err error
-			base := filepath.Join(r.dev.DataDir, dir, name)
+			base := filepath.Join(r.Dev.DataDir, dir, name)
 			if shown, err = tls.LoadX509KeyPair(base+".pem", base+"-key.pem"); err != nil {
 				t.Fatal(err)
 			}
@@ -97,7 +97,7 @@ func TestPostgres_TheDemoClusterPaysOverMutualTLS(t *testing.T) {
 		client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{
 			RootCAs: roots, GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &shown, nil },
 		}}}
-		resp, err := client.Get("https://" + r.dev.CoreAddr + "/v1/health")
+		resp, err := client.Get("https://" + r.Dev.CoreAddr + "/v1/health")
 		if err == nil {
 			resp.Body.Close()
 		}
@@ -106,7 +106,7 @@ func TestPostgres_TheDemoClusterPaysOverMutualTLS(t *testing.T) {
 	if bank, partner, stranger := admitted("core-pki", "bank"), admitted("pki", "partner"), admitted("", ""); !bank || partner || stranger {
 		t.Errorf("the core admits the bank: %v, a partner: %v, a client without a certificate: %v", bank, partner, stranger)
 	}
-	if code := r.bank.stop(t); code != 0 || r.postmaster() != 0 {
-		t.Errorf("the demo ended with %d, and left the database server %d\n%s", code, r.postmaster(), r.bank.tail())
+	if code := r.Node.Stop(t); code != 0 || r.postmaster() != 0 {
+		t.Errorf("the demo ended with %d, and left the database server %d\n%s", code, r.postmaster(), r.Node.Tail())
 	}
 }

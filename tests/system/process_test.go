@@ -1,68 +1,57 @@
-//go:build system
-
 package system
 
 import (
-	"bytes"
+	"context"
 	"fmt"
+	"net"
 	"os"
+	"os/exec"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
-	"time"
 
+	"netbank/bench/ports"
+	"netbank/internal/banktest"
 	"netbank/internal/lab/harness"
 	"netbank/tests/programs"
 )
 
-// endWait is how long a process may take to end when it is asked to.
-const endWait = 30 * time.Second
+type process = banktest.Process
 
-// process is a program under test.
-type process struct{ *harness.Process }
+// processes is the banktest.Machine of the real programs, in real time and on TCP.
+type processes struct{ testing.TB }
+
+func (m processes) Addrs(n int) []string { return ports.ForTest(m, n).Addrs }
+func (m processes) Start(log string, args ...string) *process {
+	return start(m, programs.Lab, log, args...)
+}
+func (processes) Listen(addr string) (net.Listener, error) { return net.Listen("tcp", addr) }
+
+func (processes) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
+	return (&net.Dialer{Timeout: callWait}).DialContext(ctx, network, addr)
+}
+
+func (m processes) Netbank(args ...string) (string, int) {
+	cmd := exec.Command(programs.Bank, args...)
+	cmd.Dir, cmd.Stdin = m.TempDir(), strings.NewReader("") // a pipe: nobody can be asked
+	var diagnostics strings.Builder
+	cmd.Stderr = &diagnostics
+	out, err := cmd.Output()
+	if cmd.ProcessState == nil {
+		m.Fatal(err)
+	}
+	return string(out) + diagnostics.String(), cmd.ProcessState.ExitCode()
+}
 
 // start runs a program whose output is appended to a file. It dies with the test.
-func start(t *testing.T, program, log string, args ...string) *process {
+func start(t testing.TB, program, log string, args ...string) *process {
 	t.Helper()
-	return &process{programs.Start(t, harness.Command{Program: program, Args: args, Log: log})}
-}
-
-// stop asks the process to end, waits, and gives its exit code.
-func (p *process) stop(t *testing.T) int {
-	t.Helper()
-	p.Signal(syscall.SIGTERM)
-	return p.exit(t, endWait)
-}
-
-// exit waits for the process to end by itself and gives its exit code.
-func (p *process) exit(t *testing.T, limit time.Duration) int {
-	t.Helper()
-	select {
-	case <-p.Done:
-	case <-time.After(limit):
-		t.Fatalf("the process did not end within %v\n%s", limit, p.tail())
-	}
-	return p.Wait().ExitCode()
-}
-
-func (p *process) ended() bool { return p.Err() != nil }
-
-// tail gives the last lines of the output.
-func (p *process) tail() string {
-	text, _ := os.ReadFile(p.Log)
-	lines := bytes.Split(bytes.TrimSpace(text), []byte("\n"))
-	for i, line := range lines {
-		// A crash ends with a list of all goroutines, and says at its beginning what it is.
-		if bytes.HasPrefix(line, []byte("panic:")) || bytes.HasPrefix(line, []byte("fatal error:")) {
-			return fmt.Sprintf("%s:\n%s", p.Log, bytes.Join(lines[max(0, i-4):min(len(lines), i+40)], []byte("\n")))
-		}
-	}
-	return fmt.Sprintf("%s ends:\n%s", p.Log, bytes.Join(lines[max(0, len(lines)-12):], []byte("\n")))
+	p := programs.Start(t, harness.Command{Program: program, Args: args, Log: log})
+	return &process{Output: log, PID: p.PID, Done: p.Done, ExitCode: func() int { return p.Wait().ExitCode() }, Signal: p.Signal}
 }
 
 // memory gives what the process has in memory and the most that it had, in bytes, from /proc.
-func (p *process) memory(t *testing.T) (now, peak int64) {
+func memory(t testing.TB, p *process) (now, peak int64) {
 	t.Helper()
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.PID))
 	if err != nil {

@@ -1,4 +1,4 @@
-//go:build system
+//go:build !race
 
 package system
 
@@ -17,6 +17,7 @@ import (
 	"netbank/bench/flow"
 	"netbank/cluster/gate"
 	"netbank/frontend/ops"
+	"netbank/internal/banktest"
 	"netbank/session/passkeytest"
 )
 
@@ -24,7 +25,6 @@ import (
 type theft struct {
 	*testCluster
 	worker *testNode
-	inbox  flow.Inbox
 	taken  int // customers
 	keys   int // idempotency keys
 }
@@ -38,50 +38,37 @@ type victim struct {
 func (v *victim) id() string { return fmt.Sprint(v.line.ID) }
 
 func TestRecoveryAndImports(t *testing.T) {
-	t.Parallel()
-	c := &theft{testCluster: prepareCluster(t, 20), taken: 2}
-	c.inbox = c.openGateway()
-	c.dev.CoreSeats, c.dev.CoreFixed = 1, true
-	c.dev.CustomerAddr = strings.Replace(c.dev.CustomerAddr, "127.0.0.1", "localhost", 1) // passkeys need a name
-	c.demo.Customer.URL = "http://" + c.dev.CustomerAddr
-	c.open(c.addFounders()...)
-	c.worker = c.works("worker")
-	run := func(name string, story func()) {
-		t.Run(name, func(inner *testing.T) {
-			c.t = inner
-			defer func() { c.t = t }()
-			story()
-		})
-	}
-	run("one step ends all that the thief has, and the nightly file brings nothing back", c.recoversInOneStep)
-	run("a reset password outlasts the nightly file, and unblock lists what remains", c.resetsByImport)
-	run("fields that were left in the nightly file undo no recovery, also after a correction", c.leftInTheFile)
-	run("another person under the same user name must be declared, and the loss is counted", c.anotherPerson)
-	run("a confirmation in the queue outlasts the nightly file, but no recovery and no new seed", c.inTheQueue)
-	run("with approval on, nothing happens before the second operator agrees", c.withApproval)
-	c.audit()
+	inProcess(t, func(t banktest.Machine) {
+		c := &theft{testCluster: prepareCluster(t, 20), taken: 2}
+		c.OpenGateway()
+		c.Dev.CoreSeats, c.Dev.CoreFixed = 1, true
+		c.AllowPasskeys()
+		c.open(c.addFounders()...)
+		c.worker = c.works("worker")
+		c.step("one step ends all that the thief has, and the nightly file brings nothing back", c.recoversInOneStep)
+		c.step("a reset password outlasts the nightly file, and unblock lists what remains", c.resetsByImport)
+		c.step("fields that were left in the nightly file undo no recovery, also after a correction", c.leftInTheFile)
+		c.step("another person under the same user name must be declared, and the loss is counted", c.anotherPerson)
+		c.step("a confirmation in the queue outlasts the nightly file, but no recovery and no new seed", c.inTheQueue)
+		c.step("with approval on, nothing happens before the second operator agrees", c.withApproval)
+		c.audit()
+	})
 }
 
 func (c *theft) netbank(code int, command string, words ...string) string {
-	c.t.Helper()
-	said := c.command(code, append(strings.Fields(command), "--operator", "http://"+c.worker.Operator, "--operator-token-file", c.dev.OperatorTokenFile())...)
-	for _, word := range words {
-		if !strings.Contains(said, word) {
-			c.t.Errorf("netbank %s does not say %q:\n%s", command, word, said)
-		}
-	}
-	return said
+	c.T.Helper()
+	return c.operatesAt(c.worker, code, strings.Fields(command), words...)
 }
 
 func (c *theft) imports(code int, line ops.Customer, flags string, words ...string) string {
-	c.t.Helper()
+	c.T.Helper()
 	text, _ := json.Marshal(line)
 	return c.netbank(code, "customers import "+c.saved(string(text))+" "+flags, words...)
 }
 
 // next returns a customer whose line has been imported.
 func (c *theft) next() *victim {
-	who := c.demo.Customers[c.taken]
+	who := c.Demo.Customers[c.taken]
 	c.taken++
 	v := &victim{who, ops.Customer{
 		ID: uint64(c.taken), Username: who.Username, Password: who.Password, TOTP: who.TOTP, Phone: who.Phone, Name: "Lin Hai", Locale: "en", Tier: 1,
@@ -93,18 +80,18 @@ func (c *theft) next() *victim {
 
 // posts is quicker than a command.
 func (c *theft) posts(path string, body any) {
-	c.t.Helper()
+	c.T.Helper()
 	if err := c.call(c.worker, http.MethodPost, "/api/v1/customers"+path, body, nil); err != nil {
-		c.t.Fatal(err)
+		c.T.Fatal(err)
 	}
 }
 
 func (c *theft) browser(who demo.Identity) *flow.Customer {
 	browser, err := c.siteAt(c.worker).NewCustomer(who)
 	if err != nil {
-		c.t.Fatal(err)
+		c.T.Fatal(err)
 	}
-	browser.Inbox, browser.Language = c.inbox, "en"
+	browser.Inbox, browser.Language = c.Gateway.Texts, "en"
 	return browser
 }
 
@@ -115,53 +102,41 @@ func (c *theft) key() string {
 
 // steals signs in with the customer's password, and adds a passkey and a mandate.
 func (c *theft) steals(v *victim) (thief *flow.Customer, mandate string) {
-	c.t.Helper()
+	c.T.Helper()
 	thief = c.browser(v.Identity)
-	if err := thief.AddPasskey(passkeytest.New(c.demo.Customer.URL)); err != nil {
-		c.t.Fatal(err)
+	if err := thief.AddPasskey(passkeytest.New(c.Demo.Customer.URL)); err != nil {
+		c.T.Fatal(err)
 	}
-	return thief, c.links(thief)
-}
-
-func (c *theft) links(browser *flow.Customer) string {
-	c.t.Helper()
-	m, err := c.partner.CreateMandate(usualTerms(), c.key())
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	if told, err := browser.Consent(m.Link); err != nil || told != flow.ToldSettled {
-		c.t.Fatalf("the consent ended with %q at %s: %v", told, browser.Last, err)
-	}
-	return m.MandateID
+	return thief, c.Link(thief, c.key())
 }
 
 func (c *theft) pays(browser *flow.Customer, want bool) {
-	c.t.Helper()
+	c.T.Helper()
 	key := c.key()
 	order := flow.Order{EndToEndID: key, Amount: "1.00", Currency: "CNY", CreditorAccount: "6228480000000000017", CreditorName: "Shop"}
-	created, err := c.partner.Create(&order, key)
+	created, err := c.Partner.Create(&order, key)
 	if err != nil {
-		c.t.Fatal(err)
+		c.T.Fatal(err)
 	}
 	if told, err := browser.Pay(created.Link, false); (told == flow.ToldSettled) != want {
-		c.t.Errorf("the payment ended with %q at %s (%v); want it paid: %v", told, browser.Last, err, want)
+		c.T.Errorf("the payment ended with %q at %s (%v); want it paid: %v", told, browser.Last, err, want)
 	}
 }
 
 func (c *theft) signsIn(v *victim, password string, want bool) {
-	c.t.Helper()
+	c.T.Helper()
 	who := v.Identity
 	who.Password = password
 	if err := c.browser(who).SignIn(); (err == nil) != want {
-		c.t.Errorf("signing in with %q: %v; want success: %v", password, err, want)
+		c.T.Errorf("signing in with %q: %v; want success: %v", password, err, want)
 	}
 }
 
 // setsPassword reports whether the bank's page takes the code.
 func (c *theft) setsPassword(v *victim, code, password string) bool {
-	c.t.Helper()
-	q := &queuer{t: c.t, name: v.Username, browser: c.browser(v.Identity)}
-	q.shows(q.browser.Open(c.demo.Customer.URL + "/reset"))
+	c.T.Helper()
+	q := &queuer{t: c.T, name: v.Username, browser: c.browser(v.Identity)}
+	q.shows(q.browser.Open(c.Demo.Customer.URL + "/reset"))
 	q.page.Forms = slices.DeleteFunc(q.page.Forms, func(f flow.Form) bool { return f.Fields[0].Name != "username" })
 	if q.submit("/reset", map[string]string{"username": v.Username, "code": code}); !strings.Contains(q.page.URL, "/new-password") {
 		return false
@@ -171,20 +146,20 @@ func (c *theft) setsPassword(v *victim, code, password string) bool {
 }
 
 func (c *theft) wasTold(phone, words string) bool {
-	texts, _ := c.inbox(phone)
+	texts, _ := c.Gateway.Texts(phone)
 	return slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(text, words) })
 }
 
 func (c *theft) isTold(phone, words string) {
-	c.t.Helper()
-	c.await("the message "+words, func() bool { return c.wasTold(phone, words) })
+	c.T.Helper()
+	c.Await("the message "+words, func() bool { return c.wasTold(phone, words) })
 }
 
 func (c *theft) printed(said, pattern string) string {
-	c.t.Helper()
+	c.T.Helper()
 	found := regexp.MustCompile(pattern).FindStringSubmatch(said)
 	if found == nil {
-		c.t.Fatalf("nothing matches %s:\n%s", pattern, said)
+		c.T.Fatalf("nothing matches %s:\n%s", pattern, said)
 	}
 	return found[1]
 }
@@ -199,51 +174,51 @@ const (
 func (c *theft) recoversInOneStep() {
 	v := c.next()
 	thief, own := c.steals(v)
-	stolen := c.links(thief)
-	terms := usualTerms()
+	stolen := c.Link(thief, c.key())
+	terms := banktest.Terms()
 	terms.Activation = true
-	awaiting, err := c.partner.CreateMandate(terms, c.key())
+	awaiting, err := c.Partner.CreateMandate(terms, c.key())
 	if err == nil {
 		_, err = thief.Consent(awaiting.Link)
 	}
 	if err != nil {
-		c.t.Fatal(err)
+		c.T.Fatal(err)
 	}
 	c.netbank(0, "customers show --id "+v.id(), "passkey", "2 in force, 1 awaiting activation", awaiting.MandateID)
 	command := "customers recover --id " + v.id() + " --phone " + newPhone + " --authenticator new --unblock --reason theft --keep-mandate "
 	c.netbank(64, command+own[:len(own)-12]+"000000000000 --yes", "is not a mandate of customer "+v.id())
 	c.netbank(0, command+own+" --dry-run", "Removed: passkey", "Stays: mandate "+own, "Revoked: mandate "+stolen, "Revoked: mandate "+awaiting.MandateID)
-	late := c.links(thief)
+	late := c.Link(thief, c.key())
 	c.netbank(0, "customers block --reason theft --yes --id "+v.id())
 
-	said := c.netbank(0, command+own+" --yes", "This block ends", c.demo.Customer.URL+"/reset")
+	said := c.netbank(0, command+own+" --yes", "This block ends", c.Demo.Customer.URL+"/reset")
 	c.isTold(v.Phone, "has signed you out everywhere")
 	c.isTold(v.Phone, "no longer sends your codes")
 	c.imports(0, v.line, "", "the phone is not replaced", "the authenticator is not replaced")
 	c.pays(thief, false)
 	c.signsIn(v, v.Password, false)
 	for mandate, status := range map[string]string{own: "ACSC", stolen: "RJCT", late: "RJCT"} {
-		c.ends(status, debitOf(c.partner, mandate, "1.00", c.key()))
+		c.ends(status, debitOf(c.Partner, mandate, "1.00", c.key()))
 	}
 	c.netbank(0, "mandates show "+awaiting.MandateID, "revoked (CANC), by the bank")
 
 	code := c.printed(said, printedCode)
 	if !c.setsPassword(v, code, newPassword) || c.setsPassword(v, code, "the-thief-has-overheard") {
-		c.t.Fatal("the code does not work exactly once")
+		c.T.Fatal("the code does not work exactly once")
 	}
 	c.posts("", v.line)
 	c.signsIn(v, v.Password, false)
 	customer := c.browser(demo.Identity{Username: v.Username, Password: newPassword, TOTP: c.printed(said, `authenticator (\w{32})`), Phone: newPhone})
 	c.pays(customer, true)
-	c.links(customer) // with a code to the new phone
+	c.Link(customer, c.key()) // with a code to the new phone
 	c.netbank(0, "audit", "customer "+v.id()+", replaced password authenticator phone, removed-passkeys 1, revoked-mandates 3, kept-mandates 1")
 
 	v.line.Phone, v.line.ResetPhone = "+8613900009999", true
 	c.imports(0, v.line, "", "phones replaced: 1")
 	c.isTold(newPhone, "no longer sends your codes")
 	for _, n := range c.nodes {
-		if log := read(c.t, n.Log); strings.Contains(log, code) || strings.Contains(log, newPhone[3:]) {
-			c.t.Errorf("the log of %s has the code or the phone number", n.Name)
+		if log := read(c.T, n.Log); strings.Contains(log, code) || strings.Contains(log, newPhone[3:]) {
+			c.T.Errorf("the log of %s has the code or the phone number", n.Name)
 		}
 	}
 }
@@ -285,21 +260,21 @@ func (c *theft) anotherPerson() {
 	first, mandate := c.steals(v)
 	other := v.line
 	other.Name, other.Phone, other.Password = "Zhao Min", "+8613900001111", newPassword
-	other.Accounts = []ops.Account{{Number: c.demo.Customers[0].Accounts[0], Currency: "CNY"}}
+	other.Accounts = []ops.Account{{Number: c.Demo.Customers[0].Accounts[0], Currency: "CNY"}}
 	for _, flags := range []string{"--dry-run", ""} {
 		c.imports(1, other, flags, "samePerson")
 	}
 	corrected := v.line
 	corrected.Name, corrected.SamePerson = "Lin Hài", new(false)
 	c.imports(0, corrected, "--dry-run", "would end with mandates revoked: 1, passkeys removed: 1", "nothing was changed")
-	c.ends("ACSC", debitOf(c.partner, mandate, "1.00", c.key()))
+	c.ends("ACSC", debitOf(c.Partner, mandate, "1.00", c.key()))
 	other.SamePerson = new(false)
 	c.imports(0, other, "", "mandates revoked: 1, passkeys removed: 1", "customer "+v.id()+`: "samePerson":false`)
 	c.netbank(0, "audit", "customer "+v.id()+", revoked-mandates 1, removed-passkeys 1")
 	c.isTold(v.Phone, "no longer sends your codes")
 	c.pays(first, false)
 	if said := c.imports(0, other, ""); strings.TrimSpace(said) != "imported 1" {
-		c.t.Errorf("the same line again: %s", said)
+		c.T.Errorf("the same line again: %s", said)
 	}
 }
 
@@ -315,7 +290,7 @@ func (c *theft) inTheQueue() {
 		all = append(all, c.toCode(int(v.line.ID)-1, c.worker))
 	}
 	model := func(latency time.Duration) {
-		c.send(http.MethodPut, c.demo.Core.Admin+"/model", fmt.Sprintf(`{"kind":"fixed","latencyMillis":%d}`, latency.Milliseconds()))
+		c.Send(http.MethodPut, c.Demo.Core.Admin+"/model", fmt.Sprintf(`{"kind":"fixed","latencyMillis":%d}`, latency.Milliseconds()))
 	}
 	model(1500 * time.Millisecond)
 	var clicks sync.WaitGroup
@@ -324,7 +299,7 @@ func (c *theft) inTheQueue() {
 		for _, q := range some {
 			clicks.Go(func() { q.submit("/code?", map[string]string{"code": q.code}) })
 		}
-		c.await("the queue", func() bool {
+		c.Await("the queue", func() bool {
 			var status ops.Status
 			return c.call(leader, http.MethodGet, "/api/v1/status", nil, &status) == nil && status.Classes[gate.Confirm].Queued >= queued
 		})
@@ -340,8 +315,8 @@ func (c *theft) inTheQueue() {
 	all[ahead+2].follows(">Paid<")
 	for _, q := range all[ahead : ahead+2] {
 		q.follows("")
-		if got, err := c.partner.Status(q.payment); err != nil || got.Status != "RCVD" {
-			c.t.Errorf("%s: the payment is %s (%v)", q.name, got.Status, err)
+		if got, err := c.Partner.Status(q.payment); err != nil || got.Status != "RCVD" {
+			c.T.Errorf("%s: the payment is %s (%v)", q.name, got.Status, err)
 		}
 	}
 }
@@ -349,35 +324,26 @@ func (c *theft) inTheQueue() {
 func (c *theft) withApproval() {
 	v := c.next()
 	thief, _ := c.steals(v)
-	files := map[string]string{}
-	for _, name := range []string{"ann", "bob"} {
-		var added ops.Change
-		request := ops.OperatorRequest{Name: name, Role: "operator", Reason: "test"}
-		if err := c.call(c.worker, http.MethodPost, "/api/v1/operators", request, &added); err != nil {
-			c.t.Fatal(err)
-		}
-		files[name] = c.saved(added.Token)
-	}
+	files := c.addOperators(c.worker, "ann", "bob")
 	as := func(name string, code int, command string) string {
-		c.t.Helper()
-		return c.command(code, append(strings.Fields(command), "--reason", "theft", "--yes",
-			"--operator", "http://"+c.worker.Operator, "--operator-token-file", files[name])...)
+		c.T.Helper()
+		return c.OperateAt(c.worker.Operator, files[name], code, strings.Fields(command+" --reason theft --yes"))
 	}
 	as("ann", 0, "approvals on")
 	said := as("ann", 0, "customers recover --phone +8613900002222 "+v.Username)
 	code, request := c.printed(said, printedCode), c.printed(said, `approvals approve (\d+)`)
-	late := c.links(thief)
+	late := c.Link(thief, c.key())
 	if c.setsPassword(v, code, newPassword) || c.wasTold(v.Phone, "has signed you out") {
-		c.t.Error("the recovery has not waited")
+		c.T.Error("the recovery has not waited")
 	}
 	as("ann", 1, "approvals approve "+request)
 	if said := as("bob", 0, "approvals approve "+request); !strings.Contains(said, "phone ending in 2222") {
-		c.t.Errorf("the second operator is not shown the new phone:\n%s", said)
+		c.T.Errorf("the second operator is not shown the new phone:\n%s", said)
 	}
 	c.isTold(v.Phone, "has signed you out everywhere")
-	c.ends("RJCT", debitOf(c.partner, late, "1.00", c.key()))
+	c.ends("RJCT", debitOf(c.Partner, late, "1.00", c.key()))
 	c.pays(thief, false)
 	if !c.setsPassword(v, code, newPassword) {
-		c.t.Error("the code does not work after the approval")
+		c.T.Error("the code does not work after the approval")
 	}
 }

@@ -1,13 +1,14 @@
-//go:build system
-
 package system
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
+	"errors"
+	"io"
 	"math/rand/v2"
 	"net/http"
 	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
@@ -15,48 +16,51 @@ import (
 	"time"
 
 	"netbank/bench/audit"
-	"netbank/bench/demo"
 	"netbank/bench/flow"
-	"netbank/bench/ports"
-	"netbank/internal/lab"
-	"netbank/internal/lab/harness"
+	"netbank/internal/banktest"
 	"netbank/tests/programs"
 )
 
 // Waits of the tests. They bound what is awaited; nothing is timed by them.
 const (
-	upWait      = 60 * time.Second
-	resolveWait = 60 * time.Second // the issue's: all that is in doubt is resolved within a minute
-	callWait    = 30 * time.Second
-	pollPause   = 20 * time.Millisecond
+	upWait      = banktest.UpWait
+	resolveWait = 60 * time.Second // all that is in doubt is resolved within a minute
+	callWait    = banktest.CallWait
+	endWait     = banktest.EndWait
+	pollPause   = banktest.PollPause
 )
 
-// rig is a bank and its core as processes, and those who use them.
+// rig is a bank with a load of customers, and a record for the audit of what its clients were told.
 type rig struct {
-	t        *testing.T
-	dev      lab.Dev
-	bankArgs []string // beside those of dev
+	*banktest.Bank
 	random   *rand.Rand
-	idle     time.Duration // how long clients keep a connection that they do not use; 0: the default
-	turnover int64         // after so many orders, the customers' idle connections are closed; 0: never
-	hasty    bool          // shoppers try again soon, as people do, and not when the bank says that it is ready
-
-	core, bank *process
-	demo       *demo.Demo
-	token      string // the operator's
-	partner    *flow.Partner
-	site       *flow.Site
-	receiver   *flow.Receiver
-	auditor    *audit.Bank
-	people     *people
-	told       *told
-	client     *http.Client
+	turnover int64 // after so many orders, the customers' idle connections are closed; 0: never
+	hasty    bool  // shoppers try again soon, as people do, and not when the bank says that it is ready
+	people   *people
+	told     *told
 
 	mandateEvents *sync.Map // the webhooks of mandates, as keys "type status mandate"
 }
 
+// inProcess runs a test in virtual time. Under the tag system, it runs the same test with the real programs.
+func inProcess(t *testing.T, test func(t banktest.Machine)) {
+	t.Parallel()
+	if programs.Lab == "" {
+		banktest.Simulate(t, test)
+	} else {
+		test(processes{t})
+	}
+}
+
+// step names a part of a test in its output, because virtual time allows no subtests.
+func (r *rig) step(name string, run func()) {
+	r.T.Helper()
+	r.T.Log("step:", name)
+	run()
+}
+
 // seedOf returns the source of a test's choices, and prints its seed: 1, or NETBANK_SEED.
-func seedOf(t *testing.T) *rand.Rand {
+func seedOf(t testing.TB) *rand.Rand {
 	t.Helper()
 	seed := uint64(1)
 	if text := os.Getenv("NETBANK_SEED"); text != "" {
@@ -70,7 +74,7 @@ func seedOf(t *testing.T) *rand.Rand {
 }
 
 // times gives how often a test kills, from the environment or the normal run's number.
-func times(t *testing.T, variable string, normal int) int {
+func times(t testing.TB, variable string, normal int) int {
 	t.Helper()
 	text := os.Getenv(variable)
 	if text == "" {
@@ -83,185 +87,69 @@ func times(t *testing.T, variable string, normal int) int {
 	return n
 }
 
-// prepare makes a data directory, and starts nothing.
-func prepare(t *testing.T, customers int, model string) *rig {
+// prepare makes a data directory, and starts nothing. The programs will be processes, unless t is another machine.
+func prepare(t testing.TB, customers int, model string) *rig {
 	t.Helper()
-	random := seedOf(t)
-	addr := ports.ForTest(t, 7).Addrs
-	r := &rig{t: t, random: random, told: new(told), mandateEvents: new(sync.Map), client: &http.Client{Timeout: callWait}}
-	r.dev = lab.Dev{
-		DataDir: t.TempDir(), CustomerAddr: addr[0], PartnerAddr: addr[1], OperatorAddr: addr[2], ShopAddr: addr[3], NotifyAddr: addr[4],
-		CoreAddr: addr[5], CoreAdmin: addr[6], CoreModel: model, CoreSeats: 64, Customers: customers, PasswordHash: "cheap", TOTPMax: lab.TOTPMaxForLoads,
+	machine, ok := t.(banktest.Machine)
+	if !ok {
+		machine = processes{t}
 	}
-	if err := r.dev.Prepare(); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := r.dev.WriteDemo(); err != nil {
-		t.Fatal(err)
-	}
-	var err error
-	if r.demo, err = demo.Load(r.dev.DataDir); err != nil {
-		t.Fatal(err)
-	}
-	if r.token, err = r.dev.OperatorToken(); err != nil {
-		t.Fatal(err)
-	}
+	r := &rig{Bank: banktest.Prepare(machine, customers), random: seedOf(t), told: new(told), mandateEvents: new(sync.Map)}
+	r.Dev.CoreModel, r.OnWebhook, r.people = model, r.notified, newPeople(r.Bank)
 	return r
+}
+
+func (r *rig) notified(n flow.Notification) {
+	if n.PaymentID == "" {
+		r.mandateEvents.Store(n.Type+" "+n.MandateStatus+" "+n.MandateID, true)
+		return
+	}
+	r.told.add(audit.Told{Payment: n.PaymentID, Source: audit.ByWebhook, Status: n.Status.Status, Version: n.Version})
 }
 
 // newRig starts a core, a bank and those who use them.
-func newRig(t *testing.T, customers int, model string, bankArgs ...string) *rig {
+func newRig(t testing.TB, customers int, model string, bankArgs ...string) *rig {
 	t.Helper()
 	r := prepare(t, customers, model)
-	r.bankArgs = bankArgs
-	r.open()
+	r.Flags = bankArgs
+	r.Open()
 	return r
-}
-
-// open starts and seeds what prepare has prepared.
-func (r *rig) open() {
-	t := r.t
-	t.Helper()
-	r.startCore()
-	r.startBank()
-	ctx, cancel := context.WithTimeout(t.Context(), upWait)
-	defer cancel()
-	if err := r.dev.Seed(ctx); err != nil {
-		t.Fatal(err)
-	}
-	r.meet()
-}
-
-// meet makes those who use a bank that is open and seeded.
-func (r *rig) meet() {
-	t := r.t
-	t.Helper()
-	var err error
-	options := flow.Options{Timeout: 20 * time.Second, Idle: r.idle}
-	if r.partner, err = flow.NewPartner(r.demo, options); err != nil {
-		t.Fatal(err)
-	}
-	if r.site, err = flow.NewSite(r.demo, options); err != nil {
-		t.Fatal(err)
-	}
-	if r.auditor, err = audit.NewBank(r.demo); err != nil {
-		t.Fatal(err)
-	}
-	if r.people, err = newPeople(r.site, r.demo.Customers); err != nil {
-		t.Fatal(err)
-	}
-	r.receiver, err = flow.Listen(r.demo.Partner.NotificationURI, r.partner.Keys, func(n flow.Notification) {
-		if n.PaymentID == "" {
-			r.mandateEvents.Store(n.Type+" "+n.MandateStatus+" "+n.MandateID, true)
-			return
-		}
-		r.told.add(audit.Told{Payment: n.PaymentID, Source: audit.ByWebhook, Status: n.Status.Status, Version: n.Version})
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		r.receiver.Close()
-		r.partner.Close()
-		r.site.Close()
-	})
-}
-
-func (r *rig) log(name string) string { return filepath.Join(r.dev.DataDir, name+".log") }
-
-func (r *rig) startCore() {
-	r.t.Helper()
-	r.core = start(r.t, programs.Lab, r.log("core"), r.dev.CoreArgs()...)
-	r.await("the core", func() bool { return r.answers(r.demo.Core.Admin + "/status") }, r.core)
-}
-
-func (r *rig) startBank() {
-	r.t.Helper()
-	r.bank = r.launchBank()
-	r.await("the bank", func() bool { return r.answers(r.demo.Operator.URL + "/readyz") }, r.bank)
-}
-
-// launchBank starts the bank and does not wait for it.
-func (r *rig) launchBank() *process {
-	r.t.Helper()
-	return start(r.t, programs.Lab, r.log("bank"), append(r.dev.BankArgs(), r.bankArgs...)...)
-}
-
-func (r *rig) answers(url string) bool {
-	return harness.Client{Timeout: callWait}.Get(context.Background(), url, nil) == nil
-}
-
-// send makes a request without a token, wants status 200, and gives the answer.
-func (r *rig) send(method, url, body string) []byte {
-	r.t.Helper()
-	answer, err := harness.Client{Timeout: callWait}.Send(context.Background(), method, url, "", strings.NewReader(body))
-	if err != nil {
-		r.t.Fatalf("%v; it was sent %q", err, body)
-	}
-	return answer
-}
-
-// await waits for a condition, or fails the test: at the limit, or when one of the processes ends.
-func (r *rig) await(what string, ok func() bool, alive ...*process) {
-	r.t.Helper()
-	limit := time.After(upWait)
-	for !ok() {
-		for _, p := range alive {
-			if p.ended() {
-				r.t.Fatalf("waiting for %s: the process has ended (%v)\n%s", what, p.Wait(), p.tail())
-			}
-		}
-		select {
-		case <-limit:
-			for _, p := range alive {
-				r.t.Log(p.tail())
-			}
-			r.t.Fatalf("%s: not within %v", what, upWait)
-		case <-time.After(pollPause):
-		}
-	}
-}
-
-// faults sets what is wrong with the core; "{}" heals it.
-func (r *rig) faults(json string) {
-	r.t.Helper()
-	r.send(http.MethodPut, r.demo.Core.Admin+"/faults", json)
 }
 
 // audit waits for the resolver and the webhooks, and fails the test on any finding.
 func (r *rig) audit() *audit.Report {
-	r.t.Helper()
-	ctx, cancel := context.WithTimeout(r.t.Context(), resolveWait)
+	r.T.Helper()
+	ctx, cancel := context.WithTimeout(r.T.Context(), resolveWait)
 	defer cancel()
 	waited := time.Now()
-	if err := r.auditor.Await(ctx, true); err != nil {
-		r.t.Errorf("%v\n%s", err, r.bank.tail())
+	if err := r.Auditor.Await(ctx, true); err != nil {
+		r.T.Errorf("%v\n%s", err, r.Node.Tail())
 	}
 	took := time.Since(waited)
-	report, err := r.auditor.CollectExpress(r.t.Context(), r.told.all(), r.told.express, true)
+	report, err := r.Auditor.CollectExpress(r.T.Context(), r.told.all(), r.told.express, true)
 	if err != nil {
-		r.t.Fatal(err)
+		r.T.Fatal(err)
 	}
-	r.t.Logf("resolved and told in %v; %s", took.Round(10*time.Millisecond), report)
+	r.T.Logf("resolved and told in %v; %s", took.Round(10*time.Millisecond), report)
 	if !report.OK() {
-		r.t.Errorf("the audit found %d disagreements", report.FindingsCount)
+		r.T.Errorf("the audit found %d disagreements", report.FindingsCount)
 	}
-	if s, err := r.auditor.Standing(r.t.Context()); err != nil || s.Disagreements > 0 {
-		r.t.Errorf("the core contradicted %d final states (%v)", s.Disagreements, err)
+	if s, err := r.Auditor.Standing(r.T.Context()); err != nil || s.Disagreements > 0 {
+		r.T.Errorf("the core contradicted %d final states (%v)", s.Disagreements, err)
 	}
 	// Invariant SeatsAreExact: a seat whose call is over would be lost for ever.
-	r.await("every seat to be free", func() bool {
-		s, err := r.auditor.Standing(r.t.Context())
+	r.Await("every seat to be free", func() bool {
+		s, err := r.Auditor.Standing(r.T.Context())
 		return err == nil && s.Seats == 0
-	}, r.bank)
+	}, r.Node)
 	return report
 }
 
-// withinAMinute holds each payment, from its grant to its end, to the minute.
+// withinAMinute holds each payment, from its grant to its end, to a minute.
 func (r *rig) withinAMinute(report *audit.Report) {
-	r.t.Helper()
+	r.T.Helper()
 	if report.LongestMs > resolveWait.Milliseconds() {
-		r.t.Errorf("a payment was without its end for %d ms; a minute is allowed", report.LongestMs)
+		r.T.Errorf("a payment was without its end for %d ms; a minute is allowed", report.LongestMs)
 	}
 }
 
@@ -293,3 +181,58 @@ func (t *told) all() []audit.Told {
 	defer t.lock.Unlock()
 	return append([]audit.Told(nil), t.list...)
 }
+
+func readLines[T any](r *rig, url string) (all []T) {
+	r.T.Helper()
+	text, err := r.Client(r.Token).Send(r.T.Context(), http.MethodGet, url, "", nil)
+	if err != nil {
+		r.T.Fatal(err)
+	}
+	for d := json.NewDecoder(bytes.NewReader(text)); ; {
+		var one T
+		if err := d.Decode(&one); errors.Is(err, io.EOF) {
+			return all
+		} else if err != nil {
+			r.T.Fatal(err)
+		}
+		all = append(all, one)
+	}
+}
+
+func read(t testing.TB, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+func (r *rig) fetch(address string) []byte {
+	r.T.Helper()
+	return r.Send(http.MethodGet, address, "")
+}
+
+// lacksCore reports whether the bank says that it cannot reach the core. It stays ready then.
+func (r *rig) lacksCore() bool { return r.metric("netbank_core_reachable 0") }
+
+func (r *rig) metric(line string) bool {
+	r.T.Helper()
+	return strings.Contains("\n"+string(r.fetch(r.Demo.Operator.URL+"/metrics")), "\n"+line+"\n")
+}
+
+func (r *rig) text(url string) string {
+	r.T.Helper()
+	resp, err := r.HTTP.Get(url)
+	if err != nil {
+		r.T.Fatal(err)
+	}
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
+	if err != nil {
+		r.T.Fatal(err)
+	}
+	return string(text)
+}
+
+func (r *rig) saved(text string) string { return r.File("core.csv", text) }

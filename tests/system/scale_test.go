@@ -14,19 +14,13 @@ import (
 
 // scale runs `netbank scale` as an operator does, and expects that it is done.
 func (r *rig) scale(args ...string) string {
-	r.t.Helper()
-	args = append([]string{"scale"}, args...)
-	args = append(args, "--operator", r.demo.Operator.URL, "--operator-token-file", r.demo.Path(r.demo.Operator.TokenFile))
-	out, err := exec.Command(programs.Bank, args...).CombinedOutput()
-	if err != nil {
-		r.t.Fatalf("netbank %s: %v\n%s", strings.Join(args, " "), err, out)
-	}
-	return string(out)
+	r.T.Helper()
+	return r.Operate(0, append([]string{"scale"}, args...))
 }
 
 // scaled lists the workers that the leader has started, by demo.json.
 func (r *rig) scaled() (all []demo.Node) {
-	r.t.Helper()
+	r.T.Helper()
 	for _, n := range r.nodes() {
 		if strings.HasPrefix(n.Name, "scaled-") && n.PID != 0 {
 			all = append(all, n)
@@ -42,7 +36,7 @@ func TestADemoBankOfOneNodeTakesWorkers(t *testing.T) {
 	if strings.Count(out, "serving customers: node") != 2 || len(r.scaled()) != 2 {
 		t.Errorf("two workers should serve: %v\n%s", r.scaled(), out)
 	}
-	said, err := exec.Command(programs.Lab, "crowd", "--data-dir", r.demo.Path("."), "--people", "5").CombinedOutput()
+	said, err := exec.Command(programs.Lab, "crowd", "--data-dir", r.Demo.Path("."), "--people", "5").CombinedOutput()
 	if err != nil || !strings.Contains(string(said), "5 have paid, 0 left without") {
 		t.Errorf("a crowd of five: %v\n%s", err, said)
 	}
@@ -61,22 +55,22 @@ func TestTheWishSurvivesTheLeadersDeath_TheNumberAskedAndNotMore(t *testing.T) {
 	}
 	r.leads(func(n demo.Node) bool { return n.Name != old.Name })
 	most := 0
-	r.await("four workers that are ready", func() bool {
+	r.Await("four workers that are ready", func() bool {
 		now := r.scaled()
 		most = max(most, len(now))
 		ready := 0
 		for _, n := range now {
-			if r.answers(n.OperatorURL + "/readyz") {
+			if r.Answers(n.OperatorURL + "/readyz") {
 				ready++
 			}
 		}
 		return ready == 4
-	}, r.bank)
-	r.await("the next leader to say that it is done", func() bool {
-		out, err := exec.Command(programs.Bank, "scale", "status", "--operator", r.demo.Operator.URL, "--operator-token-file", r.demo.Path(r.demo.Operator.TokenFile)).CombinedOutput()
+	}, r.Node)
+	r.Await("the next leader to say that it is done", func() bool {
+		out, err := exec.Command(programs.Bank, "scale", "status", "--operator", r.Demo.Operator.URL, "--operator-token-file", r.Demo.Path(r.Demo.Operator.TokenFile)).CombinedOutput()
 		most = max(most, len(r.scaled()))
 		return err == nil && strings.Contains(string(out), "target 4, running 4, stopping 0")
-	}, r.bank)
+	}, r.Node)
 	if most > 4 {
 		t.Errorf("%d workers ran at once, and 4 were asked for", most)
 	}

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"encoding/base32"
 	"io/fs"
-	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -51,18 +50,13 @@ func tree(t *testing.T, dir string, needles []needle) (all []byte) {
 	return all
 }
 
-func (r *rig) fetch(address string) []byte {
-	r.t.Helper()
-	return r.send(http.MethodGet, address, "")
-}
-
 // Passwords, one-time seeds, hashes, cookies and keys are nowhere in clear: not in the data directory, the log or the
 // metrics. Account numbers are data of the journal, and in neither of the other two.
 func TestSecretsAreNowhereInClear(t *testing.T) {
 	const customers = 20
 	r := prepare(t, customers, "fixed:1ms")
-	r.bankArgs = []string{"--snapshot-bytes=1048576", "--verbose"}
-	r.open()
+	r.Flags = []string{"--snapshot-bytes=1048576", "--verbose"}
+	r.Open()
 	var secret, private []needle
 	add := func(list *[]needle, what string, text []byte) { *list = append(*list, needle{what, text}) }
 	l := &load{rig: r, ctx: t.Context(), stop: func() {}, name: "secrets"}
@@ -98,7 +92,7 @@ func TestSecretsAreNowhereInClear(t *testing.T) {
 	if l.settled.Load() != customers {
 		t.Fatalf("%d of %d customers have paid", l.settled.Load(), customers)
 	}
-	for _, who := range r.demo.Customers {
+	for _, who := range r.Demo.Customers {
 		seed, err := base32.StdEncoding.WithPadding(base32.NoPadding).DecodeString(who.TOTP)
 		if err != nil {
 			t.Fatal(err)
@@ -110,29 +104,29 @@ func TestSecretsAreNowhereInClear(t *testing.T) {
 		}
 	}
 	add(&private, "the payee's account number", []byte("6228480000000000017"))
-	add(&secret, "a password", []byte(r.demo.Customers[0].Password))
+	add(&secret, "a password", []byte(r.Demo.Customers[0].Password))
 	add(&secret, "a wrong password", []byte("wrong-horse-77"))
 	add(&secret, "a PHC string", []byte("$argon2"))
 	for what, name := range map[string]string{"the operator's token": "operator.token", "the key-encryption key": "kek"} {
-		text, err := os.ReadFile(filepath.Join(r.dev.DataDir, name))
+		text, err := os.ReadFile(filepath.Join(r.Dev.DataDir, name))
 		if err != nil {
 			t.Fatal(err)
 		}
 		add(&secret, what, bytes.TrimSpace(text))
 	}
 
-	metrics := r.fetch(r.demo.Operator.URL + "/metrics")
+	metrics := r.fetch(r.Demo.Operator.URL + "/metrics")
 	search(t, "/metrics", metrics, append(secret, private...))
 	if !strings.Contains(string(metrics), "netbank_") {
 		t.Error("the metrics are not the bank's")
 	}
-	dir := filepath.Join(r.dev.DataDir, "bank")
+	dir := filepath.Join(r.Dev.DataDir, "bank")
 	tree(t, dir, secret) // while it is written
-	r.bank.stop(t)
+	r.Node.Stop(t)
 	if all := tree(t, dir, secret); !bytes.Contains(all, []byte("System Shop")) {
 		t.Error("the search is blind: it does not even find the payee's name")
 	}
-	log, err := os.ReadFile(r.log("bank"))
+	log, err := os.ReadFile(r.LogFile("bank"))
 	if err != nil {
 		t.Fatal(err)
 	}

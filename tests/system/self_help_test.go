@@ -1,11 +1,10 @@
-//go:build system
+//go:build !race
 
 package system
 
 import (
 	"errors"
 	"html"
-	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -18,127 +17,119 @@ import (
 	"netbank/bench/demo"
 	"netbank/bench/flow"
 	"netbank/cluster/journal"
+	"netbank/internal/banktest"
 	"netbank/session/passkeytest"
 )
 
 // selfHelp is three coordinators and a worker whose customers help themselves, each step at another node.
 type selfHelp struct {
 	*testCluster
-	inbox  flow.Inbox
 	worker string // its address for customers
 }
 
 const chosenPassword = "four plums in a row"
 
 func TestCustomersHelpThemselves(t *testing.T) {
-	t.Parallel()
-	c := &selfHelp{testCluster: prepareCluster(t, 6)}
-	c.inbox = c.openGateway()
-	_, port, _ := net.SplitHostPort(c.dev.CustomerAddr)
-	c.dev.CustomerAddr = "localhost:" + port // passkeys need a host name
-	c.demo.Customer.URL = "http://" + c.dev.CustomerAddr
-	c.open(c.addFounders()...)
-	c.worker = c.works("worker").Customer
-	part := func(name string, story func(who demo.Identity), n int) {
-		t.Run(name, func(sub *testing.T) {
-			c.t = sub
-			defer func() { c.t = t }()
-			story(c.demo.Customers[n])
-		})
-	}
-	part("FreezeStopsDebitsUntilAnOperatorEndsIt", c.freezeStopsDebits, 0)
-	part("FreezeTakesAPasskeyOrAnAuthenticator", c.freezeByOtherFactors, 1)
-	part("PasskeyResetsThePassword", c.resetByPasskey, 2)
-	part("HotlinesCodeResetsThePasswordOnce", c.resetByCode, 3)
-	part("GuessesAtAllNodesAreCountedTogether", c.guessResetCode, 4)
+	inProcess(t, func(t banktest.Machine) {
+		c := &selfHelp{testCluster: prepareCluster(t, 6)}
+		c.OpenGateway()
+		c.AllowPasskeys()
+		c.open(c.addFounders()...)
+		c.worker = c.works("worker").Customer
+		c.step("FreezeStopsDebitsUntilAnOperatorEndsIt", func() { c.freezeStopsDebits(c.Demo.Customers[0]) })
+		c.step("FreezeTakesAPasskeyOrAnAuthenticator", func() { c.freezeByOtherFactors(c.Demo.Customers[1]) })
+		c.step("PasskeyResetsThePassword", func() { c.resetByPasskey(c.Demo.Customers[2]) })
+		c.step("HotlinesCodeResetsThePasswordOnce", func() { c.resetByCode(c.Demo.Customers[3]) })
+		c.step("GuessesAtAllNodesAreCountedTogether", func() { c.guessResetCode(c.Demo.Customers[4]) })
+	})
 }
 
 // posts sends a form, and wants it to lead to an address.
 func (h *hand) posts(to, leads string, fields ...string) {
-	h.t.Helper()
+	h.T.Helper()
 	form := url.Values{}
 	for i := 0; i < len(fields); i += 2 {
 		form.Set(fields[i], fields[i+1])
 	}
 	if p := h.goOn(http.MethodPost, to, form); !strings.Contains(p.URL, leads) {
-		h.t.Fatalf("%s leads to %s, want %s:\n%s", to, p.URL, leads, p.Body)
+		h.T.Fatalf("%s leads to %s, want %s:\n%s", to, p.URL, leads, p.Body)
 	}
 }
 
 // touches answers the form for a passkey on a page, and wants it to lead to an address.
 func (h *hand) touches(key flow.PasskeyDevice, page, leads string) {
-	h.t.Helper()
+	h.T.Helper()
 	p := h.open(page)
 	f, err := p.SignedBy(key.Get)
 	if err != nil {
-		h.t.Fatal(err)
+		h.T.Fatal(err)
 	}
 	if p = h.goOn(http.MethodPost, address(p, f), filled(f, nil)); !strings.Contains(p.URL, leads) {
-		h.t.Fatalf("%s leads to %s, want %s:\n%s", page, p.URL, leads, html.UnescapeString(string(p.Body)))
+		h.T.Fatalf("%s leads to %s, want %s:\n%s", page, p.URL, leads, html.UnescapeString(string(p.Body)))
 	}
 }
 
 func (c *selfHelp) enrol(who demo.Identity) flow.PasskeyDevice {
-	c.t.Helper()
-	customer, err := c.site.NewCustomer(who)
+	c.T.Helper()
+	customer, err := c.Site.NewCustomer(who)
 	if err == nil {
-		customer.Inbox = c.inbox
-		err = customer.AddPasskey(passkeytest.New(c.demo.Customer.URL))
+		customer.Inbox = c.Gateway.Texts
+		err = customer.AddPasskey(passkeytest.New(c.Demo.Customer.URL))
 	}
 	if err != nil {
-		c.t.Fatal(err)
+		c.T.Fatal(err)
 	}
 	return customer.Passkey
 }
 
 // signedIn returns a browser in which somebody has signed in with the password.
 func (c *selfHelp) signedIn(who demo.Identity) *hand {
-	c.t.Helper()
+	c.T.Helper()
 	h := c.hand(c.nodes[0].Customer)
 	h.posts("/sign-in", "/payments", "username", who.Username, "password", who.Password)
 	return h
 }
 
 func (c *selfHelp) awaitMessage(who demo.Identity, english, chinese string) {
-	c.t.Helper()
-	c.await("the message: "+english, func() bool {
-		texts, _ := c.inbox(who.Phone)
+	c.T.Helper()
+	c.Await("the message: "+english, func() bool {
+		texts, _ := c.Gateway.Texts(who.Phone)
 		return slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(text, english) || strings.Contains(text, chinese) })
 	})
 }
 
 // importsAgain is the bank's nightly import of the unchanged records.
 func (c *selfHelp) importsAgain() {
-	c.t.Helper()
-	if err := errors.Join(os.Remove(filepath.Join(c.dev.DataDir, "seeded.json")), c.dev.Seed(c.t.Context())); err != nil {
-		c.t.Fatal(err)
+	c.T.Helper()
+	if err := errors.Join(os.Remove(filepath.Join(c.Dev.DataDir, "seeded.json")), c.Dev.Seed(c.T.Context())); err != nil {
+		c.T.Fatal(err)
 	}
 }
 
 func (c *selfHelp) freezeStopsDebits(who demo.Identity) {
-	mandate, _ := c.link("self-help", c.inbox) // of the first customer
+	mandate, _ := c.link("self-help") // of the first customer
 	thief := c.hand(c.nodes[1].Customer)
 	created := c.order("frozen", nil)
 	to, form := thief.toCode(created.Link, who)
 	c.hand(c.worker).posts("/freeze", "/frozen", "username", who.Username, "password", who.Password)
 
-	thief.tries(http.MethodPost, to, typed(form, codeOf(c.t, who, 1)))
+	thief.tries(http.MethodPost, to, typed(form, codeOf(c.T, who, 1)))
 	c.stays(created, "a freeze")
 	c.mustEnd(transfer{parent: mandate, key: "frozen", minor: 100}, "customer-blocked")
-	c.operates(0, []string{"customers", "blocked"}, who.Username, "frozen by the customer, with the password")
-	c.operates(0, []string{"audit"}, journal.VerbFreeze)
+	c.Operate(0, []string{"customers", "blocked"}, who.Username, "frozen by the customer, with the password")
+	c.Operate(0, []string{"audit"}, journal.VerbFreeze)
 	c.awaitMessage(who, "was frozen", "冻结")
 	c.importsAgain()
 	c.hand(c.worker).posts("/sign-in", "/blocked", "username", who.Username, "password", who.Password)
-	c.operates(0, []string{"customers", "unblock", who.Username, "--reason", "the phone was found", "--yes"})
+	c.Operate(0, []string{"customers", "unblock", who.Username, "--reason", "the phone was found", "--yes"})
 	c.mustEnd(transfer{parent: mandate, key: "thawed", minor: 100}, "")
 }
 
 func (c *selfHelp) freezeByOtherFactors(who demo.Identity) {
 	c.hand(c.worker).touches(c.enrol(who), "/freeze", "/frozen")
-	c.operates(0, []string{"customers", "unblock", who.Username, "--reason", "the phone was found", "--yes"})
-	c.hand(c.worker).posts("/freeze", "/frozen", "username", who.Username, "code", codeOf(c.t, who, 0))
-	c.operates(0, []string{"audit"}, "with a passkey", "with the authenticator")
+	c.Operate(0, []string{"customers", "unblock", who.Username, "--reason", "the phone was found", "--yes"})
+	c.hand(c.worker).posts("/freeze", "/frozen", "username", who.Username, "code", codeOf(c.T, who, 0))
+	c.Operate(0, []string{"audit"}, "with a passkey", "with the authenticator")
 }
 
 func (c *selfHelp) resetByPasskey(who demo.Identity) {
@@ -155,17 +146,17 @@ func (c *selfHelp) resetByPasskey(who demo.Identity) {
 }
 
 func (c *selfHelp) onlyTheChosenOneSignsIn(who demo.Identity) {
-	c.t.Helper()
+	c.T.Helper()
 	c.importsAgain()
 	c.hand(c.worker).posts("/sign-in", "why=wrong", "username", who.Username, "password", who.Password)
 	c.hand(c.worker).posts("/sign-in", "/payments", "username", who.Username, "password", chosenPassword)
 }
 
 func (c *selfHelp) callsHotline(who demo.Identity) (code string) {
-	c.t.Helper()
-	said := c.operates(0, []string{"customers", "recover", who.Username, "--reason", "forgot the password", "--yes"})
+	c.T.Helper()
+	said := c.Operate(0, []string{"customers", "recover", who.Username, "--reason", "forgot the password", "--yes"})
 	if code = regexp.MustCompile(`\d{4} \d{4} \d{4}`).FindString(said); code == "" {
-		c.t.Fatalf("there is no code in:\n%s", said)
+		c.T.Fatalf("there is no code in:\n%s", said)
 	}
 	return code
 }
@@ -189,8 +180,8 @@ func (c *selfHelp) resetByCode(who demo.Identity) {
 	c.hand(c.worker).posts("/reset", "why=reset-wrong", "username", who.Username, "code", code)
 	c.onlyTheChosenOneSignsIn(who)
 	for _, node := range c.nodes {
-		if log := read(c.t, node.Node.Log); strings.Contains(log, code) || strings.Contains(log, strings.ReplaceAll(code, " ", "")) {
-			c.t.Errorf("the code is in the log of %s", node.Name)
+		if log := read(c.T, node.Node.Log); strings.Contains(log, code) || strings.Contains(log, strings.ReplaceAll(code, " ", "")) {
+			c.T.Errorf("the code is in the log of %s", node.Name)
 		}
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"netbank/bench/flow"
 	"netbank/bench/ports"
 	"netbank/frontend/ops"
+	"netbank/internal/banktest"
 	"netbank/tests/programs"
 )
 
@@ -35,19 +36,19 @@ type upgrade struct {
 }
 
 // newUpgrade makes the test parallel, and starts three coordinators and a worker of a release.
-func newUpgrade(t *testing.T, release string) (*upgrade, flow.Inbox) {
+func newUpgrade(t *testing.T, release string) *upgrade {
 	t.Helper()
 	old := programs.Released(t, release) // first, because compiling would starve the nodes of parallel tests
 	t.Parallel()
 	u := &upgrade{testCluster: prepareCluster(t, 400), release: release, old: old}
-	u.dev.PasswordHash = "standard" // the product takes no other
-	inbox := u.openGateway()
-	u.startCore()
+	u.Dev.PasswordHash = "standard" // the product takes no other
+	u.OpenGateway()
+	u.StartCore()
 	for _, n := range u.addFounders() {
 		u.run(old, n)
 	}
 	u.awaitReady(u.nodes...)
-	u.bank = u.leader().process
+	u.Node = u.leader().process
 	if release == withoutMandates {
 		u.seedWithoutDebits()
 	}
@@ -55,12 +56,12 @@ func newUpgrade(t *testing.T, release string) (*upgrade, flow.Inbox) {
 	worker := u.invite("worker", ops.RoleWorker, 1, ports.ForTest(t, 3).Addrs)
 	u.run(old, worker)
 	u.awaitReady(worker)
-	return u, inbox
+	return u
 }
 
 // run starts `netbank serve` with the lab's flags, apart from those that the program does not have.
 func (u *upgrade) run(program string, n *testNode) {
-	u.t.Helper()
+	u.T.Helper()
 	args := u.nodeArgs(n)
 	args[0] = "serve"
 	for _, labOnly := range []string{"--password-hash", "--demo-file"} {
@@ -70,23 +71,23 @@ func (u *upgrade) run(program string, n *testNode) {
 	if program == u.old && u.release == withoutMandates {
 		args = slices.DeleteFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "--core-refunds") })
 	}
-	n.process = start(u.t, program, u.log(n.Name), args...)
+	n.process = start(u.T, program, u.LogFile(n.Name), args...)
 }
 
 func (u *upgrade) restart(program string, n *testNode) {
-	u.t.Helper()
-	code := n.stop(u.t)
+	u.T.Helper()
+	code := n.Stop(u.T)
 	// On a busy machine the hashing process of 0.1.0 starves, and a sign-in then outlasts the node's shutdown.
-	starved := u.release == withoutMandates && program != u.old && strings.Contains(n.tail(), "still had requests under way")
+	starved := u.release == withoutMandates && program != u.old && strings.Contains(n.Tail(), "still had requests under way")
 	if code != 0 && !starved {
-		u.t.Fatalf("%s ended with %d\n%s", n.Name, code, n.tail())
+		u.T.Fatalf("%s ended with %d\n%s", n.Name, code, n.Tail())
 	}
 	u.run(program, n)
 }
 
 // seedWithoutDebits imports the demo through a proxy that keeps the partners' new fields back.
 func (u *upgrade) seedWithoutDebits() {
-	u.t.Helper()
+	u.T.Helper()
 	leader := &url.URL{Scheme: "http", Host: u.leader().Operator}
 	proxy := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
 		if r.SetURL(leader); r.In.URL.Path != "/api/v1/partners" {
@@ -104,30 +105,17 @@ func (u *upgrade) seedWithoutDebits() {
 		r.Out.Body, r.Out.ContentLength = io.NopCloser(strings.NewReader(lines.String())), int64(lines.Len())
 	}})
 	defer proxy.Close()
-	dev := u.dev
+	dev := u.Dev
 	dev.OperatorAddr = proxy.Listener.Addr().String()
-	if err := dev.Seed(u.t.Context()); err != nil {
-		u.t.Fatal(err)
+	if err := dev.Seed(u.T.Context()); err != nil {
+		u.T.Fatal(err)
 	}
-}
-
-// partnerAt returns a partner that calls only one node. An old node does not have the new routes.
-func (u *upgrade) partnerAt(n *testNode) *flow.Partner {
-	u.t.Helper()
-	d := *u.demo
-	d.Partner.URL = "https://" + n.Partner
-	p, err := flow.NewPartner(&d, flow.Options{})
-	if err != nil {
-		u.t.Fatal(err)
-	}
-	u.t.Cleanup(p.Close)
-	return p
 }
 
 // awaitUpgrade waits until the status of a node names exactly these nodes.
 func (u *upgrade) awaitUpgrade(at func() *testNode, want ops.Upgrade) {
-	u.t.Helper()
-	u.await(fmt.Sprintf("a status with %+v", want), func() bool {
+	u.T.Helper()
+	u.Await(fmt.Sprintf("a status with %+v", want), func() bool {
 		s := ops.Status{Upgrade: &ops.Upgrade{}}
 		err := u.call(at(), http.MethodGet, "/api/v1/status", nil, &s)
 		return err == nil && slices.Equal(s.Upgrade.Old, want.Old) && slices.Equal(s.Upgrade.Refused, want.Refused)
@@ -135,11 +123,11 @@ func (u *upgrade) awaitUpgrade(at func() *testNode, want ops.Upgrade) {
 }
 
 func (u *upgrade) handOver(to *testNode) {
-	u.t.Helper()
+	u.T.Helper()
 	if err := u.call(u.leader(), http.MethodPost, "/api/v1/cluster/lead", ops.LeadRequest{Node: u.number(to), Reason: "new version"}, &ops.Change{}); err != nil {
-		u.t.Fatal(err)
+		u.T.Fatal(err)
 	}
-	u.await("the new leader", func() bool { return u.leader() == to }, to.process)
+	u.Await("the new leader", func() bool { return u.leader() == to }, to.process)
 	u.look()
 }
 
@@ -152,7 +140,7 @@ func (u *upgrade) roles() (leader *testNode, followers []*testNode, worker *test
 // keepDebiting debits one minor unit after another under a mandate, and repeats each request until its outcome is final.
 // The function that it returns waits for the last outcome, and returns how many debits were settled.
 func (u *upgrade) keepDebiting(mandate string) (stop func() int64) {
-	ctx, cancel := context.WithCancel(u.t.Context())
+	ctx, cancel := context.WithCancel(u.T.Context())
 	var settled int64
 	var debits sync.WaitGroup
 	debits.Go(func() {
@@ -160,8 +148,8 @@ func (u *upgrade) keepDebiting(mandate string) (stop func() int64) {
 			var a flow.Express
 			for limit := time.Now().Add(upWait); !a.Final(); time.Sleep(pollPause) {
 				var err error
-				if a, err = u.request(u.partner, transfer{parent: mandate, key: fmt.Sprint("load-", n), minor: 1}); time.Now().After(limit) {
-					u.t.Errorf("debit %d has no outcome within %v: %+v (%v)", n, upWait, a, err)
+				if a, err = u.request(u.Partner, transfer{parent: mandate, key: fmt.Sprint("load-", n), minor: 1}); time.Now().After(limit) {
+					u.T.Errorf("debit %d has no outcome within %v: %+v (%v)", n, upWait, a, err)
 					return
 				}
 			}
@@ -175,7 +163,7 @@ func (u *upgrade) keepDebiting(mandate string) (stop func() int64) {
 		debits.Wait()
 		return settled
 	}
-	u.t.Cleanup(func() { stop() })
+	u.T.Cleanup(func() { stop() })
 	return stop
 }
 
@@ -187,10 +175,10 @@ func TestUpgrade_MandatesWorkAtEveryStep(t *testing.T) {
 }
 
 func upgradeWithMandates(t *testing.T, release string) {
-	u, inbox := newUpgrade(t, release)
+	u := newUpgrade(t, release)
 	first, others, worker := u.roles()
-	mandate, payer := u.link("mandate", inbox)
-	awaiting, err := u.partner.CreateMandate(usualTerms(), "awaiting")
+	mandate, payer := u.link("mandate")
+	awaiting, err := u.Partner.CreateMandate(banktest.Terms(), "awaiting")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -203,7 +191,7 @@ func upgradeWithMandates(t *testing.T, release string) {
 		if steps++; steps > 1 {
 			for _, n := range u.nodes {
 				p, again := u.partnerAt(n), flow.Express{}
-				u.await("a repeat at "+n.Name, func() bool { again, _ = u.request(p, earlier); return again.Final() }, n.process)
+				u.Await("a repeat at "+n.Name, func() bool { again, _ = u.request(p, earlier); return again.Final() }, n.process)
 				if again.PaymentID != earlierID || again.Status.Status != "ACSC" || !again.Replayed {
 					t.Fatalf("step %d: %s answers the repeat of debit %s with %+v", steps, n.Name, earlierID, again)
 				}
@@ -238,21 +226,21 @@ func upgradeWithMandates(t *testing.T, release string) {
 		t.Error("no debit in the background was settled")
 	}
 
-	u.partner.Close() // connections to the nodes' earlier lives
-	u.site.Close()
+	u.Partner.Close() // connections to the nodes' earlier lives
+	u.Site.Close()
 	if told, err := payer.Consent(awaiting.Link); err != nil || told != flow.ToldSettled {
 		t.Fatalf("the consent to a mandate from before the upgrade ended with %q at %s: %v", told, payer.Last, err)
 	}
 	u.mustEnd(transfer{parent: awaiting.MandateID, key: "first", minor: 100}, "")
 	u.paysFor(1, flow.ToldSettled)
-	u.bank = u.leader().process
+	u.Node = u.leader().process
 	if report := u.audit(); report.Refunds != steps-1 {
 		t.Errorf("%d refunds are settled, want %d", report.Refunds, steps-1)
 	}
 }
 
 func TestUpgrade_MandatesBeginWhenTheLastNodeIsNew(t *testing.T) {
-	u, inbox := newUpgrade(t, withoutMandates)
+	u := newUpgrade(t, withoutMandates)
 	first, others, worker := u.roles()
 	number := func(nodes ...*testNode) (all []uint32) {
 		for _, n := range nodes {
@@ -271,7 +259,7 @@ func TestUpgrade_MandatesBeginWhenTheLastNodeIsNew(t *testing.T) {
 	isOff := func(at *testNode) {
 		t.Helper()
 		p := u.partnerAt(at)
-		if m, err := p.CreateMandate(usualTerms(), "mandate"); !unavailableFor("upgrading", err) {
+		if m, err := p.CreateMandate(banktest.Terms(), "mandate"); !unavailableFor("upgrading", err) {
 			t.Fatalf("%s answers a mandate with %+v (%v)", at.Name, m, err)
 		}
 		u.refusesFor("upgrading", debitOf(p, paid.PaymentID, "1.00", "debit"), refundOf(p, paid.PaymentID, "1.00", "refund"))
@@ -293,33 +281,33 @@ func TestUpgrade_MandatesBeginWhenTheLastNodeIsNew(t *testing.T) {
 	u.handOver(first) // the old worker loses its leader for a moment, and still counts
 	isOff(first)
 	u.awaitUpgrade(u.leader, ops.Upgrade{Old: number(worker)})
-	u.operates(0, []string{"status"}, fmt.Sprint("Still old: node ", u.number(worker)))
-	u.operates(1, []string{"retention", "set", "--receipt-days", "400", "--reason", "too early", "--yes"}, "upgrade netbank on all nodes")
+	u.Operate(0, []string{"status"}, fmt.Sprint("Still old: node ", u.number(worker)))
+	u.Operate(1, []string{"retention", "set", "--receipt-days", "400", "--reason", "too early", "--yes"}, "upgrade netbank on all nodes")
 	upgrades(worker)
 	u.awaitUpgrade(u.leader, ops.Upgrade{})
 	l.finish()
 
 	// The keys are those of the refused calls, which have stored nothing.
-	u.partner.Close() // connections to the nodes' earlier lives
-	u.site.Close()
-	u.operates(0, []string{"partners", "import", u.saved(u.partners)})
-	mandate, _ := u.link("mandate", inbox)
+	u.Partner.Close() // connections to the nodes' earlier lives
+	u.Site.Close()
+	u.Operate(0, []string{"partners", "import", u.saved(u.partners)})
+	mandate, _ := u.link("mandate")
 	atWorker := u.partnerAt(worker)
 	u.ends("ACSC", refundOf(atWorker, u.ends("ACSC", debitOf(atWorker, mandate, "100.00", "debit")), "60.00", "refund"))
-	u.ends("ACSC", refundOf(u.partner, paid.PaymentID, "12.34", "refund"))
+	u.ends("ACSC", refundOf(u.Partner, paid.PaymentID, "12.34", "refund"))
 
 	refused := ops.Upgrade{Refused: number(worker)}
 	u.restart(u.old, worker)
 	u.awaitUpgrade(u.leader, refused)
-	u.operates(0, []string{"status"}, fmt.Sprint("their version does not know mandates: node ", refused.Refused[0]))
-	u.operates(0, []string{"cluster", "status"}, "is a worker that is refused")
-	if u.answers(worker.ReadyURL()) {
+	u.Operate(0, []string{"status"}, fmt.Sprint("their version does not know mandates: node ", refused.Refused[0]))
+	u.Operate(0, []string{"cluster", "status"}, "is a worker that is refused")
+	if u.Answers(worker.ReadyURL()) {
 		t.Error("the old worker is ready")
 	}
 	worker.Kill()
 	u.run(programs.Bank, worker)
 	u.awaitReady(worker)
 	u.awaitUpgrade(u.leader, ops.Upgrade{})
-	u.bank = u.leader().process
+	u.Node = u.leader().process
 	u.audit()
 }

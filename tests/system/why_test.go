@@ -1,5 +1,3 @@
-//go:build system
-
 package system
 
 import (
@@ -9,7 +7,6 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -21,7 +18,7 @@ import (
 	"netbank/bench/flow"
 	"netbank/frontend/edge"
 	"netbank/frontend/ops"
-	"netbank/tests/programs"
+	"netbank/internal/banktest"
 )
 
 // shownReference is at the foot of every page: the request's name and, where something was refused, why.
@@ -31,73 +28,75 @@ var shownReference = regexp.MustCompile(`class="ref">([^ <]+)(?: ([^ <]+))?<`)
 // why`, in its call and on the page of those who support customers; by a payment's number or the reference of its
 // page at every node, and by another page's reference at the node that showed it.
 func TestWhy_PageMetricLogCallAndCommandSayTheSame(t *testing.T) {
-	c := prepareNodes(t, 12)
-	c.forward(c.dev.PartnerAddr, func(n *testNode) string { return n.Partner })
-	c.dev.CoreSeats, c.dev.CoreFixed, c.dev.NoLine = 1, true, true // with the line, confirmations would wait
-	more := []string{"--core-limit=1s", "--support-token-file=" + c.dev.DataDir + "/support.token"}
-	c.open(c.addFounders(more...)...)
-	worker := c.works("worker1", more...)
-	leader := c.leader()
-	follower := c.nodes[(slices.Index(c.nodes, leader)+1)%3]
-	last := c.nodes[(slices.Index(c.nodes, leader)+2)%3]
+	inProcess(t, func(t banktest.Machine) {
+		c := prepareNodes(t, 12)
+		c.forward(c.Dev.PartnerAddr, func(n *testNode) string { return n.Partner })
+		c.Dev.CoreSeats, c.Dev.CoreFixed, c.Dev.NoLine = 1, true, true // with the line, confirmations would wait
+		more := []string{"--core-limit=1s", "--support-token-file=" + c.Dev.DataDir + "/support.token"}
+		c.open(c.addFounders(more...)...)
+		worker := c.works("worker1", more...)
+		leader := c.leader()
+		follower := c.nodes[(slices.Index(c.nodes, leader)+1)%3]
+		last := c.nodes[(slices.Index(c.nodes, leader)+2)%3]
 
-	c.whyRefused(follower, c.demo.Customers[:4])
-	c.sendsOn(leader, follower, string(shownReference.FindSubmatch(c.hand(follower.Customer).open("/nowhere").Body)[1]))
-	paid := c.order("paid", nil)
-	receipt := c.confirms(worker, paid, c.demo.Customers[5])
-	c.finds(worker, paid.PaymentID, "--order", strings.ToUpper(c.explained(leader, receipt).Order))
-	c.finds(follower, paid.PaymentID, "--customer", c.demo.Customers[5].Username)
-	c.finds(last, paid.PaymentID, "--rrn", c.explained(leader, receipt).RRN)
-	c.why(paid.PaymentID, "settled", c.nodes...)
-	c.faults(`{"decline":"51"}`)
-	declined := c.order("declined", nil)
-	c.confirms(last, declined, c.demo.Customers[6])
-	c.why(declined.PaymentID, "declined", c.nodes...)
-	c.faults(`{"dropAnswers":1}`)
-	doubtful := c.order("doubtful", nil)
-	c.confirms(worker, doubtful, c.demo.Customers[7])
-	c.why(doubtful.PaymentID, "no-answer", c.nodes...)
-	c.faults(`{}`)
-	expired := c.order("expired", func(o *flow.Order) { o.ExpiresAt = time.Now().Add(2 * time.Second) })
-	c.await("a payment to expire", func() bool { return c.stands(expired.PaymentID) == "RJCT" })
-	c.why(expired.PaymentID, "expired", c.nodes...)
+		c.whyRefused(follower, c.Demo.Customers[:4])
+		c.sendsOn(leader, follower, string(shownReference.FindSubmatch(c.hand(follower.Customer).open("/nowhere").Body)[1]))
+		paid := c.order("paid", nil)
+		receipt := c.confirms(worker, paid, c.Demo.Customers[5])
+		c.finds(worker, paid.PaymentID, "--order", strings.ToUpper(c.explained(leader, receipt).Order))
+		c.finds(follower, paid.PaymentID, "--customer", c.Demo.Customers[5].Username)
+		c.finds(last, paid.PaymentID, "--rrn", c.explained(leader, receipt).RRN)
+		c.why(paid.PaymentID, "settled", c.nodes...)
+		c.Faults(`{"decline":"51"}`)
+		declined := c.order("declined", nil)
+		c.confirms(last, declined, c.Demo.Customers[6])
+		c.why(declined.PaymentID, "declined", c.nodes...)
+		c.Faults(`{"dropAnswers":1}`)
+		doubtful := c.order("doubtful", nil)
+		c.confirms(worker, doubtful, c.Demo.Customers[7])
+		c.why(doubtful.PaymentID, "no-answer", c.nodes...)
+		c.Faults(`{}`)
+		expired := c.order("expired", func(o *flow.Order) { o.ExpiresAt = time.Now().Add(2 * time.Second) })
+		c.Await("a payment to expire", func() bool { return c.stands(expired.PaymentID) == "RJCT" })
+		c.why(expired.PaymentID, "expired", c.nodes...)
 
-	// Without a leader: nobody may be told that it is known, and nobody is told more than that.
-	open := map[*testNode]func() *shown{}
-	for i, n := range []*testNode{last, worker} {
-		h := c.hand(n.Customer)
-		to, form := h.toCode(c.order("led-"+n.Name, nil).Link, c.demo.Customers[8+i])
-		open[n] = func() *shown {
-			return h.goOn(http.MethodPost, to, typed(form, codeOf(t, c.demo.Customers[8+i], 0)))
+		// Without a leader: nobody may be told that it is known, and nobody is told more than that.
+		open := map[*testNode]func() *shown{}
+		for i, n := range []*testNode{last, worker} {
+			h := c.hand(n.Customer)
+			to, form := h.toCode(c.order("led-"+n.Name, nil).Link, c.Demo.Customers[8+i])
+			open[n] = func() *shown {
+				return h.goOn(http.MethodPost, to, typed(form, codeOf(t, c.Demo.Customers[8+i], 0)))
+			}
 		}
-	}
-	// Who is left must have the sign-ins: a node that has not heard of one takes it for another's after a while.
-	after := c.order("after", nil).PaymentID
-	c.await(last.Name+" to have heard of all that", func() bool {
-		return c.call(last, http.MethodGet, "/api/v1/support/"+after, nil, &ops.Case{}) == nil
-	})
-	c.only.Store(&[]*testNode{})
-	leader.Kill()
-	follower.Kill()
-	for n, press := range open {
-		c.await(n.Name+" to miss its leader", func() bool { return !c.answers(n.ReadyURL()) })
-		c.refusedAs(n, press(), "no-leader")
-	}
-	c.partnerRefusedAs(last, "no-leader")
-	c.why(paid.PaymentID, "settled", last)
+		// Who is left must have the sign-ins: a node that has not heard of one takes it for another's after a while.
+		after := c.order("after", nil).PaymentID
+		c.Await(last.Name+" to have heard of all that", func() bool {
+			return c.call(last, http.MethodGet, "/api/v1/support/"+after, nil, &ops.Case{}) == nil
+		})
+		c.only.Store(&[]*testNode{})
+		leader.Kill()
+		follower.Kill()
+		for n, press := range open {
+			c.Await(n.Name+" to miss its leader", func() bool { return !c.Answers(n.ReadyURL()) })
+			c.refusedAs(n, press(), "no-leader")
+		}
+		c.partnerRefusedAs(last, "no-leader")
+		c.why(paid.PaymentID, "settled", last)
 
-	// The node that showed the receipt is gone, and the reference comes by telephone.
-	worker.Kill()
-	heard := strings.NewReplacer("-", " ", "0", "o", "1", "l").Replace(strings.ToLower(receipt))
-	c.why(heard, "settled", last)
-	if e := c.explained(last, heard); e.Payment != paid.PaymentID || e.Reference != receipt || len(e.Told["en"]) != 2 {
-		t.Errorf("%q is explained as %+v", heard, e)
-	}
+		// The node that showed the receipt is gone, and the reference comes by telephone.
+		worker.Kill()
+		heard := strings.NewReplacer("-", " ", "0", "o", "1", "l").Replace(strings.ToLower(receipt))
+		c.why(heard, "settled", last)
+		if e := c.explained(last, heard); e.Payment != paid.PaymentID || e.Reference != receipt || len(e.Told["en"]) != 2 {
+			t.Errorf("%q is explained as %+v", heard, e)
+		}
+	})
 }
 
 func (c *testCluster) explained(n *testNode, reference string) (e ops.Case) {
-	c.t.Helper()
-	c.await(n.Name+" to explain "+reference, func() bool {
+	c.T.Helper()
+	c.Await(n.Name+" to explain "+reference, func() bool {
 		return c.call(n, http.MethodGet, "/api/v1/support/"+url.PathEscape(reference), nil, &e) == nil
 	})
 	return e
@@ -105,48 +104,39 @@ func (c *testCluster) explained(n *testNode, reference string) (e ops.Case) {
 
 // finds searches for a payment with both commands, as support staff do.
 func (c *testCluster) finds(n *testNode, id string, search ...string) {
-	c.t.Helper()
+	c.T.Helper()
 	for _, command := range [][]string{{"why"}, {"payments", "find"}} {
-		args := slices.Concat(command, search, []string{"--operator", "http://" + n.Operator, "--operator-token-file", c.dev.DataDir + "/support.token"})
-		if out, err := exec.Command(programs.Bank, args...).CombinedOutput(); err != nil || !strings.Contains(string(out), id) {
-			c.t.Errorf("netbank %q does not find %s (%v):\n%s", args, id, err, out)
-		}
+		c.OperateAt(n.Operator, c.Dev.DataDir+"/support.token", 0, slices.Concat(command, search), id)
 	}
 }
 
 // partnerRefusedAs has the partner create a payment at a node's own address, which must refuse it for this reason.
 func (c *testCluster) partnerRefusedAs(n *testNode, want string) {
-	c.t.Helper()
-	at := *c.demo
-	at.Partner.URL = "https://" + n.Partner
-	partner, err := flow.NewPartner(&at, flow.Options{})
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	_, err = partner.Create(&flow.Order{EndToEndID: "refused", Amount: "12.34", Currency: "CNY", CreditorAccount: "6228480000000000017", CreditorName: "System Shop"}, "refused")
+	c.T.Helper()
+	_, err := c.partnerAt(n).Create(banktest.Order("refused"), "refused")
 	var refused *flow.Problem
 	if !errors.As(err, &refused) || !refused.Refused() || refused.Reason != want {
-		c.t.Fatalf("%s answers the partner %v, want the reason %s", n.Name, err, want)
+		c.T.Fatalf("%s answers the partner %v, want the reason %s", n.Name, err, want)
 	}
 	if line := fmt.Sprintf("netbank_partner_refused_total{code=%q} 1\n", want); !strings.Contains(string(c.fetch("http://"+n.Operator+"/metrics")), line) {
-		c.t.Errorf("%s does not count the refusal", n.Name)
+		c.T.Errorf("%s does not count the refusal", n.Name)
 	}
 	c.why(refused.Reference, want, n)
 	if node, ok := edge.NodeIn(refused.Reference); !ok || node == 0 {
-		c.t.Errorf("the reference %s does not say which node has answered", refused.Reference)
+		c.T.Errorf("the reference %s does not say which node has answered", refused.Reference)
 	}
 }
 
 // confirms pays, at a node's own address, and returns the reference of the last page.
 func (c *testCluster) confirms(n *testNode, created flow.Created, who demo.Identity) (reference string) {
-	c.t.Helper()
+	c.T.Helper()
 	h := c.hand(n.Customer)
 	to, form := h.toCode(created.Link, who)
-	code := codeOf(c.t, who, 0)
-	c.await("a confirmation at "+n.Name, func() bool { // the gate remembers for a while how slow the core was
+	code := codeOf(c.T, who, 0)
+	c.Await("a confirmation at "+n.Name, func() bool { // the gate remembers for a while how slow the core was
 		p := h.goOn(http.MethodPost, to, typed(form, code))
 		if p.Asks("one-time-code") != nil {
-			c.t.Fatalf("%s: %s:\n%s", n.Name, p.URL, p.Body)
+			c.T.Fatalf("%s: %s:\n%s", n.Name, p.URL, p.Body)
 		}
 		if m := shownReference.FindSubmatch(p.Body); m != nil {
 			reference = string(m[1])
@@ -159,9 +149,9 @@ func (c *testCluster) confirms(n *testNode, created flow.Created, who demo.Ident
 // whyRefused has several customers press at once where the core takes one at a time and needs longer than anybody may
 // wait.
 func (c *testCluster) whyRefused(n *testNode, people []demo.Identity) {
-	c.t.Helper()
-	c.faults(`{"extraLatencyMillis":900}`)
-	defer c.faults(`{}`)
+	c.T.Helper()
+	c.Faults(`{"extraLatencyMillis":900}`)
+	defer c.Faults(`{}`)
 	var all sync.WaitGroup
 	pages := make([]*shown, len(people))
 	press := make(chan struct{}) // when all are ready: on a busy machine that takes them longer than the core a payment
@@ -170,13 +160,13 @@ func (c *testCluster) whyRefused(n *testNode, people []demo.Identity) {
 		to, form := h.toCode(c.order("refused-"+who.Username, nil).Link, who)
 		all.Go(func() {
 			<-press
-			pages[i] = h.tries(http.MethodPost, to, typed(form, codeOf(c.t, who, 0)))
+			pages[i] = h.tries(http.MethodPost, to, typed(form, codeOf(c.T, who, 0)))
 		})
 	}
 	close(press)
 	all.Wait()
-	c.await("the core to be free again", func() bool {
-		s, err := c.auditor.Standing(c.t.Context())
+	c.Await("the core to be free again", func() bool {
+		s, err := c.Auditor.Standing(c.T.Context())
 		return err == nil && s.Seats == 0
 	})
 	refused := 0
@@ -188,37 +178,37 @@ func (c *testCluster) whyRefused(n *testNode, people []demo.Identity) {
 		}
 	}
 	if refused == 0 {
-		c.t.Error("nobody was refused by a core that takes one at a time")
+		c.T.Error("nobody was refused by a core that takes one at a time")
 	}
 }
 
 // sendsOn asks a node about a page of another, and expects to be told which one to ask, and how.
 func (c *testCluster) sendsOn(asked, knows *testNode, reference string) {
-	c.t.Helper()
-	out, err := exec.Command(programs.Bank, "why", reference, "--operator", "http://"+asked.Operator,
-		"--operator-token-file", c.dev.DataDir+"/support.token").CombinedOutput()
-	if err == nil || !strings.Contains(string(out), "netbank why "+reference+" --operator http://"+knows.Operator) {
-		c.t.Errorf("%s does not send on to %s (%v): %s", asked.Name, knows.Name, err, out)
+	c.T.Helper()
+	out, code := c.T.Netbank("why", reference, "--operator", "http://"+asked.Operator,
+		"--operator-token-file", c.Dev.DataDir+"/support.token")
+	if code == 0 || !strings.Contains(out, "netbank why "+reference+" --operator http://"+knows.Operator) {
+		c.T.Errorf("%s does not send on to %s (%v): %s", asked.Name, knows.Name, code, out)
 	}
 }
 
 // refusedAs holds a page that refuses something to its one word, which is this one, or if that is empty whichever the
 // page has. It returns the page's reference.
 func (c *testCluster) refusedAs(n *testNode, p *shown, want string) string {
-	c.t.Helper()
+	c.T.Helper()
 	m := shownReference.FindSubmatch(p.Body)
 	if m == nil || len(m[2]) == 0 || want != "" && string(m[2]) != want {
-		c.t.Errorf("%s: the page %s (%d) is no refusal as %q: %q", n.Name, p.URL, p.Status, want, m)
+		c.T.Errorf("%s: the page %s (%d) is no refusal as %q: %q", n.Name, p.URL, p.Status, want, m)
 		return ""
 	}
 	reference, code := string(m[1]), string(m[2])
 	metrics := string(c.fetch("http://" + n.Operator + "/metrics"))
 	if line := fmt.Sprintf("netbank_pages_refused_total{code=%q} ", code); !strings.Contains(metrics, line) || strings.Contains(metrics, line+"0\n") {
-		c.t.Errorf("%s: %s is not counted", n.Name, code)
+		c.T.Errorf("%s: %s is not counted", n.Name, code)
 	}
 	text, err := os.ReadFile(n.Log)
 	if err != nil || !strings.Contains(string(text), fmt.Sprintf(`"msg":"customer: refused","code":%q`, code)) {
-		c.t.Errorf("%s: the log does not say %s (%v)", n.Name, code, err)
+		c.T.Errorf("%s: the log does not say %s (%v)", n.Name, code, err)
 	}
 	c.why(reference, code, n)
 	c.why(reference+" "+code, code, n) // as a customer reads it out
@@ -227,36 +217,36 @@ func (c *testCluster) refusedAs(n *testNode, p *shown, want string) string {
 
 // why asks some nodes why, and the last of them in every way that there is.
 func (c *testCluster) why(reference, want string, nodes ...*testNode) {
-	c.t.Helper()
-	token := c.dev.DataDir + "/support.token"
+	c.T.Helper()
+	token := c.Dev.DataDir + "/support.token"
 	for _, n := range nodes {
-		c.await(n.Name+" to explain "+reference+" as "+want, func() bool { // it may be behind by an entry
+		c.Await(n.Name+" to explain "+reference+" as "+want, func() bool { // it may be behind by an entry
 			var e ops.Case
 			err := c.call(n, http.MethodGet, "/api/v1/support/"+url.PathEscape(reference), nil, &e)
 			return err == nil && e.Code == want && e.Meaning != ""
 		})
 	}
 	n := nodes[len(nodes)-1]
-	out, err := exec.Command(programs.Bank, "why", reference, "--operator", "http://"+n.Operator, "--operator-token-file", token).Output()
-	if first, _, _ := strings.Cut(string(out), "\n"); err != nil || !strings.HasSuffix(first, ": "+want) {
-		c.t.Errorf("%s: netbank why %s says (%v), want %s:\n%s", n.Name, reference, err, want, out)
+	out, code := c.T.Netbank("why", reference, "--operator", "http://"+n.Operator, "--operator-token-file", token)
+	if first, _, _ := strings.Cut(out, "\n"); code != 0 || !strings.HasSuffix(first, ": "+want) {
+		c.T.Errorf("%s: netbank why %s says (%v), want %s:\n%s", n.Name, reference, code, want, out)
 	}
 	secret, err := os.ReadFile(token)
 	if err != nil {
-		c.t.Fatal(err)
+		c.T.Fatal(err)
 	}
 	req, err := http.NewRequest(http.MethodGet, "http://"+n.Operator+"/support?reference="+url.QueryEscape(reference), nil)
 	if err != nil {
-		c.t.Fatal(err)
+		c.T.Fatal(err)
 	}
 	req.SetBasicAuth("support", strings.TrimSpace(string(secret)))
-	resp, err := c.client.Do(req)
+	resp, err := c.HTTP.Do(req)
 	if err != nil {
-		c.t.Fatal(err)
+		c.T.Fatal(err)
 	}
 	defer resp.Body.Close()
 	page, err := io.ReadAll(resp.Body)
 	if err != nil || resp.StatusCode != http.StatusOK || !strings.Contains(string(page), want) {
-		c.t.Errorf("%s: the page of support is %d (%v) and does not say %q of %s", n.Name, resp.StatusCode, err, want, reference)
+		c.T.Errorf("%s: the page of support is %d (%v) and does not say %q of %s", n.Name, resp.StatusCode, err, want, reference)
 	}
 }

@@ -37,15 +37,15 @@ func TestAtMostOneDebit_NothingAcknowledgedIsLost_KillTheWorker(t *testing.T) {
 		c.awaitReady(leader)
 	}
 	for _, w := range workers {
-		if code := w.stop(t); code != 0 {
-			t.Errorf("%s ended with %d\n%s", w.Name, code, w.tail())
+		if code := w.Stop(t); code != 0 {
+			t.Errorf("%s ended with %d\n%s", w.Name, code, w.Tail())
 		}
 		c.launch(w)
 		c.awaitReady(w)
 	}
 	c.progress(l, 20)
 	l.finish()
-	c.bank = c.leader().process
+	c.Node = c.leader().process
 	report := c.audit()
 	if report.Settled < 50*kills {
 		t.Errorf("only %d payments were settled", report.Settled)

@@ -23,13 +23,14 @@ type Cluster struct {
 	Nodes   []*Node
 	Token   string        // the operator's
 	Timeout time.Duration // of each request
+Transport http.RoundTripper // nil: the default
 	// Join has the terms of the join tokens; the role is that of the node.
 	Join ops.TokenRequest
 }
 
 // At returns a client of a node's operator port.
 func (c *Cluster) At(n *Node) Client {
-	return Client{URL: "http://" + n.Operator, Token: c.Token, Timeout: c.Timeout}
+	return Client{URL: "http://" + n.Operator, Token: c.Token, Timeout: c.Timeout, Transport: c.Transport}
 }
 
 // Members returns the cluster as a node sees it.
@@ -47,7 +48,7 @@ func (c *Cluster) Leads(ctx context.Context, n *Node) bool {
 // Leader waits until a node leads.
 func (c *Cluster) Leader(ctx context.Context) (*Node, error) {
 	var i int
-	probe := Cluster{Token: c.Token, Timeout: probeTimeout} // a node that is paused must not hold up the search
+	probe := Cluster{Token: c.Token, Timeout: probeTimeout, Transport: c.Transport} // a node that is paused must not hold up the search
 	err := Poll(ctx, func() (bool, error) {
 		i = slices.IndexFunc(c.Nodes, func(n *Node) bool { return !n.IsWorker() && probe.Leads(ctx, n) })
 		return i >= 0, nil
@@ -75,7 +76,7 @@ func (c *Cluster) Start(ctx context.Context, role string, run func(i int), faile
 		started = append(started, n)
 	}
 	for _, n := range started {
-		if err := (Client{}).Await(ctx, n.ReadyURL(), ReadyLimit, failed); err != nil {
+		if err := (Client{Transport: c.Transport}).Await(ctx, n.ReadyURL(), ReadyLimit, failed); err != nil {
 			return withLastLine(err, n.Log)
 		}
 	}
