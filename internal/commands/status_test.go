@@ -74,7 +74,7 @@ func TestStatusWatchTellsEachChangeAndOutlivesTheNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	var s status
-	if _, err := kong.Must(&s).Parse([]string{"--operator=" + n.URL, "--operator-token-file=" + file}); err != nil {
+	if _, err := kong.Must(&s, kong.Bind(new(terminal))).Parse([]string{"--operator=" + n.URL, "--operator-token-file=" + file}); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
