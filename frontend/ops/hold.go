@@ -25,18 +25,32 @@ func (p *port) holdRoutes() []route {
 	}
 }
 
+// restoreReader is how a Bank that was written before View tells of a restore.
+type restoreReader interface {
+	Hold() (journal.Hold, bool)
+	LostIDs() journal.Span
+}
+
+// restoreState returns the hold, and when the ids were made that a restore may have lost.
+func (p *port) restoreState() (h journal.Hold, held bool, lost journal.Span) {
+	err := p.view(func(m *journal.Machine) { h, held = m.Hold(); lost = m.LostIDs() })
+	if bank, ok := p.Bank.(restoreReader); err != nil && ok && !p.worker() {
+		h, held = bank.Hold()
+		lost = bank.LostIDs()
+	}
+	return h, held, lost
+}
+
 // restoredLately reports whether the journal still knows of ids that a restore may have lost. Call catchUp first.
 func (p *port) restoredLately() bool {
-	var lost journal.Span
-	err := p.view(func(m *journal.Machine) { lost = m.LostIDs() })
-	return err == nil && lost.To != 0
+	_, _, lost := p.restoreState()
+	return lost.To != 0
 }
 
 // hold returns the hold according to this node's copy of the journal; nil: there is none, or this is a worker.
 func (p *port) hold() *Hold {
-	var h journal.Hold
-	var held bool
-	if err := p.view(func(m *journal.Machine) { h, held = m.Hold() }); err != nil || !held {
+	h, held, _ := p.restoreState()
+	if !held {
 		return nil
 	}
 	out := &Hold{Held: true, Gap: periodOf(h.Gap), Open: h.Open, Unidentified: h.Unidentified, BlockedKeys: h.LostKeys}

@@ -20,7 +20,8 @@ const (
 	closeManyPath = "/api/v1/disagreements/close"
 )
 
-func (j *journalBank) View(f func(*journal.Machine)) error { f(j.m); return nil }
+func (j *journalBank) Hold() (journal.Hold, bool) { return j.m.Hold() }
+func (j *journalBank) LostIDs() journal.Span      { return j.m.LostIDs() }
 
 // restore restores the bank after a gap of a minute, and returns the request for a file that covers it.
 func (j *journalBank) restore(differences ...Difference) string {
