@@ -18,7 +18,7 @@ func TestEveryBuildTagOfATestIsATier(t *testing.T) {
 		}
 		return regexp.MustCompile(pattern).FindStringSubmatch(string(text))
 	}
-	tiers := append(strings.Split(find(`\nTAGS = (.*)`, root, "Makefile")[1], ","), "race")
+	tiers := append(strings.Split(find(`\nTAGS = (.*)`, root, "Makefile")[1], ","), "race", "!race")
 	for _, p := range list(t, "./...") {
 		for _, name := range p.IgnoredGoFiles {
 			line := find(`//go:build (.*)`, p.Dir, name)

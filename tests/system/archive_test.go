@@ -65,9 +65,7 @@ func TestArchive(t *testing.T) {
 	})
 
 	t.Run("no payment fails while it is cut off", func(t *testing.T) {
-		if err := os.Rename(dir, dir+".away"); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.Rename(dir, dir+".away"))
 		for until := time.Now().Add(time.Duration(times(t, "NETBANK_ARCHIVE_AWAY_SECONDS", 1)) * time.Second); time.Now().Before(until); {
 			pay()
 		}
@@ -78,9 +76,7 @@ func TestArchive(t *testing.T) {
 		if metrics := string(c.Send(http.MethodGet, "http://"+c.leader().Operator+"/metrics", "")); !strings.Contains(metrics, "netbank_archive_failing 1") {
 			t.Error("the metrics do not show it")
 		}
-		if err := os.Rename(dir+".away", dir); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.Rename(dir+".away", dir))
 		whole(t)
 	})
 

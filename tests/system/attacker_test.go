@@ -159,9 +159,7 @@ func (c *testCluster) swapPayee() {
 	h := c.hand(c.nodes[2].Customer)
 	to, form := h.toCode(seen.Link, victim)
 	at, err := url.Parse(to)
-	if err != nil {
-		c.T.Fatal(err)
-	}
+	must(c.T, err)
 	swapped := strings.Replace(thiefs.Link, "?", "/code?", 1) + "&c=" + url.QueryEscape(at.Query().Get("c"))
 	c.everywhere(1, func(addr string, _ int) {
 		h.at(addr).tries(http.MethodPost, swapped, typed(form, codeOf(c.T, victim, 0)))

@@ -214,9 +214,7 @@ func TestAnInterruptedBackupLeavesNothingThatLooksWhole(t *testing.T) {
 	whole, out := filepath.Join(t.TempDir(), "whole"), filepath.Join(t.TempDir(), "out")
 	r.backup(whole)
 	text, err := os.ReadFile(whole)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	if info, err := os.Stat(whole); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("the backup has mode %v (%v)", info.Mode(), err)
 	}
@@ -312,15 +310,11 @@ func TestABackupThatIsDamagedNewerOrMisplacedIsToldInOneLine(t *testing.T) {
 		t.Errorf("it does not say which key it needs: %s", said)
 	}
 	text, err := os.ReadFile(good)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	f := func(code int, damaged []byte, words ...string) {
 		t.Helper()
 		from, to := filepath.Join(t.TempDir(), "backup"), filepath.Join(t.TempDir(), "new")
-		if err := os.WriteFile(from, damaged, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.WriteFile(from, damaged, 0o600))
 		said := r.Command(code, "restore", "--from", from, "--data-dir", to, "--yes")
 		if strings.Count(said, "\n") != 1 {
 			t.Errorf("not one line: %s", said)

@@ -48,9 +48,7 @@ func TestCampaign_NoticesAtAllNodesAndTheFeedAtAWorker(t *testing.T) {
 		worker := c.works("worker")
 		atWorker := c.partnerAt(worker)
 		var policy ops.Policy
-		if err := c.call(worker, http.MethodGet, "/api/v1/policy", nil, &policy); err != nil {
-			t.Fatal(err)
-		}
+		must(t, c.call(worker, http.MethodGet, "/api/v1/policy", nil, &policy))
 		c.change(worker, "/api/v1/policy",
 			ops.PolicyRequest{Fence: policy.Version, Shares: policy.Shares, Seats: policy.Seats, CoreCapacity: new(1000), Reason: "load test"})
 
@@ -85,9 +83,7 @@ func TestCampaign_NoticesAtAllNodesAndTheFeedAtAWorker(t *testing.T) {
 			t.Errorf("a repeat at another node: %+v, %v", again, err)
 		}
 
-		if err := atWorker.CancelCampaign(byStatus["ACCEPTED 500"].CampaignID); err != nil {
-			t.Fatal(err)
-		}
+		must(t, atWorker.CancelCampaign(byStatus["ACCEPTED 500"].CampaignID))
 		c.feedShows(atWorker, "the cancellation", func(f flow.Capacity) bool { return f.GrantedTPS == 300 })
 		partial := byStatus["PARTIAL 300"].CampaignID
 		c.change(worker, "/api/v1/campaigns/"+partial+"/grant", ops.GrantRequest{Anew: true, Reason: "there is room now"})
@@ -104,9 +100,7 @@ func TestCampaign_NoticesAtAllNodesAndTheFeedAtAWorker(t *testing.T) {
 		})
 
 		var plans ops.Plans
-		if err := c.call(worker, http.MethodGet, "/api/v1/plans", nil, &plans); err != nil {
-			t.Fatal(err)
-		}
+		must(t, c.call(worker, http.MethodGet, "/api/v1/plans", nil, &plans))
 		c.change(worker, "/api/v1/plans/sign-in-storm/activate", ops.ActivateRequest{Fence: plans.Fence, ForSeconds: 3600, Reason: "sale"})
 		c.feedShows(atWorker, "the plan's advice", func(f flow.Capacity) bool { return f.Advice == flow.AdvicePreferMandate && !f.AdviceUntil.IsZero() })
 		c.change(worker, fmt.Sprintf("/api/v1/activations/%d/deactivate", plans.Fence+1), ops.ReasonRequest{Reason: "over"})

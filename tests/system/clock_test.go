@@ -19,12 +19,8 @@ func TestRule7_AWrongClockStopsGrantsUntilItIsRightOrAccepted(t *testing.T) {
 		r := newRig(t, 200, "fixed:5ms", "--clock-file="+file)
 		set := func(off string) {
 			t.Helper()
-			if err := os.WriteFile(file+".new", []byte(off), 0o600); err != nil {
-				t.Fatal(err)
-			}
-			if err := os.Rename(file+".new", file); err != nil {
-				t.Fatal(err)
-			}
+			must(t, os.WriteFile(file+".new", []byte(off), 0o600))
+			must(t, os.Rename(file+".new", file))
 		}
 		ready := r.Demo.Operator.URL + "/readyz?verbose"
 		stopped := func(where string) {

@@ -95,9 +95,7 @@ func (c *testCluster) invite(name, role string, uses int, addr []string, more ..
 	c.T.Helper()
 	n := harness.NewNode(c.Dev.DataDir, name, role, addr...)
 	terms := ops.TokenRequest{Role: role, Uses: uses, LifetimeSeconds: 600, Reason: "test"}
-	if err := c.cluster.At(c.leader().Node).Invite(c.T.Context(), n, terms); err != nil {
-		c.T.Fatal(err)
-	}
+	must(c.T, c.cluster.At(c.leader().Node).Invite(c.T.Context(), n, terms))
 	return c.keep(&testNode{Node: n, args: append(n.JoinFlags(), more...)})
 }
 
@@ -172,9 +170,7 @@ func (c *testCluster) look() {
 func (c *testCluster) forward(addr string, addrOf func(*testNode) string) {
 	c.T.Helper()
 	l, err := c.T.Listen(addr)
-	if err != nil {
-		c.T.Fatal(err)
-	}
+	must(c.T, err)
 	c.T.Cleanup(func() { l.Close() })
 	var turn atomic.Uint64
 	leaderOnly := addr == c.Dev.OperatorAddr
@@ -244,9 +240,7 @@ func (c *testCluster) leader() *testNode {
 func (c *testCluster) number(n *testNode) uint32 {
 	c.T.Helper()
 	m, err := c.members(n)
-	if err != nil {
-		c.T.Fatal(err)
-	}
+	must(c.T, err)
 	return m.Self
 }
 
@@ -287,9 +281,7 @@ func (c *testCluster) addOperators(at *testNode, names ...string) map[string]str
 	files := map[string]string{}
 	for _, name := range names {
 		var added ops.Change
-		if err := c.call(at, http.MethodPost, "/api/v1/operators", ops.OperatorRequest{Name: name, Role: "operator", Reason: "test"}, &added); err != nil {
-			c.T.Fatal(err)
-		}
+		must(c.T, c.call(at, http.MethodPost, "/api/v1/operators", ops.OperatorRequest{Name: name, Role: "operator", Reason: "test"}, &added))
 		files[name] = c.File("token", added.Token)
 	}
 	return files

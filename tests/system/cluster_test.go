@@ -55,9 +55,7 @@ func TestNodesAreReplacedAndRestartedUnderLoad(t *testing.T) {
 	dead.Kill()
 	c.progress(l, 10)
 	var done ops.Change
-	if err := c.call(c.leader(), http.MethodPost, fmt.Sprintf("/api/v1/cluster/nodes/%d/remove", number), ops.NodeRequest{Reason: "its disk is gone"}, &done); err != nil {
-		t.Fatal(err)
-	}
+	must(t, c.call(c.leader(), http.MethodPost, fmt.Sprintf("/api/v1/cluster/nodes/%d/remove", number), ops.NodeRequest{Reason: "its disk is gone"}, &done))
 	c.joins("joiner5")
 	c.lock.Lock()
 	c.nodes = slices.DeleteFunc(c.nodes, func(n *testNode) bool { return n == dead })
@@ -73,9 +71,7 @@ func TestNodesAreReplacedAndRestartedUnderLoad(t *testing.T) {
 	c.progress(l, 20)
 	l.finish()
 	m, err := c.members(c.leader())
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	if m.Voters != 4 || slices.ContainsFunc(m.Nodes, func(n ops.Node) bool { return n.Node == number }) {
 		t.Errorf("%d voters of %+v", m.Voters, m.Nodes)
 	}
@@ -127,10 +123,4 @@ func (c *testCluster) progress(l *load, n int64) {
 	c.T.Helper()
 	goal := l.settled.Load() + n
 	c.Await("progress of the load", func() bool { return l.settled.Load() >= goal }, c.Core)
-}
-
-// Replication takes no virtual time, so only processes can show a node that acts on what it knew before.
-func TestRacesAgainstReplication(t *testing.T) {
-	t.Run("attacker", TestAttacker_GetsNothingAtFiveNodes)
-	t.Run("partners", TestPartners_LocksAndQuotasHold)
 }

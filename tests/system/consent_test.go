@@ -41,9 +41,7 @@ func (r *expressRig) passOn(activation bool) (m flow.Mandate, consenting *flow.C
 	terms.CreditorName, terms.Activation = "City Water Works", activation
 	r.linked++
 	m, err := r.Partner.CreateMandate(terms, fmt.Sprint("mandate-", r.linked))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	r.pageAt(r.worker, m.Link, "") // which that node now caches
 	consenting = r.Customer(r.linked)
 	if told, err := consenting.Consent(m.Link); told != flow.ToldSettled {
@@ -66,19 +64,13 @@ func (r *expressRig) passOn(activation bool) (m flow.Mandate, consenting *flow.C
 func (r *expressRig) pageAt(n *testNode, link, session string) string {
 	r.T.Helper()
 	address, err := url.Parse(link)
-	if err != nil {
-		r.T.Fatal(err)
-	}
+	must(r.T, err)
 	address.Host = n.Customer
 	resp, err := r.HTTP.Do(&http.Request{URL: address, Header: http.Header{"Cookie": {"netbank=" + session}}})
-	if err != nil {
-		r.T.Fatal(err)
-	}
+	must(r.T, err)
 	defer resp.Body.Close()
 	page, err := io.ReadAll(resp.Body)
-	if err != nil {
-		r.T.Fatal(err)
-	}
+	must(r.T, err)
 	return string(page)
 }
 
@@ -133,9 +125,7 @@ func (r *expressRig) partnerIsNamed() {
 
 func (r *expressRig) bankRequiresActivation() {
 	var p ops.PartnerState
-	if err := r.call(r.leader(), http.MethodGet, fmt.Sprint("/api/v1/partners/", rigPartnerID), nil, &p); err != nil {
-		r.T.Fatal(err)
-	}
+	must(r.T, r.call(r.leader(), http.MethodGet, fmt.Sprint("/api/v1/partners/", rigPartnerID), nil, &p))
 	imports := func(require *bool, warned bool, words ...string) {
 		r.T.Helper()
 		line, _ := json.Marshal(ops.Partner{
@@ -154,9 +144,7 @@ func (r *expressRig) bankRequiresActivation() {
 	r.debitEnds(m.MandateID, "required", "RJCT")
 	r.Operate(0, []string{"mandates", "list", consenting.Username()}, m.MandateID, "awaits activation")
 	r.Operate(0, []string{"why", m.MandateID}, "awaiting-activation (AWAU)", "ten minutes")
-	if err := consenting.Revoke(m.MandateID); err != nil {
-		r.T.Fatal(err)
-	}
+	must(r.T, consenting.Revoke(m.MandateID))
 	if got := r.activates(r.worker, m.MandateID, consenting.ActivationCode); got != "STATUS_INVALID" {
 		r.T.Errorf("the activation of a revoked mandate gets %s", got)
 	}

@@ -42,9 +42,7 @@ func printedDialect(t *testing.T, out string) string {
 	_, lines, _ := strings.Cut(out, "\n    extends:")
 	lines, _, _ = strings.Cut(lines, "\n\n")
 	path := filepath.Join(t.TempDir(), "core.yaml")
-	if err := os.WriteFile(path, []byte("extends:"+strings.ReplaceAll(lines, "\n    ", "\n")), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(path, []byte("extends:"+strings.ReplaceAll(lines, "\n    ", "\n")), 0o600))
 	return path
 }
 
@@ -241,9 +239,7 @@ func TestCoreCheck_PassesTheLabsCores(t *testing.T) {
 	for _, core := range []string{"simulated", "postgres"} {
 		r := prepare(t, 2, "ps")
 		r.Dev.Core = core
-		if err := r.Dev.Prepare(); err != nil {
-			t.Fatal(err)
-		}
+		must(t, r.Dev.Prepare())
 		r.StartCore()
 		account := fmt.Sprintf(`{"number":%q,"currency":"CNY","balanceMinor":5000}`, checkedAccount)
 		resp, err := r.HTTP.Post(r.Demo.Core.Admin+"/accounts", "application/x-ndjson", strings.NewReader(account))

@@ -82,9 +82,7 @@ func (r *rig) reconcilesWithPlantedDifferences(file []byte) {
 	f := func(rows [][]string, reference, said string) {
 		r.T.Helper()
 		var text bytes.Buffer
-		if err := csv.NewWriter(&text).WriteAll(rows); err != nil {
-			r.T.Fatal(err)
-		}
+		must(r.T, csv.NewWriter(&text).WriteAll(rows))
 		code, want := 0, "No differences."
 		if reference != "" {
 			code, want, listed[reference] = 1, "Differences: 1\n", said

@@ -36,13 +36,11 @@ import (
 func deployed(t testing.TB, path ...string) string {
 	t.Helper()
 	abs, err := filepath.Abs(filepath.Join(append([]string{"..", "..", "deploy"}, path...)...))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return abs
 }
 
-// tool finds a program, or skips the test, which in CI it must not.
+// tool finds a program, or fails the test.
 func tool(t testing.TB, name string) string {
 	t.Helper()
 	for _, path := range []string{name, "/usr/sbin/" + name} {
@@ -50,10 +48,7 @@ func tool(t testing.TB, name string) string {
 			return found
 		}
 	}
-	if os.Getenv("CI") == "true" {
-		t.Fatalf("%s is not installed, and in CI it must judge what is deployed: .ci/needs installs it", name)
-	}
-	t.Skipf("%s is not installed; .ci/needs installs it", name)
+	t.Fatalf("%s is not installed; .ci/needs installs it", name)
 	return ""
 }
 
@@ -63,9 +58,7 @@ var flagNames = regexp.MustCompile(`--[a-z][a-z-]*`)
 func knownFlags(t *testing.T, where, text string) {
 	t.Helper()
 	help, err := exec.Command(programs.Bank, "serve", "--help").CombinedOutput()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	known := flagNames.FindAllString(string(help), -1)
 	for _, flag := range flagNames.FindAllString(text, -1) {
 		if !slices.Contains(known, flag) {
@@ -85,9 +78,7 @@ func TestDeployedUnitsAreSoundAndHardened(t *testing.T) {
 			t.Fatalf("%s does not start %s", name, installed)
 		}
 		unit := filepath.Join(t.TempDir(), name)
-		if err := os.WriteFile(unit, []byte(strings.ReplaceAll(text, installed, programs.Bank)), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.WriteFile(unit, []byte(strings.ReplaceAll(text, installed, programs.Bank)), 0o600))
 		for _, args := range [][]string{{"verify", unit}, {"security", "--offline=true", "--threshold=20", "--no-pager", unit}} {
 			if out, err := exec.Command(analyze, args...).CombinedOutput(); err != nil {
 				t.Errorf("systemd-analyze %s %s: %v\n%s", args[0], name, err, out)
@@ -138,9 +129,7 @@ func TestTheStandbyScriptOfTheGuidePassesOverMachinesThatCannotJoin(t *testing.T
 		"systemctl": `case $1 in start) [ "$HOST" = standby2 ] || : > "$UP/$HOST";; stop) rm -f "$UP/$HOST";; is-active) [ -e "$UP/$HOST" ];; esac`,
 		"sleep":     "exit 0",
 	} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n"+text+"\n"), 0o700); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n"+text+"\n"), 0o700))
 	}
 	up := t.TempDir()
 	f := func(want string, args ...string) {
@@ -175,9 +164,7 @@ func TestTheGuideMakesCertificatesThatFit(t *testing.T) {
 	f := func(name, authority, host string, usage x509.ExtKeyUsage, want bool) {
 		t.Helper()
 		pair, err := tls.LoadX509KeyPair(filepath.Join(dir, name+".pem"), filepath.Join(dir, name+"-key.pem"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		roots := x509.NewCertPool()
 		roots.AppendCertsFromPEM([]byte(read(t, filepath.Join(dir, authority+".pem"))))
 		if _, err := pair.Leaf.Verify(x509.VerifyOptions{Roots: roots, DNSName: host, KeyUsages: []x509.ExtKeyUsage{usage}}); (err == nil) != want || pair.Leaf.IsCA {
@@ -197,9 +184,7 @@ func TestDeployedHAProxyConfigurationIsValid(t *testing.T) {
 	haproxy := tool(t, "haproxy")
 	r := prepare(t, 2, "fixed:1ms")
 	both := filepath.Join(t.TempDir(), "both.pem")
-	if err := os.WriteFile(both, []byte(read(t, r.Demo.Path(r.Demo.Partner.Cert))+read(t, r.Demo.Path(r.Demo.Partner.Key))), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(both, []byte(read(t, r.Demo.Path(r.Demo.Partner.Cert))+read(t, r.Demo.Path(r.Demo.Partner.Key))), 0o600))
 	base := map[string]string{
 		"CUSTOMERS": "127.0.0.1:18443", "PARTNERS": "127.0.0.1:18444", "SOCKET": filepath.Join(t.TempDir(), "admin"), "503": deployed(t, "haproxy", "503.http"),
 		"COORDINATOR_1": "10.0.0.1", "CUSTOMER_PORT": "8080", "PARTNER_PORT": "8443", "OPERATOR_PORT": "9090",
@@ -273,9 +258,7 @@ func TestDeployedHAProxyKeepsNodesWhoseHandshakesAreSlow(t *testing.T) {
 		for path, text := range map[string]string{
 			own: read(t, r.Demo.Path(r.Demo.Partner.Cert)) + read(t, r.Demo.Path(r.Demo.Partner.Key)), authority: string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: node.Certificate().Raw})),
 		} {
-			if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			must(t, os.WriteFile(path, []byte(text), 0o600))
 		}
 		_, port, _ := net.SplitHostPort(node.Listener.Addr().String())
 		balance(t, dir, port, "NETBANK_CHECK_PEM="+own, "NETBANK_CHECK_CA="+authority)
@@ -312,9 +295,7 @@ func TestDeployedHAProxy_OneAddressCannotHoldAllConnections(t *testing.T) {
 		t.Fatal("haproxy.cfg does not limit the connections of an address at each port")
 	}
 	config := filepath.Join(dir, "haproxy.cfg")
-	if err := os.WriteFile(config, []byte(strings.ReplaceAll(text, limit+"10000", limit+"3")), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(config, []byte(strings.ReplaceAll(text, limit+"10000", limit+"3")), 0o600))
 	_, port, _ := net.SplitHostPort(node.Listener.Addr().String())
 	balanceAs(t, config, dir, port, "NETBANK_CUSTOMERS="+fronts[0], "NETBANK_PARTNERS="+fronts[1])
 	open := func(from, to string) net.Conn {
@@ -350,9 +331,7 @@ func TestDeployedHAProxy_OneAddressCannotHoldAllConnections(t *testing.T) {
 // A node may die while a customer pays. HAProxy cannot repeat the form, and its own page says "502 Bad Gateway".
 func TestDeployedHAProxyTellsWhoseConnectionBrokeWhatToDo(t *testing.T) {
 	node, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	defer node.Close()
 	go func() {
 		for {

@@ -63,9 +63,7 @@ func (r *rig) devArgs(room int) []string {
 func (r *rig) nodes() []demo.Node {
 	r.T.Helper()
 	d, err := demo.Load(r.Dev.DataDir)
-	if err != nil {
-		r.T.Fatal(err)
-	}
+	must(r.T, err)
 	return d.Nodes
 }
 
@@ -186,9 +184,7 @@ func TestAtMostOneDebit_KillTheLeaderBehindTheBalancer(t *testing.T) {
 		o.progress(20)
 		<-time.After(time.Duration(r.random.IntN(400)) * time.Millisecond) // the random point
 		old := r.leads(func(demo.Node) bool { return true })
-		if err := syscall.Kill(old.PID, syscall.SIGKILL); err != nil {
-			t.Fatal(err)
-		}
+		must(t, syscall.Kill(old.PID, syscall.SIGKILL))
 		r.leads(func(n demo.Node) bool { return n.Name != old.Name })
 		r.honest(3)
 		o.progress(20)
@@ -222,25 +218,15 @@ func TestADemoClusterThatCannotBeSaysWhyInOneLine(t *testing.T) {
 	args := append(r.devArgs(30), "--nodes=3")
 	r.refusedAs(append(slices.Clone(args), "--nodes=2"), agent.ExitUsage, "--nodes is 2", "1, 3 or 5")
 	r.refusedAs(append(slices.Clone(args), "--node-port=65530"), agent.ExitUsage, "--node-port is 65530")
-	if err := os.Mkdir(filepath.Join(r.Dev.DataDir, "bank"), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Mkdir(filepath.Join(r.Dev.DataDir, "bank"), 0o700))
 	r.refusedAs(args, agent.ExitUsage, r.Dev.DataDir, "one process", "--alone", "netbank-lab reset")
-	if err := os.Remove(filepath.Join(r.Dev.DataDir, "bank")); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(r.Dev.DataDir, "cluster.json"), []byte(`{"nodes":5,"nodePort":7110}`), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Remove(filepath.Join(r.Dev.DataDir, "bank")))
+	must(t, os.WriteFile(filepath.Join(r.Dev.DataDir, "cluster.json"), []byte(`{"nodes":5,"nodePort":7110}`), 0o600))
 	r.refusedAs(args, agent.ExitUsage, "--nodes 5", "--node-port 7110", "netbank-lab reset")
-	if err := os.Remove(filepath.Join(r.Dev.DataDir, "cluster.json")); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Remove(filepath.Join(r.Dev.DataDir, "cluster.json")))
 	port := strings.TrimPrefix(args[1], "--node-port=")
 	l, err := net.Listen("tcp", "127.0.0.1:"+port)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	defer l.Close()
 	r.refusedAs(args, agent.ExitAddress, port, "--node-port")
 	r.refusedAs([]string{"node", "list", "--data-dir", r.Dev.DataDir}, agent.ExitAddress, "no demo bank is running in "+r.Dev.DataDir)

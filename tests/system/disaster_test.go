@@ -60,9 +60,7 @@ func TestAtMostOneDebit_EveryDiskIsLost(t *testing.T) {
 				d.oneDiskGivesABackup()
 			}
 			for _, n := range d.nodes {
-				if err := os.RemoveAll(n.Dir); err != nil {
-					t.Fatal(err)
-				}
+				must(t, os.RemoveAll(n.Dir))
 			}
 			d.withoutPaymentIDsTheHoldStays(began)
 			restored := d.restore("restored", "--archive", d.archive)
@@ -273,9 +271,7 @@ func (d *disaster) reconciliationListsWhatIsLost(from time.Time) map[string]stri
 // requestOf returns what the ids of all debits with one key have in common.
 func (d *disaster) requestOf(payment string) journal.PaymentID {
 	id, err := journal.ParsePaymentID(payment)
-	if err != nil {
-		d.T.Fatal(err)
-	}
+	must(d.T, err)
 	return id.Request()
 }
 
@@ -355,9 +351,7 @@ func (d *disaster) damageIsNamed() {
 	args, part := d.restoreArgs("damaged", "--yes", "--drill", "--generation", filepath.Base(generation)), parts[len(parts)-2]
 	f := func(err error, names string) {
 		d.T.Helper()
-		if err != nil {
-			d.T.Fatal(err)
-		}
+		must(d.T, err)
 		said := d.Command(agent.ExitUsage, args...)
 		_, until, _ := strings.Cut(said, "--until ")
 		until, _, _ = strings.Cut(until, ". ")

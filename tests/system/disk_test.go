@@ -21,9 +21,7 @@ func fill(t *testing.T, dir string) (free func()) {
 	t.Helper()
 	name := filepath.Join(dir, "filler")
 	f, err := os.Create(name)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	defer f.Close()
 	block := make([]byte, 1<<20)
 	for len(block) > 0 {
@@ -41,9 +39,7 @@ func fill(t *testing.T, dir string) (free func()) {
 func TestNothingAcknowledgedIsLost_FullDisk(t *testing.T) {
 	r := prepare(t, 2000, "fixed:1ms")
 	dir := filepath.Join(r.Dev.DataDir, "bank")
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.MkdirAll(dir, 0o700))
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, diskBytes); err != nil {
 		t.Skipf("a small disk has to be mounted, which only the superuser may: %v", err)
 	}

@@ -33,9 +33,7 @@ func (r *rig) refusedAs(args []string, code int, words ...string) {
 		r.T.Errorf("exit code %d, want %d\n%s", got, code, p.Tail())
 	}
 	text, err := os.ReadFile(log)
-	if err != nil {
-		r.T.Fatal(err)
-	}
+	must(r.T, err)
 	// What went well until then may stand in the log.
 	told := 0
 	for line := range bytes.Lines(text) {
@@ -58,9 +56,7 @@ func TestATakenPortIsToldInOneLine(t *testing.T) {
 	f := func(addr, flag string) {
 		t.Helper()
 		l, err := net.Listen("tcp", addr)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		defer l.Close()
 		r.refused(agent.ExitAddress, addr, flag, "address already in use")
 	}
@@ -93,9 +89,7 @@ func TestADataDirectoryInUseOrUnusableIsToldInOneLine(t *testing.T) {
 
 	// The superuser may write anywhere but into what is no directory.
 	file := filepath.Join(t.TempDir(), "file")
-	if err := os.WriteFile(file, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(file, nil, 0o600))
 	r.Flags = []string{"--data-dir=" + file}
 	r.refused(agent.ExitDirectory, file)
 	if !r.Answers(r.Demo.Operator.URL + "/readyz") {
@@ -131,20 +125,14 @@ func TestANewerDataDirectoryIsToldInOneLineAndLeftAlone(t *testing.T) {
 	}
 	version := filepath.Join(r.Dev.DataDir, "bank", "version")
 	old, err := os.ReadFile(version)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	newer := []byte("netbank data 99 node 1\n")
-	if err := os.WriteFile(version, newer, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(version, newer, 0o600))
 	r.refused(agent.ExitNewer, "99", filepath.Dir(version))
 	if text, err := os.ReadFile(version); err != nil || !bytes.Equal(text, newer) {
 		t.Errorf("the version file was changed: %q (%v)", text, err)
 	}
-	if err := os.WriteFile(version, old, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(version, old, 0o600))
 	r.Start()
 }
 
@@ -162,22 +150,16 @@ func TestADemoBankThatCannotRunSaysWhyInOneLine(t *testing.T) {
 		}
 	}
 	l, err := net.Listen("tcp", r.Dev.ShopAddr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	r.refusedAs(dev(), agent.ExitAddress, r.Dev.ShopAddr, "--shop-addr")
 	l.Close()
 
 	version := filepath.Join(r.Dev.DataDir, "bank", "version")
-	if err := os.WriteFile(version, []byte("netbank data 99 node 1\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(version, []byte("netbank data 99 node 1\n"), 0o600))
 	r.refusedAs(dev(), agent.ExitNewer, "99", "newer")
 
 	file := filepath.Join(t.TempDir(), "file")
-	if err := os.WriteFile(file, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(file, nil, 0o600))
 	r.refusedAs(append(dev(), "--data-dir="+file), agent.ExitDirectory, file, "--data-dir")
 }
 

@@ -63,21 +63,15 @@ func newExpanding(t *testing.T, customers int) *expanding {
 func (x *expanding) locked() string {
 	x.T.Helper()
 	f, err := os.Create(filepath.Join(x.Dev.DataDir, "lives"))
-	if err != nil {
-		x.T.Fatal(err)
-	}
-	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX); err != nil {
-		x.T.Fatal(err)
-	}
+	must(x.T, err)
+	must(x.T, syscall.Flock(int(f.Fd()), syscall.LOCK_EX))
 	x.T.Cleanup(func() { f.Close() })
 	return f.Name()
 }
 
 func (x *expanding) scale() (s ops.Scale) {
 	x.T.Helper()
-	if err := x.call(x.lead, "GET", "/api/v1/scale", nil, &s); err != nil {
-		x.T.Fatal(err)
-	}
+	must(x.T, x.call(x.lead, "GET", "/api/v1/scale", nil, &s))
 	return s
 }
 
@@ -85,9 +79,7 @@ func (x *expanding) scale() (s ops.Scale) {
 func (x *expanding) wishes() (all []ops.Act) {
 	x.T.Helper()
 	var out struct{ Acts []ops.Act }
-	if err := x.call(x.lead, "GET", "/api/v1/audit", nil, &out); err != nil {
-		x.T.Fatal(err)
-	}
+	must(x.T, x.call(x.lead, "GET", "/api/v1/audit", nil, &out))
 	return slices.DeleteFunc(out.Acts, func(a ops.Act) bool { return a.Operator != expansion.Operator })
 }
 
@@ -123,9 +115,7 @@ func (x *expanding) signInQuietly() {
 	for range cap(x.people.free) {
 		c := <-x.people.free
 		from := time.Now()
-		if err := c.SignIn(); err != nil {
-			x.T.Fatal(err)
-		}
+		must(x.T, c.SignIn())
 		time.Sleep(time.Since(from))
 		x.people.give(c)
 	}

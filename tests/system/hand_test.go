@@ -95,9 +95,7 @@ func (h *hand) goOn(method, address string, form url.Values) *shown {
 	h.T.Helper()
 	for range 12 {
 		p, err := h.send(method, address, form)
-		if err != nil {
-			h.T.Fatal(err)
-		}
+		must(h.T, err)
 		if p.location == "" {
 			return p
 		}
@@ -106,9 +104,7 @@ func (h *hand) goOn(method, address string, form url.Values) *shown {
 		if err == nil {
 			at, err = at.Parse(p.location)
 		}
-		if err != nil {
-			h.T.Fatal(err)
-		}
+		must(h.T, err)
 		address = at.String()
 	}
 	h.T.Fatalf("%s leads in circles", address)
@@ -188,9 +184,7 @@ func typed(form url.Values, code string) url.Values {
 func codeOf(t testing.TB, who demo.Identity, steps int) string {
 	t.Helper()
 	code, err := totp.GenerateCode(who.TOTP, time.Now().Add(time.Duration(steps)*flow.CodeStep))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return code
 }
 
@@ -228,9 +222,7 @@ func (r *rig) order(name string, change func(*flow.Order)) flow.Created {
 func (r *rig) stands(id string) string {
 	r.T.Helper()
 	s, err := r.Partner.Status(id)
-	if err != nil {
-		r.T.Fatal(err)
-	}
+	must(r.T, err)
 	return s.Status
 }
 
@@ -238,17 +230,13 @@ func (r *rig) stands(id string) string {
 func (r *rig) browse(at *testNode, path, session string, form url.Values) (*http.Response, string) {
 	r.T.Helper()
 	req, err := http.NewRequestWithContext(r.T.Context(), http.MethodGet, "http://"+at.Operator+path, strings.NewReader(form.Encode()))
-	if err != nil {
-		r.T.Fatal(err)
-	}
+	must(r.T, err)
 	if req.AddCookie(&http.Cookie{Name: "netbank-console-" + req.URL.Port(), Value: session}); form != nil {
 		req.Method = http.MethodPost
 		req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	}
 	resp, err := (&http.Transport{DisableKeepAlives: true, DialContext: r.T.DialContext}).RoundTrip(req)
-	if err != nil {
-		r.T.Fatal(err)
-	}
+	must(r.T, err)
 	defer resp.Body.Close()
 	page, _ := io.ReadAll(resp.Body)
 	return resp, string(page)

@@ -49,9 +49,7 @@ func TestDeployedHAProxy_ACustomerNeedsOneHandshakeEvenIfItIsSlow(t *testing.T) 
 	env := []string{"NETBANK_CUSTOMER_CA=" + authority, fmt.Sprint("NETBANK_OPERATOR_PORT=", port+1)}
 	node := func(host string, port int) *httptest.Server {
 		l, err := net.Listen("tcp", net.JoinHostPort(host, fmt.Sprint(port)))
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		s := &httptest.Server{Listener: l, Config: &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "[+]serving ok\n") })}}
 		t.Cleanup(s.Close)
 		return s
@@ -79,9 +77,7 @@ func TestDeployedHAProxy_ACustomerNeedsOneHandshakeEvenIfItIsSlow(t *testing.T) 
 	defer browser.CloseIdleConnections()
 	for i := range 10 {
 		resp, err := browser.Get("http://bank/")
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		_, _ = io.Copy(io.Discard, resp.Body)
 		resp.Body.Close()
 		if n := accepted.Load(); resp.StatusCode != http.StatusOK || n != 1 {

@@ -63,9 +63,7 @@ func silentNode(t *testing.T, port int) {
 	t.Cleanup(func() { server.Close() })
 	for i := range 2 {
 		l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port+i))
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		if i == 0 {
 			l = announcedListener{l, new(atomic.Int64)}
 		}
@@ -117,9 +115,7 @@ func TestDeployedHAProxy_EndsRequestsAtASilentNodeButNotAtASlowOne(t *testing.T)
 			if server != "coordinator1" {
 				for _, backend := range []string{"customers", "partners"} {
 					c, err := net.Dial("unix", admin)
-					if err != nil {
-						t.Fatal(err)
-					}
+					must(t, err)
 					slot := backend + "/" + server
 					fmt.Fprintf(c, "set server %s addr 127.0.0.1 port %d; enable server %s; disable server %s/coordinator1\n", slot, port, slot, backend)
 					_, _ = io.Copy(io.Discard, c)

@@ -77,9 +77,7 @@ func newProxied(t *testing.T, customers int) *proxied {
 func socketDir(t *testing.T) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "haproxy")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	return dir
 }
@@ -195,9 +193,7 @@ func (p *proxied) awaitServing(n *testNode, before map[string]int) {
 func (p *proxied) order(by, n *testNode, verb string) {
 	p.T.Helper()
 	var done ops.Change
-	if err := p.call(by, http.MethodPost, fmt.Sprintf("/api/v1/cluster/nodes/%d/%s", p.number(n), verb), ops.NodeRequest{Reason: "test"}, &done); err != nil {
-		p.T.Fatal(err)
-	}
+	must(p.T, p.call(by, http.MethodPost, fmt.Sprintf("/api/v1/cluster/nodes/%d/%s", p.number(n), verb), ops.NodeRequest{Reason: "test"}, &done))
 }
 
 // readiness gives what a node says to balancers.

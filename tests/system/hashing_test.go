@@ -38,9 +38,7 @@ func (r *rig) hashing() int {
 		r.T.Fatalf("children of the bank: %v; want the hashing process alone", all)
 	}
 	pid, err := strconv.Atoi(all[0])
-	if err != nil {
-		r.T.Fatal(err)
-	}
+	must(r.T, err)
 	return pid
 }
 
@@ -59,12 +57,8 @@ func TestIsolation_PasswordsAreHashedByAProcessThatEndsWithTheBankHoweverThatEnd
 	}
 	// Without it nobody notices, and it is started again.
 	hashing, err := os.FindProcess(first)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := hashing.Kill(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
+	must(t, hashing.Kill())
 	r.Await("the end of the hashing process", func() bool { return gone(first) }, r.Node)
 	second, tries := 0, 0
 	r.Await("another hashing process", func() bool {

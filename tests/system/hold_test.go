@@ -24,9 +24,7 @@ func TestAtMostOneDebit_KeysThatARestoreHasLostAreRepeated(t *testing.T) {
 		search := func(key string) flow.Matches {
 			t.Helper()
 			found, err := r.Partner.Search("mandateId=" + mandate + "&expiresAt=" + expires + "&idempotencyKey=" + key)
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 			return found
 		}
 		pending := func() {

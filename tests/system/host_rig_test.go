@@ -112,9 +112,7 @@ func (r *hostRig) behave(format string, args ...any) {
 		}
 	}
 	text, err := json.Marshal(all)
-	if err != nil {
-		r.T.Fatal(err)
-	}
+	must(r.T, err)
 	r.host.Behave(string(text))
 }
 

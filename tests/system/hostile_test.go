@@ -133,9 +133,7 @@ func (r *rig) goMemory() string {
 func files(t *testing.T, want int) int {
 	t.Helper()
 	var limit syscall.Rlimit
-	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
-		t.Fatal(err)
-	}
+	must(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit))
 	if room := int(limit.Cur) - 1500; room < want {
 		t.Logf("this machine lets a process have %d files: %d connections instead of %d (raise it with ulimit -n)", limit.Cur, room, want)
 		return max(room, 0)
@@ -170,9 +168,7 @@ func TestEverythingIsBounded_StrangersWhoNeverFinish(t *testing.T) {
 		t.Fatal("no payment")
 	}
 	link, err := url.Parse(created.Link)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	half := slow * halfOpen / slowConns
 	open = crowds[1].join(r.Dev.CustomerAddr, half, func(i int) string {
 		return fmt.Sprintf("POST %s/sign-in?%s HTTP/1.1\r\nHost: %s\r\nContent-Type: application/x-www-form-urlencoded\r\nContent-Length: 80\r\n\r\nusername=customer%06d&pass",
@@ -249,9 +245,7 @@ func TestNoRequestIsHiddenInAnother(t *testing.T) {
 	f := func(request string) {
 		t.Helper()
 		conn, err := net.Dial("tcp", r.Dev.CustomerAddr)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		defer conn.Close()
 		if _, err := io.WriteString(conn, strings.ReplaceAll(request, "\n", "\r\n")); err != nil {
 			t.Fatal(err)

@@ -49,17 +49,13 @@ func (w *watched) startBalancer() {
 	w.balancer, err = balancer.Listen(balancer.Config{Logger: slog.New(slog.DiscardHandler), Fronts: []balancer.Front{
 		{Name: "customers", Addr: w.Dev.CustomerAddr, ProxyHeader: true}, {Name: "partners", Addr: w.Dev.PartnerAddr, ProxyHeader: true},
 	}})
-	if err != nil {
-		w.T.Fatal(err)
-	}
+	must(w.T, err)
 	var backends []balancer.Backend
 	for _, n := range w.nodes {
 		addrs := map[string]string{"customers": n.Customer, "partners": n.Partner}
 		backends = append(backends, balancer.Backend{Name: n.Name, Ready: n.ReadyURL(), Addrs: addrs})
 	}
-	if err := w.balancer.Set(backends); err != nil {
-		w.T.Fatal(err)
-	}
+	must(w.T, w.balancer.Set(backends))
 }
 
 func (w *watched) signIn(ctx context.Context) {
@@ -75,21 +71,15 @@ func (w *watched) flooder() *flow.Partner {
 	d := *w.Demo
 	d.Partner.Cert, d.Partner.Key, d.Partner.NotificationURI = "pki/shop.pem", "pki/shop-key.pem", ""
 	pair, err := tls.LoadX509KeyPair(d.Path(d.Partner.Cert), d.Path(d.Partner.Key))
-	if err != nil {
-		w.T.Fatal(err)
-	}
+	must(w.T, err)
 	sum := sha256.Sum256(pair.Certificate[0])
 	record := ops.Partner{
 		ID: 1, Name: "Eager Shop", Fingerprints: []string{hex.EncodeToString(sum[:])}, RedirectURIs: []string{d.Partner.RedirectURI},
 		OpenPaymentsMax: 100_000, CreatesPerSecond: 2, PollsPerSecond: 10,
 	}
-	if err := w.call(w.leader(), http.MethodPost, "/api/v1/partners?reason=test", record, &struct{}{}); err != nil {
-		w.T.Fatal(err)
-	}
+	must(w.T, w.call(w.leader(), http.MethodPost, "/api/v1/partners?reason=test", record, &struct{}{}))
 	p, err := flow.NewPartner(&d, flow.Options{})
-	if err != nil {
-		w.T.Fatal(err)
-	}
+	must(w.T, err)
 	w.T.Cleanup(p.Close)
 	return p
 }
@@ -201,9 +191,7 @@ func TestEveryNodeNamesTheCauseOfAnIncident(t *testing.T) {
 		t.Logf("%s: named after %v (before: %v), good %v after the end (before: %v)\n%s", one.cause, took, before, good, after, head)
 	}
 	var minutes ops.Series
-	if err := w.call(w.worker, http.MethodGet, "/api/v1/series?step=minute", nil, &minutes); err != nil {
-		t.Fatal(err)
-	}
+	must(t, w.call(w.worker, http.MethodGet, "/api/v1/series?step=minute", nil, &minutes))
 	if !slices.ContainsFunc(minutes.Samples, func(s verdict.Sample) bool { return s.Level != verdict.Unknown && s.Settled > 0 && s.Limit > 0 }) {
 		t.Errorf("no minute is recorded: %+v", minutes.Samples)
 	}

@@ -68,9 +68,7 @@ func (r *rig) consentByMessage(link string) string {
 	if err == nil {
 		c.Inbox, err = flow.DemoInbox(r.Demo)
 	}
-	if err != nil {
-		r.T.Fatal(err)
-	}
+	must(r.T, err)
 	if told, err := c.Consent(link); err != nil || told != flow.ToldSettled {
 		r.T.Fatalf("the consent ended with %q at %s: %v", told, c.Last, err)
 	}

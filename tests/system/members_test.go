@@ -25,9 +25,7 @@ func TestARotationWaitsForWhoIsAwayAndOutlivesItsLeader(t *testing.T) {
 	leader := c.leader()
 	before := c.status(leader).Cluster.Authority.Fingerprint
 	var begun ops.Change
-	if err := c.call(leader, http.MethodPost, "/api/v1/cluster/authority/rotate", ops.RotateRequest{Reason: "test"}, &begun); err != nil {
-		t.Fatal(err)
-	}
+	must(t, c.call(leader, http.MethodPost, "/api/v1/cluster/authority/rotate", ops.RotateRequest{Reason: "test"}, &begun))
 	waits := func(n *testNode, numbers ...uint32) {
 		t.Helper()
 		c.Await("the leader to wait for those who are away", func() bool {
@@ -96,9 +94,7 @@ func TestAWorkerNeedsNoDisk(t *testing.T) {
 	// comes, needs other nodes.
 	c.only.Store(nil)
 	var done ops.Change
-	if err := c.call(c.leader(), http.MethodPost, fmt.Sprintf("/api/v1/cluster/nodes/%d/remove", second), ops.NodeRequest{Reason: "test"}, &done); err != nil {
-		t.Fatal(err)
-	}
+	must(t, c.call(c.leader(), http.MethodPost, fmt.Sprintf("/api/v1/cluster/nodes/%d/remove", second), ops.NodeRequest{Reason: "test"}, &done))
 	c.Await("the worker to say that it was removed", func() bool {
 		s := c.status(w)
 		return !s.Ready && strings.Contains(strings.Join(s.Advice, " "), "no longer a member")
@@ -148,8 +144,6 @@ func TestACoordinatorComesBackAtAnotherAddress(t *testing.T) {
 // status is what a node says of itself.
 func (c *testCluster) status(n *testNode) (s ops.Status) {
 	c.T.Helper()
-	if err := c.call(n, http.MethodGet, "/api/v1/status", nil, &s); err != nil {
-		c.T.Fatal(err)
-	}
+	must(c.T, c.call(n, http.MethodGet, "/api/v1/status", nil, &s))
 	return s
 }

@@ -37,9 +37,7 @@ func dashboardQueries(t *testing.T) (queries []string) {
 			Targets     []struct{ Expr string }
 		}
 	}
-	if err := json.Unmarshal([]byte(read(t, deployed(t, "grafana", "netbank.json"))), &dashboard); err != nil {
-		t.Fatal(err)
-	}
+	must(t, json.Unmarshal([]byte(read(t, deployed(t, "grafana", "netbank.json"))), &dashboard))
 	values := strings.NewReplacer("$__rate_interval", "1m", "$job", "netbank")
 	for _, panel := range dashboard.Panels {
 		if len(panel.Targets) == 0 && panel.Type != "row" {
@@ -61,9 +59,7 @@ func TestDeployedDashboardHasValidQueries(t *testing.T) {
 		rules += fmt.Sprintf("  - {record: query%d, expr: %q}\n", i, query)
 	}
 	file := filepath.Join(t.TempDir(), "queries.yaml")
-	if err := os.WriteFile(file, []byte(rules), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(file, []byte(rules), 0o600))
 	promtool(t, "check", "rules", file)
 }
 

@@ -99,9 +99,7 @@ func (c *testCluster) memoryOf(n *testNode) string {
 // movingFiles returns new customers, and ten agreements for each of them after one for customer 1, who has the account.
 func movingFiles(t testing.TB, size int, account string) (string, string) {
 	hash, err := session.HashPassword("six-herons-by-the-lake", session.Cheap)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	var customers, agreements strings.Builder
 	customers.WriteString("id,username,passwordHash,phone,account,currency\n")
 	agreements.WriteString("customer,account,agreement,partner,creditorAccount,creditorName,currency,debitMax,dayLimit,validTo\n")

@@ -51,9 +51,7 @@ func (r *rig) startNginx(replace ...string) (partners bool) {
 	t.Helper()
 	write := func(name, text string) string {
 		path := filepath.Join(dir, name)
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.WriteFile(path, []byte(text), 0o600))
 		return path
 	}
 	include := func(name string) string {
@@ -126,9 +124,7 @@ func TestBehindNginx_CustomersPayAndAreToldApart(t *testing.T) {
 			req.AddCookie(&http.Cookie{Name: name, Value: value})
 		}
 		resp, err := client.Do(req)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		defer resp.Body.Close()
 		if body, _ := io.ReadAll(resp.Body); resp.StatusCode != status || !strings.Contains(resp.Proto+" "+string(body), want) {
 			t.Errorf("%s: %s %s %.200s", url, resp.Proto, resp.Status, body)

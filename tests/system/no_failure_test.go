@@ -79,9 +79,7 @@ func TestNobodyNoticesARotationOfTheAuthority(t *testing.T) {
 	l := c.startLoad(shoppers)
 	c.progress(l, 20)
 	var begun ops.Change
-	if err := c.call(leader, http.MethodPost, "/api/v1/cluster/authority/rotate", ops.RotateRequest{Reason: "test"}, &begun); err != nil {
-		t.Fatal(err)
-	}
+	must(t, c.call(leader, http.MethodPost, "/api/v1/cluster/authority/rotate", ops.RotateRequest{Reason: "test"}, &begun))
 	c.Await("the end of the rotation", func() bool {
 		for _, n := range c.nodes {
 			m, err := c.members(n)
@@ -152,9 +150,7 @@ func TestNoRequestFails_ACoordinatorIsStoppedWithItsWorkers(t *testing.T) {
 	})
 	c.open(lead)
 	var made ops.Change
-	if err := c.call(lead, "POST", "/api/v1/scale/workers", ops.WishRequest{Value: 1, Reason: "test"}, &made); err != nil {
-		t.Fatal(err)
-	}
+	must(t, c.call(lead, "POST", "/api/v1/scale/workers", ops.WishRequest{Value: 1, Reason: "test"}, &made))
 	c.Await("the worker", func() bool { return c.Answers(worker.ReadyURL()) }, lead.process)
 	c.look()
 	c.only.Store(&[]*testNode{worker})

@@ -65,9 +65,7 @@ func TestOperatorCommandsAtAClusterWithAndWithoutALeader(t *testing.T) {
 		f(leader, 0, []string{"Payments are getting through", "3 of 3"}, "status")
 		f(leader, 0, []string{"hands the leadership", "Nothing was changed"}, "cluster", "lead", "--reason=a try", "--dry-run")
 		worker, partners := c.works("worker"), filepath.Join(t.TempDir(), "partners.ndjson")
-		if err := os.WriteFile(partners, []byte(`{"id":77,"name":"Shop","fingerprints":["`+strings.Repeat("7", 64)+`"]}`), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.WriteFile(partners, []byte(`{"id":77,"name":"Shop","fingerprints":["`+strings.Repeat("7", 64)+`"]}`), 0o600))
 		for _, n := range []*testNode{others[0], worker} {
 			c.Await("the leader's view at another node", func() bool {
 				m, err := c.members(n)

@@ -29,9 +29,7 @@ func TestPartners_LocksAndQuotasHold(t *testing.T) {
 	inProcess(t, func(t banktest.Machine) {
 		r := &partnerRig{expressRig: newExpressRig(t)}
 		var p ops.PartnerState
-		if err := r.call(r.worker, http.MethodGet, "/api/v1/partners/2", nil, &p); err != nil {
-			t.Fatal(err)
-		}
+		must(t, r.call(r.worker, http.MethodGet, "/api/v1/partners/2", nil, &p))
 		r.record = ops.Partner{
 			ID: p.ID, Name: p.Name, Fingerprints: p.Fingerprints, RedirectURIs: p.RedirectURIs, NotificationURIs: p.NotificationURIs,
 			CreatesPerSecond: p.CreatesPerSecond, DebitMax: p.DebitMax, DebitsPerSecond: p.DebitsPerSecond,

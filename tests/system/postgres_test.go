@@ -34,9 +34,7 @@ func (r *rig) endOfDayByCommand() []byte {
 		r.T.Fatalf("--end-of-day: %v\n%s", err, out)
 	}
 	file, err := os.ReadFile(path)
-	if err != nil {
-		r.T.Fatal(err)
-	}
+	must(r.T, err)
 	return file
 }
 
@@ -47,9 +45,7 @@ func TestPostgres_LoadWithLostAnswersAndCrashes(t *testing.T) {
 	payments, customers := crashLoad(t)
 	r := prepare(t, customers, "")
 	r.Dev.Core, r.Dev.CoreLimit = "postgres", 2*time.Second
-	if err := r.Dev.Prepare(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, r.Dev.Prepare())
 	r.Open()
 	const faults = `{"dropAnswers":0.01}`
 	r.Faults(faults)

@@ -27,18 +27,14 @@ func (c *testCluster) toCode(i int, at *testNode) *queuer {
 	t, who := c.T, c.Demo.Customers[i]
 	order := flow.Order{EndToEndID: fmt.Sprint("order-", i), Amount: "1.00", Currency: "CNY", CreditorAccount: "6228480000000000017", CreditorName: "Shop"}
 	created, err := c.Partner.Create(&order, order.EndToEndID)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	q := &queuer{t: t, name: who.Username, site: c.siteAt(at), payment: created.PaymentID}
 	codes, err := flow.NewAuthenticator(who.TOTP)
 	if err == nil {
 		q.code, _, _ = codes.Next(time.Now())
 		q.browser, err = q.site.NewCustomer(who)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	q.browser.Language = "en"
 	q.shows(q.browser.Open(created.Link))
 	q.submit("/sign-in?", map[string]string{"username": who.Username, "password": who.Password})

@@ -51,9 +51,7 @@ func TestQueue_SurvivesItsNodesAndChargesOnlyWhoStays(t *testing.T) {
 	cancels.submit("/cancel?", nil)
 	cancels.reads("Payment cancelled")
 	signsOut.submit("/sign-out?", nil)
-	if err := c.call(leader, http.MethodPost, "/api/v1/customers/"+blocked.name+"/block", map[string]string{"reason": "stolen"}, nil); err != nil {
-		t.Fatal(err)
-	}
+	must(t, c.call(leader, http.MethodPost, "/api/v1/customers/"+blocked.name+"/block", map[string]string{"reason": "stolen"}, nil))
 	applied := c.status(leader).Applied
 	c.Await("the block has reached the node that shows the pages", func() bool { return c.status(followers[1]).Applied >= applied })
 	stopped.Signal(syscall.SIGTERM)

@@ -22,9 +22,7 @@ func (r *rig) paysFor(order int, want flow.Told) (flow.Created, *flow.Customer) 
 func (r *rig) openDisagreements() (said []string) {
 	r.T.Helper()
 	var all ops.Disagreements
-	if err := json.Unmarshal([]byte(r.Operate(0, []string{"disagreements", "--json"})), &all); err != nil {
-		r.T.Fatal(err)
-	}
+	must(r.T, json.Unmarshal([]byte(r.Operate(0, []string{"disagreements", "--json"})), &all))
 	for _, d := range all.Disagreements {
 		said = append(said, d.Reference+" "+d.Said)
 	}

@@ -81,16 +81,12 @@ func (c *theft) next() *victim {
 // posts is quicker than a command.
 func (c *theft) posts(path string, body any) {
 	c.T.Helper()
-	if err := c.call(c.worker, http.MethodPost, "/api/v1/customers"+path, body, nil); err != nil {
-		c.T.Fatal(err)
-	}
+	must(c.T, c.call(c.worker, http.MethodPost, "/api/v1/customers"+path, body, nil))
 }
 
 func (c *theft) browser(who demo.Identity) *flow.Customer {
 	browser, err := c.siteAt(c.worker).NewCustomer(who)
-	if err != nil {
-		c.T.Fatal(err)
-	}
+	must(c.T, err)
 	browser.Inbox, browser.Language = c.Gateway.Texts, "en"
 	return browser
 }
@@ -104,9 +100,7 @@ func (c *theft) key() string {
 func (c *theft) steals(v *victim) (thief *flow.Customer, mandate string) {
 	c.T.Helper()
 	thief = c.browser(v.Identity)
-	if err := thief.AddPasskey(passkeytest.New(c.Demo.Customer.URL)); err != nil {
-		c.T.Fatal(err)
-	}
+	must(c.T, thief.AddPasskey(passkeytest.New(c.Demo.Customer.URL)))
 	return thief, c.Link(thief, c.key())
 }
 
@@ -115,9 +109,7 @@ func (c *theft) pays(browser *flow.Customer, want bool) {
 	key := c.key()
 	order := flow.Order{EndToEndID: key, Amount: "1.00", Currency: "CNY", CreditorAccount: "6228480000000000017", CreditorName: "Shop"}
 	created, err := c.Partner.Create(&order, key)
-	if err != nil {
-		c.T.Fatal(err)
-	}
+	must(c.T, err)
 	if told, err := browser.Pay(created.Link, false); (told == flow.ToldSettled) != want {
 		c.T.Errorf("the payment ended with %q at %s (%v); want it paid: %v", told, browser.Last, err, want)
 	}
@@ -181,9 +173,7 @@ func (c *theft) recoversInOneStep() {
 	if err == nil {
 		_, err = thief.Consent(awaiting.Link)
 	}
-	if err != nil {
-		c.T.Fatal(err)
-	}
+	must(c.T, err)
 	c.netbank(0, "customers show --id "+v.id(), "passkey", "2 in force, 1 awaiting activation", awaiting.MandateID)
 	command := "customers recover --id " + v.id() + " --phone " + newPhone + " --authenticator new --unblock --reason theft --keep-mandate "
 	c.netbank(64, command+own[:len(own)-12]+"000000000000 --yes", "is not a mandate of customer "+v.id())

@@ -111,9 +111,7 @@ func TestARestoreBringsBackEventsAndNotices(t *testing.T) {
 		snapshots, parts := files("0-*/snapshots/*"), files("0-*/events/*/*")
 		parts, lost := parts[:len(parts)-2], parts[len(parts)-2:]
 		for _, path := range slices.Concat(snapshots[1:later], snapshots[later+1:], lost) {
-			if err := os.Remove(path); err != nil {
-				t.Fatal(err)
-			}
+			must(t, os.Remove(path))
 		}
 		archived := []string{"events", "--from", d.archive, "--kek-file", d.Demo.Path("kek")}
 		if said := c.Command(1, archived...); !strings.Contains(said, "last entries") {

@@ -127,9 +127,7 @@ func (r *rig) audit() *audit.Report {
 	}
 	took := time.Since(waited)
 	report, err := r.Auditor.CollectExpress(r.T.Context(), r.told.all(), r.told.express, true)
-	if err != nil {
-		r.T.Fatal(err)
-	}
+	must(r.T, err)
 	r.T.Logf("resolved and told in %v; %s", took.Round(10*time.Millisecond), report)
 	if !report.OK() {
 		r.T.Errorf("the audit found %d disagreements", report.FindingsCount)
@@ -185,9 +183,7 @@ func (t *told) all() []audit.Told {
 func readLines[T any](r *rig, url string) (all []T) {
 	r.T.Helper()
 	text, err := r.Client(r.Token).Send(r.T.Context(), http.MethodGet, url, "", nil)
-	if err != nil {
-		r.T.Fatal(err)
-	}
+	must(r.T, err)
 	for d := json.NewDecoder(bytes.NewReader(text)); ; {
 		var one T
 		if err := d.Decode(&one); errors.Is(err, io.EOF) {
@@ -199,12 +195,17 @@ func readLines[T any](r *rig, url string) (all []T) {
 	}
 }
 
-func read(t testing.TB, path string) string {
+func must(t testing.TB, err error) {
 	t.Helper()
-	text, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
+}
+
+func read(t testing.TB, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	must(t, err)
 	return string(text)
 }
 
@@ -224,14 +225,10 @@ func (r *rig) metric(line string) bool {
 func (r *rig) text(url string) string {
 	r.T.Helper()
 	resp, err := r.HTTP.Get(url)
-	if err != nil {
-		r.T.Fatal(err)
-	}
+	must(r.T, err)
 	defer resp.Body.Close()
 	text, err := io.ReadAll(resp.Body)
-	if err != nil {
-		r.T.Fatal(err)
-	}
+	must(r.T, err)
 	return string(text)
 }
 

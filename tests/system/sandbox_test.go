@@ -39,9 +39,7 @@ func (d developer) key() string { return fmt.Sprint("key-", d.keys.Add(1)) }
 
 func (d developer) check(err error) {
 	d.T.Helper()
-	if err != nil {
-		d.T.Fatal(err)
-	}
+	must(d.T, err)
 }
 
 func (d developer) create(amount string) (flow.Created, error) {

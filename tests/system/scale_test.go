@@ -50,9 +50,7 @@ func TestTheWishSurvivesTheLeadersDeath_TheNumberAskedAndNotMore(t *testing.T) {
 	r.scale("out", "1", "--reason", "a beginning", "--yes", "--wait", "1m")
 	old := r.leads(func(demo.Node) bool { return true })
 	r.scale("out", "--to", "4", "--reason", "the 11th", "--yes", "--wait", "0s")
-	if err := syscall.Kill(old.PID, syscall.SIGKILL); err != nil {
-		t.Fatal(err)
-	}
+	must(t, syscall.Kill(old.PID, syscall.SIGKILL))
 	r.leads(func(n demo.Node) bool { return n.Name != old.Name })
 	most := 0
 	r.Await("four workers that are ready", func() bool {

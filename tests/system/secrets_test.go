@@ -44,9 +44,7 @@ func tree(t *testing.T, dir string, needles []needle) (all []byte) {
 		all = append(all, text...)
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return all
 }
 
@@ -68,9 +66,7 @@ func TestSecretsAreNowhereInClear(t *testing.T) {
 		}
 		if n%5 == 0 { // a wrong password is as secret as a right one
 			page, err := c.Open(created.Link)
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 			f := page.Asks("current-password")
 			f.Fields[0].Value, f.Fields[1].Value = c.Username(), "wrong-horse-77"
 			if _, err := c.Submit(page, f); err != nil {
@@ -84,9 +80,7 @@ func TestSecretsAreNowhereInClear(t *testing.T) {
 			}
 		}
 		link, err := url.Parse(created.Link)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		add(&private, "the MAC of a customer's link", []byte(link.Query().Get("s")))
 	}
 	if l.settled.Load() != customers {
@@ -94,9 +88,7 @@ func TestSecretsAreNowhereInClear(t *testing.T) {
 	}
 	for _, who := range r.Demo.Customers {
 		seed, err := base32.StdEncoding.WithPadding(base32.NoPadding).DecodeString(who.TOTP)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		add(&secret, "a TOTP seed in base32", []byte(who.TOTP))
 		add(&secret, "a raw TOTP seed", seed)
 		for _, account := range who.Accounts {
@@ -109,9 +101,7 @@ func TestSecretsAreNowhereInClear(t *testing.T) {
 	add(&secret, "a PHC string", []byte("$argon2"))
 	for what, name := range map[string]string{"the operator's token": "operator.token", "the key-encryption key": "kek"} {
 		text, err := os.ReadFile(filepath.Join(r.Dev.DataDir, name))
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		add(&secret, what, bytes.TrimSpace(text))
 	}
 
@@ -127,9 +117,7 @@ func TestSecretsAreNowhereInClear(t *testing.T) {
 		t.Error("the search is blind: it does not even find the payee's name")
 	}
 	log, err := os.ReadFile(r.LogFile("bank"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	search(t, "the log", log, append(secret, private...))
 	if !bytes.Contains(log, []byte("the bank is open")) {
 		t.Error("the log is not the bank's")

@@ -61,9 +61,7 @@ func (h *hand) touches(key flow.PasskeyDevice, page, leads string) {
 	h.T.Helper()
 	p := h.open(page)
 	f, err := p.SignedBy(key.Get)
-	if err != nil {
-		h.T.Fatal(err)
-	}
+	must(h.T, err)
 	if p = h.goOn(http.MethodPost, address(p, f), filled(f, nil)); !strings.Contains(p.URL, leads) {
 		h.T.Fatalf("%s leads to %s, want %s:\n%s", page, p.URL, leads, html.UnescapeString(string(p.Body)))
 	}
@@ -76,9 +74,7 @@ func (c *selfHelp) enrol(who demo.Identity) flow.PasskeyDevice {
 		customer.Inbox = c.Gateway.Texts
 		err = customer.AddPasskey(passkeytest.New(c.Demo.Customer.URL))
 	}
-	if err != nil {
-		c.T.Fatal(err)
-	}
+	must(c.T, err)
 	return customer.Passkey
 }
 
@@ -101,9 +97,7 @@ func (c *selfHelp) awaitMessage(who demo.Identity, english, chinese string) {
 // importsAgain is the bank's nightly import of the unchanged records.
 func (c *selfHelp) importsAgain() {
 	c.T.Helper()
-	if err := errors.Join(os.Remove(filepath.Join(c.Dev.DataDir, "seeded.json")), c.Dev.Seed(c.T.Context())); err != nil {
-		c.T.Fatal(err)
-	}
+	must(c.T, errors.Join(os.Remove(filepath.Join(c.Dev.DataDir, "seeded.json")), c.Dev.Seed(c.T.Context())))
 }
 
 func (c *selfHelp) freezeStopsDebits(who demo.Identity) {

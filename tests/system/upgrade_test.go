@@ -107,9 +107,7 @@ func (u *upgrade) seedWithoutDebits() {
 	defer proxy.Close()
 	dev := u.Dev
 	dev.OperatorAddr = proxy.Listener.Addr().String()
-	if err := dev.Seed(u.T.Context()); err != nil {
-		u.T.Fatal(err)
-	}
+	must(u.T, dev.Seed(u.T.Context()))
 }
 
 // awaitUpgrade waits until the status of a node names exactly these nodes.
@@ -124,9 +122,7 @@ func (u *upgrade) awaitUpgrade(at func() *testNode, want ops.Upgrade) {
 
 func (u *upgrade) handOver(to *testNode) {
 	u.T.Helper()
-	if err := u.call(u.leader(), http.MethodPost, "/api/v1/cluster/lead", ops.LeadRequest{Node: u.number(to), Reason: "new version"}, &ops.Change{}); err != nil {
-		u.T.Fatal(err)
-	}
+	must(u.T, u.call(u.leader(), http.MethodPost, "/api/v1/cluster/lead", ops.LeadRequest{Node: u.number(to), Reason: "new version"}, &ops.Change{}))
 	u.Await("the new leader", func() bool { return u.leader() == to }, to.process)
 	u.look()
 }
@@ -179,9 +175,7 @@ func upgradeWithMandates(t *testing.T, release string) {
 	first, others, worker := u.roles()
 	mandate, payer := u.link("mandate")
 	awaiting, err := u.Partner.CreateMandate(banktest.Terms(), "awaiting")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	var earlier transfer // the debit of the step before
 	var earlierID string
 	steps := 0

@@ -232,18 +232,12 @@ func (c *testCluster) why(reference, want string, nodes ...*testNode) {
 		c.T.Errorf("%s: netbank why %s says (%v), want %s:\n%s", n.Name, reference, code, want, out)
 	}
 	secret, err := os.ReadFile(token)
-	if err != nil {
-		c.T.Fatal(err)
-	}
+	must(c.T, err)
 	req, err := http.NewRequest(http.MethodGet, "http://"+n.Operator+"/support?reference="+url.QueryEscape(reference), nil)
-	if err != nil {
-		c.T.Fatal(err)
-	}
+	must(c.T, err)
 	req.SetBasicAuth("support", strings.TrimSpace(string(secret)))
 	resp, err := c.HTTP.Do(req)
-	if err != nil {
-		c.T.Fatal(err)
-	}
+	must(c.T, err)
 	defer resp.Body.Close()
 	page, err := io.ReadAll(resp.Body)
 	if err != nil || resp.StatusCode != http.StatusOK || !strings.Contains(string(page), want) {
