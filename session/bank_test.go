@@ -140,6 +140,9 @@ func (b *bank) Submit(cmd *journal.Command, deadline time.Time) (journal.Result,
 	if b.before != nil {
 		b.before(cmd)
 	}
+	if len(cmd.Id) != 16 { // the node would add one, but another Directory need not
+		panic("a command without an id")
+	}
 	if b.fail != nil {
 		return journal.Result{}, b.fail
 	}

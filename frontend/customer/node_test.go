@@ -157,6 +157,11 @@ func (n *faultyNode) PaymentsOf(customer journal.CustomerID, before journal.Paym
 	return all, cmp.Or(n.blind, err)
 }
 
+func (n *faultyNode) Mandate(id journal.MandateID) (journal.Mandate, bool, error) {
+	m, ok, err := n.Node.Mandate(id)
+	return m, ok && n.blind != cluster.ErrUnavailable, cmp.Or(n.blind, err)
+}
+
 func (n *faultyNode) CurrentMandate(id journal.MandateID) (journal.Mandate, bool, error) {
 	m, ok, err := n.Node.CurrentMandate(id)
 	return m, ok && n.blind != cluster.ErrUnavailable, cmp.Or(n.blind, err)
