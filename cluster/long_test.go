@@ -17,8 +17,9 @@ func TestPrune_DropsWhatIsPastItsRetention(t *testing.T) {
 		x := r.create()
 		r.confirm(x)
 		unpaid := r.create()
-		r.restartAfter(PaymentsKept - 2*time.Hour)
-		time.Sleep(time.Hour)
+		time.Sleep(time.Hour / 2) // it expires
+		r.restartAfter(PaymentsKept - 3*time.Hour)
+		time.Sleep(3 * time.Hour / 2) // the leader prunes once
 		if p, _, _ := r.node.Payment(x.Payment); p.State != journal.StateSettled || p.Receipt || r.state(unpaid) != journal.StateExpired {
 			t.Errorf("before their retention has ended, the payments are %+v and %v", p, r.state(unpaid))
 		}
