@@ -11,6 +11,7 @@ import (
 	"net"
 	"os"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -48,6 +49,10 @@ func Open(t testing.TB, options ...func(*cluster.Config)) *Node {
 
 // TempDir is like t.TempDir, but in memory where the system allows that. On a disk, a test spends most of its time in fsync.
 func TempDir(t testing.TB) string {
+	var memory syscall.Statfs_t
+	if syscall.Statfs("/dev/shm", &memory) != nil || memory.Bavail*uint64(memory.Bsize) < 1<<30 { // Docker gives only 64 MB
+		return t.TempDir()
+	}
 	dir, err := os.MkdirTemp("/dev/shm", "netbank-test-")
 	if err != nil {
 		return t.TempDir()
