@@ -158,7 +158,7 @@ func TestEveryCommandThatIsAdvisedIsOne(t *testing.T) {
 		if slices.Contains(args, "--help") || slices.Contains(args, "…") {
 			continue
 		}
-		if _, err := parserFor(&terminal{out: io.Discard, err: io.Discard}).Parse(args); err != nil {
+		if _, err := parserFor(&terminal{out: io.Discard, err: io.Discard}, onlyCommand(args[0])).Parse(args); err != nil {
 			t.Errorf("%s says %s: %v", a.at, a.command, err)
 		}
 	}

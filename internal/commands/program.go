@@ -98,14 +98,18 @@ func Main(args []string) int { return run(args, openTerminal(os.Stdin)) }
 
 // Run runs a command without input, which reaches nodes through dial. --help ends the process.
 func Run(args []string, dial Dial, out, err io.Writer) int {
-	// To build the grammar of all commands takes far longer than to run one.
+	return run(args, &terminal{in: strings.NewReader(""), out: out, err: err, dial: dial}, onlyCommand(args[0]))
+}
+
+// onlyCommand leaves the other commands out of the grammar, which takes far longer to build than a command takes to run.
+func onlyCommand(name string) kong.Option {
 	var others []string
 	for command := range reflect.TypeFor[Program]().Fields() {
-		if !strings.EqualFold(command.Name, args[0]) {
+		if !strings.EqualFold(command.Name, name) {
 			others = append(others, command.Name)
 		}
 	}
-	return run(args, &terminal{in: strings.NewReader(""), out: out, err: err, dial: dial}, kong.IgnoreFields(`^Program\.(`+strings.Join(others, "|")+`)$`))
+	return kong.IgnoreFields(`^Program\.(`+strings.Join(others, "|")+`)$`)
 }
 
 func parserFor(t *terminal, more ...kong.Option) *kong.Kong {

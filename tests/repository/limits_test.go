@@ -204,7 +204,7 @@ func (c *codeValues) lookUp(t *testing.T, source string) (all []string) {
 
 func (c *codeValues) read(t *testing.T, folder string) map[string]string {
 	t.Helper()
-	p, set := list(t, "./"+folder)[0], token.NewFileSet()
+	p, set := list(t, "-find", "./"+folder)[0], token.NewFileSet()
 	var files []*ast.File
 	for _, name := range p.GoFiles {
 		f, err := parser.ParseFile(set, filepath.Join(p.Dir, name), nil, parser.SkipObjectResolution)

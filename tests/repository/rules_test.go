@@ -34,7 +34,8 @@ type listed struct {
 
 func list(t *testing.T, args ...string) []listed {
 	t.Helper()
-	cmd := exec.Command("go", append([]string{"list", "-json"}, args...)...)
+	const fields = "ImportPath,Dir,Doc,GoFiles,Imports,TestGoFiles,XTestGoFiles,IgnoredGoFiles,TestImports,Deps" // the others take seconds
+	cmd := exec.Command("go", append([]string{"list", "-json=" + fields}, args...)...)
 	cmd.Dir = root
 	var failure bytes.Buffer
 	cmd.Stderr = &failure
