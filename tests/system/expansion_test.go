@@ -89,7 +89,7 @@ func (x *expanding) rush(customers int) (stop func()) {
 	var all sync.WaitGroup
 	for range customers {
 		all.Go(func() {
-			c := <-x.people.free
+			c := <-x.people.free()
 			defer x.people.give(c)
 			for ctx.Err() == nil {
 				c.Forget()
@@ -112,8 +112,8 @@ func (x *expanding) rush(customers int) (stop func()) {
 // most, on any machine.
 func (x *expanding) signInQuietly() {
 	x.T.Helper()
-	for range cap(x.people.free) {
-		c := <-x.people.free
+	for range cap(x.people.free()) {
+		c := <-x.people.free()
 		from := time.Now()
 		must(x.T, c.SignIn())
 		time.Sleep(time.Since(from))

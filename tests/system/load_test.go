@@ -18,37 +18,35 @@ import (
 
 // people are customers, used in turn so that each has an unused one-time code when it is due.
 type people struct {
-	free chan *flow.Customer
-	fill func() // at the first use, when the bank is open
+	free func() chan *flow.Customer // filled at the first use, when the bank is open
 }
 
 func newPeople(b *banktest.Bank) *people {
-	p := &people{free: make(chan *flow.Customer, len(b.Demo.Customers))}
-	p.fill = sync.OnceFunc(func() {
+	return &people{sync.OnceValue(func() chan *flow.Customer {
+		free := make(chan *flow.Customer, len(b.Demo.Customers))
 		for i := range b.Demo.Customers {
-			p.free <- b.Customer(i)
+			free <- b.Customer(i)
 		}
-	})
-	return p
+		return free
+	})}
 }
 
 // take gives the customer who has rested longest, once there is an unused code.
 func (p *people) take(ctx context.Context) *flow.Customer {
-	p.fill()
 	select {
-	case c := <-p.free:
+	case c := <-p.free():
 		select {
 		case <-time.After(c.CodeWait(time.Now())):
 			return c
 		case <-ctx.Done():
-			p.free <- c
+			p.free() <- c
 		}
 	case <-ctx.Done():
 	}
 	return nil
 }
 
-func (p *people) give(c *flow.Customer) { p.free <- c }
+func (p *people) give(c *flow.Customer) { p.free() <- c }
 
 // load is shoppers that go on until they are stopped, whatever happens to the bank.
 type load struct {
