@@ -109,7 +109,7 @@ func onlyCommand(name string) kong.Option {
 			others = append(others, command.Name)
 		}
 	}
-	return kong.IgnoreFields(`^Program\.(`+strings.Join(others, "|")+`)$`)
+	return kong.IgnoreFields(`^Program\.(` + strings.Join(others, "|") + `)$`)
 }
 
 func parserFor(t *terminal, more ...kong.Option) *kong.Kong {

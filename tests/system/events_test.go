@@ -132,7 +132,7 @@ func TestEventsAndNotices(t *testing.T) {
 		lacking := founders[0]
 		c.Command(0, "backup", "--out", "b", "--operator", addresses[0], "--operator-token-file", c.Dev.OperatorTokenFile())
 		lacking.Kill()
-		must(t, os.RemoveAll(lacking.Dir + "/events"))
+		must(t, os.RemoveAll(lacking.Dir+"/events"))
 		c.launch(lacking)
 		c.awaitReady(lacking)
 		for _, at := range append(addresses, "http://"+c.works("worker").Operator) {

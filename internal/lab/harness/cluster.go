@@ -20,10 +20,10 @@ const (
 
 // Cluster is nodes on this machine, as an operator sees them.
 type Cluster struct {
-	Nodes   []*Node
-	Token   string        // the operator's
-	Timeout time.Duration // of each request
-Transport http.RoundTripper // nil: the default
+	Nodes     []*Node
+	Token     string            // the operator's
+	Timeout   time.Duration     // of each request
+	Transport http.RoundTripper // nil: the default
 	// Join has the terms of the join tokens; the role is that of the node.
 	Join ops.TokenRequest
 }
