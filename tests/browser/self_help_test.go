@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"testing"
 
+	"github.com/chromedp/cdproto/fetch"
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 )
@@ -32,6 +33,10 @@ const chosenPassword = "four plums in a row"
 func (v *visitor) choosesPassword(chosen string) {
 	v.t.Helper()
 	v.run(chromedp.SendKeys(chromedp.CSS("#chosen"), chosen), chromedp.SendKeys(chromedp.CSS("#again"), chosen))
+	// The answer is held back. On a busy machine the next page, which deletes the cookie, could come between the clicks.
+	v.intercept(&fetch.RequestPattern{URLPattern: "*/new-password*", RequestStage: fetch.RequestStageResponse})
+	v.clicking.Lock()
+	defer v.clicking.Unlock()
 	v.doubleClick(`form[action*="/new-password"] button`)
 }
 

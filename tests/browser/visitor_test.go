@@ -5,6 +5,7 @@ package browser
 import (
 	"context"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -30,6 +31,7 @@ type visitor struct {
 	typed    int                     // characters
 	taps     int                     // see tap
 	merchant *atomic.Pointer[string] // where the page wanted to go on to
+	clicking *sync.Mutex             // answers wait for it; see choosesPassword
 }
 
 // stepLimit bounds every wait of a step. It costs time only where a test fails, and machines can be very busy.
@@ -65,12 +67,18 @@ func (v *visitor) tab() *visitor {
 // is about to leave answers nothing.
 func (v *visitor) lingers() {
 	v.t.Helper()
-	merchant := new(atomic.Pointer[string])
-	v.merchant = merchant
+	merchant, clicking := new(atomic.Pointer[string]), new(sync.Mutex)
+	v.merchant, v.clicking = merchant, clicking
 	v.run()
 	ctx := v.ctx
 	err := chromedp.Listen(ctx, func(event any) {
-		if e, ok := event.(*fetch.EventRequestPaused); ok {
+		if e, ok := event.(*fetch.EventRequestPaused); ok && !strings.HasPrefix(e.Request.URL, v.lab.Partner.RedirectURI) {
+			go func() {
+				clicking.Lock()
+				defer clicking.Unlock()
+				_, _ = chromedp.Call(ctx, fetch.ContinueRequest, fetch.ContinueRequestParams{RequestID: e.RequestID}) // the browser may have dropped it
+			}()
+		} else if ok {
 			merchant.Store(&e.Request.URL)
 			go func() {
 				_, _ = chromedp.Call(ctx, fetch.FailRequest, fetch.FailRequestParams{RequestID: e.RequestID, ErrorReason: network.ErrorReasonAborted})
@@ -80,7 +88,13 @@ func (v *visitor) lingers() {
 	if err != nil {
 		v.t.Fatal(err)
 	}
-	call(v, fetch.Enable, fetch.EnableParams{Patterns: []*fetch.RequestPattern{{URLPattern: v.lab.Partner.RedirectURI + "*"}}})
+	v.intercept()
+}
+
+// intercept gives the listener of lingers the requests to the merchant, and any others.
+func (v *visitor) intercept(others ...*fetch.RequestPattern) {
+	v.t.Helper()
+	call(v, fetch.Enable, fetch.EnableParams{Patterns: append(others, &fetch.RequestPattern{URLPattern: v.lab.Partner.RedirectURI + "*"})})
 }
 
 // goesOn lets the merchant's page come, also if the browser has already dropped the way there.
