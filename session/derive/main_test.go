@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -17,11 +18,10 @@ func TestMain(m *testing.M) {
 	switch os.Getenv(role) {
 	case "":
 		goleak.VerifyTestMain(m)
-	case "serve":
-		if err := Serve(os.Stdin, os.Stdout); err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			os.Exit(1)
-		}
+	case "serve": // at the lowest priority, other tests could starve it for longer than a Process waits
+		exitOnError(ServeAtSamePriority(os.Stdin, os.Stdout))
+	case "lowered":
+		exitOnError(Serve(os.Stdin, os.Stdout))
 	case "nonsense":
 		fmt.Println("Usage: this is another program, whose words are no answer")
 	case "short": // answers a request with an empty key
@@ -35,4 +35,22 @@ func TestMain(m *testing.M) {
 	case "end": // reads a request and ends
 		_, _, _ = readRequest(os.Stdin)
 	}
+}
+
+func exitOnError(err error) {
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}
+
+// command returns the test binary as a hashing process of this kind.
+func command(t testing.TB, kind string) *exec.Cmd {
+	self, err := os.Executable()
+	if err != nil {
+		t.Error(err)
+	}
+	cmd := exec.Command(self)
+	cmd.Env = append(os.Environ(), role+"="+kind)
+	return cmd
 }

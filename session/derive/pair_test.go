@@ -3,7 +3,6 @@ package derive
 import (
 	"bytes"
 	"log/slog"
-	"os"
 	"os/exec"
 	"sync/atomic"
 	"testing"
@@ -30,15 +29,9 @@ func TestStarved_OnlyByOtherPrograms(t *testing.T) {
 }
 
 func TestPair_SecondProcessTakesOverFromOneThatDoesNotRun(t *testing.T) {
-	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
 	var starts atomic.Int64
 	p := NewPair(func() *exec.Cmd {
-		cmd := exec.Command(self)
-		cmd.Env = append(os.Environ(), role+"="+map[bool]string{true: "silent", false: "serve"}[starts.Add(1) == 1])
-		return cmd
+		return command(t, map[bool]string{true: "silent", false: "serve"}[starts.Add(1) == 1])
 	}, slog.New(slog.DiscardHandler))
 	defer p.Close()
 	first := p.PID()

@@ -1,26 +1,44 @@
 package derive
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 )
 
-func TestIsolation_EveryThreadOfTheHashingProcessHasTheLowestPriority(t *testing.T) {
-	p, _ := started(t, "serve")
-	var all sync.WaitGroup
-	for range 20 { // makes the process create threads
-		all.Go(func() {
-			if _, err := p.Key(request("password")); err != nil {
-				t.Error(err)
-			}
-		})
+// lowered starts Serve, checks that it answers before and after the signals that it ignores, and returns its process id.
+// It uses no Process, whose time limit a busy machine can exceed at this priority.
+func lowered(t *testing.T) int {
+	t.Helper()
+	l, err := startChild(command(t, "lowered"))
+	if err != nil {
+		t.Fatal(err)
 	}
-	all.Wait()
+	t.Cleanup(func() { l.kill(); _ = l.cmd.Wait() })
+	r := request("password")
+	ask := func(times int) {
+		t.Helper()
+		if _, err := l.in.Write(bytes.Repeat(appendRequest(nil, 1, r), times)); err != nil {
+			t.Fatal(err)
+		}
+		for range times {
+			if _, key, err := readAnswer(l.out); err != nil || !bytes.Equal(key, r.Key()) {
+				t.Fatalf("key %x, %v", key, err)
+			}
+		}
+	}
+	ask(1)
+	sendStopSignals(t, l.cmd.Process.Pid)
+	ask(20) // makes the process create threads
+	return l.cmd.Process.Pid
+}
+
+func TestIsolation_EveryThreadOfTheHashingProcessHasTheLowestPriority(t *testing.T) {
+	first := lowered(t)
 	nices := func(pid int) (all []string) {
 		t.Helper()
 		threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", pid))
@@ -39,7 +57,7 @@ func TestIsolation_EveryThreadOfTheHashingProcessHasTheLowestPriority(t *testing
 		}
 		return all
 	}
-	threads := nices(p.PID())
+	threads := nices(first)
 	if len(threads) < 3 {
 		t.Fatalf("threads %v", threads)
 	}
@@ -49,16 +67,13 @@ func TestIsolation_EveryThreadOfTheHashingProcessHasTheLowestPriority(t *testing
 		}
 	}
 	own := nices(os.Getpid())
-	if used, ok := cpuTime(p.PID()); !ok || used <= 0 {
+	if used, ok := cpuTime(first); !ok || used <= 0 {
 		t.Errorf("the process has used %v (known: %v)", used, ok)
 	}
 	t.Setenv(secondVariable, "1")
-	second, _ := started(t, "serve")
-	if _, err := second.Key(request("password")); err != nil {
-		t.Fatal(err)
-	}
+	second := lowered(t)
 	base, _ := strconv.Atoi(own[0])
-	for _, nice := range nices(second.PID()) {
+	for _, nice := range nices(second) {
 		if want := min(base+secondNicer, Nice); nice != fmt.Sprint(want) {
 			t.Errorf("a thread of a second process has nice %s, want %d", nice, want)
 		}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"os/exec"
 	"strings"
 	"sync"
@@ -18,16 +17,8 @@ import (
 // started starts the test binary as a hashing process of this kind.
 func started(t testing.TB, kind string) (*Process, *bytes.Buffer) {
 	t.Helper()
-	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
 	var log bytes.Buffer
-	p := New(func() *exec.Cmd {
-		cmd := exec.Command(self)
-		cmd.Env = append(os.Environ(), role+"="+kind)
-		return cmd
-	}, slog.New(slog.NewTextHandler(&log, nil)))
+	p := New(func() *exec.Cmd { return command(t, kind) }, slog.New(slog.NewTextHandler(&log, nil)))
 	t.Cleanup(p.Close)
 	return p, &log
 }
@@ -51,8 +42,7 @@ func TestKeyIsTheSameAsInThisProcess(t *testing.T) {
 	all.Wait()
 }
 
-// Argon2id of "password" and "somesalt" with m=64 MiB, t=2, p=1, from test.c of the reference implementation. It is
-// computed in this process: at the lowest priority, beside other tests, it can take longer than a Process waits.
+// Argon2id of "password" and "somesalt" with m=64 MiB, t=2, p=1, from test.c of the reference implementation.
 func TestKeyIsThatOfTheReference(t *testing.T) {
 	r := &Request{Password: []byte("password"), Salt: []byte("somesalt"), MemoryKiB: 1 << 16, Passes: 2, Lanes: 1, KeySize: 32}
 	if key := hex.EncodeToString(r.Key()); key != "09316115d5cf24ed5a15a31a3ba326e5cf32edc24702987c02b6566f61913cf7" {
@@ -136,17 +126,22 @@ func TestProcessThatCannotBeStartedIsAnError(t *testing.T) {
 	}
 }
 
+func sendStopSignals(t *testing.T, pid int) {
+	t.Helper()
+	for _, s := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT} {
+		if err := syscall.Kill(pid, s); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
 // A signal to the whole group of processes must not end the hashing process. The bank ends it by closing its input.
 func TestProcessEndsWithItsInputAndNotWithASignalToTheGroup(t *testing.T) {
 	p, log := started(t, "serve")
 	if _, err := p.Key(request("password")); err != nil { // now it is up and ignores the signals
 		t.Fatal(err)
 	}
-	for _, s := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT} {
-		if err := syscall.Kill(p.PID(), s); err != nil {
-			t.Fatal(err)
-		}
-	}
+	sendStopSignals(t, p.PID())
 	if _, err := p.Key(request("password")); err != nil {
 		t.Fatal(err)
 	}
