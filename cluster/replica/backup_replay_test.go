@@ -194,7 +194,7 @@ func stoppedWith(t *testing.T, voters journal.NodeID, entries ...raft.Log) strin
 		e.Index = uint64(len(all) + 1)
 		all = append(all, &e)
 	}
-	log, err := openLog(filepath.Join(dir, logName), small.segmentBytes, testLogger())
+	log, err := openLog(filepath.Join(dir, logName), smallSegment, testLogger())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -203,7 +203,7 @@ func TestRule5_EpochIsRaisedOnceHoweverOftenTheFirstStartFails(t *testing.T) {
 	config, _ := testConfig(t, cfg.Dir)
 	crashed := filepath.Join(t.TempDir(), "crashed")
 	for range 4 {
-		r, err := open(config, small) // without waiting: it may or may not become the leader and commit
+		r, err := Open(config) // without waiting: it may or may not become the leader and commit
 		if err != nil {
 			t.Fatal(err)
 		}

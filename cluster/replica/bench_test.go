@@ -50,7 +50,7 @@ func BenchmarkPropose(b *testing.B) {
 func benchReplica(b *testing.B) *Replica {
 	b.Helper()
 	cfg := Config{Dir: b.TempDir(), Node: 1, Limits: journal.DefaultLimits(), Logger: slog.New(slog.DiscardHandler)}
-	return startWith(b, cfg, testHooks{segmentBytes: SegmentBytes})
+	return start(b, cfg)
 }
 
 // BenchmarkView reads from the state machine without any other load.

@@ -202,7 +202,7 @@ func TestDataDirectoryRemembersItsCluster(t *testing.T) {
 	f := func(cluster string, want error) {
 		t.Helper()
 		cfg.Cluster, cfg.Transport = cluster, nil
-		r, err := open(cfg, small)
+		r, err := Open(cfg)
 		if err == nil {
 			err = r.Close()
 		}

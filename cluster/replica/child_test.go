@@ -29,8 +29,8 @@ func runChild(dir string) int {
 	if err != nil {
 		return complain(err)
 	}
-	cfg := Config{Dir: dir, Node: 1, Limits: journal.DefaultLimits(), Logger: slog.New(slog.DiscardHandler)}
-	r, err := open(cfg, testHooks{segmentBytes: 16 << 10})
+	cfg := Config{Dir: dir, Node: 1, Limits: journal.DefaultLimits(), Logger: slog.New(slog.DiscardHandler), SegmentBytes: 16 << 10}
+	r, err := Open(cfg)
 	if err != nil {
 		return complain(err)
 	}

@@ -163,7 +163,7 @@ func (c *cluster) prepare(node journal.NodeID, beginning Beginning) *testNode {
 		defer c.mu.Unlock()
 		c.applied[node] = append(c.applied[node], Applied{Index: a.Index, Term: a.Term, Stamp: a.Stamp})
 	}
-	s := &testNode{cfg: cfg, log: log, at: raft.ServerAddress(addressOf(node)), seam: testHooks{segmentBytes: small.segmentBytes, timing: quick}}
+	s := &testNode{cfg: cfg, log: log, at: raft.ServerAddress(addressOf(node)), seam: testHooks{timing: quick}}
 	c.nodes[node] = s
 	return s
 }

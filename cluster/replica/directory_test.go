@@ -11,7 +11,7 @@ import (
 func TestTwoProcessesCannotOpenOneDirectory(t *testing.T) {
 	cfg, _ := testConfig(t, t.TempDir())
 	start(t, cfg)
-	_, err := open(cfg, small)
+	_, err := Open(cfg)
 	if !errors.Is(err, ErrLocked) {
 		t.Fatalf("%v, want %v", err, ErrLocked)
 	}
@@ -29,7 +29,7 @@ func TestUnusableDataDirectoryIsRefusedInOneLine(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(cfg.Dir, versionName), []byte(version), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		r, err := open(cfg, small)
+		r, err := Open(cfg)
 		if err == nil {
 			r.Close()
 		}
@@ -65,7 +65,7 @@ func TestDirectoryWithALogButNoVersionIsRefused(t *testing.T) {
 	if err := os.Remove(filepath.Join(cfg.Dir, versionName)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := open(cfg, small); !errors.Is(err, ErrDamaged) {
+	if _, err := Open(cfg); !errors.Is(err, ErrDamaged) {
 		t.Fatalf("%v, want %v", err, ErrDamaged)
 	}
 }
@@ -83,7 +83,7 @@ func TestReadOnlyDirectoryIsRefused(t *testing.T) {
 	f := func(dir string) {
 		t.Helper()
 		cfg, _ := testConfig(t, dir)
-		_, err := open(cfg, small)
+		_, err := Open(cfg)
 		if !errors.Is(err, ErrUnwritable) || !containsText(err.Error(), dir) || !containsText(err.Error(), "free space") {
 			t.Errorf("%s: %v, want %v and a remedy", dir, err, ErrUnwritable)
 		}

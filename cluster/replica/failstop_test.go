@@ -235,7 +235,7 @@ func TestCompactionStopsAtTheOlderSnapshot(t *testing.T) {
 func TestFailStop_NothingIsAcknowledgedAfterTheLogFailed(t *testing.T) {
 	cfg, log := testConfig(t, t.TempDir())
 	broken := make(chan struct{})
-	r := startWith(t, cfg, testHooks{segmentBytes: small.segmentBytes, wrap: func(real diskLog) diskLog {
+	r := startWith(t, cfg, testHooks{wrap: func(real diskLog) diskLog {
 		return faultyLog{real, func(name string) error {
 			select {
 			case <-broken:
@@ -274,7 +274,7 @@ func TestEverythingIsBounded_Proposals(t *testing.T) {
 	cfg, _ := testConfig(t, t.TempDir())
 	hang := make(chan struct{}, 1)
 	release := make(chan struct{})
-	r := startWith(t, cfg, testHooks{segmentBytes: small.segmentBytes, wrap: func(real diskLog) diskLog {
+	r := startWith(t, cfg, testHooks{wrap: func(real diskLog) diskLog {
 		return faultyLog{real, func(name string) error {
 			select {
 			case <-hang:

@@ -11,7 +11,7 @@ func TestStartOnAFullDiskIsRefusedWithARemedyAndChangesNothing(t *testing.T) {
 	cfg, _ := testConfig(t, t.TempDir())
 	want := snapshotted(t, cfg, 2)
 	work := filepath.Join(cfg.Dir, stateName, "1")
-	full := small
+	var full testHooks
 	full.wrap = func(l diskLog) diskLog {
 		if err := os.Mkdir(work, 0o700); err != nil {
 			t.Fatal(err)

@@ -36,7 +36,7 @@ func (c *cluster) compacted(n *uint64) {
 // its newest segment.
 func smallSegments(c *cluster) *cluster {
 	for _, s := range c.nodes {
-		s.seam.segmentBytes = 4 << 10
+		s.cfg.SegmentBytes = 4 << 10
 	}
 	return c
 }
@@ -308,7 +308,7 @@ func TestNodeKilledDuringASnapshotTransferContinuesFromItsLastCompleteState(t *t
 		c.compacted(&n)
 		if !keeps {
 			lagging = c.prepare(4, Joining)
-			lagging.seam.segmentBytes = 4 << 10
+			lagging.cfg.SegmentBytes = 4 << 10
 			node = 4
 		}
 		reached, release := make(chan struct{}), make(chan struct{})

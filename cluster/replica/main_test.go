@@ -60,11 +60,13 @@ func (l *lines) told(t *testing.T) error {
 	}
 }
 
+const smallSegment = 256 << 10
+
 func testConfig(t testing.TB, dir string) (Config, *lines) {
 	t.Helper()
 	l := &lines{fatal: make(chan error, 1)}
 	return Config{
-		Dir: dir, Node: 1, Limits: journal.DefaultLimits(),
+		Dir: dir, Node: 1, Limits: journal.DefaultLimits(), SegmentBytes: smallSegment,
 		Logger: slog.New(slog.NewTextHandler(l, nil)),
 		OnFatal: func(err error) {
 			l.fatal <- err
@@ -73,10 +75,8 @@ func testConfig(t testing.TB, dir string) (Config, *lines) {
 	}, l
 }
 
-var small = testHooks{segmentBytes: 256 << 10}
-
 // start opens a replica, waits until it leads and has applied its log, and closes it at the end of the test.
-func start(t testing.TB, cfg Config) *Replica { return startWith(t, cfg, small) }
+func start(t testing.TB, cfg Config) *Replica { return startWith(t, cfg, testHooks{}) }
 
 func startWith(t testing.TB, cfg Config, s testHooks) *Replica {
 	t.Helper()

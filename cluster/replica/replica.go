@@ -56,14 +56,13 @@ type Replica struct {
 // wait for other nodes; Waiting tells what is missing. The errors are ErrLocked, ErrNewer, ErrUnwritable, ErrDamaged,
 // ErrOtherNode and ErrOtherCluster, or those of Raft, its log or Pebble.
 func Open(cfg Config) (*Replica, error) {
-	return open(cfg, testHooks{segmentBytes: cmp.Or(cfg.SegmentBytes, SegmentBytes)})
+	return open(cfg, testHooks{})
 }
 
 // testHooks holds what tests replace.
 type testHooks struct {
-	segmentBytes int
-	wrap         func(diskLog) diskLog // inserts a faulty log between failStopLog and the real one
-	timing       timing                // zero: usualTiming
+	wrap   func(diskLog) diskLog // inserts a faulty log between failStopLog and the real one
+	timing timing                // zero: usualTiming
 }
 
 func open(cfg Config, hooks testHooks) (*Replica, error) {
@@ -93,7 +92,7 @@ func open(cfg Config, hooks testHooks) (*Replica, error) {
 
 func (r *Replica) openParts(hooks testHooks) error {
 	path := filepath.Join(r.directory.path, logName)
-	log, err := openLog(path, hooks.segmentBytes, r.cfg.Logger)
+	log, err := openLog(path, cmp.Or(r.cfg.SegmentBytes, SegmentBytes), r.cfg.Logger)
 	if cannotWrite(err) {
 		return unwritable(path, err)
 	}

@@ -98,7 +98,7 @@ func TestFollowerRefusesProposalsAndBarriers(t *testing.T) {
 	cfg, _ := testConfig(t, t.TempDir())
 	cfg.Cluster, cfg.Beginning = "test", Joining
 	_, cfg.Transport = raft.NewInmemTransport("node-1")
-	r, err := open(cfg, small)
+	r, err := Open(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -228,7 +228,7 @@ func litter(t *testing.T, dir string) {
 // openTestLog opens the log of a closed replica.
 func openTestLog(t *testing.T, dir string) *wal.WAL {
 	t.Helper()
-	log, err := openLog(filepath.Join(dir, logName), small.segmentBytes, testLogger())
+	log, err := openLog(filepath.Join(dir, logName), smallSegment, testLogger())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -256,7 +256,7 @@ func TestDamagedEntryOfTheLogIsNotApplied(t *testing.T) {
 	} else if err := os.WriteFile(path, damaged, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	again, err := open(cfg, small)
+	again, err := Open(cfg)
 	if err == nil {
 		again.Close()
 	}
@@ -328,7 +328,7 @@ func TestLogIsEmptiedIfTheSnapshotIsNewer(t *testing.T) {
 	if err := onDisk.Close(); err != nil {
 		t.Fatal(err)
 	}
-	lost, err := open(cfg, small)
+	lost, err := Open(cfg)
 	if err == nil {
 		lost.Close()
 	}
@@ -389,7 +389,7 @@ func TestBootstrapIsFinishedAfterACrashBetweenTermAndFirstEntry(t *testing.T) {
 		if err := log.Close(); err != nil {
 			t.Fatal(err)
 		}
-		r, err := open(cfg, small)
+		r, err := Open(cfg)
 		if !errors.Is(err, want) {
 			t.Fatalf("%v, want %v", err, want)
 		}
@@ -412,7 +412,7 @@ func join(t *testing.T, one *Replica) (two *Replica, cfg Config) {
 	cfg.Node, cfg.Cluster, cfg.Beginning = 2, one.cfg.Cluster, Joining
 	_, transport := raft.NewInmemTransport("node-2")
 	cfg.Transport = transport
-	two, err := open(cfg, small)
+	two, err := Open(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -446,7 +446,8 @@ func TestSnapshotReachesAnotherNodeAsAStream(t *testing.T) {
 	cfg, _ := testConfig(t, t.TempDir())
 	cfg.Cluster = "test"
 	// Use many small segments, because raft-wal continues to serve deleted entries that are in its newest one.
-	r := startWith(t, cfg, testHooks{segmentBytes: 4 << 10})
+	cfg.SegmentBytes = 4 << 10
+	r := start(t, cfg)
 	rng := rand.New(rand.NewPCG(1, 1))
 	var n uint64
 	propose(t, r, partner())
@@ -476,7 +477,7 @@ func TestSnapshotReachesAnotherNodeAsAStream(t *testing.T) {
 	copyTree(t, twoCfg.Dir, crashed)
 	twoCfg.Dir = crashed
 	_, twoCfg.Transport = raft.NewInmemTransport("node-2")
-	again, err := open(twoCfg, small)
+	again, err := Open(twoCfg)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -599,7 +600,7 @@ func TestUnknownEntryStopsTheNodeBeforeAnyOfItIsApplied(t *testing.T) {
 		t.Errorf("the entry after it: %v", err)
 	}
 	// The next start must not skip the entry either.
-	again, err := open(cfg, small)
+	again, err := Open(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}

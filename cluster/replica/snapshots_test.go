@@ -84,7 +84,7 @@ func tableOf(t *testing.T, snapshot string) string {
 func TestOnlyTheNewestSnapshotIsLoadedAtTheStart(t *testing.T) {
 	cfg, _ := testConfig(t, t.TempDir())
 	want := snapshotted(t, cfg, 2)
-	blocked := small
+	var blocked testHooks
 	blocked.wrap = func(l diskLog) diskLog { // before the snapshot is restored
 		if err := os.WriteFile(filepath.Join(cfg.Dir, stateName, "1"), nil, 0o600); err != nil {
 			t.Fatal(err)
@@ -127,7 +127,7 @@ func TestSnapshotOfANewerVersionIsToldFromADamagedOne(t *testing.T) {
 	if err = errors.Join(err, os.WriteFile(filepath.Join(at, liveName), live, 0o600), os.WriteFile(filepath.Join(at, manifestName), list, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	r, err := open(cfg, small)
+	r, err := Open(cfg)
 	if err == nil {
 		r.Close()
 		t.Fatal("the node started")
@@ -244,7 +244,7 @@ func TestGapBetweenSnapshotAndLogIsRefused(t *testing.T) {
 		snapshotted(t, cfg, 3)
 		damage(cfg.Dir)
 		before := tree(t, cfg.Dir)
-		r, err := open(cfg, small)
+		r, err := Open(cfg)
 		if err == nil {
 			r.Close()
 		}
