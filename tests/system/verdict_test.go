@@ -69,7 +69,9 @@ func (w *watched) arrive(perSecond float64, visit func(context.Context)) (stop f
 
 func (w *watched) create(p *flow.Partner) (flow.Created, error) {
 	name := fmt.Sprint("order-", w.orders.Add(1))
-	return p.Create(&flow.Order{EndToEndID: name, Amount: "1.00", Currency: "CNY", CreditorAccount: "6228480000000000017", CreditorName: "System Shop"}, name)
+	order := banktest.Order(name)
+	order.Amount = "1.00"
+	return p.Create(order, name)
 }
 
 // pay is a customer who tries once. What the bank makes of it is what the test looks at.
