@@ -90,7 +90,7 @@ func TestFailoverAndRollingMeasureARealCluster(t *testing.T) {
 		}
 		for _, d := range r.Disturbances {
 			if d.Confirmations == 0 || d.Unanswered != 0 || d.Node == "" {
-				t.Errorf("%v: %+v", args, d)
+				t.Errorf("%v: %+v; notes %q", args, d, r.Notes)
 			}
 		}
 		if a := r.Audit; a == nil || a.Settled == 0 || a.Debited != a.Settled || a.FindingsCount != 0 {
