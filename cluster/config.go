@@ -72,7 +72,8 @@ const (
 	// AsksMax is the number of unanswered read requests of a worker, including those that wait for a change. A node
 	// that receives more from one stream treats them as a protocol error.
 	AsksMax = 16384
-	// AskWait is the timeout of a remote read: how long it may take, including its repetition at the next one.
+	// AskWait is the timeout of a remote read: how long it may take, including its repetition at the next one. A read
+	// does not time out within half of LeaderlessMax after the loss of a leader.
 	AskWait = time.Second
 	// BehindMax is how long a node that answers a lookup may take to apply what the asking node has already seen.
 	BehindMax = 300 * time.Millisecond

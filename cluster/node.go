@@ -356,7 +356,10 @@ func (n *Node) Now() journal.Millis { return n.clock.now() }
 // BetweenLeaders reports whether the last leader was lost so recently that a new one can be expected soon, so that
 // calls may be sent here to wait for it. It is true only for the first half of LeaderlessMax, so that a call sent here
 // at the last moment can still wait for the other half.
-func (n *Node) BetweenLeaders() bool { return !n.Led() && n.leaderless() > LeaderlessMax/2 }
+func (n *Node) BetweenLeaders() bool { return !n.Led() && n.electionLeft() > 0 }
+
+// electionLeft returns how much is left of the time in which a new leader is expected; 0 or less: nothing.
+func (n *Node) electionLeft() time.Duration { return n.leaderless() - LeaderlessMax/2 }
 
 // leaderless returns for how much longer calls may arrive and wait after the loss of the last leader. It is 0 or less
 // if they may not.

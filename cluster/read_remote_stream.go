@@ -275,7 +275,8 @@ func (r *remoteReader) cancel(id uint64) {
 	}
 }
 
-// request sends a lookup and waits at most AskWait for the answer. The error is ErrUnavailable.
+// request sends a lookup and waits AskWait for the answer. After the loss of a leader it also waits for the election, because
+// followers learn of the last commit, which this node may have seen, only from the next leader. The error is ErrUnavailable.
 func (r *remoteReader) request(message *wire.Ask) (*wire.Told, error) {
 	answer := make(chan *wire.Told, 1)
 	id := r.begin(message, func(t *wire.Told) { answer <- t })
@@ -284,11 +285,14 @@ func (r *remoteReader) request(message *wire.Ask) (*wire.Told, error) {
 	}
 	timer := time.NewTimer(AskWait)
 	defer timer.Stop()
-	select {
-	case t := <-answer:
-		return t, nil
-	case <-timer.C:
-		r.cancel(id)
-		return nil, ErrUnavailable
+	for range 2 { // first AskWait, then the rest of an election
+		select {
+		case t := <-answer:
+			return t, nil
+		case <-timer.C:
+			timer.Reset(r.n.electionLeft())
+		}
 	}
+	r.cancel(id)
+	return nil, ErrUnavailable
 }

@@ -393,6 +393,38 @@ func TestWorker_WithoutConnectionsGrantsNothingAndMarksAnswersAsStale(t *testing
 }
 
 // If the node used for lookups dies, or falls silent without closing its connections, the worker uses another one.
+// Followers learn of a dead leader's last commit only from the next leader. Until then, none may answer a worker that has seen it.
+func TestWorker_LookupWaitsForAnElection(t *testing.T) {
+	f := func(election time.Duration, want error) {
+		t.Helper()
+		withWorkers(t, func(t *testing.T, r *testCluster) {
+			w, old := r.nodes[firstWorker], r.asks(firstWorker)
+			r.lead(old)
+			r.members[(old+1)%3].lag.Store(int64(election))
+			r.members[(old+2)%3].lag.Store(int64(election))
+			time.Sleep(10 * time.Millisecond) // the lag begins with the followers' next round
+			x := r.create()
+			if _, ok, err := w.Payment(x.Payment); !ok || err != nil {
+				t.Fatalf("%v, %v", ok, err)
+			}
+			r.partitioned[old].Store(true)
+			r.cut(old)
+			start := time.Now()
+			_, _, err := w.Access(1)
+			if took := time.Since(start); !errors.Is(err, want) || took <= AskWait || took > LeaderlessMax/2 {
+				t.Errorf("an election of %v: %v after %v, want %v", election, err, took, want)
+			}
+			time.Sleep(LeaderlessMax)
+			start = time.Now()
+			if _, _, err := w.Access(1); !errors.Is(err, want) || time.Since(start) > AskWait {
+				t.Errorf("an election of %v, later: %v after %v, want %v", election, err, time.Since(start), want)
+			}
+		})
+	}
+	f(1500*time.Millisecond, nil)
+	f(time.Minute, ErrUnavailable)
+}
+
 func TestWorker_ReplacesALookupNodeThatIsDeadOrSilent(t *testing.T) {
 	withWorkers(t, func(t *testing.T, r *testCluster) {
 		x := r.order()
