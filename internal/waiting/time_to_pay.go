@@ -1,0 +1,43 @@
+package waiting
+
+import (
+	"time"
+
+	"netbank/cluster/gate"
+)
+
+const (
+	// TimeToPay is what a customer needs to sign in and confirm.
+	TimeToPay = time.Minute
+	// Notice is how long a page at the front of the line takes to find that it was called.
+	Notice = 2 * time.Second
+	// joinMargin is the factor by which a wait may turn out longer than expected before it costs the customer the turn.
+	joinMargin = 1.25
+	// guessHolds is how far ahead a guessed pace is believed. By then the line may be many times as fast.
+	guessHolds = 30 * time.Second
+)
+
+// Slack returns how much longer a customer can wait whose payment expires in left, of a whole lifetime. It sets aside
+// TimeToPay, or half of a short lifetime. A customer with negative slack gets no turn.
+func Slack(lifetime, left time.Duration) time.Duration { return left - min(TimeToPay, lifetime/2) }
+
+// MayJoin reports whether a customer gets a place behind ahead others. It is stricter than MayStay, so that nearly everybody
+// who gets a place also gets the turn.
+func MayJoin(p *gate.Pace, ahead int, slack time.Duration) bool {
+	return joinMargin*untilTurn(p, ahead).Seconds() <= slack.Seconds()
+}
+
+// MayStay reports whether a customer who has not been called yet should go on waiting. If all waited until their slack was
+// gone, a line that is too long would call only those who are just about to leave.
+func MayStay(p *gate.Pace, ahead int, slack time.Duration) bool { return untilTurn(p, ahead) <= slack }
+
+// untilTurn returns the wait with which a customer has to reckon.
+func untilTurn(p *gate.Pace, ahead int) time.Duration {
+	switch {
+	case p.PerSecond <= 0: // the line stands still, and may go on at any moment
+		return Notice
+	case p.Guessed:
+		return min(p.Expected(ahead), guessHolds) + Notice
+	}
+	return p.Expected(ahead) + Notice
+}
