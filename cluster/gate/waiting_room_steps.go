@@ -1,0 +1,66 @@
+package gate
+
+import (
+	"math"
+	"time"
+)
+
+// A step is offered stepMore times its rate, less what works off its backlog within stepDrain. So three seconds' worth
+// waits there, and it does not idle when fewer customers reach it than expected.
+const (
+	stepMore = 1.1
+	// Customers reach a step up to 20 s after their call. Feedback with that delay oscillates unless it is slower.
+	stepDrain    = 30 * time.Second
+	stepLeast    = 0.1  // the line keeps moving, whatever a node reports
+	stepShareMin = 0.01 // a smaller share cannot be told from chance
+)
+
+// Step is something other than the core that customers need after the line, and that has a queue of its own.
+type Step struct {
+	PerSecond float64       // customers whom it can serve; 0 if no limit is known
+	Wait      time.Duration // the time to work off its backlog, at the node where that takes longest
+	Skipped   float64       // part of the customers who do not need it
+}
+
+// Steps are the steps that can slow the line.
+type Steps struct {
+	Passwords Step // Skipped leaves out those for whom Room.UsedPasskey is called
+	Messages  Step // one-time codes by text message
+}
+
+// SetSteps tells the room the state of the steps, which holds from the next Pass on. If Pass is given a rate of sign-ins,
+// that replaces Passwords.
+func (r *Room) SetSteps(s Steps) { r.steps = s }
+
+// flowLimit is how many flows per second a step allows forever, and with its present backlog.
+type flowLimit struct{ lasting, now float64 }
+
+// limit returns what the step allows if, besides its share, exempt flows per second turn out not to need it.
+func (s Step) limit(exempt float64) flowLimit {
+	if !(s.PerSecond > 0) {
+		return flowLimit{math.Inf(1), math.Inf(1)}
+	}
+	share := clamp(1-s.Skipped, stepShareMin, 1)
+	offered := s.PerSecond * max(stepMore-s.Wait.Seconds()/stepDrain.Seconds(), stepLeast)
+	return flowLimit{(s.PerSecond + exempt) / share, (offered + exempt) / share}
+}
+
+// stepLimits returns what each step allows. signIns is the argument of Pass.
+func (r *Room) stepLimits(signIns float64) (passwords, messages flowLimit) {
+	unhashed := r.passkeys.unhashed(r.closed)
+	passwords = r.steps.Passwords.limit(unhashed)
+	if signIns > 0 { // nothing is known of a backlog, so none may arise
+		most := signIns*signInUse + unhashed
+		passwords = flowLimit{most, most}
+	}
+	return passwords, r.steps.Messages.limit(0)
+}
+
+// limitBySteps sets the rates, and which step binds. The core can carry so many flows per second, and wants so many now.
+func (r *Room) limitBySteps(carried, wanted float64, passwords, messages flowLimit) {
+	r.lasting = min(carried, passwords.lasting, messages.lasting)
+	r.rate = min(wanted, passwords.now, messages.now)
+	r.signIns = passwords.now < min(wanted, messages.now)
+	r.messages = !r.signIns && messages.now < wanted
+	r.passkeys.spare = max(min(wanted, carried, messages.now)-passwords.now, 0)
+}
