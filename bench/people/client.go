@@ -63,7 +63,11 @@ func (c *client) call(again bool, build func(b []byte) []byte, read func(r *load
 // create creates payment n. If there is no answer, it repeats the request with the same key, and the bank must make
 // sure that only one payment is created.
 func (c *client) create(n int64, s step) (Order, load.Verdict) {
-	build := func(b []byte) []byte { return c.maker.Create(b, n) }
+	var expires time.Time
+	if c.job.Lifetime > 0 {
+		expires = c.Start.Add(c.v.Intended + c.job.Lifetime).Truncate(time.Millisecond)
+	}
+	build := func(b []byte) []byte { return c.maker.create(b, n, expires) }
 	read := func(r *load.Response, into *answer) {
 		if r.Status == 201 {
 			into.order.ID, into.order.Link, into.ok = created(r.Body)

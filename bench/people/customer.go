@@ -37,21 +37,22 @@ type customer struct {
 	who   *member
 	order Order
 	// tried counts how often each form was sent, and how often each page was requested since it was last received.
-	tried   [steps]uint16
-	last    step          // the form that was sent last
-	turned  int           // how often the bank was busy
-	counter int64         // of the last code that was typed
-	least   int64         // codes before this one are known to be used
-	sending time.Duration // when the customer first wanted to send the code; negative: not yet
-	paused  time.Duration // time spent waiting for the bank between requests
-	unsure  bool          // a code was sent, and no answer came
-	lined   time.Duration // when the customer joined the line; 0: not in the line
-	entered time.Duration // when the customer was shown the first form; 0: not yet
-	refused bool          // the bank has refused a request since then
-	bounced bool          // after the click, a page has refused the payment or asked for it again
-	stays   time.Duration // how long this customer stays there; 0: until called
-	word    string        // the last definite information: the payment's outcome, or that this try did not charge it
-	line    *load.Client  // the customer's own connection; nil: none
+	tried    [steps]uint16
+	last     step          // the form that was sent last
+	turned   int           // how often the bank was busy
+	counter  int64         // of the last code that was typed
+	least    int64         // codes before this one are known to be used
+	sending  time.Duration // when the customer first wanted to send the code; negative: not yet
+	paused   time.Duration // time spent waiting for the bank between requests
+	unsure   bool          // a code was sent, and no answer came
+	lined    time.Duration // when the customer joined the line; 0: not in the line
+	entered  time.Duration // when the customer was shown the first form; 0: not yet
+	refused  bool          // the bank has refused a request since then
+	bounced  bool          // after the click, a page has refused the payment or asked for it again
+	reloaded bool          // since entering, a request has had no answer
+	stays    time.Duration // how long this customer stays there; 0: until called
+	word     string        // the last definite information: the payment's outcome, or that this try did not charge it
+	line     *load.Client  // the customer's own connection; nil: none
 }
 
 // step records the end of a step of the visit.
@@ -156,6 +157,7 @@ func (c *customer) exchange(s step, path string, fields []string) (to string, p 
 		}
 		v := c.unanswered(c.v, err)
 		c.step(s, v.Outcome)
+		c.reloaded = c.reloaded || c.entered > 0
 		c.unsure = c.unsure || s == toSend
 		if int(c.tried[s]) >= c.job.Habits.tries() || s == toSend && c.job.Habits.Spins && c.watched(time.Millisecond) {
 			return "", p, &v
@@ -296,7 +298,9 @@ func (c *customer) wait(p *sheet) (sheet, *load.Verdict) {
 		return sheet{}, &load.Verdict{Outcome: load.Abandoned, Reason: why}
 	}
 	switch {
-	case p.late:
+	case p.late && p.follows == "":
+		return leaves(ReasonNoTime)
+	case p.late && !c.job.Habits.IgnoresWarning:
 		return leaves("the turn would have come too late")
 	case p.follows == "":
 		return sheet{}, verdict(failed("a page of the line that does not look again"))
@@ -446,7 +450,7 @@ func (c *customer) judge(p *sheet) *load.Verdict {
 		return verdict(failed(ReasonRejected))
 	case expired:
 		c.tell("RJCT")
-		return verdict(failed("expired"))
+		return verdict(failed(ReasonExpired))
 	case cancelled:
 		c.tell("CANC")
 		return verdict(failed("cancelled"))
@@ -499,6 +503,9 @@ func (c *customer) leave(v load.Verdict) load.Verdict {
 	if c.line != nil {
 		c.line.Close()
 		c.customers.Give(c.line)
+	}
+	if c.job.Trace && c.entered > 0 {
+		c.admissions.add(c.v.N, Admission{At: c.Start.Add(c.entered), Again: c.actedAgain(v)})
 	}
 	switch {
 	case c.refused:

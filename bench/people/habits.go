@@ -31,6 +31,8 @@ type Habits struct {
 	// Queues is how long customers stay in the waiting line, in the mean; the times vary like those of Think. 0: until it
 	// is the customer's turn.
 	Queues time.Duration `json:"queues"`
+	// IgnoresWarning keeps a customer in the line whose page warns that the turn will probably come too late.
+	IgnoresWarning bool `json:"ignoresWarning,omitempty"`
 	// Own gives each customer a separate connection from arriving to leaving, like a browser's. Otherwise customers
 	// share the open connections; a load balancer that works per connection then sees a few clients that never leave.
 	Own bool `json:"own,omitempty"`

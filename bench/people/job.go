@@ -122,6 +122,8 @@ type Job struct {
 
 	// Notify is where the bank sends the webhooks of the job's payments; empty: they have none.
 	Notify string `json:"notify,omitempty"`
+	// Lifetime is after how long the job's payments expire; 0: the bank's default.
+	Lifetime time.Duration `json:"lifetime,omitempty"`
 
 	// Customers are the customers of demo.json that the job may use.
 	Customers Range `json:"customers"`
@@ -138,7 +140,7 @@ type Job struct {
 	// request or flow.
 	SLO    time.Duration `json:"slo"`
 	Habits Habits        `json:"habits"`
-	// Trace records each confirmation and each sign-in in Outcome.Confirmations and Outcome.SignIns.
+	// Trace records each confirmation, sign-in and admission in the Outcome.
 	Trace bool `json:"trace,omitempty"`
 	// Tiers also records StepWord for each tier of customers, if the job has that step.
 	Tiers bool `json:"tiers,omitempty"`
@@ -181,6 +183,8 @@ type Outcome struct {
 	// SignIns are the times, by the machine's clock, at which customers of a job with Trace had signed in, including
 	// the warm-up, in no particular order.
 	SignIns []time.Time `json:"signIns,omitempty"`
+	// Admissions are the customers of a job with Trace who were let in, likewise.
+	Admissions []Admission `json:"admissions,omitempty"`
 	// NextNumber is the first number that neither the run nor its preparation has used.
 	NextNumber int64 `json:"nextNumber"`
 	// UsedCustomers is the number of customers who made requests.
@@ -241,6 +245,7 @@ func (o *Outcome) Merge(p *Outcome) error {
 	o.Unsettled = append(o.Unsettled, p.Unsettled...)
 	o.Confirmations = append(o.Confirmations, p.Confirmations...)
 	o.SignIns = append(o.SignIns, p.SignIns...)
+	o.Admissions = append(o.Admissions, p.Admissions...)
 	o.NextNumber = max(o.NextNumber, p.NextNumber)
 	o.UsedCustomers += p.UsedCustomers
 	o.Skipped += p.Skipped

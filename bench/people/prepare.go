@@ -59,6 +59,7 @@ type Prepared struct {
 	unsettled     notes[string]
 	confirmations notes[Confirmation]
 	signIns       notes[time.Time]
+	admissions    notes[Admission]
 	retries       atomic.Int64
 	unserved      atomic.Int64
 	last          atomic.Int64 // when the last customer left, in nanoseconds since the start of the run

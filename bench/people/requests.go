@@ -3,6 +3,7 @@ package people
 import (
 	"encoding/binary"
 	"strconv"
+	"time"
 
 	"netbank/bench/load"
 )
@@ -58,9 +59,15 @@ func (m *Maker) Status(b []byte, id string, n int64) []byte {
 }
 
 // Create creates payment n.
-func (m *Maker) Create(b []byte, n int64) []byte {
+func (m *Maker) Create(b []byte, n int64) []byte { return m.create(b, n, time.Time{}) }
+
+// create is Create with the time at which the payment expires, unless that is zero.
+func (m *Maker) create(b []byte, n int64, expires time.Time) []byte {
 	var room [320]byte
 	body := m.appendOrder(room[:0], n, 100+int64(load.Mix(m.Seed, uint64(n))%50_000))
+	if !expires.IsZero() {
+		body = append(expires.UTC().AppendFormat(append(body, `,"expiresAt":"`...), time.RFC3339Nano), '"')
+	}
 	body = append(body, `,"creditorAccount":{"other":{"identification":"6228480000000000017"}},"creditorName":"Demo Shop","remittanceInformationUnstructured":"Order `...)
 	body = append(strconv.AppendInt(body, n, 10), `"}`...)
 	b = m.post(append(b, "POST "+payments...), n)

@@ -24,7 +24,7 @@ type Rush struct {
 	Timeline      []RushSecond `json:"timeline"`
 }
 
-// RushSecond is one second of a rush. The last four fields are the bank's gauges, as last read in or before that second.
+// RushSecond is one second of a rush. Queued to BusyPercent are gauges, as last read in or before that second.
 type RushSecond struct {
 	Second  int   `json:"second"`  // since the rush began; negative in the calm traffic before it
 	Settled int64 `json:"settled"` // including Debits
@@ -34,6 +34,14 @@ type RushSecond struct {
 	Seats   int64 `json:"seats"`  // calls in the core
 	Limit   int64 `json:"limit"`  // the concurrency limit
 	Line    int64 `json:"line"`   // customers in the waiting line
+
+	Rate        float64 `json:"rate"`        // customers a second that the waiting room reckons the bank can serve
+	Passwords   int64   `json:"passwords"`   // passwords that wait for their hash at the leader
+	Messages    int64   `json:"messages"`    // messages that wait for the gateway at the leader
+	BusyPercent int64   `json:"busyPercent"` // of the machine's processors
+	LetIn       int64   `json:"letIn"`       // customers who were shown their first form
+	Again       int64   `json:"again"`       // those of them who had to act again, then or later
+	SignIns     int64   `json:"signIns"`     // passwords that were accepted
 }
 
 // String returns the figures in one line.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"runtime"
 	"sync"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
 
+	"netbank/bench/machine"
 	"netbank/bench/report"
 )
 
@@ -22,6 +24,11 @@ type observed struct {
 	limit, line                 float64 // the concurrency limit, and customers in the waiting line
 	at                          time.Time
 	admitted                    float64 // confirmations that got a seat since the bank started
+	rate                        float64 // customers a second that the waiting room reckons the bank can serve
+	passwords, messages         float64 // that wait for their hash, and for the gateway
+
+	busy        time.Duration // see machine.Busy
+	busyPercent int64         // of all processors, since a watch's previous observation
 }
 
 // metricsTimeout limits one request for the metrics. A bank under load may answer slowly.
@@ -82,7 +89,7 @@ func (t *Target) observe(ctx context.Context) (o observed, err error) {
 	if err != nil {
 		return o, err
 	}
-	o.at = time.Now()
+	o.at, o.busy = time.Now(), machine.Busy()
 	for _, f := range []struct {
 		name string
 		into *float64
@@ -94,6 +101,9 @@ func (t *Target) observe(ctx context.Context) (o observed, err error) {
 		{"netbank_gate_queued", &o.queued},
 		{"netbank_gate_limit", &o.limit},
 		{"netbank_line_waiting", &o.line},
+		{"netbank_line_rate", &o.rate},
+		{"netbank_signin_hash_queue", &o.passwords},
+		{"netbank_message_queue", &o.messages},
 		{"netbank_gate_wait_seconds", &o.admitted},
 	} {
 		for _, m := range families[f.name].GetMetric() {
@@ -135,6 +145,8 @@ func (b *bench) watching(ctx context.Context, every time.Duration, samples bool)
 		}
 		if w.first == (observed{}) {
 			w.first = o
+		} else {
+			o.busyPercent = min(int64(100*(o.busy-w.last.busy)/o.at.Sub(w.last.at))/int64(runtime.NumCPU()), 100)
 		}
 		w.last, w.queued, w.seats = o, max(w.queued, o.queued), max(w.seats, o.seats)
 		if len(w.all) < samplesMax {

@@ -60,6 +60,9 @@ func overload() *Scenario {
 }
 
 func (b *bench) overload(ctx context.Context) error {
+	if n, ok := bottlenecks[b.Bottleneck]; ok {
+		return (&bottleneckRun{bench: b, bottleneck: n}).run(ctx)
+	}
 	b.result.Asked = "In 2010, the core systems behind the banks' pages got more work than they could handle. A core with too many requests at once " +
 		"does not just fall behind: it gets slower at everything, waiting customers press the button again, and soon almost nothing " +
 		"finishes. This run offers multiples of the core's highest rate to a bank. " + rushQuestion
@@ -243,8 +246,8 @@ func (b *bench) overloadStep(ctx context.Context, arm string, multiple float64, 
 		b.void("%s: the shop could send only %d of %d customers to the bank, so the machine was measured; use an idle one or a slower core",
 			done.Name, sent, done.Offered)
 	}
-	var settled []settlement
-	if err := b.auditor.Settled(ctx, func(at time.Time, debit bool) { settled = append(settled, settlement{at, debit}) }); err != nil {
+	settled, err := b.settlements(ctx)
+	if err != nil {
 		return err
 	}
 	done.Rush = t.figures(b.top, outcomes, settled, w.all)

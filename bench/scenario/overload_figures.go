@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"context"
 	"fmt"
 	"math"
 	"slices"
@@ -22,6 +23,11 @@ type settlement struct {
 	debit bool
 }
 
+func (b *bench) settlements(ctx context.Context) (all []settlement, err error) {
+	err = b.auditor.Settled(ctx, func(at time.Time, debit bool) { all = append(all, settlement{at, debit}) })
+	return all, err
+}
+
 // capacity returns for how many seconds the core can work at its peak, between a time since the rush began and its end.
 func (t *rush) capacity(from time.Duration) float64 {
 	slow := max(t.slowFrom+t.slowFor-max(from, t.slowFrom), 0)
@@ -31,7 +37,7 @@ func (t *rush) capacity(from time.Duration) float64 {
 // figures returns what became of a rush. outcomes are those of the customers and, if there were any, of the debits.
 func (t *rush) figures(top peak, outcomes []*people.Outcome, settled []settlement, seen []observed) *report.Rush {
 	began := outcomes[0].Start.Add(t.lead)
-	r := &report.Rush{CoreSeconds: float64(top.Knee) / top.DebitsPerSecond, Timeline: t.timeline(began, outcomes[0].Confirmations, settled, seen)}
+	r := &report.Rush{CoreSeconds: float64(top.Knee) / top.DebitsPerSecond, Timeline: t.timeline(began, outcomes[0], settled, seen)}
 	clicks := slices.DeleteFunc(slices.Clone(outcomes[0].Confirmations), func(c people.Confirmation) bool {
 		return c.Came < t.lead || c.Sent.Sub(began) >= t.length
 	})
@@ -91,7 +97,7 @@ func waitAt(waits []time.Duration, quantile float64) float64 {
 }
 
 // timeline returns the seconds of the calm traffic and of the rush.
-func (t *rush) timeline(began time.Time, clicks []people.Confirmation, settled []settlement, seen []observed) []report.RushSecond {
+func (t *rush) timeline(began time.Time, o *people.Outcome, settled []settlement, seen []observed) []report.RushSecond {
 	before := int(math.Ceil(t.lead.Seconds()))
 	all := make([]report.RushSecond, before+int(math.Ceil(t.length.Seconds())))
 	var last observed
@@ -99,7 +105,10 @@ func (t *rush) timeline(began time.Time, clicks []people.Confirmation, settled [
 		for end := began.Add(time.Duration(i+1-before) * time.Second); len(seen) > 0 && seen[0].at.Before(end); {
 			last, seen = seen[0], seen[1:]
 		}
-		all[i] = report.RushSecond{Second: i - before, Queued: int64(last.queued), Seats: int64(last.seats), Limit: int64(last.limit), Line: int64(last.line)}
+		all[i] = report.RushSecond{
+			Second: i - before, Queued: int64(last.queued), Seats: int64(last.seats), Limit: int64(last.limit), Line: int64(last.line),
+			Rate: last.rate, Passwords: int64(last.passwords), Messages: int64(last.messages), BusyPercent: last.busyPercent,
+		}
 	}
 	second := func(at time.Time) *report.RushSecond {
 		if i := before + int(math.Floor(at.Sub(began).Seconds())); i >= 0 && i < len(all) {
@@ -107,7 +116,15 @@ func (t *rush) timeline(began time.Time, clicks []people.Confirmation, settled [
 		}
 		return new(report.RushSecond)
 	}
-	for _, c := range clicks {
+	for _, a := range o.Admissions {
+		if second(a.At).LetIn++; a.Again != "" {
+			second(a.At).Again++
+		}
+	}
+	for _, at := range o.SignIns {
+		second(at).SignIns++
+	}
+	for _, c := range o.Confirmations {
 		second(c.Sent).Clicks++
 	}
 	for _, s := range settled {
@@ -134,13 +151,8 @@ func (b *bench) rushHeadlines(multiple float64) {
 	}, {
 		Name: "had to act again" + own, Value: r.AgainPercent, Unit: "% of confirmations",
 		Text: fmt.Sprintf("Of the %d customers who typed a code, those who were refused, were asked to confirm again, clicked again or gave up.", r.Clicks),
-	}, {
-		Name: "median wait after the click" + own, Value: r.MedianSeconds, Unit: "s", Against: "the core alone, at its knee", Baseline: r.CoreSeconds,
-		Text: fmt.Sprintf("Until the definite outcome. In the last two thirds of the rush it was %.2f s.", r.SteadyMedianSeconds),
-	}, {
-		Name: "p95 of the wait after the click" + own, Value: r.P95Seconds, Unit: "s",
-		Text: fmt.Sprintf("One customer in twenty waited longer. For the clicks of the first minute it was %.2f s.", r.FirstMinuteP95Seconds),
 	}}
+	all = append(all, waitHeadlines(r, own)...)
 	if r.DebitsPercent != nil {
 		all = append(all, report.Headline{
 			Name: "debits beside the rush" + own, Value: *r.DebitsPercent, Unit: "% of their share",
@@ -157,6 +169,17 @@ func (b *bench) rushHeadlines(multiple float64) {
 		}
 	}
 	b.result.Headlines = append(all, b.result.Headlines...)
+}
+
+// waitHeadlines returns the headlines about the wait after the click, with a suffix to their names.
+func waitHeadlines(r *report.Rush, suffix string) []report.Headline {
+	return []report.Headline{{
+		Name: "median wait after the click" + suffix, Value: r.MedianSeconds, Unit: "s", Against: "the core alone, at its knee", Baseline: r.CoreSeconds,
+		Text: fmt.Sprintf("Until the definite outcome. In the last two thirds of the rush it was %.2f s.", r.SteadyMedianSeconds),
+	}, {
+		Name: "p95 of the wait after the click" + suffix, Value: r.P95Seconds, Unit: "s",
+		Text: fmt.Sprintf("One customer in twenty waited longer. For the clicks of the first minute it was %.2f s.", r.FirstMinuteP95Seconds),
+	}}
 }
 
 // noteRush says what happened beside the rush, and what did not.

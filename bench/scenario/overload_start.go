@@ -52,6 +52,12 @@ func (o *Options) long() bool { return o.Human || o.Core != "" }
 
 // withRush is With for the scenarios that offer rushes.
 func (s *Scenario) withRush(o Options, short bool) Options {
+	if n, ok := bottlenecks[o.Bottleneck]; ok {
+		if short {
+			o.Seconds = cmp.Or(o.Seconds, n.seconds/2)
+		}
+		return o.over(n.defaults()).over(common)
+	}
 	if o.Human && s.Name == overloadScenario && o.Core == "" && !o.Postgres {
 		o = o.over(humanPace)
 	}

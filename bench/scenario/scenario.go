@@ -75,7 +75,7 @@ type Bank struct {
 	Tiers         bool     // a fifth of the customers have the professional edition; otherwise all have the mass edition
 	Proxy         Proxy    // instead of Front
 	HistoryRows   int      // the core is PostgreSQL, and reads so many rows for each debit; 0: it is simulated
-	// For a cluster: the payments per second that an operator states for the core, and --scale-auto and --campaign-lead
+	// The payments per second that an operator states for the core and, for a cluster, --scale-auto and --campaign-lead
 	// of the coordinators. Zero: not set.
 	CoreCapacity int
 	ScaleAuto    string
@@ -149,6 +149,7 @@ type Options struct {
 	Slowdown    bool      // for overload: the core slows to a third in the middle of the rush
 	DebitLoad   float64   // for overload: debits under mandates beside the rush, as a multiple of the core's peak
 	Stated      bool      // for overload: an operator states the core's peak as its capacity
+	Bottleneck  string    // for overload: the name of a variant with its own bank, load and headlines
 	Nodes       int       // coordinators; 0 and 1: a single process
 	Workers     int       // nodes without a journal
 	Kills       int       // for failover
@@ -300,7 +301,7 @@ func (s *Scenario) Check(o *Options) error {
 	case len(o.Fronts) > 0 && len(s.Defaults.Arms) == 0:
 		return fmt.Errorf("scenario: %s compares no arms; do not set fronts", s.Name)
 	}
-	return cmp.Or(s.checkRush(o), s.checkPeers(o))
+	return cmp.Or(s.checkBottleneck(o), s.checkRush(o), s.checkPeers(o))
 }
 
 // Check returns an error if an option is out of range.

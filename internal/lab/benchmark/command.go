@@ -50,6 +50,7 @@ type Command struct {
 	Slowdown      bool          `help:"overload, peers-overload: the core slows to a third for 40 s in the middle of the rush."`
 	DebitLoad     float64       `help:"overload, peers-overload: debits under mandates beside the rush, as a multiple of the core's peak."`
 	StateCapacity bool          `help:"overload, peers-overload: state the core's peak to the bank as its capacity."`
+	Bottleneck    string        `help:"overload: a rush with its own bank, load and headlines: expiry, stated-75, unstated-75 or unstated-150."`
 	CoreSpeed     float64       `help:"overload, peers-overload: multiply the speed of the core's model by this. 0: as defined by the scenario."`
 	CoreModel     string        `help:"How the simulated core behaves: fixed:LATENCY, ps[:SIGMA,KAPPA] or servers:K. Default: as defined by the scenario."`
 	CoreSync      bool          `help:"Let the core write to disk before it answers. Without this flag only the bank uses the disk."`
@@ -193,8 +194,8 @@ func (c *Command) options() (scenario.Options, error) {
 		Seconds: c.Seconds, Connections: c.Connections, Customers: c.Customers, Seed: c.Seed, OpenShare: c.OpenShare, CoreModel: c.CoreModel, CoreSeats: c.CoreSeats, CoreFixed: c.CoreFixed,
 		CoreSync: c.CoreSync, Multiples: c.Multiples, Habits: c.Habits, RealHashes: c.RealHashes, Pace: c.Pace,
 		Cold: c.Cold, Human: c.Human, CoreSpeed: c.CoreSpeed, NoLine: c.NoLine, Waiting: c.Waiting, WebhookDelay: c.WebhookDelay, NoWebhooks: c.NoWebhooks,
-		RecommendedWebhooks: c.RecommendedWebhooks,
-		Nodes:               c.Nodes, Workers: c.Workers, Debits: c.Debits, Kills: c.Kills, Rate: c.Rate, Down: c.Down,
+		RecommendedWebhooks: c.RecommendedWebhooks, Bottleneck: c.Bottleneck,
+		Nodes: c.Nodes, Workers: c.Workers, Debits: c.Debits, Kills: c.Kills, Rate: c.Rate, Down: c.Down,
 		WorkersAfter: c.WorkersAfter, WorkerSignIns: c.WorkerSignIns, Settle: c.Settle, KillLeader: c.KillLeader, Balancer: c.Balancer,
 	}
 	o.PeerOptions, o.Fast, o.Slowdown, o.DebitLoad, o.Stated = c.PeerFlags.options(), c.Fast, c.Slowdown, c.DebitLoad, c.StateCapacity
@@ -371,6 +372,7 @@ func (c *Command) line(s *scenario.Scenario, o scenario.Options) string {
 	addIf(o.CoreSync, "--core-sync")
 	addIf(o.RealHashes, "--real-hashes")
 	addIf(o.NoLine, "--no-line")
+	addIf(o.Bottleneck != "", "--bottleneck %s", o.Bottleneck)
 	addIf(o.Human, "--human")
 	addIf(o.Cold, "--cold")
 	addIf(o.Core != "", "--core %s", o.Core)

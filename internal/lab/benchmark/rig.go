@@ -250,7 +250,9 @@ func (r *rig) raiseOne(ctx context.Context, d *lab.Dev, t *scenario.Target, b sc
 	if err := d.Seed(ctx); err != nil {
 		return err
 	}
-	_, err = d.WriteDemo()
+	if _, err = d.WriteDemo(); err == nil && b.CoreCapacity > 0 {
+		err = t.Operate(ctx, "policy", "set", "--core-capacity", fmt.Sprint(b.CoreCapacity))
+	}
 	return err
 }
 

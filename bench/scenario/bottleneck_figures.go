@@ -1,0 +1,63 @@
+package scenario
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"netbank/bench/people"
+	"netbank/bench/report"
+)
+
+// meanOf returns the mean of a figure over the seconds of a rush that begin at or after from, and before to.
+func meanOf(p *report.Phase, from, to time.Duration, figure func(report.RushSecond) int64) float64 {
+	var sum, n float64
+	for _, s := range p.Rush.Timeline {
+		if at := time.Duration(s.Second) * time.Second; at >= from && at < to {
+			sum, n = sum+float64(figure(s)), n+1
+		}
+	}
+	return sum / max(n, 1)
+}
+
+func settledIn(s report.RushSecond) int64 { return s.Settled }
+
+// settledHeadline adds the throughput until a time of the rush.
+func (r *bottleneckRun) settledHeadline(p *report.Phase, to time.Duration) {
+	rate := meanOf(p, r.from, to, settledIn)
+	r.headline(report.Headline{
+		Name: "settled", Value: 100 * rate / r.peak, Unit: "% of the peak",
+		Text: fmt.Sprintf("From second %.0f to %.0f of the rush, the journal settled %.1f payments a second, of %.1f.", r.from.Seconds(), to.Seconds(), rate, r.peak),
+	})
+}
+
+// customerHeadlines adds how the customers of the rush fared.
+func (r *bottleneckRun) customerHeadlines(p *report.Phase, o *people.Outcome) {
+	var letIn, again int64
+	why := make(map[string]int64)
+	for _, a := range o.Admissions {
+		if a.At.Sub(o.Start) < r.lead {
+			continue
+		}
+		if letIn++; a.Again != "" {
+			again++
+			why[a.Again]++
+		}
+	}
+	r.result.Headlines = append(r.result.Headlines, report.Headline{
+		Name: "had to act again", Value: share(again, letIn), Unit: "% of those let in",
+		Text: fmt.Sprintf("Of %d customers who were let in during the rush: %s.", letIn, cmp.Or(byReason(why), "nobody")),
+	}, report.Headline{
+		Name: "told that there is no time to pay", Value: share(p.Reasons[people.ReasonNoTime], p.Offered), Unit: "% of customers",
+		Text: fmt.Sprintf("They went back to the shop. Of the %d who came, %d others saw their payment expire.", p.Offered, p.Reasons[people.ReasonExpired]),
+	})
+	r.result.Headlines = append(r.result.Headlines, waitHeadlines(p.Rush, "")...)
+}
+
+// busyHeadline adds what tells whether the machine was the bottleneck.
+func (r *bottleneckRun) busyHeadline(p *report.Phase) {
+	r.headline(report.Headline{
+		Name: "processors busy", Value: meanOf(p, 0, r.measure(), func(s report.RushSecond) int64 { return s.BusyPercent }), Unit: "% of the machine",
+		Text: fmt.Sprintf("During the rush, by all processes. The generator took %.0f s of processor time.", p.Processes["generator"].CPUSeconds),
+	})
+}
