@@ -41,6 +41,7 @@ type customer struct {
 	last     step          // the form that was sent last
 	turned   int           // how often the bank was busy
 	counter  int64         // of the last code that was typed
+	texted   string        // the code that came by message
 	least    int64         // codes before this one are known to be used
 	sending  time.Duration // when the customer first wanted to send the code; negative: not yet
 	paused   time.Duration // time spent waiting for the bank between requests
@@ -77,6 +78,8 @@ func (c *customer) browse(p sheet, bad *load.Verdict) load.Verdict {
 				return load.Verdict{}
 			}
 			p, bad = c.choose(&p)
+		case sendsCode:
+			p, bad = c.requestCode(&p)
 		case oneTime:
 			p, bad = c.confirm(&p)
 		case tells:
@@ -259,7 +262,7 @@ func (c *customer) take(ctx context.Context) (*load.Client, error) {
 		return c.line, nil
 	}
 	line, err := c.customers.Take(ctx)
-	if err == nil && c.job.Habits.Own {
+	if err == nil && (c.job.Habits.Own || c.job.Habits.OwnOnceIn && c.entered > 0) {
 		line.Close() // it may be a previous customer's connection
 		c.line = line
 	}
@@ -423,7 +426,7 @@ func (c *customer) send(action, csrf string) (sheet, *load.Verdict) {
 			return sheet{}, verdict(c.v.Ended())
 		}
 	}
-	return c.navigate(toSend, action, "csrf", csrf, "code", codeOf(c.who.Seed, c.counter))
+	return c.navigate(toSend, action, "csrf", csrf, "code", cmp.Or(c.texted, codeOf(c.who.Seed, c.counter)))
 }
 
 // judge decides what a page without a form means for the visit. nil: the customer continues from this page.

@@ -36,6 +36,8 @@ type Habits struct {
 	// Own gives each customer a separate connection from arriving to leaving, like a browser's. Otherwise customers
 	// share the open connections; a load balancer that works per connection then sees a few clients that never leave.
 	Own bool `json:"own,omitempty"`
+	// OwnOnceIn is Own from the first form on, so that a long line needs few connections.
+	OwnOnceIn bool `json:"ownOnceIn,omitempty"`
 	// Repeats is the share of creates that an API client sends again although the first was answered: 0 to 1. Both must
 	// return the same payment.
 	Repeats float64 `json:"repeats"`

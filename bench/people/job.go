@@ -64,6 +64,8 @@ const (
 	toWordProfessional
 	toWordMass
 	toAdmitted
+	toMessage
+	toPhone
 	steps
 )
 
@@ -95,7 +97,7 @@ const StepAdmitted = "admitted visit"
 func (s step) String() string {
 	return [...]string{
 		"create", "repeat", "debit", "status", "sign-in page", "look at the line", StepLine, StepSignIn, "confirm page", "choose account", "code page", StepSend, "result page", "busy page", StepWord,
-		StepWordProfessional, StepWordMass, StepAdmitted,
+		StepWordProfessional, StepWordMass, StepAdmitted, "ask for a message", "wait for the message",
 	}[s]
 }
 
@@ -124,6 +126,8 @@ type Job struct {
 	Notify string `json:"notify,omitempty"`
 	// Lifetime is after how long the job's payments expire; 0: the bank's default.
 	Lifetime time.Duration `json:"lifetime,omitempty"`
+	// Gateway is for customers whom the bank asks for a code by message.
+	Gateway Gateway `json:"gateway,omitzero"`
 
 	// Customers are the customers of demo.json that the job may use.
 	Customers Range `json:"customers"`
@@ -280,6 +284,8 @@ func (j *Job) Check() error {
 		return fmt.Errorf("people: %s: a stock of %d payments; 0 to %d are possible", j.Name, j.Stock, StockMax)
 	case (j.Kind == Debit) != (len(j.Mandates) > 0):
 		return fmt.Errorf("people: %s: a job of kind %s with %d mandates; kind %s needs some, and no other has any", j.Name, j.Kind, len(j.Mandates), Debit)
+	case j.Gateway.URL != "" && j.of() > 1:
+		return fmt.Errorf("people: %s: %d processes cannot share a message gateway; use one", j.Name, j.of())
 	case j.Elsewhere != "" && j.Kind != Status:
 		return fmt.Errorf("people: %s: a job of kind %s goes to %s; only %s can go elsewhere than to the bank", j.Name, j.Kind, j.Elsewhere, Status)
 	case j.Customers.From < 0 || j.people() && j.Customers.To-j.Customers.From < j.of():
@@ -304,6 +310,9 @@ func Kinds() []string { return slices.Sorted(maps.Keys(kinds)) }
 // steps returns the steps that the job records.
 func (j *Job) steps() []step {
 	all := kinds[j.Kind]
+	if j.Gateway.URL != "" {
+		all = slices.Concat(all, []step{toMessage, toPhone})
+	}
 	if j.Tiers && slices.Contains(all, toWord) {
 		return slices.Concat(all, []step{toWordProfessional, toWordMass})
 	}

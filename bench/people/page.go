@@ -15,10 +15,11 @@ import (
 type kind uint8
 
 const (
-	tells   kind = iota // nothing: it shows the payment's state or leads to another page
-	signIn              // user name and password
-	choose              // the account to pay from
-	oneTime             // the code
+	tells     kind = iota // nothing: it shows the payment's state or leads to another page
+	signIn                // user name and password
+	choose                // the account to pay from
+	oneTime               // the code
+	sendsCode             // a click that sends the code by message
 )
 
 // known is what a page says about the payment. It is read from the link back to the shop.
@@ -84,6 +85,8 @@ func readPage(at string, status int, body []byte, shop string) sheet {
 		case bytes.Contains(form, []byte(`type="radio"`)):
 			p.kind = choose
 			p.account = text(between(form, `name="account" value="`, `"`))
+		case bytes.Contains(form, []byte("/message?")):
+			p.kind = sendsCode
 		default:
 			continue
 		}

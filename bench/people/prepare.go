@@ -43,6 +43,7 @@ type Prepared struct {
 	maker           *Maker
 	device          string // name of the cookie by which a bank recognises a browser
 	customers, shop *load.Lines
+	phones          *Phones // nil without Job.Gateway
 	roster          *roster
 	ready           []Checkout      // for Confirm, in the order in which this process uses them
 	stock           []Order         // the same in all processes
@@ -93,6 +94,13 @@ func prepareAt(ctx context.Context, d *demo.Demo, bank *Doors, j Job) (_ *Prepar
 		if p.roster, err = newRoster(d, &j); err != nil {
 			return nil, err
 		}
+	}
+	if j.Gateway.URL != "" {
+		phones, err := j.Gateway.open()
+		if err != nil {
+			return nil, err
+		}
+		p.phones = phones
 	}
 	if err := p.open(bank); err != nil {
 		return nil, err
@@ -292,6 +300,9 @@ func (p *Prepared) signedIn(ctx context.Context, site *load.Pool) error {
 
 // Close closes the connections.
 func (p *Prepared) Close() {
+	if p.phones != nil {
+		p.phones.Close()
+	}
 	for _, l := range []*load.Lines{p.customers, p.shop} {
 		if l != nil {
 			l.Close()

@@ -13,11 +13,30 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// receiver is a plain HTTP server that the bank calls. It accepts every request.
+// receiver is a plain HTTP server that the bank calls.
 type receiver struct {
 	server   fasthttp.Server
 	listener net.Listener
 	received atomic.Int64
+	limit    rateLimit
+}
+
+// rateLimit allows a number of requests in each second of the clock.
+type rateLimit struct {
+	perSecond int // 0: any
+	lock      sync.Mutex
+	second    int64
+	taken     int
+}
+
+func (l *rateLimit) allows(now time.Time) bool {
+	l.lock.Lock()
+	defer l.lock.Unlock()
+	if now.Unix() > l.second {
+		l.second, l.taken = now.Unix(), 0
+	}
+	l.taken++
+	return l.taken <= l.perSecond
 }
 
 // listen serves at the address of a URL, and passes each request's body to take.
@@ -30,6 +49,10 @@ func (r *receiver) listen(address string, take func(body []byte)) error {
 		return fmt.Errorf("people: listening at %s: %w", address, err)
 	}
 	r.server.Handler = func(ctx *fasthttp.RequestCtx) {
+		if r.limit.perSecond > 0 && !r.limit.allows(time.Now()) {
+			ctx.SetStatusCode(fasthttp.StatusTooManyRequests)
+			return
+		}
 		r.received.Add(1)
 		take(ctx.PostBody())
 		ctx.SetStatusCode(fasthttp.StatusNoContent)
@@ -67,9 +90,15 @@ type Phones struct {
 }
 
 // NewPhones listens at a URL. The caller must call Close.
-func NewPhones(address string) (*Phones, error) {
+func NewPhones(address string) (*Phones, error) { return Gateway{URL: address}.open() }
+
+func (g Gateway) open() (*Phones, error) {
 	p := &Phones{waiting: make(map[string]chan string)}
-	return p, p.listen(address, p.deliver)
+	p.limit.perSecond = g.PerSecond
+	return p, p.listen(g.URL, func(body []byte) {
+		time.Sleep(g.Delay)
+		p.deliver(body)
+	})
 }
 
 // sentCode matches the one-time code in a message.

@@ -14,6 +14,7 @@ const seekMax = 1000
 // member is a customer of a job's roster.
 type member struct {
 	Person
+	phone        string
 	cookies      cookies
 	counter      int64 // of the customer's newest one-time code that the bank has accepted
 	busy         bool
@@ -43,7 +44,7 @@ func newRoster(d *demo.Demo, j *Job) (*roster, error) {
 	r := &roster{members: make([]member, size)}
 	for i := range r.members {
 		who := &d.Customers[j.Customers.From+i*j.of()+j.Share]
-		r.members[i].professional = who.Professional
+		r.members[i].professional, r.members[i].phone = who.Professional, who.Phone
 		var err error
 		if r.members[i].Person, err = personOf(who); err != nil {
 			return nil, err

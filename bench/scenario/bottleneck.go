@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,7 +18,7 @@ import (
 
 const (
 	// browserPatience outlasts the longest wait for the check of a password.
-	browserPatience = 30 * time.Second
+	browserPatience = 35 * time.Second
 	// surplus is how many customers come for each one that a run can serve. Further ones would only stand at the back of
 	// the line, and generating them takes the bank's processors.
 	surplus = 1.5
@@ -36,6 +37,11 @@ type bottleneck struct {
 	calm       float64       // the load before the rush, as a share of the peak
 	lead, from time.Duration // of calm traffic; of the rush before throughput counts. A shorter run shortens both.
 	lifetimes  int           // of a payment in the rush, of which the last counts; 0: payments outlive the run
+
+	byMandate bool           // a campaign of debits instead of customers
+	passwords bool           // the product's hash on one processor, and in the end on two
+	gateway   people.Gateway // for codes by message, without its URL; zero: customers have authenticators
+	rate      float64        // replaces the core's peak as the unit of the load
 }
 
 // pool returns a core whose servers make 25 payments a second each.
@@ -45,6 +51,24 @@ var bottlenecks = map[string]bottleneck{
 	"expiry": {
 		what: "a core of 50 payments a second, behind a line that outlasts its payments",
 		core: namedCore{narrowCore, .7443, 64, 1}, seconds: 120, multiple: 4, customers: 16_000, page: 2 * time.Second, lifetimes: 4,
+	},
+	"passwords": {
+		what: "the check of passwords on one processor",
+		core: pool(20), seconds: 105, multiple: 10, customers: 16_000, stated: true, from: 35 * time.Second, passwords: true,
+	},
+	"slow-gateway": {
+		what: "a message gateway that answers after 400 ms",
+		core: pool(20), seconds: 90, multiple: 1, customers: 7000, stated: true, from: 45 * time.Second,
+		gateway: people.Gateway{Delay: 400 * time.Millisecond}, rate: 60,
+	},
+	"limited-gateway": {
+		what: "a message gateway that takes 20 messages a second",
+		core: pool(20), seconds: 105, multiple: 3, customers: 7000, stated: true, from: 35 * time.Second,
+		gateway: people.Gateway{PerSecond: 20}, rate: 20,
+	},
+	"seats": {
+		what: "the seats of a core that takes 800 ms",
+		core: namedCore{"servers:2000", .05, 64, .01}, seconds: 30, multiple: 1, customers: 1000, stated: true, byMandate: true, rate: 150,
 	},
 	"stated-75": {
 		what: "a core of 75 payments a second, whose capacity is stated",
@@ -64,6 +88,7 @@ func (n *bottleneck) defaults() Options {
 	return Options{
 		Seconds: n.seconds, Multiples: []float64{n.multiple}, Customers: n.customers, CoreModel: n.core.model, CoreSpeed: n.core.speed,
 		CoreSeats: n.core.seats, Pace: float64(n.page) / float64(humanPage), Habits: "patient", Arms: []string{report.ArmOn}, Line: true,
+		RealHashes: n.passwords,
 	}
 }
 
@@ -102,22 +127,35 @@ func (r *bottleneckRun) run(ctx context.Context) error {
 	r.Plan(r.lead + r.measure() + overloadGrace)
 	r.leftOut("Customers who give up waiting in the line.", "Balance inquiries.", "Network delays and losses.")
 	defer r.lower()
-	if err := r.rushOfCustomers(ctx); err != nil {
+	if err := r.start(ctx); err != nil {
+		return err
+	}
+	offer := r.rushOfCustomers
+	if r.byMandate {
+		offer = r.rushOfDebits
+	}
+	if err := offer(ctx); err != nil {
 		return err
 	}
 	return r.audit(ctx, "")
 }
 
 // start finds the bottleneck's peak, and starts a bank that has served nobody.
-func (r *bottleneckRun) start(ctx context.Context) error {
+func (r *bottleneckRun) start(ctx context.Context) (err error) {
 	if err := r.findPeak(ctx); err != nil {
 		return err
 	}
-	r.peak = r.top.DebitsPerSecond
+	r.peak = cmp.Or(r.rate, r.top.DebitsPerSecond)
 	bank := r.bankOf(report.ArmOn)
+	bank.Pinned, bank.Mandates, bank.Messages = r.passwords, r.byMandate, r.gateway != people.Gateway{}
 	if r.stated || r.Stated {
 		bank.CoreCapacity = max(int(math.Round(r.top.DebitsPerSecond)), 1)
 		r.note("The core's peak was stated to the bank as its capacity.")
+	}
+	if r.passwords {
+		if r.peak, err = r.passwordPeak(ctx, bank); err != nil {
+			return err
+		}
 	}
 	r.Do("starting a bank")
 	if err := r.raise(ctx, bank); err != nil {
@@ -130,12 +168,20 @@ func (r *bottleneckRun) start(ctx context.Context) error {
 func (r *bottleneckRun) job() people.Job {
 	h := people.Patient()
 	h.Think = people.Think{SignIn: humanPage, Confirm: humanPage, Code: humanPage}.Times(r.Pace)
-	h.Patience, h.IgnoresWarning = browserPatience, true
+	h.Patience, h.IgnoresWarning, h.OwnOnceIn = browserPatience, true, r.passwords
 	j := people.Job{
 		Kind: people.Flow, Curve: (&rush{lead: r.lead}).curve(r.calm*r.peak, r.Multiples[0]*r.peak), WarmUp: r.lead, Measure: r.measure(),
 		Grace: h.Watch + h.Patience, Habits: h, SLO: confirmObjective, Connections: customerConnections, Trace: true, Dismiss: true,
 	}
-	enough := time.Duration(float64(j.Measure) * surplus / r.Multiples[0])
+	if r.gateway != (people.Gateway{}) {
+		j.Gateway = r.gateway
+		j.Gateway.URL = r.target.Gateway
+	}
+	serving := j.Measure
+	if r.passwords {
+		serving += r.shortened(scaledSpan) // of the second processor
+	}
+	enough := time.Duration(float64(serving) * surplus / r.Multiples[0])
 	if r.lifetimes > 0 {
 		j.Lifetime = j.Measure / time.Duration(r.lifetimes)
 		r.from = j.Measure - j.Lifetime
@@ -149,8 +195,12 @@ func (r *bottleneckRun) job() people.Job {
 
 // rushOfCustomers offers a multiple of the bottleneck's peak.
 func (r *bottleneckRun) rushOfCustomers(ctx context.Context) error {
-	if err := r.start(ctx); err != nil {
-		return err
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	to, added := r.measure(), func() error { return nil }
+	if r.passwords {
+		to -= r.shortened(scaledSpan)
+		added = r.addWorker(ctx, to)
 	}
 	job := r.job()
 	p, o, err := r.offer(ctx, job)
@@ -160,10 +210,13 @@ func (r *bottleneckRun) rushOfCustomers(ctx context.Context) error {
 	if sent := stepNamed(p, "create").Completed; float64(sent) < reaching*float64(p.Offered) {
 		r.void("the shop could send only %d of %d customers to the bank, so the machine was measured; use an idle one", sent, p.Offered)
 	}
-	r.settledHeadline(p, job.Measure)
+	r.settledHeadline(p, to, job.Habits.Think.Whole())
+	if r.passwords {
+		r.gainHeadline(p, to)
+	}
 	r.customerHeadlines(p, o)
 	r.busyHeadline(p)
-	return nil
+	return added()
 }
 
 // offer runs a job, and gives its phase the figures and the timeline of a rush.
@@ -187,5 +240,6 @@ func (r *bottleneckRun) offer(ctx context.Context, job people.Job) (*report.Phas
 	_, inTime := servedFrom(p, r.from)
 	p.GoodputPercent, p.Admitted, p.Waiting, p.Inside = 100*inTime/r.peak, w.admitted(), int64(w.queued), int64(w.seats)
 	p.Rush = t.figures(r.top, []*people.Outcome{o}, settled, w.all)
+	p.Rush.SettledPercent *= r.top.DebitsPerSecond / r.peak // of the bottleneck, which need not be the core
 	return p, o, nil
 }

@@ -22,12 +22,17 @@ func meanOf(p *report.Phase, from, to time.Duration, figure func(report.RushSeco
 
 func settledIn(s report.RushSecond) int64 { return s.Settled }
 
-// settledHeadline adds the throughput until a time of the rush.
-func (r *bottleneckRun) settledHeadline(p *report.Phase, to time.Duration) {
-	rate := meanOf(p, r.from, to, settledIn)
+// settledHeadline adds the throughput until a time of the rush. A bank that could serve everybody is compared with the
+// customers who came, earlier by the time of their typing.
+func (r *bottleneckRun) settledHeadline(p *report.Phase, to, typing time.Duration) {
+	rate, possible, unit := meanOf(p, r.from, to, settledIn), r.peak, "% of the peak"
+	came := meanOf(p, max(r.from-typing, 0), to-typing, func(s report.RushSecond) int64 { return p.Timeline[s.Second].Offered })
+	if p.Multiple <= 1 && came > 0 {
+		possible, unit = came, "% of the customers"
+	}
 	r.headline(report.Headline{
-		Name: "settled", Value: 100 * rate / r.peak, Unit: "% of the peak",
-		Text: fmt.Sprintf("From second %.0f to %.0f of the rush, the journal settled %.1f payments a second, of %.1f.", r.from.Seconds(), to.Seconds(), rate, r.peak),
+		Name: "settled", Value: 100 * rate / possible, Unit: unit,
+		Text: fmt.Sprintf("From second %.0f to %.0f of the rush, the journal settled %.1f payments a second, of %.1f.", r.from.Seconds(), to.Seconds(), rate, possible),
 	})
 }
 

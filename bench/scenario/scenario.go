@@ -71,6 +71,8 @@ type Bank struct {
 	Afar          bool     // provide Target.Afar
 	Passkeys      bool     // customers reach the bank under a host name, which passkeys need; provide Target.Gateway
 	Mandates      bool     // provide Target.Gateway
+	Messages      bool     // every payment needs a code by message; provide Target.Gateway
+	Pinned        bool     // a cluster whose one coordinator has a processor to itself; an added worker runs on another
 	Hello         bool     // provide Target.Hello and Target.HelloTLS even for a bank with several nodes
 	Tiers         bool     // a fifth of the customers have the professional edition; otherwise all have the mass edition
 	Proxy         Proxy    // instead of Front

@@ -50,7 +50,7 @@ type Command struct {
 	Slowdown      bool          `help:"overload, peers-overload: the core slows to a third for 40 s in the middle of the rush."`
 	DebitLoad     float64       `help:"overload, peers-overload: debits under mandates beside the rush, as a multiple of the core's peak."`
 	StateCapacity bool          `help:"overload, peers-overload: state the core's peak to the bank as its capacity."`
-	Bottleneck    string        `help:"overload: a rush with its own bank, load and headlines: expiry, stated-75, unstated-75 or unstated-150."`
+	Bottleneck    string        `help:"overload: a rush with its own bank, load and headlines: expiry, passwords, slow-gateway, limited-gateway, seats, stated-75, unstated-75 or unstated-150."`
 	CoreSpeed     float64       `help:"overload, peers-overload: multiply the speed of the core's model by this. 0: as defined by the scenario."`
 	CoreModel     string        `help:"How the simulated core behaves: fixed:LATENCY, ps[:SIGMA,KAPPA] or servers:K. Default: as defined by the scenario."`
 	CoreSync      bool          `help:"Let the core write to disk before it answers. Without this flag only the bank uses the disk."`

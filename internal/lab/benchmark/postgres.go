@@ -2,6 +2,7 @@ package benchmark
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -17,10 +18,11 @@ import (
 // peak would be lower under overload than in the sweep. It returns a note for the report.
 func (r *rig) separateCore() (note string) {
 	taskset, err := exec.LookPath("taskset")
-	if err == nil {
-		var kept int
-		kept, err = keepProcessor()
-		r.coreLauncher = []string{taskset, "--cpu-list", strconv.Itoa(kept)}
+	if len(r.processors) < 2 {
+		err = errors.New("that needs Linux and two processors")
+	} else if err == nil {
+		err = pin(os.Getpid(), r.processors[1:]...)
+		r.coreLauncher = []string{taskset, "--cpu-list", strconv.Itoa(r.processors[0])}
 	}
 	if err != nil {
 		r.coreLauncher = nil

@@ -4,36 +4,46 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strconv"
+	"strings"
 
 	"golang.org/x/sys/unix"
 )
 
-// keepProcessor confines this process, and those that it starts, to all processors but one, and returns that one's number.
-func keepProcessor() (int, error) {
-	var others unix.CPUSet
-	if err := unix.SchedGetaffinity(0, &others); err != nil {
-		return 0, err
-	}
-	if others.Count() < 2 {
-		return 0, errors.New("there is only one processor")
-	}
-	kept := 0
-	for !others.IsSet(kept) {
-		kept++
-	}
-	others.Clear(kept)
-	for range 2 { // a thread may have begun meanwhile
-		threads, err := os.ReadDir("/proc/self/task")
-		if err != nil {
-			return 0, err
+// allowedProcessors returns the numbers of the processors that this process may use, or none if they are not known.
+func allowedProcessors() (all []int) {
+	var set unix.CPUSet
+	_ = unix.SchedGetaffinity(0, &set)
+	for i := 0; len(all) < set.Count(); i++ {
+		if set.IsSet(i) {
+			all = append(all, i)
 		}
-		for _, t := range threads {
-			id, _ := strconv.Atoi(t.Name())
-			if err := unix.SchedSetaffinity(id, &others); err != nil && !errors.Is(err, unix.ESRCH) {
-				return 0, fmt.Errorf("thread %d: %w", id, err)
+	}
+	return all
+}
+
+// pin confines a process and its descendants, present and future, to some processors.
+func pin(pid int, processors ...int) error {
+	var set unix.CPUSet
+	for _, i := range processors {
+		set.Set(i)
+	}
+	for range 2 { // a thread may have begun meanwhile
+		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", pid))
+		for _, thread := range threads {
+			id, _ := strconv.Atoi(filepath.Base(thread))
+			children, unread := os.ReadFile(filepath.Join(thread, "children"))
+			if err := errors.Join(unread, unix.SchedSetaffinity(id, &set)); err != nil && !errors.Is(err, unix.ESRCH) {
+				return fmt.Errorf("benchmark: pinning thread %d: %w", id, err)
+			}
+			for child := range strings.FieldsSeq(string(children)) {
+				id, _ := strconv.Atoi(child)
+				if err := pin(id, processors...); err != nil {
+					return err
+				}
 			}
 		}
 	}
-	return kept, nil
+	return nil
 }

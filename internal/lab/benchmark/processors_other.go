@@ -4,4 +4,6 @@ package benchmark
 
 import "errors"
 
-func keepProcessor() (int, error) { return 0, errors.New("that needs Linux") }
+func allowedProcessors() []int { return nil }
+
+func pin(int, ...int) error { return errors.ErrUnsupported }

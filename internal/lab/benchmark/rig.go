@@ -33,12 +33,13 @@ type rig struct {
 	lowPriority *generator.Processes // Target.Afar of the running bank, if it asks for one
 
 	peers        map[string]string // their programs, by name
+	processors   []int             // that this process could use at its start
 	coreLauncher []string          // what precedes the command of the PostgreSQL core
 }
 
 // newRig starts the processes that generate the load; this process is one of them.
 func newRig(dir string, generators int) (*rig, error) {
-	r := &rig{dir: dir}
+	r := &rig{dir: dir, processors: allowedProcessors()}
 	if generators == 1 {
 		return r, nil
 	}
@@ -126,11 +127,14 @@ func (r *rig) Raise(ctx context.Context, b scenario.Bank) (_ *scenario.Target, e
 		}
 	}()
 	t := &scenario.Target{Gateway: d.Gateway, NewAuthenticator: newAuthenticator, Processes: map[string]int{"generator": os.Getpid()}}
-	if b.Nodes > 1 || b.Workers > 0 {
+	switch {
+	case b.Pinned:
+		t.Cluster, err = r.raisePinned(ctx, d, b.CoreCapacity)
+	case b.Nodes > 1 || b.Workers > 0:
 		if t.Cluster, err = r.raiseCluster(ctx, d, b.CoreCapacity); err == nil && b.Hello {
 			err = r.raiseHello(ctx, d, t)
 		}
-	} else {
+	default:
 		err = r.raiseOne(ctx, d, t, b)
 	}
 	if err != nil {
@@ -192,7 +196,10 @@ func (r *rig) bank(dir string, b scenario.Bank) (*lab.Dev, error) {
 	if len(b.Front) > 0 || b.Proxy.Peer != "" {
 		d.BehindAddr = addrs[8]
 	}
-	if b.Mandates || b.Passkeys {
+	if b.Messages {
+		d.TOTPMax, d.NoLimits = "CNY=0.01", true
+	}
+	if b.Mandates || b.Passkeys || b.Messages {
 		d.Gateway = "http://" + addrs[9] + "/messages"
 	}
 	if err := d.Prepare(); err != nil {
@@ -271,13 +278,16 @@ func (r *rig) raiseHello(ctx context.Context, d *lab.Dev, t *scenario.Target) er
 // kinds lists the kinds of processes in a run.
 func (r *rig) kinds(o scenario.Options, generators int) []string {
 	load := fmt.Sprintf("generator ×%d", generators)
-	if o.Nodes > 1 || o.Workers > 0 {
+	runs := func(name string) bool {
+		return slices.ContainsFunc(r.processes, func(p *harness.Process) bool { return p.Name() == name })
+	}
+	if o.Nodes > 1 || o.Workers > 0 || runs("balancer") {
 		workers := fmt.Sprintf("worker ×%d", o.Workers)
 		if o.WorkersAfter > 0 {
 			workers += fmt.Sprintf(" to %d", o.WorkersAfter)
 		}
 		all := []string{fmt.Sprintf("coordinator ×%d", o.Nodes), workers, "core", "balancer and shop", load}
-		if slices.ContainsFunc(r.processes, func(p *harness.Process) bool { return p.Name() == "hello" }) {
+		if runs("hello") {
 			all = append(all, "hello world")
 		}
 		return all
