@@ -15,13 +15,13 @@ func TestNextPoll_FollowsTheExpectedWait(t *testing.T) {
 		}
 	}
 	f(gate.Pace{PerSecond: 10}, 0, 1, 2)
-	f(gate.Pace{PerSecond: 10}, 300, 8, 12)
-	f(gate.Pace{PerSecond: 10}, 6000, 51, 69)
-	f(gate.Pace{PerSecond: 10}, 1_000_000, 255, 345)
-	f(gate.Pace{PerSecond: 10, SlowFor: time.Hour, Then: 100}, 3000, 8, 12) // it may recover now
-	f(gate.Pace{PerSecond: 10, Guessed: true}, 1000, 4, 6)
+	f(gate.Pace{PerSecond: 10}, 300, 5, 15)
+	f(gate.Pace{PerSecond: 10}, 6000, 30, 90)
+	f(gate.Pace{PerSecond: 10}, 1_000_000, 100, 300)
+	f(gate.Pace{PerSecond: 10, SlowFor: time.Hour, Then: 100}, 3000, 5, 15) // it may recover now
+	f(gate.Pace{PerSecond: 10, Guessed: true}, 1000, 3, 8)
 	f(gate.Pace{}, 100, 1, 2)
-	f(gate.Pace{}, 30_000, 51, 69)
+	f(gate.Pace{}, 30_000, 30, 90)
 }
 
 func TestNextPoll_APagePollsSeldomAndIsAwakeForItsTurn(t *testing.T) {
