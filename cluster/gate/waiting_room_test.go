@@ -134,6 +134,22 @@ func TestRoom_LetsInAsManyAsTheCoreCanServe(t *testing.T) {
 	}
 }
 
+// These customers all type for equally long, so they confirm as densely as they came in.
+func TestRoom_PacesASurgeAtALargeCore(t *testing.T) {
+	v, longest := newVisitors(150), 0.0
+	v.thinks = 18 * time.Second
+	v.room.SetStatedCapacity(150)
+	v.pass(60, 15, 1)
+	before := v.load.Done
+	for range 120 {
+		v.pass(1, 1500, 1)
+		longest = max(longest, v.load.FlowQueue/150)
+	}
+	if used := (v.load.Done - before) / (150 * (120 - 18)); longest > 10 || used < 0.95 {
+		t.Errorf("a queue of up to %.1f s, and %.2f of the core used; want half of the typing time, and 0.95", longest, used)
+	}
+}
+
 func TestRoom_CallsMoreCustomersIfSomeDoNotCome(t *testing.T) {
 	v := newVisitors(20)
 	v.pass(200, 100, 0.6)
@@ -164,7 +180,7 @@ func TestRoom_DistinguishesLateCustomersFromAbsentOnes(t *testing.T) {
 		if s := v.room.Snapshot(); s.NoShows > 0.4 || s.Tokens > 10 {
 			t.Fatalf("after %v, the estimated share of absent customers is %.2f, and %.0f can be called at once", v.now, s.NoShows, s.Tokens)
 		}
-		if came := v.inside - before; v.now > 10*time.Second && came > 40 {
+		if came := v.inside - before; v.now > 10*time.Second && float64(came) > roomMore*20/0.9 {
 			t.Fatalf("%d come in within a second, after %v", came, v.now)
 		}
 	}
