@@ -10,26 +10,16 @@ import (
 	"netbank/core-adapter/simulated/congestion"
 )
 
-// sale has customers who take six seconds for each of three pages come to a bank that has just started. Only their
-// confirmations need the core, which does perSecond of them at best.
-func sale(core congestion.Model, variation, perSecond, times float64) Scenario {
-	_, peak := core.Knee()
-	s := Scenario{
-		Name: "sale", Core: core, Scale: peak / perSecond / congestion.ConfirmMean.Seconds(), Variation: variation, Times: times, Length: 2 * time.Minute,
-		Bulk: 1e-9, Habits: Impatient(), Think: 18 * time.Second, Pages: 3, Free: [Operations]bool{SignIn: true, View: true},
-	}
-	s.Misweighed[Confirm] = 1 / Confirm.weight() // as in a real bank
-	return s
-}
-
 // evenCore does ten payments a second: five at a time, in half a second each.
 func evenCore(times float64) Scenario {
 	return sale(congestion.Model{Kind: congestion.Servers, Servers: 5}, 0.01, 10, times)
 }
 
-// upTo is the adaptive limit under a ceiling, with a line.
+// upTo is the adaptive limit under a ceiling, with a line and the queue that a bank has with one.
 func upTo(seats int) Policy {
-	return Lined(Policy{Name: "seek", New: func(last int) Admission { return gate.New(gate.Config{Seek: true, Ceiling: seats, Limit: last}) }})
+	return Lined(Policy{Name: "seek", New: func(last int) Admission {
+		return gate.New(gate.Config{Seek: true, Ceiling: seats, Limit: last, QueueMax: 16_384})
+	}})
 }
 
 // fate is how a sale went, as the mean over some seeds.

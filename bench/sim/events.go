@@ -23,8 +23,10 @@ const (
 	leaderGone
 	leaderCame
 	sampleDue
-	lineDue // the room looks at the gate's load
-	comesIn // customer at32, called from the line, comes in
+	lineDue     // the room looks at the gate's load
+	comesIn     // customer at32, called from the line, comes in
+	polls       // the page of customer at32 looks at its place
+	reachesStep // customer at32 has sent the password, or asked for a code
 )
 
 type event struct {

@@ -5,16 +5,17 @@ import (
 
 	"netbank/bench/load"
 	"netbank/cluster/gate"
+	"netbank/internal/waiting"
 )
 
-// Behaviour of customers in the line. Orders live for 15 minutes, so nobody in a run loses patience there. A called
-// customer notices it at the next look at the page.
+// Behaviour of customers in the line. A called customer notices it at the next look at the page.
 const (
 	lineTick    = 10 * time.Millisecond
 	lineLooks   = 2 * time.Second // between two looks of a customer who has been shown no range yet
 	lineQueue   = time.Minute     // for which the calls of an admitted customer may queue, and the customer waits for them
 	lineNotices = 3 * time.Second // the longest time until a called customer notices it
 	lineCounts  = time.Second     // between two counts of those who are still there
+	lineSample  = 16_384          // the most customers who are looked at for that
 )
 
 // line is the waiting line of a run. It uses the real gate.Room. The queue that the journal would keep is a slice.
@@ -22,7 +23,9 @@ type line struct {
 	room    *gate.Room
 	waiting []waiter // first come, first served
 	next    int
-	untold  int // waiting customers who have been shown no range yet
+	called  int       // places so far
+	pace    gate.Pace // as of the last tick
+	untold  int       // waiting customers who have been shown no range yet
 	looked  time.Duration
 	counted time.Duration // when the room was last told who is still there
 }
@@ -95,6 +98,15 @@ func (r *run) waits(slot int32) bool {
 		l.room.Entered(1)
 		return false
 	}
+	if c := &r.customers[slot]; r.s.rush != nil {
+		if !waiting.MayJoin(&l.pace, l.length(), r.slack(c)) {
+			r.rush.NoPlace++
+			r.leave(slot, Refused)
+			return true
+		}
+		c.place = l.called + l.length()
+		r.events.add(r.now, polls, slot, 0)
+	}
 	w := waiter{slot: slot, came: r.now}
 	if stays := r.s.Habits.Queues; stays > 0 {
 		r.rng.reseed(r.seed, r.customers[slot].id, 1<<19)
@@ -110,7 +122,7 @@ func (r *run) waits(slot int32) bool {
 // tell shows a range to the customer who has ahead others in front, if there is one.
 func (l *line) tell(now time.Duration, ahead int) {
 	w := &l.waiting[l.next+ahead]
-	if w.from, w.to, w.known = l.room.Pace().Wait(ahead); w.known {
+	if w.from, w.to, w.known = l.pace.Wait(ahead); w.known {
 		w.told = now
 		l.untold--
 	}
@@ -137,18 +149,25 @@ func (r *run) move() {
 		return
 	}
 	l := r.line
+	if r.s.rush != nil {
+		l.room.SetSteps(r.steps())
+	}
 	l.room.Pass(r.now, load.Load(), l.length(), 0)
 	l.stand(r.now)
-	l.look(r.now)
+	l.pace = l.room.Pace()
+	if r.s.rush == nil {
+		l.look(r.now)
+	}
 	places, there := l.upTo(r.now, l.room.Due())
 	if places == 0 {
 		return
 	}
 	l.room.Called(there)
+	l.called += places
 	for range places {
 		w := l.waiting[l.next]
 		l.next++
-		if w.leaves > 0 && w.leaves < r.now {
+		if w.leaves > 0 && w.leaves <= r.now {
 			if !w.known {
 				l.untold--
 			}
@@ -158,7 +177,9 @@ func (r *run) move() {
 		r.shown(w)
 		r.rng.reseed(r.seed, r.customers[w.slot].id, 1<<18)
 		r.customers[w.slot].came = r.now
-		r.events.add(r.now+time.Duration(r.rng.uniform()*float64(lineNotices)), comesIn, w.slot, 0)
+		if r.s.rush == nil { // otherwise at the next poll
+			r.events.add(r.now+time.Duration(r.rng.uniform()*float64(lineNotices)), comesIn, w.slot, 0)
+		}
 	}
 	if l.next > len(l.waiting)/2 {
 		l.waiting = append(l.waiting[:0], l.waiting[l.next:]...)
@@ -178,9 +199,10 @@ func (l *line) stand(now time.Duration) {
 		people := l.waiting[l.next+i*l.length()/n : l.next+(i+1)*l.length()/n]
 		g := &groups[i]
 		g.Age, g.Places = now-(people[0].came+people[len(people)-1].came)/2, len(people)
-		for i := range people {
+		every := 1 + l.length()/lineSample
+		for i := 0; i < len(people); i += every {
 			if people[i].there(now) {
-				g.There++
+				g.There += float64(every)
 			}
 		}
 	}
@@ -205,7 +227,7 @@ func (r *run) knocks(slot int32) {
 	room.Knocked(r.now - c.came)
 	room.Came()
 	c.came = r.now
-	r.ask(slot)
+	r.begin(slot)
 }
 
 // shown compares a customer's wait with the range that was shown.

@@ -38,6 +38,7 @@ type Result struct {
 	// Inversions counts calls that started before waiting calls of a better class without a guaranteed share to explain
 	// it. Shared counts those with one. See precedence.
 	Inversions, Shared uint64
+	Rush               *RushFigures // nil unless the scenario is one of the Rushes
 
 	tickets            uint64
 	offers             uint64 // calls that reached the admission
@@ -281,9 +282,10 @@ func (r Result) MarshalJSON() ([]byte, error) {
 		Recoveries                                 []Recovery
 		DebitsInTime                               [partners]float64
 		Lost                                       []float64
+		Rush                                       *RushFigures `json:",omitempty"`
 	}{
 		"netbank-sim-2", r.Scenario, r.Policy, r.Seed, r.Value, r.Clairvoyant, r.Percent(), r.Wasted(), r.Late(), r.Finished(), r.Served(), r.Offered,
-		outcomes, inTime, refusals, limit, least, most, r.Events, r.Violations, r.Inversions, r.Shared, r.Waits, r.WaitsKnown, r.WaitsInside, r.Attached, r.Recoveries, r.DebitsInTime(), r.Lost(),
+		outcomes, inTime, refusals, limit, least, most, r.Events, r.Violations, r.Inversions, r.Shared, r.Waits, r.WaitsKnown, r.WaitsInside, r.Attached, r.Recoveries, r.DebitsInTime(), r.Lost(), r.Rush,
 	})
 }
 
@@ -305,12 +307,15 @@ func (r *run) close() {
 		}
 	}
 	for i := range r.calls {
-		if r.calls[i].state == waiting {
+		if r.calls[i].state == queued {
 			r.result.queued++
 		}
 	}
 	r.overdue()
 	r.result.Recoveries = r.recoveries()
+	if r.s.rush != nil {
+		r.result.Rush = r.rushFigures()
+	}
 }
 
 // seatCount counts the seats independently, to check that the admission keeps to its limit. A seat is taken from the

@@ -49,7 +49,7 @@ type callState uint8
 const (
 	unused  callState = iota
 	coming            // on its way to the leader
-	waiting           // offered to the admission
+	queued            // offered to the admission
 	going             // granted, on its way to its node
 	inside            // in the core
 	settled           // answered, but the leader does not know yet
@@ -67,6 +67,8 @@ type customer struct {
 	stored  bool          // the call was answered in the meantime
 	refused bool          // has met a refusal since signing in
 	came    time.Duration // when the flow began or, before that, when the customer was called
+	created time.Duration // the payment
+	place   int           // how many have joined the line before
 }
 
 const none = -1
@@ -101,6 +103,7 @@ type run struct {
 
 	seats  seatCount
 	ranks  precedence
+	rush   rushCounts
 	result Result
 }
 
@@ -120,7 +123,7 @@ func Play(scenario Scenario, seed uint64, policies ...Policy) ([]Result, error) 
 		if p.Line {
 			with = 1
 		}
-		if bound[with] == 0 {
+		if bound[with] == 0 && scenario.rush == nil {
 			bound[with], plan[with] = r.s.clairvoyant(&r.arrivals, p.Line)
 		}
 		r.result.Clairvoyant, r.result.plan = bound[with], plan[with]
@@ -135,6 +138,9 @@ func prepare(scenario Scenario, policy Policy, seed uint64) (*run, error) {
 	s := scenario.withDefaults()
 	if err := s.check(); err != nil {
 		return nil, err
+	}
+	if s.rush != nil && (!policy.Line || s.Length <= s.rush.from) {
+		return nil, fmt.Errorf("%w: %s under %s for %v; it needs a policy with a line, such as seek-line, and more than %v", ErrScenario, s.Name, policy.Name, s.Length, s.rush.from)
 	}
 	r := &run{s: s, seed: seed, policy: policy, adm: policy.New(0), ranks: newPrecedence()}
 	var err error
@@ -239,6 +245,10 @@ func (r *run) happen(e event) {
 		r.move()
 	case comesIn:
 		r.knocks(e.at32)
+	case polls:
+		r.poll(e.at32)
+	case reachesStep:
+		r.queueAtStep(e.at32)
 	}
 }
 
@@ -260,20 +270,23 @@ func (r *run) comes(stream int) {
 	case inquiryStream:
 		op = Inquiry
 	}
-	r.customers[slot] = customer{id: number*streams + uint64(stream), stream: uint8(stream), op: op, calling: none}
+	r.customers[slot] = customer{id: number*streams + uint64(stream), stream: uint8(stream), op: op, calling: none, came: r.now, created: r.now}
 	r.result.Offered++
-	if op == SignIn {
-		r.customers[slot].came = r.now
-		if r.waits(slot) {
-			return
-		}
+	if op != SignIn {
+		r.ask(slot)
+	} else if !r.waits(slot) {
+		r.begin(slot)
 	}
-	r.ask(slot)
 }
 
 // ask sends a customer's next try to the node.
 func (r *run) ask(slot int32) {
 	c := &r.customers[slot]
+	if x := r.s.rush; x != nil && r.now > c.created+x.lifetime {
+		r.setBack(c)
+		r.leave(slot, Refused)
+		return
+	}
 	r.confirming(c)
 	if c.away && r.attaches(slot) {
 		return
@@ -339,12 +352,12 @@ func (r *run) atLeader(e event) {
 			return
 		}
 		r.follow(r.adm.Tick(r.now, r.out[:0])) // calls that start because time has passed do not overtake this one
-		c.state = waiting
+		c.state = queued
 		r.ranks.waiting[c.op.terms().class]++
 		r.result.offers++
 		r.follow(r.adm.Offer(r.now, r.offerOf(c), r.out[:0]))
 	case told: // the customer has left
-		if c.state == waiting {
+		if c.state == queued {
 			r.result.withdrawn++
 			r.ranks.waiting[c.op.terms().class]--
 			ticket := c.ticket
@@ -383,7 +396,7 @@ func (r *run) follow(out []gate.Decision) {
 	for _, d := range out {
 		i := int32(d.Ticket & (1<<24 - 1))
 		c := &r.calls[i]
-		if c.ticket != d.Ticket || c.state != waiting {
+		if c.ticket != d.Ticket || c.state != queued {
 			r.result.Violations++
 			continue
 		}
@@ -454,6 +467,9 @@ func (r *run) answered(i int32) {
 	c := &r.calls[i]
 	c.state, c.elapsed = settled, r.now-c.entered
 	r.events.add(r.now+r.s.Nodes[c.node], settles, i, c.ticket)
+	if r.s.rush != nil {
+		r.paid(r.now - c.asked)
+	}
 	done := r.result.workAt(r.now)
 	done.all += r.s.demand(c.op)
 	done.drawn += c.demand.Seconds()
@@ -530,9 +546,8 @@ func (r *run) refused(e event) {
 	}
 	c := &r.customers[slot]
 	c.calling = none
-	if c.signed && !c.refused {
-		c.refused = true
-		r.result.SignedRefused++
+	if c.signed {
+		r.setBack(c)
 	}
 	if c.away {
 		return // the customer tries again anyway
@@ -553,6 +568,14 @@ func (r *run) refused(e event) {
 	r.events.add(r.now+time.Duration(float64(wait)*(1+0.25*r.rng.uniform())), again, slot, 0)
 }
 
+// setBack counts an admitted customer who has to act again, once.
+func (r *run) setBack(c *customer) {
+	if !c.refused {
+		c.refused = true
+		r.result.SignedRefused++
+	}
+}
+
 // loses handles the end of a customer's patience with a call.
 func (r *run) loses(i int32, ticket gate.Ticket) {
 	c := &r.calls[i]
@@ -568,7 +591,7 @@ func (r *run) loses(i int32, ticket gate.Ticket) {
 		return
 	}
 	c.customer, who.calling = none, none
-	if c.state == waiting && !c.op.keyed() {
+	if c.state == queued && !c.op.keyed() {
 		r.events.add(r.now+r.s.Nodes[c.node], told, i, ticket)
 	}
 	if last {
@@ -597,7 +620,7 @@ func (r *run) succeed() {
 		switch c.state {
 		case going, inside, settled:
 			r.adm.Occupy(r.now, c.ticket, c.op.terms().class, c.weight, c.granted)
-		case waiting:
+		case queued:
 			c.still += gap
 			r.ranks.waiting[c.op.terms().class]--
 			r.result.offers--

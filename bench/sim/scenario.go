@@ -46,6 +46,8 @@ type Scenario struct {
 	Changes []Change         // changes of leader, in the order of At
 	// Misweighed multiplies the weights that the gate is told; 0 counts as 1.
 	Misweighed [Operations]float64
+
+	rush *rush // see Rushes
 }
 
 // Weather is a change of the core or of the network before it. It holds until the next one.

@@ -197,11 +197,11 @@ func weather() Scenario {
 // Find returns the scenario with this name.
 func Find(name string) (Scenario, error) {
 	var names []string
-	for _, s := range Scenarios() {
+	for _, s := range append(Scenarios(), Rushes()...) {
 		if s.Name == name {
 			return s, nil
 		}
 		names = append(names, s.Name)
 	}
-	return Scenario{}, fmt.Errorf("%w: there is no %q; there are all, %s", ErrScenario, name, strings.Join(names, ", "))
+	return Scenario{}, fmt.Errorf("%w: there is no %q; there are all, rushes, %s", ErrScenario, name, strings.Join(names, ", "))
 }

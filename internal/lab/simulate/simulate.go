@@ -16,8 +16,8 @@ import (
 
 // Command runs scenarios in virtual time.
 type Command struct {
-	Scenario string   `arg:"" optional:"" default:"all" help:"Scenarios to run, separated by commas; all runs every one, list only names them."`
-	Policy   []string `help:"Limits to compare: knee, knee/4, knee*4, fixed-N, seek, seek-N, off." default:"knee,knee/4,knee*4,off"`
+	Scenario string   `arg:"" optional:"" default:"all" help:"Scenarios to run, separated by commas; all runs every one but the rushes, rushes runs those, list only names them."`
+	Policy   []string `help:"Limits to compare: knee, knee/4, knee*4, fixed-N, seek, seek-N, off; with -line for a waiting line." default:"knee,knee/4,knee*4,off"`
 	Seed     uint64   `help:"First random seed. Use 1 to 1000 for tuning, and 1001 or higher for final results." default:"1"`
 	Seeds    int      `help:"Number of seeds to run; the table shows the mean." default:"1"`
 	Seconds  int      `help:"Simulated time per run; 0: as defined by the scenario."`
@@ -29,7 +29,7 @@ func (c *Command) Run() error { return c.play(os.Stdout) }
 
 func (c *Command) play(out io.Writer) error {
 	if c.Scenario == "list" {
-		for _, s := range sim.Scenarios() {
+		for _, s := range append(sim.Scenarios(), sim.Rushes()...) {
 			fmt.Fprintf(out, "%-20s %s\n", s.Name, s.About)
 		}
 		return nil
@@ -38,7 +38,9 @@ func (c *Command) play(out io.Writer) error {
 		return fmt.Errorf("--seeds is %d; it must be 1 to %d", c.Seeds, sim.SeedsApart)
 	}
 	scenarios := sim.Scenarios()
-	if c.Scenario != "all" {
+	if c.Scenario == "rushes" {
+		scenarios = sim.Rushes()
+	} else if c.Scenario != "all" {
 		scenarios = nil
 		for _, name := range strings.Split(c.Scenario, ",") {
 			s, err := sim.Find(name)
@@ -48,7 +50,7 @@ func (c *Command) play(out io.Writer) error {
 			scenarios = append(scenarios, s)
 		}
 	}
-	if !c.JSON {
+	if !c.JSON && !strings.HasPrefix(c.Scenario, "rush") {
 		fmt.Fprintf(out, "value in %% of a clairvoyant's, which knows the future (mean limit in the second half; wasted or late work in %%; admitted customers who finished in %%; calls that started before more important ones without a guaranteed share, all runs)\n%-20s", "")
 		for _, p := range c.Policy {
 			fmt.Fprintf(out, " %31s", p)
@@ -78,7 +80,7 @@ func (c *Command) row(out io.Writer, s sim.Scenario) error {
 		percent, limit, wasted, finished float64
 		inversions                       uint64
 	}
-	means := make([]mean, len(policies))
+	means, table := make([]mean, len(policies)), !c.JSON
 	for n := range c.Seeds {
 		results, err := sim.Play(s, c.Seed+uint64(n), policies...)
 		if err != nil {
@@ -89,6 +91,10 @@ func (c *Command) row(out io.Writer, s sim.Scenario) error {
 				if err := json.NewEncoder(out).Encode(r); err != nil {
 					return err
 				}
+			} else if f := r.Rush; f != nil {
+				table = false
+				fmt.Fprintf(out, "%-14s %s, seed %d: %.1f %% settled, %.2f %% acted again; wait %.1f s, p95 %.1f s; %d got no place, %d no turn; up to %d in line, %d polls a second\n",
+					s.Name, r.Policy, r.Seed, f.Settled, f.ActedAgain, f.MedianWait.Seconds(), f.P95Wait.Seconds(), f.NoPlace, f.NoTurn, f.LineMax, f.PollsMax)
 			}
 			limit, _, _ := r.Limits()
 			m, of := &means[i], float64(c.Seeds)
@@ -99,7 +105,7 @@ func (c *Command) row(out io.Writer, s sim.Scenario) error {
 			m.inversions += r.Inversions
 		}
 	}
-	if c.JSON {
+	if !table {
 		return nil
 	}
 	fmt.Fprintf(out, "%-20s", s.Name)
