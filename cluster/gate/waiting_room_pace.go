@@ -14,10 +14,6 @@ const (
 	paceMean   = 3 * time.Minute // memory of the mean; a line that is slow for longer is slow for good
 	paceSlow   = 0.8             // part of the mean below which a line is slow
 	paceLasts  = 1.5             // multiple of the time it has been slow, for which it is expected to stay so
-
-	// Pages that were told a pace sleep through their turns if it becomes paceFast times that, for up to sleepMax. Package
-	// waiting has their side.
-	paceFast, sleepMax = 2.0, 5 * time.Minute
 )
 
 // paceMeter tracks the pace that the line will keep, from which customers are told how long they wait. This is not the
@@ -31,8 +27,6 @@ type paceMeter struct {
 	window    float64 // flows that could have been carried in the present window
 	windowAt  Time
 	windows   int // since the line closed
-
-	asleepUntil Time // until then, a called page may still sleep
 }
 
 // restart begins anew when the line closes. The mean stays.
@@ -70,9 +64,6 @@ func (r *Room) measure(dt float64) {
 	}
 	if m.windows++; m.windows < paceAfter {
 		return
-	}
-	if m.windows > paceAfter && pace > paceFast*m.mean {
-		m.asleepUntil = r.now + sleepMax
 	}
 	gain := max(1-math.Exp(-length.Seconds()/paceSmooth.Seconds()), 1/float64(m.windows-paceAfter+1))
 	m.perSecond += gain * (pace - m.perSecond)
