@@ -32,7 +32,6 @@ func (m *Machine) authorise(c *command.Authorise, out *Result) {
 		}
 		return
 	}
-	clicked := m.clicked(c)
 	switch {
 	case r.expires <= m.now || m.references >= referenceMax:
 		m.answer(NotAllowed, out)
@@ -42,12 +41,12 @@ func (m *Machine) authorise(c *command.Authorise, out *Result) {
 		m.answer(PartnerLocked, out)
 	case !known:
 		m.answer(NotFound, out)
-	case !m.inForce(slot, c.SessionEpoch, c.SessionExpiresMs, clicked):
+	case !m.sessionCounts(slot, c):
 		m.answer(NoSession, out)
 	case !m.consents(c):
 		m.answer(ConsentDiffers, out)
 	default:
-		if verdict := m.provesAt(slot, Subject(r.id), &proof, clicked); verdict != Done {
+		if verdict := m.factorCounts(slot, c, &proof); verdict != Done {
 			m.answer(verdict, out)
 			return
 		}
@@ -61,16 +60,6 @@ func (m *Machine) authorise(c *command.Authorise, out *Result) {
 		}
 		m.grant(slot, c, &proof, out)
 	}
-}
-
-// clicked returns the time as of which a confirmation's session and code must not have expired. The wait for a seat is the
-// bank's doing, and must not cost the customer either. The time is bounded, not refused, since a node's clock may differ
-// a little from the journal's.
-func (m *Machine) clicked(c *command.Authorise) Millis {
-	if m.version < VersionQueue || c.ClickedMs == 0 {
-		return m.now
-	}
-	return min(max(Millis(c.ClickedMs), m.now-ClickAgeMax), m.now)
 }
 
 // inForce reports whether the confirming session is the customer's newest, has not been ended (OutMeansOut), and had not
@@ -98,7 +87,11 @@ func (m *Machine) consents(c *command.Authorise) bool {
 // grant authorises the found payment for the customer who has confirmed it.
 func (m *Machine) grant(slot uint32, c *command.Authorise, proof *Proof, out *Result) {
 	r := &m.found.rec
-	m.spend(slot, Subject(r.id), proof)
+	if Epoch(c.SessionEpoch) == m.access.cells.at(slot).epoch {
+		m.spend(slot, Subject(r.id), proof)
+	} else { // the failed attempts may be the newer session's, which must not gain more guesses
+		m.useProof(slot, Subject(r.id), proof)
+	}
 	out.Access = m.access.cells.at(slot).access()
 
 	m.assignWire(r, c)

@@ -52,7 +52,7 @@ var commandTable = indexByBody(
 	row((*Command).GetAttempt, (*Machine).attempt, Version, attemptNeeds, ofCustomer),
 	row((*Command).GetNoteFailures, (*Machine).noteFailures, VersionArchive, needsNothing, noSubject),
 	row((*Command).GetSignIn, (*Machine).signIn, Version, signInNeeds, ofCustomer),
-	row((*Command).GetSignInByPasskey, (*Machine).signInByPasskey, VersionSignIn, needsNothing, ofCustomer),
+	row((*Command).GetSignInByPasskey, (*Machine).signInByPasskey, VersionSignIn, passkeySignInNeeds, ofCustomer),
 	row((*Command).GetEndSession, (*Machine).endSession, Version, endSessionNeeds, ofCustomer),
 	row((*Command).GetUnlock, (*Machine).unlock, Version, needsNothing, ofCustomer),
 	row((*Command).GetBlockCustomer, (*Machine).blockCustomer, VersionBlock, needsNothing, ofCustomer),

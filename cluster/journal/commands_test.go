@@ -81,7 +81,7 @@ func TestVersions_DependOnTheFieldsThatAreSet(t *testing.T) {
 	f(&command.PutCustomer{Unchanged: new(uint32), OldHash: true}, 19, 17)
 	f(&command.SendCode{}, 7, 1)
 	f(&command.Attempt{Factor: command.Factor_FACTOR_MESSAGE}, 8, 1)
-	f(&command.Attempt{Factor: command.Factor_FACTOR_MESSAGE, Subject: some}, 12, 1)
+	f(&command.Attempt{Factor: command.Factor_FACTOR_MESSAGE, Subject: some}, 21, 1)
 	f(&command.PutPasskey{Proof: &command.Proof{SentTo: some}}, 9, 1)
 	f(&command.DropPasskey{Proof: &command.Proof{SentTo: some}}, 9, 1)
 	f(&command.ReplacePassword{Proof: &command.Proof{SentTo: some}}, 9, 1)

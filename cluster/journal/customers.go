@@ -83,6 +83,9 @@ func laneOf(c *command.Attempt) int {
 
 // awaitConfirmation records that a confirmation of the subject may wait at a process, if the subject is a received payment.
 func (m *Machine) awaitConfirmation(subject []byte, by Executor) {
+	if m.version >= VersionRush {
+		m.needs(VersionRush) // see keepsClickHistory
+	}
 	if p := m.tried(subject); p != nil && p.executor() != by {
 		if p.executor() != (Executor{}) {
 			by = SeveralExecutors
@@ -131,20 +134,15 @@ func (m *Machine) signIn(c *command.SignIn, out *Result) {
 		out.Verdict, out.Access = Locked, r.access()
 		return
 	}
-	r.begin(m.now, c.GetKnownDevice())
+	m.beginSession(r, c.GetKnownDevice())
 	m.emitSignIn(r.id, "password", "succeeded", "")
 	out.Access = r.access()
 }
 
-// begin puts a new session in force and clears the failed attempts of the lane that the password was counted in.
-func (r *accessRecord) begin(now Millis, knownDevice bool) {
-	r.replaceSession(now)
+// beginSession puts a new session in force and clears the failed attempts of the lane that the password was counted in.
+func (m *Machine) beginSession(r *accessRecord, knownDevice bool) {
+	m.replaceSession(r)
 	r.clear(passwordLane(knownDevice))
-}
-
-func (r *accessRecord) replaceSession(now Millis) {
-	r.epoch++
-	r.signedIn, r.flags = now, r.flags&^flagEnded
 }
 
 // passwordLane returns the lane in which attempts at a password are counted.
@@ -155,10 +153,16 @@ func passwordLane(knownDevice bool) int {
 	return LaneUnknownDevice
 }
 
-// endSession ends the session with the given epoch, but not a later one.
+// endSession ends the session with the given epoch, but not a later one. It stops the waiting confirmations of that session
+// and of earlier ones.
 func (m *Machine) endSession(c *command.EndSession, out *Result) {
 	r := m.editAccess(c.GetCustomer(), out)
 	if r == nil {
+		return
+	}
+	if epoch := Epoch(c.GetSessionEpoch()); r.onlyReplaced(epoch) {
+		r.replaced = uint16(r.epoch - epoch - 1)
+		out.Access = r.access()
 		return
 	}
 	if r.epoch == 0 || r.epoch != Epoch(c.GetSessionEpoch()) {
@@ -340,7 +344,8 @@ func (m *Machine) newPassword(r *accessRecord, record *Customer, knownDevice boo
 	m.countOldHash(record.OldHash, false)
 	record.OldHash, record.RehashedFrom = false, nil
 	m.putRecord(record)
-	r.begin(m.now, knownDevice)
+	r.flags |= flagEnded // unlike a sign-in, it stops confirmations that wait
+	m.beginSession(r, knownDevice)
 	out.Access = r.access()
 }
 

@@ -151,10 +151,14 @@ func (m *Machine) counterFits(k *Passkey, now uint32, synced bool) bool {
 
 // spend marks a valid proof of a subject as used and clears the failed attempts at one-time codes.
 func (m *Machine) spend(slot uint32, subject Subject, p *Proof) {
+	m.clearCodes(m.editAccessAt(slot), p.Factor)
+	m.useProof(slot, subject, p)
+}
+
+func (m *Machine) useProof(slot uint32, subject Subject, p *Proof) {
 	access := m.editAccessAt(slot)
-	m.clearCodes(access, p.Factor)
 	if p.Factor == command.Factor_FACTOR_TOTP {
-		access.step = p.Step
+		m.useStep(access, p.Step)
 		return
 	}
 	id := access.id
@@ -162,7 +166,9 @@ func (m *Machine) spend(slot uint32, subject Subject, p *Proof) {
 	if p.Factor == command.Factor_FACTOR_MESSAGE {
 		m.useCode(id, subject, &f)
 	} else if k := f.passkey(p.Credential); k != nil {
-		k.SignCount, k.Used = p.SignCount, m.now
+		if k.Used = m.now; m.counterFits(k, p.SignCount, p.Synced) { // not if a later assertion has overtaken this one
+			k.SignCount = p.SignCount
+		}
 	}
 	m.keepFactors(id, &f)
 }

@@ -73,6 +73,6 @@ func (m *Machine) mayFreeze(r *accessRecord, c *command.Freeze) (way string, v V
 	case c.TotpStep <= r.step:
 		return "", FactorUsed
 	}
-	r.step = c.TotpStep // the attempt stays counted, or an authenticator would buy any number of guesses at the password
+	m.useStep(r, c.TotpStep) // the attempt stays counted, or an authenticator would buy any number of guesses at the password
 	return "with the authenticator", Done
 }

@@ -231,6 +231,7 @@ type accessRecord struct {
 	failures [3]uint8
 	flags    uint8
 	byTOTP   uint32 // newest payment that counts towards the limit on authenticator codes; 0: none
+	clickHistory
 }
 
 // The flags of an accessRecord. Snapshots contain them.

@@ -39,7 +39,7 @@ func (m *Machine) signInByPasskey(c *command.SignInByPasskey, out *Result) {
 	}
 	m.useAssertion(r.id, &f, c)
 	m.awaitConfirmation(c.Subject, Executor{NodeID(c.Node), c.Incarnation})
-	r.replaceSession(m.now)
+	m.replaceSession(r)
 	m.emitSignIn(r.id, "passkey", "succeeded", "")
 	out.Access = r.access()
 }

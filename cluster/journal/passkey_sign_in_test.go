@@ -41,7 +41,7 @@ func TestBoundConsent_OneAssertionSignsInAndPaysOnce(t *testing.T) {
 
 	b.m, b.store = restored(t, b.m, b.store, DefaultLimits())
 	b.must(FactorUsed, in)
-	if b.m.Needs() != VersionSignIn {
+	if b.m.Needs() != VersionRush {
 		t.Errorf("a snapshot needs version %d", b.m.Needs())
 	}
 }

@@ -514,12 +514,13 @@ func TestBoundConsent_GrantsMatchWhatTheCustomerSaw(t *testing.T) {
 			f(p.DebtorAccount == "" || p.DebtorAccount == a.DebtorAccount, "the partner asked for another account")
 			c, _ := s.m.CustomerByID(CustomerID(a.Customer))
 			f(slices.ContainsFunc(c.Accounts, func(own Account) bool { return own.Number == a.DebtorAccount && own.Currency == a.Currency }), "the account is not the customer's")
-			f(uint64(who.Epoch) == a.SessionEpoch && !who.Ended, "the session is not in force")
+			replacedSince := a.ClickedMs != 0 && a.SessionEpoch < uint64(who.Epoch) && s.clicked() <= who.SignedIn
+			f((uint64(who.Epoch) == a.SessionEpoch || replacedSince) && !who.Ended, "the session is not in force")
 			f(s.clicked()-who.SignedIn < 30*minute && int64(s.clicked()) < a.SessionExpiresMs, "the session was over at the click")
 			f(p.Expires > s.m.Now(), "the payment had expired")
-			f(a.Factor != command.Factor_FACTOR_TOTP || a.FactorStep > who.TOTPStep, "the code was used")
+			f(a.Factor != command.Factor_FACTOR_TOTP || a.FactorStep > who.TOTPStep || a.ClickedMs != 0 && a.FactorStep < who.TOTPStep, "the code was used")
 			f(s.result.Payment.DebtorAccount == a.DebtorAccount && s.result.Payment.Customer == CustomerID(a.Customer), "something else is stored")
-			f(a.Factor != command.Factor_FACTOR_TOTP || s.result.Access.TOTPStep == a.FactorStep, "the code is still valid")
+			f(a.Factor != command.Factor_FACTOR_TOTP || s.result.Access.TOTPStep == max(a.FactorStep, who.TOTPStep), "the code is still valid")
 		})
 	}
 	checkUntil(t, &outwaited, 10, check)
@@ -527,37 +528,22 @@ func TestBoundConsent_GrantsMatchWhatTheCustomerSaw(t *testing.T) {
 
 func TestOutMeansOut_EndedSessionGetsNoGrant(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		type session struct {
-			customer uint64
-			epoch    Epoch
-		}
-		newest, ended := map[uint64]Epoch{}, map[session]bool{}
+		endedUpTo := map[uint64]uint64{} // the end of a session is also that of all earlier ones
+		end := func(who, epoch uint64) { endedUpTo[who] = max(endedUpTo[who], epoch) }
 		walk(t, newSmall(), func(s step) {
-			switch {
-			case s.cmd.GetSignIn() != nil && s.result.Verdict == Done:
-				who := s.cmd.GetSignIn().Customer
-				ended[session{who, newest[who]}] = true
-				newest[who] = s.result.Access.Epoch
-			case s.cmd.GetSignInByPasskey() != nil && s.result.Verdict == Done:
-				who := s.cmd.GetSignInByPasskey().Customer
-				ended[session{who, newest[who]}] = true
-				newest[who] = s.result.Access.Epoch
-			case s.cmd.GetChangePassword() != nil && s.result.Verdict == Done:
-				who := s.cmd.GetChangePassword().Customer
-				ended[session{who, newest[who]}] = true
-				newest[who] = s.result.Access.Epoch
-			case s.cmd.GetReplacePassword() != nil && s.result.Verdict == Done:
-				who := s.cmd.GetReplacePassword().Customer
-				ended[session{who, newest[who]}] = true
-				newest[who] = s.result.Access.Epoch
-			case s.cmd.GetEndSession() != nil && s.result.Verdict == Done:
-				e := s.cmd.GetEndSession()
-				ended[session{e.Customer, Epoch(e.SessionEpoch)}] = true
-			case s.cmd.GetAttempt().GetFactor() == command.Factor_FACTOR_TOTP && s.result.Verdict == Locked:
-				who := s.cmd.GetAttempt().Customer
-				ended[session{who, newest[who]}] = true
+			type ofSession interface {
+				GetCustomer() uint64
+				GetSessionEpoch() uint64
 			}
-			if a := s.cmd.GetAuthorise(); a != nil && s.result.Verdict == Done && ended[session{a.Customer, Epoch(a.SessionEpoch)}] {
+			for _, c := range []ofSession{s.cmd.GetChangePassword(), s.cmd.GetReplacePassword(), s.cmd.GetEndSession()} {
+				if s.result.Verdict == Done {
+					end(c.GetCustomer(), c.GetSessionEpoch())
+				}
+			}
+			if a := s.cmd.GetAttempt(); a.GetFactor() == command.Factor_FACTOR_TOTP && s.result.Verdict == Locked {
+				end(a.Customer, uint64(s.result.Access.Epoch))
+			}
+			if a := s.cmd.GetAuthorise(); a != nil && s.result.Verdict == Done && a.SessionEpoch <= endedUpTo[a.Customer] {
 				t.Fatalf("granted to session %d of customer %d, which has ended", a.SessionEpoch, a.Customer)
 			}
 		})

@@ -100,7 +100,7 @@ func TestOutMeansOut_WhatHappensDuringTheWaitCounts(t *testing.T) {
 		case passkey:
 			c = b.byPasskey(id, "k", 0)
 		}
-		b.clickedNow(c)
+		b.queue(c)
 		b.now += minute
 		meanwhile(b, id)
 		if got := b.do(c).Verdict; got != want {
@@ -111,7 +111,7 @@ func TestOutMeansOut_WhatHappensDuringTheWaitCounts(t *testing.T) {
 	for _, factor := range []command.Factor{code, message, passkey} {
 		f(factor, Done, func(*bank, PaymentID) {})
 		f(factor, NoSession, does(&command.EndSession{Customer: 1, SessionEpoch: 1}))
-		f(factor, NoSession, does(&command.SignIn{Customer: 1}))
+		f(factor, Done, does(&command.SignIn{Customer: 1}))
 		f(factor, NoSession, does(blocking(1, true)))
 		f(factor, NoSession, does(recovery()))
 		f(factor, NoSession, does(imported("sealed", "another seed", "first")))

@@ -27,8 +27,9 @@ const (
 	// no audit and nothing that comes with it, 3 no waiting line and no found limit, 4 no policy, 5 no sums confirmed
 	// by authenticator codes, 6 no closed contradictions, 7 no blocked customers, 8 no guesses at codes by message, 9
 	// nothing that a batch of VersionCores has written, 10 nothing of VersionMandates, 11 nothing of VersionStatistics,
-	// 12 nothing of VersionSignIn, 13 no typing time, 14 nothing of VersionSecurity, and 15 nothing of VersionArchive.
-	snapshotVersion = 16
+	// 12 nothing of VersionSignIn, 13 no typing time, 14 nothing of VersionSecurity, 15 nothing of VersionArchive,
+	// and 16 nothing of VersionRush.
+	snapshotVersion = 17
 	frameMax        = 64 << 10 // the largest contents of a frame
 	snapshotRecord  = 64 << 10 // the longest record
 )
@@ -385,6 +386,9 @@ func appendAccess(to []byte, r *accessRecord) []byte {
 	for i := range r.last {
 		to = append(to, r.failures[i])
 		to = binary.AppendUvarint(to, uint64(r.last[i]))
+	}
+	if r.clickHistory != (clickHistory{}) {
+		to = appendUints(to, uint64(r.replaced), uint64(r.skipped))
 	}
 	return to
 }

@@ -346,6 +346,10 @@ func (t *tables) readAccess(p *parser) bool {
 		r.failures[i] = p.byte()
 		r.last[i] = p.millis()
 	}
+	if len(p.rest) > 0 {
+		r.clickHistory = clickHistory{uint16(p.atMost(math.MaxUint16)), uint16(p.atMost(math.MaxUint16))}
+		p.bad = p.bad || r.clickHistory == clickHistory{} || r.replaced > 0 && Epoch(r.replaced) >= r.epoch
+	}
 	last := CustomerID(0)
 	if n := t.access.cells.used; n > 0 {
 		last = t.access.cells.at(n).id

@@ -29,7 +29,8 @@ const (
 	VersionQueue      = 18 // Authorise.clicked_ms and RecordCoreProfile.typing_ms take effect
 	VersionSecurity   = 19 // activation of mandates, recovery of customers, locks of partners, operators and approvals
 	VersionArchive    = 20 // the archive, the hold after a restore, the cursor of notices, marks of disagreements
-	VersionNewest     = VersionArchive
+	VersionRush       = 21 // a waiting confirmation outlives a newer sign-in and a later use of its factor
+	VersionNewest     = VersionRush
 )
 
 // VersionOf returns the lowest batch version in which the command takes full effect.
@@ -262,7 +263,7 @@ func putCustomerFieldsNeed(c *command.PutCustomer) versions {
 func attemptNeeds(c *command.Attempt) versions {
 	switch {
 	case len(c.GetSubject()) > 0:
-		return effectiveFrom(VersionSubject)
+		return effectiveFrom(VersionRush)
 	case c.GetFactor() == command.Factor_FACTOR_MESSAGE:
 		return effectiveFrom(VersionGuesses)
 	}
@@ -272,6 +273,13 @@ func attemptNeeds(c *command.Attempt) versions {
 func signInNeeds(c *command.SignIn) versions {
 	if len(c.GetChecked()) > 0 {
 		return effectiveFrom(VersionPassword)
+	}
+	return firstVersion
+}
+
+func passkeySignInNeeds(c *command.SignInByPasskey) versions {
+	if len(c.GetSubject()) > 0 {
+		return effectiveFrom(VersionRush)
 	}
 	return firstVersion
 }
