@@ -47,10 +47,11 @@ type call struct {
 	cmd      *journal.Command
 	size     int // of cmd in an entry, including tag and length
 	payment  journal.PaymentID
-	created  gate.Time      // when the caller made it
-	deadline gate.Time      // when the caller gives up
-	within   time.Duration  // how soon an answer is wanted once the call is offered; 0: by the deadline
-	began    journal.Millis // when the customer's flow began; 0 if unknown
+	customer journal.CustomerID // of kindApplied: whose queued confirmations to list
+	created  gate.Time          // when the caller made it
+	deadline gate.Time          // when the caller gives up
+	within   time.Duration      // how soon an answer is wanted once the call is offered; 0: by the deadline
+	began    journal.Millis     // when the customer's flow began; 0 if unknown
 
 	stage atomic.Uint32
 
@@ -80,6 +81,7 @@ type call struct {
 	applied    uint64        // of kindApplied
 	confirming bool          // of kindApplied: the leader has a confirmation of the payment
 	queueWait  time.Duration // of kindApplied: how long that confirmation is expected to wait; 0 if unknown
+	queuedIDs  [][]byte      // of kindApplied: the payments of the customer's confirmations
 	err        error
 	wake       chan struct{} // capacity 1; receives a token after answered is set, and when the payment has changed
 }

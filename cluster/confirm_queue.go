@@ -1,7 +1,7 @@
 package cluster
 
 import (
-	"maps"
+	"slices"
 	"time"
 
 	"netbank/cluster/gate"
@@ -23,6 +23,27 @@ type QueuePlace struct {
 func (n *Node) Queued(id journal.PaymentID) bool {
 	place, _ := n.catchUp(id, UnconfirmedWait)
 	return place.Waits
+}
+
+// QueuedOf lists at most HistoryMax received payments whose confirmation by a customer waits at the leader, newest first. One
+// that is granted meanwhile is in a later answer of PaymentsOf. The error is ErrUnavailable if no leader answers within CatchUpMax.
+func (n *Node) QueuedOf(customer journal.CustomerID) (queued []journal.Payment, err error) {
+	c := &call{customer: customer}
+	if !n.askApplied(c, CatchUpMax) {
+		return nil, ErrUnavailable
+	}
+	for _, given := range c.queuedIDs {
+		var id journal.PaymentID
+		copy(id[:], given)
+		p, ok, err := n.reader.payment(id)
+		if err != nil {
+			return nil, err
+		}
+		if ok && p.State == journal.StateReceived {
+			queued = append(queued, p)
+		}
+	}
+	return queued, nil
 }
 
 // AwaitQueued waits for at most hold until a received payment has an outcome, and then asks the leader for its
@@ -99,41 +120,71 @@ func (l *leader) expectedWait(c *call) time.Duration {
 	return max(wait, time.Millisecond)
 }
 
-// dropIfSessionEnded gives a queued confirmation whose session was ended or replaced the verdict that the journal would
-// give at its turn, and reports whether it has. Such a session never comes back, and its customer must not be told to wait.
-func (l *leader) dropIfSessionEnded(c *call) bool {
-	x := c.cmd.GetAuthorise()
-	if x == nil || !l.letIn(c.class) || l.calls[c.ticket] != c {
+// dropIfVoid gives a queued confirmation whose session was ended, or whose code was used, the verdict that the journal would
+// give at its turn, and reports whether it has. Its customer must not be told to wait.
+func (l *leader) dropIfVoid(c *call) bool {
+	if c.cmd.GetAuthorise() == nil || !l.letIn(c.class) || l.calls[c.ticket] != c {
 		return false
 	}
-	var a journal.Access
-	l.n.log.View(func(m *journal.Machine) { a, _ = m.Access(journal.CustomerID(x.Customer)) })
-	epoch := journal.Epoch(x.SessionEpoch)
-	if ended := a.Epoch > epoch || a.Epoch == epoch && a.Ended; !ended || !c.stage.CompareAndSwap(waiting, offered) {
+	verdict, access := l.clickVerdict(c)
+	if verdict == journal.Done {
 		return false
 	}
-	c.result = journal.Result{Verdict: journal.NoSession, Payment: l.paymentOf(c), Access: a}
+	p := l.paymentOf(c)
+	if !c.ungranted(&p) || !c.stage.CompareAndSwap(waiting, offered) {
+		return false
+	}
+	c.result = journal.Result{Verdict: verdict, Payment: p, Access: access}
 	c.finish()
 	l.unqueue(c)
 	return true
 }
 
-// totpCode identifies a code of an authenticator, which confirms one payment only.
-type totpCode struct {
-	customer uint64
-	step     int64
+func (l *leader) clickVerdict(c *call) (verdict journal.Verdict, access journal.Access) {
+	x := c.cmd.GetAuthorise()
+	l.n.log.View(func(m *journal.Machine) {
+		verdict = m.ClickVerdict(x)
+		access, _ = m.Access(journal.CustomerID(x.Customer))
+	})
+	return verdict, access
+}
+
+// indexByCustomer notes whose confirmation is offered to the gate.
+func (l *leader) indexByCustomer(c *call) {
+	id := journal.CustomerID(c.cmd.GetAuthorise().GetCustomer())
+	if id != 0 && l.letIn(c.class) && !slices.Contains(l.byCustomer[id], c) {
+		l.byCustomer[id] = append(l.byCustomer[id], c)
+	}
+}
+
+// queuedOf returns at most HistoryMax payments of which the leader has a customer's confirmation, newest first.
+func (l *leader) queuedOf(customer journal.CustomerID) (ids [][]byte) {
+	for _, c := range slices.Backward(l.byCustomer[customer]) {
+		if len(ids) < HistoryMax && l.underWay(c) && !l.dropIfVoid(c) {
+			ids = append(ids, c.payment[:])
+		}
+	}
+	return ids
+}
+
+// waitsWithCode returns the confirmation that is under way with this code of a customer's authenticator, or nil.
+func (l *leader) waitsWithCode(customer uint64, factor command.Factor, step int64) *call {
+	if factor != command.Factor_FACTOR_TOTP {
+		return nil
+	}
+	for _, c := range l.byCustomer[journal.CustomerID(customer)] {
+		if x := c.cmd.GetAuthorise(); x.FactorStep == step && x.Factor == factor && l.underWay(c) {
+			return c
+		}
+	}
+	return nil
 }
 
 // dropIfCodeWaits gives a confirmation the verdict FactorUsed if its code already waits with another payment, and reports
 // whether it has. The journal would say so only at its turn, when the customer has long been told that nothing is to be done.
 func (l *leader) dropIfCodeWaits(c *call) bool {
 	x := c.cmd.GetAuthorise()
-	if x.GetFactor() != command.Factor_FACTOR_TOTP || !l.letIn(c.class) {
-		return false
-	}
-	code := totpCode{x.Customer, x.FactorStep}
-	if first := l.codes[code]; first == nil || first.payment == c.payment || !l.underWay(first) {
-		l.codes[code] = c
+	if first := l.waitsWithCode(x.GetCustomer(), x.GetFactor(), x.GetFactorStep()); first == nil || first.payment == c.payment {
 		return false
 	}
 	if l.stillUngranted(c) && c.stage.CompareAndSwap(waiting, offered) {
@@ -144,9 +195,33 @@ func (l *leader) dropIfCodeWaits(c *call) bool {
 	return true
 }
 
+// provenChange is a command other than a payment that uses up a second factor.
+type provenChange interface {
+	GetCustomer() uint64
+	GetProof() *command.Proof
+}
+
+// takesWaitingCode reports whether a command would use up the code of a waiting confirmation. If the code is used already, the
+// command may be the repetition of one that has taken effect, which only the journal can answer.
+func (l *leader) takesWaitingCode(cmd *journal.Command) bool {
+	for _, x := range [...]provenChange{cmd.GetPutPasskey(), cmd.GetDropPasskey(), cmd.GetReplacePassword(), cmd.GetSetDailyLimit()} {
+		if first := l.waitsWithCode(x.GetCustomer(), x.GetProof().GetFactor(), x.GetProof().GetStep()); first != nil {
+			verdict, _ := l.clickVerdict(first)
+			return verdict == journal.Done
+		}
+	}
+	return false
+}
+
 func (l *leader) underWay(c *call) bool { return l.confirmations[c.payment.Request()] == c }
 
-// sweepCodes forgets the codes that wait no longer.
-func (l *leader) sweepCodes() {
-	maps.DeleteFunc(l.codes, func(_ totpCode, c *call) bool { return !l.underWay(c) })
+// sweepByCustomer forgets the confirmations that wait no longer.
+func (l *leader) sweepByCustomer() {
+	for id, calls := range l.byCustomer {
+		if left := slices.DeleteFunc(calls, func(c *call) bool { return !l.underWay(c) }); len(left) == 0 {
+			delete(l.byCustomer, id)
+		} else if len(left) < len(calls) {
+			l.byCustomer[id] = left
+		}
+	}
 }

@@ -213,13 +213,51 @@ func TestOutMeansOut_QueuedConfirmationOfAnEndedSessionChargesNothing(t *testing
 			return &journal.Command{Body: &command.Command_EndSession{EndSession: &command.EndSession{Customer: customer, SessionEpoch: 1}}}
 		})
 		f(asked, func(customer uint64) *journal.Command {
-			return &journal.Command{Body: &command.Command_SignIn{SignIn: &command.SignIn{Customer: customer}}}
-		})
-		f(asked, func(customer uint64) *journal.Command {
 			block := &command.BlockCustomer{Customer: customer, On: true, Reason: "stolen", Operator: "li"}
 			return &journal.Command{Body: &command.Command_BlockCustomer{BlockCustomer: block}}
 		})
 	}
+}
+
+func TestOutMeansOut_NewerSignInKeepsAQueuedConfirmationUntilItSignsOut(t *testing.T) {
+	withQueue(t, func(t *testing.T, r *queueRig) {
+		time.Sleep(time.Second)
+		r.fill(10, 2)
+		all := r.fill(6, 0, 1, 3)
+		stay, leave := all[:3], all[3:]
+		signIn := func(c *queuedCall) {
+			r.submit(&journal.Command{Body: &command.Command_SignIn{SignIn: &command.SignIn{Customer: uint64(c.Customer)}}})
+		}
+		for _, c := range all {
+			attempt := &command.Attempt{Customer: uint64(c.Customer), Factor: c.Proof.Factor, Subject: c.Payment[:]}
+			r.submit(&journal.Command{Body: &command.Command_Attempt{Attempt: attempt}})
+			signIn(c)
+		}
+		for _, c := range leave {
+			r.submit(&journal.Command{Body: &command.Command_EndSession{EndSession: &command.EndSession{Customer: uint64(c.Customer), SessionEpoch: 2}}})
+			signIn(c)
+		}
+		listed := func(calls []*queuedCall, want int) {
+			t.Helper()
+			for _, c := range calls {
+				for i, n := range r.nodes {
+					if got, err := n.QueuedOf(c.Customer); err != nil || len(got) != want || want > 0 && got[0].ID != c.Payment {
+						t.Errorf("node %d lists %d payments (%v), want %d", i+1, len(got), err, want)
+					}
+				}
+			}
+		}
+		listed(stay, 1)
+		r.lead(1)
+		r.settles(stay...)
+		listed(all, 0)
+		for _, c := range leave {
+			if <-c.done; c.got.Verdict != journal.NoSession {
+				t.Errorf("%v, %v", c.got.Verdict, c.err)
+			}
+			r.is(c.Confirmation, journal.StateReceived, 0)
+		}
+	})
 }
 
 func TestRefusedMeansNotCharged_PartnerIsLockedOutWhileItsPaymentIsQueued(t *testing.T) {

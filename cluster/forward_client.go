@@ -168,7 +168,7 @@ func (l *leader) encodeCall(c *call) *wire.Message {
 		w.BudgetUs = stream.Micros(WaitMax)
 	}
 	if c.kind == kindApplied {
-		w.Payment = c.payment[:]
+		w.Payment, w.Customer = c.payment[:], uint64(c.customer)
 	}
 	if c.cmd != nil {
 		// Encoding fails only if the caller changes its command after the call. The command is then empty, and is

@@ -42,7 +42,7 @@ func decodeCall(peer stream.Identity, m *wire.Call, now gate.Time) *call {
 		c.kind = kindSeat
 		return c
 	case wire.Kind_KIND_APPLIED:
-		c.kind = kindApplied
+		c.kind, c.customer = kindApplied, journal.CustomerID(m.Customer)
 		copy(c.payment[:], m.Payment)
 		return c
 	case wire.Kind_KIND_AUTHORISE:

@@ -113,6 +113,7 @@ func (l *leader) handleResult(r *wire.Result) error {
 		l.handleSeatResult(c, r)
 	case kindApplied:
 		c.applied, c.confirming, c.queueWait = r.Applied, r.Confirming, max(stream.Duration(r.QueueWaitUs), 0)
+		c.queuedIDs = r.Queued[:min(len(r.Queued), HistoryMax)]
 		if c.stage.CompareAndSwap(forwarded, offered) {
 			c.finish()
 		}

@@ -232,7 +232,7 @@ func (fs *followerSession) sendPermit(c *call, term uint64) {
 // reply sends the answer to a follower's call. For a call of this process, finish wakes the caller instead.
 func (rc *remoteCall) reply(c *call) {
 	fs := rc.session
-	r := &wire.Result{Id: rc.id, Applied: c.applied, Confirming: c.confirming, QueueWaitUs: stream.Micros(c.queueWait)}
+	r := &wire.Result{Id: rc.id, Applied: c.applied, Confirming: c.confirming, QueueWaitUs: stream.Micros(c.queueWait), Queued: c.queuedIDs}
 	switch {
 	case c.err != nil && !errors.Is(c.err, ErrTooLarge):
 		// This leader is closing. The node will ask the next one.
@@ -253,14 +253,14 @@ func (rc *remoteCall) reply(c *call) {
 }
 
 // answerAppliedIndex answers a call of kindApplied with this leader's applied index, and says whether the leader has a
-// confirmation of the call's payment.
+// confirmation of the call's payment, and which it has of the call's customer.
 func (l *leader) answerAppliedIndex(c *call) {
 	if term, leading := l.n.log.Leadership(); !leading || term != l.term {
 		l.park(c) // leadership has changed; the signal of this is on its way
 		return
 	}
-	c.applied = l.n.log.Stats().AppliedIndex
-	if first := l.confirmations[c.payment.Request()]; first != nil && !l.dropIfSessionEnded(first) {
+	c.applied, c.queuedIDs = l.n.log.Stats().AppliedIndex, l.queuedOf(c.customer)
+	if first := l.confirmations[c.payment.Request()]; first != nil && !l.dropIfVoid(first) {
 		c.confirming, c.queueWait = true, l.expectedWait(first)
 	}
 	if c.stage.CompareAndSwap(waiting, offered) {

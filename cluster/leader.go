@@ -40,9 +40,9 @@ type leader struct {
 	calls         map[gate.Ticket]*call
 	detached      map[gate.Ticket]*call // possibly inside the core, with nobody waiting for them
 	seatOf        map[journal.PaymentID]gate.Ticket
-	confirmations map[journal.PaymentID]*call // grants that wait for a seat, an entry or an outcome, by PaymentID.Request
-	codes         map[totpCode]*call          // confirmations by authenticator; some have ended
-	arrivals      uint64                      // number of confirmations that were offered to the gate
+	confirmations map[journal.PaymentID]*call    // grants that wait for a seat, an entry or an outcome, by PaymentID.Request
+	byCustomer    map[journal.CustomerID][]*call // queued confirmations, oldest first; some have ended
+	arrivals      uint64                         // number of confirmations that were offered to the gate
 	decisions     []gate.Decision
 	quotas        debitQuotas
 
@@ -94,7 +94,7 @@ func newLeader(n *Node) *leader {
 		detached:      make(map[gate.Ticket]*call),
 		seatOf:        make(map[journal.PaymentID]gate.Ticket),
 		confirmations: make(map[journal.PaymentID]*call),
-		codes:         make(map[totpCode]*call),
+		byCustomer:    make(map[journal.CustomerID][]*call),
 		quotas:        make(debitQuotas),
 		forwarder:     forwarder{calls: make(map[uint64]*call), openSeats: make(map[uint64]*call)},
 		sessions:      make(map[journal.NodeID]*followerSession),
@@ -192,6 +192,11 @@ func (l *leader) dispatch(c *call) {
 	}
 	switch c.kind {
 	case kindCommand:
+		if l.takesWaitingCode(c.cmd) && c.stage.CompareAndSwap(waiting, offered) {
+			c.result.Verdict = journal.FactorUsed
+			c.finish()
+			return
+		}
 		if c.release != nil {
 			l.releaseInheritedSeat(c.release)
 			if c.release.answer.Elapsed > 0 {
@@ -232,7 +237,7 @@ func (l *leader) forwardOrPark(c *call) {
 func (l *leader) park(c *call) {
 	if len(l.parked) >= 2*CommandsMax {
 		l.sweepParked()
-		l.sweepCodes()
+		l.sweepByCustomer()
 	}
 	l.parked = append(l.parked, c)
 }

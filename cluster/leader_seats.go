@@ -52,6 +52,7 @@ func (l *leader) offer(c *call) {
 		if c.class == gate.Confirm {
 			l.arrivals++
 			c.arrival = l.arrivals
+			l.indexByCustomer(c)
 		}
 		l.noteConfirmation(c)
 	}

@@ -180,13 +180,19 @@ func (n *Node) CatchUp(limit time.Duration) bool {
 
 // catchUp is CatchUp, and also asks whether the leader had a confirmation of the payment at that moment.
 func (n *Node) catchUp(id journal.PaymentID, limit time.Duration) (found QueuePlace, ok bool) {
-	limit = min(limit, WaitMax)
-	now := n.clock.elapsed()
-	c := &call{kind: kindApplied, payment: id, created: now, deadline: now + limit, wake: make(chan struct{}, 1)}
-	if n.await(c, limit) != nil || !n.reader.catchUp(c.applied, c.deadline) {
+	c := &call{payment: id}
+	if !n.askApplied(c, limit) {
 		return QueuePlace{}, false
 	}
 	return QueuePlace{Waits: c.confirming, Expected: c.queueWait}, true
+}
+
+// askApplied sends c as a call of kindApplied, and reports whether this node has caught up with the answer.
+func (n *Node) askApplied(c *call, limit time.Duration) bool {
+	limit = min(limit, WaitMax)
+	now := n.clock.elapsed()
+	c.kind, c.created, c.deadline, c.wake = kindApplied, now, now+limit, make(chan struct{}, 1)
+	return n.await(c, limit) == nil && n.reader.catchUp(c.applied, c.deadline)
 }
 
 // On a worker, the reads below return ErrUnavailable if no coordinator answers. Partners and keys are as last received.

@@ -284,6 +284,9 @@ func (s *Store) attempt(session *Session, subject journal.Subject, factor comman
 	}
 	switch result.Verdict {
 	case journal.Done, journal.Repeated: // Repeated: the node needed two tries to commit it; it is counted once
+		if result.Access.Epoch > session.Epoch { // this node lags; at the grant, a newer sign-in may no longer matter
+			return journal.Access{}, ErrReplaced
+		}
 		return result.Access, nil
 	case journal.Locked:
 		return journal.Access{}, lockedUntil(&result.Access, journal.LaneOneTimeCode)

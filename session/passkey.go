@@ -137,8 +137,8 @@ func optionsJSON(options map[string]any) string {
 }
 
 // CheckPasskey checks an assertion for a challenge. assertion is the browser's JSON. The attempt is committed first
-// (rule 9). Nobody guesses signatures, but a customer who fails five times at any factor has to wait. When the journal
-// accepts the proof, it checks that the signature counter has increased, unless the passkey is synced.
+// (rule 9). Nobody guesses signatures, but a customer who fails five times at any factor has to wait. The signature
+// counter must have increased, unless the passkey is synced.
 //
 // Errors: ErrMalformed, ErrReplaced and ErrEnded (no attempt was counted), ErrPasskey, ErrWrong (after the last attempt
 // also ErrLocked), ErrLocked, ErrUnavailable.
@@ -171,7 +171,11 @@ func (s *Store) checkPasskey(session *Session, subject journal.Subject, challeng
 		return journal.Proof{}, fmt.Errorf("%w: %w", wrongFactor(&access), err)
 	}
 	s.verified.add(tried, s.wall())
-	return s.passkeyProof(c.ID, key, given), nil
+	proof := s.passkeyProof(c.ID, key, given)
+	if !proof.Synced && !key.CounterAdvanced(proof.SignCount) { // after a wait, the journal cannot tell which use came first
+		return journal.Proof{}, ErrPasskey
+	}
+	return proof, nil
 }
 
 // passkeyProof returns the proof of a verified assertion.

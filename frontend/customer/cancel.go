@@ -1,6 +1,7 @@
 package customer
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -56,7 +57,9 @@ func (c *Pages) signOut(q *request) {
 		if q.session = s; !c.checkCSRF(q) {
 			return
 		}
-		err = c.Sessions.SignOut(s, time.Now().Add(SubmitBudget))
+	}
+	if s != nil { // a replaced session needs no token, as for cancelling: this only stops its confirmations that wait
+		err = cmp.Or(c.Sessions.SignOut(s, time.Now().Add(SubmitBudget)), err)
 	}
 	if errors.Is(err, session.ErrUnavailable) { // the session may be in force, and somebody may have copied its cookie
 		c.showMessage(q, fasthttp.StatusServiceUnavailable, messagePage{

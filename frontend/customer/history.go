@@ -1,6 +1,8 @@
 package customer
 
 import (
+	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -12,7 +14,7 @@ import (
 )
 
 // verdict is what pages say about the state of a payment. The result page and the list of payments use the same words.
-// There is a verdict for every state except received, about which there is nothing to say yet.
+// A received payment has one only while its confirmation is queued.
 type verdict struct {
 	tone  string // good, bad, wait or info
 	page  string // the sentences are page-title and page-text
@@ -43,6 +45,8 @@ func verdictOf(p *journal.Payment) verdict {
 		return verdict{tone: "info", page: "cancelled", short: "state-not-charged"}
 	case journal.StateExpired:
 		return verdict{tone: "bad", page: "expired", short: "state-not-charged"}
+	case journal.StateReceived:
+		return verdict{tone: "wait", page: "queued", short: "state-queued"}
 	case journal.StateAuthorised:
 		return verdict{tone: "wait", page: "processing", short: "state-unknown"}
 	}
@@ -65,7 +69,7 @@ func (c *Pages) payments(q *request) {
 		}
 		before = id
 	}
-	page, err := c.Bank.PaymentsOf(q.session.Customer, before)
+	page, granted, err := c.listPayments(q, before)
 	q.stale = err != nil
 	if err != nil && len(page) == 0 {
 		c.showUnavailable(q, "payments-unseen", "/payments")
@@ -81,7 +85,7 @@ func (c *Pages) payments(q *request) {
 		row := web.Payment{
 			Href: "/payments/" + p.ID.String(), CreditorName: p.CreditorName, Partner: partnerName(c.partners, p.Partner), Amount: show(q.locale, p.Amount),
 			OrderText: orderText(p), Number: referenceOf(p.ID, v.page, v.text),
-			When: c.clock(q, p.Granted), Tone: v.tone, State: c.siteFor(p.Kind).Text(q.locale, v.short),
+			When: c.clock(q, cmp.Or(p.Granted, p.Created)), Tone: v.tone, State: c.siteFor(p.Kind).Text(q.locale, v.short),
 		}
 		switch p.Kind {
 		case journal.KindDebit:
@@ -96,13 +100,30 @@ func (c *Pages) payments(q *request) {
 	} else if lost := c.lostIDs(); lost.To != 0 {
 		view.Note = c.text(q, "payments-restored", "Time", c.clock(q, lost.From))
 	}
-	if len(page) == cluster.HistoryMax {
+	if granted == cluster.HistoryMax {
 		view.Older = &web.Link{Href: "/payments?before=" + page[len(page)-1].ID.String(), Text: c.text(q, "payments-older")}
 	}
 	if before != (journal.PaymentID{}) {
 		view.Newest = &web.Link{Href: "/payments", Text: c.text(q, "payments-newest")}
 	}
 	c.render(q, fasthttp.StatusOK, &view)
+}
+
+// listPayments returns a page of the customer's payments, and how many of them were granted. The first page begins with the
+// queued ones. They are read first, so that one whose turn comes meanwhile is not missed.
+func (c *Pages) listPayments(q *request, before journal.PaymentID) (page []journal.Payment, granted int, err error) {
+	var queued []journal.Payment
+	var unseen error
+	if before == (journal.PaymentID{}) {
+		queued, unseen = c.queuedOf(q)
+	}
+	page, err = c.Bank.PaymentsOf(q.session.Customer, before)
+	queued = slices.DeleteFunc(queued, func(p journal.Payment) bool { return hasPayment(page, p.ID) })
+	return append(queued, page...), len(page), cmp.Or(err, unseen)
+}
+
+func hasPayment(all []journal.Payment, id journal.PaymentID) bool {
+	return slices.ContainsFunc(all, func(p journal.Payment) bool { return p.ID == id })
 }
 
 // payment shows one payment, in the same words as its result page.
@@ -117,13 +138,20 @@ func (c *Pages) payment(q *request) {
 		return
 	}
 	p, ok, err := c.Bank.Payment(id)
+	var queued []journal.Payment
+	var unseen error
+	if ok && p.State == journal.StateReceived {
+		queued, unseen = c.queuedOf(q)
+		p, ok, err = c.Bank.Payment(id) // its turn may have come
+	}
+	waits := p.State == journal.StateReceived && hasPayment(queued, id)
 	switch {
-	case !ok && err != nil:
+	case !ok && err != nil, unseen != nil:
 		c.showUnavailable(q, "payments-unseen", "/payments/"+id.String())
 		return
 	case !ok && c.showIfLost(q, given):
 		return
-	case !ok || p.Kind == journal.KindMandate || !p.ConfirmedBy(q.session.Customer, q.session.Epoch):
+	case !ok || p.Kind == journal.KindMandate || !waits && !p.ConfirmedBy(q.session.Customer, q.session.Epoch):
 		// Only the customer who confirmed a payment may learn that it exists.
 		c.showMessage(q, fasthttp.StatusNotFound, messagePage{tone: "bad", page: "not-yours", primary: c.toPayments(q)})
 		return
@@ -138,7 +166,9 @@ func (c *Pages) payment(q *request) {
 		t.also = &web.Link{Href: "/payments/" + p.Parent.String(), Text: c.text(q, "refund-original")}
 	}
 	if v.tone == "wait" {
-		t.more = []string{"doubt-keep"}
+		if !waits {
+			t.more = []string{"doubt-keep"}
+		}
 		t.also = t.primary
 		t.primary = &web.Link{Href: q.here(), Text: c.text(q, "look-again")}
 	}

@@ -111,6 +111,21 @@ func (c *Pages) isQueued(p *journal.Payment) bool {
 	return c.queue != nil && attempted && c.queue.Queued(p.ID)
 }
 
+// queueLister is a Bank that can list a customer's queued confirmations.
+type queueLister interface {
+	QueuedOf(journal.CustomerID) ([]journal.Payment, error)
+}
+
+var _ queueLister = (*cluster.Node)(nil)
+
+// queuedOf returns the payments that the signed-in customer has confirmed, and that wait for a seat at any node.
+func (c *Pages) queuedOf(q *request) ([]journal.Payment, error) {
+	if bank, ok := c.Bank.(queueLister); ok && c.Line {
+		return bank.QueuedOf(q.session.Customer)
+	}
+	return nil, nil
+}
+
 // redirectIfQueued leads to the queue page if a confirmation of the payment waits, and reports whether it has.
 func (c *Pages) redirectIfQueued(q *request) bool {
 	if !c.isQueued(&q.payment) {

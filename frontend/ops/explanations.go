@@ -39,6 +39,9 @@ func meaningOf(c *Case) *phrase.Phrase {
 		return explain("meaning", journal.ReasonRiskDenied.String())
 	}
 	usual := explain("meaning", c.Code)
+	if queued := c.State == journal.StateReceived.String() && c.Uncertain; queued && (usual == nil || c.Code == c.State) {
+		return explain("meaning", "confirmation-queued")
+	}
 	switch c.Kind {
 	case journal.KindMandate.String():
 		if !ofPage(&c.Explained) || usual == nil || paymentCode(c.Code) {

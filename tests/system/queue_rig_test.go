@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"netbank/bench/flow"
+	"netbank/internal/banktest"
 )
 
 // queuer is a customer who confirms a payment at one node, and sees all other pages at another.
@@ -23,12 +24,14 @@ type queuer struct {
 }
 
 // toCode leads customer number i to the page that asks for the code of a new payment.
-func (c *testCluster) toCode(i int, at *testNode) *queuer {
-	t, who := c.T, c.Demo.Customers[i]
+func (c *testCluster) toCode(i int, at *testNode) *queuer { return reachCode(c.Bank, i, c.siteAt(at)) }
+
+func reachCode(b *banktest.Bank, i int, site *flow.Site) *queuer {
+	t, who := b.T, b.Demo.Customers[i]
 	order := flow.Order{EndToEndID: fmt.Sprint("order-", i), Amount: "1.00", Currency: "CNY", CreditorAccount: "6228480000000000017", CreditorName: "Shop"}
-	created, err := c.Partner.Create(&order, order.EndToEndID)
+	created, err := b.Partner.Create(&order, order.EndToEndID)
 	must(t, err)
-	q := &queuer{t: t, name: who.Username, site: c.siteAt(at), payment: created.PaymentID}
+	q := &queuer{t: t, name: who.Username, site: site, payment: created.PaymentID}
 	codes, err := flow.NewAuthenticator(who.TOTP)
 	if err == nil {
 		q.code, _, _ = codes.Next(time.Now())

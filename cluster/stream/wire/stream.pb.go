@@ -952,6 +952,7 @@ type Call struct {
 	WithinUs      int64                  `protobuf:"varint,11,opt,name=within_us,json=withinUs,proto3" json:"within_us,omitempty"` // how soon an answer is wanted once the leader has the call; 0 means within the budget
 	BeganMs       int64                  `protobuf:"varint,12,opt,name=began_ms,json=beganMs,proto3" json:"began_ms,omitempty"`    // when the customer's flow began, by the journal's time; 0 if unknown
 	Payment       []byte                 `protobuf:"bytes,13,opt,name=payment,proto3" json:"payment,omitempty"`                    // for KIND_APPLIED: also asks whether the leader has a confirmation of this payment
+	Customer      uint64                 `protobuf:"varint,14,opt,name=customer,proto3" json:"customer,omitempty"`                 // for KIND_APPLIED: also asks which confirmations of this customer the leader has
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1077,6 +1078,13 @@ func (x *Call) GetPayment() []byte {
 	return nil
 }
 
+func (x *Call) GetCustomer() uint64 {
+	if x != nil {
+		return x.Customer
+	}
+	return 0
+}
+
 // Withdraw asks for a call back whose caller has given up. It is always answered by a Result.
 type Withdraw struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1143,6 +1151,7 @@ type Result struct {
 	Applied       uint64                 `protobuf:"varint,8,opt,name=applied,proto3" json:"applied,omitempty"`                               // for KIND_APPLIED
 	Confirming    bool                   `protobuf:"varint,9,opt,name=confirming,proto3" json:"confirming,omitempty"`                         // for KIND_APPLIED: the leader has a confirmation of the payment
 	QueueWaitUs   int64                  `protobuf:"varint,10,opt,name=queue_wait_us,json=queueWaitUs,proto3" json:"queue_wait_us,omitempty"` // with confirming: how long it is expected to wait for its seat; 0 if unknown
+	Queued        [][]byte               `protobuf:"bytes,11,rep,name=queued,proto3" json:"queued,omitempty"`                                 // for KIND_APPLIED: the payments of the customer's confirmations, newest first
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1245,6 +1254,13 @@ func (x *Result) GetQueueWaitUs() int64 {
 		return x.QueueWaitUs
 	}
 	return 0
+}
+
+func (x *Result) GetQueued() [][]byte {
+	if x != nil {
+		return x.Queued
+	}
+	return nil
 }
 
 // Go permits the process that sent the call to send the payment to the core, once.
@@ -4933,7 +4949,7 @@ const file_stream_proto_rawDesc = "" +
 	"\tElsewhere\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\rR\x04node\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x10\n" +
-	"\x03why\x18\x03 \x01(\tR\x03why\"\xd6\x02\n" +
+	"\x03why\x18\x03 \x01(\tR\x03why\"\xf2\x02\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12(\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x14.netbank.stream.KindR\x04kind\x12\x16\n" +
@@ -4948,10 +4964,11 @@ const file_stream_proto_rawDesc = "" +
 	" \x01(\fR\acommand\x12\x1b\n" +
 	"\twithin_us\x18\v \x01(\x03R\bwithinUs\x12\x19\n" +
 	"\bbegan_ms\x18\f \x01(\x03R\abeganMs\x12\x18\n" +
-	"\apayment\x18\r \x01(\fR\apayment\"4\n" +
+	"\apayment\x18\r \x01(\fR\apayment\x12\x1a\n" +
+	"\bcustomer\x18\x0e \x01(\x04R\bcustomer\"4\n" +
 	"\bWithdraw\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
-	"\apayment\x18\x02 \x01(\fR\apayment\"\xe0\x02\n" +
+	"\apayment\x18\x02 \x01(\fR\apayment\"\xf8\x02\n" +
 	"\x06Result\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12+\n" +
 	"\x05error\x18\x02 \x01(\x0e2\x15.netbank.stream.ErrorR\x05error\x12\x18\n" +
@@ -4965,7 +4982,8 @@ const file_stream_proto_rawDesc = "" +
 	"confirming\x18\t \x01(\bR\n" +
 	"confirming\x12\"\n" +
 	"\rqueue_wait_us\x18\n" +
-	" \x01(\x03R\vqueueWaitUs\"\x94\x01\n" +
+	" \x01(\x03R\vqueueWaitUs\x12\x16\n" +
+	"\x06queued\x18\v \x03(\fR\x06queued\"\x94\x01\n" +
 	"\x02Go\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x17\n" +
