@@ -10,6 +10,9 @@
 // Ready returns ErrDown, and the page offers the customer another factor. A message that was not accepted in time can be
 // sent again (Again), for KeepFor.
 //
+// A 429 is no failure. For one number it delays only that message. For many it sets the pace of the queue, and Backlog
+// tells the waiting room.
+//
 // Notify is for messages that nobody waits for. It goes past the queue, and gives way to it.
 //
 // Texts contain codes and names of payees, and telephone numbers identify people. Neither is ever logged, nor are the
