@@ -116,6 +116,7 @@ func (s *Store) signIn(from *Client, names, passwords forms, deadline time.Time)
 // tryPassword commits an attempt and checks the password. It returns the form that is right and, if its hash is an old one,
 // the hash to replace it with.
 func (s *Store) tryPassword(from *Client, names, passwords forms, deadline time.Time) (a attempt, password, successor string, err error) {
+	came := journal.MillisOf(s.clock())
 	a, place, err := s.claim(from, names, deadline)
 	if err != nil {
 		return a, "", "", err
@@ -138,6 +139,8 @@ func (s *Store) tryPassword(from *Client, names, passwords forms, deadline time.
 		}
 	})
 	place.release()
+	// A right password is futile too if its customer has signed in while it waited.
+	s.hasher.recordOutcome(password == "" || !a.open || a.access.SignedIn > came)
 	if password == "" || !a.open {
 		if a.open {
 			s.reportFailure(a.customer, command.Factor_FACTOR_PASSWORD, a.known)
@@ -169,6 +172,14 @@ func (s *Store) claim(from *Client, names forms, deadline time.Time) (a attempt,
 	if a, err = s.lookUp(from.Address, names, device, now); err == nil {
 		err = place.await(deadline)
 	}
+	if err == nil && !a.known && place.waited > shortWait { // guesses gain nothing by entering a long queue together
+		if wait := s.byAddress.full(from.Address, journal.MillisOf(s.clock())); wait > 0 {
+			err = &AddressError{wait}
+		} else if s.hasher.flooded() {
+			s.hasher.refused.WithLabelValues("waited").Inc()
+			err = &BusyError{RetryAfter: shortWait}
+		}
+	}
 	if err != nil {
 		place.release()
 	}
@@ -197,8 +208,14 @@ func (s *Store) lookUp(from netip.Addr, names forms, device knownDevice, now tim
 	}, nil
 }
 
+// attemptWait bounds the commit of an attempt. A later deadline is meant for the queue, not for a bank without a leader.
+const attemptWait = 5 * time.Second
+
 // count commits an attempt in the lane of its device.
 func (s *Store) count(a *attempt, deadline time.Time) error {
+	if soon := time.Now().Add(attemptWait); soon.Before(deadline) {
+		deadline = soon
+	}
 	result, err := s.submit(attemptPassword(a.customer, a.known), deadline)
 	if err != nil {
 		return err
