@@ -218,6 +218,8 @@ type Config struct {
 	// SignIns returns how many passwords this node can check per second, or 0 if unknown. It must not block. nil means
 	// unknown.
 	SignIns func() float64
+	// Steps returns the load of this node's steps after the line. It must not block. With nil, the line keeps below SignIns.
+	Steps func() StepLoads
 	// CacheEntries is for how many customers, and for how many payments, the node caches what pages show: up to
 	// CacheEntriesMax. 0 turns the cache off.
 	CacheEntries int

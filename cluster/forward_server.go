@@ -32,7 +32,7 @@ type followerSession struct {
 	flows          uint64               // flows that it reports to have let in without a place in the line
 	flowsTaken     uint64               // part of flows that this leader has counted
 	signIns        float64              // passwords that it reports to be able to check per second
-	signedIn       gate.Time            // when a customer last signed in there; at first, when it came
+	steps          nodeSteps            // its password checks and messages
 	presence       *presence            // customers in line who poll there; nil if it has not reported them
 	presenceAt     gate.Time            // when it last reported them
 	disconnectedAt gate.Time            // when link became nil
@@ -77,7 +77,7 @@ func (l *leader) acceptFollower(link *stream.Link, peer stream.Identity) (*follo
 		if len(l.sessions) >= GuestsMax {
 			return nil, errTooManyFollowers
 		}
-		fs = &followerSession{n: l.n, peer: peer, calls: make(map[uint64]*call), signedIn: l.now}
+		fs = &followerSession{n: l.n, peer: peer, calls: make(map[uint64]*call), steps: nodeSteps{passwords: stepUse{last: l.now}}}
 		l.sessions[peer.Node] = fs
 		l.n.resolver.setIncarnation(peer.Node, peer.Incarnation)
 	}

@@ -78,7 +78,7 @@ func (l *leader) committed(e *entry) {
 // commandCommitted handles a command whose result is known.
 func (l *leader) commandCommitted(c *call) {
 	l.noteAdmission(c)
-	l.noteSignIn(c)
+	l.noteStep(c)
 	l.notePasskey(c)
 	switch {
 	case c.remote != nil:

@@ -64,6 +64,8 @@ type Load struct {
 	Busy bool `json:"busy,omitempty"`
 	// CoreBusy says that the core is what they wait for.
 	CoreBusy bool `json:"coreBusy,omitempty"`
+	// Messages says that the message gateway is the bottleneck.
+	Messages bool `json:"messages,omitempty"`
 	// SignIns says that sign-ins are the bottleneck.
 	SignIns bool `json:"signIns,omitempty"`
 	// DebitsSpare says that debits use less than their share of the core.

@@ -93,6 +93,9 @@ func (s *sampler) sample(c *Config, now time.Time, previous verdict.Verdict) (ve
 	if second.Line > 0 && second.Bottleneck == "" && status.Line.Room.SignIns {
 		second.Bottleneck = verdict.BottleneckSignIn
 	}
+	if second.Line > 0 && second.Bottleneck == "" && status.Line.Room.Messages {
+		second.Bottleneck = verdict.BottleneckMessages
+	}
 	s.addQueue(&second, &status.Gate)
 	s.addNodes(&second, members)
 

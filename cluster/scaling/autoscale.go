@@ -80,7 +80,7 @@ func NewAutoscaler(c AutoscalerConfig) (*Autoscaler, error) {
 			return 0
 		}))
 	}
-	for limit := range expansion.Limit(expansion.Limits) {
+	for limit := range expansion.LimitMessages + 1 {
 		all = append(all, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "netbank_expansion_limit", Help: "1 for the present bottleneck, else 0. 0 on nodes that do not lead.", ConstLabels: prometheus.Labels{"limit": limit.String()},
 		}, func() float64 {
@@ -134,6 +134,8 @@ func (as *Autoscaler) sample() expansion.Sample {
 	s.Approval = n.NeedsApproval(as.config.Approval)
 	switch {
 	case !status.Line.Room.Closed:
+	case status.Line.Room.Messages:
+		s.Line = expansion.LineForMessages
 	case status.Line.Room.SignIns:
 		s.Line = expansion.LineForSignIns
 	default:

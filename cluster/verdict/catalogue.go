@@ -179,6 +179,12 @@ var catalogue = map[Cause]entry{
 		translated{"Add workers with `netbank scale out 2 --for 2h --reason \"sign-ins\"`. If the sign-ins are an attack, block their addresses at the balancer.", "请用 `netbank scale out 2 --for 2h --reason \"sign-ins\"` 增加工作节点。如果这些登录是攻击，请在负载均衡器上封禁其地址。"},
 		translated{"A higher level: the core is not the cause.", "提高档位：原因不在核心系统。"},
 	},
+	MessagesLimited: {
+		translated{"the message gateway is at its limit", "短信网关已达上限"},
+		translated{"The line moves as fast as the gateway takes one-time codes. Customers in line: {count}.", "排队速度取决于短信网关接收验证码的速度。当前有 {count} 位客户在排队。"},
+		translated{"Ask the provider for a higher rate limit or faster answers. The line follows by itself.", "请联系短信服务商提高发送速率上限或加快响应。排队速度会自动跟上。"},
+		translated{"A higher level or more workers: all nodes share the provider's limit.", "提高档位或增加工作节点：所有节点共用服务商的限额。"},
+	},
 	SignInsStarved: {
 		translated{"other programs slow down sign-ins on {nodes}", "{nodes} 上的其他程序拖慢了登录"},
 		translated{"On {nodes}, other programs take the processors, so that checking a password takes a second or more.", "{nodes} 的处理器被其他程序占用，校验一个密码需要一秒以上。"},

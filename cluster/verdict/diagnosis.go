@@ -56,6 +56,8 @@ func (j *judge) delay(t *tries) Finding {
 	case !full && j.facts.Held:
 		f.Cause = Held
 	case !full:
+	case at(BottleneckMessages) > max(core, nodes, signIn):
+		f.Cause, f.Count = MessagesLimited, last.Line
 	case signIn > core && signIn >= nodes:
 		if f.Cause = SignInStorm; j.signIns(t).Cause != "" {
 			return j.signIns(t)

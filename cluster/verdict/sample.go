@@ -50,9 +50,10 @@ type Bottleneck string
 
 // The bottlenecks. The empty one means that there is none, or that it is not known.
 const (
-	BottleneckCore   Bottleneck = "core"
-	BottleneckSignIn Bottleneck = "sign-in"
-	BottleneckNodes  Bottleneck = "nodes" // processors or connections
+	BottleneckCore     Bottleneck = "core"
+	BottleneckSignIn   Bottleneck = "sign-in"
+	BottleneckNodes    Bottleneck = "nodes"    // processors or connections
+	BottleneckMessages Bottleneck = "messages" // the message gateway
 )
 
 // Second is a Sample with the details that Judge needs.

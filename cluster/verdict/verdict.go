@@ -41,6 +41,7 @@ const (
 	PartnerFlood    Cause = "partner-flood"    // Partner, called Name: Count of Total refusals in Seconds
 	SignInStorm     Cause = "sign-in-storm"    // at Nodes; Count refusals in Seconds
 	SignInsStarved  Cause = "sign-ins-starved" // at Nodes, by other programs
+	MessagesLimited Cause = "messages-limited" // Count wait in line
 	NodeCutOff      Cause = "node-cut-off"     // Nodes cannot reach the core
 	NodeDown        Cause = "node-down"        // Nodes
 	NodesOverloaded Cause = "nodes-overloaded"
@@ -57,7 +58,7 @@ func Causes() []Cause {
 	return []Cause{
 		NoQuorum, NoLeader, ClockWrong, Maintenance, CoreUnreachable, CoreStopped, CoreSilent, ClassClosed, BankFull, CoreErrors, InDoubt, CoreDeclines,
 		CoreSlow, ProxyUntrusted, ProxyMissing, TrafficStopped, PartnerFlood, SignInsStarved, SignInStorm, NodeCutOff, NodeDown, NodesOverloaded,
-		QueueLong, AtCapacity, Held, Unexplained, Refusals, Stale, None,
+		MessagesLimited, QueueLong, AtCapacity, Held, Unexplained, Refusals, Stale, None,
 	}
 }
 

@@ -1710,7 +1710,7 @@ components:
       additionalProperties: false
       required: [what, text, workersHelp, nodes, signIn, processor, connections]
       properties:
-        what: {type: string, enum: [unknown, none, core, sign-in, processor, connections]}
+        what: {type: string, enum: [unknown, none, core, sign-in, processor, connections, messages]}
         text: {type: string, description: "In a few words."}
         phrase: {$ref: "#/components/schemas/Phrase"}
         workersHelp: {type: boolean, description: "More workers would help; they never help a slow core."}

@@ -44,6 +44,7 @@ func (c *Pages) entry(q *request) {
 	if c.redirectBlocked(q, err) || own == nil && s == nil && c.offerPasskeyOnly(q) {
 		return
 	}
+	q.signedIn = err == nil
 	if q.byPasskey = own != nil && !q.prefersPassword(); !c.requireAdmission(q) {
 		return
 	}
@@ -146,6 +147,9 @@ func (c *Pages) beginSession(q *request, signed *session.SignedIn, next string) 
 	if c.Line && q.link == "" && !q.forMandates() && c.countVisit(binary.BigEndian.AppendUint64(nil, uint64(signed.Session.Customer))) {
 		had, _ := c.pass(q)
 		early := q.byPasskey && c.Bank.Line().Closed && (!had.In || had.PasskeyOnly)
+		if !early {
+			c.countAdmitted(q)
+		}
 		c.storePass(q, session.Pass{In: true, PasskeyOnly: early, Began: c.Bank.Now().Time()})
 	}
 	c.dropName(q)
@@ -168,7 +172,7 @@ func (c *Pages) check(q *request, next string) {
 		c.signInByPasskey(q, next)
 		return
 	}
-	signed, err := c.Sessions.SignIn(c.client(q), q.field("username"), q.field("password"), time.Now().Add(SignInBudget))
+	signed, err := c.Sessions.SignIn(c.client(q), q.field("username"), q.field("password"), time.Now().Add(PasswordBudget))
 	if err != nil {
 		c.keepName(q, q.field("username"))
 	}

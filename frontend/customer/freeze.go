@@ -31,7 +31,7 @@ func (c *Pages) showFreeze(q *request) {
 func (c *Pages) freeze(q *request) {
 	var frozen session.Frozen
 	var err error
-	deadline := time.Now().Add(SignInBudget)
+	deadline := time.Now().Add(PasswordBudget)
 	if q.PostArgs().Has("username") {
 		frozen, err = c.freezeByFactor(q, deadline)
 	} else if q.session, err = c.openSession(q); err == nil {

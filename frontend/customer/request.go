@@ -39,6 +39,7 @@ type request struct {
 	ahead         int            // customers ahead in the waiting room, if this was looked up
 	waits         journal.Millis // the payment's place, if it waits to be called
 	called        bool           // its turn has come
+	signedIn      bool           // the payment's first page has found a session
 	byPasskey     bool           // the customer comes by passkey, or may, so that no password has to be checked
 	refused       string         // why the request was refused, as a code; empty if it was not
 	unsure        bool           // a confirmation may have been submitted, and it is not known whether it was recorded

@@ -32,7 +32,7 @@ func (c *Pages) beginReset(q *request) {
 	if q.id() != "" && !c.find(q) {
 		return
 	}
-	token, err := c.checkReset(q, time.Now().Add(SignInBudget))
+	token, err := c.checkReset(q, time.Now().Add(PasswordBudget))
 	if locked, ok := errors.AsType[*session.LockedError](err); ok {
 		c.redirectLocked(q, "code", locked.Until)
 		return
@@ -100,7 +100,7 @@ func (c *Pages) setNewPassword(q *request) {
 	}
 	err := c.paceSelfHelp(q, r.Customer)
 	if err == nil {
-		err = c.Sessions.ResetPassword(r, q.field("chosen"), time.Now().Add(SignInBudget))
+		err = c.Sessions.ResetPassword(r, q.field("chosen"), time.Now().Add(PasswordBudget))
 	}
 	var unfit *session.UnfitError
 	switch {

@@ -59,7 +59,7 @@ func (c *Pages) changePassword(q *request) {
 		c.answerPasswordBusy(q, refusal.Reason.String())
 		return
 	}
-	change, err := c.Sessions.PreparePassword(q.session, q.field("present"), q.field("chosen"), time.Now().Add(SignInBudget))
+	change, err := c.Sessions.PreparePassword(q.session, q.field("present"), q.field("chosen"), time.Now().Add(PasswordBudget))
 	if err != nil {
 		c.answerPasswordUnchanged(q, err)
 		return

@@ -40,3 +40,18 @@ func (c *Pages) countInStatistics(q *request, code string) {
 		counter.CountRefusal(p.Partner, p.Kind, refusal, p.ID)
 	}
 }
+
+// Admitted returns how many customers were let in with a session, and how many without. Those who went past a closed line
+// do not count.
+func (c *Pages) Admitted() (withSession, withoutSession uint64) {
+	return c.withSession.Load(), c.withoutSession.Load()
+}
+
+func (c *Pages) countAdmitted(q *request) {
+	// The waiting page does not open the session. The leader counts passkeys itself.
+	if _, err := c.openSession(q); err == nil && !q.byPasskey {
+		c.withSession.Add(1)
+	} else {
+		c.withoutSession.Add(1)
+	}
+}

@@ -67,6 +67,8 @@ func bottleneckOf(found *expansion.Finding) verdict.Bottleneck {
 		return verdict.BottleneckCore
 	case found.Limit == expansion.LimitSignIn:
 		return verdict.BottleneckSignIn
+	case found.Limit == expansion.LimitMessages:
+		return verdict.BottleneckMessages
 	case found.Limit.Helps():
 		return verdict.BottleneckNodes
 	}

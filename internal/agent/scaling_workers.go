@@ -19,6 +19,7 @@ import (
 	"netbank/cluster/peer"
 	"netbank/cluster/phrase"
 	"netbank/cluster/scaling"
+	"netbank/frontend/customer"
 	"netbank/frontend/ops"
 )
 
@@ -167,7 +168,7 @@ func (a *Agent) endWorkers(p scaling.Provider) {
 	if !ok {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), a.config.DrainNotice+a.config.ConfirmWait+2*drainLimit)
+	ctx, cancel := context.WithTimeout(context.Background(), a.config.DrainNotice+a.config.ConfirmWait+customer.PasswordBudget+drainLimit)
 	defer cancel()
 	if err := housed.EndOwn(ctx); err != nil {
 		a.logger.Warn("the workers of this machine could not be told to stop", "error", err)

@@ -78,7 +78,10 @@ func (a *Agent) openMessages() (customer.Messenger, func(), error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	g, err := message.New(message.Config{URL: c.MessageGateway, Token: token, Proxy: proxy, Transport: c.Lab.transport(), Registerer: a.registry, Logger: a.logger})
+	g, err := message.New(message.Config{
+		URL: c.MessageGateway, Token: token, Proxy: proxy, Transport: c.Lab.transport(), Registerer: a.registry, Logger: a.logger,
+		Senders: messageSenders, QueueMax: messagesWaitingMax,
+	})
 	if err != nil {
 		return nil, nil, fmt.Errorf("bank: %w", err)
 	}

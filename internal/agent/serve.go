@@ -67,17 +67,17 @@ func (a *Agent) serve(ctx context.Context, d *listeners, ready func()) error {
 	ctx, ended := a.listenerContext(ctx)
 	defer ended()
 	group, ctx := errgroup.WithContext(ctx)
-	drain := edge.Drain{Limit: drainLimit}
+	var notice time.Duration
 	if a.member != nil {
-		drain.Notice = c.DrainNotice // a single node has no other node to send clients to
+		notice = c.DrainNotice // a single node has no other node to send clients to
 	}
 	var open sync.WaitGroup
 	open.Add(2)
-	serve := func(s *fasthttp.Server, listener edge.Door) func() error {
+	serve := func(s *fasthttp.Server, listener edge.Door, limit time.Duration) func() error {
 		return func() error {
 			defer open.Done()
-			defer awaitQueue(pages, c.ConfirmWait+drainLimit)
-			return edge.Serve(ctx, s, listener, drain)
+			defer a.awaitQueue(pages, c.ConfirmWait+drainLimit)
+			return edge.Serve(ctx, s, listener, edge.Drain{Notice: notice, Limit: limit})
 		}
 	}
 	if a.member != nil {
@@ -86,8 +86,8 @@ func (a *Agent) serve(ctx context.Context, d *listeners, ready func()) error {
 	}
 	a.answerReadiness(d)
 	a.drainState.open(d.customer, d.partner)
-	group.Go(serve(edge.NewServer("customer", handler, pages.Fail, a.customerLimits, a.logger), d.customer))
-	group.Go(serve(a.api.Server(a.partnerLimits), d.partner))
+	group.Go(serve(edge.NewServer("customer", handler, pages.Fail, a.customerLimits, a.logger), d.customer, customer.PasswordBudget))
+	group.Go(serve(a.api.Server(a.partnerLimits), d.partner, drainLimit))
 	group.Go(func() error { return a.watchOperator(ctx, open.Wait) })
 	group.Go(func() error { a.rotateKeys(ctx); return nil })
 	group.Go(func() error { a.rekey(ctx); return nil })
@@ -110,12 +110,13 @@ func (a *Agent) serve(ctx context.Context, d *listeners, ready func()) error {
 	return group.Wait()
 }
 
-// awaitQueue returns when the confirmations that are queued at this node have ended, or after the limit. Nobody else has them.
-func awaitQueue(pages *customer.Pages, limit time.Duration) {
+// awaitQueue returns when the confirmations and codes that are queued at this node have ended, or after the limit.
+// Nobody else has them.
+func (a *Agent) awaitQueue(pages *customer.Pages, limit time.Duration) {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	for range nowAndTicks(ctx, DrainPollEvery) {
-		if pages.Queued() == 0 {
+		if g := a.gateway.Load(); pages.Queued() == 0 && (g == nil || g.Failing() || !g.Sending()) {
 			return
 		}
 	}

@@ -37,7 +37,7 @@ var limitSources = map[string]string{
 	"how long a browser stays a known device without a second factor": "session DeviceLifetime",
 	"how often one payment's link is opened, at one node":             "frontend/customer LinkBurstMax LinkEvery",
 	"how often one customer opens pages, at one node":                 "frontend/customer CustomerBurstMax CustomerEvery",
-	"wait for the password check":                                     "session Limits.SignInWait",
+	"wait for the password check":                                     "internal/agent passwordWait session shortWait",
 	"wait in the queue of confirmations":                              "internal/agent Flag.ConfirmWait cluster QueueWaitMax",
 	"queued confirmations":                                            "cluster QueuedMax lineQueueMax",
 

@@ -47,9 +47,10 @@ type Line uint8
 
 // The states of the waiting line.
 const (
-	LineOpen       Line = iota
-	LineForSignIns      // closed, because no more passwords can be checked
-	LineForCore         // closed, because the core is at its capacity
+	LineOpen        Line = iota
+	LineForSignIns       // closed, because no more passwords can be checked
+	LineForCore          // closed, because the core is at its capacity
+	LineForMessages      // closed, because the message gateway takes no more codes
 )
 
 // Runner is the provider of workers, as seen by the reconciler.
@@ -87,11 +88,12 @@ const (
 	LimitSignIn
 	LimitProcessor
 	LimitConnections
-	Limits = 6
+	LimitMessages
+	Limits = 6 // the number of those before LimitMessages
 )
 
 func (l Limit) String() string {
-	names := [Limits]string{"unknown", "none", "core", SignIn.String(), Processor.String(), Connections.String()}
+	names := [...]string{"unknown", "none", "core", SignIn.String(), Processor.String(), Connections.String(), "messages"}
 	if int(l) < len(names) {
 		return names[l]
 	}
@@ -101,7 +103,7 @@ func (l Limit) String() string {
 func limitOf(p Part) Limit { return LimitSignIn + Limit(p) }
 
 // Helps reports whether more workers would help.
-func (l Limit) Helps() bool { return l >= LimitSignIn }
+func (l Limit) Helps() bool { return l >= LimitSignIn && l != LimitMessages }
 
 // Move is a change of the target that should be made now.
 type Move struct {
@@ -222,6 +224,8 @@ func (e *Expansion) find(s *Sample) Finding {
 	switch {
 	case e.core:
 		f.Limit = LimitCore
+	case s.Line == LineForMessages:
+		f.Limit = LimitMessages
 	case f.Nodes == 0 || s.Silent > f.Nodes:
 		f.Limit = LimitUnknown
 	default:

@@ -168,7 +168,7 @@ func TestScenarios(t *testing.T) {
 //	nodes 3 sign-in=96 …      so many nodes answer customers, and are as busy as that
 //	reserve 3                 besides, so many to which no customer comes
 //	core free|full|stalled|unreachable
-//	line open|sign-ins|core
+//	line open|sign-ins|core|messages
 //	provider ok|stuck N|cold N|failed    it runs what it is told, or so many; so many serve; it fails
 //	approval                  targets need a second operator from here on
 //	ann 5 [2h]                an operator targets for so many
@@ -226,7 +226,7 @@ func (w *world) do(words []string) {
 	case "core":
 		w.s.Core = map[string]Core{"free": CoreFree, "full": CoreFull, "stalled": CoreStalled, "unreachable": CoreUnreachable}[arg(1)]
 	case "line":
-		w.s.Line = map[string]Line{"open": LineOpen, "sign-ins": LineForSignIns, "core": LineForCore}[arg(1)]
+		w.s.Line = map[string]Line{"open": LineOpen, "sign-ins": LineForSignIns, "core": LineForCore, "messages": LineForMessages}[arg(1)]
 	case "provider":
 		w.stuck, w.cold, w.s.Runner.Problem = -1, -1, ""
 		switch arg(1) {

@@ -14,6 +14,8 @@ func (e *Expansion) text(s *Sample, f *Finding) *phrase.Phrase {
 		return phrase.New("limit.unknown")
 	case LimitCore:
 		return e.ofCore(s)
+	case LimitMessages:
+		return phrase.New("limit.messages-line")
 	case LimitNone:
 		return phrase.New("limit.none", "use", f.use())
 	}

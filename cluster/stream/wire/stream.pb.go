@@ -1687,6 +1687,7 @@ type Heartbeat struct {
 	// one subscribes to Touched, and each is answered by one.
 	SentUs        int64       `protobuf:"varint,20,opt,name=sent_us,json=sentUs,proto3" json:"sent_us,omitempty"`
 	GrantAges     []*GrantAge `protobuf:"bytes,21,rep,name=grant_ages,json=grantAges,proto3" json:"grant_ages,omitempty"` // only between the leader and another coordinator, in both directions
+	Steps         *Steps      `protobuf:"bytes,22,opt,name=steps,proto3" json:"steps,omitempty"`                          // only to the leader
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1812,6 +1813,143 @@ func (x *Heartbeat) GetGrantAges() []*GrantAge {
 	return nil
 }
 
+func (x *Heartbeat) GetSteps() *Steps {
+	if x != nil {
+		return x.Steps
+	}
+	return nil
+}
+
+// Steps is the load at the sender of the steps after the waiting line.
+type Steps struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Passwords *Step                  `protobuf:"bytes,1,opt,name=passwords,proto3" json:"passwords,omitempty"`
+	Messages  *Step                  `protobuf:"bytes,2,opt,name=messages,proto3" json:"messages,omitempty"`
+	// Customers let in since the sender started, except those who went past a closed line.
+	WithSession    uint64 `protobuf:"varint,3,opt,name=with_session,json=withSession,proto3" json:"with_session,omitempty"`
+	WithoutSession uint64 `protobuf:"varint,4,opt,name=without_session,json=withoutSession,proto3" json:"without_session,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *Steps) Reset() {
+	*x = Steps{}
+	mi := &file_stream_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Steps) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Steps) ProtoMessage() {}
+
+func (x *Steps) ProtoReflect() protoreflect.Message {
+	mi := &file_stream_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Steps.ProtoReflect.Descriptor instead.
+func (*Steps) Descriptor() ([]byte, []int) {
+	return file_stream_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *Steps) GetPasswords() *Step {
+	if x != nil {
+		return x.Passwords
+	}
+	return nil
+}
+
+func (x *Steps) GetMessages() *Step {
+	if x != nil {
+		return x.Messages
+	}
+	return nil
+}
+
+func (x *Steps) GetWithSession() uint64 {
+	if x != nil {
+		return x.WithSession
+	}
+	return 0
+}
+
+func (x *Steps) GetWithoutSession() uint64 {
+	if x != nil {
+		return x.WithoutSession
+	}
+	return 0
+}
+
+type Step struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	PerSecond     float64                `protobuf:"fixed64,1,opt,name=per_second,json=perSecond,proto3" json:"per_second,omitempty"` // 0 if no limit is known
+	Waiting       uint32                 `protobuf:"varint,2,opt,name=waiting,proto3" json:"waiting,omitempty"`
+	Places        uint32                 `protobuf:"varint,3,opt,name=places,proto3" json:"places,omitempty"` // size of the queue
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Step) Reset() {
+	*x = Step{}
+	mi := &file_stream_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Step) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Step) ProtoMessage() {}
+
+func (x *Step) ProtoReflect() protoreflect.Message {
+	mi := &file_stream_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Step.ProtoReflect.Descriptor instead.
+func (*Step) Descriptor() ([]byte, []int) {
+	return file_stream_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *Step) GetPerSecond() float64 {
+	if x != nil {
+		return x.PerSecond
+	}
+	return 0
+}
+
+func (x *Step) GetWaiting() uint32 {
+	if x != nil {
+		return x.Waiting
+	}
+	return 0
+}
+
+func (x *Step) GetPlaces() uint32 {
+	if x != nil {
+		return x.Places
+	}
+	return 0
+}
+
 // GrantAge says for how long the sender has known of a grant whose payment has no outcome yet.
 type GrantAge struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1824,7 +1962,7 @@ type GrantAge struct {
 
 func (x *GrantAge) Reset() {
 	*x = GrantAge{}
-	mi := &file_stream_proto_msgTypes[14]
+	mi := &file_stream_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1836,7 +1974,7 @@ func (x *GrantAge) String() string {
 func (*GrantAge) ProtoMessage() {}
 
 func (x *GrantAge) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[14]
+	mi := &file_stream_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1849,7 +1987,7 @@ func (x *GrantAge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrantAge.ProtoReflect.Descriptor instead.
 func (*GrantAge) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{14}
+	return file_stream_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *GrantAge) GetPayment() []byte {
@@ -1887,7 +2025,7 @@ type Attendance struct {
 
 func (x *Attendance) Reset() {
 	*x = Attendance{}
-	mi := &file_stream_proto_msgTypes[15]
+	mi := &file_stream_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1899,7 +2037,7 @@ func (x *Attendance) String() string {
 func (*Attendance) ProtoMessage() {}
 
 func (x *Attendance) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[15]
+	mi := &file_stream_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1912,7 +2050,7 @@ func (x *Attendance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attendance.ProtoReflect.Descriptor instead.
 func (*Attendance) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{15}
+	return file_stream_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Attendance) GetAsOfMs() int64 {
@@ -1948,7 +2086,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_stream_proto_msgTypes[16]
+	mi := &file_stream_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1960,7 +2098,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[16]
+	mi := &file_stream_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1973,7 +2111,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{16}
+	return file_stream_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Open) GetUpUs() int64 {
@@ -2004,7 +2142,7 @@ type Seat struct {
 
 func (x *Seat) Reset() {
 	*x = Seat{}
-	mi := &file_stream_proto_msgTypes[17]
+	mi := &file_stream_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2016,7 +2154,7 @@ func (x *Seat) String() string {
 func (*Seat) ProtoMessage() {}
 
 func (x *Seat) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[17]
+	mi := &file_stream_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2029,7 +2167,7 @@ func (x *Seat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Seat.ProtoReflect.Descriptor instead.
 func (*Seat) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{17}
+	return file_stream_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Seat) GetId() uint64 {
@@ -2076,7 +2214,7 @@ type Leaving struct {
 
 func (x *Leaving) Reset() {
 	*x = Leaving{}
-	mi := &file_stream_proto_msgTypes[18]
+	mi := &file_stream_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2088,7 +2226,7 @@ func (x *Leaving) String() string {
 func (*Leaving) ProtoMessage() {}
 
 func (x *Leaving) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[18]
+	mi := &file_stream_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2101,7 +2239,7 @@ func (x *Leaving) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Leaving.ProtoReflect.Descriptor instead.
 func (*Leaving) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{18}
+	return file_stream_proto_rawDescGZIP(), []int{20}
 }
 
 // Connection says whether the node can reach the core. A node sends it after Welcome and at every change.
@@ -2115,7 +2253,7 @@ type Connection struct {
 
 func (x *Connection) Reset() {
 	*x = Connection{}
-	mi := &file_stream_proto_msgTypes[19]
+	mi := &file_stream_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2127,7 +2265,7 @@ func (x *Connection) String() string {
 func (*Connection) ProtoMessage() {}
 
 func (x *Connection) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[19]
+	mi := &file_stream_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2140,7 +2278,7 @@ func (x *Connection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Connection.ProtoReflect.Descriptor instead.
 func (*Connection) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{19}
+	return file_stream_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Connection) GetUp() bool {
@@ -2198,7 +2336,7 @@ type Payment struct {
 
 func (x *Payment) Reset() {
 	*x = Payment{}
-	mi := &file_stream_proto_msgTypes[20]
+	mi := &file_stream_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2210,7 +2348,7 @@ func (x *Payment) String() string {
 func (*Payment) ProtoMessage() {}
 
 func (x *Payment) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[20]
+	mi := &file_stream_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2223,7 +2361,7 @@ func (x *Payment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Payment.ProtoReflect.Descriptor instead.
 func (*Payment) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{20}
+	return file_stream_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Payment) GetId() []byte {
@@ -2541,7 +2679,7 @@ type Mandate struct {
 
 func (x *Mandate) Reset() {
 	*x = Mandate{}
-	mi := &file_stream_proto_msgTypes[21]
+	mi := &file_stream_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2553,7 +2691,7 @@ func (x *Mandate) String() string {
 func (*Mandate) ProtoMessage() {}
 
 func (x *Mandate) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[21]
+	mi := &file_stream_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2566,7 +2704,7 @@ func (x *Mandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mandate.ProtoReflect.Descriptor instead.
 func (*Mandate) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{21}
+	return file_stream_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Mandate) GetId() []byte {
@@ -2763,7 +2901,7 @@ type PeriodicLimit struct {
 
 func (x *PeriodicLimit) Reset() {
 	*x = PeriodicLimit{}
-	mi := &file_stream_proto_msgTypes[22]
+	mi := &file_stream_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2775,7 +2913,7 @@ func (x *PeriodicLimit) String() string {
 func (*PeriodicLimit) ProtoMessage() {}
 
 func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[22]
+	mi := &file_stream_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2788,7 +2926,7 @@ func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeriodicLimit.ProtoReflect.Descriptor instead.
 func (*PeriodicLimit) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{22}
+	return file_stream_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *PeriodicLimit) GetMinor() int64 {
@@ -2831,7 +2969,7 @@ type DailyLimit struct {
 
 func (x *DailyLimit) Reset() {
 	*x = DailyLimit{}
-	mi := &file_stream_proto_msgTypes[23]
+	mi := &file_stream_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2843,7 +2981,7 @@ func (x *DailyLimit) String() string {
 func (*DailyLimit) ProtoMessage() {}
 
 func (x *DailyLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[23]
+	mi := &file_stream_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2856,7 +2994,7 @@ func (x *DailyLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DailyLimit.ProtoReflect.Descriptor instead.
 func (*DailyLimit) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{23}
+	return file_stream_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *DailyLimit) GetMost() *Money {
@@ -2903,7 +3041,7 @@ type Headroom struct {
 
 func (x *Headroom) Reset() {
 	*x = Headroom{}
-	mi := &file_stream_proto_msgTypes[24]
+	mi := &file_stream_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2915,7 +3053,7 @@ func (x *Headroom) String() string {
 func (*Headroom) ProtoMessage() {}
 
 func (x *Headroom) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[24]
+	mi := &file_stream_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2928,7 +3066,7 @@ func (x *Headroom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Headroom.ProtoReflect.Descriptor instead.
 func (*Headroom) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{24}
+	return file_stream_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Headroom) GetCurrency() string {
@@ -2995,7 +3133,7 @@ type Access struct {
 
 func (x *Access) Reset() {
 	*x = Access{}
-	mi := &file_stream_proto_msgTypes[25]
+	mi := &file_stream_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3007,7 +3145,7 @@ func (x *Access) String() string {
 func (*Access) ProtoMessage() {}
 
 func (x *Access) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[25]
+	mi := &file_stream_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3020,7 +3158,7 @@ func (x *Access) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Access.ProtoReflect.Descriptor instead.
 func (*Access) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{25}
+	return file_stream_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Access) GetEpoch() uint64 {
@@ -3076,7 +3214,7 @@ type Lane struct {
 
 func (x *Lane) Reset() {
 	*x = Lane{}
-	mi := &file_stream_proto_msgTypes[26]
+	mi := &file_stream_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3088,7 +3226,7 @@ func (x *Lane) String() string {
 func (*Lane) ProtoMessage() {}
 
 func (x *Lane) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[26]
+	mi := &file_stream_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3101,7 +3239,7 @@ func (x *Lane) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lane.ProtoReflect.Descriptor instead.
 func (*Lane) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{26}
+	return file_stream_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Lane) GetFailures() uint32 {
@@ -3140,7 +3278,7 @@ type Ask struct {
 
 func (x *Ask) Reset() {
 	*x = Ask{}
-	mi := &file_stream_proto_msgTypes[27]
+	mi := &file_stream_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3152,7 +3290,7 @@ func (x *Ask) String() string {
 func (*Ask) ProtoMessage() {}
 
 func (x *Ask) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[27]
+	mi := &file_stream_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3165,7 +3303,7 @@ func (x *Ask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ask.ProtoReflect.Descriptor instead.
 func (*Ask) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{27}
+	return file_stream_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Ask) GetId() uint64 {
@@ -3272,7 +3410,7 @@ type Search struct {
 
 func (x *Search) Reset() {
 	*x = Search{}
-	mi := &file_stream_proto_msgTypes[28]
+	mi := &file_stream_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3284,7 +3422,7 @@ func (x *Search) String() string {
 func (*Search) ProtoMessage() {}
 
 func (x *Search) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[28]
+	mi := &file_stream_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3297,7 +3435,7 @@ func (x *Search) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Search.ProtoReflect.Descriptor instead.
 func (*Search) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{28}
+	return file_stream_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Search) GetPartner() uint32 {
@@ -3391,7 +3529,7 @@ type Campaigns struct {
 
 func (x *Campaigns) Reset() {
 	*x = Campaigns{}
-	mi := &file_stream_proto_msgTypes[29]
+	mi := &file_stream_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3403,7 +3541,7 @@ func (x *Campaigns) String() string {
 func (*Campaigns) ProtoMessage() {}
 
 func (x *Campaigns) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[29]
+	mi := &file_stream_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3416,7 +3554,7 @@ func (x *Campaigns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Campaigns.ProtoReflect.Descriptor instead.
 func (*Campaigns) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{29}
+	return file_stream_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Campaigns) GetPartner() uint32 {
@@ -3466,7 +3604,7 @@ type Days struct {
 
 func (x *Days) Reset() {
 	*x = Days{}
-	mi := &file_stream_proto_msgTypes[30]
+	mi := &file_stream_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3478,7 +3616,7 @@ func (x *Days) String() string {
 func (*Days) ProtoMessage() {}
 
 func (x *Days) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[30]
+	mi := &file_stream_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3491,7 +3629,7 @@ func (x *Days) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Days.ProtoReflect.Descriptor instead.
 func (*Days) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{30}
+	return file_stream_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Days) GetPartner() uint32 {
@@ -3541,7 +3679,7 @@ type Told struct {
 
 func (x *Told) Reset() {
 	*x = Told{}
-	mi := &file_stream_proto_msgTypes[31]
+	mi := &file_stream_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3553,7 +3691,7 @@ func (x *Told) String() string {
 func (*Told) ProtoMessage() {}
 
 func (x *Told) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[31]
+	mi := &file_stream_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3566,7 +3704,7 @@ func (x *Told) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Told.ProtoReflect.Descriptor instead.
 func (*Told) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{31}
+	return file_stream_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Told) GetId() uint64 {
@@ -3701,7 +3839,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_stream_proto_msgTypes[32]
+	mi := &file_stream_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3713,7 +3851,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[32]
+	mi := &file_stream_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3726,7 +3864,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{32}
+	return file_stream_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Place) GetAtMs() int64 {
@@ -3767,7 +3905,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_stream_proto_msgTypes[33]
+	mi := &file_stream_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3779,7 +3917,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[33]
+	mi := &file_stream_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3792,7 +3930,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{33}
+	return file_stream_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Forget) GetId() uint64 {
@@ -3817,7 +3955,7 @@ type Touched struct {
 
 func (x *Touched) Reset() {
 	*x = Touched{}
-	mi := &file_stream_proto_msgTypes[34]
+	mi := &file_stream_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3829,7 +3967,7 @@ func (x *Touched) String() string {
 func (*Touched) ProtoMessage() {}
 
 func (x *Touched) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[34]
+	mi := &file_stream_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3842,7 +3980,7 @@ func (x *Touched) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Touched.ProtoReflect.Descriptor instead.
 func (*Touched) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{34}
+	return file_stream_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Touched) GetAll() bool {
@@ -3894,7 +4032,7 @@ type Marks struct {
 
 func (x *Marks) Reset() {
 	*x = Marks{}
-	mi := &file_stream_proto_msgTypes[35]
+	mi := &file_stream_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3906,7 +4044,7 @@ func (x *Marks) String() string {
 func (*Marks) ProtoMessage() {}
 
 func (x *Marks) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[35]
+	mi := &file_stream_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3919,7 +4057,7 @@ func (x *Marks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Marks.ProtoReflect.Descriptor instead.
 func (*Marks) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{35}
+	return file_stream_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Marks) GetDisputed() []byte {
@@ -3963,7 +4101,7 @@ type Touch struct {
 
 func (x *Touch) Reset() {
 	*x = Touch{}
-	mi := &file_stream_proto_msgTypes[36]
+	mi := &file_stream_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3975,7 +4113,7 @@ func (x *Touch) String() string {
 func (*Touch) ProtoMessage() {}
 
 func (x *Touch) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[36]
+	mi := &file_stream_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3988,7 +4126,7 @@ func (x *Touch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Touch.ProtoReflect.Descriptor instead.
 func (*Touch) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{36}
+	return file_stream_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Touch) GetPart() uint32 {
@@ -4035,7 +4173,7 @@ type Settings struct {
 
 func (x *Settings) Reset() {
 	*x = Settings{}
-	mi := &file_stream_proto_msgTypes[37]
+	mi := &file_stream_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4047,7 +4185,7 @@ func (x *Settings) String() string {
 func (*Settings) ProtoMessage() {}
 
 func (x *Settings) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[37]
+	mi := &file_stream_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4060,7 +4198,7 @@ func (x *Settings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settings.ProtoReflect.Descriptor instead.
 func (*Settings) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{37}
+	return file_stream_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Settings) GetFirst() bool {
@@ -4115,7 +4253,7 @@ type Draining struct {
 
 func (x *Draining) Reset() {
 	*x = Draining{}
-	mi := &file_stream_proto_msgTypes[38]
+	mi := &file_stream_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4127,7 +4265,7 @@ func (x *Draining) String() string {
 func (*Draining) ProtoMessage() {}
 
 func (x *Draining) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[38]
+	mi := &file_stream_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4140,7 +4278,7 @@ func (x *Draining) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Draining.ProtoReflect.Descriptor instead.
 func (*Draining) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{38}
+	return file_stream_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Draining) GetSinceMs() int64 {
@@ -4168,7 +4306,7 @@ type About struct {
 
 func (x *About) Reset() {
 	*x = About{}
-	mi := &file_stream_proto_msgTypes[39]
+	mi := &file_stream_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4180,7 +4318,7 @@ func (x *About) String() string {
 func (*About) ProtoMessage() {}
 
 func (x *About) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[39]
+	mi := &file_stream_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4193,7 +4331,7 @@ func (x *About) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use About.ProtoReflect.Descriptor instead.
 func (*About) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{39}
+	return file_stream_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *About) GetText() []byte {
@@ -4216,7 +4354,7 @@ type Key struct {
 
 func (x *Key) Reset() {
 	*x = Key{}
-	mi := &file_stream_proto_msgTypes[40]
+	mi := &file_stream_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4228,7 +4366,7 @@ func (x *Key) String() string {
 func (*Key) ProtoMessage() {}
 
 func (x *Key) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[40]
+	mi := &file_stream_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4241,7 +4379,7 @@ func (x *Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Key.ProtoReflect.Descriptor instead.
 func (*Key) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{40}
+	return file_stream_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Key) GetId() uint32 {
@@ -4302,7 +4440,7 @@ type Partner struct {
 
 func (x *Partner) Reset() {
 	*x = Partner{}
-	mi := &file_stream_proto_msgTypes[41]
+	mi := &file_stream_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4314,7 +4452,7 @@ func (x *Partner) String() string {
 func (*Partner) ProtoMessage() {}
 
 func (x *Partner) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[41]
+	mi := &file_stream_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4327,7 +4465,7 @@ func (x *Partner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Partner.ProtoReflect.Descriptor instead.
 func (*Partner) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{41}
+	return file_stream_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Partner) GetId() uint32 {
@@ -4464,7 +4602,7 @@ type Customer struct {
 
 func (x *Customer) Reset() {
 	*x = Customer{}
-	mi := &file_stream_proto_msgTypes[42]
+	mi := &file_stream_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4476,7 +4614,7 @@ func (x *Customer) String() string {
 func (*Customer) ProtoMessage() {}
 
 func (x *Customer) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[42]
+	mi := &file_stream_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4489,7 +4627,7 @@ func (x *Customer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Customer.ProtoReflect.Descriptor instead.
 func (*Customer) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{42}
+	return file_stream_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Customer) GetId() uint64 {
@@ -4644,7 +4782,7 @@ type Block struct {
 
 func (x *Block) Reset() {
 	*x = Block{}
-	mi := &file_stream_proto_msgTypes[43]
+	mi := &file_stream_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4656,7 +4794,7 @@ func (x *Block) String() string {
 func (*Block) ProtoMessage() {}
 
 func (x *Block) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[43]
+	mi := &file_stream_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4669,7 +4807,7 @@ func (x *Block) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Block.ProtoReflect.Descriptor instead.
 func (*Block) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{43}
+	return file_stream_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Block) GetAtMs() int64 {
@@ -4703,7 +4841,7 @@ type Money struct {
 
 func (x *Money) Reset() {
 	*x = Money{}
-	mi := &file_stream_proto_msgTypes[44]
+	mi := &file_stream_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4715,7 +4853,7 @@ func (x *Money) String() string {
 func (*Money) ProtoMessage() {}
 
 func (x *Money) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[44]
+	mi := &file_stream_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4728,7 +4866,7 @@ func (x *Money) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Money.ProtoReflect.Descriptor instead.
 func (*Money) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{44}
+	return file_stream_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Money) GetMinor() int64 {
@@ -4759,7 +4897,7 @@ type Passkey struct {
 
 func (x *Passkey) Reset() {
 	*x = Passkey{}
-	mi := &file_stream_proto_msgTypes[45]
+	mi := &file_stream_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4771,7 +4909,7 @@ func (x *Passkey) String() string {
 func (*Passkey) ProtoMessage() {}
 
 func (x *Passkey) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[45]
+	mi := &file_stream_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4784,7 +4922,7 @@ func (x *Passkey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Passkey.ProtoReflect.Descriptor instead.
 func (*Passkey) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{45}
+	return file_stream_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Passkey) GetId() []byte {
@@ -4841,7 +4979,7 @@ type Account struct {
 
 func (x *Account) Reset() {
 	*x = Account{}
-	mi := &file_stream_proto_msgTypes[46]
+	mi := &file_stream_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4853,7 +4991,7 @@ func (x *Account) String() string {
 func (*Account) ProtoMessage() {}
 
 func (x *Account) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[46]
+	mi := &file_stream_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4866,7 +5004,7 @@ func (x *Account) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Account.ProtoReflect.Descriptor instead.
 func (*Account) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{46}
+	return file_stream_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Account) GetNumber() string {
@@ -5018,7 +5156,7 @@ const file_stream_proto_rawDesc = "" +
 	" \x01(\bR\bpasskeysJ\x04\b\x04\x10\x05\"9\n" +
 	"\x04Turn\x12\x16\n" +
 	"\x06places\x18\x01 \x01(\rR\x06places\x12\x19\n" +
-	"\bafter_ms\x18\x02 \x01(\rR\aafterMs\"\xbe\x03\n" +
+	"\bafter_ms\x18\x02 \x01(\rR\aafterMs\"\xeb\x03\n" +
 	"\tHeartbeat\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12\x16\n" +
@@ -5038,8 +5176,19 @@ const file_stream_proto_rawDesc = "" +
 	"attendance\x12\x17\n" +
 	"\asent_us\x18\x14 \x01(\x03R\x06sentUs\x127\n" +
 	"\n" +
-	"grant_ages\x18\x15 \x03(\v2\x18.netbank.stream.GrantAgeR\tgrantAgesB\x0f\n" +
-	"\r_clock_off_us\"Z\n" +
+	"grant_ages\x18\x15 \x03(\v2\x18.netbank.stream.GrantAgeR\tgrantAges\x12+\n" +
+	"\x05steps\x18\x16 \x01(\v2\x15.netbank.stream.StepsR\x05stepsB\x0f\n" +
+	"\r_clock_off_us\"\xb9\x01\n" +
+	"\x05Steps\x122\n" +
+	"\tpasswords\x18\x01 \x01(\v2\x14.netbank.stream.StepR\tpasswords\x120\n" +
+	"\bmessages\x18\x02 \x01(\v2\x14.netbank.stream.StepR\bmessages\x12!\n" +
+	"\fwith_session\x18\x03 \x01(\x04R\vwithSession\x12'\n" +
+	"\x0fwithout_session\x18\x04 \x01(\x04R\x0ewithoutSession\"W\n" +
+	"\x04Step\x12\x1d\n" +
+	"\n" +
+	"per_second\x18\x01 \x01(\x01R\tperSecond\x12\x18\n" +
+	"\awaiting\x18\x02 \x01(\rR\awaiting\x12\x16\n" +
+	"\x06places\x18\x03 \x01(\rR\x06places\"Z\n" +
 	"\bGrantAge\x12\x18\n" +
 	"\apayment\x18\x01 \x01(\fR\apayment\x12\x1d\n" +
 	"\n" +
@@ -5401,7 +5550,7 @@ func file_stream_proto_rawDescGZIP() []byte {
 }
 
 var file_stream_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_stream_proto_msgTypes = make([]protoimpl.MessageInfo, 47)
+var file_stream_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
 var file_stream_proto_goTypes = []any{
 	(Role)(0),             // 0: netbank.stream.Role
 	(Kind)(0),             // 1: netbank.stream.Kind
@@ -5421,39 +5570,41 @@ var file_stream_proto_goTypes = []any{
 	(*Line)(nil),          // 15: netbank.stream.Line
 	(*Turn)(nil),          // 16: netbank.stream.Turn
 	(*Heartbeat)(nil),     // 17: netbank.stream.Heartbeat
-	(*GrantAge)(nil),      // 18: netbank.stream.GrantAge
-	(*Attendance)(nil),    // 19: netbank.stream.Attendance
-	(*Open)(nil),          // 20: netbank.stream.Open
-	(*Seat)(nil),          // 21: netbank.stream.Seat
-	(*Leaving)(nil),       // 22: netbank.stream.Leaving
-	(*Connection)(nil),    // 23: netbank.stream.Connection
-	(*Payment)(nil),       // 24: netbank.stream.Payment
-	(*Mandate)(nil),       // 25: netbank.stream.Mandate
-	(*PeriodicLimit)(nil), // 26: netbank.stream.PeriodicLimit
-	(*DailyLimit)(nil),    // 27: netbank.stream.DailyLimit
-	(*Headroom)(nil),      // 28: netbank.stream.Headroom
-	(*Access)(nil),        // 29: netbank.stream.Access
-	(*Lane)(nil),          // 30: netbank.stream.Lane
-	(*Ask)(nil),           // 31: netbank.stream.Ask
-	(*Search)(nil),        // 32: netbank.stream.Search
-	(*Campaigns)(nil),     // 33: netbank.stream.Campaigns
-	(*Days)(nil),          // 34: netbank.stream.Days
-	(*Told)(nil),          // 35: netbank.stream.Told
-	(*Place)(nil),         // 36: netbank.stream.Place
-	(*Forget)(nil),        // 37: netbank.stream.Forget
-	(*Touched)(nil),       // 38: netbank.stream.Touched
-	(*Marks)(nil),         // 39: netbank.stream.Marks
-	(*Touch)(nil),         // 40: netbank.stream.Touch
-	(*Settings)(nil),      // 41: netbank.stream.Settings
-	(*Draining)(nil),      // 42: netbank.stream.Draining
-	(*About)(nil),         // 43: netbank.stream.About
-	(*Key)(nil),           // 44: netbank.stream.Key
-	(*Partner)(nil),       // 45: netbank.stream.Partner
-	(*Customer)(nil),      // 46: netbank.stream.Customer
-	(*Block)(nil),         // 47: netbank.stream.Block
-	(*Money)(nil),         // 48: netbank.stream.Money
-	(*Passkey)(nil),       // 49: netbank.stream.Passkey
-	(*Account)(nil),       // 50: netbank.stream.Account
+	(*Steps)(nil),         // 18: netbank.stream.Steps
+	(*Step)(nil),          // 19: netbank.stream.Step
+	(*GrantAge)(nil),      // 20: netbank.stream.GrantAge
+	(*Attendance)(nil),    // 21: netbank.stream.Attendance
+	(*Open)(nil),          // 22: netbank.stream.Open
+	(*Seat)(nil),          // 23: netbank.stream.Seat
+	(*Leaving)(nil),       // 24: netbank.stream.Leaving
+	(*Connection)(nil),    // 25: netbank.stream.Connection
+	(*Payment)(nil),       // 26: netbank.stream.Payment
+	(*Mandate)(nil),       // 27: netbank.stream.Mandate
+	(*PeriodicLimit)(nil), // 28: netbank.stream.PeriodicLimit
+	(*DailyLimit)(nil),    // 29: netbank.stream.DailyLimit
+	(*Headroom)(nil),      // 30: netbank.stream.Headroom
+	(*Access)(nil),        // 31: netbank.stream.Access
+	(*Lane)(nil),          // 32: netbank.stream.Lane
+	(*Ask)(nil),           // 33: netbank.stream.Ask
+	(*Search)(nil),        // 34: netbank.stream.Search
+	(*Campaigns)(nil),     // 35: netbank.stream.Campaigns
+	(*Days)(nil),          // 36: netbank.stream.Days
+	(*Told)(nil),          // 37: netbank.stream.Told
+	(*Place)(nil),         // 38: netbank.stream.Place
+	(*Forget)(nil),        // 39: netbank.stream.Forget
+	(*Touched)(nil),       // 40: netbank.stream.Touched
+	(*Marks)(nil),         // 41: netbank.stream.Marks
+	(*Touch)(nil),         // 42: netbank.stream.Touch
+	(*Settings)(nil),      // 43: netbank.stream.Settings
+	(*Draining)(nil),      // 44: netbank.stream.Draining
+	(*About)(nil),         // 45: netbank.stream.About
+	(*Key)(nil),           // 46: netbank.stream.Key
+	(*Partner)(nil),       // 47: netbank.stream.Partner
+	(*Customer)(nil),      // 48: netbank.stream.Customer
+	(*Block)(nil),         // 49: netbank.stream.Block
+	(*Money)(nil),         // 50: netbank.stream.Money
+	(*Passkey)(nil),       // 51: netbank.stream.Passkey
+	(*Account)(nil),       // 52: netbank.stream.Account
 }
 var file_stream_proto_depIdxs = []int32{
 	5,  // 0: netbank.stream.Frame.messages:type_name -> netbank.stream.Message
@@ -5467,60 +5618,63 @@ var file_stream_proto_depIdxs = []int32{
 	13, // 8: netbank.stream.Message.answered:type_name -> netbank.stream.Answered
 	14, // 9: netbank.stream.Message.levels:type_name -> netbank.stream.Levels
 	17, // 10: netbank.stream.Message.heartbeat:type_name -> netbank.stream.Heartbeat
-	20, // 11: netbank.stream.Message.open:type_name -> netbank.stream.Open
-	22, // 12: netbank.stream.Message.leaving:type_name -> netbank.stream.Leaving
-	31, // 13: netbank.stream.Message.ask:type_name -> netbank.stream.Ask
-	35, // 14: netbank.stream.Message.told:type_name -> netbank.stream.Told
-	37, // 15: netbank.stream.Message.forget:type_name -> netbank.stream.Forget
-	41, // 16: netbank.stream.Message.settings:type_name -> netbank.stream.Settings
-	43, // 17: netbank.stream.Message.about:type_name -> netbank.stream.About
-	23, // 18: netbank.stream.Message.connection:type_name -> netbank.stream.Connection
-	38, // 19: netbank.stream.Message.touched:type_name -> netbank.stream.Touched
-	39, // 20: netbank.stream.Message.marks:type_name -> netbank.stream.Marks
+	22, // 11: netbank.stream.Message.open:type_name -> netbank.stream.Open
+	24, // 12: netbank.stream.Message.leaving:type_name -> netbank.stream.Leaving
+	33, // 13: netbank.stream.Message.ask:type_name -> netbank.stream.Ask
+	37, // 14: netbank.stream.Message.told:type_name -> netbank.stream.Told
+	39, // 15: netbank.stream.Message.forget:type_name -> netbank.stream.Forget
+	43, // 16: netbank.stream.Message.settings:type_name -> netbank.stream.Settings
+	45, // 17: netbank.stream.Message.about:type_name -> netbank.stream.About
+	25, // 18: netbank.stream.Message.connection:type_name -> netbank.stream.Connection
+	40, // 19: netbank.stream.Message.touched:type_name -> netbank.stream.Touched
+	41, // 20: netbank.stream.Message.marks:type_name -> netbank.stream.Marks
 	0,  // 21: netbank.stream.Hello.role:type_name -> netbank.stream.Role
 	14, // 22: netbank.stream.Welcome.levels:type_name -> netbank.stream.Levels
 	1,  // 23: netbank.stream.Call.kind:type_name -> netbank.stream.Kind
 	2,  // 24: netbank.stream.Result.error:type_name -> netbank.stream.Error
-	24, // 25: netbank.stream.Result.payment:type_name -> netbank.stream.Payment
-	29, // 26: netbank.stream.Result.access:type_name -> netbank.stream.Access
-	24, // 27: netbank.stream.Go.payment:type_name -> netbank.stream.Payment
+	26, // 25: netbank.stream.Result.payment:type_name -> netbank.stream.Payment
+	31, // 26: netbank.stream.Result.access:type_name -> netbank.stream.Access
+	26, // 27: netbank.stream.Go.payment:type_name -> netbank.stream.Payment
 	9,  // 28: netbank.stream.Answered.next:type_name -> netbank.stream.Call
 	15, // 29: netbank.stream.Levels.line:type_name -> netbank.stream.Line
 	16, // 30: netbank.stream.Line.turns:type_name -> netbank.stream.Turn
-	19, // 31: netbank.stream.Heartbeat.attendance:type_name -> netbank.stream.Attendance
-	18, // 32: netbank.stream.Heartbeat.grant_ages:type_name -> netbank.stream.GrantAge
-	21, // 33: netbank.stream.Open.seats:type_name -> netbank.stream.Seat
-	26, // 34: netbank.stream.Mandate.limits:type_name -> netbank.stream.PeriodicLimit
-	48, // 35: netbank.stream.DailyLimit.most:type_name -> netbank.stream.Money
-	30, // 36: netbank.stream.Access.lanes:type_name -> netbank.stream.Lane
-	3,  // 37: netbank.stream.Ask.what:type_name -> netbank.stream.What
-	32, // 38: netbank.stream.Ask.search:type_name -> netbank.stream.Search
-	34, // 39: netbank.stream.Ask.days:type_name -> netbank.stream.Days
-	33, // 40: netbank.stream.Ask.campaigns:type_name -> netbank.stream.Campaigns
-	24, // 41: netbank.stream.Told.payment:type_name -> netbank.stream.Payment
-	46, // 42: netbank.stream.Told.customer:type_name -> netbank.stream.Customer
-	29, // 43: netbank.stream.Told.access:type_name -> netbank.stream.Access
-	24, // 44: netbank.stream.Told.payments:type_name -> netbank.stream.Payment
-	36, // 45: netbank.stream.Told.place:type_name -> netbank.stream.Place
-	47, // 46: netbank.stream.Told.block:type_name -> netbank.stream.Block
-	25, // 47: netbank.stream.Told.mandates:type_name -> netbank.stream.Mandate
-	40, // 48: netbank.stream.Touched.touches:type_name -> netbank.stream.Touch
-	29, // 49: netbank.stream.Touch.access:type_name -> netbank.stream.Access
-	44, // 50: netbank.stream.Settings.keys:type_name -> netbank.stream.Key
-	45, // 51: netbank.stream.Settings.partners:type_name -> netbank.stream.Partner
-	42, // 52: netbank.stream.Settings.draining:type_name -> netbank.stream.Draining
-	48, // 53: netbank.stream.Partner.debit_max:type_name -> netbank.stream.Money
-	47, // 54: netbank.stream.Partner.lock:type_name -> netbank.stream.Block
-	50, // 55: netbank.stream.Customer.accounts:type_name -> netbank.stream.Account
-	49, // 56: netbank.stream.Customer.passkeys:type_name -> netbank.stream.Passkey
-	48, // 57: netbank.stream.Customer.by_totp:type_name -> netbank.stream.Money
-	27, // 58: netbank.stream.Customer.daily_limits:type_name -> netbank.stream.DailyLimit
-	28, // 59: netbank.stream.Customer.headroom:type_name -> netbank.stream.Headroom
-	60, // [60:60] is the sub-list for method output_type
-	60, // [60:60] is the sub-list for method input_type
-	60, // [60:60] is the sub-list for extension type_name
-	60, // [60:60] is the sub-list for extension extendee
-	0,  // [0:60] is the sub-list for field type_name
+	21, // 31: netbank.stream.Heartbeat.attendance:type_name -> netbank.stream.Attendance
+	20, // 32: netbank.stream.Heartbeat.grant_ages:type_name -> netbank.stream.GrantAge
+	18, // 33: netbank.stream.Heartbeat.steps:type_name -> netbank.stream.Steps
+	19, // 34: netbank.stream.Steps.passwords:type_name -> netbank.stream.Step
+	19, // 35: netbank.stream.Steps.messages:type_name -> netbank.stream.Step
+	23, // 36: netbank.stream.Open.seats:type_name -> netbank.stream.Seat
+	28, // 37: netbank.stream.Mandate.limits:type_name -> netbank.stream.PeriodicLimit
+	50, // 38: netbank.stream.DailyLimit.most:type_name -> netbank.stream.Money
+	32, // 39: netbank.stream.Access.lanes:type_name -> netbank.stream.Lane
+	3,  // 40: netbank.stream.Ask.what:type_name -> netbank.stream.What
+	34, // 41: netbank.stream.Ask.search:type_name -> netbank.stream.Search
+	36, // 42: netbank.stream.Ask.days:type_name -> netbank.stream.Days
+	35, // 43: netbank.stream.Ask.campaigns:type_name -> netbank.stream.Campaigns
+	26, // 44: netbank.stream.Told.payment:type_name -> netbank.stream.Payment
+	48, // 45: netbank.stream.Told.customer:type_name -> netbank.stream.Customer
+	31, // 46: netbank.stream.Told.access:type_name -> netbank.stream.Access
+	26, // 47: netbank.stream.Told.payments:type_name -> netbank.stream.Payment
+	38, // 48: netbank.stream.Told.place:type_name -> netbank.stream.Place
+	49, // 49: netbank.stream.Told.block:type_name -> netbank.stream.Block
+	27, // 50: netbank.stream.Told.mandates:type_name -> netbank.stream.Mandate
+	42, // 51: netbank.stream.Touched.touches:type_name -> netbank.stream.Touch
+	31, // 52: netbank.stream.Touch.access:type_name -> netbank.stream.Access
+	46, // 53: netbank.stream.Settings.keys:type_name -> netbank.stream.Key
+	47, // 54: netbank.stream.Settings.partners:type_name -> netbank.stream.Partner
+	44, // 55: netbank.stream.Settings.draining:type_name -> netbank.stream.Draining
+	50, // 56: netbank.stream.Partner.debit_max:type_name -> netbank.stream.Money
+	49, // 57: netbank.stream.Partner.lock:type_name -> netbank.stream.Block
+	52, // 58: netbank.stream.Customer.accounts:type_name -> netbank.stream.Account
+	51, // 59: netbank.stream.Customer.passkeys:type_name -> netbank.stream.Passkey
+	50, // 60: netbank.stream.Customer.by_totp:type_name -> netbank.stream.Money
+	29, // 61: netbank.stream.Customer.daily_limits:type_name -> netbank.stream.DailyLimit
+	30, // 62: netbank.stream.Customer.headroom:type_name -> netbank.stream.Headroom
+	63, // [63:63] is the sub-list for method output_type
+	63, // [63:63] is the sub-list for method input_type
+	63, // [63:63] is the sub-list for extension type_name
+	63, // [63:63] is the sub-list for extension extendee
+	0,  // [0:63] is the sub-list for field type_name
 }
 
 func init() { file_stream_proto_init() }
@@ -5557,7 +5711,7 @@ func file_stream_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_stream_proto_rawDesc), len(file_stream_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   47,
+			NumMessages:   49,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,0 +1,168 @@
+package cluster
+
+import (
+	"math"
+	"time"
+
+	"netbank/cluster/gate"
+	"netbank/cluster/journal"
+	"netbank/cluster/stream/wire"
+)
+
+const (
+	// stepUsedFor is how long after a customer has needed a step at a node more are expected there.
+	stepUsedFor = 15 * time.Second
+	// arrivalsOver is the time over which the balancer's spread of customers is averaged.
+	arrivalsOver = 5 * time.Second
+	// skippedOver is the number of customers over which the part that skips a step is averaged.
+	skippedOver = 128
+	// fullQueueWait is the least wait that a full queue counts as. A large node runs out of places before it runs out of time.
+	fullQueueWait = 20 * time.Second
+)
+
+// StepLoad is the state at one node of a step after the waiting line.
+type StepLoad struct {
+	PerSecond float64 // customers whom it can serve; 0 if no limit is known
+	Waiting   int     // customers in its queue
+	Places    int     // size of that queue; 0 if the node does not report the step
+}
+
+// StepLoads is what a node tells the waiting room.
+type StepLoads struct {
+	Passwords, Messages StepLoad
+	// Customers who were let in since the node started, except those who went past a closed line.
+	WithSession, WithoutSession uint64
+}
+
+func encodeSteps(s StepLoads) *wire.Steps {
+	encode := func(l StepLoad) *wire.Step {
+		return &wire.Step{PerSecond: min(l.PerSecond, signInsMax), Waiting: uint32(l.Waiting), Places: uint32(l.Places)}
+	}
+	return &wire.Steps{Passwords: encode(s.Passwords), Messages: encode(s.Messages), WithSession: s.WithSession, WithoutSession: s.WithoutSession}
+}
+
+func decodeSteps(w *wire.Steps) (s StepLoads, sound bool) {
+	sound = true
+	decode := func(w *wire.Step) StepLoad {
+		sound = sound && w.GetPerSecond() >= 0 && w.GetPerSecond() <= signInsMax
+		return StepLoad{w.GetPerSecond(), int(w.GetWaiting()), int(w.GetPlaces())}
+	}
+	s = StepLoads{decode(w.GetPasswords()), decode(w.GetMessages()), w.GetWithSession(), w.GetWithoutSession()}
+	return s, sound
+}
+
+// nodeSteps is what the leader knows of the steps at one node.
+type nodeSteps struct {
+	reported, counted   StepLoads
+	passwords, messages stepUse
+}
+
+// stepUse is how much a step is used at one node.
+type stepUse struct {
+	last     gate.Time // when a customer last needed it; for passwords at first, when the node came
+	arrivals float64   // customers who have reached it in about arrivalsOver
+}
+
+// skipped is the part of the last customers who did not need a step.
+type skipped float64
+
+func (s *skipped) count(skipping, needing float64) {
+	if n := skipping + needing; n > 0 {
+		*s += skipped((1 - math.Exp(-n/skippedOver)) * (skipping/n - float64(*s)))
+	}
+}
+
+// stepSum combines the nodes' loads of one step.
+type stepSum struct {
+	all, used float64 // rates of all nodes, and of those to which the balancer sends customers
+	arrivals  float64
+	busiest   float64 // the most seconds of work that those arrivals meant for one node
+	wait      float64 // the longest, in seconds
+}
+
+func (s *stepSum) add(now gate.Time, load StepLoad, use stepUse) {
+	if load.PerSecond <= 0 {
+		return
+	}
+	if s.all += load.PerSecond; now-use.last < stepUsedFor {
+		s.used += load.PerSecond
+	}
+	n := max(use.arrivals, 0)
+	s.arrivals += n
+	s.busiest = max(s.busiest, (n-math.Sqrt(n))/load.PerSecond) // one standard deviation is put down to chance
+	waiting := float64(load.Waiting)
+	s.wait = max(s.wait, waiting/load.PerSecond, waiting/float64(max(load.Places, 1))*fullQueueWait.Seconds())
+}
+
+// perSecond returns the sum of the rates at the nodes in use. Balancers may send customers to workers first, or none to a
+// drained node. If nobody has come lately, all nodes count.
+func (s *stepSum) perSecond() float64 {
+	if s.used == 0 {
+		return s.all
+	}
+	return s.used
+}
+
+// step returns the step of the whole bank. Balancers ignore the nodes' speeds, so it is full when its busiest node is.
+func (s *stepSum) step(part skipped) gate.Step {
+	rate := s.perSecond()
+	if s.busiest > 0 {
+		rate = min(rate, s.arrivals/s.busiest)
+	}
+	return gate.Step{PerSecond: rate, Wait: time.Duration(min(s.wait, time.Hour.Seconds()) * float64(time.Second)), Skipped: float64(part)}
+}
+
+// passRoom advances the room's time, and tells it the load of the core and of the steps.
+func (l *leader) passRoom(waiting int) {
+	lc, own := &l.line, 0.0
+	kept := math.Exp(-(l.now - lc.passed).Seconds() / arrivalsOver.Seconds())
+	lc.passed = l.now
+	var passwords, messages stepSum
+	allQueue := true
+	add := func(n *nodeSteps, signIns float64) {
+		now, was := n.reported, n.counted
+		n.counted = now
+		lc.noPassword.count(max(float64(now.WithSession)-float64(was.WithSession), 0), max(float64(now.WithoutSession)-float64(was.WithoutSession), 0))
+		// A sign-in is committed after its wait, and a code before.
+		n.passwords.arrivals = kept*n.passwords.arrivals + float64(now.Passwords.Waiting-was.Passwords.Waiting)
+		n.messages.arrivals *= kept
+		if now.Passwords.Places == 0 && signIns > 0 {
+			now.Passwords.PerSecond, allQueue = signIns, false
+		}
+		passwords.add(l.now, now.Passwords, n.passwords)
+		messages.add(l.now, now.Messages, n.messages)
+	}
+	if f := l.n.cfg.SignIns; f != nil {
+		own = f()
+	}
+	if f := l.n.cfg.Steps; f != nil {
+		lc.steps.reported = f()
+	}
+	add(&lc.steps, own)
+	for _, fs := range l.sessions {
+		if fs.link != nil {
+			add(&fs.steps, fs.signIns)
+		}
+	}
+	lc.room.SetSteps(gate.Steps{Passwords: passwords.step(lc.noPassword), Messages: messages.step(lc.noMessage)})
+	signIns := 0.0
+	if !allQueue { // a node of an earlier version refuses passwords instead
+		signIns = passwords.perSecond()
+	}
+	lc.room.Pass(l.now, l.gate.Load(), waiting, signIns)
+}
+
+// noteStep records at which node a customer has signed in or asked for a code.
+func (l *leader) noteStep(c *call) {
+	n := &l.line.steps
+	if c.remote != nil {
+		n = &c.remote.session.steps
+	}
+	switch {
+	case c.cmd.GetSignIn() != nil:
+		n.passwords = stepUse{l.now, n.passwords.arrivals + 1}
+	case c.cmd.GetSendCode() != nil && c.result.Verdict == journal.Done:
+		n.messages = stepUse{l.now, n.messages.arrivals + 1}
+		l.line.noMessage.count(0, 1)
+	}
+}
