@@ -16,7 +16,8 @@ import (
 
 // Customers leave the waiting room without notice: they close the page, and it stops polling. So each node remembers
 // who has polled lately, and reports that to the leader. The leader then calls as many customers as the core can carry
-// without counting those who have left, and it knows how long people stay.
+// without counting those who have left, and it knows how long people stay. Customers who were turned away for lack of
+// time keep their places in the journal, and are reported apart: they have certainly left, but not for lack of patience.
 
 const (
 	// presenceMax is the most customers in line that a node remembers to have polled lately. If more poll, it remembers
@@ -46,7 +47,7 @@ const (
 	// count as present.
 	presenceGrace = time.Minute
 	// skipMax is how many places are called at most for each customer who is still present. If nodes were wrong about
-	// who has left, all of these could come at once.
+	// who has left, all of these could come at once. Places of those who were turned away do not count.
 	skipMax = 100
 	// peopleMax is the most customers in line that a node is believed to have seen.
 	peopleMax = 1 << 30
@@ -62,22 +63,29 @@ type presenceTracker struct {
 }
 
 type poll struct {
-	place journal.Millis
-	until journal.Millis // when the customer will have polled again, if still present
+	place      journal.Millis
+	until      journal.Millis // when the customer will have polled again, if still present
+	turnedAway bool           // the page polls no more; until is when the payment expires, and its place with it
 }
 
 // Looked records a poll: a customer has asked about a place in line that was not called yet, and will poll again after
 // a time.
 func (n *Node) Looked(id journal.PaymentID, place journal.Millis, again time.Duration) {
 	now := n.clock.now()
-	n.presence.record(id, poll{place, now + journal.Millis(again.Milliseconds()) + pollSlack}, now)
+	n.presence.record(id, poll{place: place, until: now + journal.Millis(again.Milliseconds()) + pollSlack}, now)
+}
+
+// TurnedAway records that a customer was told to leave, because the payment would expire too soon after the turn. place is 0
+// unless the customer has one that was not called yet.
+func (n *Node) TurnedAway(id journal.PaymentID, place, expires journal.Millis) {
+	n.presence.record(id, poll{place: place, until: expires, turnedAway: true}, n.clock.now())
 }
 
 func (a *presenceTracker) record(id journal.PaymentID, l poll, now journal.Millis) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.last = max(a.last, now)
-	if !a.sampled(id) {
+	if l.place == 0 || !a.sampled(id) { // it still shows that customers reach this node
 		return
 	}
 	if a.polls == nil {
@@ -108,21 +116,37 @@ func (a *presenceTracker) report(now, watermark journal.Millis) *wire.Attendance
 		a.outageSince, asOf, forgetBefore = a.last, a.last, now-outageMemory
 	}
 	places := make([]journal.Millis, 0, len(a.polls))
+	var turnedAway, asleep []journal.Millis
 	for id, l := range a.polls {
-		if l.until < forgetBefore {
+		switch {
+		case l.until < forgetBefore:
 			delete(a.polls, id)
-			continue
+		case l.turnedAway:
+			turnedAway = append(turnedAway, l.place)
+		default:
+			places = append(places, l.place)
+			if asOf < now && l.until >= now {
+				asleep = append(asleep, l.place)
+			}
 		}
-		places = append(places, l.place)
 	}
-	people := len(places) << a.halved
-	if len(places) == 0 {
+	halved := a.halved
+	if len(a.polls) == 0 {
 		a.halved = 0
 	}
 	a.mu.Unlock()
 
+	present := encodePlaces(places, halved)
+	return &wire.Attendance{
+		AsOfMs: int64(asOf), People: present.People, PlacesMs: present.PlacesMs,
+		TurnedAway: encodePlaces(turnedAway, halved), Asleep: encodePlaces(asleep, halved),
+	}
+}
+
+// encodePlaces sorts the places of a sample that was halved so often, and names at most presencePoints of them.
+func encodePlaces(places []journal.Millis, halved uint) *wire.Places {
 	slices.Sort(places)
-	t := &wire.Attendance{AsOfMs: int64(asOf), People: uint32(min(people, peopleMax)), PlacesMs: make([]uint64, min(len(places), presencePoints))}
+	t := &wire.Places{People: uint32(min(len(places)<<halved, peopleMax)), PlacesMs: make([]uint64, min(len(places), presencePoints))}
 	before := journal.Millis(0)
 	for i := range t.PlacesMs {
 		place := places[(i+1)*len(places)/len(t.PlacesMs)-1]
@@ -138,7 +162,7 @@ func (a *presenceTracker) count(now, watermark journal.Millis) (missed int) {
 	open := a.outageSince != 0 && a.last > a.outageSince // again
 	for id, l := range a.polls {
 		switch {
-		case l.place < watermark, l.until < a.last && !open:
+		case l.place < watermark, l.until < a.last && !open, l.turnedAway && l.until < now:
 			delete(a.polls, id)
 		case l.until < a.last:
 			l.until = now + journal.Millis(presenceGrace.Milliseconds())
@@ -170,6 +194,8 @@ func (n *Node) withPresence(beat func() *wire.Message) func() *wire.Message {
 type presence struct {
 	asOf   journal.Millis // later places are not included
 	points []point        // in the order of their places
+	// See wire.Attendance. Only a node's own report has asleep.
+	turnedAway, asleep *presence
 }
 
 // point says how many people stand between the place of the point before it and its own. The first point has none.
@@ -179,7 +205,18 @@ type point struct {
 }
 
 func decodePresence(w *wire.Attendance) (*presence, error) {
-	t := &presence{asOf: journal.Millis(w.GetAsOfMs())}
+	t, err := decodePlaces(&wire.Places{People: w.GetPeople(), PlacesMs: w.GetPlacesMs()}, journal.Millis(w.GetAsOfMs()))
+	if err == nil {
+		t.turnedAway, err = decodePlaces(w.GetTurnedAway(), placeMax)
+	}
+	if err == nil {
+		t.asleep, err = decodePlaces(w.GetAsleep(), placeMax)
+	}
+	return t, err
+}
+
+func decodePlaces(w *wire.Places, asOf journal.Millis) (*presence, error) {
+	t := &presence{asOf: asOf}
 	named := w.GetPlacesMs()
 	if len(named) > presencePoints || w.GetPeople() > peopleMax || t.asOf < 0 || t.asOf > placeMax {
 		return nil, fmt.Errorf("%w: an impossible number of people in line: %d, at %d places", stream.ErrFrame, w.GetPeople(), len(named))
@@ -275,6 +312,11 @@ func (t *presence) people(m *journal.Machine, at journal.Millis) float64 {
 	return t.before(min(at, t.asOf)) + float64(max(m.Ahead(at)-m.Ahead(t.asOf), 0))
 }
 
+// turnedAwayBetween returns how many places from one time to before another are those of customers who were turned away.
+func (t *presence) turnedAwayBetween(from, to journal.Millis) float64 {
+	return max(t.turnedAway.before(to)-t.turnedAway.before(from), 0)
+}
+
 // call returns the watermark that calls a number of people who are still present, and how many places it calls whose
 // customers have left. If t is nil, everybody counts as present.
 func (t *presence) call(m *journal.Machine, people int) (to journal.Millis, gone float64) {
@@ -288,10 +330,43 @@ func (t *presence) call(m *journal.Machine, people int) (to journal.Millis, gone
 	if !ok {
 		to = m.WatermarkFor(m.Ahead(t.asOf) + int(math.Ceil(until-t.before(t.asOf))))
 	}
-	to = max(min(to, m.WatermarkFor(skipMax*people)), watermark)
+	to = max(min(to, m.WatermarkFor(skipMax*people+int(t.turnedAwayBetween(watermark, to)))), watermark)
 	called := float64(m.Ahead(to))
 	// More people than asked for are called if several share a millisecond.
-	return to, called - max(t.people(m, to)-before, called/skipMax)
+	return to, called - max(t.people(m, to)-before, (called-t.turnedAwayBetween(watermark, to))/skipMax)
+}
+
+// inOutage reports whether nearly all customers in line cannot reach the bank. Pages that sleep at a silent node tell nothing:
+// the balancer may send them to another when they wake.
+func inOutage(now journal.Millis, reports []*presence) bool {
+	people, unseen := 0.0, 0.0
+	for _, t := range reports {
+		n := t.before(placeMax) - t.asleep.before(placeMax)
+		if people += n; now-t.asOf >= outageSilence {
+			unseen += n
+		}
+	}
+	return people > 0 && unseen >= outageShare*people
+}
+
+// mergeReports returns who counts as present, by the reports of all nodes and the last ones of those that were lost.
+func mergeReports(now, watermark journal.Millis, reports, lost []*presence) *presence {
+	var present, turnedAway []*presence
+	for _, t := range reports {
+		turnedAway = append(turnedAway, t.turnedAway)
+		if now-t.asOf >= presenceStaleAfter {
+			t = &presence{asOf: now, points: t.asleep.points}
+		}
+		present = append(present, t)
+	}
+	for _, t := range lost { // these customers will soon poll at other nodes
+		if t != nil && now-t.asOf < journal.Millis(presenceGrace.Milliseconds()) {
+			present, turnedAway = append(present, &presence{asOf: now, points: t.points}), append(turnedAway, t.turnedAway)
+		}
+	}
+	sum := mergePresence(watermark, present)
+	sum.turnedAway = mergePresence(watermark, turnedAway)
+	return sum
 }
 
 // countPresence finds out who is still present of the people in line, and tells the waiting room.
@@ -315,38 +390,24 @@ func (l *leader) countPresence(watermark journal.Millis) {
 			return
 		}
 	}
-	var all []*presence
-	people, unseen := 0.0, 0.0
-	for _, t := range reports {
-		silent, n := now-t.asOf, t.before(placeMax)
-		if people += n; silent >= outageSilence {
-			unseen += n
-		}
-		if silent < presenceStaleAfter {
-			all = append(all, t)
-		}
-	}
-	if people > 0 && unseen >= outageShare*people {
-		lc.outage = true
+	if lc.outage = inOutage(now, reports); lc.outage {
 		return
-	}
-	for _, t := range lost { // these customers will soon poll at other nodes
-		if t != nil && now-t.asOf < journal.Millis(presenceGrace.Milliseconds()) {
-			all = append(all, &presence{now, t.points})
-		}
 	}
 	var groups [gate.GroupsMax]gate.Group
 	n := 0
 	l.n.log.View(func(m *journal.Machine) {
 		line := m.Line()
-		lc.presence = mergePresence(line.Watermark, all)
+		lc.presence = mergeReports(now, line.Watermark, reports, lost)
 		n = min(line.Waiting, len(groups))
 		from, before, places := line.Watermark, lc.presence.before(line.Watermark), 0
 		for i := range groups[:n] {
 			until := (i + 1) * line.Waiting / n
 			to := m.WatermarkFor(until)
 			people := lc.presence.people(m, to)
-			groups[i] = gate.Group{Age: time.Duration(now-(from+to)/2) * time.Millisecond, Places: until - places, There: people - before}
+			groups[i] = gate.Group{
+				Age: time.Duration(now-(from+to)/2) * time.Millisecond, Places: until - places, There: people - before,
+				TurnedAway: lc.presence.turnedAwayBetween(from, to),
+			}
 			from, before, places = to, people, until
 		}
 	})

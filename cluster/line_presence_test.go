@@ -83,6 +83,77 @@ func TestPresence_WhoeverCouldNotPollHasNotLeft(t *testing.T) {
 	f(10, 10, 1) // so few may all have left
 }
 
+func TestPresence_TheSilenceOfThoseWhoWereTurnedAwayIsNoOutage(t *testing.T) {
+	var a presenceTracker
+	for i := range 100 {
+		a.record(payment(i), poll{place: journal.Millis(100 + i), until: 3000}, 1000)
+		a.record(payment(i), poll{place: journal.Millis(100 + i), until: 20_000, turnedAway: true}, 2000)
+	}
+	f := func(now journal.Millis, turnedAway float64) {
+		t.Helper()
+		p := a.reported(t, now, 0)
+		if p.asOf != now || p.before(placeMax) != 0 || p.turnedAway.before(placeMax) != turnedAway {
+			t.Errorf("as of %d, %v are there, and %v turned away", p.asOf, p.before(placeMax), p.turnedAway.before(placeMax))
+		}
+	}
+	f(10_000, 100)
+	f(21_000, 0) // their places have expired
+}
+
+// After a scale-out, the balancer may send all polls to the new node.
+func TestPresence_PagesThatSleepAtASilentNodeAreThere(t *testing.T) {
+	var old, added presenceTracker
+	const people, awake = 1000, 20
+	for i := range people {
+		old.record(payment(i), poll{place: journal.Millis(100 + i), until: 300_000}, 2000)
+	}
+	for i := range awake {
+		old.record(payment(i), poll{place: journal.Millis(100 + i), until: 4000}, 2000)
+	}
+	reports := func(now journal.Millis) []*presence {
+		return []*presence{old.reported(t, now, 0), added.reported(t, now, 0)}
+	}
+	if !inOutage(6000, reports(6000)) {
+		t.Error("no outage, although no page that woke has reached the bank")
+	}
+	for i := range awake {
+		added.record(payment(i), poll{place: journal.Millis(100 + i), until: 300_000}, 6000)
+	}
+	if inOutage(7000, reports(7000)) {
+		t.Error("an outage, although every page that woke has reached the bank")
+	}
+	if got := mergeReports(200_000, 0, reports(200_000), nil).before(placeMax); math.Abs(got-people) > 1 {
+		t.Errorf("%v are there, want %d", got, people)
+	}
+}
+
+func TestLine_PlacesOfThoseWhoWereTurnedAwayTakeNoTurns(t *testing.T) {
+	withLine(t, func(t *testing.T, r *testCluster) {
+		r.flows(10)
+		time.Sleep(2 * time.Second)
+		leader, worker := r.nodes[0], &Node{} // only this test reads the worker's report
+		worker.clock.origin, worker.clock.wall = time.Now(), time.Now
+		var last journal.Place
+		for range 4 * skipMax {
+			id := r.order().Payment
+			arrives(t, leader, id)
+			last, _ = r.anyPlace(id)
+			worker.TurnedAway(id, last.At, last.At+600_000)
+			leader.Looked(id, last.At, time.Minute)
+			time.Sleep(time.Millisecond)
+		}
+		now := leader.Now() + 1
+		leader.log.View(func(m *journal.Machine) {
+			line := m.Line()
+			report := worker.presence.reported(t, now, line.Watermark)
+			to, gone := mergeReports(now, line.Watermark, []*presence{report}, nil).call(m, 1)
+			if line.Waiting < 2*skipMax || to <= last.At || math.Round(gone) != float64(line.Waiting) {
+				t.Errorf("one turn passes %d of %d places, and %v count as gone", m.Ahead(to), line.Waiting, gone)
+			}
+		})
+	})
+}
+
 func TestEverythingIsBounded_ANodeRemembersAPartOfALargeCrowd(t *testing.T) {
 	var a presenceTracker
 	const people = 10 * presenceMax
@@ -114,6 +185,8 @@ func TestEverythingIsBounded_ImpossiblePresenceIsRefused(t *testing.T) {
 		}
 	}
 	f(&wire.Attendance{AsOfMs: -1})
+	f(&wire.Attendance{TurnedAway: &wire.Places{People: math.MaxUint32}})
+	f(&wire.Attendance{Asleep: &wire.Places{People: 2, PlacesMs: []uint64{placeMax, 1}}})
 	f(&wire.Attendance{People: math.MaxUint32, PlacesMs: []uint64{1}})
 	f(&wire.Attendance{People: 2, PlacesMs: []uint64{1, math.MaxUint64}})
 	f(&wire.Attendance{People: 2, PlacesMs: []uint64{placeMax, 1}})

@@ -15,6 +15,7 @@ type Channel struct {
 	Closed bool          // payments cannot get through, however long they wait
 	Busy   bool          // they wait, or some are refused
 	Wait   time.Duration // expected; 0 if it is not known
+	Full   bool          // the wait leaves the partner's customers hardly the time to pay
 }
 
 // LimitsDebits reports whether the core has no room for more debits, or that is not known.
@@ -46,7 +47,7 @@ func (r *Report) Advice(redirect, debit Channel, mandates bool) journal.Advice {
 }
 
 func (r *Report) adviceByLoad(redirect, debit Channel, mandates bool) journal.Advice {
-	full := redirect.Closed || redirect.Wait >= FullFrom
+	full := redirect.Closed || redirect.Full || redirect.Wait >= FullFrom
 	// Both channels cost the core one debit, so a mandate helps only if the core has room for it.
 	room := r.DebitsSpare || !r.CoreBusy && (r.SignIns || r.Messages || redirect.Closed)
 	switch {

@@ -16,6 +16,8 @@ type Group struct {
 	Age    time.Duration // how long ago they came, in the mean
 	Places int
 	There  float64 // how many of them still look at their place
+	// TurnedAway is how many of the others were told to leave. They say nothing about how long people stay.
+	TurnedAway float64
 }
 
 // Turn says how long it will probably take until everybody ahead of a place has been called or has left.
@@ -68,7 +70,7 @@ func (c *abandonment) learn() {
 	for i, g := range c.groups[:c.n] {
 		last++
 		p := &pools[last]
-		p.places, p.there, p.end = float64(g.Places)+groupPrior, g.There+groupPrior, i+1
+		p.places, p.there, p.end = max(float64(g.Places)-g.TurnedAway, g.There)+groupPrior, g.There+groupPrior, i+1
 		for ; last > 0 && pools[last].there*pools[last-1].places < pools[last-1].there*pools[last].places; last-- {
 			older := &pools[last-1]
 			older.places += pools[last].places

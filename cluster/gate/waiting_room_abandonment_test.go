@@ -42,6 +42,12 @@ func TestPace_PeopleWhoLeaveMakeTheWaitShorter(t *testing.T) {
 	// n people ahead of whom 10 a second are called and one in 60 a second leaves: n' = -10 - n/60, until there are none.
 	f(steady, line(100, time.Minute, time.Minute), 119*time.Second)
 	f(steady, line(100, 5*time.Minute, time.Minute), 144*time.Second)
+	// Those who were turned away are not ahead, and the others do not follow their example.
+	groups := line(100, time.Minute, 0)
+	for i := range groups[:GroupsMax/2] {
+		groups[i].TurnedAway, groups[i].There = groups[i].There, 0
+	}
+	f(steady, groups, 300*time.Second)
 	// Ten times as slow for a minute.
 	slow := Pace{PerSecond: 1, SlowFor: time.Minute, Then: 10}
 	f(slow, line(100, time.Minute, 0), 654*time.Second)

@@ -1366,16 +1366,16 @@ components:
           type: string
           enum: [waiting, turn, over, unknown]
           description: >
-            turn: open the address in open. over: the payment no longer waits to be confirmed, and the page in open says what
-            became of it. unknown: the place cannot be looked up, and code says why.
-        code: {type: string, description: 'Why the place is unknown, in one word: a code of the bank''s refusals, or not-found.'}
+            turn: open the address in open. over: stop polling. The payment no longer waits to be confirmed, or tooLate is set;
+            the page in open tells the customer. unknown: the place cannot be looked up, and code says why.
+        code: {type: string, description: 'Why the place is unknown or refused, in one word: a code of the bank''s refusals, or not-found.'}
         reference: {type: string, pattern: '^[0-9A-Z]{5}-[0-9A-Z]{5}$', description: 'With code: what the bank explains the answer by.'}
         ahead: {type: integer, minimum: 0, description: 'People ahead, without those who have been called.'}
         fromSeconds: {type: integer, minimum: 0, description: 'The turn is expected between fromSeconds and toSeconds after asOf; both are absent if nobody can say.'}
         toSeconds: {type: integer, minimum: 0}
         asOf: {type: string, format: date-time}
         expires: {type: string, format: date-time, description: When the payment expires.}
-        tooLate: {type: boolean, description: The payment will probably expire before the turn.}
+        tooLate: {type: boolean, description: 'With over: the turn would leave no time to pay before the payment expires.'}
         open: {type: string, description: 'The address to open now, relative to this one.'}
         lookAgainSeconds: {type: integer, minimum: 1, description: Asking sooner changes nothing.}
       additionalProperties: false
@@ -1679,7 +1679,7 @@ components:
           enum: [open, busy, prefer-mandate, full]
           description: >
             busy: customers wait, or some are refused. prefer-mandate: so do they, but debits get through. full: send customers to
-            another bank.
+            another bank, because payments cannot get through, or the wait leaves hardly the time to pay before yours expire.
         adviceUntil: {type: string, format: date-time, description: The end of the contingency plan that gives the advice.}
         grantedTps: {type: integer, minimum: 0, description: The grants of the partner's running campaigns; 0 if there are none. The limit is the larger of this and the quota.}
         recentTps: {type: number, minimum: 0, description: 'Payments and debits that the partner has asked for, a second, over the last five.'}

@@ -40,6 +40,7 @@ type messagePage struct {
 	next      string // address that the page loads by itself; empty if it stays
 	after     int    // seconds until then
 	polls     bool   // the page only polls, so it may do that less often
+	slowAfter int    // seconds until the next poll then; 0: slowPollSeconds
 	stay      string // address of the same page that stays
 }
 
@@ -52,7 +53,7 @@ const (
 	// slowPollSeconds is the least number of seconds between two polls of a page whose reader has asked for slower
 	// polling. Within it, even the longest of these pages can be read aloud. For the line, such a reader is like one who
 	// reloads by hand.
-	slowPollSeconds = int(pollMax / time.Second)
+	slowPollSeconds = 60
 	// hurriedBelow is the number of seconds within which a page that polls again gives nobody the time to find a link.
 	// WCAG 2.2, 2.2.1 asks for at least twenty.
 	hurriedBelow = 20
@@ -117,7 +118,7 @@ func (c *Pages) autoRefresh(q *request, view *web.Message, t *messagePage) {
 		view.Hurried = t.after < hurriedBelow
 	case t.after > slowPollSeconds*3/4: // it is about once a minute anyway
 	case q.slowPoll:
-		t.after = slowPollSeconds
+		t.after = cmp.Or(t.slowAfter, slowPollSeconds)
 		view.Pace = &web.Link{Href: with(t.next, "calm", "0"), Text: c.text(q, "more-often")}
 	default:
 		view.Pace = &web.Link{Href: with(t.next, "calm", "1"), Text: c.text(q, "less-often")}

@@ -227,6 +227,10 @@ func (n *faultyNode) Looked(id journal.PaymentID, place journal.Millis, again ti
 	record(n, &n.looked, pollRecord{id, place, again})
 }
 
+func (n *faultyNode) TurnedAway(id journal.PaymentID, place, _ journal.Millis) {
+	record(n, &n.looked, pollRecord{id, place, 0})
+}
+
 func (n *faultyNode) CountRefusal(partner journal.PartnerID, _ journal.Kind, refusal journal.Refusal, payment journal.PaymentID) {
 	record(n, &n.counted, counted{partner, refusal, payment})
 }

@@ -17,6 +17,7 @@ const shownCodeBits = 4
 // shownCodes are the codes of refusals.
 var shownCodes = []string{
 	"", "rate", "busy", "address", "unseen", "capacity", "queue-full", "too-late", "quota", "stalled", "breaker", "plan", "no-leader", "unchecked",
+	"line-too-long",
 }
 
 // shownPages are the headings and sentences of a trace, as "page/text". A text of "-" is the page's own.

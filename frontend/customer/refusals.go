@@ -21,13 +21,15 @@ const (
 	CodeCapacity = "capacity" // this node handles too many requests at once
 	// CodeUnchecked means that the risk engine is silent, and that the request may not pass without it.
 	CodeUnchecked = "unchecked"
+	// codeLineTooLong means that the turn in line would leave no time to pay.
+	codeLineTooLong = "line-too-long"
 )
 
 // RefusalCodes returns all reasons for which a page refuses something, each as a code. The same code appears in
 // metrics, in the log, at the foot of the page and in what `netbank why` says about the page's reference.
 // docs/reference/refusals.md has a line for each.
 func RefusalCodes() []string {
-	codes := []string{CodeRate, CodeBusy, CodeAddress, CodeUnseen, CodeCapacity, CodeUnchecked}
+	codes := []string{CodeRate, CodeBusy, CodeAddress, CodeUnseen, CodeCapacity, CodeUnchecked, codeLineTooLong}
 	for r := gate.Reason(1); r < gate.Reasons; r++ {
 		codes = append(codes, r.String())
 	}

@@ -40,6 +40,7 @@ type request struct {
 	waits         journal.Millis // the payment's place, if it waits to be called
 	called        bool           // its turn has come
 	signedIn      bool           // the payment's first page has found a session
+	tooLate       bool           // its turn would leave no time to pay
 	byPasskey     bool           // the customer comes by passkey, or may, so that no password has to be checked
 	refused       string         // why the request was refused, as a code; empty if it was not
 	unsure        bool           // a confirmation may have been submitted, and it is not known whether it was recorded

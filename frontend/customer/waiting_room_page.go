@@ -9,10 +9,13 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"netbank/cluster"
+	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/frontend/edge"
 	"netbank/frontend/money"
 	"netbank/frontend/web"
+	"netbank/internal/waiting"
 )
 
 // waitingRoom shows a place in the line, to a person or to an API client.
@@ -50,8 +53,11 @@ func (c *Pages) waitingRoom(q *request) {
 	case !ok:
 		if q.wantsJSON() { // an API client can do little with the page to which this would lead
 			q.Response.Header.Del("Location")
-			c.writePlaceJSON(q, placeJSON{State: "unknown", Code: q.refused}, pollInterval(0, q.called, c.Bank.Line().Waiting))
+			c.writePlaceJSON(q, placeJSON{State: "unknown", Code: q.refused}, c.pollAfterFault(q))
 		}
+		return
+	case q.tooLate:
+		c.turnAway(q)
 		return
 	case !has || ticket.To != told:
 		c.storePass(q, ticket)
@@ -61,6 +67,39 @@ func (c *Pages) waitingRoom(q *request) {
 		return
 	}
 	c.showPlace(q, ticket.Since)
+}
+
+// turnAwayRecorder is a Bank whose line calls others in place of those who were turned away.
+type turnAwayRecorder interface {
+	TurnedAway(id journal.PaymentID, place, expires journal.Millis)
+}
+
+var _ turnAwayRecorder = (*cluster.Node)(nil)
+
+// turnAway tells a customer that there would be no time to pay, and shows the way back to the shop. The payment stays as it is:
+// the request may be that of a shop's program, while the customer pays in a browser that was let in earlier.
+func (c *Pages) turnAway(q *request) {
+	c.countRefusal(q, codeLineTooLong)
+	if bank, ok := c.Bank.(turnAwayRecorder); ok {
+		bank.TurnedAway(q.payment.ID, q.waits, q.payment.Expires)
+	}
+	if q.wantsJSON() {
+		s := placeJSON{State: "over", Code: codeLineTooLong, TooLate: true, Expires: c.at(q, q.payment.Expires, time.RFC3339), Open: q.step("wait")}
+		c.writePlaceJSON(q, s, 0)
+		return
+	}
+	t := messagePage{
+		tone: "bad", page: "line-late", code: codeLineTooLong, sentences: []string{c.expiresText(q)},
+		order: true, cancel: true, still: true, offer: c.earlyOffer(q),
+	}
+	if back := c.back(q); back != "" {
+		t.primary = &web.Link{Href: back, Text: c.text(q, "back-to-merchant")}
+	}
+	c.showMessage(q, fasthttp.StatusOK, t)
+}
+
+func (c *Pages) expiresText(q *request) string {
+	return c.text(q, "line-late-expires", "Time", c.at(q, q.payment.Expires, "15:04:05 MST"))
 }
 
 // redirectToTurn leads to the page where the turn is taken.
@@ -75,14 +114,14 @@ func (c *Pages) redirectToTurn(q *request) {
 // placeJSON is what an API client is told about a place in the line. docs/reference/waiting-room.md describes it.
 type placeJSON struct {
 	State       string `json:"state"`                 // waiting, turn, over or unknown
-	Code        string `json:"code,omitempty"`        // why it is unknown, in the one word that pages show
+	Code        string `json:"code,omitempty"`        // why it is unknown or too late, in the one word that pages show
 	Reference   string `json:"reference,omitempty"`   // with which the bank can explain the code
 	Ahead       *int   `json:"ahead,omitempty"`       // people
 	FromSeconds *int   `json:"fromSeconds,omitempty"` // expected wait from now on; absent if it is not known
 	ToSeconds   *int   `json:"toSeconds,omitempty"`
 	AsOf        string `json:"asOf,omitempty"` // RFC 3339
 	Expires     string `json:"expires,omitempty"`
-	TooLate     bool   `json:"tooLate,omitempty"` // the payment will probably expire before its turn
+	TooLate     bool   `json:"tooLate,omitempty"` // the turn would leave no time to pay
 	Open        string `json:"open,omitempty"`    // the address to open now: of the turn, or of what became of the payment
 	LookAgain   int    `json:"lookAgainSeconds,omitempty"`
 }
@@ -121,27 +160,17 @@ func rounded(from, to time.Duration) (time.Duration, time.Duration) {
 	return from - from%step, to + (step-to%step)%step
 }
 
-// pollInterval returns how long a page waits before it polls again. The pause is longer farther back, but short enough that
-// nobody misses a turn, and random so that pages do not all poll at once.
-func pollInterval(from time.Duration, known bool, waiting int) time.Duration {
-	many := time.Duration(waiting) * time.Second / pollsPerSecond
-	if !known { // the line calls nobody, or may call anybody at once
-		return jittered(min(max(pollNext, many), pollMax))
-	}
-	next := min(max(from/pollPart, pollMin), pollMax)
-	if from < 30*time.Second {
-		next = min(max(from/pollClose, pollNext), pollFirst)
-	}
-	if from <= 0 { // the core waits for those whose turn it is, however many poll
-		many = min(many, pollFirst)
-	}
-	return jittered(min(max(next, many), from+pollLate))
-}
+// unknownAheadMax keeps the pause of a page whose place is unknown below a minute.
+const unknownAheadMax = 25_000
 
-// jittered makes a pause random and rounds it to whole seconds. It also does so for short pauses. Otherwise customers
-// who were called in the same moment would all come in the same moment.
-func jittered(d time.Duration) time.Duration {
-	return max((time.Duration(float64(d)*(0.85+0.3*rand.Float64())) + rand.N(time.Second)).Truncate(time.Second), pollNext)
+// pollAfterFault returns when a page polls again whose place cannot be looked up. It is probably near the front, where pages poll
+// most often.
+func (c *Pages) pollAfterFault(q *request) time.Duration {
+	ahead := min(c.Bank.Line().Waiting/4, unknownAheadMax)
+	if q.called {
+		ahead = 0
+	}
+	return waiting.NextPoll(&gate.Pace{}, ahead, rand.Float64())
 }
 
 // waitEstimate is what can be said about a customer's turn.
@@ -150,29 +179,18 @@ type waitEstimate struct {
 	from, to time.Duration // the range in which the turn is expected, counted from now; meaningless unless known
 	expected time.Duration // the likeliest wait; the same
 	risky    bool          // the payment may expire before the customer has confirmed it
-	late     bool          // it will probably expire before that
 	nextPoll time.Duration // when the page polls again
+	slowPoll time.Duration // the same, if its reader needs time
 }
 
-func (c *Pages) estimateWait(q *request, now journal.Millis) waitEstimate {
+func (c *Pages) estimateWait(q *request) waitEstimate {
 	line := c.Bank.Line()
 	from, to, known := line.Pace.Wait(q.ahead)
-	needs := SignInNeeds
-	if q.slowPoll { // it may take so long until the customer sees that the turn has come
-		needs += pollMax
-	}
-	expires := func(turn time.Duration) bool {
-		return q.link != "" && known && now+journal.Millis((turn+needs).Milliseconds()) > q.payment.Expires
-	}
-	o := waitEstimate{
-		known: known, risky: expires(to), late: expires(line.Pace.Expected(q.ahead)),
-		nextPoll: pollInterval(from, known, line.Waiting),
-	}
-	if !known && line.Pace.Guessed && line.Pace.PerSecond > 0 { // that may last for a minute, and those far back are not called meanwhile
-		o.nextPoll = pollInterval(min(line.Pace.Expected(q.ahead)/guessSlow, pollPart*pollMin), true, line.Waiting)
-	}
-	if left := time.Duration(q.payment.Expires-now) * time.Millisecond; q.link != "" && left < o.nextPoll { // the page then says so
-		o.nextPoll = max(left, 0).Truncate(time.Second) + pollNext
+	o := waitEstimate{known: known, nextPoll: waiting.NextPoll(&line.Pace, q.ahead, rand.Float64()), slowPoll: slowPollSeconds * time.Second}
+	if q.link != "" { // no page sleeps through its last chance of a turn
+		slack := c.slack(q)
+		last := max((slack - waiting.Notice).Truncate(time.Second), waiting.PollMin)
+		o.risky, o.nextPoll, o.slowPoll = known && to > slack, min(o.nextPoll, last), min(o.slowPoll, last)
 	}
 	o.from, o.to = rounded(from, to)
 	if known {
@@ -204,11 +222,11 @@ func (c *Pages) at(q *request, at journal.Millis, layout string) string {
 // showPlace shows the place of a customer who has waited since a time.
 func (c *Pages) showPlace(q *request, since time.Time) {
 	now := c.Bank.Now()
-	o := c.estimateWait(q, now)
+	o := c.estimateWait(q)
 	if q.waits != 0 {
 		next := o.nextPoll
 		if !q.polls || q.slowPoll { // the customer reloads by hand, or once a minute
-			next = max(next, pollMax)
+			next = max(next, o.slowPoll)
 		}
 		c.Bank.Looked(q.payment.ID, q.waits, next)
 	}
@@ -234,18 +252,12 @@ func (c *Pages) showPlace(q *request, since time.Time) {
 	}
 	t.offer = c.earlyOffer(q)
 	if o.risky {
-		t.sentences = []string{c.text(q, "line-late-expires", "Time", c.at(q, q.payment.Expires, "15:04:05 MST"))}
-	}
-	if o.late {
-		t.page, t.tone, t.more = "line-late", "bad", nil
-		if back := c.back(q); back != "" {
-			t.primary, t.also = &web.Link{Href: back, Text: c.text(q, "back-to-merchant")}, look
-		}
+		t.sentences = []string{c.expiresText(q)}
 	}
 	again := int(o.nextPoll / time.Second)
 	if q.polls {
 		t.pollAfter(again, q.step("wait"))
-		t.follow = "line-follow"
+		t.follow, t.slowAfter = "line-follow", int(o.slowPoll/time.Second)
 	}
 	q.Response.Header.Set("Retry-After", strconv.Itoa(again))
 	c.showMessage(q, fasthttp.StatusOK, t)
@@ -253,7 +265,7 @@ func (c *Pages) showPlace(q *request, since time.Time) {
 
 // showPlaceJSON tells an API client the same.
 func (c *Pages) showPlaceJSON(q *request, o *waitEstimate, now journal.Millis) {
-	s := placeJSON{State: "waiting", Ahead: &q.ahead, AsOf: c.at(q, now, time.RFC3339), TooLate: o.late}
+	s := placeJSON{State: "waiting", Ahead: &q.ahead, AsOf: c.at(q, now, time.RFC3339)}
 	if o.known {
 		from, to := int(o.from/time.Second), int(o.to/time.Second)
 		s.FromSeconds, s.ToSeconds = &from, &to

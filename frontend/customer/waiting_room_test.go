@@ -113,8 +113,8 @@ func TestLine_PollsAreReportedUntilTheTurnHasCome(t *testing.T) {
 			}
 		}
 		v.open(link)
-		f(wait, time.Second, pollFirst+2*time.Second)
-		f(wait+"&stay=1", pollMax, pollMax) // whoever has stopped the page reloads by hand
+		f(wait, 4*time.Second, 6*time.Second) // a third of the wait
+		f(wait+"&stay=1", time.Minute, time.Minute) // whoever has stopped the page reloads by hand
 		h.call(31)
 		f(wait+"&soon=1", 0, 0)
 	})
@@ -511,7 +511,7 @@ func TestLine_WhoNeedsTimeToReadHasThePageLookOnceAMinute(t *testing.T) {
 		p = v.open(looks(p, 60, 60))
 		looks(p, 60, 60)
 		p.wantNot(t, "autofocus")
-		if len(h.bank.looked) != 1 || h.bank.looked[0].again != pollMax {
+		if len(h.bank.looked) != 1 || h.bank.looked[0].again != time.Minute {
 			t.Errorf("%+v was reported, and the leader takes such a customer for gone", h.bank.looked)
 		}
 		looks(v.open(p.linkTo(t, h.says("more-often"))), 1, 2)
@@ -671,19 +671,6 @@ func TestLine_AProgramIsToldWhatThePageShows(t *testing.T) {
 	})
 }
 
-// A payment that ends in line is not shown as waiting for another minute.
-func TestLine_PollsAgainWhenThePaymentExpires(t *testing.T) {
-	withWaitingRoom(t, func(t *testing.T, h *fixture, _ *browser) {
-		h.crowd(10)
-		h.bank.line.Pace.PerSecond = 0.05 // 200 s for those ten
-		_, link := h.pay()
-		h.bank.Skip(15*time.Minute - 10*time.Second)
-		if s, _ := h.asked(stepOf(link, "wait")); s.State != "waiting" || s.LookAgain < 1 || s.LookAgain > 11 {
-			t.Errorf("%+v, 10 s before the payment expires", s)
-		}
-	})
-}
-
 // A shop's API client may ask all the time, although it was told when to ask again. The customer must still get in.
 func TestLine_AProgramThatAsksAllTheTimeDoesNotKeepTheCustomerOut(t *testing.T) {
 	withWaitingRoom(t, func(t *testing.T, h *fixture, v *browser) {
@@ -717,46 +704,14 @@ func TestLine_WaitsAreHeldAgainstWhatWasShown(t *testing.T) {
 	})
 }
 
-func TestEverythingIsBounded_PollsOfAPlace(t *testing.T) {
+func TestLine_ARoundedRangeContainsTheExactOne(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		from := time.Duration(rapid.Int64Range(0, int64(24*time.Hour)).Draw(t, "from"))
-		waiting := rapid.IntRange(0, 1<<20).Draw(t, "waiting")
-		known := rapid.Bool().Draw(t, "known")
-		p := pollInterval(from, known, waiting)
-		if p < pollNext || p > 12*time.Minute {
-			t.Fatalf("a pause of %v", p)
-		}
-		if known && float64(p) > 1.16*float64(from+pollLate)+float64(time.Second) {
-			t.Fatalf("a pause of %v misses a turn in %v", p, from)
-		}
 		lower, upper := rounded(from, from+time.Minute)
 		if lower > from || upper < from+time.Minute || upper-lower > 3*time.Minute {
 			t.Fatalf("%v to %v rounded to %v and %v", from, from+time.Minute, lower, upper)
 		}
 	})
-}
-
-// Just after the line has closed, its pace is not known, and the first customers are called at once. If they did not
-// look again soon, the core would have nothing to do.
-func TestLine_UnknownWaitsAndNextTurnsPollSoon(t *testing.T) {
-	f := func(from time.Duration, known bool, waiting int, least, most time.Duration) {
-		t.Helper()
-		for range 50 {
-			if p := pollInterval(from, known, waiting); p < least || p > most {
-				t.Fatalf("%v before the turn (known: %v) with %d in the line: a pause of %v, want %v to %v", from, known, waiting, p, least, most)
-			}
-		}
-	}
-	f(0, false, 0, time.Second, 2*time.Second)
-	f(0, false, 1000, time.Second, 2*time.Second)
-	f(0, false, 20_000, 8*time.Second, 12*time.Second)
-	f(0, false, 10_000_000, 50*time.Second, 70*time.Second)
-	// A customer whose turn may come at any moment must not keep the core waiting.
-	f(0, true, 2000, time.Second, 2*time.Second)
-	f(0, true, 1_000_000, 2*time.Second, 4*time.Second) // room is kept for those whose turn it is
-	f(4*time.Second, true, 2000, time.Second, 2*time.Second)
-	f(12*time.Second, true, 2000, 2*time.Second, 4*time.Second)
-	f(time.Minute, true, 2000, 6*time.Second, 9*time.Second)
 }
 
 // Nodes hear that the line is open a moment after the journal has opened it. Whoever came in that moment was sent round in

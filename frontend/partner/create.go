@@ -142,6 +142,9 @@ func (a *API) submitCreate(fl *pendingCreate, p *partner, c *creation) (result a
 			return answer{problem: problem}
 		}
 	}
+	if err == nil && c.mandate == nil && res.Verdict == journal.Done {
+		p.quotas.lifetime.Store(int64(res.Payment.Expires - res.Payment.Created))
+	}
 	return a.answerOf(id, &c.order, res, err)
 }
 

@@ -10,6 +10,7 @@ import (
 	"netbank/cluster/capacity"
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
+	"netbank/internal/waiting"
 )
 
 const pathCapacity = "/v1/capacity"
@@ -18,7 +19,7 @@ const pathCapacity = "/v1/capacity"
 func (a *API) capacityFeed(ctx *fasthttp.RequestCtx, p *partner) {
 	r, now := a.campaigns.Capacity(), a.bank.Now()
 	outage, announced := a.nextOutage(&r, a.bank.TimeOf(now))
-	redirect, redirectKnown := a.redirectChannel(&r)
+	redirect, redirectKnown := a.redirectChannel(&r, time.Duration(p.quotas.lifetime.Load())*time.Millisecond)
 	debit := a.channel(true, r.DebitWait, gate.Express)
 	if p.locked || announced && !outage.Start.After(a.bank.TimeOf(now)) {
 		redirect.Closed, debit.Closed = true, true
@@ -52,14 +53,16 @@ func appendWait(b []byte, c capacity.Channel, known bool) []byte {
 	return fmt.Appendf(b, "%g", math.Round(10*c.Wait.Seconds())/10)
 }
 
-// redirectChannel returns how redirect payments stand, and whether the wait in line is known.
-func (a *API) redirectChannel(r *capacity.Report) (c capacity.Channel, known bool) {
+// redirectChannel returns how redirect payments stand, and whether the wait in line is known. lifetime is that of the partner's
+// payments, or 0 if it is not known.
+func (a *API) redirectChannel(r *capacity.Report, lifetime time.Duration) (c capacity.Channel, known bool) {
 	c = a.channel(false, r.ConfirmWait, gate.Confirm, gate.SignIn)
 	line := a.bank.Line()
 	if !line.Closed {
 		return c, true
 	}
-	c.Busy = true
+	// A line that turns customers away hovers around its greatest length. The added quarter keeps the advice from flickering.
+	c.Busy, c.Full = true, lifetime > 0 && !waiting.MayJoin(&line.Pace, line.Waiting+line.Waiting/4, waiting.Slack(lifetime, lifetime))
 	if _, _, known = line.Pace.Wait(line.Waiting); known {
 		c.Wait += line.Pace.Expected(line.Waiting)
 	} else if line.Pace.PerSecond > 0 && !line.Pace.Guessed {

@@ -52,6 +52,15 @@ func TestCapacity(t *testing.T) {
 	f("a line", func(h *saleFixture) { line(h, 900); h.bank.load.DebitWait = 240 }, `"advice":"busy"`, `{"redirect":90,"express":0.2}`)
 	f("a line for sign-ins", func(h *saleFixture) { line(h, 900); h.bank.load.SignIns = true }, `"advice":"prefer-mandate"`)
 	f("a long line", func(h *saleFixture) { line(h, 6000) }, `"advice":"full"`, `"redirect":600,`)
+	shortLived := func(waiting int) func(*saleFixture) {
+		return func(h *saleFixture) {
+			expires := h.bank.Now().Time().Add(30 * time.Second).Format(time.RFC3339)
+			h.post(pathPayments, `{"expiresAt":"`+expires+`",`+orderJSON[1:])
+			line(h, waiting)
+		}
+	}
+	f("a line that leaves time to pay", shortLived(30), `"advice":"busy"`)
+	f("a line that hardly does", shortLived(50), `"advice":"full"`, `"redirect":5,`)
 	f("an endless line", func(h *saleFixture) { line(h, 1e6) }, `"advice":"full"`, `"redirect":null,`)
 	f("no leader", func(h *saleFixture) {
 		for class := range h.bank.refusals {

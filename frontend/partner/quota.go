@@ -17,6 +17,7 @@ type quotas struct {
 	campaigns, feed, lists           *bucket
 	grant                            *grantBucket
 	statements                       *bucket
+	lifetime                         *atomic.Int64 // of the last payment created at this node, in milliseconds; for the capacity feed
 }
 
 // set adjusts the quotas to the partner's record. It replaces a bucket only if its rate has changed, so that a partner

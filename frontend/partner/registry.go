@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"netbank/cluster"
@@ -67,7 +68,7 @@ func (r *registry) readLocked(fingerprint [32]byte, before *partner, now time.Ti
 	}
 	q := r.quotas[record.ID]
 	if q == nil {
-		q = &quotas{}
+		q = &quotas{lifetime: new(atomic.Int64)}
 		r.quotas[record.ID] = q
 	}
 	q.set(record, r.limits)

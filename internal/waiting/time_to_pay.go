@@ -11,8 +11,6 @@ const (
 	TimeToPay = time.Minute
 	// Notice is how long a page at the front of the line takes to find that it was called.
 	Notice = 2 * time.Second
-	// joinMargin is the factor by which a wait may turn out longer than expected before it costs the customer the turn.
-	joinMargin = 1.25
 	// guessHolds is how far ahead a guessed pace is believed. By then the line may be many times as fast.
 	guessHolds = 30 * time.Second
 )
@@ -22,9 +20,10 @@ const (
 func Slack(lifetime, left time.Duration) time.Duration { return left - min(TimeToPay, lifetime/2) }
 
 // MayJoin reports whether a customer gets a place behind ahead others. It is stricter than MayStay, so that nearly everybody
-// who gets a place also gets the turn.
+// who gets a place also gets the turn, and a slow typist some time to spare: a short wait may double, and a long one grow by a quarter.
 func MayJoin(p *gate.Pace, ahead int, slack time.Duration) bool {
-	return joinMargin*untilTurn(p, ahead).Seconds() <= slack.Seconds()
+	wait := untilTurn(p, ahead)
+	return wait+max(min(wait, TimeToPay), wait/4) <= slack
 }
 
 // MayStay reports whether a customer who has not been called yet should go on waiting. If all waited until their slack was

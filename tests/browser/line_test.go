@@ -198,7 +198,11 @@ func lookAtTheLine(t *testing.T, browser context.Context, lab *bankLab, language
 	call(v, page.SetBypassCSP, page.SetBypassCSPParams{Enabled: true})
 	i := &inspector{visitor: v, axe: axe(t), language: language, pictures: os.Getenv("NETBANK_SCREENSHOTS")}
 	for name, life := range map[string]time.Duration{"line": 15 * time.Minute, "line-late": 40 * time.Second} {
-		i.queues(400, life, stays, map[string]string{"en": "ahead of you", "zh-CN": "您前面的人数"}[language])
+		says := map[string]string{"en": "ahead of you", "zh-CN": "您前面的人数"}[language]
+		if name == "line-late" {
+			says = "line-too-long"
+		}
+		i.queues(400, life, stays, says)
 		i.look(name)
 	}
 	i.open(lab.Customer.URL + "/wait?stay=1") // whoever comes to sign in, and has nothing to pay

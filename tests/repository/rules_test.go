@@ -58,10 +58,13 @@ func list(t *testing.T, args ...string) []listed {
 // yamlReader is a layer of its own, because three others read YAML.
 const yamlReader = "core-adapter/yamlfile"
 
+// waitingRules is one too, because the pages and the simulator share it.
+const waitingRules = "internal/waiting"
+
 // layer names the part of the house that a package belongs to.
 func layer(path string) string {
 	path = strings.TrimPrefix(path, "netbank/")
-	layers := []string{"cluster/journal", "cluster/gate", "cluster", "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "docs", "internal", "cmd", "tests"}
+	layers := []string{"cluster/journal", "cluster/gate", "cluster", "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "docs", waitingRules, "internal", "cmd", "tests"}
 	for _, l := range layers {
 		if path == l || strings.HasPrefix(path, l+"/") {
 			return l
@@ -76,14 +79,15 @@ func TestImportsRunOneWay(t *testing.T) {
 		"cluster/gate":    {},
 		"cluster":         {"cluster/journal", "cluster/gate"},
 		"session":         {"cluster/journal", "cluster/gate"},
-		"frontend":        {"session", "cluster", "cluster/journal", "cluster/gate", yamlReader},
+		"frontend":        {"session", "cluster", "cluster/journal", "cluster/gate", yamlReader, waitingRules},
+		waitingRules:      {"cluster/gate"},
 		yamlReader:        {},
 		"core-adapter":    {yamlReader},
 		"deploy":          {},
 		"docs":            {},
-		"bench":           {"core-adapter", "cluster/gate"}, // the congestion models and the gate, for simulations in virtual time
+		"bench":           {"core-adapter", "cluster/gate", waitingRules}, // the congestion models and the gate, for simulations in virtual time
 		"internal": {
-			"frontend", "session", "cluster", "cluster/journal", "cluster/gate", "core-adapter", "bench", "deploy", "docs", yamlReader,
+			"frontend", "session", "cluster", "cluster/journal", "cluster/gate", "core-adapter", "bench", "deploy", "docs", yamlReader, waitingRules,
 		},
 	}
 	allowed["cmd"] = append([]string{"internal"}, allowed["internal"]...)
@@ -110,7 +114,7 @@ func TestImportsRunOneWay(t *testing.T) {
 func TestPurePackagesHoldNoGoroutineClockSocketFileOrRandomNumber(t *testing.T) {
 	imports := []string{"os", "net", "sync", "math/rand", "math/rand/v2", "crypto/rand", "runtime", "context", "log", "log/slog", "syscall", "unsafe"}
 	clock := []string{"Now", "Since", "Until", "After", "AfterFunc", "Sleep", "Tick", "NewTimer", "NewTicker"}
-	for _, p := range list(t, "./cluster/journal", "./cluster/gate", "./cluster/scaling/expansion", "./cluster/verdict", "./cluster/capacity") {
+	for _, p := range list(t, "./cluster/journal", "./cluster/gate", "./cluster/scaling/expansion", "./cluster/verdict", "./cluster/capacity", "./"+waitingRules) {
 		for _, name := range p.GoFiles {
 			set := token.NewFileSet()
 			file, err := parser.ParseFile(set, filepath.Join(p.Dir, name), nil, 0)

@@ -2019,6 +2019,8 @@ type Attendance struct {
 	// Their places, the first ones first, each as the time since the one before it. If there are many, only some places
 	// are named, with equally many people from each to the next.
 	PlacesMs      []uint64 `protobuf:"varint,3,rep,packed,name=places_ms,json=placesMs,proto3" json:"places_ms,omitempty"`
+	TurnedAway    *Places  `protobuf:"bytes,4,opt,name=turned_away,json=turnedAway,proto3" json:"turned_away,omitempty"` // other customers, who were told that their turn would come too late
+	Asleep        *Places  `protobuf:"bytes,5,opt,name=asleep,proto3" json:"asleep,omitempty"`                           // while nobody polls at the sender: those of the people whose next poll is not due yet
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2074,6 +2076,73 @@ func (x *Attendance) GetPlacesMs() []uint64 {
 	return nil
 }
 
+func (x *Attendance) GetTurnedAway() *Places {
+	if x != nil {
+		return x.TurnedAway
+	}
+	return nil
+}
+
+func (x *Attendance) GetAsleep() *Places {
+	if x != nil {
+		return x.Asleep
+	}
+	return nil
+}
+
+// Places says where some customers stand in line, as Attendance does.
+type Places struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	People        uint32                 `protobuf:"varint,1,opt,name=people,proto3" json:"people,omitempty"`
+	PlacesMs      []uint64               `protobuf:"varint,2,rep,packed,name=places_ms,json=placesMs,proto3" json:"places_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Places) Reset() {
+	*x = Places{}
+	mi := &file_stream_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Places) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Places) ProtoMessage() {}
+
+func (x *Places) ProtoReflect() protoreflect.Message {
+	mi := &file_stream_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Places.ProtoReflect.Descriptor instead.
+func (*Places) Descriptor() ([]byte, []int) {
+	return file_stream_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *Places) GetPeople() uint32 {
+	if x != nil {
+		return x.People
+	}
+	return 0
+}
+
+func (x *Places) GetPlacesMs() []uint64 {
+	if x != nil {
+		return x.PlacesMs
+	}
+	return nil
+}
+
 // Open lists all of a node's calls inside the core that have no journal entry. A node sends it after Welcome, when it
 // has repeated its unanswered calls.
 type Open struct {
@@ -2086,7 +2155,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_stream_proto_msgTypes[18]
+	mi := &file_stream_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2098,7 +2167,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[18]
+	mi := &file_stream_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2111,7 +2180,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{18}
+	return file_stream_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Open) GetUpUs() int64 {
@@ -2142,7 +2211,7 @@ type Seat struct {
 
 func (x *Seat) Reset() {
 	*x = Seat{}
-	mi := &file_stream_proto_msgTypes[19]
+	mi := &file_stream_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2154,7 +2223,7 @@ func (x *Seat) String() string {
 func (*Seat) ProtoMessage() {}
 
 func (x *Seat) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[19]
+	mi := &file_stream_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2167,7 +2236,7 @@ func (x *Seat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Seat.ProtoReflect.Descriptor instead.
 func (*Seat) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{19}
+	return file_stream_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Seat) GetId() uint64 {
@@ -2214,7 +2283,7 @@ type Leaving struct {
 
 func (x *Leaving) Reset() {
 	*x = Leaving{}
-	mi := &file_stream_proto_msgTypes[20]
+	mi := &file_stream_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2226,7 +2295,7 @@ func (x *Leaving) String() string {
 func (*Leaving) ProtoMessage() {}
 
 func (x *Leaving) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[20]
+	mi := &file_stream_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2239,7 +2308,7 @@ func (x *Leaving) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Leaving.ProtoReflect.Descriptor instead.
 func (*Leaving) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{20}
+	return file_stream_proto_rawDescGZIP(), []int{21}
 }
 
 // Connection says whether the node can reach the core. A node sends it after Welcome and at every change.
@@ -2253,7 +2322,7 @@ type Connection struct {
 
 func (x *Connection) Reset() {
 	*x = Connection{}
-	mi := &file_stream_proto_msgTypes[21]
+	mi := &file_stream_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2265,7 +2334,7 @@ func (x *Connection) String() string {
 func (*Connection) ProtoMessage() {}
 
 func (x *Connection) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[21]
+	mi := &file_stream_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2278,7 +2347,7 @@ func (x *Connection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Connection.ProtoReflect.Descriptor instead.
 func (*Connection) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{21}
+	return file_stream_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Connection) GetUp() bool {
@@ -2336,7 +2405,7 @@ type Payment struct {
 
 func (x *Payment) Reset() {
 	*x = Payment{}
-	mi := &file_stream_proto_msgTypes[22]
+	mi := &file_stream_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2348,7 +2417,7 @@ func (x *Payment) String() string {
 func (*Payment) ProtoMessage() {}
 
 func (x *Payment) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[22]
+	mi := &file_stream_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2361,7 +2430,7 @@ func (x *Payment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Payment.ProtoReflect.Descriptor instead.
 func (*Payment) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{22}
+	return file_stream_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Payment) GetId() []byte {
@@ -2679,7 +2748,7 @@ type Mandate struct {
 
 func (x *Mandate) Reset() {
 	*x = Mandate{}
-	mi := &file_stream_proto_msgTypes[23]
+	mi := &file_stream_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2691,7 +2760,7 @@ func (x *Mandate) String() string {
 func (*Mandate) ProtoMessage() {}
 
 func (x *Mandate) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[23]
+	mi := &file_stream_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2704,7 +2773,7 @@ func (x *Mandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mandate.ProtoReflect.Descriptor instead.
 func (*Mandate) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{23}
+	return file_stream_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Mandate) GetId() []byte {
@@ -2901,7 +2970,7 @@ type PeriodicLimit struct {
 
 func (x *PeriodicLimit) Reset() {
 	*x = PeriodicLimit{}
-	mi := &file_stream_proto_msgTypes[24]
+	mi := &file_stream_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2913,7 +2982,7 @@ func (x *PeriodicLimit) String() string {
 func (*PeriodicLimit) ProtoMessage() {}
 
 func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[24]
+	mi := &file_stream_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2926,7 +2995,7 @@ func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeriodicLimit.ProtoReflect.Descriptor instead.
 func (*PeriodicLimit) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{24}
+	return file_stream_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *PeriodicLimit) GetMinor() int64 {
@@ -2969,7 +3038,7 @@ type DailyLimit struct {
 
 func (x *DailyLimit) Reset() {
 	*x = DailyLimit{}
-	mi := &file_stream_proto_msgTypes[25]
+	mi := &file_stream_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2981,7 +3050,7 @@ func (x *DailyLimit) String() string {
 func (*DailyLimit) ProtoMessage() {}
 
 func (x *DailyLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[25]
+	mi := &file_stream_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2994,7 +3063,7 @@ func (x *DailyLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DailyLimit.ProtoReflect.Descriptor instead.
 func (*DailyLimit) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{25}
+	return file_stream_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *DailyLimit) GetMost() *Money {
@@ -3041,7 +3110,7 @@ type Headroom struct {
 
 func (x *Headroom) Reset() {
 	*x = Headroom{}
-	mi := &file_stream_proto_msgTypes[26]
+	mi := &file_stream_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3053,7 +3122,7 @@ func (x *Headroom) String() string {
 func (*Headroom) ProtoMessage() {}
 
 func (x *Headroom) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[26]
+	mi := &file_stream_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3066,7 +3135,7 @@ func (x *Headroom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Headroom.ProtoReflect.Descriptor instead.
 func (*Headroom) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{26}
+	return file_stream_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Headroom) GetCurrency() string {
@@ -3133,7 +3202,7 @@ type Access struct {
 
 func (x *Access) Reset() {
 	*x = Access{}
-	mi := &file_stream_proto_msgTypes[27]
+	mi := &file_stream_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3145,7 +3214,7 @@ func (x *Access) String() string {
 func (*Access) ProtoMessage() {}
 
 func (x *Access) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[27]
+	mi := &file_stream_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3158,7 +3227,7 @@ func (x *Access) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Access.ProtoReflect.Descriptor instead.
 func (*Access) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{27}
+	return file_stream_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Access) GetEpoch() uint64 {
@@ -3214,7 +3283,7 @@ type Lane struct {
 
 func (x *Lane) Reset() {
 	*x = Lane{}
-	mi := &file_stream_proto_msgTypes[28]
+	mi := &file_stream_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3226,7 +3295,7 @@ func (x *Lane) String() string {
 func (*Lane) ProtoMessage() {}
 
 func (x *Lane) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[28]
+	mi := &file_stream_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3239,7 +3308,7 @@ func (x *Lane) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lane.ProtoReflect.Descriptor instead.
 func (*Lane) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{28}
+	return file_stream_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Lane) GetFailures() uint32 {
@@ -3278,7 +3347,7 @@ type Ask struct {
 
 func (x *Ask) Reset() {
 	*x = Ask{}
-	mi := &file_stream_proto_msgTypes[29]
+	mi := &file_stream_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3290,7 +3359,7 @@ func (x *Ask) String() string {
 func (*Ask) ProtoMessage() {}
 
 func (x *Ask) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[29]
+	mi := &file_stream_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3303,7 +3372,7 @@ func (x *Ask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ask.ProtoReflect.Descriptor instead.
 func (*Ask) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{29}
+	return file_stream_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Ask) GetId() uint64 {
@@ -3410,7 +3479,7 @@ type Search struct {
 
 func (x *Search) Reset() {
 	*x = Search{}
-	mi := &file_stream_proto_msgTypes[30]
+	mi := &file_stream_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3422,7 +3491,7 @@ func (x *Search) String() string {
 func (*Search) ProtoMessage() {}
 
 func (x *Search) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[30]
+	mi := &file_stream_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3435,7 +3504,7 @@ func (x *Search) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Search.ProtoReflect.Descriptor instead.
 func (*Search) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{30}
+	return file_stream_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Search) GetPartner() uint32 {
@@ -3529,7 +3598,7 @@ type Campaigns struct {
 
 func (x *Campaigns) Reset() {
 	*x = Campaigns{}
-	mi := &file_stream_proto_msgTypes[31]
+	mi := &file_stream_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3541,7 +3610,7 @@ func (x *Campaigns) String() string {
 func (*Campaigns) ProtoMessage() {}
 
 func (x *Campaigns) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[31]
+	mi := &file_stream_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3554,7 +3623,7 @@ func (x *Campaigns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Campaigns.ProtoReflect.Descriptor instead.
 func (*Campaigns) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{31}
+	return file_stream_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Campaigns) GetPartner() uint32 {
@@ -3604,7 +3673,7 @@ type Days struct {
 
 func (x *Days) Reset() {
 	*x = Days{}
-	mi := &file_stream_proto_msgTypes[32]
+	mi := &file_stream_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3616,7 +3685,7 @@ func (x *Days) String() string {
 func (*Days) ProtoMessage() {}
 
 func (x *Days) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[32]
+	mi := &file_stream_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3629,7 +3698,7 @@ func (x *Days) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Days.ProtoReflect.Descriptor instead.
 func (*Days) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{32}
+	return file_stream_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Days) GetPartner() uint32 {
@@ -3679,7 +3748,7 @@ type Told struct {
 
 func (x *Told) Reset() {
 	*x = Told{}
-	mi := &file_stream_proto_msgTypes[33]
+	mi := &file_stream_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3691,7 +3760,7 @@ func (x *Told) String() string {
 func (*Told) ProtoMessage() {}
 
 func (x *Told) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[33]
+	mi := &file_stream_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3704,7 +3773,7 @@ func (x *Told) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Told.ProtoReflect.Descriptor instead.
 func (*Told) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{33}
+	return file_stream_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Told) GetId() uint64 {
@@ -3839,7 +3908,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_stream_proto_msgTypes[34]
+	mi := &file_stream_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3851,7 +3920,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[34]
+	mi := &file_stream_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3864,7 +3933,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{34}
+	return file_stream_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Place) GetAtMs() int64 {
@@ -3905,7 +3974,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_stream_proto_msgTypes[35]
+	mi := &file_stream_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3917,7 +3986,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[35]
+	mi := &file_stream_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3930,7 +3999,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{35}
+	return file_stream_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Forget) GetId() uint64 {
@@ -3955,7 +4024,7 @@ type Touched struct {
 
 func (x *Touched) Reset() {
 	*x = Touched{}
-	mi := &file_stream_proto_msgTypes[36]
+	mi := &file_stream_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3967,7 +4036,7 @@ func (x *Touched) String() string {
 func (*Touched) ProtoMessage() {}
 
 func (x *Touched) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[36]
+	mi := &file_stream_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3980,7 +4049,7 @@ func (x *Touched) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Touched.ProtoReflect.Descriptor instead.
 func (*Touched) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{36}
+	return file_stream_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Touched) GetAll() bool {
@@ -4032,7 +4101,7 @@ type Marks struct {
 
 func (x *Marks) Reset() {
 	*x = Marks{}
-	mi := &file_stream_proto_msgTypes[37]
+	mi := &file_stream_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4044,7 +4113,7 @@ func (x *Marks) String() string {
 func (*Marks) ProtoMessage() {}
 
 func (x *Marks) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[37]
+	mi := &file_stream_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4057,7 +4126,7 @@ func (x *Marks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Marks.ProtoReflect.Descriptor instead.
 func (*Marks) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{37}
+	return file_stream_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Marks) GetDisputed() []byte {
@@ -4101,7 +4170,7 @@ type Touch struct {
 
 func (x *Touch) Reset() {
 	*x = Touch{}
-	mi := &file_stream_proto_msgTypes[38]
+	mi := &file_stream_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4113,7 +4182,7 @@ func (x *Touch) String() string {
 func (*Touch) ProtoMessage() {}
 
 func (x *Touch) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[38]
+	mi := &file_stream_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4126,7 +4195,7 @@ func (x *Touch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Touch.ProtoReflect.Descriptor instead.
 func (*Touch) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{38}
+	return file_stream_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Touch) GetPart() uint32 {
@@ -4173,7 +4242,7 @@ type Settings struct {
 
 func (x *Settings) Reset() {
 	*x = Settings{}
-	mi := &file_stream_proto_msgTypes[39]
+	mi := &file_stream_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4185,7 +4254,7 @@ func (x *Settings) String() string {
 func (*Settings) ProtoMessage() {}
 
 func (x *Settings) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[39]
+	mi := &file_stream_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4198,7 +4267,7 @@ func (x *Settings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settings.ProtoReflect.Descriptor instead.
 func (*Settings) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{39}
+	return file_stream_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Settings) GetFirst() bool {
@@ -4253,7 +4322,7 @@ type Draining struct {
 
 func (x *Draining) Reset() {
 	*x = Draining{}
-	mi := &file_stream_proto_msgTypes[40]
+	mi := &file_stream_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4265,7 +4334,7 @@ func (x *Draining) String() string {
 func (*Draining) ProtoMessage() {}
 
 func (x *Draining) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[40]
+	mi := &file_stream_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4278,7 +4347,7 @@ func (x *Draining) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Draining.ProtoReflect.Descriptor instead.
 func (*Draining) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{40}
+	return file_stream_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Draining) GetSinceMs() int64 {
@@ -4306,7 +4375,7 @@ type About struct {
 
 func (x *About) Reset() {
 	*x = About{}
-	mi := &file_stream_proto_msgTypes[41]
+	mi := &file_stream_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4318,7 +4387,7 @@ func (x *About) String() string {
 func (*About) ProtoMessage() {}
 
 func (x *About) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[41]
+	mi := &file_stream_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4331,7 +4400,7 @@ func (x *About) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use About.ProtoReflect.Descriptor instead.
 func (*About) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{41}
+	return file_stream_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *About) GetText() []byte {
@@ -4354,7 +4423,7 @@ type Key struct {
 
 func (x *Key) Reset() {
 	*x = Key{}
-	mi := &file_stream_proto_msgTypes[42]
+	mi := &file_stream_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4366,7 +4435,7 @@ func (x *Key) String() string {
 func (*Key) ProtoMessage() {}
 
 func (x *Key) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[42]
+	mi := &file_stream_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4379,7 +4448,7 @@ func (x *Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Key.ProtoReflect.Descriptor instead.
 func (*Key) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{42}
+	return file_stream_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Key) GetId() uint32 {
@@ -4440,7 +4509,7 @@ type Partner struct {
 
 func (x *Partner) Reset() {
 	*x = Partner{}
-	mi := &file_stream_proto_msgTypes[43]
+	mi := &file_stream_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4452,7 +4521,7 @@ func (x *Partner) String() string {
 func (*Partner) ProtoMessage() {}
 
 func (x *Partner) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[43]
+	mi := &file_stream_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4465,7 +4534,7 @@ func (x *Partner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Partner.ProtoReflect.Descriptor instead.
 func (*Partner) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{43}
+	return file_stream_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Partner) GetId() uint32 {
@@ -4602,7 +4671,7 @@ type Customer struct {
 
 func (x *Customer) Reset() {
 	*x = Customer{}
-	mi := &file_stream_proto_msgTypes[44]
+	mi := &file_stream_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4614,7 +4683,7 @@ func (x *Customer) String() string {
 func (*Customer) ProtoMessage() {}
 
 func (x *Customer) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[44]
+	mi := &file_stream_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4627,7 +4696,7 @@ func (x *Customer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Customer.ProtoReflect.Descriptor instead.
 func (*Customer) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{44}
+	return file_stream_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Customer) GetId() uint64 {
@@ -4782,7 +4851,7 @@ type Block struct {
 
 func (x *Block) Reset() {
 	*x = Block{}
-	mi := &file_stream_proto_msgTypes[45]
+	mi := &file_stream_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4794,7 +4863,7 @@ func (x *Block) String() string {
 func (*Block) ProtoMessage() {}
 
 func (x *Block) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[45]
+	mi := &file_stream_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4807,7 +4876,7 @@ func (x *Block) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Block.ProtoReflect.Descriptor instead.
 func (*Block) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{45}
+	return file_stream_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Block) GetAtMs() int64 {
@@ -4841,7 +4910,7 @@ type Money struct {
 
 func (x *Money) Reset() {
 	*x = Money{}
-	mi := &file_stream_proto_msgTypes[46]
+	mi := &file_stream_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4853,7 +4922,7 @@ func (x *Money) String() string {
 func (*Money) ProtoMessage() {}
 
 func (x *Money) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[46]
+	mi := &file_stream_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4866,7 +4935,7 @@ func (x *Money) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Money.ProtoReflect.Descriptor instead.
 func (*Money) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{46}
+	return file_stream_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Money) GetMinor() int64 {
@@ -4897,7 +4966,7 @@ type Passkey struct {
 
 func (x *Passkey) Reset() {
 	*x = Passkey{}
-	mi := &file_stream_proto_msgTypes[47]
+	mi := &file_stream_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4909,7 +4978,7 @@ func (x *Passkey) String() string {
 func (*Passkey) ProtoMessage() {}
 
 func (x *Passkey) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[47]
+	mi := &file_stream_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4922,7 +4991,7 @@ func (x *Passkey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Passkey.ProtoReflect.Descriptor instead.
 func (*Passkey) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{47}
+	return file_stream_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Passkey) GetId() []byte {
@@ -4979,7 +5048,7 @@ type Account struct {
 
 func (x *Account) Reset() {
 	*x = Account{}
-	mi := &file_stream_proto_msgTypes[48]
+	mi := &file_stream_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4991,7 +5060,7 @@ func (x *Account) String() string {
 func (*Account) ProtoMessage() {}
 
 func (x *Account) ProtoReflect() protoreflect.Message {
-	mi := &file_stream_proto_msgTypes[48]
+	mi := &file_stream_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5004,7 +5073,7 @@ func (x *Account) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Account.ProtoReflect.Descriptor instead.
 func (*Account) Descriptor() ([]byte, []int) {
-	return file_stream_proto_rawDescGZIP(), []int{48}
+	return file_stream_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Account) GetNumber() string {
@@ -5193,12 +5262,18 @@ const file_stream_proto_rawDesc = "" +
 	"\apayment\x18\x01 \x01(\fR\apayment\x12\x1d\n" +
 	"\n" +
 	"granted_ms\x18\x02 \x01(\x03R\tgrantedMs\x12\x15\n" +
-	"\x06age_us\x18\x03 \x01(\x03R\x05ageUs\"[\n" +
+	"\x06age_us\x18\x03 \x01(\x03R\x05ageUs\"\xc4\x01\n" +
 	"\n" +
 	"Attendance\x12\x18\n" +
 	"\bas_of_ms\x18\x01 \x01(\x03R\x06asOfMs\x12\x16\n" +
 	"\x06people\x18\x02 \x01(\rR\x06people\x12\x1b\n" +
-	"\tplaces_ms\x18\x03 \x03(\x04R\bplacesMs\"G\n" +
+	"\tplaces_ms\x18\x03 \x03(\x04R\bplacesMs\x127\n" +
+	"\vturned_away\x18\x04 \x01(\v2\x16.netbank.stream.PlacesR\n" +
+	"turnedAway\x12.\n" +
+	"\x06asleep\x18\x05 \x01(\v2\x16.netbank.stream.PlacesR\x06asleep\"=\n" +
+	"\x06Places\x12\x16\n" +
+	"\x06people\x18\x01 \x01(\rR\x06people\x12\x1b\n" +
+	"\tplaces_ms\x18\x02 \x03(\x04R\bplacesMs\"G\n" +
 	"\x04Open\x12\x13\n" +
 	"\x05up_us\x18\x01 \x01(\x03R\x04upUs\x12*\n" +
 	"\x05seats\x18\x02 \x03(\v2\x14.netbank.stream.SeatR\x05seats\"s\n" +
@@ -5550,7 +5625,7 @@ func file_stream_proto_rawDescGZIP() []byte {
 }
 
 var file_stream_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_stream_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
+var file_stream_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
 var file_stream_proto_goTypes = []any{
 	(Role)(0),             // 0: netbank.stream.Role
 	(Kind)(0),             // 1: netbank.stream.Kind
@@ -5574,37 +5649,38 @@ var file_stream_proto_goTypes = []any{
 	(*Step)(nil),          // 19: netbank.stream.Step
 	(*GrantAge)(nil),      // 20: netbank.stream.GrantAge
 	(*Attendance)(nil),    // 21: netbank.stream.Attendance
-	(*Open)(nil),          // 22: netbank.stream.Open
-	(*Seat)(nil),          // 23: netbank.stream.Seat
-	(*Leaving)(nil),       // 24: netbank.stream.Leaving
-	(*Connection)(nil),    // 25: netbank.stream.Connection
-	(*Payment)(nil),       // 26: netbank.stream.Payment
-	(*Mandate)(nil),       // 27: netbank.stream.Mandate
-	(*PeriodicLimit)(nil), // 28: netbank.stream.PeriodicLimit
-	(*DailyLimit)(nil),    // 29: netbank.stream.DailyLimit
-	(*Headroom)(nil),      // 30: netbank.stream.Headroom
-	(*Access)(nil),        // 31: netbank.stream.Access
-	(*Lane)(nil),          // 32: netbank.stream.Lane
-	(*Ask)(nil),           // 33: netbank.stream.Ask
-	(*Search)(nil),        // 34: netbank.stream.Search
-	(*Campaigns)(nil),     // 35: netbank.stream.Campaigns
-	(*Days)(nil),          // 36: netbank.stream.Days
-	(*Told)(nil),          // 37: netbank.stream.Told
-	(*Place)(nil),         // 38: netbank.stream.Place
-	(*Forget)(nil),        // 39: netbank.stream.Forget
-	(*Touched)(nil),       // 40: netbank.stream.Touched
-	(*Marks)(nil),         // 41: netbank.stream.Marks
-	(*Touch)(nil),         // 42: netbank.stream.Touch
-	(*Settings)(nil),      // 43: netbank.stream.Settings
-	(*Draining)(nil),      // 44: netbank.stream.Draining
-	(*About)(nil),         // 45: netbank.stream.About
-	(*Key)(nil),           // 46: netbank.stream.Key
-	(*Partner)(nil),       // 47: netbank.stream.Partner
-	(*Customer)(nil),      // 48: netbank.stream.Customer
-	(*Block)(nil),         // 49: netbank.stream.Block
-	(*Money)(nil),         // 50: netbank.stream.Money
-	(*Passkey)(nil),       // 51: netbank.stream.Passkey
-	(*Account)(nil),       // 52: netbank.stream.Account
+	(*Places)(nil),        // 22: netbank.stream.Places
+	(*Open)(nil),          // 23: netbank.stream.Open
+	(*Seat)(nil),          // 24: netbank.stream.Seat
+	(*Leaving)(nil),       // 25: netbank.stream.Leaving
+	(*Connection)(nil),    // 26: netbank.stream.Connection
+	(*Payment)(nil),       // 27: netbank.stream.Payment
+	(*Mandate)(nil),       // 28: netbank.stream.Mandate
+	(*PeriodicLimit)(nil), // 29: netbank.stream.PeriodicLimit
+	(*DailyLimit)(nil),    // 30: netbank.stream.DailyLimit
+	(*Headroom)(nil),      // 31: netbank.stream.Headroom
+	(*Access)(nil),        // 32: netbank.stream.Access
+	(*Lane)(nil),          // 33: netbank.stream.Lane
+	(*Ask)(nil),           // 34: netbank.stream.Ask
+	(*Search)(nil),        // 35: netbank.stream.Search
+	(*Campaigns)(nil),     // 36: netbank.stream.Campaigns
+	(*Days)(nil),          // 37: netbank.stream.Days
+	(*Told)(nil),          // 38: netbank.stream.Told
+	(*Place)(nil),         // 39: netbank.stream.Place
+	(*Forget)(nil),        // 40: netbank.stream.Forget
+	(*Touched)(nil),       // 41: netbank.stream.Touched
+	(*Marks)(nil),         // 42: netbank.stream.Marks
+	(*Touch)(nil),         // 43: netbank.stream.Touch
+	(*Settings)(nil),      // 44: netbank.stream.Settings
+	(*Draining)(nil),      // 45: netbank.stream.Draining
+	(*About)(nil),         // 46: netbank.stream.About
+	(*Key)(nil),           // 47: netbank.stream.Key
+	(*Partner)(nil),       // 48: netbank.stream.Partner
+	(*Customer)(nil),      // 49: netbank.stream.Customer
+	(*Block)(nil),         // 50: netbank.stream.Block
+	(*Money)(nil),         // 51: netbank.stream.Money
+	(*Passkey)(nil),       // 52: netbank.stream.Passkey
+	(*Account)(nil),       // 53: netbank.stream.Account
 }
 var file_stream_proto_depIdxs = []int32{
 	5,  // 0: netbank.stream.Frame.messages:type_name -> netbank.stream.Message
@@ -5618,23 +5694,23 @@ var file_stream_proto_depIdxs = []int32{
 	13, // 8: netbank.stream.Message.answered:type_name -> netbank.stream.Answered
 	14, // 9: netbank.stream.Message.levels:type_name -> netbank.stream.Levels
 	17, // 10: netbank.stream.Message.heartbeat:type_name -> netbank.stream.Heartbeat
-	22, // 11: netbank.stream.Message.open:type_name -> netbank.stream.Open
-	24, // 12: netbank.stream.Message.leaving:type_name -> netbank.stream.Leaving
-	33, // 13: netbank.stream.Message.ask:type_name -> netbank.stream.Ask
-	37, // 14: netbank.stream.Message.told:type_name -> netbank.stream.Told
-	39, // 15: netbank.stream.Message.forget:type_name -> netbank.stream.Forget
-	43, // 16: netbank.stream.Message.settings:type_name -> netbank.stream.Settings
-	45, // 17: netbank.stream.Message.about:type_name -> netbank.stream.About
-	25, // 18: netbank.stream.Message.connection:type_name -> netbank.stream.Connection
-	40, // 19: netbank.stream.Message.touched:type_name -> netbank.stream.Touched
-	41, // 20: netbank.stream.Message.marks:type_name -> netbank.stream.Marks
+	23, // 11: netbank.stream.Message.open:type_name -> netbank.stream.Open
+	25, // 12: netbank.stream.Message.leaving:type_name -> netbank.stream.Leaving
+	34, // 13: netbank.stream.Message.ask:type_name -> netbank.stream.Ask
+	38, // 14: netbank.stream.Message.told:type_name -> netbank.stream.Told
+	40, // 15: netbank.stream.Message.forget:type_name -> netbank.stream.Forget
+	44, // 16: netbank.stream.Message.settings:type_name -> netbank.stream.Settings
+	46, // 17: netbank.stream.Message.about:type_name -> netbank.stream.About
+	26, // 18: netbank.stream.Message.connection:type_name -> netbank.stream.Connection
+	41, // 19: netbank.stream.Message.touched:type_name -> netbank.stream.Touched
+	42, // 20: netbank.stream.Message.marks:type_name -> netbank.stream.Marks
 	0,  // 21: netbank.stream.Hello.role:type_name -> netbank.stream.Role
 	14, // 22: netbank.stream.Welcome.levels:type_name -> netbank.stream.Levels
 	1,  // 23: netbank.stream.Call.kind:type_name -> netbank.stream.Kind
 	2,  // 24: netbank.stream.Result.error:type_name -> netbank.stream.Error
-	26, // 25: netbank.stream.Result.payment:type_name -> netbank.stream.Payment
-	31, // 26: netbank.stream.Result.access:type_name -> netbank.stream.Access
-	26, // 27: netbank.stream.Go.payment:type_name -> netbank.stream.Payment
+	27, // 25: netbank.stream.Result.payment:type_name -> netbank.stream.Payment
+	32, // 26: netbank.stream.Result.access:type_name -> netbank.stream.Access
+	27, // 27: netbank.stream.Go.payment:type_name -> netbank.stream.Payment
 	9,  // 28: netbank.stream.Answered.next:type_name -> netbank.stream.Call
 	15, // 29: netbank.stream.Levels.line:type_name -> netbank.stream.Line
 	16, // 30: netbank.stream.Line.turns:type_name -> netbank.stream.Turn
@@ -5643,38 +5719,40 @@ var file_stream_proto_depIdxs = []int32{
 	18, // 33: netbank.stream.Heartbeat.steps:type_name -> netbank.stream.Steps
 	19, // 34: netbank.stream.Steps.passwords:type_name -> netbank.stream.Step
 	19, // 35: netbank.stream.Steps.messages:type_name -> netbank.stream.Step
-	23, // 36: netbank.stream.Open.seats:type_name -> netbank.stream.Seat
-	28, // 37: netbank.stream.Mandate.limits:type_name -> netbank.stream.PeriodicLimit
-	50, // 38: netbank.stream.DailyLimit.most:type_name -> netbank.stream.Money
-	32, // 39: netbank.stream.Access.lanes:type_name -> netbank.stream.Lane
-	3,  // 40: netbank.stream.Ask.what:type_name -> netbank.stream.What
-	34, // 41: netbank.stream.Ask.search:type_name -> netbank.stream.Search
-	36, // 42: netbank.stream.Ask.days:type_name -> netbank.stream.Days
-	35, // 43: netbank.stream.Ask.campaigns:type_name -> netbank.stream.Campaigns
-	26, // 44: netbank.stream.Told.payment:type_name -> netbank.stream.Payment
-	48, // 45: netbank.stream.Told.customer:type_name -> netbank.stream.Customer
-	31, // 46: netbank.stream.Told.access:type_name -> netbank.stream.Access
-	26, // 47: netbank.stream.Told.payments:type_name -> netbank.stream.Payment
-	38, // 48: netbank.stream.Told.place:type_name -> netbank.stream.Place
-	49, // 49: netbank.stream.Told.block:type_name -> netbank.stream.Block
-	27, // 50: netbank.stream.Told.mandates:type_name -> netbank.stream.Mandate
-	42, // 51: netbank.stream.Touched.touches:type_name -> netbank.stream.Touch
-	31, // 52: netbank.stream.Touch.access:type_name -> netbank.stream.Access
-	46, // 53: netbank.stream.Settings.keys:type_name -> netbank.stream.Key
-	47, // 54: netbank.stream.Settings.partners:type_name -> netbank.stream.Partner
-	44, // 55: netbank.stream.Settings.draining:type_name -> netbank.stream.Draining
-	50, // 56: netbank.stream.Partner.debit_max:type_name -> netbank.stream.Money
-	49, // 57: netbank.stream.Partner.lock:type_name -> netbank.stream.Block
-	52, // 58: netbank.stream.Customer.accounts:type_name -> netbank.stream.Account
-	51, // 59: netbank.stream.Customer.passkeys:type_name -> netbank.stream.Passkey
-	50, // 60: netbank.stream.Customer.by_totp:type_name -> netbank.stream.Money
-	29, // 61: netbank.stream.Customer.daily_limits:type_name -> netbank.stream.DailyLimit
-	30, // 62: netbank.stream.Customer.headroom:type_name -> netbank.stream.Headroom
-	63, // [63:63] is the sub-list for method output_type
-	63, // [63:63] is the sub-list for method input_type
-	63, // [63:63] is the sub-list for extension type_name
-	63, // [63:63] is the sub-list for extension extendee
-	0,  // [0:63] is the sub-list for field type_name
+	22, // 36: netbank.stream.Attendance.turned_away:type_name -> netbank.stream.Places
+	22, // 37: netbank.stream.Attendance.asleep:type_name -> netbank.stream.Places
+	24, // 38: netbank.stream.Open.seats:type_name -> netbank.stream.Seat
+	29, // 39: netbank.stream.Mandate.limits:type_name -> netbank.stream.PeriodicLimit
+	51, // 40: netbank.stream.DailyLimit.most:type_name -> netbank.stream.Money
+	33, // 41: netbank.stream.Access.lanes:type_name -> netbank.stream.Lane
+	3,  // 42: netbank.stream.Ask.what:type_name -> netbank.stream.What
+	35, // 43: netbank.stream.Ask.search:type_name -> netbank.stream.Search
+	37, // 44: netbank.stream.Ask.days:type_name -> netbank.stream.Days
+	36, // 45: netbank.stream.Ask.campaigns:type_name -> netbank.stream.Campaigns
+	27, // 46: netbank.stream.Told.payment:type_name -> netbank.stream.Payment
+	49, // 47: netbank.stream.Told.customer:type_name -> netbank.stream.Customer
+	32, // 48: netbank.stream.Told.access:type_name -> netbank.stream.Access
+	27, // 49: netbank.stream.Told.payments:type_name -> netbank.stream.Payment
+	39, // 50: netbank.stream.Told.place:type_name -> netbank.stream.Place
+	50, // 51: netbank.stream.Told.block:type_name -> netbank.stream.Block
+	28, // 52: netbank.stream.Told.mandates:type_name -> netbank.stream.Mandate
+	43, // 53: netbank.stream.Touched.touches:type_name -> netbank.stream.Touch
+	32, // 54: netbank.stream.Touch.access:type_name -> netbank.stream.Access
+	47, // 55: netbank.stream.Settings.keys:type_name -> netbank.stream.Key
+	48, // 56: netbank.stream.Settings.partners:type_name -> netbank.stream.Partner
+	45, // 57: netbank.stream.Settings.draining:type_name -> netbank.stream.Draining
+	51, // 58: netbank.stream.Partner.debit_max:type_name -> netbank.stream.Money
+	50, // 59: netbank.stream.Partner.lock:type_name -> netbank.stream.Block
+	53, // 60: netbank.stream.Customer.accounts:type_name -> netbank.stream.Account
+	52, // 61: netbank.stream.Customer.passkeys:type_name -> netbank.stream.Passkey
+	51, // 62: netbank.stream.Customer.by_totp:type_name -> netbank.stream.Money
+	30, // 63: netbank.stream.Customer.daily_limits:type_name -> netbank.stream.DailyLimit
+	31, // 64: netbank.stream.Customer.headroom:type_name -> netbank.stream.Headroom
+	65, // [65:65] is the sub-list for method output_type
+	65, // [65:65] is the sub-list for method input_type
+	65, // [65:65] is the sub-list for extension type_name
+	65, // [65:65] is the sub-list for extension extendee
+	0,  // [0:65] is the sub-list for field type_name
 }
 
 func init() { file_stream_proto_init() }
@@ -5711,7 +5789,7 @@ func file_stream_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_stream_proto_rawDesc), len(file_stream_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   49,
+			NumMessages:   50,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
