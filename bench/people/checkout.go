@@ -186,6 +186,22 @@ func (w Browser) Begin(link string) (waits bool) {
 	return name == "wait"
 }
 
+// WaitInPage is Wait for the page that a person sees. It sends the cookie of the waiting room, and keeps a new one.
+func (w Browser) WaitInPage(link string, ticket *string) load.Verdict {
+	w.Client.Scratch = w.Maker.page(w.Client.Scratch[:0], withStep(link, "wait"), &cookies{pass: *ticket})
+	r, err := w.Client.Do(w.Client.Scratch)
+	if err != nil {
+		return failed(load.Reason(err))
+	}
+	if fresh, ok := r.Cookie(passCookie); ok {
+		*ticket = string(fresh)
+	}
+	if waits := r.Status == 200 && len(r.Header("Refresh")) > 0; !waits && string(r.Header("Location")) != link {
+		return failed(fmt.Sprint("neither a place nor the turn: status ", r.Status))
+	}
+	return load.Verdict{}
+}
+
 // Wait requests a payment's place in the line as JSON. The first request creates the place. If it is the customer's
 // turn already, the bank says so, which counts as completed too.
 func (w Browser) Wait(link string) load.Verdict {

@@ -42,9 +42,10 @@ type Maker struct {
 	Seed                      uint64
 	Run                       string // prefix of idempotency keys
 	CustomerHost, PartnerHost string
-	Redirect                  string // where the bank sends customers back to the shop
-	Cookie                    string // name of the session cookie
-	Notify                    string // where the bank sends the webhooks of payments; empty: they have none
+	Redirect                  string    // where the bank sends customers back to the shop
+	Cookie                    string    // name of the session cookie
+	Notify                    string    // where the bank sends the webhooks of payments; empty: they have none
+	Expires                   time.Time // when the payments of Create expire; zero: the bank's default
 }
 
 // Status requests a payment's status.
@@ -59,7 +60,7 @@ func (m *Maker) Status(b []byte, id string, n int64) []byte {
 }
 
 // Create creates payment n.
-func (m *Maker) Create(b []byte, n int64) []byte { return m.create(b, n, time.Time{}) }
+func (m *Maker) Create(b []byte, n int64) []byte { return m.create(b, n, m.Expires) }
 
 // create is Create with the time at which the payment expires, unless that is zero.
 func (m *Maker) create(b []byte, n int64, expires time.Time) []byte {

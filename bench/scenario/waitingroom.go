@@ -25,6 +25,10 @@ const (
 	roomMax = 10 * time.Minute
 	// roomStep is the core's speed after the change to which the waiting times must adapt.
 	roomStep = 0.5
+	// roomLifetime is that of the crowd's payments. With a short one, the bank would give most of them no place.
+	roomLifetime = 23 * time.Hour
+	// roomWaitsMin is the shortest measurement in which the bank announces waits.
+	roomWaitsMin = 8 * time.Second
 )
 
 // waitingRoom fills the waiting line. It measures the costs, and whether people wait as long as they were told.
@@ -57,7 +61,10 @@ func (b *bench) waitingRoom(ctx context.Context) error {
 		if err := part.do(ctx); err != nil {
 			return fmt.Errorf("%s: %w", part.name, err)
 		}
-		b.lower()
+		if b.lower(); b.measure() < roomWaitsMin {
+			b.note("Announced waits are measured only in runs of at least %v.", roomWaitsMin)
+			break
+		}
 	}
 	return nil
 }
@@ -70,7 +77,7 @@ func (b *bench) crowdInLine(ctx context.Context) error {
 	}
 	defer conns.close()
 	maker := conns.bank.Maker(b.Seed)
-	maker.Notify = b.notify()
+	maker.Notify, maker.Expires = b.notify(), time.Now().Add(roomLifetime)
 	b.Do(fmt.Sprintf("creating %d payments", b.Waiting))
 	links, said := make([]string, b.Waiting), people.NewWords(b.Connections)
 	r, err := load.Closed(ctx, load.Run{Pool: conns.partner, Measure: roomMax, Limit: int64(b.Waiting), Work: func(c *load.Client, n int64) load.Verdict {
@@ -96,15 +103,11 @@ func (b *bench) crowdInLine(ctx context.Context) error {
 		return err
 	}
 	b.Do("everybody joins the line")
-	look := func(c *load.Client, link string) load.Verdict {
-		at := place
-		at.Client = c
-		return at.Wait(link)
-	}
+	tickets := make([]string, b.Waiting)
 	_, _, err = b.run(ctx, report.Phase{
 		Name: "arrive", What: "people join the line, each with a separate payment", Server: "bank", Unit: "people", RequestsEach: 1,
 	}, load.Run{Pool: conns.customer, Measure: roomMax, Limit: int64(b.Waiting), Work: func(c *load.Client, n int64) load.Verdict {
-		return look(c, links[n])
+		return people.Browser{Maker: maker, Client: c}.WaitInPage(links[n], &tickets[n])
 	}}, nil)
 	if err != nil {
 		return err
@@ -114,12 +117,7 @@ func (b *bench) crowdInLine(ctx context.Context) error {
 		return err
 	}
 	b.Do("people look at their places")
-	_, _, err = b.profiled(ctx, report.Phase{
-		Name: "look", What: "requests for random places in the line", Server: "bank", Unit: "looks", RequestsEach: 1,
-	}, load.Run{Pool: conns.customer, WarmUp: b.warmUp(), Measure: b.measure() / 4, Work: func(c *load.Client, n int64) load.Verdict {
-		return look(c, links[load.Mix(b.Seed, uint64(n))%uint64(len(links))])
-	}})
-	if err != nil {
+	if err := b.pollPlaces(ctx, conns, maker, links, tickets); err != nil {
 		return err
 	}
 	b.headline(report.Headline{
@@ -127,9 +125,45 @@ func (b *bench) crowdInLine(ctx context.Context) error {
 		Text: fmt.Sprintf("The growth of the node's heap, journal included, after %d people joined the line, measured after garbage collections. The place itself takes only 8 bytes, as part of the payment, which exists in any case.", b.Waiting),
 	})
 	b.headline(report.Headline{
-		Name: "looks at a place", Value: b.result.Phase("look").PerSecond, Unit: "looks/s", Text: "How many requests for a place one node can answer per second. All pages together send at most 2,000 per second.",
+		Name: "looks at a place", Value: b.result.Phase("look").PerSecond, Unit: "looks/s", Text: "How many requests for a place one node can answer per second.",
 	})
+	b.headline(report.Headline{
+		Name: "heap with the whole line", Value: after / 1e6, Unit: "MB", Text: "The node's heap after a garbage collection, with all payments and their places.",
+	})
+	b.costHeadline("arrive", "join")
+	b.costHeadline("look-page", "poll of the page")
+	b.costHeadline("look", "poll in JSON")
 	return b.audit(ctx, "the crowd")
+}
+
+// pollPlaces asks for random places, as apps do and then as browsers do.
+func (b *bench) pollPlaces(ctx context.Context, conns *pools, maker *people.Maker, links, tickets []string) error {
+	poll := func(name, what string, look func(w people.Browser, link, ticket string) load.Verdict) error {
+		_, _, err := b.profiled(ctx, report.Phase{
+			Name: name, What: "requests for random places in the line, " + what, Server: "bank", Unit: "looks", RequestsEach: 1,
+		}, load.Run{Pool: conns.customer, Measure: min(b.measure(), roomWaitsMin), Work: func(c *load.Client, n int64) load.Verdict {
+			i := load.Mix(b.Seed, uint64(n)) % uint64(len(links))
+			return look(people.Browser{Maker: maker, Client: c}, links[i], tickets[i])
+		}})
+		return err
+	}
+	if err := poll("look", "in JSON", func(w people.Browser, link, _ string) load.Verdict { return w.Wait(link) }); err != nil {
+		return err
+	}
+	return poll("look-page", "as pages", func(w people.Browser, link, ticket string) load.Verdict { return w.WaitInPage(link, &ticket) })
+}
+
+// costHeadline reports the bank's processor time for each request of a phase.
+func (b *bench) costHeadline(phase, request string) {
+	p := b.result.Phase(phase)
+	if p.Completed == 0 || p.Failed > 0 {
+		b.void("%s: %d requests were answered, and %d failed", phase, p.Completed, p.Failed)
+		return
+	}
+	b.headline(report.Headline{
+		Name: "processor time per " + request, Value: 1e6 * p.Processes[p.Server].CPUSeconds / float64(p.Completed), Unit: "µs",
+		Text: fmt.Sprintf("At the bank, with a line of %d people, over connections that stay open.", b.Waiting),
+	})
 }
 
 // inUse returns the size of the bank's heap in bytes, after a garbage collection.
