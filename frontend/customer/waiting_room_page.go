@@ -161,7 +161,7 @@ func rounded(from, to time.Duration) (time.Duration, time.Duration) {
 }
 
 // unknownAheadMax keeps the pause of a page whose place is unknown below a minute.
-const unknownAheadMax = 25_000
+const unknownAheadMax = 20_000
 
 // pollAfterFault returns when a page polls again whose place cannot be looked up. It is probably near the front, where pages poll
 // most often.
