@@ -120,7 +120,7 @@ func (v *Verdict) add(one Violation) {
 // which can rule out an order but never permit one. The least informative are removed first.
 func shrink(m porcupine.Model, all []Operation) []Operation {
 	removable := func(o Operation) bool {
-		return o.Kind == Read || o.Kind == SignOut || o.Kind == Confirm && o.Status == Refused
+		return o.Kind == Read || o.Kind == SignOut || o.Kind == SignInAgain || o.Kind == Confirm && o.Status == Refused
 	}
 	for again := true; again; {
 		again = false

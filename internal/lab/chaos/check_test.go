@@ -153,6 +153,11 @@ func TestWhoeverLeavesTheQueueBeforeTheGrantIsNotCharged(t *testing.T) {
 	f(true, waits, ends, op(Read, 60, 70, received, 1)) // by a node that may be behind
 	f(true, waits, fresh(60, 70, received, 1))
 	f(true, waits, ends, fresh(60, 70, received, 1), by(77, op(Confirm, 30, Never, "", 0))) // by another session
+
+	replaced := Operation{Kind: SignInAgain, Session: 7, Call: 33, Return: 36, Node: 1}
+	f(true, waits, replaced, fresh(60, 70, received, 1))
+	f(false, waits, replaced, ends, fresh(60, 70, received, 1))
+	f(false, replaced, by(7, op(Confirm, 37, Never, "", 0))) // clicked afterwards
 }
 
 func TestARunInWhichNobodyPaidFromTheQueueFails(t *testing.T) {
@@ -165,6 +170,8 @@ func TestARunInWhichNobodyPaidFromTheQueueFails(t *testing.T) {
 	}
 	f(time.Second, map[fate]int{fatePaid: 2, fateCancelled: 1}, true, "3 confirmations were followed through it: 2 paid, 1 cancelled")
 	f(time.Second, map[fate]int{fateOther: 3}, false, "0 paid")
+	f(time.Second, map[fate]int{fatePaid: 2, fateReplacedUnpaid: replacedUnpaidMax + 1}, false, "0 paid after a newer sign-in")
+	f(time.Second, map[fate]int{fateReplacedPaid: 1, fateReplacedUnpaid: replacedUnpaidMax + 1}, true, "1 paid after a newer sign-in")
 	f(0, nil, true, "not tested")
 }
 

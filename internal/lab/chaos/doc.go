@@ -36,6 +36,7 @@
 // seconds. A crowd of customers follows the queue page, at any node; some cancel, sign out or are blocked meanwhile
 // (load_queue.go). Whoever was told "cancelled" or "nothing was charged" must not be charged. Nor must a customer whose
 // payment was still received after the end of the session was acknowledged. A run fails if nobody has paid from the queue.
+// Some sign in elsewhere, which stops nothing unless they then sign out of either session.
 //
 // A second partner debits and creates payments without pause, while an operator locks it, imports its record and unlocks it
 // (load_locks.go). Between an acknowledged lock and the next unlock it must get nothing, and a customer cannot pay it.

@@ -17,14 +17,15 @@ const followMax = 2 * time.Minute
 // queued is a customer whose confirmation waits in the queue.
 type queued struct {
 	*visit
-	person  *person
-	session int
-	browser *flow.Customer
-	page    *flow.Page // the last one that was shown
+	person   *person
+	session  int
+	browser  *flow.Customer
+	page     *flow.Page // the last one that was shown
+	replaced bool       // a newer sign-in came before the grant
 }
 
 // confirmInRush is one customer of the crowd, who confirms during a rush and follows the queue page. Half of them cancel,
-// sign out or are blocked while they wait. Nobody confirms again, so that nothing else can explain a debit.
+// sign out, sign in elsewhere or are blocked while they wait. Nobody confirms again, so that nothing else can explain a debit.
 func (e *visit) confirmInRush() {
 	if !e.create() {
 		return
@@ -66,7 +67,7 @@ func (e *visit) confirmInRush() {
 		e.load.settled.Add(1)
 	}
 	if waits {
-		e.load.rushes.count(fateOf(left, o.Status))
+		e.load.rushes.count(q.fateOf(left, o.Status))
 	}
 	e.read()
 }
@@ -76,10 +77,14 @@ var answers = map[flow.Told]string{
 	flow.ToldSettled: Settled, flow.ToldRejected: Rejected, flow.ToldExpired: Rejected, flow.ToldCancelled: Cancelled, flow.ToldRefused: Refused,
 }
 
-func fateOf(left fate, answer string) fate {
+func (q *queued) fateOf(left fate, answer string) fate {
 	switch {
 	case left != "":
 		return left
+	case q.replaced && answer == Settled:
+		return fateReplacedPaid
+	case q.replaced:
+		return fateReplacedUnpaid
 	case answer == Settled:
 		return fatePaid
 	case answer == Refused:
@@ -160,7 +165,7 @@ func (d *endpoint) address(of string) string {
 
 // mayLeave has some customers leave the queue before their turn. It returns "" for one who stays.
 func (q *queued) mayLeave() fate {
-	ways := []func() fate{q.cancelOnPage, q.signOut, q.block}
+	ways := []func() fate{q.cancelOnPage, q.signOut, q.block, q.stayReplaced, q.signOutReplaced}
 	way := q.load.rng.IntN(2 * len(ways))
 	if way >= len(ways) {
 		return ""
@@ -192,6 +197,41 @@ func (q *queued) signOut() fate {
 		return fateOther
 	}
 	return q.ended(o, fateSignedOut)
+}
+
+// signInElsewhere replaces the session in a new browser, by way of My mandates, which has no line. The page is nil if that fails.
+func (q *queued) signInElsewhere() (*flow.Customer, *flow.Page) {
+	at, who := q.load.endpoints[q.anyEndpoint()], q.person.who
+	browser, err := at.site.NewCustomer(who)
+	if err != nil {
+		return nil, nil
+	}
+	page, err := browser.Open(at.address("/mandates"))
+	if err != nil || page.Asks("current-password") == nil {
+		return nil, nil
+	}
+	form := page.Asks("current-password")
+	fill(form, "username", who.Username)
+	fill(form, "current-password", who.Password)
+	if page, err = browser.Submit(page, form); err != nil || formFor(page, "sign-out") == nil {
+		return nil, nil
+	}
+	return browser, page
+}
+
+func (q *queued) stayReplaced() fate {
+	_, page := q.signInElsewhere()
+	q.replaced = page != nil && q.readFresh() == received
+	return ""
+}
+
+// signOutReplaced signs in elsewhere, signs out of either session, and signs in again, which must bring nothing back.
+func (q *queued) signOutReplaced() fate {
+	if browser, page := q.signInElsewhere(); page != nil && q.load.rng.IntN(2) == 0 {
+		q.browser, q.page = browser, page
+	}
+	defer q.signInElsewhere()
+	return q.signOut()
 }
 
 // block has an operator block the customer, and take that back. The session does not come back.

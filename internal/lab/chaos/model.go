@@ -33,6 +33,7 @@ type payment struct {
 	by      string // sessions in force whose confirmation has reached the bank, each as ",number,": money may move while there is one
 	asked   bool   // a cancellation has reached the bank
 	out     string // sessions that have ended, each as ",number,"
+	old     string // sessions that were replaced, in the same form
 	shown   string // versions that were shown and their statuses, each as ",version status,"
 }
 
@@ -125,6 +126,9 @@ func step(rules Rules, p payment, o Operation) (payment, bool) {
 		return p, true
 	case Read:
 		return read(rules, p, o)
+	case SignInAgain:
+		p.old += fmt.Sprintf(",%d,", o.Session)
+		return p, true
 	case SignOut:
 		p.out += fmt.Sprintf(",%d,", o.Session)
 		return p, true
@@ -173,7 +177,7 @@ func confirm(p payment, o Operation) (payment, bool) {
 		return p.show(cancelled, 0)
 	case Refused: // RefusedMeansNotCharged: it allows nothing
 	default:
-		if session := fmt.Sprintf(",%d,", o.Session); !strings.Contains(p.out+p.by, session) { // OutMeansOut
+		if session := fmt.Sprintf(",%d,", o.Session); !strings.Contains(p.out+p.old+p.by, session) { // OutMeansOut
 			p.by += session
 		}
 	}
@@ -209,7 +213,7 @@ func partition(all []Operation) [][]Operation {
 	byKey := make(map[string][]Operation)
 	ended := make(map[int][]Operation)
 	for _, o := range all {
-		if o.Kind == SignOut {
+		if o.Kind == SignOut || o.Kind == SignInAgain {
 			ended[o.Session] = append(ended[o.Session], o)
 		} else if o.Key != "" {
 			byKey[o.Key] = append(byKey[o.Key], o)

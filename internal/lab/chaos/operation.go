@@ -17,13 +17,14 @@ type Kind string
 
 // Kinds of operations. Each concerns one payment, named by its idempotency key.
 const (
-	Create  Kind = "create"   // by the partner
-	Confirm Kind = "confirm"  // by the customer: from opening the link until the bank's last word of this try
-	Cancel  Kind = "cancel"   // by the partner or the customer
-	Read    Kind = "read"     // by the partner: the status
-	SignOut Kind = "sign-out" // a session has ended: by signing out, a block, or a sign-in elsewhere
-	Debit   Kind = "debit"    // by the partner, under a mandate
-	Refund  Kind = "refund"   // by the partner
+	Create      Kind = "create"        // by the partner
+	Confirm     Kind = "confirm"       // by the customer: from opening the link until the bank's last word of this try
+	Cancel      Kind = "cancel"        // by the partner or the customer
+	Read        Kind = "read"          // by the partner: the status
+	SignOut     Kind = "sign-out"      // a session has ended: by signing out of it or of a newer one, a block or a recovery
+	SignInAgain Kind = "sign-in-again" // a session has given way to a sign-in elsewhere; what it has confirmed before goes on
+	Debit       Kind = "debit"         // by the partner, under a mandate
+	Refund      Kind = "refund"        // by the partner
 )
 
 // Kinds of operations that concern a mandate. They have no key.
@@ -35,7 +36,7 @@ const (
 	ReadMandate   Kind = "read-mandate"   // by the partner, unless the answer was marked as last seen
 )
 
-var kinds = []Kind{Lock, Unlock, Ask, Create, Confirm, Cancel, Read, SignOut, Debit, Refund, Consent, AskActivation, Activate, Revoke, ReadMandate}
+var kinds = []Kind{Lock, Unlock, Ask, Create, Confirm, Cancel, Read, SignOut, SignInAgain, Debit, Refund, Consent, AskActivation, Activate, Revoke, ReadMandate}
 
 // Certain answers to a confirmation. After any other answer the outcome is unknown.
 const (
@@ -53,12 +54,12 @@ const Never = math.MaxInt64
 type Operation struct {
 	Client  int    `json:"client"`
 	Kind    Kind   `json:"kind"`
-	Key     string `json:"key"` // the payment's idempotency key; of a SignOut: empty, it is about all payments of the session
+	Key     string `json:"key"` // the payment's idempotency key; of a SignOut or SignInAgain: empty, it is about all payments of the session
 	Call    int64  `json:"call"`
 	Return  int64  `json:"return"`            // Never: no answer, or one that promises nothing
 	Node    int    `json:"node"`              // that was asked, from 1
 	Life    int    `json:"life,omitempty"`    // of the node: how often it had been started
-	Session int    `json:"session,omitempty"` // of Confirm and SignOut; 0: a session that nobody ends
+	Session int    `json:"session,omitempty"` // of Confirm, SignOut and SignInAgain; 0: a session that nobody ends
 	Payment string `json:"payment,omitempty"` // answer of Create
 	Status  string `json:"status,omitempty"`  // answer of Create and Read: partner's code; of Cancel: CANC; of Confirm: one of the words above
 	Version uint32 `json:"version,omitempty"` // answer of Create and Read

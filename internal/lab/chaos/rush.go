@@ -53,7 +53,13 @@ const (
 	fateBlocked   fate = "blocked before the grant"
 	fateUncharged fate = "told that nothing was charged"
 	fateOther     fate = "ended otherwise"
+
+	fateReplacedPaid   fate = "paid after a newer sign-in"
+	fateReplacedUnpaid fate = "not seen paid after one"
 )
+
+// replacedUnpaidMax is how many of fateReplacedUnpaid faults can explain in a run without any fateReplacedPaid.
+const replacedUnpaidMax = 9
 
 // gather starts the crowd, in which a new customer follows each that has confirmed until ctx is done. It returns when the
 // first ones have reached the page that asks for their code.
@@ -154,7 +160,7 @@ func (s *rushes) String() string {
 		return "queue: not tested, because --rush is 0"
 	}
 	all, each := 0, ""
-	for _, f := range []fate{fatePaid, fateCancelled, fateSignedOut, fateBlocked, fateUncharged, fateOther} {
+	for _, f := range []fate{fatePaid, fateCancelled, fateSignedOut, fateBlocked, fateUncharged, fateReplacedPaid, fateReplacedUnpaid, fateOther} {
 		all, each = all+s.fates[f], fmt.Sprintf("%s, %d %s", each, s.fates[f], f)
 	}
 	return fmt.Sprintf("queue: its wait was %v or more for %v, and at most %v; %d confirmations were followed through it:%s",
@@ -163,7 +169,10 @@ func (s *rushes) String() string {
 
 // judge fails a run that was to test the queue, and has not.
 func (s *rushes) judge() error {
-	if s.length > 0 && s.fates[fatePaid] == 0 {
+	if unpaid := s.fates[fateReplacedUnpaid]; unpaid > replacedUnpaidMax && s.fates[fateReplacedPaid] == 0 {
+		return fmt.Errorf("%w: none of %d queued confirmations was paid after a newer sign-in", ErrFound, unpaid)
+	}
+	if s.length > 0 && s.fates[fatePaid]+s.fates[fateReplacedPaid] == 0 {
 		return fmt.Errorf("%w: nobody has paid from the queue of confirmations; raise --seconds, or leave it out with --rush 0", ErrFound)
 	}
 	return nil

@@ -10,7 +10,7 @@ import (
 )
 
 // signInTwice confirms a payment in a session that ends before or meanwhile, because the customer signs in elsewhere.
-// From then on the session must not move money: the judge of the history checks that.
+// From then on the session must confirm nothing new: the judge of the history checks that.
 func (e *visit) signInTwice() {
 	if !e.create() {
 		return
@@ -47,7 +47,7 @@ func (e *visit) signInTwice() {
 func (e *visit) confirmWhileReplaced(p *person, session int, send func() bool) {
 	elsewhere := e.anyEndpoint()
 	end := func() {
-		o := e.begin(SignOut, elsewhere)
+		o := e.begin(SignInAgain, elsewhere)
 		o.Key, o.Session = "", session
 		other, err := e.load.endpoints[elsewhere].site.NewCustomer(p.who)
 		if err != nil {
