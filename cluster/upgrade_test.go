@@ -232,6 +232,28 @@ func TestUpgrade_ANewLeaderWaitsForItsWorkersButNotForever(t *testing.T) {
 	})
 }
 
+// Such a worker would answer the sign-out of a replaced session without stopping its queued payment.
+func TestUpgrade_AnOldWorkerKeepsConfirmationsBoundToTheNewestSession(t *testing.T) {
+	withNode(t, func(t *testing.T, r *testNode) {
+		r.boot()
+		for i, version := range []uint32{journal.VersionArchive, journal.VersionRush} {
+			near, far := net.Pipe()
+			go func() { _ = r.node.Serve(far, 50) }()
+			link, _, err := stream.Knock(near, stream.Identity{Node: 50, Incarnation: uint64(i + 1), Role: stream.Worker, Journal: version}, new(stream.Traffic))
+			if err != nil {
+				t.Fatal(err)
+			}
+			agreed := make(chan uint32)
+			r.node.inbox.do(func(l *leader) { agreed <- l.version })
+			if got := <-agreed; got != version {
+				t.Errorf("with a worker of version %d, the cluster has version %d", version, got)
+			}
+			link.Close(nil)
+			link.Wait()
+		}
+	})
+}
+
 func TestUpgrade_ARefusedWorkerIsListedWhileItTries(t *testing.T) {
 	withNode(t, func(t *testing.T, r *testNode) {
 		r.allowMandates(0)

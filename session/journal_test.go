@@ -130,6 +130,36 @@ func TestOutMeansOut_SigningOutAfterIdlingEndsACopyThatWasKeptAlive_OnTheJournal
 	})
 }
 
+// A confirmation of the session may still wait in the queue.
+func TestOutMeansOut_SessionThatHasJustExpiredCanBeEnded_OnTheJournal(t *testing.T) {
+	onTheJournal(t, func(t *testing.T, b *bank, node func() *Store) {
+		s := node()
+		in := signedIn(t, s)
+		time.Sleep(AbsoluteLimit + time.Minute)
+		refused(t, s, in.Cookie, ErrExpired)
+		ending, err := s.OpenToEnd([]byte(in.Cookie))
+		if err == nil {
+			err = s.SignOut(ending, soon())
+		}
+		if access, _, _ := b.Access(anna); err != nil || !access.Ended {
+			t.Errorf("%v; ended: %t", err, access.Ended)
+		}
+	})
+}
+
+func TestOutMeansOut_NodeThatLagsTakesNoFactorOfAReplacedSession_OnTheJournal(t *testing.T) {
+	onTheJournal(t, func(t *testing.T, b *bank, node func() *Store) {
+		here, there := node(), node()
+		in := signedIn(t, here)
+		follow(there, b, true)
+		signedIn(t, node())
+		opened(t, there, in.Cookie)
+		if _, err := checkCode(there, in.Session, "123456", soon()); !errors.Is(err, ErrReplaced) {
+			t.Errorf("got %v, want %v", err, ErrReplaced)
+		}
+	})
+}
+
 func TestOutMeansOut_OnTheJournal(t *testing.T) {
 	onTheJournal(t, func(t *testing.T, b *bank, node func() *Store) {
 		here, there := node(), node()

@@ -226,7 +226,11 @@ func TestOutMeansOut_LateVerdictsReachTheCustomer(t *testing.T) {
 	}
 	f(func(v *browser, p page) { v.submit(p, "sign-out") }, 200, "alert-ended")
 	f(func(v *browser, _ page) { v.h.block(true) }, 403, "blocked-title")
-	f(func(v *browser, _ page) { v.h.browser().enters("anna", password) }, 200, "alert-replaced")
+	f(func(v *browser, _ page) {
+		newer := v.h.browser()
+		newer.enters("anna", password)
+		newer.submit(newer.open("/payments"), "sign-out")
+	}, 200, "alert-replaced")
 	f(func(v *browser, _ page) { v.setsLimit("amount", "1") }, 200, "over-limit-title")
 }
 

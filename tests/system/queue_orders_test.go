@@ -118,8 +118,9 @@ func TestQueued_ItsCodeConfirmsNothingElse(t *testing.T) { raiseLimitWhileQueued
 func raiseLimitWhileQueued(t *testing.T, sameFirst bool) {
 	withSlowCore(t, func(b *banktest.Bank, crowd func()) {
 		who := b.Demo.Customers[0]
-		b.Flags = append(b.Flags, "--message-gateway=", "--message-gateway-token-file=") // so that the authenticator confirms changes too
-		b.Restart()
+		// Without a phone, the authenticator confirms changes too.
+		b.Import("customers", fmt.Sprintf(`{"id":1,"username":%q,"name":"Wang","password":%q,"totp":%q,"tier":1,"accounts":[{"number":%q,"currency":"CNY"}]}`,
+			who.Username, who.Password, who.TOTP, who.Accounts[0]))
 		q := queueByCode(b, crowd)
 		limit := tab(b, q.browser, b.Demo.Customer.URL+"/security")
 		limit.submit("/security/limit", map[string]string{"amount": "100"})
