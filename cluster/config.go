@@ -163,6 +163,11 @@ type Config struct {
 	// Reserve and Emergency are the gate's ceilings at the levels of these names: up to gate.CeilingMax. A ceiling
 	// lower than that of the level below, such as 0, counts as that one.
 	Reserve, Emergency int
+	// AutoLimit starts an adaptive limit at the seats that the stated capacity needs at the core's unloaded latency.
+	AutoLimit bool
+	// AutoCeiling derives the ceilings from the same two, unless the policy sets seats. Gate.Ceiling is then the lowest
+	// ceiling, and Reserve and Emergency, if not 0, also bound the levels below them.
+	AutoCeiling bool
 	// CoreLimit is how long a call may be inside the core, counted from its write, before its seat is given to another:
 	// 1 s to 60 s; 0 means CoreLimitDefault. It must be the same on every node.
 	CoreLimit time.Duration

@@ -192,7 +192,7 @@ var wireKinds = [...]wire.Kind{
 func (e *seatRelease) encode(next *wire.Call) *wire.Answered {
 	a := &wire.Answered{
 		Id: e.id, Silent: e.timedOut, Late: e.late, ElapsedUs: stream.Micros(e.answer.Elapsed),
-		NotSent: e.answer.Word == NotSent, Unreachable: e.answer.Unreachable, Next: next,
+		NotSent: e.answer.Word == NotSent, Approved: e.answer.Word == Approved, Unreachable: e.answer.Unreachable, Next: next,
 	}
 	if e.payment != (journal.PaymentID{}) {
 		a.Payment = e.payment[:]

@@ -385,6 +385,8 @@ func (l *leader) handleAnswered(fs *followerSession, a *wire.Answered, next *cal
 	}
 	if a.NotSent {
 		release.answer.Word = NotSent
+	} else if a.Approved {
+		release.answer.Word = Approved
 	}
 	if a.Unreachable {
 		release.answer.Err = fmt.Errorf("node %d: %s", fs.peer.Node, a.Why[:min(len(a.Why), reasonBytesMax)])

@@ -65,6 +65,9 @@ type leader struct {
 	rangedIn        uint64 // the last term in which it was made sure that the journal has reached Config.ReferenceRange
 	startingIn      uint64 // the term in which a StartStatistics is under way
 	limit           storedLimit
+	latency         unloadedLatency
+	storeSeatsAfter gate.Time
+	expected        expectedLimit
 	expiringTargets bool
 	ceiling         int // the gate's, for the level in force
 	policy          policyVersions
@@ -356,6 +359,7 @@ func (l *leader) establishLeadership(term uint64) {
 	l.n.resolver.inherit(open)
 	l.n.clock.start(last, l.n.cfg.AcceptClock)
 	l.betterSince, l.clockRight = 0, l.now
+	l.latency.reset(l.n.storedLatency())
 	config := l.gateConfig(found)
 	l.gate, l.ceiling, l.policy, l.adopted = gate.New(config), config.Ceiling, policyVersions{}, l.n.cfg.policy(new(journal.Policy))
 	l.applyPolicy()
@@ -520,6 +524,7 @@ func (l *leader) tickCoarse() {
 	snapshot := l.gate.Snapshot()
 	l.n.gateSnapshot.Store(&snapshot)
 	l.storeLimit(snapshot.Found)
+	l.storeSeats()
 	l.housekeeping()
 }
 

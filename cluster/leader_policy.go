@@ -20,7 +20,7 @@ type Policy struct {
 	At       journal.Millis // when it was set
 	Shares   [gate.Classes]float64
 	Closed   [gate.Classes]bool
-	Seats    int // the most payments that may be inside the core at the normal level
+	Seats    int // the most payments that may be inside the core at the normal level; 0 if Config.AutoCeiling decides
 	Weights  map[uint32]float64
 	Reason   string
 	Operator string
@@ -29,6 +29,8 @@ type Policy struct {
 	RedirectShare float64
 	// CoreCapacity is how many payments a second the core can do according to an operator; 0 if none says.
 	CoreCapacity int
+	// AutoCeiling is that of the Config: Seats may be 0.
+	AutoCeiling bool
 }
 
 // roomShare returns the redirect share for the waiting room. The seats that operators guarantee to express debits come
@@ -94,35 +96,13 @@ func (n *Node) storedPolicy() *journal.Policy {
 
 func (c *Config) policy(set *journal.Policy) Policy {
 	p := Policy{Version: set.Version, At: set.At, Reason: set.Reason, Operator: set.Operator, Seats: c.seats(set), Shares: c.Gate.Shares, Weights: c.Gate.PartnerWeights}
-	p.RedirectShare, p.CoreCapacity = DefaultRedirectShare, int(set.CoreCapacity)
+	p.RedirectShare, p.CoreCapacity, p.AutoCeiling = DefaultRedirectShare, int(set.CoreCapacity), c.AutoCeiling
 	if set.Version > 0 {
 		p.adopt(set)
 	} else if p.Shares == [gate.Classes]float64{} {
 		p.Shares = gate.Default().Shares
 	}
 	return p
-}
-
-// seats returns the most payments that may be inside the core at the normal level.
-func (c *Config) seats(set *journal.Policy) int {
-	if set.Seats > 0 {
-		return int(set.Seats)
-	}
-	return c.Gate.Ceiling
-}
-
-// Ceiling returns the most seats that a level can have.
-func (n *Node) Ceiling(level uint32) int { return n.cfg.ceiling(level, n.cfg.seats(n.storedPolicy())) }
-
-// ceiling returns the most seats of a level, given the seats of the normal level.
-func (c *Config) ceiling(level uint32, seats int) int {
-	if level >= journal.LevelReserve {
-		seats = max(seats, c.Reserve)
-	}
-	if level >= journal.LevelEmergency {
-		seats = max(seats, c.Emergency)
-	}
-	return seats
 }
 
 // applyPolicy applies the operators' settings and the level in force to the gate. A new leader does this before it
@@ -137,6 +117,7 @@ func (l *leader) applyPolicy() {
 		l.adoptPolicy(l.n.PolicyInForce())
 	}
 	l.applyLevel(set)
+	l.applyExpectedLimit(set)
 }
 
 // policyVersions are the versions of all that the policy in force depends on.
@@ -168,7 +149,7 @@ func (l *leader) applyShares(p Policy) {
 
 func (l *leader) applyLevel(set *journal.Policy) {
 	level := l.n.Wishes().Level.Effective().Now
-	ceiling := l.n.cfg.ceiling(level.Value, l.n.cfg.seats(set))
+	ceiling := l.n.cfg.ceilings(set, l.latency.value)[min(level.Value, journal.LevelEmergency)]
 	if ceiling == l.ceiling {
 		return
 	}

@@ -218,6 +218,7 @@ func (l *leader) coreAnswered(e event) {
 	if c.class == gate.Inquiry && a.Elapsed > 0 && !e.timedOut {
 		l.balanceAnswered(a.Elapsed) // before its seat is given to the next call
 	}
+	l.measureLatency(c, a.Word == Approved)
 	if e.timedOut {
 		l.detach(c)
 	} else {

@@ -23,6 +23,7 @@ type Status struct {
 	Clock    ClockStatus
 	Replica  replica.Stats
 	Gate     gate.Snapshot // zero while this node does not lead
+	Seats    SeatsStatus   // the same
 	Counts   journal.Counts
 	Core     CoreStatus // of this node's own connection, whether it leads or not
 	// CoreShut says that every node's circuit breaker is open: no node can reach the core, as seen by this leader.
@@ -87,6 +88,7 @@ func (n *Node) Status() Status {
 		s.Role, s.Reads = "worker", n.reader.status()
 	case n.Leading():
 		s.Role, s.Gate, s.CoreShut = "leader", *n.gateSnapshot.Load(), n.allCutOff.Load()
+		s.Seats = n.Seats()
 		s.ObstaclePhrase = n.resolver.obstacle()
 		s.Obstacle = s.ObstaclePhrase.String()
 		if s.Line.On {

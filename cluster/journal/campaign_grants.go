@@ -10,7 +10,7 @@ import (
 //	grant = max(0, min(asked, 0.8 × C − B − G))
 //	nodes = ceil((grant × (1 − mandate share) + other sign-ins) / (0.8 × S))
 //
-// C is the core's capacity, B the peak of the partners without a grant at that time of day, G the grants of other
+// C is UsableCapacity, B the peak of the partners without a grant at that time of day, G the grants of other
 // campaigns, and S the sign-ins a second of one node. Other sign-ins are B and the part of G that is not by mandate. If so
 // many nodes cannot run, the grant is what the most nodes carry. All arithmetic is in integers, so that every node agrees.
 
@@ -24,7 +24,7 @@ const (
 	peakWeeks = 5
 )
 
-// CoreCapacity returns the payments a second that campaigns are granted from: the figure that an operator has stated, or
+// CoreCapacity returns the payments a second that the core can do: the figure that an operator has stated, or
 // else the most that the core has sustained lately. It is 0 if there is neither.
 func (m *Machine) CoreCapacity() uint32 {
 	if stated := m.StatedCapacity(); stated > 0 {
@@ -132,7 +132,7 @@ func (m *Machine) Baseline(except PartnerID, from, to Millis) uint32 {
 // decideGrant sets a campaign's grants, workers and status. It computes the grants unless an operator has given them.
 // A step that meets an outage gets none.
 func (m *Machine) decideGrant(c *Campaign, given []uint32, outages []Activation) {
-	if c.Capacity = m.CoreCapacity(); c.Capacity == 0 && len(given) == 0 {
+	if c.Capacity = m.UsableCapacity(); c.Capacity == 0 && len(given) == 0 {
 		c.propose()
 		return
 	}

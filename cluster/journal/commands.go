@@ -91,6 +91,7 @@ var commandTable = indexByBody(
 	row((*Command).GetEnter, (*Machine).enter, Version, needsNothing, ofPayment),
 	row((*Command).GetMoveLine, (*Machine).moveLine, Version, needsNothing, noSubject),
 	row((*Command).GetRecordCoreProfile, (*Machine).recordCoreProfile, VersionStatistics, coreProfileNeeds, noSubject),
+	row((*Command).GetRecordSeats, (*Machine).recordSeats, VersionRush, needsNothing, noSubject),
 	row((*Command).GetFindLimit, (*Machine).findLimit, Version, needsNothing, noSubject),
 
 	// Contingency plans and campaigns.

@@ -69,6 +69,7 @@ func TestVersions_DependOnTheFieldsThatAreSet(t *testing.T) {
 	f(&command.Authorise{Credential: make([]byte, 256), ClickedMs: 1}, 18, 17)
 	f(&command.RecordCoreProfile{}, 16, 16)
 	f(&command.RecordCoreProfile{TypingMs: 1}, 18, 16)
+	f(&command.RecordSeats{}, 21, 21)
 	f(&command.SignIn{Checked: some}, 3, 1)
 	f(&command.FactorPassed{Factor: command.Factor_FACTOR_TOTP}, 3, 1)
 	f(&command.FactorPassed{Factor: command.Factor_FACTOR_TOTP, Subject: some}, 12, 1)

@@ -386,6 +386,7 @@ const (
 	keyAgreement   = 'G' // + id: empty value; a mandate that was imported, for good
 	keyImport      = 'R' // + link: a file of mandates that may be imported
 	keyLastBackup  = 'B' // when the last backup was sent
+	keySeats       = 'Z' // the core's unloaded latency, and the configured seats
 	keyArchive     = 'A' // the journal's id, and where its archive is
 	keyMinute      = 'n' // + time: statistics of the whole bank
 	keyNotice      = 'o' // + partner + sequence: a notice

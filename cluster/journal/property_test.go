@@ -148,6 +148,9 @@ func (c *commandGenerator) record() any {
 				TypingMs: uint32(c.number(0, 2, "typing")) * 9000,
 			}
 		}
+		if c.number(0, 3, "latency") == 0 {
+			return &command.RecordSeats{LatencyMs: uint32(c.number(0, 900, "ms")), Max: uint32(c.number(0, 64, "max"))}
+		}
 		if rapid.Bool().Draw(c.t, "limit") {
 			return &command.FindLimit{Seats: uint32(c.number(1, 4096, "seats"))}
 		}

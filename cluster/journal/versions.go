@@ -29,7 +29,7 @@ const (
 	VersionQueue      = 18 // Authorise.clicked_ms and RecordCoreProfile.typing_ms take effect
 	VersionSecurity   = 19 // activation of mandates, recovery of customers, locks of partners, operators and approvals
 	VersionArchive    = 20 // the archive, the hold after a restore, the cursor of notices, marks of disagreements
-	VersionRush       = 21 // a waiting confirmation outlives a newer sign-in and a later use of its factor
+	VersionRush       = 21 // a waiting confirmation outlives a newer sign-in and a later use of its factor; RecordSeats
 	VersionNewest     = VersionRush
 )
 

@@ -98,6 +98,8 @@ func (s *sampler) sample(c *Config, now time.Time, previous verdict.Verdict) (ve
 	}
 	s.addQueue(&second, &status.Gate)
 	s.addNodes(&second, members)
+	second.AtCeiling = atCeiling(&status.Gate, &status.Seats)
+	facts.Ceiling, facts.RaiseBy, facts.Stated = status.Gate.Ceiling, raiseBy(status.Gate.Ceiling, &status.Seats), status.Seats.Stated
 
 	if s.workers == nil {
 		s.workers = newWorkers(now, previous)

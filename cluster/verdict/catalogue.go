@@ -40,6 +40,17 @@ var (
 	}
 )
 
+// ifRoom begins each of raises, which are added to the remedy of AtCeiling and AtCapacity.
+var ifRoom = translated{" If the core's operators say that it has room, ", "如果核心系统运维人员确认还有余量，"}
+
+var raises = map[string]translated{
+	ByReserve:   {"raise the level with `netbank scale level reserve --for 2h --reason \"the core has room\"`.", "可用 `netbank scale level reserve --for 2h --reason \"the core has room\"` 提高档位。"},
+	ByEmergency: {"raise the level with `netbank scale level emergency --for 2h --reason \"the core has room\"`.", "可用 `netbank scale level emergency --for 2h --reason \"the core has room\"` 提高档位。"},
+	ByCapacity:  {"state its payments a second with `netbank policy set --core-capacity N --reason \"the core has room\"`.", "可用 `netbank policy set --core-capacity N --reason \"the core has room\"` 声明其每秒处理能力。"},
+	ByPolicy:    {"raise the ceiling with `netbank policy set --seats N --reason \"the core has room\"`.", "可用 `netbank policy set --seats N --reason \"the core has room\"` 提高上限。"},
+	ByRestart:   {"restart the nodes one by one with a higher `--core-seats-reserve`, and then choose that level.", "可用更大的 `--core-seats-reserve` 逐个重启节点，再切换到该档位。"},
+}
+
 var catalogue = map[Cause]entry{
 	None: {},
 	NoQuorum: {
@@ -224,8 +235,17 @@ var catalogue = map[Cause]entry{
 	AtCapacity: {
 		translated{"more customers come than the core can serve", "客户数量超出核心系统的处理能力"},
 		translated{"The core works at its capacity. Requests refused in the last {seconds} s: {total}.", "核心系统已满负荷运行。最近 {seconds} 秒内有 {total} 个请求被拒绝。"},
-		translated{"Nothing is broken, and the line is served in order. If the core's operators say that it has room, raise the level with `netbank scale level reserve --for 2h --reason \"the core has room\"`.", "系统没有故障，队列按顺序放行。如果核心系统运维人员确认还有余量，可用 `netbank scale level reserve --for 2h --reason \"the core has room\"` 提高档位。"},
+		translated{"Nothing is broken, and the line is served in order.", "系统没有故障，队列按顺序放行。"},
 		translated{"More nodes: the core is the limit.", "增加节点：瓶颈在核心系统。"},
+	},
+	AtCeiling: {
+		translated{"netbank's own ceiling holds payments back", "netbank 自身的并发上限限制了付款"},
+		translated{
+			"Calls inside the core are at netbank's ceiling of {count}, and the core may have room for more. Requests refused in the last {seconds} s: {total}.",
+			"核心系统的并发调用已达 netbank 的上限 {count}，核心系统可能仍有余量。最近 {seconds} 秒内有 {total} 个请求被拒绝。",
+		},
+		translated{"Nothing is broken.", "系统没有故障。"},
+		translated{"More nodes: all share one ceiling.", "增加节点：所有节点共用同一上限。"},
 	},
 	Held: {
 		translated{"debits and refunds are held after a restore", "恢复备份后，代扣和退款已暂停"},

@@ -67,6 +67,21 @@ func (j *judge) delay(t *tries) Finding {
 	case (core > 0 || t.lined) && !t.shut: // a core that serves nobody is not at its capacity
 		f.Cause, f.Count, f.Total = AtCapacity, last.Line, t.refused
 	}
+	if f.Cause == AtCapacity || f.Cause == QueueLong {
+		return j.ownLimit(f, t)
+	}
+	return f
+}
+
+// ownLimit corrects a finding that blames the core, if a setting of netbank's is the limit.
+func (j *judge) ownLimit(f Finding, t *tries) Finding {
+	w, stated := j.short(), j.facts.Stated
+	switch {
+	case f.Cause == AtCapacity && t.lined && stated > 0 && 10*w.sum(decided) >= 9*stated*len(w): // more seats would not move the line faster
+		f.Name = ByCapacity
+	case 2*t.near.sum(func(s *Second) int { return count(s.AtCeiling) }) > t.near.sum(func(s *Second) int { return count(refused(s)+s.Line+s.Queue > 0) }):
+		f = Finding{Cause: AtCeiling, Count: j.facts.Ceiling, Total: t.refused, Seconds: f.Seconds, Name: j.facts.RaiseBy}
+	}
 	return f
 }
 

@@ -317,3 +317,23 @@ func TestAMinuteIsWhatHeldForHalfOfIt(t *testing.T) {
 	f(30, 0, 30, Unavailable)
 	f(30, 0, 0, Unavailable) // without a leader
 }
+
+func TestOnlyTheSettingThatBindsIsNamed(t *testing.T) {
+	f := func(atCeiling bool, stated int, cause Cause, name string) {
+		t.Helper()
+		b := newBank(1)
+		for range 20 {
+			b.step(healthy(100), lined(BottleneckCore), func(_ *bank, s *Second, f *Facts) {
+				s.AtCeiling, f.RaiseBy, f.Stated = atCeiling, ByReserve, stated
+			})
+		}
+		if b.verdict.Cause != cause || b.verdict.Name != name {
+			t.Errorf("%+v; want %s, %q", b.verdict.Finding, cause, name)
+		}
+	}
+	f(true, 0, AtCeiling, ByReserve)
+	f(true, 2500, AtCeiling, ByReserve)
+	f(true, 90, AtCapacity, ByCapacity)
+	f(false, 90, AtCapacity, ByCapacity)
+	f(false, 2500, AtCapacity, "")
+}

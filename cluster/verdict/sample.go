@@ -79,8 +79,9 @@ type Second struct {
 	Excess Excess `json:"excess,omitzero"`
 
 	Bottleneck Bottleneck `json:"bottleneck,omitempty"`
-	Visits     int        `json:"visits,omitempty"` // requests for the pages of payments
-	Checks     int        `json:"checks,omitempty"` // requests for /readyz, as balancers make them
+	AtCeiling  bool       `json:"atCeiling,omitempty"` // netbank's own ceiling limits the calls, and not the core
+	Visits     int        `json:"visits,omitempty"`    // requests for the pages of payments
+	Checks     int        `json:"checks,omitempty"`    // requests for /readyz, as balancers make them
 	// Troubles has the nodes that had any, at most NodesMax.
 	Troubles []Trouble `json:"troubles,omitempty"`
 	// Service is what customers met, by the verdict of that second.
@@ -148,6 +149,10 @@ type Facts struct {
 	Held            bool          // debits and refunds are refused after a restore
 	Down            []uint32      // nodes that are lost, and were not meant to be
 	CutOff          []uint32      // nodes that cannot reach the core
+
+	Ceiling int    // the most seats at the level in force
+	RaiseBy string // what would raise it, such as ByReserve
+	Stated  int    // the core's payments a second according to an operator; 0 if none says
 
 	LineWait time.Duration // of a customer who joins the line now; 0: not known
 	InDoubt  int           // payments

@@ -108,7 +108,11 @@ func (f Finding) Text(l Language) Text {
 	case f.Cause == TrafficStopped && f.Name == ByBalancer:
 		cause += withChecks.in(l)
 	}
-	return Text{Headline: headline, Cause: fill(cause), Remedy: fill(e.remedy.in(l)), NoHelp: fill(e.noHelp.in(l))}
+	remedy := e.remedy.in(l)
+	if raise, known := raises[f.Name]; known && (f.Cause == AtCeiling || f.Cause == AtCapacity) {
+		remedy += ifRoom.in(l) + raise.in(l)
+	}
+	return Text{Headline: headline, Cause: fill(cause), Remedy: fill(remedy), NoHelp: fill(e.noHelp.in(l))}
 }
 
 // Latency formats a time in milliseconds.

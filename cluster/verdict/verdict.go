@@ -46,11 +46,21 @@ const (
 	NodeDown        Cause = "node-down"        // Nodes
 	NodesOverloaded Cause = "nodes-overloaded"
 	QueueLong       Cause = "queue-long"  // Count confirmations wait, for Millis; Total refused in Seconds
-	AtCapacity      Cause = "at-capacity" // Count wait in line; Total refusals in Seconds
+	AtCapacity      Cause = "at-capacity" // Count wait in line; Total refusals in Seconds; Name is ByCapacity if the stated capacity sets the pace
+	AtCeiling       Cause = "at-ceiling"  // of Count seats; Total refusals in Seconds; Name says what raises it, if anything does
 	Held            Cause = "held"        // after a restore; Count refusals in Seconds
 	Unexplained     Cause = "unexplained" // Count refusals in Seconds, and no cause above fits
 	Refusals        Cause = "refusals"    // the same from a leader of version 0.2.0: Count of Total in Seconds
 	Stale           Cause = "stale"       // the last verdict is Seconds old
+)
+
+// The changes that let more payments into the core, as the Name of a finding AtCeiling or AtCapacity.
+const (
+	ByReserve   = "reserve"
+	ByEmergency = "emergency"
+	ByCapacity  = "capacity"
+	ByPolicy    = "policy"
+	ByRestart   = "restart"
 )
 
 // Causes lists all causes. Of two findings of one level, that with the earlier cause explains more and is named first.
@@ -58,7 +68,7 @@ func Causes() []Cause {
 	return []Cause{
 		NoQuorum, NoLeader, ClockWrong, Maintenance, CoreUnreachable, CoreStopped, CoreSilent, ClassClosed, BankFull, CoreErrors, InDoubt, CoreDeclines,
 		CoreSlow, ProxyUntrusted, ProxyMissing, TrafficStopped, PartnerFlood, SignInsStarved, SignInStorm, NodeCutOff, NodeDown, NodesOverloaded,
-		MessagesLimited, QueueLong, AtCapacity, Held, Unexplained, Refusals, Stale, None,
+		MessagesLimited, QueueLong, AtCeiling, AtCapacity, Held, Unexplained, Refusals, Stale, None,
 	}
 }
 

@@ -1521,7 +1521,8 @@ components:
         version: {type: integer, description: "Must be sent with a change. 0: never changed, the coordinators' flags apply."}
         shares: {$ref: '#/components/schemas/Shares'}
         weights: {$ref: '#/components/schemas/Weights'}
-        seats: {type: integer, description: "The most calls inside the core at once, at level normal."}
+        seats: {type: integer, description: "The most calls inside the core at once, at level normal; 0 while they follow from the stated capacity."}
+        seatsDerived: {type: integer, description: "The ceiling at level normal while seats is 0."}
         seatsMax: {type: integer, description: "The highest possible value."}
         closed: {$ref: '#/components/schemas/ClosedClasses'}
         redirectShare: {type: number, minimum: 0.05, maximum: 0.95, description: "The part of the core's capacity that redirect customers get during a rush of express debits; 0.5 until it is set."}
@@ -1593,6 +1594,7 @@ components:
         now: {type: string, format: date-time}
         coreCapacity: {type: integer, description: "Payments a second, stated or measured; 0 if it is not known."}
         bookable: {type: integer, description: "The part of it that grants and the usual traffic may fill."}
+        seatsCarry: {type: integer, description: "What the seats of level normal can carry, if that is less than coreCapacity. bookable is then a part of this."}
         campaigns: {type: array, items: {$ref: '#/components/schemas/Campaign'}}
         omitted: {type: integer, description: "How many that ended earlier are left out."}
     Campaign:
@@ -1669,7 +1671,7 @@ components:
         fence: {type: integer, minimum: 0, description: "The policy's version, as last read."}
         shares: {$ref: '#/components/schemas/Shares'}
         weights: {$ref: '#/components/schemas/Weights'}
-        seats: {type: integer, minimum: 1, maximum: 4096}
+        seats: {type: integer, minimum: 0, maximum: 4096, description: "0 lets them follow from the stated capacity. It needs nodes with --core-seats-auto and without --core-seats."}
         closed: {$ref: '#/components/schemas/ClosedClasses'}
         redirectShare: {type: number, minimum: 0.05, maximum: 0.95, description: "With three decimal places at most. If it is left out, the present value stays. A change is refused with 409 until all coordinators are upgraded."}
         coreCapacity: {type: integer, minimum: 0, maximum: 1000000, description: "Payments a second; 0 clears it. If it is left out, the present value stays. A change is refused with 409 until all coordinators are upgraded."}

@@ -93,12 +93,25 @@ func (p *port) campaigns(w http.ResponseWriter, r *http.Request) {
 	}
 	capacity := p.Campaigns.CoreCapacity()
 	out := Campaigns{Now: timeOf(now), CoreCapacity: capacity, Bookable: journal.Bookable(capacity), Campaigns: []Campaign{}, Omitted: max(len(all)-CampaignsListed, 0)}
+	if out.SeatsCarry = p.seatsCarry(); out.SeatsCarry > 0 {
+		out.Bookable = journal.Bookable(out.SeatsCarry)
+	}
 	slices.SortStableFunc(all, func(a, b journal.Campaign) int { return cmp.Compare(a.Ended(), b.Ended()) })
 	for i := out.Omitted; i < len(all); i++ {
 		out.Campaigns = append(out.Campaigns, p.campaignOf(&all[i], nil))
 	}
 	slices.SortStableFunc(out.Campaigns, func(a, b Campaign) int { return a.Start.Compare(b.Start) })
 	answer(w, http.StatusOK, out)
+}
+
+// seatsCarry returns the payments a second that the seats can carry, or 0 unless that is less than the core's capacity.
+func (p *port) seatsCarry() (rate uint32) {
+	_ = p.view(func(m *journal.Machine) { // a worker does not know
+		if usable := m.UsableCapacity(); usable < m.CoreCapacity() {
+			rate = usable
+		}
+	})
+	return rate
 }
 
 // namedCampaign returns the campaign of the request's path, or answers that there is none.
@@ -125,7 +138,7 @@ func (p *port) campaign(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// campaignAdvice names the campaigns that wait for an operator.
+// campaignAdvice names the campaigns that wait for an operator, and one whose grant the seats cannot carry.
 func (p *port) campaignAdvice() (all sentences) {
 	if p.Plans == nil || p.Campaigns == nil {
 		return nil
@@ -145,6 +158,10 @@ func (p *port) campaignAdvice() (all sentences) {
 	}
 	if len(waiting) > 0 && p.Campaigns.CoreCapacity() == 0 {
 		all = append(all, phrase.New("advice.no-capacity"))
+	}
+	open, carried := p.Plans.Schedule().Campaigns, p.seatsCarry()
+	if i := slices.IndexFunc(open, func(c journal.Campaign) bool { return carried > 0 && c.PeakGrant() > carried }); i >= 0 {
+		all = append(all, phrase.New("advice.campaign-seats", "id", open[i].ID, "granted", open[i].PeakGrant(), "carried", carried))
 	}
 	return all
 }

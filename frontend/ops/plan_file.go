@@ -202,8 +202,8 @@ var shippedPlans = sync.OnceValue(func() (all []journal.Plan) {
 // storedPlan checks a plan and converts it for the journal. known reports whether a partner exists.
 func storedPlan(p *Plan, known func(partner uint32) bool) (journal.Plan, error) {
 	// A plan's shares, weights and classes follow the rules of a policy.
-	asPolicy := PolicyRequest{Shares: p.Shares, Weights: p.Weights, Closed: p.Closed, RedirectShare: p.RedirectShare, Seats: 1}
-	put, err := policyCommand(&asPolicy, 1, known)
+	asPolicy := PolicyRequest{Shares: p.Shares, Weights: p.Weights, Closed: p.Closed, RedirectShare: p.RedirectShare}
+	put, err := policyCommand(&asPolicy, known)
 	if err != nil {
 		return journal.Plan{}, err
 	}

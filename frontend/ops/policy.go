@@ -26,6 +26,9 @@ func (p *port) policyOf(now cluster.Policy) Policy {
 		Version: now.Version, Shares: make(map[string]float64), Weights: make(map[string]float64), Seats: now.Seats, SeatsMax: p.Levers.SeatsMax(), Closed: []string{},
 		At: timeOrNil(now.At), Reason: now.Reason, Operator: now.Operator, RedirectShare: now.RedirectShare, CoreCapacity: now.CoreCapacity,
 	}
+	if now.Seats == 0 {
+		out.SeatsDerived = p.Levers.Ceilings()[0]
+	}
 	for class := range gate.Class(gate.Classes) {
 		out.Shares[class.String()] = now.Shares[class]
 		if now.Closed[class] {
@@ -49,11 +52,15 @@ func (p *port) setPolicy(w http.ResponseWriter, r *http.Request) {
 	if !body(w, r, &in) || !p.requireSettings(w) {
 		return
 	}
-	before := p.Levers.Policy().Weights
-	put, err := policyCommand(&in, p.Levers.SeatsMax(), func(partner uint32) bool {
+	before := p.Levers.Policy()
+	if most := p.Levers.SeatsMax(); in.Seats < 0 || in.Seats > most || in.Seats == 0 && !before.AutoCeiling {
+		failWith(w, api.Invalid("problem.seats", "n", in.Seats, "max", most))
+		return
+	}
+	put, err := policyCommand(&in, func(partner uint32) bool {
 		// The client sends back the weights in force. One that was set for a partner that does not exist must not keep an
 		// operator from closing a class.
-		_, weighed := before[partner]
+		_, weighed := before.Weights[partner]
 		_, exists := p.Bank.Partner(journal.PartnerID(partner))
 		return exists || weighed
 	})
@@ -105,7 +112,9 @@ func (p *port) previewPolicy(m *Members, now *Policy, in *PolicyRequest, changes
 	switch {
 	case in.Fence != now.Version:
 		return nil, stalePolicy(p.Levers.Policy())
-	case in.Seats > now.Seats && p.Levers.Approval():
+	case in.Seats == 0 && (now.Seats > 0 || in.CoreCapacity != nil && *in.CoreCapacity > now.CoreCapacity) && p.Levers.Approval():
+		return nil, api.Refuse("problem.capacity-needs-approval", "n", p.Levers.Ceilings()[0])
+	case in.Seats > max(now.Seats, now.SeatsDerived) && p.Levers.Approval():
 		return nil, api.Refuse("problem.seats-need-approval")
 	}
 	effect := append(elsewhere(m), changes...)
@@ -122,6 +131,9 @@ func (p *port) previewPolicy(m *Members, now *Policy, in *PolicyRequest, changes
 	}
 	if is := in.CoreCapacity; is != nil && *is > 0 && *is != now.CoreCapacity {
 		effect = append(effect, phrase.New("effect.stated-capacity"))
+		if in.Seats == 0 {
+			effect = append(effect, phrase.New("effect.seats-follow"))
+		}
 	}
 	if p.Plans != nil {
 		if a := p.Plans.Schedule().Active(); a != nil {
@@ -166,8 +178,12 @@ func policyDifferences(now *Policy, in *PolicyRequest) (all sentences) {
 	default:
 		all = append(all, phrase.New("effect.capacity", "after", *is, "before", now.CoreCapacity))
 	}
-	if in.Seats != now.Seats {
-		all = append(all, phrase.New("effect.seats", "after", in.Seats, "before", now.Seats))
+	switch in.Seats {
+	case now.Seats:
+	case 0:
+		all = append(all, phrase.New("effect.seats-derived", "before", now.Seats))
+	default:
+		all = append(all, phrase.New("effect.seats", "after", in.Seats, "before", max(now.Seats, now.SeatsDerived)))
 	}
 	partners := maps.Clone(now.Weights)
 	maps.Copy(partners, in.Weights)
@@ -193,12 +209,9 @@ func redirectShareOf(in *PolicyRequest, now *Policy) float64 {
 	return math.Round(*in.RedirectShare*journal.ShareWhole) / journal.ShareWhole
 }
 
-// policyCommand checks the request and converts it to a command for the journal. known reports whether a partner may have a
+// policyCommand checks the request, but for its seats, and converts it to a command for the journal. known reports whether a partner may have a
 // weight.
-func policyCommand(in *PolicyRequest, seatsMax int, known func(partner uint32) bool) (*command.PutPolicy, error) {
-	if in.Seats < 1 || in.Seats > seatsMax {
-		return nil, api.Invalid("problem.seats", "n", in.Seats, "max", seatsMax)
-	}
+func policyCommand(in *PolicyRequest, known func(partner uint32) bool) (*command.PutPolicy, error) {
 	put := &command.PutPolicy{Fence: in.Fence, Seats: uint32(in.Seats), Reason: in.Reason, Shares: make([]uint32, gate.Classes)}
 	if share := in.RedirectShare; share != nil {
 		var ok bool

@@ -151,7 +151,7 @@ func (s *nodeStatus) judge() {
 	}
 	if l := s.Line; l != nil && l.Closed && l.Waiting > 0 {
 		line := phrase.New("advice.line", "n", money.Grouped(int64(l.Waiting)), "rate", fmt.Sprintf("%.3g", l.PerSecond))
-		if s.Well() && (s.Health == nil || s.Health.Level == verdict.Good || s.Health.Cause == verdict.AtCapacity) {
+		if s.Well() && (s.Health == nil || s.Health.Level == verdict.Good || s.Health.Cause == verdict.AtCapacity || s.Health.Cause == verdict.AtCeiling) {
 			line = phrase.Join("join.sentences", line, phrase.New("advice.line-normal"))
 		}
 		s.advise(line)

@@ -13,7 +13,7 @@ func statusBy(v verdict.Verdict, express bool) string {
 				return "UNAVAILABLE"
 			}
 			return "PARTIAL_FAILURE"
-		case verdict.SignInStorm, verdict.SignInsStarved, verdict.MessagesLimited, verdict.AtCapacity, verdict.QueueLong, verdict.NodesOverloaded:
+		case verdict.SignInStorm, verdict.SignInsStarved, verdict.MessagesLimited, verdict.AtCeiling, verdict.AtCapacity, verdict.QueueLong, verdict.NodesOverloaded:
 			if !express {
 				status = "BUSY"
 			}

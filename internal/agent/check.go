@@ -172,7 +172,7 @@ func (k *checker) checkCore() {
 	if c.CoreURL == "" && c.Dialect == nil {
 		return // Config.check has said why
 	}
-	o := ConnectOptions{Calls: max(c.CoreSeats, c.CoreReserve, c.CoreEmergency, 1)}
+	o := ConnectOptions{Calls: c.callsMax()}
 	for _, one := range c.Each() {
 		if c.CoreURL != "" {
 			k.failed(flagError("--core-url", one.httpConfig(o).Check()))

@@ -94,6 +94,7 @@ type Config struct {
 
 	CoreConnection
 	CoreSeats      int           `help:"Maximum concurrent calls to the core (seats), 1 to 4096." default:"64" group:"Core banking system:"`
+	CoreSeatsAuto  bool          `help:"Derive the seats of all levels from the stated capacity (see 'netbank policy set') and the core's unloaded latency. A ceiling that you set, such as --core-seats, still holds. The same on every node." group:"Core banking system:"`
 	CoreReserve    int           `name:"core-seats-reserve" help:"Maximum concurrent calls to the core while the level is 'reserve' (see 'netbank scale level'). Default: --core-seats." group:"Core banking system:"`
 	CoreEmergency  int           `name:"core-seats-emergency" help:"Maximum concurrent calls to the core while the level is 'emergency'. Default: --core-seats-reserve." group:"Core banking system:"`
 	CoreFixed      bool          `help:"Use --core-seats as a fixed concurrency limit. By default netbank measures at which concurrency the core works best, and allows no more." group:"Core banking system:"`
@@ -123,6 +124,8 @@ type Config struct {
 	Version string `kong:"-"`
 	// Lab has options that only netbank-lab may set.
 	Lab Lab `kong:"-"`
+	// CoreSeatsDefault says that CoreSeats is the default, and no operator's choice.
+	CoreSeatsDefault bool `kong:"-"`
 }
 
 // Lab has options that are not available in the product.

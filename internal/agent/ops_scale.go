@@ -36,20 +36,13 @@ func (l *scaleSettings) Wishes() *journal.Wishes {
 func (l *scaleSettings) Acts(max int) ([]journal.Act, error) { return l.node.Acts(max) }
 
 // Ceilings implements ops.Levers.
-func (l *scaleSettings) Ceilings() (seats [3]int) {
-	for level := range seats {
-		seats[level] = l.node.Ceiling(uint32(level))
-	}
-	return seats
-}
+func (l *scaleSettings) Ceilings() [3]int { return l.node.Seats().Ceilings }
 
 // Policy implements ops.Levers.
 func (l *scaleSettings) Policy() cluster.Policy { return l.node.Policy() }
 
 // SeatsMax implements ops.Levers.
-func (l *scaleSettings) SeatsMax() int {
-	return max(l.config.CoreSeats, l.config.CoreReserve, l.config.CoreEmergency)
-}
+func (l *scaleSettings) SeatsMax() int { return l.node.Seats().Max }
 
 // Watch implements ops.Levers.
 func (l *scaleSettings) Watch() (expansion.Config, *expansion.Finding) {

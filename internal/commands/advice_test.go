@@ -134,7 +134,7 @@ func words(command string) (all []string) {
 // Whoever is told to run a command, perhaps because a node has just died, runs it as it is printed.
 func TestEveryCommandThatIsAdvisedIsOne(t *testing.T) {
 	// What a text leaves open is a number wherever it may be one.
-	filled := strings.NewReplacer("%d", "3", "NODE", "3", "%s", "workers", "--config /etc/netbank/", "--config ")
+	filled := strings.NewReplacer("%d", "3", "NODE", "3", " N ", " 3 ", "%s", "workers", "--config /etc/netbank/", "--config ")
 	all := advice(t)
 	t.Chdir(t.TempDir())
 	for _, list := range []string{

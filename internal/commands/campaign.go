@@ -74,6 +74,9 @@ func (c *campaignList) Run(t *terminal) error {
 		} else {
 			t.say("The core can do %d payments a second. Grants and the usual traffic may fill %d.", all.CoreCapacity, all.Bookable)
 		}
+		if all.SeatsCarry > 0 {
+			t.say("netbank's seats carry only %d a second; see 'netbank policy show'.", all.SeatsCarry)
+		}
 	})
 }
 

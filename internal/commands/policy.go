@@ -66,7 +66,10 @@ func (t *terminal) printPolicy(p *ops.Policy) {
 	} else {
 		t.say("policy    version %d, set at %s by %s: %s", p.Version, p.At.Format(time.RFC3339), p.Operator, p.Reason)
 	}
-	t.say("seats     at most %d calls inside the core at level normal; can be set to 1 to %d", p.Seats, p.SeatsMax)
+	t.say("seats     at most %d calls inside the core at level normal; can be set to 1 to %d", max(p.Seats, p.SeatsDerived), p.SeatsMax)
+	if p.SeatsDerived > 0 {
+		t.say("          they follow from the stated capacity and the core's unloaded latency")
+	}
 	if p.CoreCapacity > 0 {
 		t.say("capacity  the core can do %d payments a second, as stated by an operator", p.CoreCapacity)
 	} else {
@@ -94,7 +97,7 @@ type policySet struct {
 	changeCommand
 	Share         []string `help:"CLASS=SHARE: guarantee the class this share of the seats, 0 to 1; all shares together at most 0.9. Can be repeated."`
 	Weight        []string `help:"PARTNER=WEIGHT: the partner's share of the seats relative to other partners, 0.01 to 100; the default is 1. Can be repeated."`
-	Seats         *int     `help:"Maximum concurrent calls to the core while the level is normal."`
+	Seats         *int     `help:"Maximum concurrent calls to the core while the level is normal. With --core-seats-auto on the nodes, 0 lets them follow from the capacity again."`
 	RedirectShare *float64 `help:"Share of the core that customers who come by redirect get during a rush of express debits, 0.05 to 0.95; 0.5 until it is set."`
 	CoreCapacity  *int     `help:"Payments a second that the core can do. The waiting room and campaigns plan with it; 0 clears it, and the capacity is measured."`
 	Close         []string `help:"Refuse this class: confirm, express, sign-in or inquiry. Can be repeated."`

@@ -300,8 +300,8 @@ func (*scaleLevel) Help() string {
   netbank scale level reserve --reason "the core has room" --for 2h
   netbank scale level normal --reason "the sale is over"
 
-A level sets the most calls that may be inside the core at once. The coordinators are started with the three numbers: --core-seats,
---core-seats-reserve and --core-seats-emergency. netbank may use fewer if the core works better with fewer.`
+A level sets the most calls that may be inside the core at once. With --core-seats-auto the three numbers follow from the stated capacity;
+otherwise they are --core-seats, --core-seats-reserve and --core-seats-emergency. netbank may use fewer if the core works better with fewer.`
 }
 
 // Run sets the level.

@@ -161,3 +161,15 @@ func FuzzConfigurationFile(f *testing.F) {
 		}
 	})
 }
+
+func TestSeatsThatAreGivenAreToldFromTheDefault(t *testing.T) {
+	f := func(want bool, text string, flags ...string) {
+		t.Helper()
+		if c, err := parseServe(t, t.TempDir(), requiredKeys+text, flags...); err != nil || c.CoreSeatsDefault != want {
+			t.Errorf("the default is used: %v (%v)", c.CoreSeatsDefault, err)
+		}
+	}
+	f(true, "core-seats-auto: true")
+	f(false, "core-seats-auto: true\ncore-seats: 64")
+	f(false, "core-seats-auto: true", "--core-seats=64")
+}

@@ -31,26 +31,27 @@ import (
 
 // Dev is the command that runs a whole bank on one machine.
 type Dev struct {
-	DataDir      string `help:"Directory for all data. Default: data/dev, or data/dev-cluster for a cluster; with --core postgres their names end in -postgres." type:"path"`
-	CustomerAddr string `help:"Address of the customer pages." default:"localhost:8080"`
-	PartnerAddr  string `help:"Address of the partner API (mutual TLS)." default:"127.0.0.1:8443"`
-	OperatorAddr string `help:"Address of the operator port and the demo phone." default:"127.0.0.1:9090"`
-	ShopAddr     string `help:"Address of the demo shop." default:"127.0.0.1:8081"`
-	NotifyAddr   string `help:"Address to which the bank sends notifications for your own partner program. netbank-lab does not listen there." default:"127.0.0.1:8082"`
-	Core         string `help:"The core to start: simulated (ISO 8583), or postgres (JSON over mutual TLS, with a ledger in PostgreSQL, which must be installed)." enum:"simulated,postgres" default:"simulated"`
-	CoreAddr     string `help:"Address of the core." default:"127.0.0.1:8583"`
-	CoreAdmin    string `help:"Address of the core's admin port." default:"127.0.0.1:8584"`
-	OwnCore      bool   `help:"Start no core, because your own listens on --core-addr. See docs/core-wire.md."`
-	CoreModel    string `help:"How the simulated core behaves under load: ps (slower with each call), servers:K (K calls at once) or fixed:LATENCY." default:"ps"`
-	CoreSeats    int    `help:"The most calls that may be inside the core at once." default:"64"`
-	NoCache      bool   `help:"Turn the nodes' session cache off."`
-	NoLine       bool   `help:"Refuse new customers when too many come, instead of letting them wait in line."`
-	NoLimits     bool   `help:"Set no limits of the bank at the first start, as for load tests."`
-	CoreFixed    bool   `help:"Always allow that many calls. Without this flag netbank measures with how many calls the core works best, and allows no more."`
-	Admission    string `help:"on, or off to send every confirmation to the core at once and see what happens without admission control." enum:"on,off" default:"on"`
-	Currencies   string `help:"Currencies in which partners can create payments, such as CNY,HKD,KWD. The demo customers have only CNY. Default: those of 'netbank serve'."`
-	Customers    int    `help:"Number of demo customers." default:"100"`
-	PasswordHash string `help:"standard (argon2id, 19 MiB), or cheap for measurements in which sign-ins should cost little." enum:"standard,cheap" default:"standard"`
+	DataDir       string `help:"Directory for all data. Default: data/dev, or data/dev-cluster for a cluster; with --core postgres their names end in -postgres." type:"path"`
+	CustomerAddr  string `help:"Address of the customer pages." default:"localhost:8080"`
+	PartnerAddr   string `help:"Address of the partner API (mutual TLS)." default:"127.0.0.1:8443"`
+	OperatorAddr  string `help:"Address of the operator port and the demo phone." default:"127.0.0.1:9090"`
+	ShopAddr      string `help:"Address of the demo shop." default:"127.0.0.1:8081"`
+	NotifyAddr    string `help:"Address to which the bank sends notifications for your own partner program. netbank-lab does not listen there." default:"127.0.0.1:8082"`
+	Core          string `help:"The core to start: simulated (ISO 8583), or postgres (JSON over mutual TLS, with a ledger in PostgreSQL, which must be installed)." enum:"simulated,postgres" default:"simulated"`
+	CoreAddr      string `help:"Address of the core." default:"127.0.0.1:8583"`
+	CoreAdmin     string `help:"Address of the core's admin port." default:"127.0.0.1:8584"`
+	OwnCore       bool   `help:"Start no core, because your own listens on --core-addr. See docs/core-wire.md."`
+	CoreModel     string `help:"How the simulated core behaves under load: ps (slower with each call), servers:K (K calls at once) or fixed:LATENCY." default:"ps"`
+	CoreSeats     int    `help:"The most calls that may be inside the core at once." default:"64"`
+	CoreSeatsAuto bool   `help:"Ignore --core-seats, and derive the seats from the stated capacity, as in a bank made by 'netbank init'."`
+	NoCache       bool   `help:"Turn the nodes' session cache off."`
+	NoLine        bool   `help:"Refuse new customers when too many come, instead of letting them wait in line."`
+	NoLimits      bool   `help:"Set no limits of the bank at the first start, as for load tests."`
+	CoreFixed     bool   `help:"Always allow that many calls. Without this flag netbank measures with how many calls the core works best, and allows no more."`
+	Admission     string `help:"on, or off to send every confirmation to the core at once and see what happens without admission control." enum:"on,off" default:"on"`
+	Currencies    string `help:"Currencies in which partners can create payments, such as CNY,HKD,KWD. The demo customers have only CNY. Default: those of 'netbank serve'."`
+	Customers     int    `help:"Number of demo customers." default:"100"`
+	PasswordHash  string `help:"standard (argon2id, 19 MiB), or cheap for measurements in which sign-ins should cost little." enum:"standard,cheap" default:"standard"`
 
 	Sandbox bool `help:"Be a sandbox for partners: CNY 5.01 to 5.05 are declined, slow, refused or in doubt, and a call confirms without a browser. Turn it off for loads with random amounts. See docs/sandbox.md." default:"true" negatable:""`
 
@@ -240,7 +241,7 @@ func (d *Dev) NodeArgs(n *harness.Node) []string {
 	args := []string{
 		"bank", "--kek-file", d.path("kek"), "--operator-token-file", d.OperatorTokenFile(),
 		"--bank-name", "Demo Bank 示例银行", "--customer-url", "http://" + d.CustomerAddr,
-		"--partner-cert", cert, "--partner-key", key, "--partner-ca", ca, "--core-seats", strconv.Itoa(d.CoreSeats), "--password-hash", d.PasswordHash,
+		"--partner-cert", cert, "--partner-key", key, "--partner-ca", ca, "--password-hash", d.PasswordHash,
 		"--message-gateway", cmp.Or(d.Gateway, "http://"+d.ShopAddr+messagesPath), "--message-gateway-token-file", d.path(gatewayToken),
 	}
 	args = slices.Concat(args, n.Flags(), d.connectorArgs())
@@ -252,6 +253,11 @@ func (d *Dev) NodeArgs(n *harness.Node) []string {
 	}
 	if d.Sandbox {
 		args = append(args, "--sandbox")
+	}
+	if d.CoreSeatsAuto {
+		args = append(args, "--core-seats-auto")
+	} else {
+		args = append(args, "--core-seats", strconv.Itoa(d.CoreSeats))
 	}
 	if d.CoreFixed {
 		args = append(args, "--core-fixed")

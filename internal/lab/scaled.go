@@ -35,7 +35,9 @@ type scaled struct {
 func (d *Dev) scaleArgs() []string {
 	args := []string{
 		"--scale", "local", "--scale-dir", d.path(scaledDir), "--scale-port", strconv.Itoa(d.scalePort()), "--while-locked", d.path(livesFile),
-		"--core-seats-reserve", strconv.Itoa(d.CoreSeats * 5 / 4), "--core-seats-emergency", strconv.Itoa(d.CoreSeats * 3 / 2),
+	}
+	if !d.CoreSeatsAuto {
+		args = append(args, "--core-seats-reserve", strconv.Itoa(d.CoreSeats*5/4), "--core-seats-emergency", strconv.Itoa(d.CoreSeats*3/2))
 	}
 	if d.ScaleAuto != "" {
 		args = append(args, "--scale-auto", d.ScaleAuto)

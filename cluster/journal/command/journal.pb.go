@@ -16,11 +16,12 @@
 package command
 
 import (
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
+
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -644,6 +645,7 @@ type Command struct {
 	//	*Command_Arrive
 	//	*Command_Enter
 	//	*Command_RecordCoreProfile
+	//	*Command_RecordSeats
 	//	*Command_MoveLine
 	//	*Command_FindLimit
 	//	*Command_SendCode
@@ -1156,6 +1158,15 @@ func (x *Command) GetRecordCoreProfile() *RecordCoreProfile {
 	if x != nil {
 		if x, ok := x.Body.(*Command_RecordCoreProfile); ok {
 			return x.RecordCoreProfile
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetRecordSeats() *RecordSeats {
+	if x != nil {
+		if x, ok := x.Body.(*Command_RecordSeats); ok {
+			return x.RecordSeats
 		}
 	}
 	return nil
@@ -1835,6 +1846,10 @@ type Command_RecordCoreProfile struct {
 	RecordCoreProfile *RecordCoreProfile `protobuf:"bytes,120,opt,name=record_core_profile,json=recordCoreProfile,proto3,oneof"`
 }
 
+type Command_RecordSeats struct {
+	RecordSeats *RecordSeats `protobuf:"bytes,220,opt,name=record_seats,json=recordSeats,proto3,oneof"`
+}
+
 type Command_MoveLine struct {
 	MoveLine *MoveLine `protobuf:"bytes,42,opt,name=move_line,json=moveLine,proto3,oneof"`
 }
@@ -2142,6 +2157,8 @@ func (*Command_Arrive) isCommand_Body() {}
 func (*Command_Enter) isCommand_Body() {}
 
 func (*Command_RecordCoreProfile) isCommand_Body() {}
+
+func (*Command_RecordSeats) isCommand_Body() {}
 
 func (*Command_MoveLine) isCommand_Body() {}
 
@@ -6635,6 +6652,60 @@ func (x *RecordCoreProfile) GetTypingMs() uint32 {
 	return 0
 }
 
+// RecordSeats records what the next leader needs to size the seats, and campaigns to know what they carry. It is void if the
+// entry has another term than the batch.
+type RecordSeats struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	LatencyMs     uint32                 `protobuf:"varint,1,opt,name=latency_ms,json=latencyMs,proto3" json:"latency_ms,omitempty"` // for how long a debit holds its seat while the core has no load; at least 1, at most an hour
+	Max           uint32                 `protobuf:"varint,2,opt,name=max,proto3" json:"max,omitempty"`                              // the most seats that the leader's configuration gives to the normal level, 1 to LimitMax
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecordSeats) Reset() {
+	*x = RecordSeats{}
+	mi := &file_journal_proto_msgTypes[64]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecordSeats) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecordSeats) ProtoMessage() {}
+
+func (x *RecordSeats) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[64]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecordSeats.ProtoReflect.Descriptor instead.
+func (*RecordSeats) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{64}
+}
+
+func (x *RecordSeats) GetLatencyMs() uint32 {
+	if x != nil {
+		return x.LatencyMs
+	}
+	return 0
+}
+
+func (x *RecordSeats) GetMax() uint32 {
+	if x != nil {
+		return x.Max
+	}
+	return 0
+}
+
 // PutPolicy replaces all of the gate's settings that operators can change at run time. It takes effect only if nobody
 // has changed them since the operator looked at them.
 type PutPolicy struct {
@@ -6658,7 +6729,7 @@ type PutPolicy struct {
 
 func (x *PutPolicy) Reset() {
 	*x = PutPolicy{}
-	mi := &file_journal_proto_msgTypes[64]
+	mi := &file_journal_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6670,7 +6741,7 @@ func (x *PutPolicy) String() string {
 func (*PutPolicy) ProtoMessage() {}
 
 func (x *PutPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[64]
+	mi := &file_journal_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6683,7 +6754,7 @@ func (x *PutPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPolicy.ProtoReflect.Descriptor instead.
 func (*PutPolicy) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{64}
+	return file_journal_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *PutPolicy) GetFence() uint64 {
@@ -6767,7 +6838,7 @@ type Weight struct {
 
 func (x *Weight) Reset() {
 	*x = Weight{}
-	mi := &file_journal_proto_msgTypes[65]
+	mi := &file_journal_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6779,7 +6850,7 @@ func (x *Weight) String() string {
 func (*Weight) ProtoMessage() {}
 
 func (x *Weight) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[65]
+	mi := &file_journal_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6792,7 +6863,7 @@ func (x *Weight) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Weight.ProtoReflect.Descriptor instead.
 func (*Weight) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{65}
+	return file_journal_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Weight) GetPartner() uint32 {
@@ -6823,7 +6894,7 @@ type SendCode struct {
 
 func (x *SendCode) Reset() {
 	*x = SendCode{}
-	mi := &file_journal_proto_msgTypes[66]
+	mi := &file_journal_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6835,7 +6906,7 @@ func (x *SendCode) String() string {
 func (*SendCode) ProtoMessage() {}
 
 func (x *SendCode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[66]
+	mi := &file_journal_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6848,7 +6919,7 @@ func (x *SendCode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendCode.ProtoReflect.Descriptor instead.
 func (*SendCode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{66}
+	return file_journal_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *SendCode) GetCustomer() uint64 {
@@ -6897,7 +6968,7 @@ type PutPasskey struct {
 
 func (x *PutPasskey) Reset() {
 	*x = PutPasskey{}
-	mi := &file_journal_proto_msgTypes[67]
+	mi := &file_journal_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6909,7 +6980,7 @@ func (x *PutPasskey) String() string {
 func (*PutPasskey) ProtoMessage() {}
 
 func (x *PutPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[67]
+	mi := &file_journal_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6922,7 +6993,7 @@ func (x *PutPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPasskey.ProtoReflect.Descriptor instead.
 func (*PutPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{67}
+	return file_journal_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *PutPasskey) GetCustomer() uint64 {
@@ -7003,7 +7074,7 @@ type SignInByPasskey struct {
 
 func (x *SignInByPasskey) Reset() {
 	*x = SignInByPasskey{}
-	mi := &file_journal_proto_msgTypes[68]
+	mi := &file_journal_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7015,7 +7086,7 @@ func (x *SignInByPasskey) String() string {
 func (*SignInByPasskey) ProtoMessage() {}
 
 func (x *SignInByPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[68]
+	mi := &file_journal_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7028,7 +7099,7 @@ func (x *SignInByPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInByPasskey.ProtoReflect.Descriptor instead.
 func (*SignInByPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{68}
+	return file_journal_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *SignInByPasskey) GetCustomer() uint64 {
@@ -7115,7 +7186,7 @@ type DropPasskey struct {
 
 func (x *DropPasskey) Reset() {
 	*x = DropPasskey{}
-	mi := &file_journal_proto_msgTypes[69]
+	mi := &file_journal_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7127,7 +7198,7 @@ func (x *DropPasskey) String() string {
 func (*DropPasskey) ProtoMessage() {}
 
 func (x *DropPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[69]
+	mi := &file_journal_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7140,7 +7211,7 @@ func (x *DropPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropPasskey.ProtoReflect.Descriptor instead.
 func (*DropPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{69}
+	return file_journal_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *DropPasskey) GetCustomer() uint64 {
@@ -7191,7 +7262,7 @@ type ResetFactors struct {
 
 func (x *ResetFactors) Reset() {
 	*x = ResetFactors{}
-	mi := &file_journal_proto_msgTypes[70]
+	mi := &file_journal_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7203,7 +7274,7 @@ func (x *ResetFactors) String() string {
 func (*ResetFactors) ProtoMessage() {}
 
 func (x *ResetFactors) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[70]
+	mi := &file_journal_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7216,7 +7287,7 @@ func (x *ResetFactors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetFactors.ProtoReflect.Descriptor instead.
 func (*ResetFactors) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{70}
+	return file_journal_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *ResetFactors) GetCustomer() uint64 {
@@ -7257,7 +7328,7 @@ type ReplacePassword struct {
 
 func (x *ReplacePassword) Reset() {
 	*x = ReplacePassword{}
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7269,7 +7340,7 @@ func (x *ReplacePassword) String() string {
 func (*ReplacePassword) ProtoMessage() {}
 
 func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7282,7 +7353,7 @@ func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplacePassword.ProtoReflect.Descriptor instead.
 func (*ReplacePassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{71}
+	return file_journal_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ReplacePassword) GetCustomer() uint64 {
@@ -7353,7 +7424,7 @@ type CloseContradictions struct {
 
 func (x *CloseContradictions) Reset() {
 	*x = CloseContradictions{}
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7365,7 +7436,7 @@ func (x *CloseContradictions) String() string {
 func (*CloseContradictions) ProtoMessage() {}
 
 func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7378,7 +7449,7 @@ func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseContradictions.ProtoReflect.Descriptor instead.
 func (*CloseContradictions) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{72}
+	return file_journal_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *CloseContradictions) GetPaymentId() []byte {
@@ -7437,7 +7508,7 @@ type CloseManyContradictions struct {
 
 func (x *CloseManyContradictions) Reset() {
 	*x = CloseManyContradictions{}
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7449,7 +7520,7 @@ func (x *CloseManyContradictions) String() string {
 func (*CloseManyContradictions) ProtoMessage() {}
 
 func (x *CloseManyContradictions) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7462,7 +7533,7 @@ func (x *CloseManyContradictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseManyContradictions.ProtoReflect.Descriptor instead.
 func (*CloseManyContradictions) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{73}
+	return file_journal_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *CloseManyContradictions) GetUntilMs() int64 {
@@ -7511,7 +7582,7 @@ type ReleaseHold struct {
 
 func (x *ReleaseHold) Reset() {
 	*x = ReleaseHold{}
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7523,7 +7594,7 @@ func (x *ReleaseHold) String() string {
 func (*ReleaseHold) ProtoMessage() {}
 
 func (x *ReleaseHold) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7536,7 +7607,7 @@ func (x *ReleaseHold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseHold.ProtoReflect.Descriptor instead.
 func (*ReleaseHold) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{74}
+	return file_journal_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *ReleaseHold) GetReason() string {
@@ -7567,7 +7638,7 @@ type Coverage struct {
 
 func (x *Coverage) Reset() {
 	*x = Coverage{}
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7579,7 +7650,7 @@ func (x *Coverage) String() string {
 func (*Coverage) ProtoMessage() {}
 
 func (x *Coverage) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7592,7 +7663,7 @@ func (x *Coverage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Coverage.ProtoReflect.Descriptor instead.
 func (*Coverage) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{75}
+	return file_journal_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Coverage) GetFromMs() int64 {
@@ -7643,7 +7714,7 @@ type ListDifferences struct {
 
 func (x *ListDifferences) Reset() {
 	*x = ListDifferences{}
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7655,7 +7726,7 @@ func (x *ListDifferences) String() string {
 func (*ListDifferences) ProtoMessage() {}
 
 func (x *ListDifferences) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7668,7 +7739,7 @@ func (x *ListDifferences) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDifferences.ProtoReflect.Descriptor instead.
 func (*ListDifferences) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{76}
+	return file_journal_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *ListDifferences) GetDifferences() []*Difference {
@@ -7701,7 +7772,7 @@ type Difference struct {
 
 func (x *Difference) Reset() {
 	*x = Difference{}
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7713,7 +7784,7 @@ func (x *Difference) String() string {
 func (*Difference) ProtoMessage() {}
 
 func (x *Difference) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7726,7 +7797,7 @@ func (x *Difference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Difference.ProtoReflect.Descriptor instead.
 func (*Difference) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{77}
+	return file_journal_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Difference) GetPaymentId() []byte {
@@ -7787,7 +7858,7 @@ type Reconciled struct {
 
 func (x *Reconciled) Reset() {
 	*x = Reconciled{}
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7799,7 +7870,7 @@ func (x *Reconciled) String() string {
 func (*Reconciled) ProtoMessage() {}
 
 func (x *Reconciled) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7812,7 +7883,7 @@ func (x *Reconciled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reconciled.ProtoReflect.Descriptor instead.
 func (*Reconciled) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{78}
+	return file_journal_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Reconciled) GetUntilMs() int64 {
@@ -7879,7 +7950,7 @@ type Resolve struct {
 
 func (x *Resolve) Reset() {
 	*x = Resolve{}
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7891,7 +7962,7 @@ func (x *Resolve) String() string {
 func (*Resolve) ProtoMessage() {}
 
 func (x *Resolve) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7904,7 +7975,7 @@ func (x *Resolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resolve.ProtoReflect.Descriptor instead.
 func (*Resolve) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{79}
+	return file_journal_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *Resolve) GetPaymentId() []byte {
@@ -7962,7 +8033,7 @@ type ApproveResolution struct {
 
 func (x *ApproveResolution) Reset() {
 	*x = ApproveResolution{}
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7974,7 +8045,7 @@ func (x *ApproveResolution) String() string {
 func (*ApproveResolution) ProtoMessage() {}
 
 func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7987,7 +8058,7 @@ func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveResolution.ProtoReflect.Descriptor instead.
 func (*ApproveResolution) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{80}
+	return file_journal_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *ApproveResolution) GetPaymentId() []byte {
@@ -8032,7 +8103,7 @@ type BlockCustomer struct {
 
 func (x *BlockCustomer) Reset() {
 	*x = BlockCustomer{}
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8044,7 +8115,7 @@ func (x *BlockCustomer) String() string {
 func (*BlockCustomer) ProtoMessage() {}
 
 func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8057,7 +8128,7 @@ func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockCustomer.ProtoReflect.Descriptor instead.
 func (*BlockCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{81}
+	return file_journal_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *BlockCustomer) GetCustomer() uint64 {
@@ -8101,7 +8172,7 @@ type RemoveCustomer struct {
 
 func (x *RemoveCustomer) Reset() {
 	*x = RemoveCustomer{}
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8113,7 +8184,7 @@ func (x *RemoveCustomer) String() string {
 func (*RemoveCustomer) ProtoMessage() {}
 
 func (x *RemoveCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8126,7 +8197,7 @@ func (x *RemoveCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveCustomer.ProtoReflect.Descriptor instead.
 func (*RemoveCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{82}
+	return file_journal_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *RemoveCustomer) GetCustomer() uint64 {
@@ -8169,7 +8240,7 @@ type ReadmitCustomer struct {
 
 func (x *ReadmitCustomer) Reset() {
 	*x = ReadmitCustomer{}
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8181,7 +8252,7 @@ func (x *ReadmitCustomer) String() string {
 func (*ReadmitCustomer) ProtoMessage() {}
 
 func (x *ReadmitCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8194,7 +8265,7 @@ func (x *ReadmitCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadmitCustomer.ProtoReflect.Descriptor instead.
 func (*ReadmitCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{83}
+	return file_journal_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *ReadmitCustomer) GetCustomer() uint64 {
@@ -8238,7 +8309,7 @@ type RecoverCustomer struct {
 
 func (x *RecoverCustomer) Reset() {
 	*x = RecoverCustomer{}
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8250,7 +8321,7 @@ func (x *RecoverCustomer) String() string {
 func (*RecoverCustomer) ProtoMessage() {}
 
 func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8263,7 +8334,7 @@ func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverCustomer.ProtoReflect.Descriptor instead.
 func (*RecoverCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{84}
+	return file_journal_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *RecoverCustomer) GetCustomer() uint64 {
@@ -8356,7 +8427,7 @@ type Reseal struct {
 
 func (x *Reseal) Reset() {
 	*x = Reseal{}
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8368,7 +8439,7 @@ func (x *Reseal) String() string {
 func (*Reseal) ProtoMessage() {}
 
 func (x *Reseal) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8381,7 +8452,7 @@ func (x *Reseal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reseal.ProtoReflect.Descriptor instead.
 func (*Reseal) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{85}
+	return file_journal_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Reseal) GetSecret() Secret {
@@ -8429,7 +8500,7 @@ type CreateMandate struct {
 
 func (x *CreateMandate) Reset() {
 	*x = CreateMandate{}
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8441,7 +8512,7 @@ func (x *CreateMandate) String() string {
 func (*CreateMandate) ProtoMessage() {}
 
 func (x *CreateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8454,7 +8525,7 @@ func (x *CreateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateMandate.ProtoReflect.Descriptor instead.
 func (*CreateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{86}
+	return file_journal_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *CreateMandate) GetRequest() *CreatePayment {
@@ -8510,7 +8581,7 @@ type PeriodicLimit struct {
 
 func (x *PeriodicLimit) Reset() {
 	*x = PeriodicLimit{}
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8522,7 +8593,7 @@ func (x *PeriodicLimit) String() string {
 func (*PeriodicLimit) ProtoMessage() {}
 
 func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8535,7 +8606,7 @@ func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeriodicLimit.ProtoReflect.Descriptor instead.
 func (*PeriodicLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{87}
+	return file_journal_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *PeriodicLimit) GetPeriod() uint32 {
@@ -8577,7 +8648,7 @@ type ConsentMandate struct {
 
 func (x *ConsentMandate) Reset() {
 	*x = ConsentMandate{}
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8589,7 +8660,7 @@ func (x *ConsentMandate) String() string {
 func (*ConsentMandate) ProtoMessage() {}
 
 func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8602,7 +8673,7 @@ func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsentMandate.ProtoReflect.Descriptor instead.
 func (*ConsentMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{88}
+	return file_journal_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *ConsentMandate) GetMandateId() []byte {
@@ -8680,7 +8751,7 @@ type AllowImport struct {
 
 func (x *AllowImport) Reset() {
 	*x = AllowImport{}
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8692,7 +8763,7 @@ func (x *AllowImport) String() string {
 func (*AllowImport) ProtoMessage() {}
 
 func (x *AllowImport) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8705,7 +8776,7 @@ func (x *AllowImport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AllowImport.ProtoReflect.Descriptor instead.
 func (*AllowImport) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{89}
+	return file_journal_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *AllowImport) GetFile() []byte {
@@ -8742,7 +8813,7 @@ type ImportMandates struct {
 
 func (x *ImportMandates) Reset() {
 	*x = ImportMandates{}
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8754,7 +8825,7 @@ func (x *ImportMandates) String() string {
 func (*ImportMandates) ProtoMessage() {}
 
 func (x *ImportMandates) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8767,7 +8838,7 @@ func (x *ImportMandates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMandates.ProtoReflect.Descriptor instead.
 func (*ImportMandates) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{90}
+	return file_journal_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *ImportMandates) GetFile() []byte {
@@ -8822,7 +8893,7 @@ type Agreement struct {
 
 func (x *Agreement) Reset() {
 	*x = Agreement{}
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8834,7 +8905,7 @@ func (x *Agreement) String() string {
 func (*Agreement) ProtoMessage() {}
 
 func (x *Agreement) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8847,7 +8918,7 @@ func (x *Agreement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreement.ProtoReflect.Descriptor instead.
 func (*Agreement) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{91}
+	return file_journal_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Agreement) GetNumber() string {
@@ -8960,7 +9031,7 @@ type ActivateMandate struct {
 
 func (x *ActivateMandate) Reset() {
 	*x = ActivateMandate{}
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8972,7 +9043,7 @@ func (x *ActivateMandate) String() string {
 func (*ActivateMandate) ProtoMessage() {}
 
 func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8985,7 +9056,7 @@ func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateMandate.ProtoReflect.Descriptor instead.
 func (*ActivateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{92}
+	return file_journal_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *ActivateMandate) GetMandateId() []byte {
@@ -9024,7 +9095,7 @@ type RevokeMandate struct {
 
 func (x *RevokeMandate) Reset() {
 	*x = RevokeMandate{}
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9036,7 +9107,7 @@ func (x *RevokeMandate) String() string {
 func (*RevokeMandate) ProtoMessage() {}
 
 func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9049,7 +9120,7 @@ func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeMandate.ProtoReflect.Descriptor instead.
 func (*RevokeMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{93}
+	return file_journal_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *RevokeMandate) GetMandateId() []byte {
@@ -9103,7 +9174,7 @@ type ExpireMandates struct {
 
 func (x *ExpireMandates) Reset() {
 	*x = ExpireMandates{}
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9115,7 +9186,7 @@ func (x *ExpireMandates) String() string {
 func (*ExpireMandates) ProtoMessage() {}
 
 func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9128,7 +9199,7 @@ func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireMandates.ProtoReflect.Descriptor instead.
 func (*ExpireMandates) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{94}
+	return file_journal_proto_rawDescGZIP(), []int{95}
 }
 
 // Express creates and grants a payment in one step: a debit under a mandate, or a refund. Like Authorise, it needs a seat.
@@ -9155,7 +9226,7 @@ type Express struct {
 
 func (x *Express) Reset() {
 	*x = Express{}
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9167,7 +9238,7 @@ func (x *Express) String() string {
 func (*Express) ProtoMessage() {}
 
 func (x *Express) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9180,7 +9251,7 @@ func (x *Express) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Express.ProtoReflect.Descriptor instead.
 func (*Express) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{95}
+	return file_journal_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Express) GetPaymentId() []byte {
@@ -9299,7 +9370,7 @@ type SetDailyLimit struct {
 
 func (x *SetDailyLimit) Reset() {
 	*x = SetDailyLimit{}
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9311,7 +9382,7 @@ func (x *SetDailyLimit) String() string {
 func (*SetDailyLimit) ProtoMessage() {}
 
 func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9324,7 +9395,7 @@ func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDailyLimit.ProtoReflect.Descriptor instead.
 func (*SetDailyLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{96}
+	return file_journal_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *SetDailyLimit) GetCustomer() uint64 {
@@ -9397,7 +9468,7 @@ type SetBankLimits struct {
 
 func (x *SetBankLimits) Reset() {
 	*x = SetBankLimits{}
-	mi := &file_journal_proto_msgTypes[97]
+	mi := &file_journal_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9409,7 +9480,7 @@ func (x *SetBankLimits) String() string {
 func (*SetBankLimits) ProtoMessage() {}
 
 func (x *SetBankLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[97]
+	mi := &file_journal_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9422,7 +9493,7 @@ func (x *SetBankLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBankLimits.ProtoReflect.Descriptor instead.
 func (*SetBankLimits) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{97}
+	return file_journal_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *SetBankLimits) GetChanges() []*BankLimit {
@@ -9472,7 +9543,7 @@ type BankLimit struct {
 
 func (x *BankLimit) Reset() {
 	*x = BankLimit{}
-	mi := &file_journal_proto_msgTypes[98]
+	mi := &file_journal_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9484,7 +9555,7 @@ func (x *BankLimit) String() string {
 func (*BankLimit) ProtoMessage() {}
 
 func (x *BankLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[98]
+	mi := &file_journal_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9497,7 +9568,7 @@ func (x *BankLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BankLimit.ProtoReflect.Descriptor instead.
 func (*BankLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{98}
+	return file_journal_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *BankLimit) GetKind() uint32 {
@@ -9542,7 +9613,7 @@ type PutRetention struct {
 
 func (x *PutRetention) Reset() {
 	*x = PutRetention{}
-	mi := &file_journal_proto_msgTypes[99]
+	mi := &file_journal_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9554,7 +9625,7 @@ func (x *PutRetention) String() string {
 func (*PutRetention) ProtoMessage() {}
 
 func (x *PutRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[99]
+	mi := &file_journal_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9567,7 +9638,7 @@ func (x *PutRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRetention.ProtoReflect.Descriptor instead.
 func (*PutRetention) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{99}
+	return file_journal_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *PutRetention) GetPaymentsMs() int64 {
@@ -9624,7 +9695,7 @@ type Plan struct {
 
 func (x *Plan) Reset() {
 	*x = Plan{}
-	mi := &file_journal_proto_msgTypes[100]
+	mi := &file_journal_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9636,7 +9707,7 @@ func (x *Plan) String() string {
 func (*Plan) ProtoMessage() {}
 
 func (x *Plan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[100]
+	mi := &file_journal_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9649,7 +9720,7 @@ func (x *Plan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Plan.ProtoReflect.Descriptor instead.
 func (*Plan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{100}
+	return file_journal_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Plan) GetName() string {
@@ -9735,7 +9806,7 @@ type PutPlan struct {
 
 func (x *PutPlan) Reset() {
 	*x = PutPlan{}
-	mi := &file_journal_proto_msgTypes[101]
+	mi := &file_journal_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9747,7 +9818,7 @@ func (x *PutPlan) String() string {
 func (*PutPlan) ProtoMessage() {}
 
 func (x *PutPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[101]
+	mi := &file_journal_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9760,7 +9831,7 @@ func (x *PutPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPlan.ProtoReflect.Descriptor instead.
 func (*PutPlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{101}
+	return file_journal_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *PutPlan) GetPlan() *Plan {
@@ -9807,7 +9878,7 @@ type ActivatePlan struct {
 
 func (x *ActivatePlan) Reset() {
 	*x = ActivatePlan{}
-	mi := &file_journal_proto_msgTypes[102]
+	mi := &file_journal_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9819,7 +9890,7 @@ func (x *ActivatePlan) String() string {
 func (*ActivatePlan) ProtoMessage() {}
 
 func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[102]
+	mi := &file_journal_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9832,7 +9903,7 @@ func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivatePlan.ProtoReflect.Descriptor instead.
 func (*ActivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{102}
+	return file_journal_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *ActivatePlan) GetPlan() *Plan {
@@ -9895,7 +9966,7 @@ type ApprovePlan struct {
 
 func (x *ApprovePlan) Reset() {
 	*x = ApprovePlan{}
-	mi := &file_journal_proto_msgTypes[103]
+	mi := &file_journal_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9907,7 +9978,7 @@ func (x *ApprovePlan) String() string {
 func (*ApprovePlan) ProtoMessage() {}
 
 func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[103]
+	mi := &file_journal_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9920,7 +9991,7 @@ func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApprovePlan.ProtoReflect.Descriptor instead.
 func (*ApprovePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{103}
+	return file_journal_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *ApprovePlan) GetNumber() uint64 {
@@ -9949,7 +10020,7 @@ type DeactivatePlan struct {
 
 func (x *DeactivatePlan) Reset() {
 	*x = DeactivatePlan{}
-	mi := &file_journal_proto_msgTypes[104]
+	mi := &file_journal_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9961,7 +10032,7 @@ func (x *DeactivatePlan) String() string {
 func (*DeactivatePlan) ProtoMessage() {}
 
 func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[104]
+	mi := &file_journal_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9974,7 +10045,7 @@ func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeactivatePlan.ProtoReflect.Descriptor instead.
 func (*DeactivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{104}
+	return file_journal_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *DeactivatePlan) GetNumber() uint64 {
@@ -10014,7 +10085,7 @@ type NoticeCampaign struct {
 
 func (x *NoticeCampaign) Reset() {
 	*x = NoticeCampaign{}
-	mi := &file_journal_proto_msgTypes[105]
+	mi := &file_journal_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10026,7 +10097,7 @@ func (x *NoticeCampaign) String() string {
 func (*NoticeCampaign) ProtoMessage() {}
 
 func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[105]
+	mi := &file_journal_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10039,7 +10110,7 @@ func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoticeCampaign.ProtoReflect.Descriptor instead.
 func (*NoticeCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{105}
+	return file_journal_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *NoticeCampaign) GetCampaignId() []byte {
@@ -10101,7 +10172,7 @@ type CampaignStep struct {
 
 func (x *CampaignStep) Reset() {
 	*x = CampaignStep{}
-	mi := &file_journal_proto_msgTypes[106]
+	mi := &file_journal_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10113,7 +10184,7 @@ func (x *CampaignStep) String() string {
 func (*CampaignStep) ProtoMessage() {}
 
 func (x *CampaignStep) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[106]
+	mi := &file_journal_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10126,7 +10197,7 @@ func (x *CampaignStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CampaignStep.ProtoReflect.Descriptor instead.
 func (*CampaignStep) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{106}
+	return file_journal_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *CampaignStep) GetFromMs() int64 {
@@ -10156,7 +10227,7 @@ type DecideCampaign struct {
 
 func (x *DecideCampaign) Reset() {
 	*x = DecideCampaign{}
-	mi := &file_journal_proto_msgTypes[107]
+	mi := &file_journal_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10168,7 +10239,7 @@ func (x *DecideCampaign) String() string {
 func (*DecideCampaign) ProtoMessage() {}
 
 func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[107]
+	mi := &file_journal_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10181,7 +10252,7 @@ func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideCampaign.ProtoReflect.Descriptor instead.
 func (*DecideCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{107}
+	return file_journal_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *DecideCampaign) GetCampaignId() []byte {
@@ -10225,7 +10296,7 @@ type CancelCampaign struct {
 
 func (x *CancelCampaign) Reset() {
 	*x = CancelCampaign{}
-	mi := &file_journal_proto_msgTypes[108]
+	mi := &file_journal_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10237,7 +10308,7 @@ func (x *CancelCampaign) String() string {
 func (*CancelCampaign) ProtoMessage() {}
 
 func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[108]
+	mi := &file_journal_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10250,7 +10321,7 @@ func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelCampaign.ProtoReflect.Descriptor instead.
 func (*CancelCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{108}
+	return file_journal_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *CancelCampaign) GetCampaignId() []byte {
@@ -10294,7 +10365,7 @@ type RecordNodeCapacity struct {
 
 func (x *RecordNodeCapacity) Reset() {
 	*x = RecordNodeCapacity{}
-	mi := &file_journal_proto_msgTypes[109]
+	mi := &file_journal_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10306,7 +10377,7 @@ func (x *RecordNodeCapacity) String() string {
 func (*RecordNodeCapacity) ProtoMessage() {}
 
 func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[109]
+	mi := &file_journal_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10319,7 +10390,7 @@ func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordNodeCapacity.ProtoReflect.Descriptor instead.
 func (*RecordNodeCapacity) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{109}
+	return file_journal_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *RecordNodeCapacity) GetSignIns() uint32 {
@@ -10361,7 +10432,7 @@ type StartStatistics struct {
 
 func (x *StartStatistics) Reset() {
 	*x = StartStatistics{}
-	mi := &file_journal_proto_msgTypes[110]
+	mi := &file_journal_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10373,7 +10444,7 @@ func (x *StartStatistics) String() string {
 func (*StartStatistics) ProtoMessage() {}
 
 func (x *StartStatistics) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[110]
+	mi := &file_journal_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10386,7 +10457,7 @@ func (x *StartStatistics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartStatistics.ProtoReflect.Descriptor instead.
 func (*StartStatistics) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{110}
+	return file_journal_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *StartStatistics) GetUtcOffset() int32 {
@@ -10414,7 +10485,7 @@ type CountRefusals struct {
 
 func (x *CountRefusals) Reset() {
 	*x = CountRefusals{}
-	mi := &file_journal_proto_msgTypes[111]
+	mi := &file_journal_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10426,7 +10497,7 @@ func (x *CountRefusals) String() string {
 func (*CountRefusals) ProtoMessage() {}
 
 func (x *CountRefusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[111]
+	mi := &file_journal_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10439,7 +10510,7 @@ func (x *CountRefusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRefusals.ProtoReflect.Descriptor instead.
 func (*CountRefusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{111}
+	return file_journal_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *CountRefusals) GetCounts() []*Refusals {
@@ -10469,7 +10540,7 @@ type Refusals struct {
 
 func (x *Refusals) Reset() {
 	*x = Refusals{}
-	mi := &file_journal_proto_msgTypes[112]
+	mi := &file_journal_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10481,7 +10552,7 @@ func (x *Refusals) String() string {
 func (*Refusals) ProtoMessage() {}
 
 func (x *Refusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[112]
+	mi := &file_journal_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10494,7 +10565,7 @@ func (x *Refusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusals.ProtoReflect.Descriptor instead.
 func (*Refusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{112}
+	return file_journal_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Refusals) GetPartner() uint32 {
@@ -10548,7 +10619,7 @@ type RecordMinute struct {
 
 func (x *RecordMinute) Reset() {
 	*x = RecordMinute{}
-	mi := &file_journal_proto_msgTypes[113]
+	mi := &file_journal_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10560,7 +10631,7 @@ func (x *RecordMinute) String() string {
 func (*RecordMinute) ProtoMessage() {}
 
 func (x *RecordMinute) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[113]
+	mi := &file_journal_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10573,7 +10644,7 @@ func (x *RecordMinute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordMinute.ProtoReflect.Descriptor instead.
 func (*RecordMinute) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{113}
+	return file_journal_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *RecordMinute) GetStartMs() int64 {
@@ -10635,7 +10706,7 @@ const file_journal_proto_rawDesc = "" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x19\n" +
 	"\bstamp_ms\x18\x03 \x01(\x03R\astampMs\x124\n" +
 	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\x12&\n" +
-	"\x0fclock_offset_ms\x18F \x01(\x03R\rclockOffsetMs\"\x8f5\n" +
+	"\x0fclock_offset_ms\x18F \x01(\x03R\rclockOffsetMs\"\xd35\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12>\n" +
 	"\vput_partner\x18\x02 \x01(\v2\x1b.netbank.journal.PutPartnerH\x00R\n" +
@@ -10691,7 +10762,8 @@ const file_journal_proto_rawDesc = "" +
 	"\x13sign_out_of_console\x18\xa4\x01 \x01(\v2!.netbank.journal.SignOutOfConsoleH\x00R\x10signOutOfConsole\x121\n" +
 	"\x06arrive\x18( \x01(\v2\x17.netbank.journal.ArriveH\x00R\x06arrive\x12.\n" +
 	"\x05enter\x18) \x01(\v2\x16.netbank.journal.EnterH\x00R\x05enter\x12T\n" +
-	"\x13record_core_profile\x18x \x01(\v2\".netbank.journal.RecordCoreProfileH\x00R\x11recordCoreProfile\x128\n" +
+	"\x13record_core_profile\x18x \x01(\v2\".netbank.journal.RecordCoreProfileH\x00R\x11recordCoreProfile\x12B\n" +
+	"\frecord_seats\x18\xdc\x01 \x01(\v2\x1c.netbank.journal.RecordSeatsH\x00R\vrecordSeats\x128\n" +
 	"\tmove_line\x18* \x01(\v2\x19.netbank.journal.MoveLineH\x00R\bmoveLine\x12;\n" +
 	"\n" +
 	"find_limit\x18+ \x01(\v2\x1a.netbank.journal.FindLimitH\x00R\tfindLimit\x128\n" +
@@ -11116,7 +11188,11 @@ const file_journal_proto_rawDesc = "" +
 	"\x05alone\x18\x01 \x01(\rR\x05alone\x12\x14\n" +
 	"\x05calls\x18\x02 \x01(\rR\x05calls\x12\x12\n" +
 	"\x04rate\x18\x03 \x01(\rR\x04rate\x12\x1b\n" +
-	"\ttyping_ms\x18\x04 \x01(\rR\btypingMs\"\xc9\x02\n" +
+	"\ttyping_ms\x18\x04 \x01(\rR\btypingMs\">\n" +
+	"\vRecordSeats\x12\x1d\n" +
+	"\n" +
+	"latency_ms\x18\x01 \x01(\rR\tlatencyMs\x12\x10\n" +
+	"\x03max\x18\x02 \x01(\rR\x03max\"\xc9\x02\n" +
 	"\tPutPolicy\x12\x14\n" +
 	"\x05fence\x18\x01 \x01(\x04R\x05fence\x12\x16\n" +
 	"\x06shares\x18\x02 \x03(\rR\x06shares\x12\x16\n" +
@@ -11558,133 +11634,137 @@ func file_journal_proto_rawDescGZIP() []byte {
 	return file_journal_proto_rawDescData
 }
 
-var file_journal_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 114)
-var file_journal_proto_goTypes = []any{
-	(WebhookEvents)(0),              // 0: netbank.journal.WebhookEvents
-	(Person)(0),                     // 1: netbank.journal.Person
-	(Factor)(0),                     // 2: netbank.journal.Factor
-	(Outcome)(0),                    // 3: netbank.journal.Outcome
-	(Source)(0),                     // 4: netbank.journal.Source
-	(Delivery)(0),                   // 5: netbank.journal.Delivery
-	(Role)(0),                       // 6: netbank.journal.Role
-	(Lever)(0),                      // 7: netbank.journal.Lever
-	(Secret)(0),                     // 8: netbank.journal.Secret
-	(*Batch)(nil),                   // 9: netbank.journal.Batch
-	(*Command)(nil),                 // 10: netbank.journal.Command
-	(*PutPartner)(nil),              // 11: netbank.journal.PutPartner
-	(*LockPartner)(nil),             // 12: netbank.journal.LockPartner
-	(*Money)(nil),                   // 13: netbank.journal.Money
-	(*PutCustomer)(nil),             // 14: netbank.journal.PutCustomer
-	(*Account)(nil),                 // 15: netbank.journal.Account
-	(*PutKey)(nil),                  // 16: netbank.journal.PutKey
-	(*KeepKey)(nil),                 // 17: netbank.journal.KeepKey
-	(*CreatePayment)(nil),           // 18: netbank.journal.CreatePayment
-	(*CancelPayment)(nil),           // 19: netbank.journal.CancelPayment
-	(*Deny)(nil),                    // 20: netbank.journal.Deny
-	(*Authorise)(nil),               // 21: netbank.journal.Authorise
-	(*Proof)(nil),                   // 22: netbank.journal.Proof
-	(*NotSent)(nil),                 // 23: netbank.journal.NotSent
-	(*Settle)(nil),                  // 24: netbank.journal.Settle
-	(*RecordAnswer)(nil),            // 25: netbank.journal.RecordAnswer
-	(*Recheck)(nil),                 // 26: netbank.journal.Recheck
-	(*MarkInDoubt)(nil),             // 27: netbank.journal.MarkInDoubt
-	(*BeginReversal)(nil),           // 28: netbank.journal.BeginReversal
-	(*Reversed)(nil),                // 29: netbank.journal.Reversed
-	(*Expire)(nil),                  // 30: netbank.journal.Expire
-	(*Attempt)(nil),                 // 31: netbank.journal.Attempt
-	(*NoteFailures)(nil),            // 32: netbank.journal.NoteFailures
-	(*NoticesSent)(nil),             // 33: netbank.journal.NoticesSent
-	(*FactorPassed)(nil),            // 34: netbank.journal.FactorPassed
-	(*SignIn)(nil),                  // 35: netbank.journal.SignIn
-	(*ChangePassword)(nil),          // 36: netbank.journal.ChangePassword
-	(*ResetPassword)(nil),           // 37: netbank.journal.ResetPassword
-	(*Freeze)(nil),                  // 38: netbank.journal.Freeze
-	(*RehashPassword)(nil),          // 39: netbank.journal.RehashPassword
-	(*EndSession)(nil),              // 40: netbank.journal.EndSession
-	(*Unlock)(nil),                  // 41: netbank.journal.Unlock
-	(*OutboxDone)(nil),              // 42: netbank.journal.OutboxDone
-	(*ResendNotice)(nil),            // 43: netbank.journal.ResendNotice
-	(*ResumeWebhooks)(nil),          // 44: netbank.journal.ResumeWebhooks
-	(*Prune)(nil),                   // 45: netbank.journal.Prune
-	(*Contradiction)(nil),           // 46: netbank.journal.Contradiction
-	(*BumpEpoch)(nil),               // 47: netbank.journal.BumpEpoch
-	(*RaiseReferenceRange)(nil),     // 48: netbank.journal.RaiseReferenceRange
-	(*PutAuthority)(nil),            // 49: netbank.journal.PutAuthority
-	(*IssueFrom)(nil),               // 50: netbank.journal.IssueFrom
-	(*DropAuthority)(nil),           // 51: netbank.journal.DropAuthority
-	(*PutToken)(nil),                // 52: netbank.journal.PutToken
-	(*Enrol)(nil),                   // 53: netbank.journal.Enrol
-	(*PutNode)(nil),                 // 54: netbank.journal.PutNode
-	(*RemoveNode)(nil),              // 55: netbank.journal.RemoveNode
-	(*PutWish)(nil),                 // 56: netbank.journal.PutWish
-	(*ApproveWish)(nil),             // 57: netbank.journal.ApproveWish
-	(*LapseWishes)(nil),             // 58: netbank.journal.LapseWishes
-	(*DrainNode)(nil),               // 59: netbank.journal.DrainNode
-	(*Note)(nil),                    // 60: netbank.journal.Note
-	(*AddOperator)(nil),             // 61: netbank.journal.AddOperator
-	(*RemoveOperator)(nil),          // 62: netbank.journal.RemoveOperator
-	(*SetApprovalRule)(nil),         // 63: netbank.journal.SetApprovalRule
-	(*DecideRequest)(nil),           // 64: netbank.journal.DecideRequest
-	(*SignOutOfConsole)(nil),        // 65: netbank.journal.SignOutOfConsole
-	(*NoteBackup)(nil),              // 66: netbank.journal.NoteBackup
-	(*NoteArchive)(nil),             // 67: netbank.journal.NoteArchive
-	(*Arrive)(nil),                  // 68: netbank.journal.Arrive
-	(*Enter)(nil),                   // 69: netbank.journal.Enter
-	(*MoveLine)(nil),                // 70: netbank.journal.MoveLine
-	(*FindLimit)(nil),               // 71: netbank.journal.FindLimit
-	(*RecordCoreProfile)(nil),       // 72: netbank.journal.RecordCoreProfile
-	(*PutPolicy)(nil),               // 73: netbank.journal.PutPolicy
-	(*Weight)(nil),                  // 74: netbank.journal.Weight
-	(*SendCode)(nil),                // 75: netbank.journal.SendCode
-	(*PutPasskey)(nil),              // 76: netbank.journal.PutPasskey
-	(*SignInByPasskey)(nil),         // 77: netbank.journal.SignInByPasskey
-	(*DropPasskey)(nil),             // 78: netbank.journal.DropPasskey
-	(*ResetFactors)(nil),            // 79: netbank.journal.ResetFactors
-	(*ReplacePassword)(nil),         // 80: netbank.journal.ReplacePassword
-	(*CloseContradictions)(nil),     // 81: netbank.journal.CloseContradictions
-	(*CloseManyContradictions)(nil), // 82: netbank.journal.CloseManyContradictions
-	(*ReleaseHold)(nil),             // 83: netbank.journal.ReleaseHold
-	(*Coverage)(nil),                // 84: netbank.journal.Coverage
-	(*ListDifferences)(nil),         // 85: netbank.journal.ListDifferences
-	(*Difference)(nil),              // 86: netbank.journal.Difference
-	(*Reconciled)(nil),              // 87: netbank.journal.Reconciled
-	(*Resolve)(nil),                 // 88: netbank.journal.Resolve
-	(*ApproveResolution)(nil),       // 89: netbank.journal.ApproveResolution
-	(*BlockCustomer)(nil),           // 90: netbank.journal.BlockCustomer
-	(*RemoveCustomer)(nil),          // 91: netbank.journal.RemoveCustomer
-	(*ReadmitCustomer)(nil),         // 92: netbank.journal.ReadmitCustomer
-	(*RecoverCustomer)(nil),         // 93: netbank.journal.RecoverCustomer
-	(*Reseal)(nil),                  // 94: netbank.journal.Reseal
-	(*CreateMandate)(nil),           // 95: netbank.journal.CreateMandate
-	(*PeriodicLimit)(nil),           // 96: netbank.journal.PeriodicLimit
-	(*ConsentMandate)(nil),          // 97: netbank.journal.ConsentMandate
-	(*AllowImport)(nil),             // 98: netbank.journal.AllowImport
-	(*ImportMandates)(nil),          // 99: netbank.journal.ImportMandates
-	(*Agreement)(nil),               // 100: netbank.journal.Agreement
-	(*ActivateMandate)(nil),         // 101: netbank.journal.ActivateMandate
-	(*RevokeMandate)(nil),           // 102: netbank.journal.RevokeMandate
-	(*ExpireMandates)(nil),          // 103: netbank.journal.ExpireMandates
-	(*Express)(nil),                 // 104: netbank.journal.Express
-	(*SetDailyLimit)(nil),           // 105: netbank.journal.SetDailyLimit
-	(*SetBankLimits)(nil),           // 106: netbank.journal.SetBankLimits
-	(*BankLimit)(nil),               // 107: netbank.journal.BankLimit
-	(*PutRetention)(nil),            // 108: netbank.journal.PutRetention
-	(*Plan)(nil),                    // 109: netbank.journal.Plan
-	(*PutPlan)(nil),                 // 110: netbank.journal.PutPlan
-	(*ActivatePlan)(nil),            // 111: netbank.journal.ActivatePlan
-	(*ApprovePlan)(nil),             // 112: netbank.journal.ApprovePlan
-	(*DeactivatePlan)(nil),          // 113: netbank.journal.DeactivatePlan
-	(*NoticeCampaign)(nil),          // 114: netbank.journal.NoticeCampaign
-	(*CampaignStep)(nil),            // 115: netbank.journal.CampaignStep
-	(*DecideCampaign)(nil),          // 116: netbank.journal.DecideCampaign
-	(*CancelCampaign)(nil),          // 117: netbank.journal.CancelCampaign
-	(*RecordNodeCapacity)(nil),      // 118: netbank.journal.RecordNodeCapacity
-	(*StartStatistics)(nil),         // 119: netbank.journal.StartStatistics
-	(*CountRefusals)(nil),           // 120: netbank.journal.CountRefusals
-	(*Refusals)(nil),                // 121: netbank.journal.Refusals
-	(*RecordMinute)(nil),            // 122: netbank.journal.RecordMinute
-}
+var (
+	file_journal_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
+	file_journal_proto_msgTypes  = make([]protoimpl.MessageInfo, 115)
+	file_journal_proto_goTypes   = []any{
+		WebhookEvents(0),                // 0: netbank.journal.WebhookEvents
+		Person(0),                       // 1: netbank.journal.Person
+		Factor(0),                       // 2: netbank.journal.Factor
+		Outcome(0),                      // 3: netbank.journal.Outcome
+		Source(0),                       // 4: netbank.journal.Source
+		Delivery(0),                     // 5: netbank.journal.Delivery
+		Role(0),                         // 6: netbank.journal.Role
+		Lever(0),                        // 7: netbank.journal.Lever
+		Secret(0),                       // 8: netbank.journal.Secret
+		(*Batch)(nil),                   // 9: netbank.journal.Batch
+		(*Command)(nil),                 // 10: netbank.journal.Command
+		(*PutPartner)(nil),              // 11: netbank.journal.PutPartner
+		(*LockPartner)(nil),             // 12: netbank.journal.LockPartner
+		(*Money)(nil),                   // 13: netbank.journal.Money
+		(*PutCustomer)(nil),             // 14: netbank.journal.PutCustomer
+		(*Account)(nil),                 // 15: netbank.journal.Account
+		(*PutKey)(nil),                  // 16: netbank.journal.PutKey
+		(*KeepKey)(nil),                 // 17: netbank.journal.KeepKey
+		(*CreatePayment)(nil),           // 18: netbank.journal.CreatePayment
+		(*CancelPayment)(nil),           // 19: netbank.journal.CancelPayment
+		(*Deny)(nil),                    // 20: netbank.journal.Deny
+		(*Authorise)(nil),               // 21: netbank.journal.Authorise
+		(*Proof)(nil),                   // 22: netbank.journal.Proof
+		(*NotSent)(nil),                 // 23: netbank.journal.NotSent
+		(*Settle)(nil),                  // 24: netbank.journal.Settle
+		(*RecordAnswer)(nil),            // 25: netbank.journal.RecordAnswer
+		(*Recheck)(nil),                 // 26: netbank.journal.Recheck
+		(*MarkInDoubt)(nil),             // 27: netbank.journal.MarkInDoubt
+		(*BeginReversal)(nil),           // 28: netbank.journal.BeginReversal
+		(*Reversed)(nil),                // 29: netbank.journal.Reversed
+		(*Expire)(nil),                  // 30: netbank.journal.Expire
+		(*Attempt)(nil),                 // 31: netbank.journal.Attempt
+		(*NoteFailures)(nil),            // 32: netbank.journal.NoteFailures
+		(*NoticesSent)(nil),             // 33: netbank.journal.NoticesSent
+		(*FactorPassed)(nil),            // 34: netbank.journal.FactorPassed
+		(*SignIn)(nil),                  // 35: netbank.journal.SignIn
+		(*ChangePassword)(nil),          // 36: netbank.journal.ChangePassword
+		(*ResetPassword)(nil),           // 37: netbank.journal.ResetPassword
+		(*Freeze)(nil),                  // 38: netbank.journal.Freeze
+		(*RehashPassword)(nil),          // 39: netbank.journal.RehashPassword
+		(*EndSession)(nil),              // 40: netbank.journal.EndSession
+		(*Unlock)(nil),                  // 41: netbank.journal.Unlock
+		(*OutboxDone)(nil),              // 42: netbank.journal.OutboxDone
+		(*ResendNotice)(nil),            // 43: netbank.journal.ResendNotice
+		(*ResumeWebhooks)(nil),          // 44: netbank.journal.ResumeWebhooks
+		(*Prune)(nil),                   // 45: netbank.journal.Prune
+		(*Contradiction)(nil),           // 46: netbank.journal.Contradiction
+		(*BumpEpoch)(nil),               // 47: netbank.journal.BumpEpoch
+		(*RaiseReferenceRange)(nil),     // 48: netbank.journal.RaiseReferenceRange
+		(*PutAuthority)(nil),            // 49: netbank.journal.PutAuthority
+		(*IssueFrom)(nil),               // 50: netbank.journal.IssueFrom
+		(*DropAuthority)(nil),           // 51: netbank.journal.DropAuthority
+		(*PutToken)(nil),                // 52: netbank.journal.PutToken
+		(*Enrol)(nil),                   // 53: netbank.journal.Enrol
+		(*PutNode)(nil),                 // 54: netbank.journal.PutNode
+		(*RemoveNode)(nil),              // 55: netbank.journal.RemoveNode
+		(*PutWish)(nil),                 // 56: netbank.journal.PutWish
+		(*ApproveWish)(nil),             // 57: netbank.journal.ApproveWish
+		(*LapseWishes)(nil),             // 58: netbank.journal.LapseWishes
+		(*DrainNode)(nil),               // 59: netbank.journal.DrainNode
+		(*Note)(nil),                    // 60: netbank.journal.Note
+		(*AddOperator)(nil),             // 61: netbank.journal.AddOperator
+		(*RemoveOperator)(nil),          // 62: netbank.journal.RemoveOperator
+		(*SetApprovalRule)(nil),         // 63: netbank.journal.SetApprovalRule
+		(*DecideRequest)(nil),           // 64: netbank.journal.DecideRequest
+		(*SignOutOfConsole)(nil),        // 65: netbank.journal.SignOutOfConsole
+		(*NoteBackup)(nil),              // 66: netbank.journal.NoteBackup
+		(*NoteArchive)(nil),             // 67: netbank.journal.NoteArchive
+		(*Arrive)(nil),                  // 68: netbank.journal.Arrive
+		(*Enter)(nil),                   // 69: netbank.journal.Enter
+		(*MoveLine)(nil),                // 70: netbank.journal.MoveLine
+		(*FindLimit)(nil),               // 71: netbank.journal.FindLimit
+		(*RecordCoreProfile)(nil),       // 72: netbank.journal.RecordCoreProfile
+		(*RecordSeats)(nil),             // 73: netbank.journal.RecordSeats
+		(*PutPolicy)(nil),               // 74: netbank.journal.PutPolicy
+		(*Weight)(nil),                  // 75: netbank.journal.Weight
+		(*SendCode)(nil),                // 76: netbank.journal.SendCode
+		(*PutPasskey)(nil),              // 77: netbank.journal.PutPasskey
+		(*SignInByPasskey)(nil),         // 78: netbank.journal.SignInByPasskey
+		(*DropPasskey)(nil),             // 79: netbank.journal.DropPasskey
+		(*ResetFactors)(nil),            // 80: netbank.journal.ResetFactors
+		(*ReplacePassword)(nil),         // 81: netbank.journal.ReplacePassword
+		(*CloseContradictions)(nil),     // 82: netbank.journal.CloseContradictions
+		(*CloseManyContradictions)(nil), // 83: netbank.journal.CloseManyContradictions
+		(*ReleaseHold)(nil),             // 84: netbank.journal.ReleaseHold
+		(*Coverage)(nil),                // 85: netbank.journal.Coverage
+		(*ListDifferences)(nil),         // 86: netbank.journal.ListDifferences
+		(*Difference)(nil),              // 87: netbank.journal.Difference
+		(*Reconciled)(nil),              // 88: netbank.journal.Reconciled
+		(*Resolve)(nil),                 // 89: netbank.journal.Resolve
+		(*ApproveResolution)(nil),       // 90: netbank.journal.ApproveResolution
+		(*BlockCustomer)(nil),           // 91: netbank.journal.BlockCustomer
+		(*RemoveCustomer)(nil),          // 92: netbank.journal.RemoveCustomer
+		(*ReadmitCustomer)(nil),         // 93: netbank.journal.ReadmitCustomer
+		(*RecoverCustomer)(nil),         // 94: netbank.journal.RecoverCustomer
+		(*Reseal)(nil),                  // 95: netbank.journal.Reseal
+		(*CreateMandate)(nil),           // 96: netbank.journal.CreateMandate
+		(*PeriodicLimit)(nil),           // 97: netbank.journal.PeriodicLimit
+		(*ConsentMandate)(nil),          // 98: netbank.journal.ConsentMandate
+		(*AllowImport)(nil),             // 99: netbank.journal.AllowImport
+		(*ImportMandates)(nil),          // 100: netbank.journal.ImportMandates
+		(*Agreement)(nil),               // 101: netbank.journal.Agreement
+		(*ActivateMandate)(nil),         // 102: netbank.journal.ActivateMandate
+		(*RevokeMandate)(nil),           // 103: netbank.journal.RevokeMandate
+		(*ExpireMandates)(nil),          // 104: netbank.journal.ExpireMandates
+		(*Express)(nil),                 // 105: netbank.journal.Express
+		(*SetDailyLimit)(nil),           // 106: netbank.journal.SetDailyLimit
+		(*SetBankLimits)(nil),           // 107: netbank.journal.SetBankLimits
+		(*BankLimit)(nil),               // 108: netbank.journal.BankLimit
+		(*PutRetention)(nil),            // 109: netbank.journal.PutRetention
+		(*Plan)(nil),                    // 110: netbank.journal.Plan
+		(*PutPlan)(nil),                 // 111: netbank.journal.PutPlan
+		(*ActivatePlan)(nil),            // 112: netbank.journal.ActivatePlan
+		(*ApprovePlan)(nil),             // 113: netbank.journal.ApprovePlan
+		(*DeactivatePlan)(nil),          // 114: netbank.journal.DeactivatePlan
+		(*NoticeCampaign)(nil),          // 115: netbank.journal.NoticeCampaign
+		(*CampaignStep)(nil),            // 116: netbank.journal.CampaignStep
+		(*DecideCampaign)(nil),          // 117: netbank.journal.DecideCampaign
+		(*CancelCampaign)(nil),          // 118: netbank.journal.CancelCampaign
+		(*RecordNodeCapacity)(nil),      // 119: netbank.journal.RecordNodeCapacity
+		(*StartStatistics)(nil),         // 120: netbank.journal.StartStatistics
+		(*CountRefusals)(nil),           // 121: netbank.journal.CountRefusals
+		(*Refusals)(nil),                // 122: netbank.journal.Refusals
+		(*RecordMinute)(nil),            // 123: netbank.journal.RecordMinute
+	}
+)
+
 var file_journal_proto_depIdxs = []int32{
 	10,  // 0: netbank.journal.Batch.commands:type_name -> netbank.journal.Command
 	11,  // 1: netbank.journal.Command.put_partner:type_name -> netbank.journal.PutPartner
@@ -11733,103 +11813,104 @@ var file_journal_proto_depIdxs = []int32{
 	68,  // 44: netbank.journal.Command.arrive:type_name -> netbank.journal.Arrive
 	69,  // 45: netbank.journal.Command.enter:type_name -> netbank.journal.Enter
 	72,  // 46: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
-	70,  // 47: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
-	71,  // 48: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
-	75,  // 49: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
-	76,  // 50: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
-	78,  // 51: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
-	79,  // 52: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
-	80,  // 53: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
-	37,  // 54: netbank.journal.Command.reset_password:type_name -> netbank.journal.ResetPassword
-	38,  // 55: netbank.journal.Command.freeze:type_name -> netbank.journal.Freeze
-	36,  // 56: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
-	73,  // 57: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
-	81,  // 58: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
-	90,  // 59: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
-	93,  // 60: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
-	91,  // 61: netbank.journal.Command.remove_customer:type_name -> netbank.journal.RemoveCustomer
-	92,  // 62: netbank.journal.Command.readmit_customer:type_name -> netbank.journal.ReadmitCustomer
-	94,  // 63: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
-	25,  // 64: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
-	26,  // 65: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
-	85,  // 66: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
-	87,  // 67: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
-	83,  // 68: netbank.journal.Command.release_hold:type_name -> netbank.journal.ReleaseHold
-	20,  // 69: netbank.journal.Command.deny:type_name -> netbank.journal.Deny
-	82,  // 70: netbank.journal.Command.close_many_contradictions:type_name -> netbank.journal.CloseManyContradictions
-	88,  // 71: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
-	89,  // 72: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
-	95,  // 73: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
-	97,  // 74: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
-	101, // 75: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
-	98,  // 76: netbank.journal.Command.allow_import:type_name -> netbank.journal.AllowImport
-	99,  // 77: netbank.journal.Command.import_mandates:type_name -> netbank.journal.ImportMandates
-	102, // 78: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
-	103, // 79: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
-	104, // 80: netbank.journal.Command.express:type_name -> netbank.journal.Express
-	105, // 81: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
-	106, // 82: netbank.journal.Command.set_bank_limits:type_name -> netbank.journal.SetBankLimits
-	108, // 83: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
-	119, // 84: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
-	120, // 85: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
-	122, // 86: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
-	110, // 87: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
-	111, // 88: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
-	112, // 89: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
-	113, // 90: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
-	114, // 91: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
-	116, // 92: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
-	117, // 93: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
-	118, // 94: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
-	66,  // 95: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
-	67,  // 96: netbank.journal.Command.note_archive:type_name -> netbank.journal.NoteArchive
-	43,  // 97: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
-	44,  // 98: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
-	39,  // 99: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
-	77,  // 100: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
-	13,  // 101: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
-	0,   // 102: netbank.journal.PutPartner.webhook_events:type_name -> netbank.journal.WebhookEvents
-	15,  // 103: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
-	1,   // 104: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
-	2,   // 105: netbank.journal.Deny.factor:type_name -> netbank.journal.Factor
-	2,   // 106: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
-	2,   // 107: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
-	3,   // 108: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
-	4,   // 109: netbank.journal.Settle.source:type_name -> netbank.journal.Source
-	4,   // 110: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
-	2,   // 111: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
-	31,  // 112: netbank.journal.NoteFailures.failures:type_name -> netbank.journal.Attempt
-	2,   // 113: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
-	77,  // 114: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
-	5,   // 115: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
-	3,   // 116: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
-	6,   // 117: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
-	6,   // 118: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
-	7,   // 119: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
-	7,   // 120: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
-	74,  // 121: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
-	22,  // 122: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
-	22,  // 123: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
-	22,  // 124: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
-	86,  // 125: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
-	84,  // 126: netbank.journal.Reconciled.coverage:type_name -> netbank.journal.Coverage
-	8,   // 127: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
-	18,  // 128: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
-	96,  // 129: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
-	22,  // 130: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
-	100, // 131: netbank.journal.ImportMandates.page:type_name -> netbank.journal.Agreement
-	22,  // 132: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
-	107, // 133: netbank.journal.SetBankLimits.changes:type_name -> netbank.journal.BankLimit
-	74,  // 134: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
-	109, // 135: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
-	109, // 136: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
-	115, // 137: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
-	121, // 138: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
-	139, // [139:139] is the sub-list for method output_type
-	139, // [139:139] is the sub-list for method input_type
-	139, // [139:139] is the sub-list for extension type_name
-	139, // [139:139] is the sub-list for extension extendee
-	0,   // [0:139] is the sub-list for field type_name
+	73,  // 47: netbank.journal.Command.record_seats:type_name -> netbank.journal.RecordSeats
+	70,  // 48: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
+	71,  // 49: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
+	76,  // 50: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
+	77,  // 51: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
+	79,  // 52: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
+	80,  // 53: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
+	81,  // 54: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
+	37,  // 55: netbank.journal.Command.reset_password:type_name -> netbank.journal.ResetPassword
+	38,  // 56: netbank.journal.Command.freeze:type_name -> netbank.journal.Freeze
+	36,  // 57: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
+	74,  // 58: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
+	82,  // 59: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
+	91,  // 60: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
+	94,  // 61: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
+	92,  // 62: netbank.journal.Command.remove_customer:type_name -> netbank.journal.RemoveCustomer
+	93,  // 63: netbank.journal.Command.readmit_customer:type_name -> netbank.journal.ReadmitCustomer
+	95,  // 64: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
+	25,  // 65: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
+	26,  // 66: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
+	86,  // 67: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
+	88,  // 68: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
+	84,  // 69: netbank.journal.Command.release_hold:type_name -> netbank.journal.ReleaseHold
+	20,  // 70: netbank.journal.Command.deny:type_name -> netbank.journal.Deny
+	83,  // 71: netbank.journal.Command.close_many_contradictions:type_name -> netbank.journal.CloseManyContradictions
+	89,  // 72: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
+	90,  // 73: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
+	96,  // 74: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
+	98,  // 75: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
+	102, // 76: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
+	99,  // 77: netbank.journal.Command.allow_import:type_name -> netbank.journal.AllowImport
+	100, // 78: netbank.journal.Command.import_mandates:type_name -> netbank.journal.ImportMandates
+	103, // 79: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
+	104, // 80: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
+	105, // 81: netbank.journal.Command.express:type_name -> netbank.journal.Express
+	106, // 82: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
+	107, // 83: netbank.journal.Command.set_bank_limits:type_name -> netbank.journal.SetBankLimits
+	109, // 84: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
+	120, // 85: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
+	121, // 86: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
+	123, // 87: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
+	111, // 88: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
+	112, // 89: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
+	113, // 90: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
+	114, // 91: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
+	115, // 92: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
+	117, // 93: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
+	118, // 94: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
+	119, // 95: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
+	66,  // 96: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
+	67,  // 97: netbank.journal.Command.note_archive:type_name -> netbank.journal.NoteArchive
+	43,  // 98: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
+	44,  // 99: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
+	39,  // 100: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
+	78,  // 101: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
+	13,  // 102: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
+	0,   // 103: netbank.journal.PutPartner.webhook_events:type_name -> netbank.journal.WebhookEvents
+	15,  // 104: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
+	1,   // 105: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
+	2,   // 106: netbank.journal.Deny.factor:type_name -> netbank.journal.Factor
+	2,   // 107: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
+	2,   // 108: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
+	3,   // 109: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
+	4,   // 110: netbank.journal.Settle.source:type_name -> netbank.journal.Source
+	4,   // 111: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
+	2,   // 112: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
+	31,  // 113: netbank.journal.NoteFailures.failures:type_name -> netbank.journal.Attempt
+	2,   // 114: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
+	78,  // 115: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
+	5,   // 116: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
+	3,   // 117: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
+	6,   // 118: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
+	6,   // 119: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
+	7,   // 120: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
+	7,   // 121: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
+	75,  // 122: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
+	22,  // 123: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
+	22,  // 124: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
+	22,  // 125: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
+	87,  // 126: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
+	85,  // 127: netbank.journal.Reconciled.coverage:type_name -> netbank.journal.Coverage
+	8,   // 128: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
+	18,  // 129: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
+	97,  // 130: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
+	22,  // 131: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
+	101, // 132: netbank.journal.ImportMandates.page:type_name -> netbank.journal.Agreement
+	22,  // 133: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
+	108, // 134: netbank.journal.SetBankLimits.changes:type_name -> netbank.journal.BankLimit
+	75,  // 135: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
+	110, // 136: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
+	110, // 137: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
+	116, // 138: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
+	122, // 139: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
+	140, // [140:140] is the sub-list for method output_type
+	140, // [140:140] is the sub-list for method input_type
+	140, // [140:140] is the sub-list for extension type_name
+	140, // [140:140] is the sub-list for extension extendee
+	0,   // [0:140] is the sub-list for field type_name
 }
 
 func init() { file_journal_proto_init() }
@@ -11884,6 +11965,7 @@ func file_journal_proto_init() {
 		(*Command_Arrive)(nil),
 		(*Command_Enter)(nil),
 		(*Command_RecordCoreProfile)(nil),
+		(*Command_RecordSeats)(nil),
 		(*Command_MoveLine)(nil),
 		(*Command_FindLimit)(nil),
 		(*Command_SendCode)(nil),
@@ -11940,15 +12022,15 @@ func file_journal_proto_init() {
 		(*Command_SignInByPasskey)(nil),
 	}
 	file_journal_proto_msgTypes[5].OneofWrappers = []any{}
-	file_journal_proto_msgTypes[64].OneofWrappers = []any{}
-	file_journal_proto_msgTypes[97].OneofWrappers = []any{}
+	file_journal_proto_msgTypes[65].OneofWrappers = []any{}
+	file_journal_proto_msgTypes[98].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_journal_proto_rawDesc), len(file_journal_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   114,
+			NumMessages:   115,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

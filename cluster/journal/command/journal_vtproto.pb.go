@@ -7,9 +7,10 @@ package command
 import (
 	binary "encoding/binary"
 	fmt "fmt"
+	io "io"
+
 	protohelpers "github.com/planetscale/vtprotobuf/protohelpers"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
-	io "io"
 )
 
 const (
@@ -154,6 +155,7 @@ func (m *Command_PutPartner) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_PutCustomer) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -173,6 +175,7 @@ func (m *Command_PutCustomer) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_PutKey) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -192,6 +195,7 @@ func (m *Command_PutKey) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_CreatePayment) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -211,6 +215,7 @@ func (m *Command_CreatePayment) MarshalToSizedBufferVT(dAtA []byte) (int, error)
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_CancelPayment) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -230,6 +235,7 @@ func (m *Command_CancelPayment) MarshalToSizedBufferVT(dAtA []byte) (int, error)
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_Authorise) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -249,6 +255,7 @@ func (m *Command_Authorise) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_NotSent) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -268,6 +275,7 @@ func (m *Command_NotSent) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_Settle) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -287,6 +295,7 @@ func (m *Command_Settle) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_MarkInDoubt) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -306,6 +315,7 @@ func (m *Command_MarkInDoubt) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_BeginReversal) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -325,6 +335,7 @@ func (m *Command_BeginReversal) MarshalToSizedBufferVT(dAtA []byte) (int, error)
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_Reversed) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -344,6 +355,7 @@ func (m *Command_Reversed) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_Expire) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -363,6 +375,7 @@ func (m *Command_Expire) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_Attempt) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -382,6 +395,7 @@ func (m *Command_Attempt) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_SignIn) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -401,6 +415,7 @@ func (m *Command_SignIn) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_EndSession) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -422,6 +437,7 @@ func (m *Command_EndSession) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_Unlock) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -443,6 +459,7 @@ func (m *Command_Unlock) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_OutboxDone) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -464,6 +481,7 @@ func (m *Command_OutboxDone) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_Prune) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -485,6 +503,7 @@ func (m *Command_Prune) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_Contradiction) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -506,6 +525,7 @@ func (m *Command_Contradiction) MarshalToSizedBufferVT(dAtA []byte) (int, error)
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_BumpEpoch) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -527,6 +547,7 @@ func (m *Command_BumpEpoch) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_FactorPassed) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -548,6 +569,7 @@ func (m *Command_FactorPassed) MarshalToSizedBufferVT(dAtA []byte) (int, error) 
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_PutAuthority) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -569,6 +591,7 @@ func (m *Command_PutAuthority) MarshalToSizedBufferVT(dAtA []byte) (int, error) 
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_IssueFrom) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -590,6 +613,7 @@ func (m *Command_IssueFrom) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_DropAuthority) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -611,6 +635,7 @@ func (m *Command_DropAuthority) MarshalToSizedBufferVT(dAtA []byte) (int, error)
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_PutToken) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -632,6 +657,7 @@ func (m *Command_PutToken) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_Enrol) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -653,6 +679,7 @@ func (m *Command_Enrol) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_PutNode) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -674,6 +701,7 @@ func (m *Command_PutNode) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_RemoveNode) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -695,6 +723,7 @@ func (m *Command_RemoveNode) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_PutWish) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -716,6 +745,7 @@ func (m *Command_PutWish) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_ApproveWish) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -737,6 +767,7 @@ func (m *Command_ApproveWish) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_LapseWishes) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -758,6 +789,7 @@ func (m *Command_LapseWishes) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_DrainNode) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -779,6 +811,7 @@ func (m *Command_DrainNode) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_Note) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -800,6 +833,7 @@ func (m *Command_Note) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_Arrive) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -821,6 +855,7 @@ func (m *Command_Arrive) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_Enter) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -842,6 +877,7 @@ func (m *Command_Enter) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_MoveLine) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -863,6 +899,7 @@ func (m *Command_MoveLine) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_FindLimit) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -884,6 +921,7 @@ func (m *Command_FindLimit) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_SendCode) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -905,6 +943,7 @@ func (m *Command_SendCode) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_PutPasskey) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -926,6 +965,7 @@ func (m *Command_PutPasskey) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_DropPasskey) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -947,6 +987,7 @@ func (m *Command_DropPasskey) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_ResetFactors) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -968,6 +1009,7 @@ func (m *Command_ResetFactors) MarshalToSizedBufferVT(dAtA []byte) (int, error) 
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_ReplacePassword) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -989,6 +1031,7 @@ func (m *Command_ReplacePassword) MarshalToSizedBufferVT(dAtA []byte) (int, erro
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_ChangePassword) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1010,6 +1053,7 @@ func (m *Command_ChangePassword) MarshalToSizedBufferVT(dAtA []byte) (int, error
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_PutPolicy) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1031,6 +1075,7 @@ func (m *Command_PutPolicy) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_CloseContradictions) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1052,6 +1097,7 @@ func (m *Command_CloseContradictions) MarshalToSizedBufferVT(dAtA []byte) (int, 
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_BlockCustomer) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1073,6 +1119,7 @@ func (m *Command_BlockCustomer) MarshalToSizedBufferVT(dAtA []byte) (int, error)
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_Reseal) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1094,6 +1141,7 @@ func (m *Command_Reseal) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_RecordAnswer) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1115,6 +1163,7 @@ func (m *Command_RecordAnswer) MarshalToSizedBufferVT(dAtA []byte) (int, error) 
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_Recheck) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1136,6 +1185,7 @@ func (m *Command_Recheck) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_ListDifferences) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1157,6 +1207,7 @@ func (m *Command_ListDifferences) MarshalToSizedBufferVT(dAtA []byte) (int, erro
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_Reconciled) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1178,6 +1229,7 @@ func (m *Command_Reconciled) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_Resolve) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1199,6 +1251,7 @@ func (m *Command_Resolve) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_ApproveResolution) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1220,6 +1273,7 @@ func (m *Command_ApproveResolution) MarshalToSizedBufferVT(dAtA []byte) (int, er
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_CreateMandate) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1241,6 +1295,7 @@ func (m *Command_CreateMandate) MarshalToSizedBufferVT(dAtA []byte) (int, error)
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_ConsentMandate) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1262,6 +1317,7 @@ func (m *Command_ConsentMandate) MarshalToSizedBufferVT(dAtA []byte) (int, error
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_RevokeMandate) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1283,6 +1339,7 @@ func (m *Command_RevokeMandate) MarshalToSizedBufferVT(dAtA []byte) (int, error)
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_ExpireMandates) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1304,6 +1361,7 @@ func (m *Command_ExpireMandates) MarshalToSizedBufferVT(dAtA []byte) (int, error
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_Express) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1325,6 +1383,7 @@ func (m *Command_Express) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_SetDailyLimit) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1346,6 +1405,7 @@ func (m *Command_SetDailyLimit) MarshalToSizedBufferVT(dAtA []byte) (int, error)
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_PutRetention) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1367,6 +1427,7 @@ func (m *Command_PutRetention) MarshalToSizedBufferVT(dAtA []byte) (int, error) 
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_StartStatistics) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1388,6 +1449,7 @@ func (m *Command_StartStatistics) MarshalToSizedBufferVT(dAtA []byte) (int, erro
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_CountRefusals) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1409,6 +1471,7 @@ func (m *Command_CountRefusals) MarshalToSizedBufferVT(dAtA []byte) (int, error)
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_RecordMinute) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1430,6 +1493,7 @@ func (m *Command_RecordMinute) MarshalToSizedBufferVT(dAtA []byte) (int, error) 
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_PutPlan) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1451,6 +1515,7 @@ func (m *Command_PutPlan) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_ActivatePlan) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1472,6 +1537,7 @@ func (m *Command_ActivatePlan) MarshalToSizedBufferVT(dAtA []byte) (int, error) 
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_ApprovePlan) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1493,6 +1559,7 @@ func (m *Command_ApprovePlan) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_DeactivatePlan) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1514,6 +1581,7 @@ func (m *Command_DeactivatePlan) MarshalToSizedBufferVT(dAtA []byte) (int, error
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_NoticeCampaign) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1535,6 +1603,7 @@ func (m *Command_NoticeCampaign) MarshalToSizedBufferVT(dAtA []byte) (int, error
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_DecideCampaign) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1556,6 +1625,7 @@ func (m *Command_DecideCampaign) MarshalToSizedBufferVT(dAtA []byte) (int, error
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_CancelCampaign) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1577,6 +1647,7 @@ func (m *Command_CancelCampaign) MarshalToSizedBufferVT(dAtA []byte) (int, error
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_RecordNodeCapacity) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1598,6 +1669,7 @@ func (m *Command_RecordNodeCapacity) MarshalToSizedBufferVT(dAtA []byte) (int, e
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_RecordCoreProfile) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1619,6 +1691,7 @@ func (m *Command_RecordCoreProfile) MarshalToSizedBufferVT(dAtA []byte) (int, er
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_ResendNotice) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1640,6 +1713,7 @@ func (m *Command_ResendNotice) MarshalToSizedBufferVT(dAtA []byte) (int, error) 
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_ResumeWebhooks) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1661,6 +1735,7 @@ func (m *Command_ResumeWebhooks) MarshalToSizedBufferVT(dAtA []byte) (int, error
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_NoteBackup) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1682,6 +1757,7 @@ func (m *Command_NoteBackup) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_RehashPassword) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1703,6 +1779,7 @@ func (m *Command_RehashPassword) MarshalToSizedBufferVT(dAtA []byte) (int, error
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_SignInByPasskey) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1724,6 +1801,7 @@ func (m *Command_SignInByPasskey) MarshalToSizedBufferVT(dAtA []byte) (int, erro
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_ActivateMandate) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1745,6 +1823,7 @@ func (m *Command_ActivateMandate) MarshalToSizedBufferVT(dAtA []byte) (int, erro
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_RecoverCustomer) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1766,6 +1845,7 @@ func (m *Command_RecoverCustomer) MarshalToSizedBufferVT(dAtA []byte) (int, erro
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_ResetPassword) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1787,6 +1867,7 @@ func (m *Command_ResetPassword) MarshalToSizedBufferVT(dAtA []byte) (int, error)
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_Freeze) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1808,6 +1889,7 @@ func (m *Command_Freeze) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_LockPartner) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1829,6 +1911,7 @@ func (m *Command_LockPartner) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_AddOperator) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1850,6 +1933,7 @@ func (m *Command_AddOperator) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_RemoveOperator) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1871,6 +1955,7 @@ func (m *Command_RemoveOperator) MarshalToSizedBufferVT(dAtA []byte) (int, error
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_SetApprovalRule) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1892,6 +1977,7 @@ func (m *Command_SetApprovalRule) MarshalToSizedBufferVT(dAtA []byte) (int, erro
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_DecideRequest) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1913,6 +1999,7 @@ func (m *Command_DecideRequest) MarshalToSizedBufferVT(dAtA []byte) (int, error)
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_SignOutOfConsole) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1934,6 +2021,7 @@ func (m *Command_SignOutOfConsole) MarshalToSizedBufferVT(dAtA []byte) (int, err
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_NoteArchive) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1955,6 +2043,7 @@ func (m *Command_NoteArchive) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_ReleaseHold) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1976,6 +2065,7 @@ func (m *Command_ReleaseHold) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_CloseManyContradictions) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1997,6 +2087,7 @@ func (m *Command_CloseManyContradictions) MarshalToSizedBufferVT(dAtA []byte) (i
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_NoteFailures) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -2018,6 +2109,7 @@ func (m *Command_NoteFailures) MarshalToSizedBufferVT(dAtA []byte) (int, error) 
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_NoticesSent) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -2039,6 +2131,7 @@ func (m *Command_NoticesSent) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_SetBankLimits) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -2060,6 +2153,7 @@ func (m *Command_SetBankLimits) MarshalToSizedBufferVT(dAtA []byte) (int, error)
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_RaiseReferenceRange) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -2081,6 +2175,7 @@ func (m *Command_RaiseReferenceRange) MarshalToSizedBufferVT(dAtA []byte) (int, 
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_Deny) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -2102,6 +2197,7 @@ func (m *Command_Deny) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_AllowImport) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -2123,6 +2219,7 @@ func (m *Command_AllowImport) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_ImportMandates) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -2144,6 +2241,7 @@ func (m *Command_ImportMandates) MarshalToSizedBufferVT(dAtA []byte) (int, error
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_RemoveCustomer) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -2165,6 +2263,7 @@ func (m *Command_RemoveCustomer) MarshalToSizedBufferVT(dAtA []byte) (int, error
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_ReadmitCustomer) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -2186,6 +2285,7 @@ func (m *Command_ReadmitCustomer) MarshalToSizedBufferVT(dAtA []byte) (int, erro
 	}
 	return len(dAtA) - i, nil
 }
+
 func (m *Command_KeepKey) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -2207,6 +2307,29 @@ func (m *Command_KeepKey) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
+
+func (m *Command_RecordSeats) MarshalToVT(dAtA []byte) (int, error) {
+	size := m.SizeVT()
+	return m.MarshalToSizedBufferVT(dAtA[:size])
+}
+
+func (m *Command_RecordSeats) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
+	i := len(dAtA)
+	if m.RecordSeats != nil {
+		size, err := m.RecordSeats.MarshalToSizedBufferVT(dAtA[:i])
+		if err != nil {
+			return 0, err
+		}
+		i -= size
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(size))
+		i--
+		dAtA[i] = 0xd
+		i--
+		dAtA[i] = 0xe2
+	}
+	return len(dAtA) - i, nil
+}
+
 func (m *PutPartner) MarshalVT() (dAtA []byte, err error) {
 	if m == nil {
 		return nil, nil
@@ -5997,6 +6120,49 @@ func (m *RecordCoreProfile) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	return len(dAtA) - i, nil
 }
 
+func (m *RecordSeats) MarshalVT() (dAtA []byte, err error) {
+	if m == nil {
+		return nil, nil
+	}
+	size := m.SizeVT()
+	dAtA = make([]byte, size)
+	n, err := m.MarshalToSizedBufferVT(dAtA[:size])
+	if err != nil {
+		return nil, err
+	}
+	return dAtA[:n], nil
+}
+
+func (m *RecordSeats) MarshalToVT(dAtA []byte) (int, error) {
+	size := m.SizeVT()
+	return m.MarshalToSizedBufferVT(dAtA[:size])
+}
+
+func (m *RecordSeats) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
+	if m == nil {
+		return 0, nil
+	}
+	i := len(dAtA)
+	_ = i
+	var l int
+	_ = l
+	if m.unknownFields != nil {
+		i -= len(m.unknownFields)
+		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.Max != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Max))
+		i--
+		dAtA[i] = 0x10
+	}
+	if m.LatencyMs != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.LatencyMs))
+		i--
+		dAtA[i] = 0x8
+	}
+	return len(dAtA) - i, nil
+}
+
 func (m *PutPolicy) MarshalVT() (dAtA []byte, err error) {
 	if m == nil {
 		return nil, nil
@@ -9523,6 +9689,7 @@ func (m *Command_PutPartner) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_PutCustomer) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9535,6 +9702,7 @@ func (m *Command_PutCustomer) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_PutKey) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9547,6 +9715,7 @@ func (m *Command_PutKey) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_CreatePayment) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9559,6 +9728,7 @@ func (m *Command_CreatePayment) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_CancelPayment) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9571,6 +9741,7 @@ func (m *Command_CancelPayment) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_Authorise) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9583,6 +9754,7 @@ func (m *Command_Authorise) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_NotSent) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9595,6 +9767,7 @@ func (m *Command_NotSent) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_Settle) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9607,6 +9780,7 @@ func (m *Command_Settle) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_MarkInDoubt) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9619,6 +9793,7 @@ func (m *Command_MarkInDoubt) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_BeginReversal) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9631,6 +9806,7 @@ func (m *Command_BeginReversal) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_Reversed) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9643,6 +9819,7 @@ func (m *Command_Reversed) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_Expire) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9655,6 +9832,7 @@ func (m *Command_Expire) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_Attempt) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9667,6 +9845,7 @@ func (m *Command_Attempt) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_SignIn) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9679,6 +9858,7 @@ func (m *Command_SignIn) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_EndSession) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9691,6 +9871,7 @@ func (m *Command_EndSession) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_Unlock) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9703,6 +9884,7 @@ func (m *Command_Unlock) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_OutboxDone) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9715,6 +9897,7 @@ func (m *Command_OutboxDone) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_Prune) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9727,6 +9910,7 @@ func (m *Command_Prune) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_Contradiction) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9739,6 +9923,7 @@ func (m *Command_Contradiction) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_BumpEpoch) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9751,6 +9936,7 @@ func (m *Command_BumpEpoch) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_FactorPassed) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9763,6 +9949,7 @@ func (m *Command_FactorPassed) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_PutAuthority) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9775,6 +9962,7 @@ func (m *Command_PutAuthority) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_IssueFrom) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9787,6 +9975,7 @@ func (m *Command_IssueFrom) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_DropAuthority) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9799,6 +9988,7 @@ func (m *Command_DropAuthority) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_PutToken) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9811,6 +10001,7 @@ func (m *Command_PutToken) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_Enrol) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9823,6 +10014,7 @@ func (m *Command_Enrol) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_PutNode) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9835,6 +10027,7 @@ func (m *Command_PutNode) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_RemoveNode) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9847,6 +10040,7 @@ func (m *Command_RemoveNode) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_PutWish) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9859,6 +10053,7 @@ func (m *Command_PutWish) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_ApproveWish) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9871,6 +10066,7 @@ func (m *Command_ApproveWish) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_LapseWishes) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9883,6 +10079,7 @@ func (m *Command_LapseWishes) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_DrainNode) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9895,6 +10092,7 @@ func (m *Command_DrainNode) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_Note) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9907,6 +10105,7 @@ func (m *Command_Note) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_Arrive) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9919,6 +10118,7 @@ func (m *Command_Arrive) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_Enter) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9931,6 +10131,7 @@ func (m *Command_Enter) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_MoveLine) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9943,6 +10144,7 @@ func (m *Command_MoveLine) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_FindLimit) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9955,6 +10157,7 @@ func (m *Command_FindLimit) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_SendCode) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9967,6 +10170,7 @@ func (m *Command_SendCode) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_PutPasskey) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9979,6 +10183,7 @@ func (m *Command_PutPasskey) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_DropPasskey) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9991,6 +10196,7 @@ func (m *Command_DropPasskey) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_ResetFactors) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10003,6 +10209,7 @@ func (m *Command_ResetFactors) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_ReplacePassword) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10015,6 +10222,7 @@ func (m *Command_ReplacePassword) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_ChangePassword) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10027,6 +10235,7 @@ func (m *Command_ChangePassword) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_PutPolicy) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10039,6 +10248,7 @@ func (m *Command_PutPolicy) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_CloseContradictions) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10051,6 +10261,7 @@ func (m *Command_CloseContradictions) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_BlockCustomer) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10063,6 +10274,7 @@ func (m *Command_BlockCustomer) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_Reseal) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10075,6 +10287,7 @@ func (m *Command_Reseal) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_RecordAnswer) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10087,6 +10300,7 @@ func (m *Command_RecordAnswer) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_Recheck) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10099,6 +10313,7 @@ func (m *Command_Recheck) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_ListDifferences) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10111,6 +10326,7 @@ func (m *Command_ListDifferences) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_Reconciled) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10123,6 +10339,7 @@ func (m *Command_Reconciled) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_Resolve) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10135,6 +10352,7 @@ func (m *Command_Resolve) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_ApproveResolution) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10147,6 +10365,7 @@ func (m *Command_ApproveResolution) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_CreateMandate) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10159,6 +10378,7 @@ func (m *Command_CreateMandate) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_ConsentMandate) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10171,6 +10391,7 @@ func (m *Command_ConsentMandate) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_RevokeMandate) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10183,6 +10404,7 @@ func (m *Command_RevokeMandate) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_ExpireMandates) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10195,6 +10417,7 @@ func (m *Command_ExpireMandates) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_Express) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10207,6 +10430,7 @@ func (m *Command_Express) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_SetDailyLimit) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10219,6 +10443,7 @@ func (m *Command_SetDailyLimit) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_PutRetention) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10231,6 +10456,7 @@ func (m *Command_PutRetention) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_StartStatistics) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10243,6 +10469,7 @@ func (m *Command_StartStatistics) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_CountRefusals) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10255,6 +10482,7 @@ func (m *Command_CountRefusals) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_RecordMinute) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10267,6 +10495,7 @@ func (m *Command_RecordMinute) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_PutPlan) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10279,6 +10508,7 @@ func (m *Command_PutPlan) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_ActivatePlan) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10291,6 +10521,7 @@ func (m *Command_ActivatePlan) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_ApprovePlan) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10303,6 +10534,7 @@ func (m *Command_ApprovePlan) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_DeactivatePlan) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10315,6 +10547,7 @@ func (m *Command_DeactivatePlan) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_NoticeCampaign) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10327,6 +10560,7 @@ func (m *Command_NoticeCampaign) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_DecideCampaign) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10339,6 +10573,7 @@ func (m *Command_DecideCampaign) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_CancelCampaign) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10351,6 +10586,7 @@ func (m *Command_CancelCampaign) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_RecordNodeCapacity) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10363,6 +10599,7 @@ func (m *Command_RecordNodeCapacity) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_RecordCoreProfile) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10375,6 +10612,7 @@ func (m *Command_RecordCoreProfile) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_ResendNotice) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10387,6 +10625,7 @@ func (m *Command_ResendNotice) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_ResumeWebhooks) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10399,6 +10638,7 @@ func (m *Command_ResumeWebhooks) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_NoteBackup) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10411,6 +10651,7 @@ func (m *Command_NoteBackup) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_RehashPassword) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10423,6 +10664,7 @@ func (m *Command_RehashPassword) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_SignInByPasskey) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10435,6 +10677,7 @@ func (m *Command_SignInByPasskey) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_ActivateMandate) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10447,6 +10690,7 @@ func (m *Command_ActivateMandate) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_RecoverCustomer) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10459,6 +10703,7 @@ func (m *Command_RecoverCustomer) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_ResetPassword) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10471,6 +10716,7 @@ func (m *Command_ResetPassword) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_Freeze) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10483,6 +10729,7 @@ func (m *Command_Freeze) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_LockPartner) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10495,6 +10742,7 @@ func (m *Command_LockPartner) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_AddOperator) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10507,6 +10755,7 @@ func (m *Command_AddOperator) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_RemoveOperator) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10519,6 +10768,7 @@ func (m *Command_RemoveOperator) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_SetApprovalRule) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10531,6 +10781,7 @@ func (m *Command_SetApprovalRule) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_DecideRequest) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10543,6 +10794,7 @@ func (m *Command_DecideRequest) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_SignOutOfConsole) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10555,6 +10807,7 @@ func (m *Command_SignOutOfConsole) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_NoteArchive) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10567,6 +10820,7 @@ func (m *Command_NoteArchive) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_ReleaseHold) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10579,6 +10833,7 @@ func (m *Command_ReleaseHold) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_CloseManyContradictions) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10591,6 +10846,7 @@ func (m *Command_CloseManyContradictions) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_NoteFailures) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10603,6 +10859,7 @@ func (m *Command_NoteFailures) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_NoticesSent) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10615,6 +10872,7 @@ func (m *Command_NoticesSent) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_SetBankLimits) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10627,6 +10885,7 @@ func (m *Command_SetBankLimits) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_RaiseReferenceRange) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10639,6 +10898,7 @@ func (m *Command_RaiseReferenceRange) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_Deny) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10651,6 +10911,7 @@ func (m *Command_Deny) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_AllowImport) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10663,6 +10924,7 @@ func (m *Command_AllowImport) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_ImportMandates) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10675,6 +10937,7 @@ func (m *Command_ImportMandates) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_RemoveCustomer) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10687,6 +10950,7 @@ func (m *Command_RemoveCustomer) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_ReadmitCustomer) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10699,6 +10963,7 @@ func (m *Command_ReadmitCustomer) SizeVT() (n int) {
 	}
 	return n
 }
+
 func (m *Command_KeepKey) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10711,6 +10976,20 @@ func (m *Command_KeepKey) SizeVT() (n int) {
 	}
 	return n
 }
+
+func (m *Command_RecordSeats) SizeVT() (n int) {
+	if m == nil {
+		return 0
+	}
+	var l int
+	_ = l
+	if m.RecordSeats != nil {
+		l = m.RecordSeats.SizeVT()
+		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
+	}
+	return n
+}
+
 func (m *PutPartner) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -12219,6 +12498,22 @@ func (m *RecordCoreProfile) SizeVT() (n int) {
 	}
 	if m.TypingMs != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.TypingMs))
+	}
+	n += len(m.unknownFields)
+	return n
+}
+
+func (m *RecordSeats) SizeVT() (n int) {
+	if m == nil {
+		return 0
+	}
+	var l int
+	_ = l
+	if m.LatencyMs != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.LatencyMs))
+	}
+	if m.Max != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.Max))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -13837,6 +14132,7 @@ func (m *Batch) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *Command) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -18000,6 +18296,47 @@ func (m *Command) UnmarshalVT(dAtA []byte) error {
 				m.Body = &Command_KeepKey{KeepKey: v}
 			}
 			iNdEx = postIndex
+		case 220:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field RecordSeats", wireType)
+			}
+			var msglen int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				msglen |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			if msglen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + msglen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			if oneof, ok := m.Body.(*Command_RecordSeats); ok {
+				if err := oneof.RecordSeats.UnmarshalVT(dAtA[iNdEx:postIndex]); err != nil {
+					return err
+				}
+			} else {
+				v := &RecordSeats{}
+				if err := v.UnmarshalVT(dAtA[iNdEx:postIndex]); err != nil {
+					return err
+				}
+				m.Body = &Command_RecordSeats{RecordSeats: v}
+			}
+			iNdEx = postIndex
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -18022,6 +18359,7 @@ func (m *Command) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *PutPartner) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -18463,6 +18801,7 @@ func (m *PutPartner) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *LockPartner) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -18617,6 +18956,7 @@ func (m *LockPartner) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *Money) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -18719,6 +19059,7 @@ func (m *Money) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *PutCustomer) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -19191,6 +19532,7 @@ func (m *PutCustomer) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *Account) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -19370,6 +19712,7 @@ func (m *Account) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *PutKey) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -19494,6 +19837,7 @@ func (m *PutKey) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *KeepKey) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -19545,6 +19889,7 @@ func (m *KeepKey) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *CreatePayment) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -20063,6 +20408,7 @@ func (m *CreatePayment) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *CancelPayment) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -20187,6 +20533,7 @@ func (m *CancelPayment) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *Deny) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -20362,6 +20709,7 @@ func (m *Deny) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *Authorise) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -20892,6 +21240,7 @@ func (m *Authorise) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *Proof) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -21088,6 +21437,7 @@ func (m *Proof) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *NotSent) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -21211,6 +21561,7 @@ func (m *NotSent) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *Settle) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -21502,6 +21853,7 @@ func (m *Settle) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *RecordAnswer) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -21638,6 +21990,7 @@ func (m *RecordAnswer) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *Recheck) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -21840,6 +22193,7 @@ func (m *Recheck) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *MarkInDoubt) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -21925,6 +22279,7 @@ func (m *MarkInDoubt) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *BeginReversal) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -22010,6 +22365,7 @@ func (m *BeginReversal) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *Reversed) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -22178,6 +22534,7 @@ func (m *Reversed) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *Expire) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -22261,6 +22618,7 @@ func (m *Expire) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *Attempt) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -22442,6 +22800,7 @@ func (m *Attempt) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *NoteFailures) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -22527,6 +22886,7 @@ func (m *NoteFailures) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *NoticesSent) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -22629,6 +22989,7 @@ func (m *NoticesSent) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *FactorPassed) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -22829,6 +23190,7 @@ func (m *FactorPassed) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *SignIn) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -22953,6 +23315,7 @@ func (m *SignIn) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *ChangePassword) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -23130,6 +23493,7 @@ func (m *ChangePassword) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *ResetPassword) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -23302,6 +23666,7 @@ func (m *ResetPassword) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *Freeze) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -23498,6 +23863,7 @@ func (m *Freeze) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *RehashPassword) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -23636,6 +24002,7 @@ func (m *RehashPassword) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *EndSession) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -23725,6 +24092,7 @@ func (m *EndSession) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *Unlock) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -23795,6 +24163,7 @@ func (m *Unlock) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *OutboxDone) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -23960,6 +24329,7 @@ func (m *OutboxDone) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *ResendNotice) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -24128,6 +24498,7 @@ func (m *ResendNotice) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *ResumeWebhooks) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -24262,6 +24633,7 @@ func (m *ResumeWebhooks) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *Prune) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -24390,6 +24762,7 @@ func (m *Prune) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *Contradiction) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -24526,6 +24899,7 @@ func (m *Contradiction) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *BumpEpoch) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -24635,6 +25009,7 @@ func (m *BumpEpoch) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *RaiseReferenceRange) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -24724,6 +25099,7 @@ func (m *RaiseReferenceRange) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *PutAuthority) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -24862,6 +25238,7 @@ func (m *PutAuthority) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *IssueFrom) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -24932,6 +25309,7 @@ func (m *IssueFrom) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *DropAuthority) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -25002,6 +25380,7 @@ func (m *DropAuthority) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *PutToken) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -25178,6 +25557,7 @@ func (m *PutToken) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *Enrol) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -25329,6 +25709,7 @@ func (m *Enrol) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *PutNode) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -25450,6 +25831,7 @@ func (m *PutNode) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *RemoveNode) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -25520,6 +25902,7 @@ func (m *RemoveNode) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *PutWish) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -25750,6 +26133,7 @@ func (m *PutWish) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *ApproveWish) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -25871,6 +26255,7 @@ func (m *ApproveWish) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *LapseWishes) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -25922,6 +26307,7 @@ func (m *LapseWishes) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *DrainNode) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -26076,6 +26462,7 @@ func (m *DrainNode) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *Note) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -26255,6 +26642,7 @@ func (m *Note) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *AddOperator) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -26456,6 +26844,7 @@ func (m *AddOperator) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *RemoveOperator) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -26603,6 +26992,7 @@ func (m *RemoveOperator) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *SetApprovalRule) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -26738,6 +27128,7 @@ func (m *SetApprovalRule) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *DecideRequest) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -26892,6 +27283,7 @@ func (m *DecideRequest) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *SignOutOfConsole) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -27045,6 +27437,7 @@ func (m *SignOutOfConsole) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *NoteBackup) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -27096,6 +27489,7 @@ func (m *NoteBackup) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *NoteArchive) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -27167,6 +27561,7 @@ func (m *NoteArchive) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *Arrive) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -27252,6 +27647,7 @@ func (m *Arrive) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *Enter) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -27356,6 +27752,7 @@ func (m *Enter) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *MoveLine) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -27446,6 +27843,7 @@ func (m *MoveLine) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *FindLimit) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -27516,6 +27914,7 @@ func (m *FindLimit) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *RecordCoreProfile) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -27643,6 +28042,97 @@ func (m *RecordCoreProfile) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
+func (m *RecordSeats) UnmarshalVT(dAtA []byte) error {
+	l := len(dAtA)
+	iNdEx := 0
+	for iNdEx < l {
+		preIndex := iNdEx
+		var wire uint64
+		for shift := uint(0); ; shift += 7 {
+			if shift >= 64 {
+				return protohelpers.ErrIntOverflow
+			}
+			if iNdEx >= l {
+				return io.ErrUnexpectedEOF
+			}
+			b := dAtA[iNdEx]
+			iNdEx++
+			wire |= uint64(b&0x7F) << shift
+			if b < 0x80 {
+				break
+			}
+		}
+		fieldNum := int32(wire >> 3)
+		wireType := int(wire & 0x7)
+		if wireType == 4 {
+			return fmt.Errorf("proto: RecordSeats: wiretype end group for non-group")
+		}
+		if fieldNum <= 0 {
+			return fmt.Errorf("proto: RecordSeats: illegal tag %d (wire type %d)", fieldNum, wire)
+		}
+		switch fieldNum {
+		case 1:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field LatencyMs", wireType)
+			}
+			m.LatencyMs = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.LatencyMs |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 2:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Max", wireType)
+			}
+			m.Max = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Max |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		default:
+			iNdEx = preIndex
+			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
+			if err != nil {
+				return err
+			}
+			if (skippy < 0) || (iNdEx+skippy) < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if (iNdEx + skippy) > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.unknownFields = append(m.unknownFields, dAtA[iNdEx:iNdEx+skippy]...)
+			iNdEx += skippy
+		}
+	}
+
+	if iNdEx > l {
+		return io.ErrUnexpectedEOF
+	}
+	return nil
+}
+
 func (m *PutPolicy) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -27996,6 +28486,7 @@ func (m *PutPolicy) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *Weight) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -28085,6 +28576,7 @@ func (m *Weight) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *SendCode) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -28227,6 +28719,7 @@ func (m *SendCode) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *PutPasskey) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -28505,6 +28998,7 @@ func (m *PutPasskey) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *SignInByPasskey) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -28792,6 +29286,7 @@ func (m *SignInByPasskey) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *DropPasskey) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -28985,6 +29480,7 @@ func (m *DropPasskey) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *ResetFactors) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -29119,6 +29615,7 @@ func (m *ResetFactors) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *ReplacePassword) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -29366,6 +29863,7 @@ func (m *ReplacePassword) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *CloseContradictions) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -29601,6 +30099,7 @@ func (m *CloseContradictions) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *CloseManyContradictions) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -29775,6 +30274,7 @@ func (m *CloseManyContradictions) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *ReleaseHold) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -29890,6 +30390,7 @@ func (m *ReleaseHold) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *Coverage) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -30037,6 +30538,7 @@ func (m *Coverage) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *ListDifferences) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -30142,6 +30644,7 @@ func (m *ListDifferences) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *Difference) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -30362,6 +30865,7 @@ func (m *Difference) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *Reconciled) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -30593,6 +31097,7 @@ func (m *Reconciled) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *Resolve) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -30801,6 +31306,7 @@ func (m *Resolve) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *ApproveResolution) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -30957,6 +31463,7 @@ func (m *ApproveResolution) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *BlockCustomer) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -31111,6 +31618,7 @@ func (m *BlockCustomer) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *RemoveCustomer) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -31264,6 +31772,7 @@ func (m *RemoveCustomer) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *ReadmitCustomer) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -31398,6 +31907,7 @@ func (m *ReadmitCustomer) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *RecoverCustomer) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -31757,6 +32267,7 @@ func (m *RecoverCustomer) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *Reseal) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -31914,6 +32425,7 @@ func (m *Reseal) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *CreateMandate) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -32114,6 +32626,7 @@ func (m *CreateMandate) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *PeriodicLimit) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -32223,6 +32736,7 @@ func (m *PeriodicLimit) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *ConsentMandate) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -32522,6 +33036,7 @@ func (m *ConsentMandate) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *AllowImport) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -32671,6 +33186,7 @@ func (m *AllowImport) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *ImportMandates) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -32845,6 +33361,7 @@ func (m *ImportMandates) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *Agreement) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -33240,6 +33757,7 @@ func (m *Agreement) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *ActivateMandate) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -33378,6 +33896,7 @@ func (m *ActivateMandate) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *RevokeMandate) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -33584,6 +34103,7 @@ func (m *RevokeMandate) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *ExpireMandates) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -33635,6 +34155,7 @@ func (m *ExpireMandates) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *Express) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -34049,6 +34570,7 @@ func (m *Express) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *SetDailyLimit) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -34300,6 +34822,7 @@ func (m *SetDailyLimit) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *SetBankLimits) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -34501,6 +35024,7 @@ func (m *SetBankLimits) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *BankLimit) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -34642,6 +35166,7 @@ func (m *BankLimit) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *PutRetention) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -34814,6 +35339,7 @@ func (m *PutRetention) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *Plan) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -35153,6 +35679,7 @@ func (m *Plan) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *PutPlan) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -35324,6 +35851,7 @@ func (m *PutPlan) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *ActivatePlan) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -35552,6 +36080,7 @@ func (m *ActivatePlan) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *ApprovePlan) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -35654,6 +36183,7 @@ func (m *ApprovePlan) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *DeactivatePlan) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -35788,6 +36318,7 @@ func (m *DeactivatePlan) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *NoticeCampaign) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -36030,6 +36561,7 @@ func (m *NoticeCampaign) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *CampaignStep) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -36119,6 +36651,7 @@ func (m *CampaignStep) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *DecideCampaign) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -36344,6 +36877,7 @@ func (m *DecideCampaign) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *CancelCampaign) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -36512,6 +37046,7 @@ func (m *CancelCampaign) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *RecordNodeCapacity) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -36639,6 +37174,7 @@ func (m *RecordNodeCapacity) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *StartStatistics) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -36731,6 +37267,7 @@ func (m *StartStatistics) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *CountRefusals) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -36848,6 +37385,7 @@ func (m *CountRefusals) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *Refusals) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -36994,6 +37532,7 @@ func (m *Refusals) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
+
 func (m *RecordMinute) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0

@@ -1352,6 +1352,7 @@ type Answered struct {
 	Why           string                 `protobuf:"bytes,7,opt,name=why,proto3" json:"why,omitempty"`
 	Next          *Call                  `protobuf:"bytes,8,opt,name=next,proto3" json:"next,omitempty"` // the command with the outcome; the whole message is repeated until this command has its Result
 	NotSent       bool                   `protobuf:"varint,9,opt,name=not_sent,json=notSent,proto3" json:"not_sent,omitempty"`
+	Approved      bool                   `protobuf:"varint,10,opt,name=approved,proto3" json:"approved,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1445,6 +1446,13 @@ func (x *Answered) GetNext() *Call {
 func (x *Answered) GetNotSent() bool {
 	if x != nil {
 		return x.NotSent
+	}
+	return false
+}
+
+func (x *Answered) GetApproved() bool {
+	if x != nil {
+		return x.Approved
 	}
 	return false
 }
@@ -5196,7 +5204,7 @@ const file_stream_proto_rawDesc = "" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x17\n" +
 	"\asent_us\x18\x03 \x01(\x03R\x06sentUs\x12\x1e\n" +
 	"\vgood_for_us\x18\x04 \x01(\x03R\tgoodForUs\x121\n" +
-	"\apayment\x18\x05 \x01(\v2\x17.netbank.stream.PaymentR\apayment\"\xf8\x01\n" +
+	"\apayment\x18\x05 \x01(\v2\x17.netbank.stream.PaymentR\apayment\"\x94\x02\n" +
 	"\bAnswered\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\apayment\x18\x02 \x01(\fR\apayment\x12\x16\n" +
@@ -5207,7 +5215,9 @@ const file_stream_proto_rawDesc = "" +
 	"\vunreachable\x18\x06 \x01(\bR\vunreachable\x12\x10\n" +
 	"\x03why\x18\a \x01(\tR\x03why\x12(\n" +
 	"\x04next\x18\b \x01(\v2\x14.netbank.stream.CallR\x04next\x12\x19\n" +
-	"\bnot_sent\x18\t \x01(\bR\anotSent\"H\n" +
+	"\bnot_sent\x18\t \x01(\bR\anotSent\x12\x1a\n" +
+	"\bapproved\x18\n" +
+	" \x01(\bR\bapproved\"H\n" +
 	"\x06Levels\x12\x14\n" +
 	"\x05words\x18\x01 \x03(\x06R\x05words\x12(\n" +
 	"\x04line\x18\x02 \x01(\v2\x14.netbank.stream.LineR\x04line\"\x96\x02\n" +

@@ -36,6 +36,8 @@ core-pin: core.pem
 {{- end}}
 # Each cluster on the same core needs its own range, 0 to 9. It can be raised, but never lowered.
 {{if not .ReferenceRange}}# {{end}}reference-range: {{.ReferenceRange}}
+# The calls inside the core follow from its latency and from the capacity that you state with `netbank policy set`.
+core-seats-auto: true
 
 # The first nodes, which find each other and know each other by the key in kek. Ignored once there is a journal.
 bootstrap-expect: {{len .Nodes}}

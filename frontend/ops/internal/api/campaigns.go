@@ -20,6 +20,8 @@ type Campaigns struct {
 	Bookable     uint32     `json:"bookable"`     // the part of it for grants and the usual traffic
 	Campaigns    []Campaign `json:"campaigns"`    // by their start
 	Omitted      int        `json:"omitted,omitempty"`
+	// SeatsCarry is what the seats of the normal level can carry, if that is less than CoreCapacity. Bookable is then a part of it.
+	SeatsCarry uint32 `json:"seatsCarry,omitempty"`
 }
 
 // Campaign is a partner's notice of a sale, with its grants.

@@ -148,9 +148,11 @@ type Policy struct {
 	Version  uint64             `json:"version"`  // to be named by who sets another; 0: nothing was ever set, and the configuration counts
 	Shares   map[string]float64 `json:"shares"`   // of the seats, guaranteed to each class
 	Weights  map[string]float64 `json:"weights"`  // of partners, by their numbers, where it is not 1
-	Seats    int                `json:"seats"`    // the most that may be inside the core at the normal level
+	Seats    int                `json:"seats"`    // the most that may be inside the core at the normal level; 0: see SeatsDerived
 	SeatsMax int                `json:"seatsMax"` // the most that may be set
 	Closed   []string           `json:"closed"`   // classes that are kept out
+	// SeatsDerived takes the place of Seats while the ceiling follows from CoreCapacity, which needs --core-seats-auto.
+	SeatsDerived int `json:"seatsDerived,omitempty"`
 	// RedirectShare is the part of the core's capacity that redirect customers get during a rush of express debits. It is 0
 	// in the answer of an earlier release.
 	RedirectShare float64 `json:"redirectShare,omitempty"`

@@ -1,0 +1,54 @@
+package cluster
+
+import (
+	"testing"
+	"time"
+
+	"netbank/cluster/journal"
+)
+
+func TestCeilings_FollowTheCapacityWithinWhatOperatorsSet(t *testing.T) {
+	f := func(c Config, set journal.Policy, want ...int) {
+		t.Helper()
+		c.Gate.Ceiling = 64
+		if got := c.ceilings(&set, 800*time.Millisecond); got != [3]int(want) {
+			t.Errorf("%v, want %v", got, want)
+		}
+	}
+	auto, stated := Config{AutoCeiling: true}, journal.Policy{CoreCapacity: 500}
+	f(auto, stated, 600, 750, 900)
+	f(auto, journal.Policy{}, 64, 80, 96)
+	f(auto, journal.Policy{CoreCapacity: journal.CapacityMax}, 2730, 3412, 4095)
+	f(auto, journal.Policy{CoreCapacity: 500, Seats: 48}, 48, 48, 48)
+	f(Config{AutoCeiling: true, Reserve: 30}, stated, 30, 30, 30)
+	f(Config{AutoCeiling: true, Emergency: 700}, stated, 600, 700, 700)
+	f(Config{Reserve: 96}, stated, 64, 96, 96)
+}
+
+func TestUnloadedLatency_ForgetsAFreakAndIgnoresLoad(t *testing.T) {
+	const ms, loaded, alone = time.Millisecond, true, false
+	var u unloadedLatency
+	now := time.Hour
+	f := func(debits int, held time.Duration, load bool, want time.Duration) {
+		t.Helper()
+		for range debits {
+			if now += 10 * ms; load {
+				u.loadedAt = now
+			} else {
+				now += held
+			}
+			u.observe(now-held, now)
+		}
+		if u.value != want {
+			t.Errorf("%v, want %v", u.value, want)
+		}
+	}
+	f(1, 9000*ms, alone, 9000*ms)
+	f(1, 800*ms, alone, 800*ms)
+	f(1000, 3000*ms, loaded, 800*ms)
+	f(50, 100*ms, loaded, 800*ms) // the first answers to a burst
+	f(1, 800*ms, loaded, 800*ms)
+	f(100, 200*ms, loaded, 200*ms)
+	f(3, 9000*ms, alone, 200*ms)
+	f(latencySamples, 400*ms, alone, 400*ms)
+}

@@ -1,0 +1,150 @@
+//go:build !race
+
+package system
+
+import (
+	"crypto/rand"
+	"errors"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"netbank/bench/flow"
+	"netbank/internal/banktest"
+)
+
+// distantCore is a bank whose core takes 800 ms, has no limit, and is stated to do 2,500 payments a second.
+type distantCore struct {
+	*banktest.Bank
+	mandate string
+}
+
+func withDistantCore(t *testing.T, auto bool, test func(distantCore), flags ...string) {
+	t.Parallel()
+	banktest.Simulate(t, func(m banktest.Machine) {
+		b := distantCore{Bank: banktest.Prepare(m, 10)}
+		b.Dev.CoreModel, b.Dev.CoreSeatsAuto, b.Flags = "fixed:800ms", auto, flags
+		b.OpenGateway()
+		b.Open()
+		b.change("policy set --core-capacity 2500")
+		b.mandate = b.Link(b.Customer(0), "link")
+		test(b)
+	})
+}
+
+func (b distantCore) says(code int, command string, words ...string) {
+	b.T.Helper()
+	b.Operate(code, strings.Fields(command), words...)
+}
+
+func (b distantCore) change(command string, words ...string) {
+	b.T.Helper()
+	b.says(0, command+" --reason sale --yes", words...)
+}
+
+// announce asks for 150 debits a second.
+func (b distantCore) announce() flow.Campaign {
+	notice := flow.Notice{Name: "sale", Start: time.Now(), End: time.Now().Add(time.Hour), Expected: []flow.Step{{TPS: 150}}, MandateShare: 1}
+	c, err := b.Partner.Announce(&notice, "sale")
+	must(b.T, err)
+	return c
+}
+
+// debit sends debits at 150 a second, and returns how many were refused.
+func (b distantCore) debit(n int) int {
+	var refused atomic.Int64
+	var sent sync.WaitGroup
+	for range n {
+		sent.Go(func() {
+			key, problem := rand.Text(), new(flow.Problem)
+			x, err := b.Partner.Debit(b.mandate, &flow.Debit{EndToEndID: key, Amount: "0.01", Currency: "CNY"}, key)
+			if errors.As(err, &problem) && problem.Refused() {
+				refused.Add(1)
+			} else if err != nil || x.Status.Status == "RJCT" {
+				b.T.Errorf("a debit ended with %+v: %v", x, err)
+			}
+		})
+		time.Sleep(time.Second / 150)
+	}
+	sent.Wait()
+	return int(refused.Load())
+}
+
+func (b distantCore) carries(n int) {
+	b.T.Helper()
+	refused := b.debit(n)
+	if b.T.Logf("%d of %d debits were refused", refused, n); 50*refused >= n {
+		b.T.Error("that is 2 % or more")
+	}
+}
+
+func TestSeats_CarryAGrantOnceOnePaymentHasShownTheLatency(t *testing.T) {
+	withDistantCore(t, true, func(b distantCore) {
+		if c := b.announce(); c.Status != "ACCEPTED" {
+			b.T.Fatalf("the campaign is %+v", c)
+		}
+		b.debit(1)
+		b.carries(1500)
+		b.says(0, "status", "Payments are getting through")
+		b.Node.Kill()
+		b.Start()
+		b.carries(750)
+		b.change("scale level reserve", "At most 3412 calls", "instead of 2730")
+	})
+}
+
+func TestSeats_AnOperatorsCeilingHoldsAndIsNamed(t *testing.T) {
+	withDistantCore(t, true, func(b distantCore) {
+		b.announce()
+		b.change("policy set --seats 64")
+		b.debit(1)
+		b.debit(1500)
+		b.says(0, "status", "at-ceiling", "ceiling of 64", "policy set --seats", "granted 150 payments a second, but the seats")
+		b.change("policy set --seats 256")
+		b.carries(750)
+		b.change("policy set --seats 0")
+		b.change("policy set --close inquiry")
+		b.says(0, "policy show", "at most 2730 calls", "they follow from")
+	})
+}
+
+func TestSeats_AConfiguredCeilingStays(t *testing.T) {
+	test := func(b distantCore) {
+		b.debit(1)
+		b.change("campaign grant "+b.announce().CampaignID+" --anew", "PARTIAL")
+		b.says(0, "campaign list", "seats carry only 80 a second", "may fill 64")
+		b.says(0, "policy show", "at most 64 calls", "1 to 64")
+	}
+	t.Run("without the setting", func(t *testing.T) { withDistantCore(t, false, test) })
+	t.Run("beside the setting", func(t *testing.T) { withDistantCore(t, true, test, "--core-seats=64") })
+}
+
+func TestSeats_OneOperatorCannotRaiseThemThroughTheCapacity(t *testing.T) {
+	withDistantCore(t, true, func(b distantCore) {
+		b.Flags = []string{"--scale-approval"}
+		b.Restart()
+		b.says(1, "policy set --core-capacity 3000 --reason sale --yes", "one operator alone")
+		b.change("policy set --core-capacity 2000")
+		b.change("policy set --core-capacity 3000 --seats 64")
+		b.says(1, "policy set --seats 0 --reason sale --yes", "one operator alone")
+	})
+}
+
+func TestSeats_ANewLeaderKnowsWhatAWorkersDebitHasShown(t *testing.T) {
+	t.Parallel()
+	banktest.Simulate(t, func(m banktest.Machine) {
+		c := prepareCluster(m, 10)
+		c.Dev.CoreModel, c.Dev.CoreSeatsAuto = "fixed:800ms", true
+		c.OpenGateway()
+		c.open(c.addFounders()...)
+		b := distantCore{c.Bank, c.Link(c.Customer(0), "link")}
+		b.change("policy set --core-capacity 2500")
+		b.Partner = c.partnerAt(c.works("worker"))
+		b.debit(1)
+		c.leader().Kill()
+		c.leader()
+		b.carries(750)
+	})
+}
