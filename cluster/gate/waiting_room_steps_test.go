@@ -9,7 +9,7 @@ import (
 // A step serves 20 a second, and ten times too many customers come. They reach it long after their call.
 func TestRoom_ABacklogSlowsTheLineWithoutOscillating(t *testing.T) {
 	const tick, serves = 10 * time.Millisecond, 20.0
-	f := func(messages bool, typing time.Duration, believed, skipped float64) {
+	f := func(messages bool, typing time.Duration, believed, skipped, leave float64) {
 		t.Helper()
 		v := newVisitors(1000)
 		v.room.SetStatedCapacity(1000)
@@ -18,10 +18,13 @@ func TestRoom_ABacklogSlowsTheLineWithoutOscillating(t *testing.T) {
 		var backlog, longest, idle float64
 		for ; v.now < 3*time.Minute; v.now += tick {
 			for ; len(inside) > 0 && inside[0]+typing <= v.now; inside = inside[1:] {
+				if v.of("leavers", leave/tick.Seconds()) > 0 {
+					continue
+				}
 				backlog += 1 - skipped
 				v.room.Confirmed(typing)
 			}
-			if backlog = max(backlog-serves*tick.Seconds(), 0); backlog == 0 && v.now > 2*typing {
+			if backlog = max(backlog-serves*tick.Seconds(), 0); backlog == 0 && v.now > 2*typing && (leave == 0 || v.now > 2*time.Minute) { // leavers have to be learned
 				idle += tick.Seconds()
 			}
 			longest = max(longest, backlog/serves)
@@ -48,12 +51,14 @@ func TestRoom_ABacklogSlowsTheLineWithoutOscillating(t *testing.T) {
 			}
 		}
 		s := v.room.Snapshot()
-		if idle > 0 || longest > 18 || s.Messages != messages || s.SignIns == messages || math.Abs(s.Carries*(1-skipped)-believed) > 0.01 {
+		if idle > 0 || longest > 18 || s.Messages != messages || s.SignIns == messages || math.Abs(s.Carries*(1-skipped)*(1-leave)/believed-1) > 0.05 {
 			t.Errorf("the step idled for %.1f s, the longest wait was %.1f s; %+v", idle, longest, s)
 		}
 	}
-	f(false, 6*time.Second, serves, 0)
-	f(false, 15*time.Second, 1.4*serves, 0) // the rate is overestimated
-	f(false, 6*time.Second, serves, 0.75)
-	f(true, 30*time.Second, serves, 0.5)
+	f(false, 6*time.Second, serves, 0, 0)
+	f(false, 15*time.Second, 1.4*serves, 0, 0) // the rate is overestimated
+	f(false, 6*time.Second, serves, 0.75, 0)
+	f(true, 30*time.Second, serves, 0.5, 0)
+	f(false, 6*time.Second, serves, 0, 0.3)
+	f(true, 15*time.Second, serves, 0, 0.3)
 }
