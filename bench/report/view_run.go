@@ -141,7 +141,9 @@ func (r *Result) machineSection() section {
 		speed = fmt.Sprintf(" at %s its speed", times(s.CoreSpeed))
 	}
 	seats := fmt.Sprintf("%d seats", s.CoreSeats)
-	if s.CoreSought {
+	if s.CoreSeats == 0 {
+		seats = "seats that follow from the stated capacity"
+	} else if s.CoreSought {
 		seats = fmt.Sprintf("up to %d seats, chosen by the gate", s.CoreSeats)
 	}
 	arms, peoples, peaks := map[string]bool{}, map[string]bool{}, map[string]bool{}

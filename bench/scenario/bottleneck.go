@@ -68,7 +68,7 @@ var bottlenecks = map[string]bottleneck{
 	},
 	"seats": {
 		what: "the seats of a core that takes 800 ms",
-		core: namedCore{"servers:2000", .05, 64, .01}, seconds: 30, multiple: 1, customers: 1000, stated: true, byMandate: true, rate: 150,
+		core: namedCore{"servers:2000", .05, 0, .01}, seconds: 30, multiple: 1, customers: 1000, stated: true, byMandate: true, rate: 150,
 	},
 	"stated-75": {
 		what: "a core of 75 payments a second, whose capacity is stated",
@@ -87,7 +87,7 @@ var bottlenecks = map[string]bottleneck{
 func (n *bottleneck) defaults() Options {
 	return Options{
 		Seconds: n.seconds, Multiples: []float64{n.multiple}, Customers: n.customers, CoreModel: n.core.model, CoreSpeed: n.core.speed,
-		CoreSeats: n.core.seats, Pace: float64(n.page) / float64(humanPage), Habits: "patient", Arms: []string{report.ArmOn}, Line: true,
+		Pace: float64(n.page) / float64(humanPage), Habits: "patient", Arms: []string{report.ArmOn}, Line: true,
 		RealHashes: n.passwords,
 	}
 }
@@ -142,7 +142,7 @@ func (r *bottleneckRun) run(ctx context.Context) error {
 
 // start finds the bottleneck's peak, and starts a bank that has served nobody.
 func (r *bottleneckRun) start(ctx context.Context) (err error) {
-	if err := r.findPeak(ctx); err != nil {
+	if r.top, err = r.modelPeak(); err != nil {
 		return err
 	}
 	r.peak = cmp.Or(r.rate, r.top.DebitsPerSecond)

@@ -16,7 +16,7 @@ import (
 type namedCore struct {
 	model     string
 	speed     float64
-	seats     int     // the ceiling that the bank is given
+	seats     int     // the ceiling that the bank is given; 0: it follows from the stated capacity
 	variation float64 // standard deviation of the calls' work, divided by its mean
 }
 

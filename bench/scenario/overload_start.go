@@ -56,7 +56,9 @@ func (s *Scenario) withRush(o Options, short bool) Options {
 		if short {
 			o.Seconds = cmp.Or(o.Seconds, n.seconds/2)
 		}
-		return o.over(n.defaults()).over(common)
+		defaults := n.defaults().over(common)
+		defaults.CoreSeats = n.core.seats // even if that is 0
+		return o.over(defaults)
 	}
 	if o.Human && s.Name == overloadScenario && o.Core == "" && !o.Postgres {
 		o = o.over(humanPace)

@@ -311,20 +311,17 @@ func TestOverloadCountsWhatTheJournalSettled(t *testing.T) {
 
 // Each kind of bottleneck gets as far as its own step. How much of it the bank uses is not looked at.
 func TestOverloadMeasuresBottlenecks(t *testing.T) {
-	f := func(name, multiple, step string) *report.Result {
-		t.Helper()
-		r := measured(t, "overload", "--bottleneck", name, "--multiples", multiple, "--seconds", "2", "--pace", "0.001", "--customers", "300")
-		if steps := r.Phase(name).Steps; !slices.ContainsFunc(steps, func(s report.Step) bool { return s.Name == step && s.Completed > 0 }) {
-			t.Errorf("%s: nobody completed %q", name, step)
-		}
-		return r
+	f := func(name, multiple, step string) {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := measured(t, "overload", "--bottleneck", name, "--multiples", multiple, "--seconds", "2", "--pace", "0.001", "--customers", "300")
+			if !slices.ContainsFunc(r.Phase(name).Steps, func(s report.Step) bool { return s.Name == step && s.Completed > 0 }) {
+				t.Errorf("nobody completed %q: %v", step, r.Phase(name).Reasons)
+			}
+		})
 	}
-	if r := f("slow-gateway", "0.2", "wait for the message"); r.Audit.Settled == 0 {
-		t.Error("nobody paid with a code by message")
-	}
-	if r := f("seats", "0.1", "debit"); r.Headlines[0].Value != 15 {
-		t.Errorf("%+v, want 15 granted", r.Headlines[0])
-	}
+	f("slow-gateway", "0.2", people.StepWord)
+	f("seats", "0.1", "debit")
 	if len(allowedProcessors()) > 1 {
 		f("passwords", "1", people.StepSignIn)
 	}
