@@ -120,7 +120,7 @@ func (l *leader) expectedWait(c *call) time.Duration {
 	return max(wait, time.Millisecond)
 }
 
-// dropIfVoid gives a queued confirmation whose session was ended, or whose code was used, the verdict that the journal would
+// dropIfVoid gives a queued confirmation whose session was ended, or whose factor is gone, the verdict that the journal would
 // give at its turn, and reports whether it has. Its customer must not be told to wait.
 func (l *leader) dropIfVoid(c *call) bool {
 	if c.cmd.GetAuthorise() == nil || !l.letIn(c.class) || l.calls[c.ticket] != c {

@@ -106,8 +106,8 @@ func (m *Machine) factorCounts(slot uint32, c *command.Authorise, p *Proof) Verd
 	return verdict
 }
 
-// ClickVerdict returns NoSession if the session of a waiting confirmation no longer counts, and FactorUsed if its
-// authenticator's code has been used. Done promises nothing: the grant makes all checks.
+// ClickVerdict returns NoSession if the session of a waiting confirmation no longer counts, FactorUsed if its authenticator's
+// code has been used, and FactorRefused if its passkey was removed. Done promises nothing: the grant makes all checks.
 func (m *Machine) ClickVerdict(c *command.Authorise) Verdict {
 	slot, known := m.access.index[CustomerID(c.Customer)]
 	if !known {
@@ -118,6 +118,10 @@ func (m *Machine) ClickVerdict(c *command.Authorise) Verdict {
 		return NoSession
 	case c.Factor == command.Factor_FACTOR_TOTP && c.FactorStep <= r.step && !r.wasSkipped(c.FactorStep):
 		return FactorUsed
+	case c.Factor == command.Factor_FACTOR_PASSKEY:
+		if x, ok := m.customer(r.id); ok && (&factors{passkeys: x.Passkeys}).passkey(c.Credential) == nil {
+			return FactorRefused
+		}
 	}
 	return Done
 }

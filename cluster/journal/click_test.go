@@ -40,7 +40,7 @@ func TestOutMeansOut_NoSignInBringsAQueuedPaymentBack(t *testing.T) {
 				b.signInAgain()
 			}
 			b.m, b.store = restored(t, b.m, b.store, DefaultLimits())
-			if early, got := b.m.ClickVerdict(c), b.do(c).Verdict; got != want || (early == NoSession) != (want == NoSession) {
+			if early, got := b.m.ClickVerdict(c), b.do(c).Verdict; got != want || early != want {
 				t.Errorf("sign-ins %v: the verdict is %v, and %v during the wait; want %v", signIns, got, early, want)
 			}
 		}
