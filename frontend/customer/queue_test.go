@@ -142,6 +142,7 @@ func TestAtMostOneDebit_EveryWayBackLeadsToTheQueue(t *testing.T) {
 		if e, _, _ := h.pages.Why(id.String()); !e.Uncertain || !slices.Contains(e.Tell["en"], h.says("queued-title")) {
 			t.Errorf("support is told %v", e.Tell)
 		}
+		synctest.Wait() // the attempt is taken back after the page was sent
 		if len(h.bank.confirms) != 1 || h.codeFailures() != 0 {
 			t.Errorf("%d confirmations, %d attempts", len(h.bank.confirms), h.codeFailures())
 		}
