@@ -21,7 +21,7 @@ import (
 // bank able to take payments.
 func TestConsole(t *testing.T) {
 	t.Parallel()
-	c := &consoleLab{browser: startBrowser(t), axe: axe(t), bankLab: startLab(t)}
+	c := &consoleLab{browser: startBrowser(t), axe: axe(t), bankLab: startLab(t, "--core-seats", "1024")} // so that a slow machine limits no grant
 	c.address, c.token = c.Operator.URL, c.operatorToken(t)
 	t.Run("now", c.now)
 	t.Run("events", c.events)
