@@ -59,6 +59,7 @@ func (s *Store) freezeByCode(from *Client, username, code string, deadline time.
 	if names == nil || !ok {
 		return Frozen{}, ErrMalformed
 	}
+	came := s.wall() // the code must not age in the queue
 	a, place, err := s.claim(from, names, deadline)
 	if err != nil {
 		return Frozen{}, err
@@ -68,7 +69,7 @@ func (s *Store) freezeByCode(from *Client, username, code string, deadline time.
 		return Frozen{}, err
 	}
 	seed, missing := s.seed(a.customer, a.totp)
-	step, right := matchCode(seed, code, s.wall()) // without a seed too, so that it takes as long
+	step, right := matchCode(seed, code, came) // without a seed too, so that it takes as long
 	if missing != nil || !right || !a.open {
 		return Frozen{}, s.refuse(&a, nil)
 	}

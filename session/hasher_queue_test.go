@@ -90,3 +90,18 @@ func TestLongQueue_GivesAnAddressNoMoreGuesses(t *testing.T) {
 		}
 	})
 }
+
+func TestLongQueue_CodeThatFreezesCountsAsOfItsArrival(t *testing.T) {
+	withLongQueue(t, func(t *testing.T, b *bank, s *Store) {
+		time.Sleep(time.Until(time.Now().Truncate(CodeStep).Add(2*CodeStep - time.Second)))
+		var all sync.WaitGroup
+		defer all.Wait()
+		for range 20 {
+			all.Go(func() { _, _ = s.SignIn(nowhere, "nobody", secret, halfAMinute()) })
+		}
+		synctest.Wait()
+		if _, err := s.FreezeByCode(nowhere, "anna", codeAt(t, time.Now().Add(-CodeStep)), halfAMinute()); err != nil {
+			t.Error(err)
+		}
+	})
+}
