@@ -62,9 +62,7 @@ func (c *Pages) signOut(q *request) {
 		err = cmp.Or(c.Sessions.SignOut(s, time.Now().Add(SubmitBudget)), err)
 	}
 	if errors.Is(err, session.ErrUnavailable) { // the session may be in force, and somebody may have copied its cookie
-		c.showMessage(q, fasthttp.StatusServiceUnavailable, messagePage{
-			tone: "bad", page: "sign-out-failed", primary: &web.Link{Href: q.step("session"), Text: c.text(q, "session-title")},
-		})
+		c.showSignOutFailed(q)
 		return
 	}
 	// The cookie is overwritten, not removed. Chromium keeps pages in memory for its back button, even those that must
@@ -75,6 +73,12 @@ func (c *Pages) signOut(q *request) {
 		why = lostSession(err)
 	}
 	c.redirectToStep(q, "signed-out", why)
+}
+
+func (c *Pages) showSignOutFailed(q *request) {
+	c.showMessage(q, fasthttp.StatusServiceUnavailable, messagePage{
+		tone: "bad", page: "sign-out-failed", primary: &web.Link{Href: q.step("session"), Text: c.text(q, "session-title")},
+	})
 }
 
 func (c *Pages) showSignedOut(q *request) {

@@ -81,6 +81,15 @@ func (c *Pages) forget(q *request) {
 		c.signOut(q)
 		return
 	}
+	// A confirmation of a session that has expired or was replaced may still wait.
+	s, err := c.Sessions.OpenToEnd(q.Request.Header.Cookie(c.sessionCookie))
+	if s != nil {
+		err = c.Sessions.SignOut(s, time.Now().Add(SubmitBudget))
+	}
+	if errors.Is(err, session.ErrUnavailable) {
+		c.showSignOutFailed(q)
+		return
+	}
 	c.setCookie(q.RequestCtx, c.sessionCookie, signedOut, 0) // so that the back button drops the page; see signOut
 	c.redirectToStep(q, "", "")
 }

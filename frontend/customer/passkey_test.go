@@ -403,3 +403,20 @@ func TestPasskey_IDsHaveUpTo1023Bytes(t *testing.T) {
 		v.follow(v.submit(p, "code", "credential", signs(t, a, p))).want(t, 200, h.says("factors-removed"))
 	})
 }
+
+func TestOutMeansOut_ForgettingStopsTheQueuedPaymentOfAReplacedSession(t *testing.T) {
+	withQueue(t, func(t *testing.T, h *queue, _ *browser) {
+		o := newOwner(t, h.fixture)
+		id, link := h.pay()
+		asked := o.get(link)
+		h.takeSeat()
+		o.touches(asked).want(t, 200, h.says("queued-title"))
+		h.browser().enters("anna", password)
+		_, link = h.pay()
+		o.follow(o.submit(o.get(link), "forget")).want(t, 200, `name="password"`)
+		h.freeSeat()
+		if p, _, _ := h.bank.Payment(id); p.State != journal.StateReceived {
+			t.Errorf("the payment is %v", p.State)
+		}
+	})
+}

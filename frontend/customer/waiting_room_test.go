@@ -113,7 +113,7 @@ func TestLine_PollsAreReportedUntilTheTurnHasCome(t *testing.T) {
 			}
 		}
 		v.open(link)
-		f(wait, 2*time.Second, 8*time.Second) // about a third of the wait
+		f(wait, 2*time.Second, 8*time.Second)       // about a third of the wait
 		f(wait+"&stay=1", time.Minute, time.Minute) // whoever has stopped the page reloads by hand
 		h.call(31)
 		f(wait+"&soon=1", 0, 0)
