@@ -108,6 +108,20 @@ func TestTimeToPay_WhoNeedsNoTurnIsNotTurnedAway(t *testing.T) {
 	})
 }
 
+func TestAdmittedStaysAdmitted_WhoCameInWithASessionAndGoesBackToTheLine(t *testing.T) {
+	withWaitingRoom(t, func(t *testing.T, h *fixture, v *browser) {
+		h.close(false)
+		_, first := h.pay()
+		v.signIn(first, "anna")
+		h.close(true)
+		h.crowd(2)
+		h.bank.line.Pace.PerSecond, h.bank.line.Passkeys = 0.001, true
+		_, link := h.pay()
+		v.open(link).want(t, 200, h.says("confirm-title"))
+		v.open(stepOf(link, "wait")).want(t, 200, h.says("confirm-title"))
+	})
+}
+
 func BenchmarkPoll(b *testing.B) {
 	h := newFixture(b)
 	h.pages.Line, h.bank.line.Pace = true, gate.Pace{PerSecond: 2}

@@ -38,6 +38,10 @@ func (c *Pages) waitingRoom(q *request) {
 		}
 	}
 	q.byPasskey = c.leavesLineByPasskey(q)
+	if len(q.Request.Header.Cookie(c.sessionCookie)) > 0 { // the customer may have been let in because of it
+		_, err := c.openSession(q)
+		q.signedIn = err == nil
+	}
 	ticket, has := c.usablePass(q)
 	if !c.Line || !c.Bank.Line().Closed || has && ticket.In || q.byPasskey {
 		// The customer is let in here, because the next request may reach a node that does not know yet that the line

@@ -170,9 +170,12 @@ func takesAPlace(v *visitor, language string) (comesToHisTurn func()) {
 	}
 }
 
+// tooShort is a lifetime with which a payment gets no place, however fast the line moves.
+const tooShort = 8 * time.Second
+
 // tooLate comes with a payment that its merchant lets expire before the turn can come.
 func tooLate(v *visitor) {
-	v.queues(400, 40*time.Second, stays, "Your turn would come too late")
+	v.queues(15, tooShort, stays, "Your turn would come too late")
 	v.click("a.go")
 	v.goesOn()
 	v.until("the link leads back", func() bool { return strings.HasPrefix(v.where(), v.lab.Partner.RedirectURI) })
@@ -197,12 +200,12 @@ func lookAtTheLine(t *testing.T, browser context.Context, lab *bankLab, language
 	v := visit(t, browser, lab, language, true)
 	call(v, page.SetBypassCSP, page.SetBypassCSPParams{Enabled: true})
 	i := &inspector{visitor: v, axe: axe(t), language: language, pictures: os.Getenv("NETBANK_SCREENSHOTS")}
-	for name, life := range map[string]time.Duration{"line": 15 * time.Minute, "line-late": 40 * time.Second} {
+	for name, life := range map[string]time.Duration{"line": 15 * time.Minute, "line-late": tooShort} {
 		says := map[string]string{"en": "ahead of you", "zh-CN": "您前面的人数"}[language]
 		if name == "line-late" {
 			says = "line-too-long"
 		}
-		i.queues(400, life, stays, says)
+		i.queues(60, life, stays, says)
 		i.look(name)
 	}
 	i.open(lab.Customer.URL + "/wait?stay=1") // whoever comes to sign in, and has nothing to pay
