@@ -122,6 +122,34 @@ func TestAdmittedStaysAdmitted_WhoCameInWithASessionAndGoesBackToTheLine(t *test
 	})
 }
 
+func TestRefusedMeansNotCharged_TheLineLeadsAQueuedPaymentToItsQueue(t *testing.T) {
+	withQueue(t, func(t *testing.T, h *queue, v *browser) {
+		_, link, _, _ := h.queues(v)
+		h.bank.line.Closed = true
+		wait := stepOf(link, "wait")
+		h.browser().open(wait).want(t, 200, h.says("queued-title"))
+		s, _ := h.asked(wait)
+		if s.State != "over" || s.TooLate {
+			t.Fatalf("a program is told %+v", s)
+		}
+		h.browser().open(s.Open).want(t, 200, h.says("queued-title"))
+	})
+}
+
+func TestRefusedMeansNotCharged_NobodyIsTurnedAwayWithoutTheLeadersWord(t *testing.T) {
+	withWaitingRoom(t, func(t *testing.T, h *fixture, v *browser) {
+		_, link := h.pay()
+		h.bank.Skip(14 * time.Minute)
+		h.bank.leaderless = true
+		v.open(link).want(t, 503, h.says("unavailable-unsure"), "error=pending")
+		if s, _ := h.asked(stepOf(link, "wait")); s.State != "unknown" || s.TooLate || s.LookAgain == 0 {
+			t.Errorf("a program is told %+v", s)
+		}
+		h.bank.leaderless = false
+		h.wantTurnedAway(v.open(link))
+	})
+}
+
 func BenchmarkPoll(b *testing.B) {
 	h := newFixture(b)
 	h.pages.Line, h.bank.line.Pace = true, gate.Pace{PerSecond: 2}

@@ -33,6 +33,12 @@ func (c *Pages) waitingRoom(q *request) {
 			c.redirectToStep(q, "result", "")
 			return
 		}
+		if c.redirectIfQueued(q) { // it was confirmed, perhaps in another browser
+			if q.wantsJSON() {
+				c.writePlaceJSON(q, placeJSON{State: "over", Open: q.queuePage(c.Bank.Now())}, 0)
+			}
+			return
+		}
 		if !q.wantsJSON() && c.refuseDuringMaintenance(q) { // the place is kept
 			return
 		}
@@ -54,9 +60,8 @@ func (c *Pages) waitingRoom(q *request) {
 	told := ticket.To
 	called, ok := c.findOrTakePlace(q, &ticket, has)
 	switch {
-	case !ok:
+	case !ok || q.tooLate && !c.requireUnconfirmed(q):
 		if q.wantsJSON() { // an API client can do little with the page to which this would lead
-			q.Response.Header.Del("Location")
 			c.writePlaceJSON(q, placeJSON{State: "unknown", Code: q.refused}, c.pollAfterFault(q))
 		}
 		return
@@ -71,6 +76,16 @@ func (c *Pages) waitingRoom(q *request) {
 		return
 	}
 	c.showPlace(q, ticket.Since)
+}
+
+// requireUnconfirmed reports whether it is certain that no confirmation of the payment is under way. Only then may the customer
+// be told to pay in another way (invariant RefusedMeansNotCharged). If not, it leads to a page that says so and polls again.
+func (c *Pages) requireUnconfirmed(q *request) bool {
+	if q.stale || c.paying.any(q.payment.ID) || !c.Bank.Unconfirmed(q.payment.ID, 0) {
+		c.refuse(q, noLeader(), "")
+		return false
+	}
+	return true
 }
 
 // turnAwayRecorder is a Bank whose line calls others in place of those who were turned away.
@@ -147,6 +162,7 @@ func (c *Pages) writePlaceJSON(q *request, s placeJSON, again time.Duration) {
 	if err != nil {
 		c.Logger.Error("customer: a place in the line cannot be written", "reference", edge.Reference(q.RequestCtx), "error", err)
 	}
+	q.Response.Header.Del("Location") // where a person would have been led
 	q.SetStatusCode(fasthttp.StatusOK)
 	q.SetContentType("application/json")
 	q.SetBody(append(body, '\n'))
