@@ -62,3 +62,30 @@ func TestRoom_ABacklogSlowsTheLineWithoutOscillating(t *testing.T) {
 	f(false, 6*time.Second, serves, 0, 0.3)
 	f(true, 15*time.Second, serves, 0, 0.3)
 }
+
+// The leader calls whole customers, ten times a second, and tells the room once that is committed.
+func TestRoom_LosesNoTurnsBetweenTwoMovesOfTheLine(t *testing.T) {
+	for _, rate := range []float64{5, 26, 300} {
+		v, due, called := newVisitors(1000), 0, 0
+		v.room.SetStatedCapacity(1000)
+		v.room.SetSteps(Steps{Passwords: Step{PerSecond: rate, Wait: 3 * time.Second}})
+		v.room.Close(Pace{})
+		for tick := range 2000 {
+			v.room.Pass(time.Duration(tick)*10*time.Millisecond, v.load, 10_000, 0)
+			switch tick % 11 {
+			case 0:
+				due = v.room.Due()
+			case 5:
+				v.room.Called(due)
+				for range due {
+					v.room.Knocked(0)
+					v.room.Came()
+					called++
+				}
+			}
+		}
+		if got := float64(called) / 20; math.Abs(got/rate-1) > 0.05 {
+			t.Errorf("%.1f of %v customers a second were called", got, rate)
+		}
+	}
+}
