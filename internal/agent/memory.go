@@ -17,14 +17,13 @@ import (
 // connections open (about 17 KiB each) would cost twice their memory, and as much again for what their time-outs leave
 // behind. And a small heap would be collected every few seconds, which is when customers wait longest.
 const (
-	// MemoryLimit applies while there is little live data. It keeps a node with an ordinary journal under 400 MB
-	// whatever such clients do. Nothing is collected until it is reached.
+	// MemoryLimit applies while there is little live data. Nothing is collected until it is reached.
 	MemoryLimit = 320 << 20
-	// memoryHeadroom is how much the limit exceeds live data at least. Two fifths of it are stacks and what Go needs for
-	// itself. With less, the collector runs all the time, and every request has to help it.
-	memoryHeadroom = 160 << 20
+	// memoryHeadroom is how much the limit exceeds live data at least. With less, the collector runs all the time, and
+	// every request has to help it.
+	memoryHeadroom = 96 << 20
 	// memoryLive is the size up to which live data counts as little. A larger heap grows by memoryGrowth.
-	memoryLive = 224 << 20
+	memoryLive = 288 << 20
 	// memoryGrowth is half of Go's default, in percent. Most of a large heap is tables without pointers, which cost the
 	// collector little.
 	memoryGrowth = 50
@@ -32,12 +31,27 @@ const (
 )
 
 // memoryLimit returns Go's soft memory limit in bytes, and how much the heap may grow between two collections, in
-// percent (-1: without end), for the live size after the last collection in bytes.
+// percent (-1: without end), for so many bytes of liveMemory.
 func memoryLimit(live uint64) (limit int64, growth int) {
 	if live <= memoryLive {
 		return max(MemoryLimit, int64(live)+memoryHeadroom), -1
 	}
 	return math.MaxInt64, memoryGrowth
+}
+
+// liveMemory returns all that counts against Go's limit and that a collection would not free. In a rush, the stacks of waiting
+// requests and the gaps between live objects are more than these objects.
+func liveMemory() uint64 {
+	s := []metrics.Sample{
+		{Name: "/memory/classes/total:bytes"},
+		{Name: "/memory/classes/heap/released:bytes"},
+		{Name: "/memory/classes/heap/free:bytes"},
+		{Name: "/memory/classes/heap/objects:bytes"},
+		{Name: "/gc/heap/live:bytes"},
+	}
+	metrics.Read(s)
+	total, released, free, objects, live := s[0].Value.Uint64(), s[1].Value.Uint64(), s[2].Value.Uint64(), s[3].Value.Uint64(), s[4].Value.Uint64()
+	return total - released - free - objects + live
 }
 
 // boundMemory updates Go's soft memory limit and how often it collects until ctx is done. It changes nothing if
@@ -46,10 +60,8 @@ func boundMemory(ctx context.Context) {
 	if os.Getenv("GOMEMLIMIT") != "" {
 		return
 	}
-	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	for range nowAndTicks(ctx, memoryAdjust) {
-		metrics.Read(live)
-		limit, growth := memoryLimit(live[0].Value.Uint64())
+		limit, growth := memoryLimit(liveMemory())
 		debug.SetMemoryLimit(limit)
 		if os.Getenv("GOGC") == "" {
 			debug.SetGCPercent(growth)

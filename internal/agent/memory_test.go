@@ -6,6 +6,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"runtime"
 	"runtime/debug"
 	"testing"
 	"testing/synctest"
@@ -19,7 +20,7 @@ func TestEverythingIsBounded_MemoryWhileLittleIsLive(t *testing.T) {
 		}
 	}
 	f(0, MemoryLimit, -1)
-	f(190<<20, 350<<20, -1)           // 15,000 strangers
+	f(254<<20, 350<<20, -1)           // 15,000 strangers
 	f(memoryLive, 384<<20, -1)        // a limit close to what is live would be as bad as one below it
 	f(4<<30, math.MaxInt64, 50)       // a large journal is not collected without end
 	f(MemoryLimit, math.MaxInt64, 50) // a limit below what is live would do that
@@ -48,6 +49,26 @@ func TestEverythingIsBounded_TheLimitIsInForceAndTheEnvironmentIsNotOverruled(t 
 	f("", "", MemoryLimit, -1)
 	f("", "50", MemoryLimit, 50)
 	f("1GiB", "", math.MaxInt64, 50)
+}
+
+// If stacks did not count, they would use up the headroom, and the node would do nothing but collect garbage.
+func TestLiveMemory_CountsTheStacksOfWaitingRequests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for range 2000 {
+			go func() {
+				var frame [48 << 10]byte
+				<-t.Context().Done()
+				runtime.KeepAlive(&frame)
+			}()
+		}
+		synctest.Wait()
+		runtime.GC()
+		var m runtime.MemStats
+		runtime.ReadMemStats(&m)
+		if got := liveMemory(); m.StackInuse < memoryHeadroom || got < m.HeapAlloc+m.StackInuse {
+			t.Errorf("%d MiB count as live, of %d MiB of objects and %d MiB of stacks", got>>20, m.HeapAlloc>>20, m.StackInuse>>20)
+		}
+	})
 }
 
 func TestMachineMemory_IsTheLeastOfTheMachineAndItsControlGroups(t *testing.T) {
