@@ -16,6 +16,8 @@ const (
 	arrivalsOver = 5 * time.Second
 	// skippedOver is the number of customers over which the part that skips a step is averaged.
 	skippedOver = 128
+	// behindWait is the wait from which a node counts as behind. One without a backlog may get more customers for that very reason.
+	behindWait = 2 * time.Second
 	// fullQueueWait is the least wait that a full queue counts as. A large node runs out of places before it runs out of time.
 	fullQueueWait = 20 * time.Second
 )
@@ -76,7 +78,7 @@ func (s *skipped) count(skipping, needing float64) {
 type stepSum struct {
 	all, used float64 // rates of all nodes, and of those to which the balancer sends customers
 	arrivals  float64
-	busiest   float64 // the most seconds of work that those arrivals meant for one node
+	busiest   float64 // the most seconds of work that those arrivals meant for one node that is behind
 	wait      float64 // the longest, in seconds
 }
 
@@ -89,9 +91,10 @@ func (s *stepSum) add(now gate.Time, load StepLoad, use stepUse) {
 	}
 	n := max(use.arrivals, 0)
 	s.arrivals += n
-	s.busiest = max(s.busiest, (n-math.Sqrt(n))/load.PerSecond) // one standard deviation is put down to chance
 	waiting := float64(load.Waiting)
-	s.wait = max(s.wait, waiting/load.PerSecond, waiting/float64(max(load.Places, 1))*fullQueueWait.Seconds())
+	wait := max(waiting/load.PerSecond, waiting/float64(max(load.Places, 1))*fullQueueWait.Seconds())
+	work := (n - math.Sqrt(n)) / load.PerSecond // one standard deviation is put down to chance
+	s.wait, s.busiest = max(s.wait, wait), max(s.busiest, work*min(wait/behindWait.Seconds(), 1))
 }
 
 // perSecond returns the sum of the rates at the nodes in use. Balancers may send customers to workers first, or none to a
@@ -103,7 +106,7 @@ func (s *stepSum) perSecond() float64 {
 	return s.used
 }
 
-// step returns the step of the whole bank. Balancers ignore the nodes' speeds, so it is full when its busiest node is.
+// step returns the step of the whole bank. Balancers may ignore the nodes' speeds, so it is full when its busiest node is.
 func (s *stepSum) step(part skipped) gate.Step {
 	rate := s.perSecond()
 	if s.busiest > 0 {
