@@ -16,13 +16,8 @@ import (
 	"netbank/bench/report"
 )
 
-const (
-	// browserPatience outlasts the longest wait for the check of a password.
-	browserPatience = 35 * time.Second
-	// surplus is how many customers come for each one that a run can serve. Further ones would only stand at the back of
-	// the line, and generating them takes the bank's processors.
-	surplus = 1.5
-)
+// browserPatience outlasts the longest wait for the check of a password.
+const browserPatience = 35 * time.Second
 
 // bottleneck is a variant of overload in which one part of the bank is scarce.
 type bottleneck struct {
@@ -54,7 +49,7 @@ var bottlenecks = map[string]bottleneck{
 	},
 	"passwords": {
 		what: "the check of passwords on one processor",
-		core: pool(20), seconds: 105, multiple: 10, customers: 16_000, stated: true, from: 35 * time.Second, passwords: true,
+		core: pool(20), seconds: 105, multiple: 10, customers: 40_000, stated: true, from: 35 * time.Second, passwords: true,
 	},
 	"slow-gateway": {
 		what: "a message gateway that answers after 400 ms",
@@ -72,15 +67,15 @@ var bottlenecks = map[string]bottleneck{
 	},
 	"stated-75": {
 		what: "a core of 75 payments a second, whose capacity is stated",
-		core: pool(3), seconds: 90, multiple: 10, customers: 12_000, stated: true, calm: ordinary, lead: 20 * time.Second, from: 30 * time.Second,
+		core: pool(3), seconds: 90, multiple: 10, customers: 52_000, stated: true, calm: ordinary, lead: 20 * time.Second, from: 30 * time.Second,
 	},
 	"unstated-75": {
 		what: "a core of 75 payments a second, of which the bank has only seen a tenth",
-		core: pool(3), seconds: 80, multiple: 10, customers: 10_000, calm: .1, lead: 30 * time.Second, from: 35 * time.Second,
+		core: pool(3), seconds: 80, multiple: 10, customers: 52_000, calm: .1, lead: 30 * time.Second, from: 35 * time.Second,
 	},
 	"unstated-150": {
 		what: "a core of 150 payments a second, of which the bank has only seen a tenth",
-		core: pool(6), seconds: 80, multiple: 10, customers: 20_000, calm: .1, lead: 30 * time.Second, from: 35 * time.Second,
+		core: pool(6), seconds: 80, multiple: 10, customers: 52_000, calm: .1, lead: 30 * time.Second, from: 35 * time.Second,
 	},
 }
 
@@ -177,18 +172,13 @@ func (r *bottleneckRun) job() people.Job {
 		j.Gateway = r.gateway
 		j.Gateway.URL = r.target.Gateway
 	}
-	serving := j.Measure
-	if r.passwords {
-		serving += r.shortened(scaledSpan) // of the second processor
-	}
-	enough := time.Duration(float64(serving) * surplus / r.Multiples[0])
 	if r.lifetimes > 0 {
 		j.Lifetime = j.Measure / time.Duration(r.lifetimes)
 		r.from = j.Measure - j.Lifetime
 		r.note("Payments expire after %v.", j.Lifetime)
-	} else if enough < j.Measure {
-		j.Curve = append(j.Curve, load.Step{From: r.lead + enough})
-		r.note("Arrivals end after %.0f s, when %v times as many have come as the run can serve, to leave the processors to the bank.", enough.Seconds(), surplus)
+	} else if full := time.Duration(load.CrowdMax / (r.Multiples[0] * r.peak) * float64(time.Second)); full < j.Measure {
+		j.Curve = append(j.Curve, load.Step{From: r.lead + full})
+		r.note("Arrivals end after %.0f s, because the generator holds at most %d customers.", full.Seconds(), load.CrowdMax)
 	}
 	return j
 }

@@ -13,7 +13,7 @@ import (
 
 const (
 	// The peak is measured for peakSpan with peakAtOnce customers, who keep a processor busy without being refused.
-	peakSpan   = 6 * time.Second
+	peakSpan   = 10 * time.Second
 	peakAtOnce = 8
 	// scaledSpan is the end of the rush, from the command scale out on. The gain counts from gainFrom to gainTo of it.
 	scaledSpan, gainFrom, gainTo = 40 * time.Second, 20 * time.Second, 30 * time.Second
@@ -28,10 +28,11 @@ func (r *bottleneckRun) passwordPeak(ctx context.Context, bank Bank) (float64, e
 	if r.Options = options; err != nil {
 		return 0, err
 	}
+	span := max(r.shortened(peakSpan), 3*time.Second)
 	o, err := r.alone(ctx, report.Phase{
 		Name: "peak", What: "whole payments on one processor, without a line", Server: "bank", Unit: "payments", RequestsEach: requestsEach[people.Flow],
 	}, people.Job{
-		Kind: people.Flow, AtOnce: peakAtOnce, Connections: peakAtOnce, WarmUp: time.Second, Measure: min(peakSpan, r.measure()), Grace: overloadGrace,
+		Kind: people.Flow, AtOnce: peakAtOnce, Connections: peakAtOnce, WarmUp: span / 2, Measure: span, Grace: overloadGrace,
 	})
 	if err != nil {
 		return 0, err
