@@ -160,7 +160,10 @@ func (l *leader) indexByCustomer(c *call) {
 // queuedOf returns at most HistoryMax payments of which the leader has a customer's confirmation, newest first.
 func (l *leader) queuedOf(customer journal.CustomerID) (ids [][]byte) {
 	for _, c := range slices.Backward(l.byCustomer[customer]) {
-		if len(ids) < HistoryMax && l.underWay(c) && !l.dropIfVoid(c) {
+		if len(ids) == HistoryMax || !l.underWay(c) {
+			continue
+		}
+		if verdict, _ := l.clickVerdict(c); verdict == journal.Done {
 			ids = append(ids, c.payment[:])
 		}
 	}
