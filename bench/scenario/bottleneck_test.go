@@ -15,7 +15,7 @@ func runOf(name string, peak float64) *bottleneckRun {
 	return &bottleneckRun{bench: b, bottleneck: bottlenecks[name], peak: peak}
 }
 
-func TestArrivalsEndWhenTheLineOutlastsTheRunUnlessPaymentsExpire(t *testing.T) {
+func TestArrivalsGoOnUntilTheGeneratorIsFull(t *testing.T) {
 	f := func(name string, peak, arrivals float64, lifetime, from time.Duration) {
 		t.Helper()
 		r := runOf(name, peak)
@@ -25,8 +25,8 @@ func TestArrivalsEndWhenTheLineOutlastsTheRunUnlessPaymentsExpire(t *testing.T) 
 		}
 	}
 	f("expiry", 50, 200*120, 30*time.Second, 90*time.Second)
-	f("unstated-150", 150, 15*30+1.5*150*80, 0, 35*time.Second)
-	f("passwords", 20, 1.5*20*(105+40), 0, 35*time.Second)
+	f("unstated-150", 200, 20*30+50_000, 0, 35*time.Second)
+	f("passwords", 20, 200*105, 0, 35*time.Second)
 	f("slow-gateway", 60, 60*90, 0, 45*time.Second)
 }
 
