@@ -46,6 +46,7 @@ func newBusyLeader(t *testing.T, notices int, age time.Duration) *busyLeader {
 	var running sync.WaitGroup
 	running.Go(func() { l.Run(ctx) })
 	t.Cleanup(func() { cancel(); running.Wait() })
+	synctest.Wait() // its first round must not race with what the test does next
 	return l
 }
 
@@ -139,8 +140,11 @@ func TestYield_EndsWhileAMillionAreUndelivered(t *testing.T) {
 
 func TestLag_IsZeroForAServerThatIsDownAndOnAFollower(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newBusyLeader(t, 100, 0)
+		l := newBusyLeader(t, 0, 0)
 		l.server.set(func(*http.Request) *http.Response { return nil })
+		for range 100 {
+			l.journal.change(t, 1, hook)
+		}
 		time.Sleep(3 * time.Second)
 		if l.Lag() != 0 || left(l.journal) != 100 {
 			t.Errorf("the lag is %v with %d left", l.Lag(), left(l.journal))
