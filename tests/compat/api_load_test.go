@@ -44,7 +44,8 @@ func goList(t *testing.T, dir string, args ...string) (packages []goPackage) {
 func (p goPackage) library() bool {
 	dir, ours := strings.CutPrefix(p.ImportPath, modulePrefix)
 	top, _, _ := strings.Cut(dir, "/")
-	return ours && p.Name != "main" && len(p.GoFiles) > 0 && top != "cmd" && top != "internal" && top != "tests"
+	private := top == "cmd" || top == "tests" || top == "internal" && dir != "internal/waiting"
+	return ours && p.Name != "main" && len(p.GoFiles) > 0 && !private
 }
 
 // moduleImporter has the module's packages that were checked so far, and reads the others from the compiler's export data.
