@@ -16,12 +16,11 @@
 package command
 
 import (
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
-
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -11634,137 +11633,134 @@ func file_journal_proto_rawDescGZIP() []byte {
 	return file_journal_proto_rawDescData
 }
 
-var (
-	file_journal_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-	file_journal_proto_msgTypes  = make([]protoimpl.MessageInfo, 115)
-	file_journal_proto_goTypes   = []any{
-		WebhookEvents(0),                // 0: netbank.journal.WebhookEvents
-		Person(0),                       // 1: netbank.journal.Person
-		Factor(0),                       // 2: netbank.journal.Factor
-		Outcome(0),                      // 3: netbank.journal.Outcome
-		Source(0),                       // 4: netbank.journal.Source
-		Delivery(0),                     // 5: netbank.journal.Delivery
-		Role(0),                         // 6: netbank.journal.Role
-		Lever(0),                        // 7: netbank.journal.Lever
-		Secret(0),                       // 8: netbank.journal.Secret
-		(*Batch)(nil),                   // 9: netbank.journal.Batch
-		(*Command)(nil),                 // 10: netbank.journal.Command
-		(*PutPartner)(nil),              // 11: netbank.journal.PutPartner
-		(*LockPartner)(nil),             // 12: netbank.journal.LockPartner
-		(*Money)(nil),                   // 13: netbank.journal.Money
-		(*PutCustomer)(nil),             // 14: netbank.journal.PutCustomer
-		(*Account)(nil),                 // 15: netbank.journal.Account
-		(*PutKey)(nil),                  // 16: netbank.journal.PutKey
-		(*KeepKey)(nil),                 // 17: netbank.journal.KeepKey
-		(*CreatePayment)(nil),           // 18: netbank.journal.CreatePayment
-		(*CancelPayment)(nil),           // 19: netbank.journal.CancelPayment
-		(*Deny)(nil),                    // 20: netbank.journal.Deny
-		(*Authorise)(nil),               // 21: netbank.journal.Authorise
-		(*Proof)(nil),                   // 22: netbank.journal.Proof
-		(*NotSent)(nil),                 // 23: netbank.journal.NotSent
-		(*Settle)(nil),                  // 24: netbank.journal.Settle
-		(*RecordAnswer)(nil),            // 25: netbank.journal.RecordAnswer
-		(*Recheck)(nil),                 // 26: netbank.journal.Recheck
-		(*MarkInDoubt)(nil),             // 27: netbank.journal.MarkInDoubt
-		(*BeginReversal)(nil),           // 28: netbank.journal.BeginReversal
-		(*Reversed)(nil),                // 29: netbank.journal.Reversed
-		(*Expire)(nil),                  // 30: netbank.journal.Expire
-		(*Attempt)(nil),                 // 31: netbank.journal.Attempt
-		(*NoteFailures)(nil),            // 32: netbank.journal.NoteFailures
-		(*NoticesSent)(nil),             // 33: netbank.journal.NoticesSent
-		(*FactorPassed)(nil),            // 34: netbank.journal.FactorPassed
-		(*SignIn)(nil),                  // 35: netbank.journal.SignIn
-		(*ChangePassword)(nil),          // 36: netbank.journal.ChangePassword
-		(*ResetPassword)(nil),           // 37: netbank.journal.ResetPassword
-		(*Freeze)(nil),                  // 38: netbank.journal.Freeze
-		(*RehashPassword)(nil),          // 39: netbank.journal.RehashPassword
-		(*EndSession)(nil),              // 40: netbank.journal.EndSession
-		(*Unlock)(nil),                  // 41: netbank.journal.Unlock
-		(*OutboxDone)(nil),              // 42: netbank.journal.OutboxDone
-		(*ResendNotice)(nil),            // 43: netbank.journal.ResendNotice
-		(*ResumeWebhooks)(nil),          // 44: netbank.journal.ResumeWebhooks
-		(*Prune)(nil),                   // 45: netbank.journal.Prune
-		(*Contradiction)(nil),           // 46: netbank.journal.Contradiction
-		(*BumpEpoch)(nil),               // 47: netbank.journal.BumpEpoch
-		(*RaiseReferenceRange)(nil),     // 48: netbank.journal.RaiseReferenceRange
-		(*PutAuthority)(nil),            // 49: netbank.journal.PutAuthority
-		(*IssueFrom)(nil),               // 50: netbank.journal.IssueFrom
-		(*DropAuthority)(nil),           // 51: netbank.journal.DropAuthority
-		(*PutToken)(nil),                // 52: netbank.journal.PutToken
-		(*Enrol)(nil),                   // 53: netbank.journal.Enrol
-		(*PutNode)(nil),                 // 54: netbank.journal.PutNode
-		(*RemoveNode)(nil),              // 55: netbank.journal.RemoveNode
-		(*PutWish)(nil),                 // 56: netbank.journal.PutWish
-		(*ApproveWish)(nil),             // 57: netbank.journal.ApproveWish
-		(*LapseWishes)(nil),             // 58: netbank.journal.LapseWishes
-		(*DrainNode)(nil),               // 59: netbank.journal.DrainNode
-		(*Note)(nil),                    // 60: netbank.journal.Note
-		(*AddOperator)(nil),             // 61: netbank.journal.AddOperator
-		(*RemoveOperator)(nil),          // 62: netbank.journal.RemoveOperator
-		(*SetApprovalRule)(nil),         // 63: netbank.journal.SetApprovalRule
-		(*DecideRequest)(nil),           // 64: netbank.journal.DecideRequest
-		(*SignOutOfConsole)(nil),        // 65: netbank.journal.SignOutOfConsole
-		(*NoteBackup)(nil),              // 66: netbank.journal.NoteBackup
-		(*NoteArchive)(nil),             // 67: netbank.journal.NoteArchive
-		(*Arrive)(nil),                  // 68: netbank.journal.Arrive
-		(*Enter)(nil),                   // 69: netbank.journal.Enter
-		(*MoveLine)(nil),                // 70: netbank.journal.MoveLine
-		(*FindLimit)(nil),               // 71: netbank.journal.FindLimit
-		(*RecordCoreProfile)(nil),       // 72: netbank.journal.RecordCoreProfile
-		(*RecordSeats)(nil),             // 73: netbank.journal.RecordSeats
-		(*PutPolicy)(nil),               // 74: netbank.journal.PutPolicy
-		(*Weight)(nil),                  // 75: netbank.journal.Weight
-		(*SendCode)(nil),                // 76: netbank.journal.SendCode
-		(*PutPasskey)(nil),              // 77: netbank.journal.PutPasskey
-		(*SignInByPasskey)(nil),         // 78: netbank.journal.SignInByPasskey
-		(*DropPasskey)(nil),             // 79: netbank.journal.DropPasskey
-		(*ResetFactors)(nil),            // 80: netbank.journal.ResetFactors
-		(*ReplacePassword)(nil),         // 81: netbank.journal.ReplacePassword
-		(*CloseContradictions)(nil),     // 82: netbank.journal.CloseContradictions
-		(*CloseManyContradictions)(nil), // 83: netbank.journal.CloseManyContradictions
-		(*ReleaseHold)(nil),             // 84: netbank.journal.ReleaseHold
-		(*Coverage)(nil),                // 85: netbank.journal.Coverage
-		(*ListDifferences)(nil),         // 86: netbank.journal.ListDifferences
-		(*Difference)(nil),              // 87: netbank.journal.Difference
-		(*Reconciled)(nil),              // 88: netbank.journal.Reconciled
-		(*Resolve)(nil),                 // 89: netbank.journal.Resolve
-		(*ApproveResolution)(nil),       // 90: netbank.journal.ApproveResolution
-		(*BlockCustomer)(nil),           // 91: netbank.journal.BlockCustomer
-		(*RemoveCustomer)(nil),          // 92: netbank.journal.RemoveCustomer
-		(*ReadmitCustomer)(nil),         // 93: netbank.journal.ReadmitCustomer
-		(*RecoverCustomer)(nil),         // 94: netbank.journal.RecoverCustomer
-		(*Reseal)(nil),                  // 95: netbank.journal.Reseal
-		(*CreateMandate)(nil),           // 96: netbank.journal.CreateMandate
-		(*PeriodicLimit)(nil),           // 97: netbank.journal.PeriodicLimit
-		(*ConsentMandate)(nil),          // 98: netbank.journal.ConsentMandate
-		(*AllowImport)(nil),             // 99: netbank.journal.AllowImport
-		(*ImportMandates)(nil),          // 100: netbank.journal.ImportMandates
-		(*Agreement)(nil),               // 101: netbank.journal.Agreement
-		(*ActivateMandate)(nil),         // 102: netbank.journal.ActivateMandate
-		(*RevokeMandate)(nil),           // 103: netbank.journal.RevokeMandate
-		(*ExpireMandates)(nil),          // 104: netbank.journal.ExpireMandates
-		(*Express)(nil),                 // 105: netbank.journal.Express
-		(*SetDailyLimit)(nil),           // 106: netbank.journal.SetDailyLimit
-		(*SetBankLimits)(nil),           // 107: netbank.journal.SetBankLimits
-		(*BankLimit)(nil),               // 108: netbank.journal.BankLimit
-		(*PutRetention)(nil),            // 109: netbank.journal.PutRetention
-		(*Plan)(nil),                    // 110: netbank.journal.Plan
-		(*PutPlan)(nil),                 // 111: netbank.journal.PutPlan
-		(*ActivatePlan)(nil),            // 112: netbank.journal.ActivatePlan
-		(*ApprovePlan)(nil),             // 113: netbank.journal.ApprovePlan
-		(*DeactivatePlan)(nil),          // 114: netbank.journal.DeactivatePlan
-		(*NoticeCampaign)(nil),          // 115: netbank.journal.NoticeCampaign
-		(*CampaignStep)(nil),            // 116: netbank.journal.CampaignStep
-		(*DecideCampaign)(nil),          // 117: netbank.journal.DecideCampaign
-		(*CancelCampaign)(nil),          // 118: netbank.journal.CancelCampaign
-		(*RecordNodeCapacity)(nil),      // 119: netbank.journal.RecordNodeCapacity
-		(*StartStatistics)(nil),         // 120: netbank.journal.StartStatistics
-		(*CountRefusals)(nil),           // 121: netbank.journal.CountRefusals
-		(*Refusals)(nil),                // 122: netbank.journal.Refusals
-		(*RecordMinute)(nil),            // 123: netbank.journal.RecordMinute
-	}
-)
-
+var file_journal_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
+var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 115)
+var file_journal_proto_goTypes = []any{
+	(WebhookEvents)(0),              // 0: netbank.journal.WebhookEvents
+	(Person)(0),                     // 1: netbank.journal.Person
+	(Factor)(0),                     // 2: netbank.journal.Factor
+	(Outcome)(0),                    // 3: netbank.journal.Outcome
+	(Source)(0),                     // 4: netbank.journal.Source
+	(Delivery)(0),                   // 5: netbank.journal.Delivery
+	(Role)(0),                       // 6: netbank.journal.Role
+	(Lever)(0),                      // 7: netbank.journal.Lever
+	(Secret)(0),                     // 8: netbank.journal.Secret
+	(*Batch)(nil),                   // 9: netbank.journal.Batch
+	(*Command)(nil),                 // 10: netbank.journal.Command
+	(*PutPartner)(nil),              // 11: netbank.journal.PutPartner
+	(*LockPartner)(nil),             // 12: netbank.journal.LockPartner
+	(*Money)(nil),                   // 13: netbank.journal.Money
+	(*PutCustomer)(nil),             // 14: netbank.journal.PutCustomer
+	(*Account)(nil),                 // 15: netbank.journal.Account
+	(*PutKey)(nil),                  // 16: netbank.journal.PutKey
+	(*KeepKey)(nil),                 // 17: netbank.journal.KeepKey
+	(*CreatePayment)(nil),           // 18: netbank.journal.CreatePayment
+	(*CancelPayment)(nil),           // 19: netbank.journal.CancelPayment
+	(*Deny)(nil),                    // 20: netbank.journal.Deny
+	(*Authorise)(nil),               // 21: netbank.journal.Authorise
+	(*Proof)(nil),                   // 22: netbank.journal.Proof
+	(*NotSent)(nil),                 // 23: netbank.journal.NotSent
+	(*Settle)(nil),                  // 24: netbank.journal.Settle
+	(*RecordAnswer)(nil),            // 25: netbank.journal.RecordAnswer
+	(*Recheck)(nil),                 // 26: netbank.journal.Recheck
+	(*MarkInDoubt)(nil),             // 27: netbank.journal.MarkInDoubt
+	(*BeginReversal)(nil),           // 28: netbank.journal.BeginReversal
+	(*Reversed)(nil),                // 29: netbank.journal.Reversed
+	(*Expire)(nil),                  // 30: netbank.journal.Expire
+	(*Attempt)(nil),                 // 31: netbank.journal.Attempt
+	(*NoteFailures)(nil),            // 32: netbank.journal.NoteFailures
+	(*NoticesSent)(nil),             // 33: netbank.journal.NoticesSent
+	(*FactorPassed)(nil),            // 34: netbank.journal.FactorPassed
+	(*SignIn)(nil),                  // 35: netbank.journal.SignIn
+	(*ChangePassword)(nil),          // 36: netbank.journal.ChangePassword
+	(*ResetPassword)(nil),           // 37: netbank.journal.ResetPassword
+	(*Freeze)(nil),                  // 38: netbank.journal.Freeze
+	(*RehashPassword)(nil),          // 39: netbank.journal.RehashPassword
+	(*EndSession)(nil),              // 40: netbank.journal.EndSession
+	(*Unlock)(nil),                  // 41: netbank.journal.Unlock
+	(*OutboxDone)(nil),              // 42: netbank.journal.OutboxDone
+	(*ResendNotice)(nil),            // 43: netbank.journal.ResendNotice
+	(*ResumeWebhooks)(nil),          // 44: netbank.journal.ResumeWebhooks
+	(*Prune)(nil),                   // 45: netbank.journal.Prune
+	(*Contradiction)(nil),           // 46: netbank.journal.Contradiction
+	(*BumpEpoch)(nil),               // 47: netbank.journal.BumpEpoch
+	(*RaiseReferenceRange)(nil),     // 48: netbank.journal.RaiseReferenceRange
+	(*PutAuthority)(nil),            // 49: netbank.journal.PutAuthority
+	(*IssueFrom)(nil),               // 50: netbank.journal.IssueFrom
+	(*DropAuthority)(nil),           // 51: netbank.journal.DropAuthority
+	(*PutToken)(nil),                // 52: netbank.journal.PutToken
+	(*Enrol)(nil),                   // 53: netbank.journal.Enrol
+	(*PutNode)(nil),                 // 54: netbank.journal.PutNode
+	(*RemoveNode)(nil),              // 55: netbank.journal.RemoveNode
+	(*PutWish)(nil),                 // 56: netbank.journal.PutWish
+	(*ApproveWish)(nil),             // 57: netbank.journal.ApproveWish
+	(*LapseWishes)(nil),             // 58: netbank.journal.LapseWishes
+	(*DrainNode)(nil),               // 59: netbank.journal.DrainNode
+	(*Note)(nil),                    // 60: netbank.journal.Note
+	(*AddOperator)(nil),             // 61: netbank.journal.AddOperator
+	(*RemoveOperator)(nil),          // 62: netbank.journal.RemoveOperator
+	(*SetApprovalRule)(nil),         // 63: netbank.journal.SetApprovalRule
+	(*DecideRequest)(nil),           // 64: netbank.journal.DecideRequest
+	(*SignOutOfConsole)(nil),        // 65: netbank.journal.SignOutOfConsole
+	(*NoteBackup)(nil),              // 66: netbank.journal.NoteBackup
+	(*NoteArchive)(nil),             // 67: netbank.journal.NoteArchive
+	(*Arrive)(nil),                  // 68: netbank.journal.Arrive
+	(*Enter)(nil),                   // 69: netbank.journal.Enter
+	(*MoveLine)(nil),                // 70: netbank.journal.MoveLine
+	(*FindLimit)(nil),               // 71: netbank.journal.FindLimit
+	(*RecordCoreProfile)(nil),       // 72: netbank.journal.RecordCoreProfile
+	(*RecordSeats)(nil),             // 73: netbank.journal.RecordSeats
+	(*PutPolicy)(nil),               // 74: netbank.journal.PutPolicy
+	(*Weight)(nil),                  // 75: netbank.journal.Weight
+	(*SendCode)(nil),                // 76: netbank.journal.SendCode
+	(*PutPasskey)(nil),              // 77: netbank.journal.PutPasskey
+	(*SignInByPasskey)(nil),         // 78: netbank.journal.SignInByPasskey
+	(*DropPasskey)(nil),             // 79: netbank.journal.DropPasskey
+	(*ResetFactors)(nil),            // 80: netbank.journal.ResetFactors
+	(*ReplacePassword)(nil),         // 81: netbank.journal.ReplacePassword
+	(*CloseContradictions)(nil),     // 82: netbank.journal.CloseContradictions
+	(*CloseManyContradictions)(nil), // 83: netbank.journal.CloseManyContradictions
+	(*ReleaseHold)(nil),             // 84: netbank.journal.ReleaseHold
+	(*Coverage)(nil),                // 85: netbank.journal.Coverage
+	(*ListDifferences)(nil),         // 86: netbank.journal.ListDifferences
+	(*Difference)(nil),              // 87: netbank.journal.Difference
+	(*Reconciled)(nil),              // 88: netbank.journal.Reconciled
+	(*Resolve)(nil),                 // 89: netbank.journal.Resolve
+	(*ApproveResolution)(nil),       // 90: netbank.journal.ApproveResolution
+	(*BlockCustomer)(nil),           // 91: netbank.journal.BlockCustomer
+	(*RemoveCustomer)(nil),          // 92: netbank.journal.RemoveCustomer
+	(*ReadmitCustomer)(nil),         // 93: netbank.journal.ReadmitCustomer
+	(*RecoverCustomer)(nil),         // 94: netbank.journal.RecoverCustomer
+	(*Reseal)(nil),                  // 95: netbank.journal.Reseal
+	(*CreateMandate)(nil),           // 96: netbank.journal.CreateMandate
+	(*PeriodicLimit)(nil),           // 97: netbank.journal.PeriodicLimit
+	(*ConsentMandate)(nil),          // 98: netbank.journal.ConsentMandate
+	(*AllowImport)(nil),             // 99: netbank.journal.AllowImport
+	(*ImportMandates)(nil),          // 100: netbank.journal.ImportMandates
+	(*Agreement)(nil),               // 101: netbank.journal.Agreement
+	(*ActivateMandate)(nil),         // 102: netbank.journal.ActivateMandate
+	(*RevokeMandate)(nil),           // 103: netbank.journal.RevokeMandate
+	(*ExpireMandates)(nil),          // 104: netbank.journal.ExpireMandates
+	(*Express)(nil),                 // 105: netbank.journal.Express
+	(*SetDailyLimit)(nil),           // 106: netbank.journal.SetDailyLimit
+	(*SetBankLimits)(nil),           // 107: netbank.journal.SetBankLimits
+	(*BankLimit)(nil),               // 108: netbank.journal.BankLimit
+	(*PutRetention)(nil),            // 109: netbank.journal.PutRetention
+	(*Plan)(nil),                    // 110: netbank.journal.Plan
+	(*PutPlan)(nil),                 // 111: netbank.journal.PutPlan
+	(*ActivatePlan)(nil),            // 112: netbank.journal.ActivatePlan
+	(*ApprovePlan)(nil),             // 113: netbank.journal.ApprovePlan
+	(*DeactivatePlan)(nil),          // 114: netbank.journal.DeactivatePlan
+	(*NoticeCampaign)(nil),          // 115: netbank.journal.NoticeCampaign
+	(*CampaignStep)(nil),            // 116: netbank.journal.CampaignStep
+	(*DecideCampaign)(nil),          // 117: netbank.journal.DecideCampaign
+	(*CancelCampaign)(nil),          // 118: netbank.journal.CancelCampaign
+	(*RecordNodeCapacity)(nil),      // 119: netbank.journal.RecordNodeCapacity
+	(*StartStatistics)(nil),         // 120: netbank.journal.StartStatistics
+	(*CountRefusals)(nil),           // 121: netbank.journal.CountRefusals
+	(*Refusals)(nil),                // 122: netbank.journal.Refusals
+	(*RecordMinute)(nil),            // 123: netbank.journal.RecordMinute
+}
 var file_journal_proto_depIdxs = []int32{
 	10,  // 0: netbank.journal.Batch.commands:type_name -> netbank.journal.Command
 	11,  // 1: netbank.journal.Command.put_partner:type_name -> netbank.journal.PutPartner

@@ -7,10 +7,9 @@ package command
 import (
 	binary "encoding/binary"
 	fmt "fmt"
-	io "io"
-
 	protohelpers "github.com/planetscale/vtprotobuf/protohelpers"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	io "io"
 )
 
 const (
@@ -155,7 +154,6 @@ func (m *Command_PutPartner) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_PutCustomer) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -175,7 +173,6 @@ func (m *Command_PutCustomer) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_PutKey) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -195,7 +192,6 @@ func (m *Command_PutKey) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_CreatePayment) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -215,7 +211,6 @@ func (m *Command_CreatePayment) MarshalToSizedBufferVT(dAtA []byte) (int, error)
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_CancelPayment) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -235,7 +230,6 @@ func (m *Command_CancelPayment) MarshalToSizedBufferVT(dAtA []byte) (int, error)
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_Authorise) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -255,7 +249,6 @@ func (m *Command_Authorise) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_NotSent) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -275,7 +268,6 @@ func (m *Command_NotSent) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_Settle) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -295,7 +287,6 @@ func (m *Command_Settle) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_MarkInDoubt) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -315,7 +306,6 @@ func (m *Command_MarkInDoubt) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_BeginReversal) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -335,7 +325,6 @@ func (m *Command_BeginReversal) MarshalToSizedBufferVT(dAtA []byte) (int, error)
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_Reversed) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -355,7 +344,6 @@ func (m *Command_Reversed) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_Expire) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -375,7 +363,6 @@ func (m *Command_Expire) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_Attempt) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -395,7 +382,6 @@ func (m *Command_Attempt) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_SignIn) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -415,7 +401,6 @@ func (m *Command_SignIn) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_EndSession) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -437,7 +422,6 @@ func (m *Command_EndSession) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_Unlock) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -459,7 +443,6 @@ func (m *Command_Unlock) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_OutboxDone) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -481,7 +464,6 @@ func (m *Command_OutboxDone) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_Prune) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -503,7 +485,6 @@ func (m *Command_Prune) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_Contradiction) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -525,7 +506,6 @@ func (m *Command_Contradiction) MarshalToSizedBufferVT(dAtA []byte) (int, error)
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_BumpEpoch) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -547,7 +527,6 @@ func (m *Command_BumpEpoch) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_FactorPassed) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -569,7 +548,6 @@ func (m *Command_FactorPassed) MarshalToSizedBufferVT(dAtA []byte) (int, error) 
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_PutAuthority) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -591,7 +569,6 @@ func (m *Command_PutAuthority) MarshalToSizedBufferVT(dAtA []byte) (int, error) 
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_IssueFrom) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -613,7 +590,6 @@ func (m *Command_IssueFrom) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_DropAuthority) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -635,7 +611,6 @@ func (m *Command_DropAuthority) MarshalToSizedBufferVT(dAtA []byte) (int, error)
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_PutToken) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -657,7 +632,6 @@ func (m *Command_PutToken) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_Enrol) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -679,7 +653,6 @@ func (m *Command_Enrol) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_PutNode) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -701,7 +674,6 @@ func (m *Command_PutNode) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_RemoveNode) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -723,7 +695,6 @@ func (m *Command_RemoveNode) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_PutWish) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -745,7 +716,6 @@ func (m *Command_PutWish) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_ApproveWish) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -767,7 +737,6 @@ func (m *Command_ApproveWish) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_LapseWishes) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -789,7 +758,6 @@ func (m *Command_LapseWishes) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_DrainNode) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -811,7 +779,6 @@ func (m *Command_DrainNode) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_Note) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -833,7 +800,6 @@ func (m *Command_Note) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_Arrive) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -855,7 +821,6 @@ func (m *Command_Arrive) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_Enter) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -877,7 +842,6 @@ func (m *Command_Enter) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_MoveLine) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -899,7 +863,6 @@ func (m *Command_MoveLine) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_FindLimit) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -921,7 +884,6 @@ func (m *Command_FindLimit) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_SendCode) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -943,7 +905,6 @@ func (m *Command_SendCode) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_PutPasskey) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -965,7 +926,6 @@ func (m *Command_PutPasskey) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_DropPasskey) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -987,7 +947,6 @@ func (m *Command_DropPasskey) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_ResetFactors) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1009,7 +968,6 @@ func (m *Command_ResetFactors) MarshalToSizedBufferVT(dAtA []byte) (int, error) 
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_ReplacePassword) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1031,7 +989,6 @@ func (m *Command_ReplacePassword) MarshalToSizedBufferVT(dAtA []byte) (int, erro
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_ChangePassword) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1053,7 +1010,6 @@ func (m *Command_ChangePassword) MarshalToSizedBufferVT(dAtA []byte) (int, error
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_PutPolicy) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1075,7 +1031,6 @@ func (m *Command_PutPolicy) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_CloseContradictions) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1097,7 +1052,6 @@ func (m *Command_CloseContradictions) MarshalToSizedBufferVT(dAtA []byte) (int, 
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_BlockCustomer) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1119,7 +1073,6 @@ func (m *Command_BlockCustomer) MarshalToSizedBufferVT(dAtA []byte) (int, error)
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_Reseal) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1141,7 +1094,6 @@ func (m *Command_Reseal) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_RecordAnswer) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1163,7 +1115,6 @@ func (m *Command_RecordAnswer) MarshalToSizedBufferVT(dAtA []byte) (int, error) 
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_Recheck) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1185,7 +1136,6 @@ func (m *Command_Recheck) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_ListDifferences) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1207,7 +1157,6 @@ func (m *Command_ListDifferences) MarshalToSizedBufferVT(dAtA []byte) (int, erro
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_Reconciled) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1229,7 +1178,6 @@ func (m *Command_Reconciled) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_Resolve) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1251,7 +1199,6 @@ func (m *Command_Resolve) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_ApproveResolution) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1273,7 +1220,6 @@ func (m *Command_ApproveResolution) MarshalToSizedBufferVT(dAtA []byte) (int, er
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_CreateMandate) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1295,7 +1241,6 @@ func (m *Command_CreateMandate) MarshalToSizedBufferVT(dAtA []byte) (int, error)
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_ConsentMandate) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1317,7 +1262,6 @@ func (m *Command_ConsentMandate) MarshalToSizedBufferVT(dAtA []byte) (int, error
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_RevokeMandate) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1339,7 +1283,6 @@ func (m *Command_RevokeMandate) MarshalToSizedBufferVT(dAtA []byte) (int, error)
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_ExpireMandates) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1361,7 +1304,6 @@ func (m *Command_ExpireMandates) MarshalToSizedBufferVT(dAtA []byte) (int, error
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_Express) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1383,7 +1325,6 @@ func (m *Command_Express) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_SetDailyLimit) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1405,7 +1346,6 @@ func (m *Command_SetDailyLimit) MarshalToSizedBufferVT(dAtA []byte) (int, error)
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_PutRetention) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1427,7 +1367,6 @@ func (m *Command_PutRetention) MarshalToSizedBufferVT(dAtA []byte) (int, error) 
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_StartStatistics) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1449,7 +1388,6 @@ func (m *Command_StartStatistics) MarshalToSizedBufferVT(dAtA []byte) (int, erro
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_CountRefusals) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1471,7 +1409,6 @@ func (m *Command_CountRefusals) MarshalToSizedBufferVT(dAtA []byte) (int, error)
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_RecordMinute) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1493,7 +1430,6 @@ func (m *Command_RecordMinute) MarshalToSizedBufferVT(dAtA []byte) (int, error) 
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_PutPlan) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1515,7 +1451,6 @@ func (m *Command_PutPlan) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_ActivatePlan) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1537,7 +1472,6 @@ func (m *Command_ActivatePlan) MarshalToSizedBufferVT(dAtA []byte) (int, error) 
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_ApprovePlan) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1559,7 +1493,6 @@ func (m *Command_ApprovePlan) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_DeactivatePlan) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1581,7 +1514,6 @@ func (m *Command_DeactivatePlan) MarshalToSizedBufferVT(dAtA []byte) (int, error
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_NoticeCampaign) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1603,7 +1535,6 @@ func (m *Command_NoticeCampaign) MarshalToSizedBufferVT(dAtA []byte) (int, error
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_DecideCampaign) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1625,7 +1556,6 @@ func (m *Command_DecideCampaign) MarshalToSizedBufferVT(dAtA []byte) (int, error
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_CancelCampaign) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1647,7 +1577,6 @@ func (m *Command_CancelCampaign) MarshalToSizedBufferVT(dAtA []byte) (int, error
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_RecordNodeCapacity) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1669,7 +1598,6 @@ func (m *Command_RecordNodeCapacity) MarshalToSizedBufferVT(dAtA []byte) (int, e
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_RecordCoreProfile) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1691,7 +1619,6 @@ func (m *Command_RecordCoreProfile) MarshalToSizedBufferVT(dAtA []byte) (int, er
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_ResendNotice) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1713,7 +1640,6 @@ func (m *Command_ResendNotice) MarshalToSizedBufferVT(dAtA []byte) (int, error) 
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_ResumeWebhooks) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1735,7 +1661,6 @@ func (m *Command_ResumeWebhooks) MarshalToSizedBufferVT(dAtA []byte) (int, error
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_NoteBackup) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1757,7 +1682,6 @@ func (m *Command_NoteBackup) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_RehashPassword) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1779,7 +1703,6 @@ func (m *Command_RehashPassword) MarshalToSizedBufferVT(dAtA []byte) (int, error
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_SignInByPasskey) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1801,7 +1724,6 @@ func (m *Command_SignInByPasskey) MarshalToSizedBufferVT(dAtA []byte) (int, erro
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_ActivateMandate) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1823,7 +1745,6 @@ func (m *Command_ActivateMandate) MarshalToSizedBufferVT(dAtA []byte) (int, erro
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_RecoverCustomer) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1845,7 +1766,6 @@ func (m *Command_RecoverCustomer) MarshalToSizedBufferVT(dAtA []byte) (int, erro
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_ResetPassword) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1867,7 +1787,6 @@ func (m *Command_ResetPassword) MarshalToSizedBufferVT(dAtA []byte) (int, error)
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_Freeze) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1889,7 +1808,6 @@ func (m *Command_Freeze) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_LockPartner) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1911,7 +1829,6 @@ func (m *Command_LockPartner) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_AddOperator) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1933,7 +1850,6 @@ func (m *Command_AddOperator) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_RemoveOperator) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1955,7 +1871,6 @@ func (m *Command_RemoveOperator) MarshalToSizedBufferVT(dAtA []byte) (int, error
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_SetApprovalRule) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1977,7 +1892,6 @@ func (m *Command_SetApprovalRule) MarshalToSizedBufferVT(dAtA []byte) (int, erro
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_DecideRequest) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -1999,7 +1913,6 @@ func (m *Command_DecideRequest) MarshalToSizedBufferVT(dAtA []byte) (int, error)
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_SignOutOfConsole) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -2021,7 +1934,6 @@ func (m *Command_SignOutOfConsole) MarshalToSizedBufferVT(dAtA []byte) (int, err
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_NoteArchive) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -2043,7 +1955,6 @@ func (m *Command_NoteArchive) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_ReleaseHold) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -2065,7 +1976,6 @@ func (m *Command_ReleaseHold) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_CloseManyContradictions) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -2087,7 +1997,6 @@ func (m *Command_CloseManyContradictions) MarshalToSizedBufferVT(dAtA []byte) (i
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_NoteFailures) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -2109,7 +2018,6 @@ func (m *Command_NoteFailures) MarshalToSizedBufferVT(dAtA []byte) (int, error) 
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_NoticesSent) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -2131,7 +2039,6 @@ func (m *Command_NoticesSent) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_SetBankLimits) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -2153,7 +2060,6 @@ func (m *Command_SetBankLimits) MarshalToSizedBufferVT(dAtA []byte) (int, error)
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_RaiseReferenceRange) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -2175,7 +2081,6 @@ func (m *Command_RaiseReferenceRange) MarshalToSizedBufferVT(dAtA []byte) (int, 
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_Deny) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -2197,7 +2102,6 @@ func (m *Command_Deny) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_AllowImport) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -2219,7 +2123,6 @@ func (m *Command_AllowImport) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_ImportMandates) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -2241,7 +2144,6 @@ func (m *Command_ImportMandates) MarshalToSizedBufferVT(dAtA []byte) (int, error
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_RemoveCustomer) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -2263,7 +2165,6 @@ func (m *Command_RemoveCustomer) MarshalToSizedBufferVT(dAtA []byte) (int, error
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_ReadmitCustomer) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -2285,7 +2186,6 @@ func (m *Command_ReadmitCustomer) MarshalToSizedBufferVT(dAtA []byte) (int, erro
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_KeepKey) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -2307,7 +2207,6 @@ func (m *Command_KeepKey) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *Command_RecordSeats) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
@@ -2329,7 +2228,6 @@ func (m *Command_RecordSeats) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	}
 	return len(dAtA) - i, nil
 }
-
 func (m *PutPartner) MarshalVT() (dAtA []byte, err error) {
 	if m == nil {
 		return nil, nil
@@ -9689,7 +9587,6 @@ func (m *Command_PutPartner) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_PutCustomer) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9702,7 +9599,6 @@ func (m *Command_PutCustomer) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_PutKey) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9715,7 +9611,6 @@ func (m *Command_PutKey) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_CreatePayment) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9728,7 +9623,6 @@ func (m *Command_CreatePayment) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_CancelPayment) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9741,7 +9635,6 @@ func (m *Command_CancelPayment) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_Authorise) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9754,7 +9647,6 @@ func (m *Command_Authorise) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_NotSent) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9767,7 +9659,6 @@ func (m *Command_NotSent) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_Settle) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9780,7 +9671,6 @@ func (m *Command_Settle) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_MarkInDoubt) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9793,7 +9683,6 @@ func (m *Command_MarkInDoubt) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_BeginReversal) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9806,7 +9695,6 @@ func (m *Command_BeginReversal) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_Reversed) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9819,7 +9707,6 @@ func (m *Command_Reversed) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_Expire) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9832,7 +9719,6 @@ func (m *Command_Expire) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_Attempt) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9845,7 +9731,6 @@ func (m *Command_Attempt) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_SignIn) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9858,7 +9743,6 @@ func (m *Command_SignIn) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_EndSession) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9871,7 +9755,6 @@ func (m *Command_EndSession) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_Unlock) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9884,7 +9767,6 @@ func (m *Command_Unlock) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_OutboxDone) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9897,7 +9779,6 @@ func (m *Command_OutboxDone) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_Prune) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9910,7 +9791,6 @@ func (m *Command_Prune) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_Contradiction) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9923,7 +9803,6 @@ func (m *Command_Contradiction) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_BumpEpoch) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9936,7 +9815,6 @@ func (m *Command_BumpEpoch) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_FactorPassed) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9949,7 +9827,6 @@ func (m *Command_FactorPassed) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_PutAuthority) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9962,7 +9839,6 @@ func (m *Command_PutAuthority) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_IssueFrom) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9975,7 +9851,6 @@ func (m *Command_IssueFrom) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_DropAuthority) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -9988,7 +9863,6 @@ func (m *Command_DropAuthority) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_PutToken) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10001,7 +9875,6 @@ func (m *Command_PutToken) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_Enrol) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10014,7 +9887,6 @@ func (m *Command_Enrol) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_PutNode) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10027,7 +9899,6 @@ func (m *Command_PutNode) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_RemoveNode) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10040,7 +9911,6 @@ func (m *Command_RemoveNode) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_PutWish) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10053,7 +9923,6 @@ func (m *Command_PutWish) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_ApproveWish) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10066,7 +9935,6 @@ func (m *Command_ApproveWish) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_LapseWishes) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10079,7 +9947,6 @@ func (m *Command_LapseWishes) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_DrainNode) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10092,7 +9959,6 @@ func (m *Command_DrainNode) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_Note) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10105,7 +9971,6 @@ func (m *Command_Note) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_Arrive) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10118,7 +9983,6 @@ func (m *Command_Arrive) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_Enter) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10131,7 +9995,6 @@ func (m *Command_Enter) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_MoveLine) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10144,7 +10007,6 @@ func (m *Command_MoveLine) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_FindLimit) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10157,7 +10019,6 @@ func (m *Command_FindLimit) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_SendCode) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10170,7 +10031,6 @@ func (m *Command_SendCode) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_PutPasskey) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10183,7 +10043,6 @@ func (m *Command_PutPasskey) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_DropPasskey) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10196,7 +10055,6 @@ func (m *Command_DropPasskey) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_ResetFactors) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10209,7 +10067,6 @@ func (m *Command_ResetFactors) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_ReplacePassword) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10222,7 +10079,6 @@ func (m *Command_ReplacePassword) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_ChangePassword) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10235,7 +10091,6 @@ func (m *Command_ChangePassword) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_PutPolicy) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10248,7 +10103,6 @@ func (m *Command_PutPolicy) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_CloseContradictions) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10261,7 +10115,6 @@ func (m *Command_CloseContradictions) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_BlockCustomer) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10274,7 +10127,6 @@ func (m *Command_BlockCustomer) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_Reseal) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10287,7 +10139,6 @@ func (m *Command_Reseal) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_RecordAnswer) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10300,7 +10151,6 @@ func (m *Command_RecordAnswer) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_Recheck) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10313,7 +10163,6 @@ func (m *Command_Recheck) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_ListDifferences) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10326,7 +10175,6 @@ func (m *Command_ListDifferences) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_Reconciled) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10339,7 +10187,6 @@ func (m *Command_Reconciled) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_Resolve) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10352,7 +10199,6 @@ func (m *Command_Resolve) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_ApproveResolution) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10365,7 +10211,6 @@ func (m *Command_ApproveResolution) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_CreateMandate) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10378,7 +10223,6 @@ func (m *Command_CreateMandate) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_ConsentMandate) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10391,7 +10235,6 @@ func (m *Command_ConsentMandate) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_RevokeMandate) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10404,7 +10247,6 @@ func (m *Command_RevokeMandate) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_ExpireMandates) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10417,7 +10259,6 @@ func (m *Command_ExpireMandates) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_Express) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10430,7 +10271,6 @@ func (m *Command_Express) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_SetDailyLimit) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10443,7 +10283,6 @@ func (m *Command_SetDailyLimit) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_PutRetention) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10456,7 +10295,6 @@ func (m *Command_PutRetention) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_StartStatistics) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10469,7 +10307,6 @@ func (m *Command_StartStatistics) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_CountRefusals) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10482,7 +10319,6 @@ func (m *Command_CountRefusals) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_RecordMinute) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10495,7 +10331,6 @@ func (m *Command_RecordMinute) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_PutPlan) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10508,7 +10343,6 @@ func (m *Command_PutPlan) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_ActivatePlan) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10521,7 +10355,6 @@ func (m *Command_ActivatePlan) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_ApprovePlan) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10534,7 +10367,6 @@ func (m *Command_ApprovePlan) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_DeactivatePlan) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10547,7 +10379,6 @@ func (m *Command_DeactivatePlan) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_NoticeCampaign) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10560,7 +10391,6 @@ func (m *Command_NoticeCampaign) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_DecideCampaign) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10573,7 +10403,6 @@ func (m *Command_DecideCampaign) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_CancelCampaign) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10586,7 +10415,6 @@ func (m *Command_CancelCampaign) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_RecordNodeCapacity) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10599,7 +10427,6 @@ func (m *Command_RecordNodeCapacity) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_RecordCoreProfile) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10612,7 +10439,6 @@ func (m *Command_RecordCoreProfile) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_ResendNotice) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10625,7 +10451,6 @@ func (m *Command_ResendNotice) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_ResumeWebhooks) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10638,7 +10463,6 @@ func (m *Command_ResumeWebhooks) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_NoteBackup) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10651,7 +10475,6 @@ func (m *Command_NoteBackup) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_RehashPassword) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10664,7 +10487,6 @@ func (m *Command_RehashPassword) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_SignInByPasskey) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10677,7 +10499,6 @@ func (m *Command_SignInByPasskey) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_ActivateMandate) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10690,7 +10511,6 @@ func (m *Command_ActivateMandate) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_RecoverCustomer) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10703,7 +10523,6 @@ func (m *Command_RecoverCustomer) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_ResetPassword) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10716,7 +10535,6 @@ func (m *Command_ResetPassword) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_Freeze) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10729,7 +10547,6 @@ func (m *Command_Freeze) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_LockPartner) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10742,7 +10559,6 @@ func (m *Command_LockPartner) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_AddOperator) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10755,7 +10571,6 @@ func (m *Command_AddOperator) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_RemoveOperator) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10768,7 +10583,6 @@ func (m *Command_RemoveOperator) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_SetApprovalRule) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10781,7 +10595,6 @@ func (m *Command_SetApprovalRule) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_DecideRequest) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10794,7 +10607,6 @@ func (m *Command_DecideRequest) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_SignOutOfConsole) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10807,7 +10619,6 @@ func (m *Command_SignOutOfConsole) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_NoteArchive) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10820,7 +10631,6 @@ func (m *Command_NoteArchive) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_ReleaseHold) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10833,7 +10643,6 @@ func (m *Command_ReleaseHold) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_CloseManyContradictions) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10846,7 +10655,6 @@ func (m *Command_CloseManyContradictions) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_NoteFailures) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10859,7 +10667,6 @@ func (m *Command_NoteFailures) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_NoticesSent) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10872,7 +10679,6 @@ func (m *Command_NoticesSent) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_SetBankLimits) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10885,7 +10691,6 @@ func (m *Command_SetBankLimits) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_RaiseReferenceRange) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10898,7 +10703,6 @@ func (m *Command_RaiseReferenceRange) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_Deny) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10911,7 +10715,6 @@ func (m *Command_Deny) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_AllowImport) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10924,7 +10727,6 @@ func (m *Command_AllowImport) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_ImportMandates) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10937,7 +10739,6 @@ func (m *Command_ImportMandates) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_RemoveCustomer) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10950,7 +10751,6 @@ func (m *Command_RemoveCustomer) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_ReadmitCustomer) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10963,7 +10763,6 @@ func (m *Command_ReadmitCustomer) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_KeepKey) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10976,7 +10775,6 @@ func (m *Command_KeepKey) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *Command_RecordSeats) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -10989,7 +10787,6 @@ func (m *Command_RecordSeats) SizeVT() (n int) {
 	}
 	return n
 }
-
 func (m *PutPartner) SizeVT() (n int) {
 	if m == nil {
 		return 0
@@ -14132,7 +13929,6 @@ func (m *Batch) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Command) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -18359,7 +18155,6 @@ func (m *Command) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *PutPartner) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -18801,7 +18596,6 @@ func (m *PutPartner) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *LockPartner) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -18956,7 +18750,6 @@ func (m *LockPartner) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Money) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -19059,7 +18852,6 @@ func (m *Money) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *PutCustomer) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -19532,7 +19324,6 @@ func (m *PutCustomer) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Account) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -19712,7 +19503,6 @@ func (m *Account) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *PutKey) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -19837,7 +19627,6 @@ func (m *PutKey) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *KeepKey) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -19889,7 +19678,6 @@ func (m *KeepKey) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *CreatePayment) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -20408,7 +20196,6 @@ func (m *CreatePayment) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *CancelPayment) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -20533,7 +20320,6 @@ func (m *CancelPayment) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Deny) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -20709,7 +20495,6 @@ func (m *Deny) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Authorise) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -21240,7 +21025,6 @@ func (m *Authorise) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Proof) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -21437,7 +21221,6 @@ func (m *Proof) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *NotSent) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -21561,7 +21344,6 @@ func (m *NotSent) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Settle) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -21853,7 +21635,6 @@ func (m *Settle) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *RecordAnswer) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -21990,7 +21771,6 @@ func (m *RecordAnswer) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Recheck) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -22193,7 +21973,6 @@ func (m *Recheck) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *MarkInDoubt) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -22279,7 +22058,6 @@ func (m *MarkInDoubt) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *BeginReversal) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -22365,7 +22143,6 @@ func (m *BeginReversal) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Reversed) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -22534,7 +22311,6 @@ func (m *Reversed) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Expire) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -22618,7 +22394,6 @@ func (m *Expire) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Attempt) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -22800,7 +22575,6 @@ func (m *Attempt) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *NoteFailures) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -22886,7 +22660,6 @@ func (m *NoteFailures) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *NoticesSent) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -22989,7 +22762,6 @@ func (m *NoticesSent) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *FactorPassed) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -23190,7 +22962,6 @@ func (m *FactorPassed) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *SignIn) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -23315,7 +23086,6 @@ func (m *SignIn) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *ChangePassword) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -23493,7 +23263,6 @@ func (m *ChangePassword) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *ResetPassword) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -23666,7 +23435,6 @@ func (m *ResetPassword) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Freeze) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -23863,7 +23631,6 @@ func (m *Freeze) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *RehashPassword) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -24002,7 +23769,6 @@ func (m *RehashPassword) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *EndSession) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -24092,7 +23858,6 @@ func (m *EndSession) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Unlock) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -24163,7 +23928,6 @@ func (m *Unlock) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *OutboxDone) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -24329,7 +24093,6 @@ func (m *OutboxDone) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *ResendNotice) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -24498,7 +24261,6 @@ func (m *ResendNotice) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *ResumeWebhooks) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -24633,7 +24395,6 @@ func (m *ResumeWebhooks) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Prune) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -24762,7 +24523,6 @@ func (m *Prune) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Contradiction) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -24899,7 +24659,6 @@ func (m *Contradiction) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *BumpEpoch) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -25009,7 +24768,6 @@ func (m *BumpEpoch) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *RaiseReferenceRange) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -25099,7 +24857,6 @@ func (m *RaiseReferenceRange) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *PutAuthority) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -25238,7 +24995,6 @@ func (m *PutAuthority) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *IssueFrom) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -25309,7 +25065,6 @@ func (m *IssueFrom) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *DropAuthority) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -25380,7 +25135,6 @@ func (m *DropAuthority) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *PutToken) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -25557,7 +25311,6 @@ func (m *PutToken) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Enrol) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -25709,7 +25462,6 @@ func (m *Enrol) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *PutNode) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -25831,7 +25583,6 @@ func (m *PutNode) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *RemoveNode) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -25902,7 +25653,6 @@ func (m *RemoveNode) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *PutWish) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -26133,7 +25883,6 @@ func (m *PutWish) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *ApproveWish) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -26255,7 +26004,6 @@ func (m *ApproveWish) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *LapseWishes) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -26307,7 +26055,6 @@ func (m *LapseWishes) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *DrainNode) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -26462,7 +26209,6 @@ func (m *DrainNode) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Note) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -26642,7 +26388,6 @@ func (m *Note) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *AddOperator) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -26844,7 +26589,6 @@ func (m *AddOperator) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *RemoveOperator) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -26992,7 +26736,6 @@ func (m *RemoveOperator) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *SetApprovalRule) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -27128,7 +26871,6 @@ func (m *SetApprovalRule) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *DecideRequest) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -27283,7 +27025,6 @@ func (m *DecideRequest) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *SignOutOfConsole) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -27437,7 +27178,6 @@ func (m *SignOutOfConsole) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *NoteBackup) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -27489,7 +27229,6 @@ func (m *NoteBackup) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *NoteArchive) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -27561,7 +27300,6 @@ func (m *NoteArchive) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Arrive) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -27647,7 +27385,6 @@ func (m *Arrive) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Enter) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -27752,7 +27489,6 @@ func (m *Enter) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *MoveLine) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -27843,7 +27579,6 @@ func (m *MoveLine) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *FindLimit) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -27914,7 +27649,6 @@ func (m *FindLimit) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *RecordCoreProfile) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -28042,7 +27776,6 @@ func (m *RecordCoreProfile) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *RecordSeats) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -28132,7 +27865,6 @@ func (m *RecordSeats) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *PutPolicy) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -28486,7 +28218,6 @@ func (m *PutPolicy) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Weight) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -28576,7 +28307,6 @@ func (m *Weight) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *SendCode) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -28719,7 +28449,6 @@ func (m *SendCode) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *PutPasskey) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -28998,7 +28727,6 @@ func (m *PutPasskey) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *SignInByPasskey) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -29286,7 +29014,6 @@ func (m *SignInByPasskey) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *DropPasskey) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -29480,7 +29207,6 @@ func (m *DropPasskey) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *ResetFactors) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -29615,7 +29341,6 @@ func (m *ResetFactors) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *ReplacePassword) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -29863,7 +29588,6 @@ func (m *ReplacePassword) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *CloseContradictions) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -30099,7 +29823,6 @@ func (m *CloseContradictions) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *CloseManyContradictions) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -30274,7 +29997,6 @@ func (m *CloseManyContradictions) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *ReleaseHold) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -30390,7 +30112,6 @@ func (m *ReleaseHold) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Coverage) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -30538,7 +30259,6 @@ func (m *Coverage) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *ListDifferences) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -30644,7 +30364,6 @@ func (m *ListDifferences) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Difference) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -30865,7 +30584,6 @@ func (m *Difference) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Reconciled) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -31097,7 +30815,6 @@ func (m *Reconciled) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Resolve) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -31306,7 +31023,6 @@ func (m *Resolve) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *ApproveResolution) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -31463,7 +31179,6 @@ func (m *ApproveResolution) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *BlockCustomer) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -31618,7 +31333,6 @@ func (m *BlockCustomer) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *RemoveCustomer) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -31772,7 +31486,6 @@ func (m *RemoveCustomer) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *ReadmitCustomer) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -31907,7 +31620,6 @@ func (m *ReadmitCustomer) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *RecoverCustomer) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -32267,7 +31979,6 @@ func (m *RecoverCustomer) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Reseal) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -32425,7 +32136,6 @@ func (m *Reseal) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *CreateMandate) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -32626,7 +32336,6 @@ func (m *CreateMandate) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *PeriodicLimit) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -32736,7 +32445,6 @@ func (m *PeriodicLimit) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *ConsentMandate) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -33036,7 +32744,6 @@ func (m *ConsentMandate) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *AllowImport) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -33186,7 +32893,6 @@ func (m *AllowImport) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *ImportMandates) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -33361,7 +33067,6 @@ func (m *ImportMandates) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Agreement) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -33757,7 +33462,6 @@ func (m *Agreement) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *ActivateMandate) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -33896,7 +33600,6 @@ func (m *ActivateMandate) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *RevokeMandate) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -34103,7 +33806,6 @@ func (m *RevokeMandate) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *ExpireMandates) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -34155,7 +33857,6 @@ func (m *ExpireMandates) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Express) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -34570,7 +34271,6 @@ func (m *Express) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *SetDailyLimit) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -34822,7 +34522,6 @@ func (m *SetDailyLimit) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *SetBankLimits) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -35024,7 +34723,6 @@ func (m *SetBankLimits) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *BankLimit) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -35166,7 +34864,6 @@ func (m *BankLimit) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *PutRetention) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -35339,7 +35036,6 @@ func (m *PutRetention) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Plan) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -35679,7 +35375,6 @@ func (m *Plan) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *PutPlan) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -35851,7 +35546,6 @@ func (m *PutPlan) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *ActivatePlan) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -36080,7 +35774,6 @@ func (m *ActivatePlan) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *ApprovePlan) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -36183,7 +35876,6 @@ func (m *ApprovePlan) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *DeactivatePlan) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -36318,7 +36010,6 @@ func (m *DeactivatePlan) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *NoticeCampaign) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -36561,7 +36252,6 @@ func (m *NoticeCampaign) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *CampaignStep) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -36651,7 +36341,6 @@ func (m *CampaignStep) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *DecideCampaign) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -36877,7 +36566,6 @@ func (m *DecideCampaign) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *CancelCampaign) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -37046,7 +36734,6 @@ func (m *CancelCampaign) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *RecordNodeCapacity) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -37174,7 +36861,6 @@ func (m *RecordNodeCapacity) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *StartStatistics) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -37267,7 +36953,6 @@ func (m *StartStatistics) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *CountRefusals) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -37385,7 +37070,6 @@ func (m *CountRefusals) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *Refusals) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
@@ -37532,7 +37216,6 @@ func (m *Refusals) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-
 func (m *RecordMinute) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
