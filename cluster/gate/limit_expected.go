@@ -15,10 +15,11 @@ const (
 // expectation is a limit that the core is said to take. The search starts there instead of climbing to it. Probe windows lower
 // only a limit that is full, and a small core is ruined long before that, so until then the latency is watched.
 type expectation struct {
-	seats   int           // 0: nothing is expected
-	latency time.Duration // of a debit in the unloaded core
-	due     Time          // when a lower limit is raised to seats
-	trusted bool          // the limit was raised, and no load has tested it yet
+	seats    int           // 0: nothing is expected
+	latency  time.Duration // of a debit in the unloaded core
+	due      Time          // when a lower limit is raised to seats
+	trusted  bool          // the limit was raised, and no load has tested it yet
+	unloaded bool          // the core answers about as fast as without load
 
 	used  float64 // the seats that the last interval's answers would have needed at the unloaded latency
 	shown float64 // the most of these since the limit was raised
@@ -72,14 +73,18 @@ func (g *Gate) checkExpectation() {
 		x.trusted = false
 		g.restartSearch(max(int(x.shown), searchStart))
 	}
+	x.unloaded = seats > 0 && g.seatTime() < unloadedSlowdown*float64(x.latency)
 	// Calls that begin together are answered together, and the search would take the gaps for a drop.
-	if least := min(int(unloadedRoom*x.used), seats); g.seatTime() < unloadedSlowdown*float64(x.latency) {
+	if least := min(int(unloadedRoom*x.used), seats); x.unloaded {
 		s.best, s.seats, s.nextSeats = max(s.best, least), max(s.seats, least), max(s.nextSeats, least)
 	}
 	if slow || g.wanted() {
 		x.due = g.now + expectAgainAfter
 	}
 }
+
+// hasRoom reports whether a seat is free in a core that load has not slowed down. A refusal would then make no call faster.
+func (g *Gate) hasRoom() bool { return g.expected.unloaded && !g.stalled && !g.wanted() }
 
 // restartSearch begins the search anew. A small limit is no hint at the knee: fast cores reach their peak far above it.
 func (g *Gate) restartSearch(seats int) {

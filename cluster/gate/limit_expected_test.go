@@ -16,6 +16,7 @@ type pooledCore struct {
 	random  *rand.Rand
 	servers int
 	spread  float64 // of the logarithm of the latency
+	budget  time.Duration
 	now     Time
 	ticket  Ticket
 	inside  []pooledCall
@@ -28,7 +29,7 @@ type pooledCall struct {
 
 // statedAs2500 returns a core that is said to do 2,500 debits a second.
 func statedAs2500(servers int, seed uint64) *pooledCore {
-	c := &pooledCore{gate: New(Config{Seek: true, Ceiling: 2730}), random: rand.New(rand.NewPCG(seed, 1)), servers: servers}
+	c := &pooledCore{gate: New(Config{Seek: true, Ceiling: 2730}), random: rand.New(rand.NewPCG(seed, 1)), servers: servers, budget: 5 * time.Second}
 	c.gate.ExpectLimit(0, 2000, pooledLatency, true, nil)
 	return c
 }
@@ -48,7 +49,7 @@ func (c *pooledCore) run(perSecond float64, lasting time.Duration) (refused floa
 		c.inside = slices.DeleteFunc(c.inside, func(call pooledCall) bool { return call.left <= 0 })
 		for at := c.random.ExpFloat64(); at < perSecond*step.Seconds(); at += c.random.ExpFloat64() {
 			c.ticket++
-			out = c.gate.Offer(c.now, Offer{Ticket: c.ticket, Class: Express, Weight: 1, Budget: 5 * time.Second}, out)
+			out = c.gate.Offer(c.now, Offer{Ticket: c.ticket, Class: Express, Weight: 1, Budget: c.budget}, out)
 		}
 		for _, d := range out {
 			if d.Action == Refuse {
@@ -77,6 +78,20 @@ func TestExpectLimit_ACoreWithoutALimitTakesWhatCanBeGranted(t *testing.T) {
 	f(150, 0.83)
 	f(2000, 0)
 	f(2000, 0.3)
+}
+
+func TestExpectLimit_AnUnloadedCoreGetsAllItsSeatsIfItsCallsFitTheBudget(t *testing.T) {
+	f := func(budget time.Duration, least, most float64) {
+		t.Helper()
+		c := statedAs2500(CeilingMax, 1)
+		c.budget = budget
+		if refused, _ := c.run(2000, 10*time.Second); refused < least || refused > most {
+			t.Errorf("with a budget of %v, %.1f %% were refused", budget, 100*refused)
+		}
+	}
+	f(pooledLatency*5/3, 0, 0)
+	f(pooledLatency*5/4, 0, 0)
+	f(pooledLatency/2, 0.3, 0.5) // half of the seats are given without a test
 }
 
 func TestExpectLimit_GrantedTrafficGoesOnAfterAPauseOfTheCore(t *testing.T) {

@@ -44,6 +44,7 @@ type Level struct {
 // it. One call in seven is slower than that. A stricter test would do harm if the core has become slow: it would refuse
 // every confirmation, which has a budget of two seconds, and give all seats to debits, which have five. While at most
 // half of the seats are taken there is no test, so that a gate with wrong estimates can still learn better ones.
+// Nor is there one while a seat is free and the core is as fast as ExpectLimit was told.
 //
 // A customer who was let in is not tested, and is refused only if the core is down. The room bounds how many such
 // customers wait, since it calls fewer while they do.
@@ -95,7 +96,7 @@ func (g *Gate) fillLevel(l *Level, class Class, own work) {
 	seatTime := g.seatTime()
 	l.Stalled = g.stalled
 	l.Wait = g.wait(class, own, seatTime)
-	l.Tested = g.crowded(class) && !g.hasOwnSeat(class)
+	l.Tested = g.crowded(class) && !g.hasOwnSeat(class) && !g.hasRoom()
 	l.CallTime = time.Duration(g.estimate.tail*(seatTime-g.estimate.transit) + g.estimate.transit)
 	if l.Later = g.overloads[class].later(g.now); g.stalled {
 		l.Later, l.Down = g.again(g.quietSince), g.now-g.quietSince > g.coreLimit
