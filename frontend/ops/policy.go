@@ -107,14 +107,20 @@ func stalePolicy(now cluster.Policy) error {
 	return api.Refuse("problem.policy-changed", "operator", now.Operator, "reason", now.Reason)
 }
 
+// mayRaiseSeats reports whether a request can lead to more seats, by their number or by the capacity that they follow from.
+func mayRaiseSeats(now *Policy, in *PolicyRequest) bool {
+	if in.Seats == 0 {
+		return now.Seats > 0 || in.CoreCapacity != nil && *in.CoreCapacity > now.CoreCapacity
+	}
+	return in.Seats > max(now.Seats, now.SeatsDerived)
+}
+
 // previewPolicy describes the effect of a policy, or returns why it is refused.
 func (p *port) previewPolicy(m *Members, now *Policy, in *PolicyRequest, changes sentences) (sentences, error) {
 	switch {
 	case in.Fence != now.Version:
 		return nil, stalePolicy(p.Levers.Policy())
-	case in.Seats == 0 && (now.Seats > 0 || in.CoreCapacity != nil && *in.CoreCapacity > now.CoreCapacity) && p.Levers.Approval():
-		return nil, api.Refuse("problem.capacity-needs-approval", "n", p.Levers.Ceilings()[0])
-	case in.Seats > max(now.Seats, now.SeatsDerived) && p.Levers.Approval():
+	case mayRaiseSeats(now, in) && p.Levers.Approval():
 		return nil, api.Refuse("problem.seats-need-approval")
 	}
 	effect := append(elsewhere(m), changes...)
@@ -128,6 +134,9 @@ func (p *port) previewPolicy(m *Members, now *Policy, in *PolicyRequest, changes
 	}
 	if express := in.Shares[gate.Express.String()]; redirectShareOf(in, now)+express > 1+1e-9 {
 		effect = append(effect, phrase.New("effect.express-share", "express", fmt.Sprintf("%.3g", 100*express), "rest", fmt.Sprintf("%.3g", 100*(1-express))))
+	}
+	if now.Seats == 0 && in.Seats > 0 {
+		effect = append(effect, phrase.Warning(phrase.New("effect.levels-not-derived")))
 	}
 	if is := in.CoreCapacity; is != nil && *is > 0 && *is != now.CoreCapacity {
 		effect = append(effect, phrase.New("effect.stated-capacity"))
