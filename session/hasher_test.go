@@ -288,3 +288,22 @@ func hashOnce(p *reservation) {
 	defer p.release()
 	p.work(func() { p.pool.matches(Hash{}, "") })
 }
+
+func TestHasher_OnlyALastingSlowdownShortensALongQueue(t *testing.T) {
+	f := func(slowHashes int, wantRefused bool) {
+		t.Helper()
+		h := newHasher(2, 4096, 28*time.Second)
+		for range 4 * lastingOver {
+			h.recordDuration(15 * time.Millisecond)
+		}
+		for range slowHashes {
+			h.recordDuration(100 * time.Millisecond)
+		}
+		h.reserved.Store(1500)
+		if _, err := h.reserve(time.Now().Add(time.Minute), func() journal.CustomerID { return 0 }); (err != nil) != wantRefused {
+			t.Errorf("after %d slow hashes: %v", slowHashes, err)
+		}
+	}
+	f(meanOver, false)
+	f(lastingOver, true)
+}
