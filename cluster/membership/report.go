@@ -16,6 +16,7 @@ import (
 
 	"netbank/cluster"
 	"netbank/cluster/capacity"
+	"netbank/cluster/journal"
 	"netbank/cluster/peer"
 	"netbank/cluster/phrase"
 	"netbank/cluster/scaling/expansion"
@@ -57,6 +58,8 @@ type report struct {
 	Seals    string   `json:"seals,omitempty"`
 	Memory   bool     `json:"memory,omitempty"` // its identity ends with its process
 	Stopping bool     `json:"ending,omitempty"` // it is being stopped in order
+	Standby  bool     `json:"standby,omitempty"`
+	Idle     bool     `json:"idle,omitempty"`
 	// Serving says that the node has answered a customer's request.
 	Serving bool `json:"serving,omitempty"`
 	// Left counts the connections and payments that a drained node still has; nil: it is not drained, or balancers may
@@ -96,6 +99,8 @@ type leaderState struct {
 	Capacity *capacity.Report `json:"capacity,omitempty"`
 	// Checksums is the leader's LocalStatus.Checksums.
 	Checksums map[string]uint32 `json:"alike,omitempty"`
+	// Standbys is the leader's LocalStatus.Standbys.
+	Standbys map[journal.NodeID]bool `json:"standbys,omitempty"`
 	// Operators says that it takes forwarded requests of operators.
 	Operators bool `json:"operators,omitempty"`
 }

@@ -22,6 +22,7 @@ type LocalStatus struct {
 	Warnings            []string // what needs an operator's attention
 	Serving             bool     // it has answered a customer's request
 	Left                *int64   // connections and payments that a drained node still has; nil: not drained, or not known
+	Standby, Idle       bool     // it is a standby worker; it is not needed now, and so not ready, whatever NotReady says
 
 	NotReadyPhrases, WarningPhrases []*phrase.Phrase // one for each text of NotReady and Warnings, or none
 
@@ -29,10 +30,11 @@ type LocalStatus struct {
 	Activity *verdict.NodeReport // what has come to its listeners
 
 	// The following are reported only while the node leads.
-	CoreSilent bool              // the core does not answer the calls that it gets
-	Checksums  map[string]uint32 // of the settings that must be the same on all nodes, by name
-	Verdict    *verdict.Report   // on the whole cluster; nil: none has been made yet
-	Capacity   *capacity.Report  // plans, grants and the load; nil: the same
+	CoreSilent bool                    // the core does not answer the calls that it gets
+	Checksums  map[string]uint32       // of the settings that must be the same on all nodes, by name
+	Verdict    *verdict.Report         // on the whole cluster; nil: none has been made yet
+	Capacity   *capacity.Report        // plans, grants and the load; nil: the same
+	Standbys   map[journal.NodeID]bool // which standby workers are to be active; one that is missing stays as it is
 }
 
 // LeaderReport is what the leader has last reported to this follower.
@@ -43,6 +45,7 @@ type LeaderReport struct {
 	Checksums  map[string]uint32
 	Verdict    *verdict.Report
 	Capacity   *capacity.Report
+	Standbys   map[journal.NodeID]bool
 }
 
 // FollowerReport is what a follower has last reported to this leader; see LocalStatus.
@@ -62,8 +65,9 @@ func (mb *Member) updateReport(localStatus func(*cluster.Status) LocalStatus) {
 		Version: local.Version, Operator: local.Operator, CertificateEnd: credentials.NotAfter().UTC(),
 		Core:      coreStatus{Reachable: status.Core.Reachable, Since: status.Core.Since.UTC(), LastError: status.Core.LastError},
 		Authority: stored.Authority().String(), Keys: mb.key.IDs(), Memory: mb.config.DataDir == "", Stopping: mb.stopping.Load(),
-		Pressure: local.Pressure, Serving: local.Serving, Customers: reachableAddr(local.Customers), Partners: reachableAddr(local.Partners),
-		Ready: len(local.NotReady) == 0, Left: local.Left, Warnings: local.Warnings, Activity: local.Activity,
+		Pressure: local.Pressure, Serving: local.Serving && !local.Idle, Customers: reachableAddr(local.Customers), Partners: reachableAddr(local.Partners),
+		Ready: len(local.NotReady) == 0 && !local.Idle, Standby: local.Standby, Idle: local.Idle,
+		Left: local.Left, Warnings: local.Warnings, Activity: local.Activity,
 		NotReadyPhrases: encodePhrases(local.NotReadyPhrases), WarningPhrases: encodePhrases(local.WarningPhrases),
 	}
 	for _, f := range stored.Fingerprints() {
@@ -95,7 +99,7 @@ func (mb *Member) leaderState(m *journal.Membership, s *cluster.Status, local *L
 	return &leaderState{
 		Authorities: certificates, Issuer: peer.Fingerprint(issuer.Fingerprint).String(), Verdict: local.Verdict, Capacity: local.Capacity,
 		Coordinators: mb.members.Load().updatedBy(m).coordinators(0), CoreShut: s.CoreShut, CoreSilent: local.CoreSilent, Checksums: local.Checksums,
-		Operators: true,
+		Operators: true, Standbys: local.Standbys,
 	}
 }
 
@@ -146,7 +150,7 @@ func (mb *Member) LeaderReport() LeaderReport {
 	r := LeaderReport{Operator: a.Operator}
 	if l := a.Led; l != nil {
 		r.CoreShut, r.CoreSilent, r.Checksums, r.Verdict = l.CoreShut, l.CoreSilent, l.Checksums, l.Verdict
-		r.Capacity = l.Capacity
+		r.Capacity, r.Standbys = l.Capacity, l.Standbys
 	}
 	return r
 }

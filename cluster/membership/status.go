@@ -33,6 +33,7 @@ type NodeStatus struct {
 	CertificateEnd     time.Time
 	Core               *cluster.CoreStatus // its own connection to the core
 	Ready, Serving     bool
+	Standby, Idle      bool
 	NotReady, Warnings []string
 	Left               *int64
 	Activity           *verdict.NodeReport
@@ -103,6 +104,7 @@ func (mb *Member) addReports(all []NodeStatus) {
 		core := cluster.CoreStatus{Reachable: a.Core.Reachable, Since: a.Core.Since, LastError: a.Core.LastError}
 		n.Version, n.Operator, n.CertificateEnd, n.Warnings, n.Core = a.Version, a.Operator, a.CertificateEnd, a.Warnings, &core
 		n.Activity, n.Stopping, n.WarningPhrases = a.Activity, a.Stopping, decodePhrases(a.WarningPhrases, a.Warnings)
+		n.Standby, n.Idle = a.Standby, a.Idle
 		if n.Up || n.Since.IsZero() { // the last report of a node that is down is out of date
 			n.Ready, n.NotReady, n.Serving, n.Left = a.Ready, a.NotReady, a.Serving, a.Left
 			n.NotReadyPhrases = decodePhrases(a.NotReadyPhrases, a.NotReady)

@@ -46,7 +46,7 @@ type Member struct {
 	Worker bool
 	// Up and Down are both false while a new leader does not know yet.
 	Up, Down bool
-	Excused  bool                // it is drained, or was stopped in order
+	Excused  bool                // it is drained or an idle standby worker, or was stopped in order
 	Activity *verdict.NodeReport // nil: it has reported none
 }
 

@@ -140,7 +140,7 @@ func (s *sampler) addQueue(second *verdict.Second, g *gate.Snapshot) {
 func (s *sampler) addNodes(second *verdict.Second, members []Member) {
 	counters := make(map[uint32]verdict.Counters, len(members))
 	for _, m := range members {
-		if m.Worker && m.Up {
+		if m.Worker && m.Up && !m.Excused {
 			second.Workers++
 		}
 		if m.Activity == nil || m.Down {

@@ -145,6 +145,7 @@ func (as *Autoscaler) sample() expansion.Sample {
 		state := r.State()
 		s.Runner = expansion.Runner{
 			Name: r.Provider().Name(), Known: state.Known, Problem: state.Problem, Wanted: state.Standing.Wanted, Running: state.Standing.Running, Leaving: state.Standing.Leaving,
+			Most: new(as.workersMax()),
 		}
 	}
 	if own := as.config.Pressure(); own != nil {

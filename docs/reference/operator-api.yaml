@@ -1754,6 +1754,7 @@ components:
         wanted: {type: integer, description: "The target that the provider has been given."}
         running: {type: integer, description: "Workers that run; -1: not known."}
         leaving: {type: integer, description: "Workers that are stopping."}
+        max: {type: integer, description: "The most workers that the provider can run, such as the number of available standby workers."}
         condition: {type: string, description: "What the provider says about workers that do not run yet, such as the condition of a Deployment."}
         conditionPhrase: {$ref: "#/components/schemas/Phrase"}
         problemPhrase: {$ref: "#/components/schemas/Phrase"}
@@ -2512,7 +2513,8 @@ components:
         refused: {type: boolean, description: "It is a worker whose version is too old for this cluster."}
         certificateEnd: {type: string, format: date-time}
         core: {$ref: '#/components/schemas/Core'}
-        ready: {type: boolean, description: "Customers can be sent there. false with an empty notReady: not known."}
+        ready: {type: boolean, description: "Customers can be sent there. false with an empty notReady: an idle standby worker, or not known."}
+        standby: {type: string, enum: [idle, active, down], description: "Only for a standby worker."}
         notReady: {type: array, items: {type: string}}
         serving: {type: boolean, description: "It has answered a customer's request. false: it has not, or that is not known."}
     Core:

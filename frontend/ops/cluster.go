@@ -7,6 +7,7 @@ import (
 
 	"netbank/cluster/journal"
 	"netbank/cluster/phrase"
+	"netbank/frontend/ops/internal/api"
 )
 
 // Roles of a node.
@@ -98,9 +99,18 @@ type ClusterNode struct {
 	NotReady []string
 	// Serving says that the node has answered a customer's request; false: it has not, or that is not known.
 	Serving bool
+	// Standby is the state of a standby worker; empty: the node is none, or that is not known.
+	Standby string
 	// These are parallel to NotReady and Warnings; nil: those are shown untranslated.
 	NotReadyPhrases, WarningPhrases []*phrase.Phrase
 }
+
+// States of a standby worker.
+const (
+	StandbyIdle   = api.StandbyIdle // the target does not need it, so it is not ready
+	StandbyActive = "active"
+	StandbyDown   = "down"
+)
 
 // Steps of a rotation of the certificate authority, as in ClusterAuthority.Rotation.
 const (

@@ -136,7 +136,7 @@ func nodeOf(n ClusterNode) Node {
 	line := Node{
 		Node: uint32(n.Node), Role: n.Role, Address: n.Address, Operator: n.Operator, Voter: n.Voter, Leader: n.Leader, Self: n.Self,
 		State: NodeUnknown, Version: n.Version, Old: n.Old, Refused: n.Refused, Core: n.Core, Ready: n.Ready, Serving: n.Serving, NotReady: append([]string{}, n.NotReady...),
-		Since: utcOrNil(n.Since), Draining: utcOrNil(n.Draining), CertificateEnd: utcOrNil(n.CertificateEnd),
+		Since: utcOrNil(n.Since), Draining: utcOrNil(n.Draining), CertificateEnd: utcOrNil(n.CertificateEnd), Standby: n.Standby,
 	}
 	switch {
 	case n.Self:
@@ -224,6 +224,8 @@ func advise(m *Members, line Node, n ClusterNode, now time.Time) {
 	case line.State == NodeDown && n.Role == RoleCoordinator:
 		addAdvice(m, phrase.New("advice.coordinator-down", "n", n.Node, "time", n.Since),
 			fmt.Sprintf(`netbank cluster remove %d --reason "disk failed"`, line.Node))
+	case n.Standby == StandbyDown:
+		addAdvice(m, phrase.New("advice.standby-down", "n", n.Node, "time", n.Since), "")
 	case line.State == NodeDown:
 		addAdvice(m, phrase.New("advice.worker-down", "n", n.Node, "time", n.Since), "")
 	case line.State == NodeUp && n.Role == RoleCoordinator && !n.Voter:

@@ -160,6 +160,9 @@ func (p *port) scaleNow() (s Scale, ok bool) {
 	name, state := p.Levers.Workers()
 	r := &s.Provider
 	r.Name, r.Known, r.Problem, r.Remedy, r.Failures = name, state.Known, state.Problem, state.Remedy, state.Failures
+	if name != "" {
+		r.Max = new(p.Levers.WorkersMax())
+	}
 	r.Condition, r.ConditionPhrase = state.Standing.Condition, state.Standing.ConditionPhrase
 	r.ProblemPhrase, r.RemedyPhrase = state.ProblemPhrase, state.RemedyPhrase
 	r.Wanted, r.Running, r.Leaving, r.Again = state.Standing.Wanted, state.Standing.Running, state.Standing.Leaving, utcOrNil(state.Again)
@@ -217,6 +220,10 @@ func (p *port) setTarget(w http.ResponseWriter, r *http.Request) {
 	// A target that the provider can never reach would stay in force and be waited for.
 	if most := p.Levers.WorkersMax(); lever == journal.LeverWorkers && int64(in.Value) > int64(most) {
 		provider, _ := p.Levers.Workers()
+		if provider == "standby" {
+			failWith(w, api.Invalid("problem.too-few-standbys", "n", in.Value, "max", most))
+			return
+		}
 		failWith(w,
 			api.Invalid("problem.too-many-workers", "n", in.Value, "provider", cmp.Or(phrase.Untranslated(provider), phrase.New("the-provider")), "max", most))
 		return

@@ -232,6 +232,9 @@ func (c *Config) mistakes() []error {
 	if c.DataDir == "" && c.Role != peer.Worker.String() {
 		refuse("--data-dir is missing; name a directory for this node's journal (only a worker can run without one)")
 	}
+	if c.Standby && c.Role != peer.Worker.String() {
+		refuse("--standby is for workers; add --role worker, or give a coordinator --scale standby instead")
+	}
 	if c.ReferenceRange < 0 || c.ReferenceRange >= journal.ReferenceRanges {
 		refuse("--reference-range is %d; it must be 0 to %d", c.ReferenceRange, journal.ReferenceRanges-1)
 	}
@@ -290,7 +293,7 @@ func (c *Config) checkAutoscaler() error {
 	case err != nil:
 		return Usage("--scale-auto: %w", err)
 	case auto.On() && c.Scale == "":
-		return Usage("--scale-auto needs --scale; add --scale local, exec or kubernetes")
+		return Usage("--scale-auto needs --scale; add --scale standby, local, exec or kubernetes")
 	case c.Scale == scaleLocal && auto.Max > scaling.SlotsMax:
 		return Usage("--scale-auto: max is %d; with --scale local it must be 1 to %d", auto.Max, scaling.SlotsMax)
 	}

@@ -40,6 +40,11 @@ func (c *Config) settingChecksums() map[string]uint32 {
 		all["--archive-keep"] = crc32.ChecksumIEEE(fmt.Append(nil, c.ArchiveKeep))
 		all["--archive-events-keep"] = crc32.ChecksumIEEE(fmt.Append(nil, c.ArchiveEventsKeep))
 	}
+	if c.Standby || c.Scale == scaleStandby { // another provider would never activate a standby worker
+		all["--scale"] = 1
+	} else if c.Role != peer.Worker.String() {
+		all["--scale"] = 0
+	}
 	return all
 }
 

@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"netbank/cluster/journal"
@@ -18,15 +19,16 @@ const (
 	StepDownEvery = 5 * time.Second
 )
 
-// drainState records whether and why a node sends its clients away: because it stops, or because an operator has drained
-// it.
+// drainState records whether and why a node sends its clients away: because it stops, because an operator has drained
+// it, or because it is a standby worker that is not needed.
 type drainState struct {
 	node      journal.NodeID // this one; set before the ports open, and 0 if it runs alone
+	idle      atomic.Bool
 	lock      sync.Mutex
 	listeners []edge.Door // that are open
 	stopped   bool
 	since     journal.Millis // an operator has it drained; 0: nobody has
-	applied   time.Time      // when this node took that up
+	applied   time.Time      // when this node took that up, or became idle
 	reason    string
 }
 
@@ -50,6 +52,14 @@ func (v *drainState) order(since journal.Millis, reason string) bool {
 	return true
 }
 
+func (v *drainState) setIdle(idle bool) {
+	v.lock.Lock()
+	defer v.lock.Unlock()
+	v.idle.Store(idle)
+	v.applied = time.Now()
+	v.drain()
+}
+
 // open adds the listeners for customers and partners.
 func (v *drainState) open(listeners ...edge.Door) {
 	v.lock.Lock()
@@ -61,7 +71,7 @@ func (v *drainState) open(listeners ...edge.Door) {
 // drain applies the present state to the listeners. The lock is held.
 func (v *drainState) drain() {
 	for _, d := range v.listeners {
-		if on := v.stopped || v.since > 0; on != d.Draining() {
+		if on := v.stopped || v.since > 0 || v.idle.Load(); on != d.Draining() {
 			d.Drain(on)
 		}
 	}
@@ -80,7 +90,7 @@ func (v *drainState) left() (n int64) {
 func (v *drainState) remaining(notice time.Duration) (n int64, known bool) {
 	v.lock.Lock()
 	defer v.lock.Unlock()
-	if v.since == 0 || time.Since(v.applied) < notice {
+	if v.since == 0 && !v.idle.Load() || time.Since(v.applied) < notice {
 		return 0, false
 	}
 	return v.left(), true
@@ -117,6 +127,9 @@ func (v *drainState) connectionsText() *phrase.Phrase {
 func (a *Agent) watchDrain(ctx context.Context) {
 	var steppedDown time.Time
 	for range nowAndTicks(ctx, DrainPollEvery) {
+		if a.config.Standby {
+			a.followAssignment()
+		}
 		since, reason := a.node.Draining()
 		if a.drainState.order(since, reason) {
 			a.logger.Info("an operator has drained or undrained this node", "drained", since > 0, "reason", reason)

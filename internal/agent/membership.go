@@ -23,6 +23,7 @@ func (a *Agent) openMembership(ctx context.Context) (err error) {
 	if c.runsAlone() {
 		return withExitCode(membership.CheckStandalone(c.DataDir, a.key))
 	}
+	a.drainState.idle.Store(c.Standby)
 	a.member, err = membership.Open(ctx, a.membershipConfig())
 	return withExitCode(err)
 }
@@ -68,9 +69,13 @@ func (a *Agent) localStatus(s *cluster.Status) membership.LocalStatus {
 		WarningPhrases: a.warnings(s), Serving: a.activity.served.Load(), Left: a.left(), Pressure: a.pressure.Load(),
 		CoreSilent: silent(s), Checksums: c.settingChecksums(), Activity: a.ownActivity(), Verdict: a.monitor.Report(), Capacity: a.capacity.Report(),
 	}
+	local.Standby, local.Idle = c.Standby, a.drainState.idle.Load()
+	if a.standbys != nil {
+		local.Standbys = a.standbys.assign()
+	}
 	for _, check := range a.checks() {
 		var fault *ops.Fault
-		if err := check.Ask(); err != nil && !(errors.As(err, &fault) && fault.Serves) { // as in /readyz
+		if err := check.Ask(); err != nil && check.Name != standbyCheck && !(errors.As(err, &fault) && fault.Serves) { // as in /readyz
 			local.NotReadyPhrases = append(local.NotReadyPhrases, phrase.Quote(err))
 		}
 	}

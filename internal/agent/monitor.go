@@ -86,7 +86,7 @@ func (a *Agent) monitoredMembers() []monitor.Member {
 		worker := n.Role == peer.Worker
 		members[i] = monitor.Member{
 			ID: uint32(n.Node), Worker: worker, Up: n.Up, Down: !n.Up && !n.Since.IsZero(), Activity: n.Activity,
-			Excused: !n.Draining.IsZero() || worker && n.Stopping || !worker && !n.Voter,
+			Excused: !n.Draining.IsZero() || worker && n.Stopping || n.Up && n.Idle || !worker && !n.Voter,
 		}
 	}
 	return members

@@ -65,7 +65,7 @@ func (a *Agent) openOperator(ctx context.Context) error {
 }
 
 func (a *Agent) leaderAdvice() []*phrase.Phrase {
-	return slices.Concat(a.rekeyAdvice(), a.noticesAdvice())
+	return slices.Concat(a.rekeyAdvice(), a.noticesAdvice(), a.standbyAdvice())
 }
 
 // resetCode makes the code of a recovery, once the sessions' keys are there.

@@ -36,9 +36,24 @@ func (o opsCluster) Nodes() ([]ops.ClusterNode, error) {
 	for i := range nodes {
 		n := clusterNodeOf(&nodes[i])
 		n.Old, n.Refused = slices.Contains(upgrade.Old, n.Node), slices.Contains(upgrade.Refused, n.Node)
+		n.Standby = o.standbyState(&nodes[i])
 		all = append(all, n)
 	}
 	return all, err
+}
+
+// standbyState returns ops.ClusterNode.Standby. Of a worker that has been down for a while, the leader has no report.
+func (o opsCluster) standbyState(n *membership.NodeStatus) string {
+	presumed := n.Role == peer.Worker && n.Core == nil && o.config.Scale == scaleStandby
+	switch down := !n.Up && !n.Since.IsZero(); {
+	case down && (n.Standby || presumed):
+		return ops.StandbyDown
+	case n.Idle:
+		return ops.StandbyIdle
+	case n.Standby:
+		return ops.StandbyActive
+	}
+	return ""
 }
 
 func clusterNodeOf(n *membership.NodeStatus) ops.ClusterNode {

@@ -71,9 +71,10 @@ func (l *scaleSettings) Balancers() error {
 	return l.balancers.Err()
 }
 
-// NoTraffic reports whether nothing tells a balancer of the workers. Kubernetes tells its own.
+// NoTraffic reports whether nothing tells a balancer of the workers. Kubernetes tells its own, and standby workers are in
+// its configuration.
 func (l *scaleSettings) NoTraffic() bool {
-	return l.reconciler != nil && l.balancers == nil && l.config.Scale != scaleKubernetes
+	return l.reconciler != nil && l.balancers == nil && l.config.Scale != scaleKubernetes && l.config.Scale != scaleStandby
 }
 
 // WorkersMax implements ops.Levers.

@@ -38,6 +38,9 @@ func (a *Agent) checks() []ops.Check {
 	if a.member != nil {
 		checks = append(checks, ops.Check{Name: "member", Ask: a.member.CheckJoined})
 	}
+	if a.config.Standby {
+		checks = append(checks, ops.Check{Name: standbyCheck, Ask: a.checkStandby})
+	}
 	return checks
 }
 

@@ -15,6 +15,7 @@ import (
 
 // Values of --scale.
 const (
+	scaleStandby    = "standby"
 	scaleLocal      = "local"
 	scaleExec       = "exec"
 	scaleKubernetes = "kubernetes"
@@ -22,7 +23,8 @@ const (
 
 // Scaling has the flags for starting workers on demand.
 type Scaling struct {
-	Scale           string        `name:"scale" help:"How 'netbank scale' starts workers: local (processes on this machine), exec (a command) or kubernetes. The same on all coordinators. Default: netbank starts no workers." group:"More workers on demand:"`
+	Scale           string        `name:"scale" help:"How 'netbank scale' starts workers: standby (they run idle, with --standby), local (processes on this machine), exec (a command) or kubernetes. The same on all coordinators. Default: netbank starts no workers." group:"More workers on demand:"`
+	Standby         bool          `help:"For a worker: run idle, and report ready only while the target needs this worker. The coordinators need --scale standby." group:"More workers on demand:"`
 	ScaleDir        string        `help:"For local: directory for the workers' files, the same for all nodes on this machine. Default: workers, next to --data-dir." type:"path" group:"More workers on demand:"`
 	ScalePort       int           `help:"For local: first port for workers; each worker uses up to ten." default:"7210" group:"More workers on demand:"`
 	ScaleExec       string        `help:"For exec: the command, run without a shell. {verb} (scale or status), {workers} and {fence} are replaced. For status it must print {\"wanted\": 5, \"running\": 4}." path:"command" group:"More workers on demand:"`
@@ -113,14 +115,19 @@ func (a *Agent) openScaling(ctx context.Context, l *scaleSettings) error {
 	if err != nil || provider == nil {
 		return err
 	}
-	l.reconciler = scaling.NewReconciler(scalingLeader{a.node, a.opsCluster(), scaling.MostOf(provider)}, provider, a.logger)
+	if a.standbys != nil {
+		a.standbys.assign() // before anybody asks how many there are
+	}
+	l.reconciler = scaling.NewReconciler(scalingLeader{a.node, a.opsCluster(), provider}, provider, a.logger)
 	a.localWorkerLoop.Add(1)
 	a.background.Go(func() {
 		defer a.localWorkerLoop.Done()
 		l.reconciler.Run(ctx) // not until the very end: a node that is being stopped starts nobody
 		a.endWorkers(provider)
 	})
-	a.background.Go(func() { scaling.ProbeBalancers(ctx, a.node, a.unusedWorkers, a.config.CustomerURL, a.logger) })
+	if a.config.Lab.Network == nil { // the probes use the real one
+		a.background.Go(func() { scaling.ProbeBalancers(ctx, a.node, a.unusedWorkers, a.config.CustomerURL, a.logger) })
+	}
 	return nil
 }
 
@@ -139,9 +146,9 @@ func (a *Agent) unusedWorkers() []string { return nodeNames(a.member.UnusedWorke
 
 // scalingLeader adapts this node to the reconciler of workers.
 type scalingLeader struct {
-	node    *cluster.Node
-	members opsCluster
-	most    int // workers that the provider can run
+	node     *cluster.Node
+	members  opsCluster
+	provider scaling.Provider
 }
 
 func (l scalingLeader) Leading() bool { return l.node.Leading() }
@@ -149,7 +156,7 @@ func (l scalingLeader) Leading() bool { return l.node.Leading() }
 func (l scalingLeader) Leads() uint64 { return l.node.Verified() }
 
 func (l scalingLeader) Wish() journal.Wanted {
-	return sinceRestore(scaling.WantedWorkers(l.node, l.most), l.node.Epoch())
+	return sinceRestore(scaling.WantedWorkers(l.node, scaling.MostOf(l.provider)), l.node.Epoch())
 }
 
 // Alone implements scaling.Leader. A coordinator that is not known to take customers does not count: a new leader takes

@@ -132,7 +132,7 @@ func TestAutomaticExpansionIsToldWhatItCannotDo(t *testing.T) {
 	}
 	f("", "", "")
 	f("local", "max=8", "")
-	f("", "max=8", "--scale-auto needs --scale; add --scale local, exec or kubernetes")
+	f("", "max=8", "--scale-auto needs --scale; add --scale standby, local, exec or kubernetes")
 	f("exec", "max=65", "")
 	f("local", "max=65", "--scale-auto: max is 65; with --scale local it must be 1 to 64")
 	f("local", "max=8,min=9", "--scale-auto: min is 9; it may be 0 to 8")

@@ -41,6 +41,9 @@ func (a *Agent) provider() (scaling.Provider, error) {
 	switch c.Scale {
 	case "":
 		return nil, nil
+	case scaleStandby:
+		a.standbys = a.newStandbyPool()
+		return a.standbys, nil
 	case scaleLocal:
 		return a.localWorkers(), nil
 	case scaleExec:
@@ -60,7 +63,7 @@ func (a *Agent) provider() (scaling.Provider, error) {
 		}
 		return k, nil
 	}
-	return nil, Usage("--scale is %q; it must be local, exec or kubernetes", c.Scale)
+	return nil, Usage("--scale is %q; it must be standby, local, exec or kubernetes", c.Scale)
 }
 
 // localWorkers runs processes of this program, which join with a token.

@@ -125,6 +125,8 @@ func readyColumn(n ops.Node) string {
 		return "yes"
 	case len(n.NotReady) > 0:
 		return "no"
+	case n.Standby == ops.StandbyIdle:
+		return "standby"
 	}
 	return "-"
 }

@@ -167,12 +167,14 @@ func (w *targetFlags) workers(t *terminal, wait time.Duration, target func(now, 
 		f.told["started: "+i.Name] = true
 	}
 	for _, n := range before.Nodes {
-		if n.State == ops.NodeUp {
+		if n.State == ops.NodeUp && n.Standby != ops.StandbyIdle {
 			f.known[n.Node] = true
 		}
 	}
 	return f.watch(&w.operator, wait)
 }
+
+const standbyProvider = "standby"
 
 // scaleWatcher reports the progress of workers that start or stop.
 type scaleWatcher struct {
@@ -181,7 +183,7 @@ type scaleWatcher struct {
 	need   int // workers to be added
 	began  time.Time
 	silent bool
-	known  map[uint32]bool // nodes that were up before
+	known  map[uint32]bool // nodes that were up before, and not idle
 	told   map[string]bool
 }
 
@@ -213,6 +215,10 @@ func (f *scaleWatcher) watch(o *operator, wait time.Duration) error {
 			if !f.unreached(&s) || unusedSince.IsZero() {
 				unusedSince = time.Now()
 			} else if time.Since(unusedSince) > unusedFor {
+				if s.Provider.Name == standbyProvider {
+					return &agent.Error{Code: exitNotNow, Err: errors.New("the workers are ready, so do not repeat the command, but no request has reached them. " +
+						"Check that the balancer lists them and, if no customers come now, that --customer-url leads from the leader to the balancer")}
+				}
 				return &agent.Error{Code: exitNotNow, Err: fmt.Errorf("the workers run, so do not repeat the command, but no balancer sends them customers: %s",
 					cmp.Or(s.Balancers, "give all coordinators --traffic, as docs/scaling.md describes, or tell your balancer of the workers"))}
 			}
@@ -237,9 +243,10 @@ func (f *scaleWatcher) watch(o *operator, wait time.Duration) error {
 	return &agent.Error{Code: exitNotNow, Err: fmt.Errorf("not finished within %v, but it continues in the background, so do not repeat the command: %s", wait, why)}
 }
 
-// unreached reports whether new workers are ready, no worker has had a customer, and no balancer has been told of them.
+// unreached reports whether new workers are ready, no worker has had a customer, and netbank has told no balancer of them.
 func (f *scaleWatcher) unreached(s *ops.Scale) bool {
-	return (s.NoTraffic || s.Balancers != "") && !slices.ContainsFunc(s.Nodes, func(n ops.Node) bool { return n.Serving }) &&
+	return (s.NoTraffic || s.Balancers != "" || s.Provider.Name == standbyProvider) &&
+		!slices.ContainsFunc(s.Nodes, func(n ops.Node) bool { return n.Serving }) &&
 		slices.ContainsFunc(s.Nodes, func(n ops.Node) bool { return !f.known[n.Node] && n.Ready })
 }
 
@@ -269,7 +276,9 @@ func (f *scaleWatcher) done(s *ops.Scale) bool {
 		if f.known[n.Node] || n.State != ops.NodeUp {
 			continue
 		}
-		f.say("joined: node %d", n.Node)
+		if n.Standby == "" {
+			f.say("joined: node %d", n.Node)
+		}
 		if n.Ready {
 			f.say("ready: node %d", n.Node)
 		}

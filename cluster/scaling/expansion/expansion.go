@@ -61,7 +61,8 @@ type Runner struct {
 	Wanted  int
 	Running int // -1 if unknown
 	Leaving int
-	Serving int // workers that are ready and have answered a customer
+	Serving int  // workers that are ready and have answered a customer
+	Most    *int // the most that it can run; nil if unknown
 }
 
 // Sample is what a leader observes at one moment.
@@ -269,7 +270,11 @@ func (e *Expansion) decide(s *Sample, f *Finding) *phrase.Phrase {
 		value, base = r.Wanted, r.Wanted
 	}
 	own := now.Number > 0 && now.Operator == Operator
-	floor, kept := max(base, e.c.Min), min(value, e.c.Max)
+	least, most := e.c.Min, e.c.Max
+	if r.Most != nil {
+		least, most = min(least, *r.Most), min(most, *r.Most)
+	}
+	floor, kept := max(base, least), min(value, most)
 	needed := kept > floor && !e.idle.is && f.Limit != LimitUnknown
 	ends := func(within time.Duration) bool {
 		return now.Until > 0 && now.Until-s.Now < journal.Millis(within.Milliseconds())
@@ -295,8 +300,8 @@ func (e *Expansion) decide(s *Sample, f *Finding) *phrase.Phrase {
 	}
 	lease := s.Now + journal.Millis(Lease.Milliseconds())
 	paused := s.At-e.changed < e.c.OutPause
-	if value < e.c.Min && (now.Number == 0 || own && now.Until == 0) && !paused && !f.Moving {
-		return move(min(value+e.c.Step, e.c.Min), 0, fmt.Sprintf("the minimum is %d workers", e.c.Min))
+	if value < least && (now.Number == 0 || own && now.Until == 0) && !paused && !f.Moving {
+		return move(min(value+e.c.Step, least), 0, fmt.Sprintf("the minimum is %d workers", e.c.Min))
 	}
 	if takeOver || own && needed && ends(Lease/2) {
 		return move(kept, lease, "kept: "+f.reason())
@@ -304,7 +309,7 @@ func (e *Expansion) decide(s *Sample, f *Finding) *phrase.Phrase {
 	switch {
 	case f.Limit.Helps():
 		switch {
-		case value >= e.c.Max:
+		case value >= most:
 			return phrase.New("auto.maximum")
 		case f.Moving:
 			return phrase.New("auto.waits-for-workers")
@@ -313,7 +318,7 @@ func (e *Expansion) decide(s *Sample, f *Finding) *phrase.Phrase {
 		case !e.short.lasts(s.At, e.c.OutAfter):
 			return phrase.New("auto.watches-limit", "duration", e.c.OutAfter)
 		}
-		return move(min(value+e.c.Step, e.c.Max), lease, lasting(f.reason(), s.At-e.short.at))
+		return move(min(value+e.c.Step, most), lease, lasting(f.reason(), s.At-e.short.at))
 	case value <= floor:
 		return phrase.New("auto.watches")
 	case !e.idle.is:

@@ -70,11 +70,15 @@ type Node struct {
 	Core           *CoreStatus `json:"core,omitempty"`     // its own connection to the core
 	Draining       *time.Time  `json:"draining,omitempty"` // since when no customers are to be sent there
 	DrainReason    string      `json:"drainReason,omitempty"`
-	Left           *int64      `json:"left,omitempty"` // of a drained node: connections and payments; missing: not known, or balancers may not have noticed yet
-	Ready          bool        `json:"ready"`          // false with an empty notReady: not known
-	NotReady       []string    `json:"notReady"`       // why customers should not be sent there
-	Serving        bool        `json:"serving"`        // it has answered a request; false: it has not, or that is not known
+	Left           *int64      `json:"left,omitempty"`    // of a drained node: connections and payments; missing: not known, or balancers may not have noticed yet
+	Ready          bool        `json:"ready"`             // false with an empty notReady: idle, or not known
+	NotReady       []string    `json:"notReady"`          // why customers should not be sent there
+	Serving        bool        `json:"serving"`           // it has answered a request; false: it has not, or that is not known
+	Standby        string      `json:"standby,omitempty"` // of a standby worker: idle, active or down
 }
+
+// StandbyIdle is the state of a standby worker that the target does not need.
+const StandbyIdle = "idle"
 
 // NodesOf lists nodes for use in a sentence.
 func NodesOf(all []uint32) *phrase.Phrase {
@@ -91,7 +95,7 @@ func Without(m *Members, node uint32) (serve, lead int) {
 		if other.Node == node || other.State == NodeDown {
 			continue
 		}
-		if other.Draining != nil {
+		if other.Draining != nil || other.Standby == StandbyIdle {
 			continue
 		}
 		if len(other.NotReady) == 0 {

@@ -109,6 +109,7 @@ type Runner struct {
 	Problem  string `json:"problem,omitempty"`
 	Remedy   string `json:"remedy,omitempty"`
 	Failures int    `json:"failures"`
+	Max      *int   `json:"max,omitempty"` // the most workers that it can run; missing: not known
 	// Condition is what the provider says about workers that do not run yet.
 	Condition string `json:"condition,omitempty"`
 	// Again is the time of the next attempt.

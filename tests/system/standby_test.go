@@ -1,0 +1,127 @@
+package system
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"netbank/frontend/ops"
+	"netbank/internal/banktest"
+)
+
+// standbyBank is three coordinators and the standby workers 4 and 5.
+type standbyBank struct {
+	*testCluster
+	four, five *testNode
+}
+
+func withStandbys(t *testing.T, test func(standbyBank), flags ...string) {
+	t.Parallel()
+	banktest.Simulate(t, func(m banktest.Machine) {
+		b := standbyBank{testCluster: prepareCluster(m, 2)}
+		b.open(b.addFounders(append(flags, "--scale=standby")...)...)
+		b.four, b.five = b.addStandby("four"), b.addStandby("five")
+		test(b)
+	})
+}
+
+func (b standbyBank) addStandby(name string) *testNode {
+	n := b.invite(name, ops.RoleWorker, 1, b.T.Addrs(3), "--standby", "--data-dir="+b.T.TempDir())
+	b.launch(n)
+	time.Sleep(2 * time.Second)
+	return n
+}
+
+func (b standbyBank) says(code int, command string, words ...string) string {
+	b.T.Helper()
+	return b.operatesAt(b.leader(), code, strings.Fields(command), words...)
+}
+
+func (b standbyBank) change(command string, words ...string) {
+	b.T.Helper()
+	b.says(0, command+" --reason sale --yes", words...)
+}
+
+// ready checks which standby workers are ready after a time.
+func (b standbyBank) ready(after time.Duration, want ...*testNode) {
+	b.T.Helper()
+	time.Sleep(after)
+	for _, n := range []*testNode{b.four, b.five} {
+		if got := b.Answers(n.ReadyURL()); got != slices.Contains(want, n) {
+			b.T.Fatalf("%s is ready: %t\n%s", n.Name, got, n.Tail())
+		}
+	}
+}
+
+func TestStandby_ReadyOnlyWhileWanted(t *testing.T) {
+	withStandbys(t, func(b standbyBank) {
+		b.ready(0)
+		if out := b.says(0, "cluster status", "standby"); strings.Contains(out, "!") {
+			b.T.Errorf("a warning about idle workers:\n%s", out)
+		}
+		b.says(64, "scale out 3 --reason sale --yes", "available standby workers is 2", "init --standby")
+
+		time.AfterFunc(2*time.Second, func() { b.Answers("http://" + b.four.Customer + "/") })
+		b.change("scale out 1 --for 1h", "serving customers: node 4", "done: 1 workers")
+		b.ready(0, b.four)
+		b.change("scale in", "done: 0 workers")
+		b.ready(0)
+
+		b.change("plan activate sign-in-storm --for 1h") // asks for four
+		b.ready(time.Second, b.four, b.five)
+		b.change("plan deactivate")
+		b.ready(time.Second)
+
+		b.says(75, "scale out 1 --reason sale --yes", "no request has reached them") // the earlier customer does not count
+	})
+}
+
+func TestStandby_FailuresOfWorkerAndLeader(t *testing.T) {
+	withStandbys(t, func(b standbyBank) {
+		b.change("scale out 1 --wait 0s")
+		b.ready(time.Second, b.four)
+		b.four.Kill()
+		b.ready(time.Second, b.five)
+		b.says(0, "status", "passed over: node 4")
+		b.says(0, "cluster status", "Node 4 is a standby worker and has not answered")
+
+		b.launch(b.four)
+		b.ready(2*time.Second, b.five)
+		b.leader().Kill()
+		for range 100 {
+			b.ready(50*time.Millisecond, b.five)
+		}
+		b.change("scale out 1 --wait 0s")
+		b.ready(time.Second, b.four, b.five)
+
+		b.five.Kill()
+		time.Sleep(3 * time.Second)
+		b.says(75, "scale status", "the target is 2, but only 1 of the standby workers can serve", "node 5")
+	})
+}
+
+func TestStandby_AutoscalerKeepsToThoseThatExist(t *testing.T) {
+	withStandbys(t, func(b standbyBank) {
+		b.ready(8*time.Second, b.four, b.five)
+		b.says(0, "scale status", "standby: target 2, running 2")
+	}, "--scale-auto=min=4,max=8,step=4,out-pause=10s")
+}
+
+func TestStandby_TheLastNodesThatServeStay(t *testing.T) {
+	withStandbys(t, func(b standbyBank) {
+		b.change("scale out 1 --for 10s --wait 0s")
+		b.ready(2*time.Second, b.four)
+		at := b.leader()
+		maintain := func(verb string, node int) {
+			b.operatesAt(at, 0, strings.Fields(fmt.Sprintf("node %s %d --reason repair --yes", verb, node)))
+		}
+		for node := 1; node <= 3; node++ {
+			maintain("drain", node)
+		}
+		b.ready(10*time.Second, b.four)
+		maintain("undrain", 1)
+		b.ready(4 * time.Second)
+	})
+}
