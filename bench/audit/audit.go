@@ -34,8 +34,8 @@ const Refused = "REFUSED"
 // Input is what Check compares. It reads all readers to the end.
 type Input struct {
 	Payments   io.Reader // NDJSON from the operator's port, GET /api/v1/payments
-	References io.Reader // NDJSON from the core's admin port, GET /ledger/references
-	Ledger     io.Reader // JSON from the core's admin port, GET /ledger
+	References io.Reader // NDJSON from the core's admin port, GET /ledger/references; nil, in one part only: the core is left out
+	Ledger     io.Reader // JSON from the core's admin port, GET /ledger; nil: its sums are not checked
 	Mandates   io.Reader // one JSON value for each mandate that has debits, from the operator's port; nil: there are none
 	Told       []Told
 	Express    Express
@@ -186,14 +186,18 @@ func Check(in Input) (*Report, error) {
 		return nil, fmt.Errorf("audit: the journal's mandates: %w", err)
 	}
 	var s sums
-	if err := json.UnmarshalRead(in.Ledger, &s); err != nil {
-		return nil, fmt.Errorf("audit: the core's ledger: %w", err)
+	if in.Ledger != nil {
+		if err := json.UnmarshalRead(in.Ledger, &s); err != nil {
+			return nil, fmt.Errorf("audit: the core's ledger: %w", err)
+		}
 	}
 	standing := make(map[string]int64) // by currency
 	if err := inParts(in, func(part Input) error { return r.compare(part, mandates, standing) }); err != nil {
 		return nil, err
 	}
-	r.balance(&s, standing)
+	if in.Ledger != nil {
+		r.balance(&s, standing)
+	}
 	r.revocations(mandates, in.Express.Revocations)
 	return r, nil
 }
@@ -226,7 +230,7 @@ func (r *Report) compare(in Input, mandates map[string]*mandate, standing map[st
 		r.told(all, &in.Told[i])
 	}
 	for _, p := range listed {
-		r.payment(p, in.Webhooks)
+		r.payment(p, &in)
 	}
 	r.debits(listed, mandates)
 	r.refunds(listed, all)
@@ -237,6 +241,9 @@ func (r *Report) compare(in Input, mandates map[string]*mandate, standing map[st
 
 // lines decodes NDJSON, one value per line.
 func lines[T any](from io.Reader, f func(*T)) error {
+	if from == nil {
+		return nil
+	}
 	decoder := jsontext.NewDecoder(from)
 	for n := 1; ; n++ {
 		v := new(T)
@@ -355,7 +362,7 @@ func (r *Report) told(all map[string]*payment, t *Told) {
 }
 
 // payment checks one payment after all inputs were read.
-func (r *Report) payment(p *payment, webhooks bool) {
+func (r *Report) payment(p *payment, in *Input) {
 	r.Payments++
 	if p.debits > 1 || p.moved > 1 {
 		r.find(DoubleDebit, p.ID, "%d debits were not reversed, %d were made", p.debits, p.moved)
@@ -374,7 +381,7 @@ func (r *Report) payment(p *payment, webhooks bool) {
 	switch p.State {
 	case "settled":
 		r.Settled++
-		if p.debits == 0 {
+		if p.debits == 0 && in.References != nil {
 			r.find(Lost, p.ID, "%s, but not %s at the core", state, booked)
 		}
 	case "received":
@@ -391,7 +398,7 @@ func (r *Report) payment(p *payment, webhooks bool) {
 	if p.State != "settled" && p.debits > 0 && p.final() || p.State == "received" && p.debits > 0 {
 		r.find(Charged, p.ID, "%s, but %s at the core", state, booked)
 	}
-	if webhooks && p.final() && !p.hooked && !p.endedAtOnce() {
+	if in.Webhooks && p.final() && !p.hooked && !p.endedAtOnce() {
 		r.find(Untold, p.ID, "no webhook was sent for version %d, %s", p.Version, p.Status)
 	}
 }

@@ -4,6 +4,9 @@
 package demo
 
 import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -31,8 +34,18 @@ type Demo struct {
 	// Balancer and Nodes are present only for a cluster.
 	Balancer *Balancer `json:"balancer,omitempty"`
 	Nodes    []Node    `json:"nodes,omitempty"`
+	// Entrances are where to connect, in turn, instead of the hosts in the URLs of Customer and Partner.
+	Entrances []Entrance `json:"entrances,omitempty"`
+	// Files has the content of the PEM files by their names, if they are not on disk.
+	Files map[string]string `json:"files,omitempty"`
 
 	dir string
+}
+
+// Entrance is a balancer or a node, with the host:port for customers and that for partners.
+type Entrance struct {
+	Customer string `json:"customer"`
+	Partner  string `json:"partner"`
 }
 
 // Balancer is the load balancer in front of a cluster's nodes. With it, the addresses in Customer, Partner and Operator
@@ -59,6 +72,7 @@ type Node struct {
 // Customer is the listener for customers.
 type Customer struct {
 	URL string `json:"url"`
+	CA  string `json:"ca,omitempty"` // PEM file with authorities to trust besides the machine's
 }
 
 // Partner is the listener for partners, with the identity of a demo partner for the reader of this file. The demo shop
@@ -136,6 +150,52 @@ func (d *Demo) Path(relative string) string {
 		return relative
 	}
 	return filepath.Join(d.dir, relative)
+}
+
+func (d *Demo) readFile(name string) ([]byte, error) {
+	if text, ok := d.Files[name]; ok {
+		return []byte(text), nil
+	}
+	return os.ReadFile(d.Path(name))
+}
+
+// trust adds the authorities in a file to a pool.
+func (d *Demo) trust(pool *x509.CertPool, name string) error {
+	text, err := d.readFile(name)
+	if err == nil && !pool.AppendCertsFromPEM(text) {
+		err = fmt.Errorf("%s holds no certificate", name)
+	}
+	return err
+}
+
+// CustomerRoots returns the authorities of the customer pages.
+func (d *Demo) CustomerRoots() (*x509.CertPool, error) {
+	pool, err := x509.SystemCertPool()
+	if err != nil {
+		pool = x509.NewCertPool()
+	}
+	if d.Customer.CA == "" {
+		return pool, nil
+	}
+	return pool, d.trust(pool, d.Customer.CA)
+}
+
+// PartnerTLS returns the partner's settings for a server with this name.
+func (d *Demo) PartnerTLS(serverName string) (*tls.Config, error) {
+	pool := x509.NewCertPool()
+	cert, certErr := d.readFile(d.Partner.Cert)
+	key, keyErr := d.readFile(d.Partner.Key)
+	if err := cmp.Or(d.trust(pool, d.Partner.CA), certErr, keyErr); err != nil {
+		return nil, err
+	}
+	pair, err := tls.X509KeyPair(cert, key)
+	if err != nil {
+		return nil, err
+	}
+	return &tls.Config{
+		RootCAs: pool, Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS13, ServerName: serverName,
+		ClientSessionCache: tls.NewLRUClientSessionCache(0), // a client that gave up waiting opens a new connection
+	}, nil
 }
 
 // Write writes the file to a data directory. Only its owner can read it, because it contains passwords.

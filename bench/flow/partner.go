@@ -12,7 +12,6 @@ import (
 	"fmt"
 	"net"
 	"net/url"
-	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -89,21 +88,9 @@ func NewPartner(d *demo.Demo, o Options) (*Partner, error) {
 	if err != nil || base.Scheme != "https" || base.Host == "" {
 		return nil, fmt.Errorf("flow: the partner URL %q is not https://host:port", d.Partner.URL)
 	}
-	authority, err := os.ReadFile(d.Path(d.Partner.CA))
+	config, err := d.PartnerTLS(base.Hostname())
 	if err != nil {
 		return nil, fmt.Errorf("flow: %w", err)
-	}
-	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(authority) {
-		return nil, fmt.Errorf("flow: %s holds no certificate", d.Partner.CA)
-	}
-	pair, err := tls.LoadX509KeyPair(d.Path(d.Partner.Cert), d.Path(d.Partner.Key))
-	if err != nil {
-		return nil, fmt.Errorf("flow: %w", err)
-	}
-	config := &tls.Config{
-		RootCAs: pool, Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS13, ServerName: base.Hostname(),
-		ClientSessionCache: tls.NewLRUClientSessionCache(64),
 	}
 	return &Partner{
 		client: o.client(base.Host, config), base: "https://" + base.Host, redirect: d.Partner.RedirectURI, notify: d.Partner.NotificationURI,

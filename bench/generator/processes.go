@@ -19,6 +19,7 @@ import (
 // order is a message to a process: first the jobs, then the start time.
 type order struct {
 	Demo  string       `json:"demo,omitempty"` // folder of demo.json
+	Bank  *demo.Demo   `json:"bank,omitempty"` // instead of Demo, if it needs no files: the process may be on another machine
 	Jobs  []people.Job `json:"jobs,omitempty"`
 	Start time.Time    `json:"start,omitzero"`
 }
@@ -46,7 +47,9 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 		}
 		answer := report{}
 		err := func() (err error) {
-			if d == nil || dir != o.Demo {
+			if o.Bank != nil {
+				d, dir = o.Bank, ""
+			} else if d == nil || dir != o.Demo {
 				if d, err = demo.Load(o.Demo); err != nil {
 					return err
 				}
@@ -151,7 +154,11 @@ func (p *Processes) Run(ctx context.Context, d *demo.Demo, jobs []people.Job, re
 			j.Share, j.Of = k, len(p.children)
 			mine[i] = j
 		}
-		if err := c.orders.Encode(order{Demo: d.Path("."), Jobs: mine}); err != nil {
+		o := order{Demo: d.Path("."), Jobs: mine}
+		if d.Files != nil {
+			o = order{Bank: d, Jobs: mine}
+		}
+		if err := c.orders.Encode(o); err != nil {
 			return err
 		}
 		r, err := c.hear()

@@ -1,12 +1,14 @@
 package people
 
 import (
+	"cmp"
+	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"fmt"
+	"net"
 	"net/url"
-	"os"
 	"strconv"
+	"sync/atomic"
 
 	"netbank/bench/demo"
 	"netbank/bench/load"
@@ -26,8 +28,12 @@ type Doors struct {
 
 // Maker returns a Maker of requests to these addresses. The seed determines the idempotency keys.
 func (d *Doors) Maker(seed uint64) *Maker {
+	cookie := SessionCookie
+	if d.Customer.TLS != nil {
+		cookie = "__Host-" + cookie
+	}
 	return &Maker{
-		Seed: seed, Run: "b" + strconv.FormatUint(seed, 36) + "-", CustomerHost: d.CustomerHost, PartnerHost: d.PartnerHost, Redirect: d.Redirect, Cookie: SessionCookie,
+		Seed: seed, Run: "b" + strconv.FormatUint(seed, 36) + "-", CustomerHost: d.CustomerHost, PartnerHost: d.PartnerHost, Redirect: d.Redirect, Cookie: cookie,
 	}
 }
 
@@ -41,27 +47,40 @@ func DoorsOf(d *demo.Demo) (*Doors, error) {
 	if err != nil {
 		return nil, fmt.Errorf("people: the partners' URL: %w", err)
 	}
-	if customer.Scheme != "http" || partner.Scheme != "https" {
-		return nil, fmt.Errorf("people: the URLs are %s and %s; customers are expected over http and partners over https", customer, partner)
+	if customer.Scheme != "http" && customer.Scheme != "https" || partner.Scheme != "https" {
+		return nil, fmt.Errorf("people: the URLs are %s and %s; customers are expected over http or https, and partners over https", customer, partner)
 	}
-	authority, err := os.ReadFile(d.Path(d.Partner.CA))
-	if err != nil {
-		return nil, fmt.Errorf("people: %w", err)
-	}
-	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(authority) {
-		return nil, fmt.Errorf("people: %s holds no certificate", d.Partner.CA)
-	}
-	pair, err := tls.LoadX509KeyPair(d.Path(d.Partner.Cert), d.Path(d.Partner.Key))
-	if err != nil {
-		return nil, fmt.Errorf("people: %w", err)
-	}
-	return &Doors{
-		Customer: load.Dialer{Addr: customer.Host},
-		Partner: load.Dialer{Addr: partner.Host, TLS: &tls.Config{
-			RootCAs: pool, Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS13, NextProtos: []string{"http/1.1"}, ServerName: partner.Hostname(),
-			ClientSessionCache: tls.NewLRUClientSessionCache(0), // a client that gave up waiting opens a new connection
-		}},
+	doors := &Doors{
+		Customer: load.Dialer{Addr: addressOf(customer)}, Partner: load.Dialer{Addr: addressOf(partner)},
 		CustomerHost: customer.Host, PartnerHost: partner.Host, Redirect: d.Partner.RedirectURI,
-	}, nil
+	}
+	if doors.Partner.TLS, err = d.PartnerTLS(partner.Hostname()); err != nil {
+		return nil, fmt.Errorf("people: %w", err)
+	}
+	doors.Partner.TLS.NextProtos = []string{"http/1.1"}
+	if customer.Scheme == "https" {
+		doors.Customer.TLS = &tls.Config{ServerName: customer.Hostname()}
+		if doors.Customer.TLS.RootCAs, err = d.CustomerRoots(); err != nil {
+			return nil, fmt.Errorf("people: %w", err)
+		}
+	}
+	if len(d.Entrances) > 0 {
+		dialInTurn(&doors.Customer, d.Entrances, func(e demo.Entrance) string { return e.Customer })
+		dialInTurn(&doors.Partner, d.Entrances, func(e demo.Entrance) string { return e.Partner })
+	}
+	return doors, nil
+}
+
+func addressOf(u *url.URL) string { return net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), u.Scheme)) }
+
+// dialInTurn spreads a dialer's connections over the entrances.
+func dialInTurn(d *load.Dialer, entrances []demo.Entrance, address func(demo.Entrance) string) {
+	dial := new(net.Dialer).DialContext
+	if d.TLS != nil {
+		dial = (&tls.Dialer{Config: d.TLS}).DialContext
+	}
+	var turn atomic.Uint64
+	d.Dial = func(ctx context.Context) (net.Conn, error) {
+		return dial(ctx, "tcp", address(entrances[turn.Add(1)%uint64(len(entrances))]))
+	}
 }

@@ -82,6 +82,8 @@ func (c *customer) browse(p sheet, bad *load.Verdict) load.Verdict {
 			p, bad = c.requestCode(&p)
 		case oneTime:
 			p, bad = c.confirm(&p)
+		case touch:
+			p, bad = c.touch(&p)
 		case tells:
 			if p.waits() {
 				p, bad = c.wait(&p)
@@ -253,7 +255,10 @@ func (c *customer) request(path string, fields []string, again bool, within time
 		}
 		return to, sheet{}, nil
 	}
-	return "", readSheet(path, r, c.maker.Redirect), nil
+	if p = readSheet(path, r, c.maker.Redirect); c.who.device != nil {
+		p.findPasskey(r.Body)
+	}
+	return "", p, nil
 }
 
 // take returns the connection for the next request: the customer's own, or an idle one from the pool.

@@ -122,6 +122,10 @@ type Job struct {
 	// Dismiss makes customers who have not sent a code leave when the load ends, so that only the others use the grace.
 	Dismiss bool `json:"dismiss,omitempty"`
 
+	// Terms are those of every payment; zero: random amounts in CNY, to the demo shop.
+	Terms Terms `json:"terms,omitzero"`
+	// Passkeys has one for each of Customers, if they pay by passkey on a known device.
+	Passkeys []Passkey `json:"passkeys,omitempty"`
 	// Notify is where the bank sends the webhooks of the job's payments; empty: they have none.
 	Notify string `json:"notify,omitempty"`
 	// Lifetime is after how long the job's payments expire; 0: the bank's default.
@@ -284,6 +288,8 @@ func (j *Job) Check() error {
 		return fmt.Errorf("people: %s: a stock of %d payments; 0 to %d are possible", j.Name, j.Stock, StockMax)
 	case (j.Kind == Debit) != (len(j.Mandates) > 0):
 		return fmt.Errorf("people: %s: a job of kind %s with %d mandates; kind %s needs some, and no other has any", j.Name, j.Kind, len(j.Mandates), Debit)
+	case len(j.Passkeys) > 0 && len(j.Passkeys) != j.Customers.To-j.Customers.From:
+		return fmt.Errorf("people: %s: %d passkeys for customers %d to %d; each needs one", j.Name, len(j.Passkeys), j.Customers.From, j.Customers.To)
 	case j.Gateway.URL != "" && j.of() > 1:
 		return fmt.Errorf("people: %s: %d processes cannot share a message gateway; use one", j.Name, j.of())
 	case j.Elsewhere != "" && j.Kind != Status:

@@ -4,6 +4,7 @@ import (
 	"html"
 
 	"netbank/bench/load"
+	"netbank/session/passkeytest"
 )
 
 // OneTouchSteps are the requests of a payment by passkey on a known device, as FlowSteps are those of one by password.
@@ -40,4 +41,28 @@ func (w Browser) OneTouch(shop *load.Client, n int64, device Device, said Words,
 	verdict = w.readResult(device.Cookie, &o, &session, said)
 	seen(3)
 	return verdict
+}
+
+// Passkey is a Device that can be sent to another process. Its authenticator must keep no counter.
+type Passkey struct {
+	Cookie string                     `json:"cookie"`
+	Device *passkeytest.Authenticator `json:"device"`
+}
+
+// touch signs in and confirms with the customer's passkey.
+func (c *customer) touch(p *sheet) (sheet, *load.Verdict) {
+	if int(c.tried[toSend]) >= c.job.Habits.tries() {
+		return sheet{}, verdict(failed("asked for the passkey again and again"))
+	}
+	assertion, err := c.who.device.Get(p.options)
+	if err != nil {
+		return sheet{}, verdict(failed("a page that asks for another passkey"))
+	}
+	if c.sending < 0 {
+		if !c.think(c.job.Habits.Think.Confirm) {
+			return sheet{}, verdict(c.v.Ended())
+		}
+		c.sending = c.v.Now() - c.v.Since()
+	}
+	return c.navigate(toSend, p.action, "csrf", p.csrf, "challenge", p.challenge, "credential", assertion)
 }

@@ -20,6 +20,7 @@ const (
 	choose                // the account to pay from
 	oneTime               // the code
 	sendsCode             // a click that sends the code by message
+	touch                 // the passkey, to confirm
 )
 
 // known is what a page says about the payment. It is read from the link back to the shop.
@@ -44,12 +45,13 @@ type sheet struct {
 	step   string // name of the step in the address
 	why    string // reason in the address, if it has one
 
-	action        string // where the page's form goes
-	csrf, account string // its fields
-	again         string // where the page's main link leads, within the bank
-	wait          time.Duration
-	late          bool   // in the line: the turn would come too late
-	follows       string // where the page goes by itself after wait, within the bank
+	action             string // where the page's form goes
+	csrf, account      string // its fields
+	options, challenge string // of a form for a passkey
+	again              string // where the page's main link leads, within the bank
+	wait               time.Duration
+	late               bool   // in the line: the turn would come too late
+	follows            string // where the page goes by itself after wait, within the bank
 }
 
 // pageWaitMax limits the wait that a page can ask for.
@@ -97,6 +99,14 @@ func readPage(at string, status int, body []byte, shop string) sheet {
 	p.known = wayBack(body, shop)
 	p.again = local(text(between(body, `<a class="go" href="`, `"`)))
 	return p
+}
+
+// findPasskey looks for a form that confirms with a passkey, which only a browser with JavaScript shows.
+func (p *sheet) findPasskey(body []byte) {
+	if form := between(body, `data-passkey="get"`, "</form>"); form != nil && p.kind == tells {
+		p.kind, p.action, p.options = touch, formTo(body, "code"), text(between(form, `data-options="`, `"`))
+		p.csrf, p.challenge = text(between(form, `name="csrf" value="`, `"`)), text(between(form, `name="challenge" value="`, `"`))
+	}
 }
 
 // formTo returns the address of a page's form that goes to the given step, or "".

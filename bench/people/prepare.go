@@ -116,7 +116,7 @@ func prepareAt(ctx context.Context, d *demo.Demo, bank *Doors, j Job) (_ *Prepar
 func (p *Prepared) open(bank *Doors) (err error) {
 	j := &p.job
 	p.maker = bank.Maker(j.Seed)
-	p.maker.Notify = j.Notify
+	p.maker.Notify, p.maker.terms = j.Notify, j.Terms
 	p.device = p.maker.Cookie + deviceSuffix
 	for i := range p.index {
 		p.index[i] = -1

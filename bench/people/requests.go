@@ -1,6 +1,7 @@
 package people
 
 import (
+	"cmp"
 	"encoding/binary"
 	"strconv"
 	"time"
@@ -13,7 +14,9 @@ import (
 const deviceSuffix = "-device"
 
 // PasskeyCookie is the name of the cookie by which a bank without TLS recognises a browser in which a passkey was used.
-const PasskeyCookie = SessionCookie + "-passkey"
+const PasskeyCookie = SessionCookie + passkeySuffix
+
+const passkeySuffix = "-passkey"
 
 // passCookie is the name of the cookie with a customer's pass or ticket for the waiting line.
 const passCookie = "netbank-pass"
@@ -46,6 +49,16 @@ type Maker struct {
 	Cookie                    string    // name of the session cookie
 	Notify                    string    // where the bank sends the webhooks of payments; empty: they have none
 	Expires                   time.Time // when the payments of Create expire; zero: the bank's default
+
+	terms Terms
+}
+
+// Terms say what each payment of a job moves, and to whom. They must have no character that JSON escapes.
+type Terms struct {
+	Amount    string `json:"amount"` // decimal, such as 0.01
+	Currency  string `json:"currency"`
+	Payee     string `json:"payee"` // an account; that of a debit is its mandate's
+	PayeeName string `json:"payeeName"`
 }
 
 // Status requests a payment's status.
@@ -69,7 +82,9 @@ func (m *Maker) create(b []byte, n int64, expires time.Time) []byte {
 	if !expires.IsZero() {
 		body = append(expires.UTC().AppendFormat(append(body, `,"expiresAt":"`...), time.RFC3339Nano), '"')
 	}
-	body = append(body, `,"creditorAccount":{"other":{"identification":"6228480000000000017"}},"creditorName":"Demo Shop","remittanceInformationUnstructured":"Order `...)
+	body = append(append(body, `,"creditorAccount":{"other":{"identification":"`...), cmp.Or(m.terms.Payee, "6228480000000000017")...)
+	body = append(append(body, `"}},"creditorName":"`...), cmp.Or(m.terms.PayeeName, "Demo Shop")...)
+	body = append(body, `","remittanceInformationUnstructured":"Order `...)
 	body = append(strconv.AppendInt(body, n, 10), `"}`...)
 	b = m.post(append(b, "POST "+payments...), n)
 	b = strconv.AppendInt(append(b, m.Run...), n, 10)
@@ -84,7 +99,11 @@ func (m *Maker) create(b []byte, n int64, expires time.Time) []byte {
 func (m *Maker) appendOrder(b []byte, n, minor int64) []byte {
 	b = append(append(b, `{"endToEndIdentification":"`...), m.Run...)
 	b = strconv.AppendInt(b, n, 10)
-	b = append(b, `","instructedAmount":{"currency":"CNY","amount":"`...)
+	b = append(append(b, `","instructedAmount":{"currency":"`...), cmp.Or(m.terms.Currency, "CNY")...)
+	b = append(b, `","amount":"`...)
+	if m.terms.Amount != "" {
+		return append(append(b, m.terms.Amount...), `"}`...)
+	}
 	b = strconv.AppendInt(b, minor/100, 10)
 	return append(b, '.', byte('0'+minor/10%10), byte('0'+minor%10), '"', '}')
 }
@@ -171,7 +190,7 @@ func (m *Maker) browser(b []byte, c *cookies) []byte {
 	b = append(b, "\r\nUser-Agent: Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/142.0.0.0 Safari/537.36\r\n"+
 		"Accept: text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8\r\nAccept-Language: zh-CN,zh;q=0.9,en;q=0.8\r\n"...)
 	before := "Cookie: "
-	for _, k := range [...]struct{ name, suffix, value string }{{m.Cookie, "", c.session}, {m.Cookie, deviceSuffix, c.device}, {passCookie, "", c.pass}, {PasskeyCookie, "", c.passkey}} {
+	for _, k := range [...]struct{ name, suffix, value string }{{m.Cookie, "", c.session}, {m.Cookie, deviceSuffix, c.device}, {passCookie, "", c.pass}, {m.Cookie, passkeySuffix, c.passkey}} {
 		if k.value == "" {
 			continue
 		}

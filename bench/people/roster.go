@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"netbank/bench/demo"
+	"netbank/session/passkeytest"
 )
 
 // seekMax is how many customers enter looks at before it gives up finding a free one.
@@ -14,6 +15,7 @@ const seekMax = 1000
 // member is a customer of a job's roster.
 type member struct {
 	Person
+	device       *passkeytest.Authenticator // nil: the customer has no passkey
 	phone        string
 	cookies      cookies
 	counter      int64 // of the customer's newest one-time code that the bank has accepted
@@ -45,6 +47,10 @@ func newRoster(d *demo.Demo, j *Job) (*roster, error) {
 	for i := range r.members {
 		who := &d.Customers[j.Customers.From+i*j.of()+j.Share]
 		r.members[i].professional, r.members[i].phone = who.Professional, who.Phone
+		if len(j.Passkeys) > 0 {
+			key := j.Passkeys[i*j.of()+j.Share]
+			r.members[i].device, r.members[i].cookies.passkey = key.Device, key.Cookie
+		}
 		var err error
 		if r.members[i].Person, err = personOf(who); err != nil {
 			return nil, err

@@ -21,21 +21,10 @@ import (
 
 // Pay is the command that makes one payment, as the partner and as the customer.
 type Pay struct {
-	Dir          string        `arg:"" optional:"" help:"Folder that 'netbank init' has written, or the data directory of a demo bank. Default: the running demo bank, unless --partner-url is given." type:"path"`
-	Enroll       bool          `help:"First import the folder's test partner and test customer into the bank. They stay there."`
-	Amount       string        `help:"Amount to pay." default:"0.01"`
-	Currency     string        `help:"Its currency." default:"CNY"`
-	PayeeAccount string        `help:"Account to which the money goes. Default: the folder's test payee."`
-	Link         bool          `help:"Do not sign in: print the payment's link, and wait until somebody has paid in a browser."`
-	Wait         time.Duration `help:"How long to wait for a bank that is starting or busy." default:"1m"`
-
-	PartnerURL  string `name:"partner-url" help:"URL of the partner API, such as https://api.bank.example:8443." group:"Any other bank:"`
-	PartnerCA   string `name:"partner-ca" help:"Authority that signs the certificate of the partner API (PEM file)." type:"path" group:"Any other bank:"`
-	PartnerCert string `help:"Client certificate of a partner that the bank knows (PEM file)." type:"path" group:"Any other bank:"`
-	PartnerKey  string `help:"Private key of --partner-cert (PEM file)." type:"path" group:"Any other bank:"`
-	RedirectURI string `name:"redirect-uri" help:"One of that partner's redirectURIs. It is not opened." group:"Any other bank:"`
-	CustomerCA  string `name:"customer-ca" help:"Authority that signs the certificate of the customer pages (PEM file), if it is neither --partner-ca nor one that this machine trusts." type:"path" group:"Any other bank:"`
-	Customer    string `help:"File with username, password and totp (the authenticator's seed) of a customer that the bank knows, as one JSON object. Default: the folder's test customer; without a folder, as with --link." type:"path" group:"Any other bank:"`
+	targetFlags
+	Enroll   bool   `help:"First import the folder's test partner and test customer into the bank. They stay there."`
+	Link     bool   `help:"Do not sign in: print the payment's link, and wait until somebody has paid in a browser."`
+	Customer string `help:"File with username, password and totp (the authenticator's seed) of a customer that the bank knows, as one JSON object. Default: the folder's test customer; without a folder, as with --link." type:"path" group:"Any other bank:"`
 }
 
 // Help is what `netbank-lab pay --help` says first.
@@ -63,7 +52,7 @@ type notYet struct{ error }
 func (e notYet) Unwrap() error { return e.error }
 
 // persist repeats a step while waiting may cure its error, for --wait at most. It says once what it waits for.
-func (p *Pay) persist(step func() error) error {
+func (p *targetFlags) persist(step func() error) error {
 	for began, said := time.Now(), false; ; time.Sleep(payPause) {
 		err := step()
 		if !errors.As(err, new(notYet)) {
@@ -81,7 +70,7 @@ func (p *Pay) persist(step func() error) error {
 
 // Run pays, and says what it does.
 func (p *Pay) Run() error {
-	t, err := p.target()
+	t, err := p.payer()
 	if err != nil {
 		return err
 	}

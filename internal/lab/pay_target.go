@@ -31,22 +31,40 @@ const (
 	recordBytesMax = 64 << 10 // of a test customer's or a test partner's file
 )
 
+// targetFlags name a bank, and what is paid there.
+type targetFlags struct {
+	Dir          string        `arg:"" optional:"" help:"Folder that 'netbank init' has written, or the data directory of a demo bank. Default: the running demo bank, unless --partner-url is given." type:"path"`
+	Amount       string        `help:"Amount of a payment." default:"0.01"`
+	Currency     string        `help:"Its currency." default:"CNY"`
+	PayeeAccount string        `help:"Account to which the money goes. Default: the folder's test payee."`
+	Wait         time.Duration `help:"How long to wait for a bank that is starting or busy." default:"1m"`
+
+	PartnerURL  string `name:"partner-url" help:"URL of the partner API, such as https://api.bank.example:8443." group:"Any other bank:"`
+	PartnerCA   string `name:"partner-ca" help:"Authority that signs the certificate of the partner API (PEM file)." type:"path" group:"Any other bank:"`
+	PartnerCert string `help:"Client certificate of a partner that the bank knows (PEM file)." type:"path" group:"Any other bank:"`
+	PartnerKey  string `help:"Private key of --partner-cert (PEM file)." type:"path" group:"Any other bank:"`
+	RedirectURI string `name:"redirect-uri" help:"One of that partner's redirectURIs. It is not opened." group:"Any other bank:"`
+	CustomerCA  string `name:"customer-ca" help:"Authority that signs the certificate of the customer pages (PEM file), if it is neither --partner-ca nor one that this machine trusts." type:"path" group:"Any other bank:"`
+}
+
 // target is the bank at which a test payment is made, and who makes it.
 type target struct {
 	partner     demo.Partner
 	customer    *demo.Identity // nil: a person pays in a browser
 	payee       string
 	initialised *setup.Bank // nil: the bank is not from a folder of init
+	demo        *demo.Demo  // nil: it is no demo bank
+}
+
+func (p *targetFlags) isDemo() bool {
+	_, noDemo := os.Stat(filepath.Join(p.Dir, demo.Name))
+	return p.Dir == "" && p.PartnerURL == "" || p.Dir != "" && noDemo == nil
 }
 
 // target reads the folder, if there is one. The flags win over it.
-func (p *Pay) target() (t *target, err error) {
-	_, noDemo := os.Stat(filepath.Join(p.Dir, demo.Name))
-	isDemo := p.Dir == "" && p.PartnerURL == "" || p.Dir != "" && noDemo == nil
+func (p *targetFlags) target() (t *target, err error) {
 	switch {
-	case p.Enroll && (isDemo || p.Dir == ""):
-		return nil, agent.Usage("--enroll imports the test partner and customer of `netbank init`; name the folder that it has written, or leave out the flag")
-	case isDemo:
+	case p.isDemo():
 		t, err = p.demoTarget()
 	case p.Dir != "":
 		t, err = p.initTarget()
@@ -75,6 +93,18 @@ func (p *Pay) target() (t *target, err error) {
 	if p.PartnerURL != "" && t.initialised != nil {
 		t.initialised.Entrances = nil
 	}
+	return t, nil
+}
+
+// payer returns the target with the customer whom the flags name.
+func (p *Pay) payer() (*target, error) {
+	if p.Enroll && (p.isDemo() || p.Dir == "") {
+		return nil, agent.Usage("--enroll imports the test partner and customer of `netbank init`; name the folder that it has written, or leave out the flag")
+	}
+	t, err := p.target()
+	if err != nil {
+		return nil, err
+	}
 	if p.Link {
 		t.customer = nil
 	} else if p.Customer != "" {
@@ -84,7 +114,7 @@ func (p *Pay) target() (t *target, err error) {
 }
 
 // demoTarget waits for the demo bank, whose shop is the last part to start.
-func (p *Pay) demoTarget() (*target, error) {
+func (p *targetFlags) demoTarget() (*target, error) {
 	var d *demo.Demo
 	err := p.persist(func() (err error) {
 		if d, err = (&runningBank{DataDir: p.Dir}).load(); err != nil {
@@ -99,10 +129,10 @@ func (p *Pay) demoTarget() (*target, error) {
 		return nil, err
 	}
 	partner := demo.Partner{URL: d.Partner.URL, CA: d.Path(d.Partner.CA), Cert: d.Path(d.Partner.Cert), Key: d.Path(d.Partner.Key), RedirectURI: d.Partner.RedirectURI}
-	return &target{partner: partner, customer: &d.Customers[len(d.Customers)-1], payee: demoPayee}, nil
+	return &target{partner: partner, customer: &d.Customers[len(d.Customers)-1], payee: demoPayee, demo: d}, nil
 }
 
-func (p *Pay) initTarget() (*target, error) {
+func (p *targetFlags) initTarget() (*target, error) {
 	bank, err := setup.Load(p.Dir)
 	if err != nil {
 		return nil, agent.Usage("%w", err)

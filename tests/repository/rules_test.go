@@ -61,10 +61,13 @@ const yamlReader = "core-adapter/yamlfile"
 // waitingRules is one too, because the pages and the simulator share it.
 const waitingRules = "internal/waiting"
 
+// authenticator simulates a customer's device, and knows nothing of the bank.
+const authenticator = "session/passkeytest"
+
 // layer names the part of the house that a package belongs to.
 func layer(path string) string {
 	path = strings.TrimPrefix(path, "netbank/")
-	layers := []string{"cluster/journal", "cluster/gate", "cluster", "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "docs", waitingRules, "internal", "cmd", "tests"}
+	layers := []string{"cluster/journal", "cluster/gate", "cluster", authenticator, "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "docs", waitingRules, "internal", "cmd", "tests"}
 	for _, l := range layers {
 		if path == l || strings.HasPrefix(path, l+"/") {
 			return l
@@ -83,11 +86,12 @@ func TestImportsRunOneWay(t *testing.T) {
 		waitingRules:      {"cluster/gate"},
 		yamlReader:        {},
 		"core-adapter":    {yamlReader},
+		authenticator:     {},
 		"deploy":          {},
 		"docs":            {},
-		"bench":           {"core-adapter", "cluster/gate", waitingRules}, // the congestion models and the gate, for simulations in virtual time
+		"bench":           {"core-adapter", "cluster/gate", waitingRules, authenticator}, // the congestion models and the gate, for simulations in virtual time
 		"internal": {
-			"frontend", "session", "cluster", "cluster/journal", "cluster/gate", "core-adapter", "bench", "deploy", "docs", yamlReader, waitingRules,
+			"frontend", "session", "cluster", "cluster/journal", "cluster/gate", "core-adapter", "bench", "deploy", "docs", yamlReader, waitingRules, authenticator,
 		},
 	}
 	allowed["cmd"] = append([]string{"internal"}, allowed["internal"]...)

@@ -1,0 +1,77 @@
+package lab
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golang.org/x/text/unicode/norm"
+
+	"netbank/frontend/record"
+	"netbank/internal/agent"
+	"netbank/internal/setup"
+)
+
+const accountDigitsMax = 19 // ISO 8583, field 2
+
+// testAccounts returns the accounts from which the test customers pay, at most one for each.
+func (s *staging) testAccounts() (accounts []string, err error) {
+	path, column := s.flags.Accounts, record.Column{"account", "account number", "account no", "账号", "卡号"}
+	switch t := s.target; {
+	case path != "":
+	case t.demo != nil:
+		for _, who := range t.demo.Customers {
+			accounts = append(accounts, who.Accounts...)
+		}
+	case t.initialised != nil && t.initialised.SimulatedCore != "":
+		path, column = filepath.Join(s.flags.Dir, setup.CoreFolder, "accounts.ndjson"), record.Column{"number"}
+	default:
+		return nil, agent.Usage("--accounts is missing; name a file with test accounts that exist in the bank's core, in a column named account")
+	}
+	if path != "" {
+		if accounts, err = readAccounts(path, column); err != nil {
+			return nil, agent.Usage("%s: %w", shown(path), err)
+		}
+	}
+	return accounts[:min(len(accounts), s.need.customers)], nil
+}
+
+// readAccounts reads a column of account numbers. A misread one might be somebody else's, so it refuses all that is doubtful.
+func readAccounts(path string, column record.Column) (accounts []string, _ error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, rootCause(err)
+	}
+	defer file.Close()
+	table, err := record.OpenTable(file, column)
+	if err != nil {
+		return nil, err
+	}
+	defer table.Close()
+	for len(accounts) < CustomersMax {
+		cells, err := table.Next()
+		if err == io.EOF {
+			break
+		} else if err != nil {
+			return nil, err
+		}
+		number := strings.NewReplacer(" ", "", "-", "").Replace(norm.NFKC.String(cells[0]))
+		if number == "" || len(number) > accountDigitsMax || strings.Trim(number, "0123456789") != "" {
+			return nil, fmt.Errorf("line %d: an account number has 1 to %d digits; in a spreadsheet, format the column as text", table.Line(), accountDigitsMax)
+		}
+		accounts = append(accounts, number)
+	}
+	exact := func(number string) bool {
+		return len(number) <= record.ExactDigits || len(strings.TrimRight(number, "0")) > record.ExactDigits
+	}
+	if len(accounts) == 0 {
+		return nil, errors.New("it has no accounts; write one on each line below the header")
+	} else if !slices.ContainsFunc(accounts, exact) {
+		return nil, errors.New("every account number has only zeros after its 15th digit, as when a spreadsheet has rounded it; format the column as text")
+	}
+	return accounts, nil
+}
