@@ -85,10 +85,26 @@ const DerivedBytesMax = 255 * sha256.Size
 // Each purpose gives a different secret. A derived secret reveals nothing about the key, about sealed values, or about
 // the secrets for other purposes. length is 1 to DerivedBytesMax bytes.
 func (k *Key) Derive(purpose string, length int) ([]byte, error) {
+	all, err := k.DeriveAll(purpose, length)
+	if err != nil {
+		return nil, err
+	}
+	return all[0], nil
+}
+
+// DeriveAll is Derive for each key, in the order of the file.
+func (k *Key) DeriveAll(purpose string, length int) (all [][]byte, err error) {
 	if length < 1 || length > DerivedBytesMax {
 		return nil, fmt.Errorf("kek: a derived secret of %d bytes; choose 1 to %d", length, DerivedBytesMax)
 	}
-	return hkdf.Expand(sha256.New, k.ring.Load().all[0].root, purpose, length)
+	for _, one := range k.ring.Load().all {
+		secret, err := hkdf.Expand(sha256.New, one.root, purpose, length)
+		if err != nil {
+			return nil, fmt.Errorf("kek: %w", err)
+		}
+		all = append(all, secret)
+	}
+	return all, nil
 }
 
 // idOf returns 64 bits of an HMAC-SHA256 under the key. They reveal nothing about the key, and nobody without it can

@@ -18,7 +18,7 @@ import (
 // authoritySeedPurpose is the purpose for which the secret of a cluster's first certificate authority is derived.
 const authoritySeedPurpose = "cluster-authority-seed"
 
-var errNotJoined = errorf(ErrConfig, "this worker has not joined the cluster yet; give --join-token-file and an empty data directory")
+var errNotJoined = errorf(ErrConfig, "this worker has not joined the cluster yet; give --join-token-file and an empty data directory, or --join-by-key and --join")
 
 // storedIdentity returns the identity in the data directory; nil: there is none to keep. again says that the node is one
 // of the first coordinators, and begins anew.
@@ -34,12 +34,20 @@ func (c *Config) storedIdentity() (id *identity, again bool, err error) {
 	return id, false, err
 }
 
-// checkIdentity refuses a stored identity that contradicts the flags, or has expired.
-func (c *Config) checkIdentity(id *identity) error {
+// checkSubject refuses a stored identity that contradicts the flags.
+func (c *Config) checkSubject(id *identity) error {
 	if s := id.credentials.Subject(); s.Cluster != c.Cluster {
 		return errorf(ErrConfig, "--cluster is %s, but the data directory belongs to node %d of cluster %s; correct --cluster or --data-dir", c.Cluster, s.Node, s.Cluster)
 	} else if c.Role != "" && c.Role != s.Role.String() {
 		return errorf(ErrConfig, "--role is %s, but the data directory belongs to a %s, and a node cannot change its role; name an empty directory to let a new node join", c.Role, s.Role)
+	}
+	return nil
+}
+
+// checkIdentity refuses a stored identity that contradicts the flags, or has expired.
+func (c *Config) checkIdentity(id *identity) error {
+	if err := c.checkSubject(id); err != nil {
+		return err
 	}
 	if id.expiredWorker() {
 		return errorf(ErrConfig, "this worker's certificate expired on %s while it was stopped; give --join-token-file with a new token, and it joins as a new node", id.credentials.NotAfter().Format(time.RFC3339))
@@ -47,10 +55,13 @@ func (c *Config) checkIdentity(id *identity) error {
 	return nil
 }
 
-// identify determines this node's identity from its data directory, from its join token, or from the list of first
+// identify determines this node's identity from its data directory, by joining, or from the list of first
 // coordinators.
 func (mb *Member) identify(ctx context.Context) error {
 	c := mb.config
+	if c.joinsByKey() {
+		return mb.identifyByKey(ctx)
+	}
 	id, again, err := c.storedIdentity()
 	if err != nil {
 		return err

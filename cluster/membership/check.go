@@ -7,6 +7,10 @@ import (
 
 // Check returns what Open would find wrong with the node's identity or its join token. It changes nothing and asks nobody.
 func Check(c Config) error {
+	if c.joinsByKey() {
+		_, err := c.storedWorker()
+		return err
+	}
 	id, _, err := c.storedIdentity()
 	if err != nil {
 		return err

@@ -66,12 +66,18 @@ func (mb *Member) join(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	return mb.storeJoined(credentials, members)
+}
+
+// storeJoined makes the answer to a join this node's identity.
+func (mb *Member) storeJoined(credentials *peer.Identity, members []peer.Member) error {
+	c := mb.config
 	next := credentials.Subject().Node
 	for _, m := range members {
 		next = max(next, m.Node)
 	}
 	mb.id = &identity{Beginning: "joining", List: &memberList{Next: next + 1, Members: members}, credentials: credentials}
-	mb.logger.Info("this node has joined the cluster", "cluster", token.Cluster, "node", credentials.Subject().Node)
+	mb.logger.Info("this node has joined the cluster", "cluster", c.Cluster, "node", credentials.Subject().Node)
 	return mb.id.write(c.DataDir, mb.key)
 }
 
@@ -163,6 +169,9 @@ func (mb *Member) enrol(_ context.Context, e peer.Enrolment) (peer.Granted, erro
 	if node == nil {
 		return peer.Granted{}, fmt.Errorf("%w (this coordinator does not know the new node yet)", peer.ErrUnavailable)
 	}
-	mb.logger.Info("a new node joins the cluster", "node", node.ID, "role", node.Role.String(), "token", e.Token.String(), "addr", node.Address, "from", e.From)
+	if peer.Role(node.Role) != e.Role {
+		return peer.Granted{}, fmt.Errorf("%w: the request has the key of node %d, a %s", peer.ErrRefused, node.ID, node.Role)
+	}
+	mb.logger.Info("a new node joins the cluster", "node", node.ID, "role", node.Role.String(), "token", e.Token.String(), "by_key", joinedByKey(node), "addr", node.Address, "from", e.From)
 	return mb.grant(m, peer.Subject{Cluster: mb.config.Cluster, Node: node.ID, Role: peer.Role(node.Role)}, e.Request)
 }

@@ -118,6 +118,7 @@ func (mb *Member) expireWorkers(m *journal.Membership) error {
 			continue
 		}
 		h, ok := mb.liveness.of(n.ID)
+		h.ephemeral = h.ephemeral || joinedEphemeral(n)
 		if !ok || !h.expired(time.Now(), mb.config.WorkerExpiry) {
 			continue
 		}

@@ -36,6 +36,10 @@ type Config struct {
 	Founders []string
 	// JoinToken reads the join token (--join-token-file). It is called only if the node must join; nil: there is none.
 	JoinToken func() (string, error)
+	// JoinByKey (--join-by-key) makes a coordinator admit workers that prove Key. With the Role "worker", the node joins
+	// in that way, at Coordinators (--join), and ignores JoinToken.
+	JoinByKey    bool
+	Coordinators []string
 	// Key is the key-encryption key. It seals the identity, and the first certificate authority is derived from it.
 	Key *kek.Key
 	// CheckKey returns an error if the secrets in the node's journal are sealed under another key than Key. The first
@@ -96,7 +100,7 @@ func Open(ctx context.Context, c Config) (*Member, error) {
 		Identity:  mb.id.credentials,
 		Admitted:  func(who peer.Peer) error { return mb.members.Load().admitted(who) },
 		AddressOf: func(node journal.NodeID) (string, error) { return mb.members.Load().addressOf(node) },
-		Stream:    mb.serveStream, Token: mb.lookupToken, TokensCurrent: mb.current.Load, Enrol: mb.enrol, Renew: mb.renew,
+		Stream:    mb.serveStream, Token: mb.lookupToken, TokensCurrent: mb.current.Load, Enrol: mb.enrol, ByKey: mb.keyAdmission(), Renew: mb.renew,
 		Told:   func(coordinators []peer.Member) { mb.setCoordinators(coordinators) },
 		Addr:   c.PeerAdvertise,
 		Logger: c.Logger, Registerer: c.Registerer,

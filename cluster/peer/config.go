@@ -46,6 +46,9 @@ func (k kind) String() string {
 }
 
 func kindOf(alpn string) (kind, bool) {
+	if alpn == alpnKeyJoin {
+		return kindJoin, true
+	}
 	for k := range kinds {
 		if k.alpn() == alpn {
 			return k, true
@@ -180,6 +183,8 @@ type Config struct {
 	// ErrRefused if it does not admit the node for another reason. After ErrUnavailable, or any error that this package
 	// does not define, the new node asks again. nil means that nobody can join here.
 	Enrol func(context.Context, Enrolment) (Granted, error)
+	// ByKey lets workers join without a token, on a port that has Enrol. nil means that they are refused.
+	ByKey *KeyAdmission
 	// Renew issues a member's next certificate, for the same node and role. nil means that renewals are refused.
 	Renew func(context.Context, Renewal) (Granted, error)
 	// Addr is the address at which this node's own port can be dialled. The node's renewals report it. Empty means that

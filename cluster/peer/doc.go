@@ -7,6 +7,7 @@
 //	        TLS 1.3,        │  netbank-renew/1 ── any member ─────────> Config.Renew: request in, certificate out
 //	        deadline        │  netbank-operator/1 any member ─────────> Port.ServeOperators
 //	                        │  netbank-events/1 ─ coordinators only ──> Port.ServeEvents
+//	                        │  netbank-key-join/1 holder of the key ──> Config.ByKey: a join, for workers only
 //	                        └─ netbank-join/1 ─── holder of a token ──> Config.Enrol: the same, and a node number
 //
 // # Identity of nodes
@@ -19,7 +20,7 @@
 //
 // # Refusals
 //
-// An unauthenticated client gets a TLS alert and nothing else. A member (a node with a valid certificate) or the holder
+// An unauthenticated client gets a TLS alert, or learns why it cannot join. A member (a node with a valid certificate) or the holder
 // of a token gets a sentence that says what to do. For this, the accepting side begins every connection with one byte,
 // welcome or refusal, and Dial returns only after the welcome. With TLS 1.3 alone, a refused client would believe that it
 // is connected until it reads.
@@ -49,6 +50,9 @@
 // request only to a coordinator whose certificate comes from the authority named in the token. The cluster keeps a
 // TokenRecord with the secret's hash. Config.Enrol, and thus the journal, decides whether the token may still be used
 // and which number the node gets.
+//
+// A worker can also join without a token (KeyJoiner). It and the coordinator then prove to each other, for this TLS
+// connection only, that they have the key-encryption key.
 //
 // # Protection against floods
 //

@@ -48,6 +48,14 @@ var (
 	ErrTokenExpired = errors.New("peer: the token has expired; make a new one, as `netbank cluster token --help` says, and check the clocks if it is new")
 	// ErrTokenUsed means that a token for a single use has admitted another node.
 	ErrTokenUsed = errors.New("peer: the token was used before and is good for one node only; make a new one, as `netbank cluster token --help` says")
+
+	// ErrKeyRefused means that a coordinator does not let this worker join by key. The error that wraps it says why.
+	ErrKeyRefused = errors.New("peer: the worker cannot join by key")
+
+	errWrongKey       = fmt.Errorf("%w: it lacks the last key of the coordinator's --kek-file, or names another --cluster; give it the coordinators' file and cluster ID, and start it again", ErrKeyRefused)
+	errKeyJoinOff     = fmt.Errorf("%w: the coordinator runs without --join-by-key; set it on all coordinators, or give the worker --join-token-file instead", ErrKeyRefused)
+	errKeyJoinUnknown = fmt.Errorf("%w: the coordinator runs netbank 0.3.0 or earlier, or this is not its --peer-addr; upgrade the coordinators first, or correct --join", ErrKeyRefused)
+	errUnproved       = errors.New("peer: the other side has not proved that it has the key-encryption key; check that --join names this bank's coordinators")
 )
 
 // errorCode is the name of an error in a refusal between nodes. The names are part of the protocol.
@@ -68,6 +76,8 @@ func errorCodes() []errorCode {
 		{"token", ErrTokenRefused},
 		{"token-expired", ErrTokenExpired},
 		{"token-used", ErrTokenUsed},
+		{"key", errWrongKey},
+		{"key-join-off", errKeyJoinOff},
 	}
 }
 

@@ -7,8 +7,12 @@ import (
 )
 
 // serveJoin lets the cluster decide about a join, and sends the answer.
-func (p *Port) serveJoin(c *Conn, e Enrolment) {
-	p.exchange(c, "join", func(ctx context.Context) (Granted, error) { return p.cfg.Enrol(ctx, e) })
+func (p *Port) serveJoin(c *Conn, enrol func(context.Context) (Granted, error)) {
+	p.exchange(c, "join", func(ctx context.Context) (Granted, error) {
+		granted, err := enrol(ctx)
+		p.metrics.countRefusedJoin(err)
+		return granted, err
+	})
 }
 
 // serveRenewal reads a member's request for its next certificate, and sends the answer.

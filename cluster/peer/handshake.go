@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"context"
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
@@ -36,7 +37,7 @@ func (p *Port) newTLSIdentity(id *Identity) *tlsIdentity {
 		SessionTicketsDisabled: true,
 		Time:                   p.cfg.Now,
 		Certificates:           []tls.Certificate{*id.introduced},
-		NextProtos:             []string{ALPNJoin},
+		NextProtos:             []string{ALPNJoin, alpnKeyJoin},
 		ClientAuth:             tls.NoClientCert,
 	}
 	return &tlsIdentity{id: id, member: member, joiner: joiner}
@@ -76,6 +77,9 @@ func (p *Port) receive(raw net.Conn, g *pendingConn) (handle func(), err error) 
 	k, ok := kindOf(state.NegotiatedProtocol)
 	if !ok {
 		return nil, ErrALPN
+	}
+	if state.NegotiatedProtocol == alpnKeyJoin {
+		return p.receiveKeyJoin(s, g)
 	}
 	if k == kindJoin {
 		return p.receiveJoin(s, g)
@@ -178,11 +182,7 @@ func (p *Port) sendRefusal(s *tls.Conn, err error) {
 // receiveJoin reads a join request and checks its token. This happens while the connection is pending, so that
 // unauthenticated clients do not use up the limits for nodes.
 func (p *Port) receiveJoin(s *tls.Conn, g *pendingConn) (handle func(), err error) {
-	no := func(err error) (func(), error) {
-		_ = writeMessage(s, refuse(err), JoinAnswerBytesMax)
-		_ = s.Close()
-		return nil, err
-	}
+	no := func(err error) (func(), error) { return nil, p.refuseJoin(s, err) }
 	var req joinRequest
 	if err := readMessage(s, &req, JoinRequestBytesMax); errors.Is(err, ErrRequest) {
 		return no(err)
@@ -209,17 +209,35 @@ func (p *Port) receiveJoin(s *tls.Conn, g *pendingConn) (handle func(), err erro
 	if err != nil {
 		return no(err)
 	}
-	c := &Conn{Conn: s, kind: kindJoin, accepted: true, port: p}
-	if err := p.quota.acquire(c); err != nil {
-		return no(err)
-	}
-	if !p.pending.remove(g) {
-		c.cut()
-		return nil, errEvicted
+	c, err := p.acceptJoin(s, g)
+	if err != nil {
+		return nil, err
 	}
 	e := Enrolment{
 		Token: record.ID, Role: record.Role, Request: req.Request, Key: sha256.Sum256(csr.RawSubjectPublicKeyInfo),
 		Addr: req.Addr, From: s.RemoteAddr().String(),
 	}
-	return func() { p.serveJoin(c, e) }, nil
+	enrol := func(ctx context.Context) (Granted, error) { return p.cfg.Enrol(ctx, e) }
+	return func() { p.serveJoin(c, enrol) }, nil
+}
+
+// acceptJoin registers the connection of a new node that has shown its token or key.
+func (p *Port) acceptJoin(s *tls.Conn, g *pendingConn) (*Conn, error) {
+	c := &Conn{Conn: s, kind: kindJoin, accepted: true, port: p}
+	if err := p.quota.acquire(c); err != nil {
+		return nil, p.refuseJoin(s, err)
+	}
+	if !p.pending.remove(g) {
+		c.cut()
+		return nil, errEvicted
+	}
+	return c, nil
+}
+
+// refuseJoin tells a new node why it is refused, and returns that error.
+func (p *Port) refuseJoin(s *tls.Conn, err error) error {
+	p.metrics.countRefusedJoin(err)
+	_ = writeMessage(s, refuse(err), JoinAnswerBytesMax)
+	_ = s.Close()
+	return err
 }

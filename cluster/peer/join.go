@@ -122,14 +122,19 @@ func (cfg *JoinConfig) ask(ctx context.Context, addr string, key *ecdsa.PrivateK
 	if err != nil {
 		return nil, nil, err
 	}
-	id, err := newIdentity(key, granted.Certificate, granted.Authorities)
+	return granted.identity(key, cfg.Token.Cluster, cfg.Token.Role)
+}
+
+// identity returns the new node's identity, if it is what was asked for, and the members.
+func (g *Granted) identity(key *ecdsa.PrivateKey, cluster string, role Role) (*Identity, []Member, error) {
+	id, err := newIdentity(key, g.Certificate, g.Authorities)
 	if err != nil {
 		return nil, nil, err
 	}
-	if want := (Subject{Cluster: cfg.Token.Cluster, Node: granted.Node, Role: cfg.Token.Role}); id.subject != want {
+	if want := (Subject{Cluster: cluster, Node: g.Node, Role: role}); id.subject != want {
 		return nil, nil, fmt.Errorf("%w: the certificate names %s, the answer %s", ErrIdentity, id.subject, want)
 	}
-	return id, granted.Members, nil
+	return id, g.Members, nil
 }
 
 // pinned finds the authority named in the token among the certificates that a coordinator shows.

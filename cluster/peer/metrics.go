@@ -64,15 +64,30 @@ func resultOf(err error) result {
 	return resultFailed
 }
 
+// joinRefusals names the reasons for which a join is refused. A cluster that is busy or has no leader does not refuse.
+var joinRefusals = map[error]string{
+	ErrTokenRefused: "token", ErrTokenExpired: "token", ErrTokenUsed: "token", errWrongKey: "key", errKeyJoinOff: "disabled", ErrRefused: "limit",
+}
+
+// countRefusedJoin counts err if it is a refusal.
+func (m *metrics) countRefusedJoin(err error) {
+	for refusal, counter := range m.refusedJoins {
+		if errors.Is(err, refusal) {
+			counter.Inc()
+		}
+	}
+}
+
 // metrics holds the port's metrics. Every child is resolved once.
 type metrics struct {
-	all         []prometheus.Collector
-	handshakes  [results]prometheus.Counter
-	connections [kinds][Worker + 1]prometheus.Gauge // by role; 0 for nodes that have none yet
+	all          []prometheus.Collector
+	handshakes   [results]prometheus.Counter
+	refusedJoins map[error]prometheus.Counter
+	connections  [kinds][Worker + 1]prometheus.Gauge // by role; 0 for nodes that have none yet
 }
 
 func newMetrics(p *Port) *metrics {
-	m := &metrics{}
+	m := &metrics{refusedJoins: make(map[error]prometheus.Counter)}
 	handshakes := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "netbank_peer_handshakes_total", Help: "Connections to the port for other nodes, by result of the handshake.",
 	}, []string{"result"})
@@ -84,7 +99,13 @@ func newMetrics(p *Port) *metrics {
 	}, func() float64 {
 		return p.Identity().NotAfter().Sub(p.cfg.Now()).Truncate(time.Second).Seconds()
 	})
-	m.all = []prometheus.Collector{handshakes, connections, expires}
+	refusedJoins := prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "netbank_peer_joins_refused_total", Help: "Requests to join that this coordinator has refused, by reason: token, key, disabled (no --join-by-key) or limit.",
+	}, []string{"reason"})
+	m.all = []prometheus.Collector{handshakes, connections, expires, refusedJoins}
+	for refusal, reason := range joinRefusals {
+		m.refusedJoins[refusal] = refusedJoins.WithLabelValues(reason)
+	}
 	for r := range results {
 		m.handshakes[r] = handshakes.WithLabelValues(resultNames[r])
 	}

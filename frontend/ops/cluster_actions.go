@@ -78,7 +78,7 @@ func (p *port) removeNode(w http.ResponseWriter, r *http.Request) {
 	}
 	p.perform(w, r, action{
 		name: "remove", reason: in.Reason, attributes: []any{"node", node, "force", in.Force},
-		preview: func(m *Members) (sentences, error) { return previewRemove(m, node, in.Force) },
+		preview: func(m *Members) (sentences, error) { return previewRemove(m, node, in.Force, p.JoinByKey) },
 		do: func(ctx context.Context, _ *Change) error {
 			return p.Cluster.RemoveNode(ctx, journal.NodeID(node), in.Force, in.Reason)
 		},

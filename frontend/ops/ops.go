@@ -78,26 +78,28 @@ type Config struct {
 	Tokens func() Tokens
 	// ClientCertificates says that the Server has ServerTLS.
 	ClientCertificates bool
-	Checks             []Check
-	Cluster            Cluster          // nil: a node alone
-	Peers              Peers            // nil: no request is forwarded to the leader; needs Cluster
-	Levers             Levers           // nil: a worker
-	Plans              Planner          // nil: a worker
-	Campaigns          CampaignReader   // nil: there are none
-	Records            Records          // nil: payments can be neither reconciled nor resolved here
-	Archive            Archive          // nil: every list of payments reads all of them, and the retention is not known
-	Mandates           MandateReader    // nil: there are none
-	Monitor            Monitor          // nil: the verdict comes from the checks alone
-	Version            string           // of the program, as `netbank version` prints it
-	Partners           PartnerReader    // nil: partners can only be imported here
-	Webhooks           *webhook.History // of this node's dispatcher; nil: it has none
-	Search             Searcher         // nil: payments cannot be searched for here
-	Denials            DenialReader     // nil: there are none
-	Operators          OperatorReader   // nil: a worker, or there are no personal tokens
-	BankName           string
-	ChineseBankName    string         // empty: BankName
-	Location           *time.Location // the bank's time zone, for the times that pages show; nil means UTC
-	Logger             *slog.Logger
+	// JoinByKey says that workers join without a token, so that a removed one can come back.
+	JoinByKey       bool
+	Checks          []Check
+	Cluster         Cluster          // nil: a node alone
+	Peers           Peers            // nil: no request is forwarded to the leader; needs Cluster
+	Levers          Levers           // nil: a worker
+	Plans           Planner          // nil: a worker
+	Campaigns       CampaignReader   // nil: there are none
+	Records         Records          // nil: payments can be neither reconciled nor resolved here
+	Archive         Archive          // nil: every list of payments reads all of them, and the retention is not known
+	Mandates        MandateReader    // nil: there are none
+	Monitor         Monitor          // nil: the verdict comes from the checks alone
+	Version         string           // of the program, as `netbank version` prints it
+	Partners        PartnerReader    // nil: partners can only be imported here
+	Webhooks        *webhook.History // of this node's dispatcher; nil: it has none
+	Search          Searcher         // nil: payments cannot be searched for here
+	Denials         DenialReader     // nil: there are none
+	Operators       OperatorReader   // nil: a worker, or there are no personal tokens
+	BankName        string
+	ChineseBankName string         // empty: BankName
+	Location        *time.Location // the bank's time zone, for the times that pages show; nil means UTC
+	Logger          *slog.Logger
 	// ResetCode makes the one-time code of a recovery, and its digest; nil: customers cannot be recovered here.
 	ResetCode func(journal.CustomerID) (code string, digest []byte, err error)
 	// ResetPage is the address at which customers enter that code.

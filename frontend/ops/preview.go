@@ -32,7 +32,7 @@ func elsewhere(m *Members) sentences {
 }
 
 // previewRemove describes the effect of removing a node, or returns why it is refused.
-func previewRemove(m *Members, node uint32, force bool) (sentences, error) {
+func previewRemove(m *Members, node uint32, force, joinByKey bool) (sentences, error) {
 	n, err := findNode(m, node)
 	if err != nil {
 		return nil, err
@@ -45,6 +45,9 @@ func previewRemove(m *Members, node uint32, force bool) (sentences, error) {
 		what = phrase.New("effect.role-at", "role", what, "address", n.Address)
 	}
 	effect := append(elsewhere(m), phrase.New("effect.remove", "n", node, "what", what))
+	if joinByKey && n.Role == RoleWorker {
+		effect = append(effect, phrase.New("effect.remove-rejoins"))
+	}
 	if n.State == NodeUp && n.Draining == nil {
 		effect = append(effect, phrase.New("effect.remove-serving", "n", node))
 	}

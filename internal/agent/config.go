@@ -36,6 +36,7 @@ const (
 	ExitUsage     = 64                // EX_USAGE: a flag or a file named by one is wrong
 	ExitAddress   = 69                // EX_UNAVAILABLE: an address cannot be listened on
 	ExitDirectory = 73                // EX_CANTCREAT: the data directory cannot be used: not writable, or another process has it
+	ExitRejoin    = 75                // EX_TEMPFAIL: a worker is no longer a member, and joins by key at its next start
 	ExitNewer     = replica.ExitNewer // the data directory was written by a newer version
 	ExitFatal     = replica.ExitFatal // the disk failed, hung or is full, or an entry of the journal cannot be applied
 )
@@ -62,7 +63,8 @@ type Config struct {
 	PeerAddr        string   `help:"Address on which this node listens for the other nodes (TLS 1.3 with the cluster's own certificates). Default: none, the node runs alone." group:"Cluster:"`
 	PeerAdvertise   string   `help:"host:port at which the other nodes reach --peer-addr. Default: --peer-addr." group:"Cluster:"`
 	BootstrapExpect int      `help:"Create a new cluster with this many coordinators: 1, 3 or 5. Ignored once there is a journal." group:"Cluster:"`
-	Join            []string `help:"With --bootstrap-expect: the --peer-advertise addresses of all first coordinators, including this one, separated by commas. The same list on all of them." group:"Cluster:"`
+	Join            []string `help:"With --bootstrap-expect: the --peer-advertise addresses of all first coordinators, including this one, separated by commas. The same list on all of them. On a worker with --join-by-key: the coordinators to ask." group:"Cluster:"`
+	JoinByKey       bool     `help:"On coordinators: let workers join without a token if they prove that they have the key-encryption key. On a worker: join in that way at the addresses in --join, and again whenever it is no longer a member." group:"Cluster:"`
 	JoinTokenFile   string   `help:"Join an existing cluster with the token in this file, created by 'netbank cluster token'. Ignored once the node has joined. With --bootstrap-expect, the node joins if the file exists, and otherwise creates a cluster." type:"path" group:"Cluster:"`
 	Role            string   `help:"coordinator (keeps the journal and votes) or worker (only serves customers and partners). Required for workers, which need no --peer-addr." group:"Cluster:"`
 

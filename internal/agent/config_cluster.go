@@ -13,13 +13,15 @@ import (
 
 func (c *Config) runsAlone() bool { return c.PeerAddr == "" && c.Role != peer.Worker.String() }
 
+func (c *Config) joinsByKey() bool { return c.JoinByKey && c.Role == peer.Worker.String() }
+
 // checkCluster refuses flags that contradict each other, and sets the advertised address.
 func (c *Config) checkCluster() error {
 	worker := c.Role == peer.Worker.String()
 	alone := c.runsAlone()
 	switch {
-	case alone && (c.PeerAdvertise != "" || c.BootstrapExpect != 0 || len(c.Join) > 0 || c.JoinTokenFile != "" || c.Role != ""):
-		return Usage("--peer-advertise, --bootstrap-expect, --join, --join-token-file and --role need --peer-addr, " +
+	case alone && (c.PeerAdvertise != "" || c.BootstrapExpect != 0 || len(c.Join) > 0 || c.JoinByKey || c.JoinTokenFile != "" || c.Role != ""):
+		return Usage("--peer-advertise, --bootstrap-expect, --join, --join-by-key, --join-token-file and --role need --peer-addr, " +
 			"the address for the other nodes (only workers do without: --role worker)")
 	case alone && (c.Scale != "" || len(c.Traffic) > 0):
 		return Usage("--scale and --traffic need --peer-addr, the address at which workers reach this node; add it, or leave both out")
@@ -28,9 +30,11 @@ func (c *Config) checkCluster() error {
 	case c.Role != "" && c.Role != peer.Coordinator.String() && c.Role != peer.Worker.String():
 		return Usage("--role is %q; it must be coordinator or worker", c.Role)
 	case worker && c.BootstrapExpect != 0:
-		return Usage("--role is worker, but only coordinators can create a cluster; replace --bootstrap-expect by --join-token-file")
-	case worker && c.DataDir == "" && c.JoinTokenFile == "":
-		return Usage("a worker without --data-dir joins the cluster at each start; give --join-token-file with a token that has enough uses")
+		return Usage("--role is worker, but only coordinators can create a cluster; replace --bootstrap-expect by --join-token-file or --join-by-key")
+	case c.joinsByKey() && len(c.Join) == 0:
+		return Usage("a worker with --join-by-key needs --join; list the --peer-advertise addresses of the coordinators")
+	case worker && c.DataDir == "" && c.JoinTokenFile == "" && !c.JoinByKey:
+		return Usage("a worker without --data-dir joins the cluster at each start; give --join-token-file with a token that has enough uses, or --join-by-key and --join")
 	}
 	if c.BootstrapExpect != 0 && c.JoinTokenFile != "" {
 		// Kubernetes gives all coordinators the same flags: the first ones, and later one that has lost its disk.
@@ -45,6 +49,9 @@ func (c *Config) checkCluster() error {
 	}
 	if err := peer.CheckCluster(c.Cluster); err != nil {
 		return Usage("--cluster: %w", err)
+	}
+	if c.joinsByKey() {
+		return c.checkJoinAddrs()
 	}
 	if worker {
 		return nil // nobody dials it
@@ -62,8 +69,22 @@ func (c *Config) checkCluster() error {
 	return c.checkFounders()
 }
 
+func (c *Config) checkJoinAddrs() error {
+	for _, addr := range c.Join {
+		if err := peer.CheckAddr(addr); err != nil {
+			return Usage("--join: %w", err)
+		}
+	}
+	return nil
+}
+
 func (c *Config) checkFounders() error {
+	node, _, _ := replica.Whose(c.DataDir)
 	switch {
+	case c.BootstrapExpect == 0 && c.JoinByKey && (node != 0 || c.JoinTokenFile != ""):
+		return nil // --join is for the workers that share its configuration
+	case c.BootstrapExpect == 0 && c.JoinByKey && len(c.Join) > 0:
+		return Usage("only workers join by key; add --role worker, or for a new coordinator --bootstrap-expect or --join-token-file")
 	case c.BootstrapExpect == 0 && len(c.Join) > 0:
 		return Usage("--join is only for creating a cluster, together with --bootstrap-expect; to join an existing cluster, give --join-token-file instead")
 	case c.BootstrapExpect == 0:
@@ -75,10 +96,8 @@ func (c *Config) checkFounders() error {
 	if c.BootstrapExpect == 1 && len(c.Join) == 0 {
 		c.Join = []string{c.PeerAdvertise}
 	}
-	for _, addr := range c.Join {
-		if err := peer.CheckAddr(addr); err != nil {
-			return Usage("--join: %w", err)
-		}
+	if err := c.checkJoinAddrs(); err != nil {
+		return err
 	}
 	founders := c.founders()
 	if len(founders) != c.BootstrapExpect || len(c.Join) != c.BootstrapExpect {
@@ -86,7 +105,7 @@ func (c *Config) checkFounders() error {
 			"including this one, and use the same list on all of them", len(founders), c.BootstrapExpect)
 	}
 	// A coordinator that was moved or restored keeps these flags, and has a journal.
-	if node, _, _ := replica.Whose(c.DataDir); node == 0 && !slices.Contains(founders, c.PeerAdvertise) {
+	if node == 0 && !slices.Contains(founders, c.PeerAdvertise) {
 		return Usage("--join does not contain the address of this node, %s; add it, or correct --peer-advertise", c.PeerAdvertise)
 	}
 	return nil

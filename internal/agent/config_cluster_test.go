@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"netbank/cluster/kek"
+	"netbank/cluster/membership"
 	"netbank/cluster/replica"
 )
 
@@ -35,6 +37,10 @@ func TestFlagsOfAClusterThatDoNotFitAreRefused(t *testing.T) {
 	refuse("--join-token-file", func(c *Config) { c.Join = three })
 	refuse("cluster id", func(c *Config) { c.Cluster = "Main!" })
 	refuse("--join-token-file", func(c *Config) { c.PeerAddr, c.Role = "", "worker" })
+	refuse("--peer-addr", func(c *Config) { c.PeerAddr, c.JoinByKey = "", true })
+	refuse("needs --join", func(c *Config) { c.Role, c.JoinByKey = "worker", true })
+	refuse("not an address", func(c *Config) { c.Role, c.JoinByKey, c.Join = "worker", true, []string{"10.0.0.1"} })
+	refuse("only workers join by key", func(c *Config) { c.JoinByKey, c.Join = true, three })
 	refuse("--role", func(c *Config) { c.Role = "king" })
 	refuse("only coordinators can create", func(c *Config) { c.Role, c.BootstrapExpect, c.Join = "worker", 3, three })
 	c := Config{PeerAddr: "0.0.0.0:7000", PeerAdvertise: three[1], BootstrapExpect: 3, Join: []string{three[2], three[0], three[1]}}
@@ -60,6 +66,26 @@ func TestFlagsOfAClusterThatDoNotFitAreRefused(t *testing.T) {
 	if err := c.checkCluster(); err != nil {
 		t.Error(err)
 	}
+}
+
+func TestJoinByKey_OneConfigurationServesBothRoles(t *testing.T) {
+	key, err := kek.New(make([]byte, kek.Size))
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := func(role string, expect int, dir string) {
+		t.Helper()
+		a := &Agent{key: key, config: Config{
+			Role: role, BootstrapExpect: expect, DataDir: dir, JoinByKey: true, JoinTokenFile: filepath.Join(t.TempDir(), "none"),
+			PeerAddr: "10.0.0.1:7000", Join: []string{"10.0.0.1:7000", "10.0.0.2:7000", "10.0.0.3:7000"},
+		}}
+		if err := errors.Join(a.config.checkCluster(), membership.Check(a.membershipConfig())); err != nil {
+			t.Error(err)
+		}
+	}
+	f("coordinator", 3, t.TempDir())
+	f("worker", 0, t.TempDir())
+	f("worker", 0, "")
 }
 
 // A coordinator that was moved, or restored on a new machine, keeps the flags with which the cluster was created.

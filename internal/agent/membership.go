@@ -32,6 +32,7 @@ func (a *Agent) membershipConfig() membership.Config {
 	c := &a.config
 	config := membership.Config{
 		Cluster: c.Cluster, Role: c.Role, DataDir: c.DataDir, PeerAddr: c.PeerAddr, PeerAdvertise: c.PeerAdvertise,
+		JoinByKey: c.JoinByKey, Coordinators: c.Join,
 		Key: a.key, CheckKey: func(n *cluster.Node) error { return checkKey(n, a.key) },
 		WorkerExpiry: c.Lab.WorkerAway, Network: c.Lab.Network, Registerer: a.registry, Logger: a.logger,
 	}
@@ -42,6 +43,28 @@ func (a *Agent) membershipConfig() membership.Config {
 		config.JoinToken = func() (string, error) { return readSecret(c.JoinTokenFile) }
 	}
 	return config
+}
+
+// errRejoin ends a worker that joins by key, with a code after which supervisors restart it.
+var errRejoin = &Error{Code: ExitRejoin, Err: errors.New("this worker is no longer a member of the cluster; start it again, and it joins as a new node")}
+
+// whileMember calls run, and stops it with errRejoin if this worker must join again.
+func (a *Agent) whileMember(ctx context.Context, run func(context.Context) error) error {
+	if !a.config.joinsByKey() {
+		return run(ctx)
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	a.background.Go(func() {
+		if a.member.AwaitRemoval(ctx) {
+			cancel(errRejoin)
+		}
+	})
+	err := run(ctx)
+	if errors.Is(context.Cause(ctx), errRejoin) || errors.Is(err, membership.ErrRemoved) {
+		return errRejoin
+	}
+	return err
 }
 
 // withExitCode gives an error of package membership its exit code.

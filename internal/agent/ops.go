@@ -45,7 +45,7 @@ func (a *Agent) openOperator(ctx context.Context) error {
 		archiveKeep, eventsKeep = c.ArchiveKeep+c.ArchiveSnapshotEvery, max(eventsKeep, c.ArchiveEventsKeep)
 	}
 	handler, err := ops.New(ops.Config{
-		Node: a.node, Cluster: members, Peers: peers, Levers: scaleSettings, Monitor: a.monitor, Reports: a.reports(), Webhooks: &a.hookHistory,
+		Node: a.node, Cluster: members, Peers: peers, JoinByKey: c.JoinByKey, Levers: scaleSettings, Monitor: a.monitor, Reports: a.reports(), Webhooks: &a.hookHistory,
 		ArchiveKeep: archiveKeep, EventsKeep: eventsKeep, ArchiveStatus: a.archiveStatus, Events: a.eventPages(), OutboxLag: a.outboxLag,
 		Credentials: newCredentials(a.key, params, c.Lab.AllowCheapHash, deriver, a.node, a.signingIn), Gatherer: a.registry, Registerer: a.registry,
 		Tokens: func() ops.Tokens { return *a.tokens.Load() }, ClientCertificates: c.OperatorCert != "", Why: a.why, Waits: a.waits,

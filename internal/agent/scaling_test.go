@@ -59,7 +59,7 @@ func TestAWorkerGetsEveryFlagOfItsNodeButThoseThatMakeItThisNode(t *testing.T) {
 	}
 	want := c
 	want.CustomerAddr, want.PartnerAddr, want.OperatorAddr = "localhost:7230", "127.0.0.1:7231", "[::1]:7232"
-	want.DataDir, want.Role, want.JoinTokenFile = "", "worker", "/a/token"
+	want.DataDir, want.Role, want.JoinTokenFile, want.JoinByKey = "", "worker", "/a/token", false
 	want.PeerAddr, want.PeerAdvertise, want.OperatorAdvertise, want.BootstrapExpect, want.Join, want.AcceptClock = "", "", "", 0, nil, false
 	want.Scaling, want.Again, want.MetricsAddr = got.Scaling, nil, ""
 	want.ArchiveFlags = got.ArchiveFlags // only coordinators write it
@@ -111,11 +111,15 @@ func TestOperatorsAreWarnedBeforeNewPodsCannotJoin(t *testing.T) {
 	f(false)
 	f(false, used, expired, other)
 	f(true, used, good)
-	s := Scaling{Scale: scaleKubernetes}
+	s := Config{Scaling: Scaling{Scale: scaleKubernetes}}
 	if said := s.joinTokenAdvice(new(journal.Membership), now); len(said) != 1 {
 		t.Errorf("it says %q", said)
 	}
-	s.Scale = scaleExec // standby machines keep their identity
+	s.JoinByKey = true
+	if said := s.joinTokenAdvice(new(journal.Membership), now); len(said) != 0 {
+		t.Errorf("with --join-by-key it says %q", said)
+	}
+	s.Scale, s.JoinByKey = scaleExec, false // standby machines keep their identity
 	if said := s.joinTokenAdvice(new(journal.Membership), now); len(said) != 0 {
 		t.Errorf("it says %q", said)
 	}

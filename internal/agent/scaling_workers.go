@@ -97,8 +97,8 @@ func (a *Agent) joinTokenAdvice() []*phrase.Phrase {
 	return a.config.joinTokenAdvice(a.node.Membership(), a.node.Now())
 }
 
-func (s *Scaling) joinTokenAdvice(m *journal.Membership, now journal.Millis) []*phrase.Phrase {
-	if s.Scale != scaleKubernetes || hasWorkerToken(m, now+journal.Millis(WorkerTokenWarnFor/time.Millisecond)) {
+func (c *Config) joinTokenAdvice(m *journal.Membership, now journal.Millis) []*phrase.Phrase {
+	if c.Scale != scaleKubernetes || c.JoinByKey || hasWorkerToken(m, now+journal.Millis(WorkerTokenWarnFor/time.Millisecond)) {
 		return nil
 	}
 	return []*phrase.Phrase{phrase.New("node.join-token")}
@@ -123,7 +123,7 @@ func (c Config) workerArgs(slot int, token string) ([]string, error) {
 	c.CustomerAddr, errs[0] = addr(c.CustomerAddr, 0)
 	c.PartnerAddr, errs[1] = addr(c.PartnerAddr, 1)
 	c.OperatorAddr, errs[2] = addr(c.OperatorAddr, 2)
-	c.DataDir, c.Role, c.JoinTokenFile = "", peer.Worker.String(), token // its identity ends with it
+	c.DataDir, c.Role, c.JoinTokenFile, c.JoinByKey = "", peer.Worker.String(), token, false // its identity ends with it
 	c.PeerAddr, c.PeerAdvertise, c.OperatorAdvertise, c.BootstrapExpect, c.Join, c.AcceptClock = "", "", "", 0, nil, false
 	c.Scaling, c.MetricsAddr = Scaling{}, ""
 	return append(append([]string{}, c.Again...), flagsOf(reflect.ValueOf(c))...), errors.Join(errs[:]...)

@@ -348,7 +348,7 @@ func (*clusterRemove) Help() string {
   netbank cluster remove 3 --reason "disk failed"
 
 The other nodes refuse the removed node's certificate from then on, and its number is never used again. To bring the machine back, let it join as a new
-node, with an empty data directory and a join token.
+node, with an empty data directory and a join token. A worker with --join-by-key comes back by itself, so stop it first.
 
 The command is refused if the remaining coordinators would have no majority and payments would stop; --force overrides that.`
 }

@@ -1,0 +1,215 @@
+package system
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"netbank/cluster/journal"
+	"netbank/cluster/kek"
+	"netbank/cluster/peer"
+	"netbank/frontend/ops"
+	"netbank/internal/agent"
+	"netbank/internal/banktest"
+	"netbank/internal/lab/harness"
+)
+
+// keyCluster is one coordinator, and a worker with a data directory that has joined it by key.
+type keyCluster struct {
+	*testCluster
+	coordinator, worker *testNode
+}
+
+// withKeyCluster runs in virtual time. It starts the worker first, which must wait for its cluster.
+func withKeyCluster(t *testing.T, test func(keyCluster), flags ...string) {
+	t.Parallel()
+	banktest.Simulate(t, func(m banktest.Machine) {
+		c := keyCluster{testCluster: prepareNodes(m, 1)}
+		c.coordinator = c.add("coordinator", m.Addrs(4), append(flags, "--join-by-key")...)
+		c.worker = c.newWorker("worker")
+		c.StartCore()
+		c.launch(c.worker)
+		time.Sleep(time.Minute)
+		c.start(c.coordinator)
+		c.awaitReady(c.worker)
+		test(c)
+	})
+}
+
+func (c keyCluster) newWorker(name string, more ...string) *testNode {
+	args := append([]string{"--role=worker", "--join-by-key", "--join", c.coordinator.Peer}, more...)
+	return &testNode{Node: harness.NewNode(c.Dev.DataDir, name, ops.RoleWorker, c.T.Addrs(3)...), args: args}
+}
+
+// start returns the node's number once it is ready.
+func (c keyCluster) start(n *testNode) uint32 {
+	c.T.Helper()
+	c.launch(n)
+	c.awaitReady(n)
+	return c.number(n)
+}
+
+func (c keyCluster) wantWorkerStartsAs(want uint32) {
+	c.T.Helper()
+	if got := c.start(c.worker); got != want {
+		c.T.Fatalf("the worker is node %d, want %d", got, want)
+	}
+}
+
+func (c keyCluster) wantExit(n *testNode, code int, words string) {
+	c.T.Helper()
+	if got := n.Exit(c.T, time.Minute); got != code || !strings.Contains(n.Tail(), words) {
+		c.T.Fatalf("exit code %d, want %d and %q\n%s", got, code, words, n.Tail())
+	}
+}
+
+func (c keyCluster) change(words string, args ...string) {
+	c.T.Helper()
+	c.operatesAt(c.coordinator, 0, append(args, "--reason=test", "--yes"), words)
+}
+
+func (c keyCluster) read(path string) string {
+	text, err := os.ReadFile(path)
+	must(c.T, err)
+	return string(text)
+}
+
+func TestJoinByKey_AWorkerKeepsItsNumberUntilItIsRemoved(t *testing.T) {
+	withKeyCluster(t, func(c keyCluster) {
+		if !strings.Contains(c.read(c.coordinator.Log), `"by_key":true`) {
+			c.T.Error("the coordinator has not logged the join")
+		}
+		c.coordinator.Kill()
+		time.Sleep(time.Minute)
+		c.start(c.coordinator)
+		c.awaitReady(c.worker)
+		c.worker.Kill()
+		c.wantWorkerStartsAs(2)
+		c.change("can come back", "cluster", "remove", "2")
+		c.wantExit(c.worker, agent.ExitRejoin, "no longer a member")
+		c.wantWorkerStartsAs(3)
+	})
+}
+
+func TestJoinByKey_AWorkerComesBackAfterItsCertificateHasExpired(t *testing.T) {
+	withKeyCluster(t, func(c keyCluster) {
+		c.worker.Stop(c.T)
+		c.coordinator.Stop(c.T)
+		c.Core.Stop(c.T)
+		time.Sleep(31 * 24 * time.Hour)
+		c.StartCore()
+		c.start(c.coordinator)
+		c.wantWorkerStartsAs(3)
+	})
+}
+
+func TestJoinByKey_AWorkerComesBackAfterAMissedRotation(t *testing.T) {
+	withKeyCluster(t, func(c keyCluster) {
+		c.worker.Kill()
+		c.change("", "cluster", "remove", "2")
+		c.change("", "cluster", "rotate-authority")
+		c.Await("the rotation", func() bool { return strings.Contains(c.read(c.coordinator.Log), "has been rotated") })
+		c.coordinator.Stop(c.T) // so the worker starts with its old identity
+		c.launch(c.worker)
+		time.Sleep(time.Second)
+		c.start(c.coordinator)
+		c.wantExit(c.worker, agent.ExitRejoin, "no longer a member")
+		c.wantWorkerStartsAs(3)
+	})
+}
+
+func TestJoinByKey_AWorkerComesBackAfterARestore(t *testing.T) {
+	archive := t.TempDir()
+	withKeyCluster(t, func(c keyCluster) {
+		time.Sleep(10 * time.Second)
+		c.coordinator.Kill()
+		c.coordinator.Dir += ".restored"
+		c.Command(0, "restore", "--from", archive, "--data-dir", c.coordinator.Dir, "--kek-file", c.Demo.Path("kek"), "--yes")
+		c.start(c.coordinator)
+		c.wantExit(c.worker, agent.ExitRejoin, "no longer a member")
+		if got := c.start(c.worker); got <= 1000 {
+			c.T.Errorf("the worker is node %d, which the old cluster may have had", got)
+		}
+	}, "--archive", archive)
+}
+
+func TestJoinByKey_OnlyTheNewestKeyAdmits(t *testing.T) {
+	withKeyCluster(t, func(c keyCluster) {
+		path := c.Demo.Path("kek")
+		old := c.read(path)
+		c.worker.Kill() // which holds up the replacement
+		c.Command(0, "keygen", "--kek-file", path, "--add")
+		time.Sleep(2 * agent.RekeyEvery)
+		c.start(c.newWorker("both"))
+		stale := c.newWorker("stale", "--kek-file", c.File("kek", old))
+		c.launch(stale)
+		c.wantExit(stale, agent.ExitUsage, "lacks the last key")
+		stale.args = append(stale.args, "--join", c.T.Addrs(1)[0])
+		c.launch(stale)
+		c.wantExit(stale, 1, "1 of 2 coordinators refuse")
+
+		c.change("", "cluster", "remove", "2")
+		time.Sleep(8 * agent.RekeyEvery)
+		must(c.T, os.WriteFile(path, []byte(strings.TrimPrefix(c.read(path), old)), 0o600))
+		c.wantWorkerStartsAs(4) // although its identity is sealed under the old key
+	})
+}
+
+func TestJoinByKey_ACoordinatorsDirectoryIsLeftAlone(t *testing.T) {
+	withKeyCluster(t, func(c keyCluster) {
+		c.coordinator.Stop(c.T)
+		mistaken := c.newWorker("mistaken", "--data-dir", c.coordinator.Dir)
+		c.launch(mistaken)
+		c.wantExit(mistaken, agent.ExitUsage, "has the journal of node 1")
+		c.start(c.coordinator)
+	})
+}
+
+// joinAndCrash lets pods join, 64 at once. None lives to send a report.
+func (c keyCluster) joinAndCrash(pods int) {
+	key, err := kek.Load(c.Demo.Path("kek"))
+	must(c.T, err)
+	pod := peer.KeyJoiner{Cluster: "netbank", Addrs: []string{c.coordinator.Peer}, Key: key, Ephemeral: true, Network: c.T, Logger: slog.New(slog.DiscardHandler)}
+	ctx, cancel := context.WithTimeout(c.T.Context(), time.Minute)
+	defer cancel()
+	var all errgroup.Group
+	all.SetLimit(64)
+	for range pods {
+		all.Go(func() error {
+			_, _, err := pod.Join(ctx)
+			return err
+		})
+	}
+	must(c.T, all.Wait())
+	c.awaitMembers(2 + pods)
+}
+
+func (c keyCluster) awaitMembers(want int) {
+	c.T.Helper()
+	c.Await(fmt.Sprint(want, " members"), func() bool {
+		m, _ := c.members(c.coordinator)
+		return len(m.Nodes) == want
+	})
+}
+
+func TestJoinByKey_PodsDoNotUseUpTheTokens(t *testing.T) {
+	withKeyCluster(t, func(c keyCluster) {
+		c.joinAndCrash(journal.DefaultLimits().Tokens)
+		c.change("", "cluster", "token", "--role=coordinator", "--out=-")
+	})
+}
+
+func TestJoinByKey_APodThatNeverReportedIsRemovedAfterMinutes(t *testing.T) {
+	withKeyCluster(t, func(c keyCluster) {
+		c.worker.Kill() // it has a data directory, and stays a member
+		c.joinAndCrash(1)
+		time.Sleep(15*time.Minute + 5*time.Second)
+		c.awaitMembers(2)
+	})
+}
