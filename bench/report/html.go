@@ -21,13 +21,15 @@ func pages() (*template.Template, error) {
 }
 
 // HTML returns the report as one self-contained page: no scripts, no other files, no network requests.
-func (r *Result) HTML() ([]byte, error) {
+func (r *Result) HTML() ([]byte, error) { return r.view().html() }
+
+func (v *view) html() ([]byte, error) {
 	set, err := pages()
 	if err != nil {
 		return nil, err
 	}
 	var b bytes.Buffer
-	if err := set.ExecuteTemplate(&b, "page.html", r.view()); err != nil {
+	if err := set.ExecuteTemplate(&b, "page.html", v); err != nil {
 		return nil, fmt.Errorf("report: %w", err)
 	}
 	return legible(b.Bytes()), nil

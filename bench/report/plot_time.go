@@ -288,18 +288,24 @@ func (r *Result) timelinePicture(p *Phase) *picture {
 		Title:  r.label(p),
 		Alt:    fmt.Sprintf("%s, second by second: %s offered, %s in time, %s refused in all.", r.label(p), grouped(p.Offered), grouped(p.InSLO), grouped(p.Refused)),
 		unit:   p.Unit + " per second",
-		height: func(narrow bool) vg.Length { return 220 },
-		draw: func(c draw.Canvas, narrow bool) {
-			a := axes()
-			a.X.Label.Text = "seconds"
-			a.X.Min, a.X.Max, a.X.Tick.Marker = 0, float64(len(t)), numberTicks{}
-			for _, s := range all {
-				a.Add(s)
-			}
-			a.Y.Max = max(1, 1.05*a.Y.Max)
-			a.Add(endLabels(all))
-			a.Draw(c)
-		},
+		height: timelineHeight,
+		draw:   drawTimeline(len(t), all),
+	}
+}
+
+func timelineHeight(bool) vg.Length { return 220 }
+
+func drawTimeline(seconds int, all []*series) func(draw.Canvas, bool) {
+	return func(c draw.Canvas, narrow bool) {
+		a := axes()
+		a.X.Label.Text = "seconds"
+		a.X.Min, a.X.Max, a.X.Tick.Marker = 0, float64(seconds), numberTicks{}
+		for _, s := range all {
+			a.Add(s)
+		}
+		a.Y.Max = max(1, 1.05*a.Y.Max)
+		a.Add(endLabels(all))
+		a.Draw(c)
 	}
 }
 

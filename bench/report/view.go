@@ -14,6 +14,8 @@ type view struct {
 	Under    string // the line below the title
 	Verdict  verdict
 	Sections []section
+
+	Rehearsal bool // else a benchmark
 }
 
 // verdict says whether the run is valid.

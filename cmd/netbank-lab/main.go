@@ -39,6 +39,7 @@ Examples:
   netbank-lab dev --customers 200000 --password-hash cheap
   netbank-lab up bank                                 # run what 'netbank init' has written to the folder bank
   netbank-lab pay bank --enroll                       # make a test payment there
+  netbank-lab rehearse bank --rate 100                # find out whether it stands 100 payments a second
   netbank-lab rush                                    # watch a sale hit a small cluster, with narration
   netbank-lab crowd --people 60                       # send 60 customers to the running demo bank
   netbank-lab core --dir data/core --model ps         # only the simulated core
@@ -49,6 +50,7 @@ type program struct {
 	Dev      lab.Dev            `cmd:"" help:"Run a whole bank on this machine: core, bank, shop, and a phone that shows one-time codes."`
 	Up       lab.Up             `cmd:"" help:"Run on this machine the bank that 'netbank init' has written, with its simulated core."`
 	Pay      lab.Pay            `cmd:"" help:"Make a test payment at any bank, as partner and as customer."`
+	Rehearse lab.Rehearse       `cmd:"" help:"Run a sale against a staging installation, and say what a rate needs."`
 	Rush     rush.Command       `cmd:"" help:"Show in three minutes what netbank does: a small cluster, a crowd that grows to 20 times, and narration."`
 	Crowd    lab.Crowd          `cmd:"" help:"Send customers to the running demo bank."`
 	Node     lab.Node           `cmd:"" help:"List, restart or replace nodes of the running demo cluster."`
