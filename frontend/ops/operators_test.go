@@ -143,6 +143,18 @@ func TestPersonalToken_OfSupportOnlyLooksUpAndBlocks(t *testing.T) {
 	newTab(t, s.h, "").signIn(supportToken).open("/support?username=wang").shows(401).preview("block?username=wang").shows(401)
 }
 
+// This is how `netbank console` sends it.
+func TestConsole_ABearerTokenKeepsItsNameAndRole(t *testing.T) {
+	s := newStaffBank(t)
+	b := newTab(t, s.h, "")
+	b.header.Set("Authorization", "Bearer "+s.add("sue", "support"))
+	b.preview("unblock?username=wang").shows(401, "The role support does not open this page")
+	b.preview("block?username=wang").confirm("stolen").shows(200, "Done")
+	if s.commands[1].GetBlockCustomer().GetOperator() != "sue" || strings.Contains(b.page, "/sign-in") {
+		t.Errorf("the commands are %v, and the page is\n%s", s.commands, b.page)
+	}
+}
+
 func TestApprovals_RefusalsNameTheCause(t *testing.T) {
 	s := newStaffBank(t)
 	s.post(token, "/approvals/on", because, 200, "Until two operators have personal tokens")

@@ -141,15 +141,8 @@ func (o *operator) sendTo(ctx context.Context, node endpoint, method, path strin
 	if err != nil {
 		return nil, usage("--operator %q: %w", o.Operator, err)
 	}
-	switch {
-	case o.OperatorTokenFile != "":
-		token, err := agent.ReadToken(o.OperatorTokenFile)
-		if err != nil {
-			return nil, usage("--operator-token-file: %w", err)
-		}
-		req.Header.Set("Authorization", "Bearer "+token)
-	case node.base.Scheme == "http":
-		return nil, usage("--operator-token-file is missing; name the token file that the node was started with")
+	if err := o.authorize(req); err != nil {
+		return nil, err
 	}
 	resp, err := node.client.Do(req)
 	if err != nil {
@@ -159,6 +152,21 @@ func (o *operator) sendTo(ctx context.Context, node endpoint, method, path strin
 		o.stale(why)
 	}
 	return resp, nil
+}
+
+// authorize adds the token to a request, if there is one.
+func (o *operator) authorize(req *http.Request) error {
+	switch {
+	case o.OperatorTokenFile != "":
+		token, err := agent.ReadToken(o.OperatorTokenFile)
+		if err != nil {
+			return usage("--operator-token-file: %w", err)
+		}
+		req.Header.Set("Authorization", "Bearer "+token)
+	case req.URL.Scheme == "http":
+		return usage("--operator-token-file is missing; name the token file that the node was started with")
+	}
+	return nil
 }
 
 // connectionError says why a node has not answered, and what to do.

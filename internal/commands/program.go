@@ -57,6 +57,7 @@ type Program struct {
 	Config        configCommand    `cmd:"" help:"Check a node's configuration."`
 	Keygen        keygen           `cmd:"" help:"Create a key-encryption key."`
 	Status        status           `cmd:"" help:"Show whether payments are getting through, and what to do if not."`
+	Console       consoleCommand   `cmd:"" help:"Open the console in a browser, with your certificate and token."`
 	Cluster       clusterCommand   `cmd:"" help:"List, add and remove nodes; change the leader."`
 	Node          nodeCommand      `cmd:"" help:"Drain a node before maintenance, and undrain it afterwards."`
 	Why           why              `cmd:"" help:"Explain the state of a payment or a mandate, and what to tell the customer."`

@@ -65,6 +65,7 @@ var limitSources = map[string]string{
 	"requests in progress":   "frontend/edge Limits.RequestsInFlight",
 
 	"a session in the console":                   "frontend/ops SessionLifetime",
+	"the link of `netbank console`":              "internal/loopback LinkLifetime",
 	"browsers with live updates, at one node":    "frontend/ops StreamsMax",
 	"length of `--reason`":                       "frontend/ops ReasonRunesMax",
 	"changes that wait for a second operator":    "cluster/journal RequestsMax Limits.WishPending",

@@ -18,12 +18,15 @@ const FormBytesMax = 16 << 10
 type visitor struct {
 	api.Identity
 	Session bool // has signed in, and can sign out
+	Bearer  bool // every request has the token, as through `netbank console`
 	// MayAct is whether pages show buttons, and whether the forms behind them open.
 	MayAct bool
 }
 
 // may reports whether the visitor may take an action.
-func (v visitor) may(a *action) bool { return v.MayAct || a.staff && v.Session && v.Staff() }
+func (v visitor) may(a *action) bool {
+	return v.MayAct || a.staff && (v.Session || v.Bearer) && v.Staff()
+}
 
 type visitorKey struct{}
 
@@ -41,6 +44,7 @@ func (p *Console) visitor(r *http.Request) visitor {
 		return once()
 	}
 	v := visitor{Identity: p.Authenticate(r)}
+	v.Bearer = v.Permission != "" && strings.HasPrefix(r.Header.Get("Authorization"), "Bearer ")
 	// The session of a personal token also comes before a certificate that is enough.
 	if in, ok := p.sessions.of(r); ok && (v.Permission == "" || p.sessions.token(api.Permission(in.Token)) == "") {
 		if holder := p.HolderOf(r.Context(), in.ConsoleSession); holder.Permission != "" {
@@ -87,7 +91,7 @@ func (p *Console) accountOf(r *http.Request) account {
 	switch {
 	case a.Session:
 		a.CSRF = p.sessions.csrfToken(r)
-	case !a.MayAct && r.URL.Path != "/sign-in":
+	case !a.MayAct && !a.Bearer && r.URL.Path != "/sign-in":
 		a.SignIn = signInFor(r.URL.RequestURI())
 	}
 	return a
