@@ -129,6 +129,13 @@ func (m *Machine) Baseline(except PartnerID, from, to Millis) uint32 {
 	return uint32(min((perMinute+59)/60, RateMax))
 }
 
+// besideStep returns B + G for a step of a campaign.
+func (m *Machine) besideStep(c *Campaign, step int, booked []booking) booking {
+	from, to := c.Steps[step].From, c.StepEnd(step)
+	granted, baseline := mostBooked(booked, from, to), int64(m.Baseline(c.Partner, from, to))*ShareWhole
+	return booking{payments: baseline + granted.payments, signIns: baseline + granted.signIns}
+}
+
 // decideGrant sets a campaign's grants, workers and status. It computes the grants unless an operator has given them.
 // A step that meets an outage gets none.
 func (m *Machine) decideGrant(c *Campaign, given []uint32, outages []Activation) {
@@ -139,24 +146,23 @@ func (m *Machine) decideGrant(c *Campaign, given []uint32, outages []Activation)
 	nodes, booked := &m.schedule.Nodes, m.schedule.bookings(c.ID)
 	perNode, redirect := int64(nodes.SignIns)*bookable, int64(ShareWhole-c.MandateShare)
 	for i := range c.Steps {
-		step, end := &c.Steps[i], c.StepEnd(i)
+		step := &c.Steps[i]
 		if i+1 < c.running { // the report keeps what was granted at the time
 			continue
 		}
-		others, baseline := mostBooked(booked, step.From, end), int64(m.Baseline(c.Partner, step.From, end))*ShareWhole
-		signIns := baseline + others.signIns
-		grant := min(int64(step.Asked), (int64(c.Capacity)*bookable-baseline-others.payments)/ShareWhole)
+		others := m.besideStep(c, i, booked)
+		grant := min(int64(step.Asked), (int64(c.Capacity)*bookable-others.payments)/ShareWhole)
 		if perNode > 0 && redirect > 0 {
-			grant = min(grant, (perNode*int64(nodes.Fixed+nodes.WorkersMax)-signIns)/redirect)
+			grant = min(grant, (perNode*int64(nodes.Fixed+nodes.WorkersMax)-others.signIns)/redirect)
 		}
-		if slices.ContainsFunc(outages, func(a Activation) bool { return a.Start < end && step.From < a.End }) {
+		if c.meets(i, outages) {
 			grant = 0
 		}
 		if grant = max(grant, 0); len(given) > 0 {
 			grant = int64(given[i])
 		}
 		if step.Granted, step.Workers = uint32(grant), 0; perNode > 0 && grant > 0 {
-			needed := (grant*redirect + signIns + perNode - 1) / perNode
+			needed := divideUp(grant*redirect+others.signIns, perNode)
 			step.Workers = uint32(min(max(needed-int64(nodes.Fixed), 0), int64(nodes.WorkersMax)))
 		}
 	}

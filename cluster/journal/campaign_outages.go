@@ -10,6 +10,11 @@ func (m *Machine) outages(version uint32) []Activation {
 	return slices.DeleteFunc(slices.Clone(m.schedule.Activations), func(a Activation) bool { return !a.Plan.Outage() })
 }
 
+// meets reports whether one of the outages falls into a step.
+func (c *Campaign) meets(step int, outages []Activation) bool {
+	return slices.ContainsFunc(outages, func(a Activation) bool { return a.Start < c.StepEnd(step) && c.Steps[step].From < a.End })
+}
+
 // splitAt begins a new step wherever an outage begins or ends, so that the time around it can be granted. A step that cannot be
 // split, because there are too many, gets no grant at all.
 func (c *Campaign) splitAt(outages []Activation) {

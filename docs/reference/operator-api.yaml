@@ -1631,6 +1631,19 @@ components:
               offered: {type: integer, description: "All of the partner's payments during the step, refused ones included."}
               settled: {type: integer}
               outage: {type: boolean, description: "A plan stops all payments during some of the step."}
+        shortfalls:
+          type: array
+          description: What the bank lacks today to grant all that is asked. Not in lists, or after the end.
+          items:
+            type: object
+            additionalProperties: false
+            required: [what, needed, available, text]
+            properties:
+              what: {type: string, enum: [core, seats, workers, outage, decision]}
+              needed: {type: integer, description: "Payments a second of the core, seats, or workers; otherwise 0."}
+              available: {type: integer}
+              text: {type: string, description: "With the remedy."}
+              phrase: {$ref: "#/components/schemas/Phrase"}
     GrantRequest:
       type: object
       additionalProperties: false

@@ -113,6 +113,7 @@ type (
 	Scale                 = api.Scale
 	Series                = api.Series
 	Settings              = api.Settings
+	Shortfall             = api.Shortfall
 	Status                = api.Status
 	Storage               = api.Storage
 	TokenRequest          = api.TokenRequest

@@ -79,6 +79,11 @@ func (p *port) previewGrant(before *journal.Campaign, grants []uint32) (effect s
 	if len(effect) == 1 {
 		effect = append(effect, phrase.New("effect.same-grants"))
 	}
+	if grants == nil { // an operator who names a lower rate knows why
+		for _, s := range p.shortfalls(&after) {
+			effect = append(effect, s.Phrase)
+		}
+	}
 	if after.End-after.Start() > journal.AutomaticFor {
 		warnings = append(warnings, phrase.Warning(phrase.New("effect.long-campaign", "end", timeOf(after.End))))
 	}

@@ -134,7 +134,9 @@ func (p *port) namedCampaign(w http.ResponseWriter, r *http.Request) (journal.Ca
 
 func (p *port) campaign(w http.ResponseWriter, r *http.Request) {
 	if c, ok := p.namedCampaign(w, r); ok {
-		answer(w, http.StatusOK, p.campaignOf(&c, p.Campaigns.CampaignRoom(c.ID)))
+		out := p.campaignOf(&c, p.Campaigns.CampaignRoom(c.ID))
+		out.Shortfalls = p.shortfalls(&c)
+		answer(w, http.StatusOK, out)
 	}
 }
 

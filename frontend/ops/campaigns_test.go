@@ -49,7 +49,7 @@ func (j *journalBank) announce(text string, in time.Duration, tps ...uint32) {
 
 func (j *journalBank) stateCapacity(perSecond uint32) {
 	j.must(&journal.Command{Body: &command.Command_PutPolicy{PutPolicy: &command.PutPolicy{
-		Shares: make([]uint32, journal.PolicyClasses), CoreCapacity: &perSecond, Reason: "measured", Operator: "ann", Detail: "capacity",
+		Fence: j.m.Policy().Version, Shares: make([]uint32, journal.PolicyClasses), CoreCapacity: &perSecond, Reason: "measured", Operator: "ann", Detail: "capacity",
 	}}})
 }
 
@@ -151,7 +151,7 @@ func TestCampaign_AnOutageIsNamedAsTheReasonForNoGrant(t *testing.T) {
 		Plan: plan.Message(), StartMs: int64(j.now) + 3600_000, EndMs: int64(j.now) + 7200_000, Reason: "core", Operator: "ann",
 	}}})
 	j.announce(saleID, time.Hour, 100)
-	sendAs(t, h, "ann", "GET", campaignsPath+"/"+saleID, "", 200, `"outage":true`)
+	sendAs(t, h, "ann", "GET", campaignsPath+"/"+saleID, "", 200, `"outage":true`, `"shortfalls":[{"what":"outage"`)
 	sendAs(t, h, "ann", "POST", campaignsPath+"/"+saleID+"/grant?dryRun=1", `{"tps":[5],"reason":"x"}`, 200, "meets a planned outage")
 }
 

@@ -150,7 +150,7 @@ func TestConsole_ABearerTokenKeepsItsNameAndRole(t *testing.T) {
 	b.header.Set("Authorization", "Bearer "+s.add("sue", "support"))
 	b.preview("unblock?username=wang").shows(401, "The role support does not open this page")
 	b.preview("block?username=wang").confirm("stolen").shows(200, "Done")
-	if s.commands[1].GetBlockCustomer().GetOperator() != "sue" || strings.Contains(b.page, "/sign-in") {
+	if s.commands[0].GetBlockCustomer().GetOperator() != "sue" || strings.Contains(b.page, "/sign-in") {
 		t.Errorf("the commands are %v, and the page is\n%s", s.commands, b.page)
 	}
 }

@@ -13,7 +13,7 @@ import (
 
 type campaignCommand struct {
 	List   campaignList   `cmd:"" help:"List the campaigns that partners have announced."`
-	Show   campaignShow   `cmd:"" help:"Show each step of a campaign: asked, granted, and what there is room for."`
+	Show   campaignShow   `cmd:"" help:"Show each step of a campaign: asked, granted, what there is room for, and what is lacking."`
 	Grant  campaignGrant  `cmd:"" help:"Replace a campaign's grants, or have them computed anew."`
 	Cancel campaignCancel `cmd:"" help:"End a campaign at once, for good."`
 }
@@ -64,7 +64,7 @@ func (c *campaignList) Run(t *terminal) error {
 				fmt.Fprintf(table, "%s\t%d\t%s\t%s\t%s\t%s\t%d\t%d\t%s\n", c.ID, c.Partner, c.Status, c.Phase, campaignTime(c.Start), campaignTime(c.End), peak.Asked, peak.Granted, c.Name)
 			}
 			_ = table.Flush()
-			t.say("\nRates are payments a second, at a campaign's peak.")
+			t.say("\nRates are payments a second, at a campaign's peak. If one is granted less, 'netbank campaign show ID' says what is lacking.")
 		}
 		if all.Omitted > 0 {
 			t.say("Campaigns that ended earlier are left out: %d. --partner narrows the list.", all.Omitted)
@@ -119,6 +119,14 @@ func (c *campaignShow) Run(t *terminal) error {
 			if s.Outage {
 				t.say("The step from %s meets a planned outage, in which nobody can pay.", campaignTime(s.From))
 			}
+		}
+		if len(v.Shortfalls) > 0 {
+			t.say("\nWhat is lacking for a full grant:")
+			for _, s := range v.Shortfalls {
+				t.say("  - %s", s.Text)
+			}
+			t.say("A grant does not follow by itself. To compute it again, run:")
+			c.command(t, "netbank campaign grant "+v.ID+` --anew --reason "there is room now"`)
 		}
 	})
 }

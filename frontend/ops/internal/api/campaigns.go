@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"netbank/cluster/journal"
+	"netbank/cluster/phrase"
 )
 
 // The phases of a campaign.
@@ -40,6 +41,18 @@ type Campaign struct {
 	Operator     string         `json:"operator,omitempty"` // who has last decided or cancelled it
 	Reason       string         `json:"reason,omitempty"`
 	Steps        []CampaignStep `json:"steps"`
+	// Shortfalls say why it is granted less than it asks for. Only one open campaign that is asked for has them.
+	Shortfalls []Shortfall `json:"shortfalls,omitempty"`
+}
+
+// Shortfall is something that the bank lacks today to grant a campaign in full.
+type Shortfall struct {
+	What      string `json:"what"` // core (in payments a second), seats, workers; or without figures: outage, decision
+	Needed    int64  `json:"needed"`
+	Available int64  `json:"available"`
+	Text      string `json:"text"` // with the remedy
+
+	Phrase *phrase.Phrase `json:"phrase,omitempty"` // of Text
 }
 
 // CampaignStep is a period of a campaign.
