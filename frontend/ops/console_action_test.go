@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"flag"
+	"fmt"
 	"html"
 	"io"
 	"maps"
@@ -95,7 +96,7 @@ func TestActions_EachShowsBeforeAndAfterInBothLanguagesAndItsCommand(t *testing.
 				t.Errorf("%s shows the key of a message: %s", action, found)
 			}
 		}
-		if b.confirm(reason).shows(200, english); !strings.Contains(b.text(), "Done.") && !strings.Contains(b.text(), "The request waits") {
+		if b.confirm(reason).shows(200, english); !regexp.MustCompile(`Done\.|The target is set|The request waits`).MatchString(b.text()) {
 			t.Fatalf("%s: %s", action, b.text())
 		}
 		command := html.UnescapeString(regexp.MustCompile(`id="command"[^>]*>([^<]*)<`).FindStringSubmatch(b.page)[1])
@@ -241,7 +242,7 @@ func TestActions_APreviewThatIsSentManyTimesIsDoneOnce(t *testing.T) {
 		})
 	}
 	clicks.Wait()
-	a.ann.post(address, fields).shows(200, "Done", "Workers 2 3").open(a.ann.at).shows(200, "Done")
+	a.ann.post(address, fields).shows(200, "The target is set", "Workers 2 3").open(a.ann.at).shows(200, "The target is set")
 	fields.Set("submission", rand.Text()) // as at another node, or after the result is forgotten
 	a.ann.post(address, fields).shows(409, "something has changed since the preview", "Workers 3 4")
 	if n := len(a.levers.moved); n != 1 {
@@ -410,4 +411,14 @@ func TestActions_TheStateCanBeConfirmedAfterClosing(t *testing.T) {
 	}
 	f("", "are rejected", true)
 	f("&state-stands=yes", "refunds are possible", false)
+}
+
+func TestScalePage_OffersNoMoreWorkersThanThereAre(t *testing.T) {
+	a := newActionBank(t)
+	left := fmt.Sprint(a.levers.WorkersMax() - 2)
+	a.ann.open("/scale").shows(200, "Can be added "+left).open("/actions/scale-out").shows(200, "At most "+left)
+	a.ann.preview("scale-out?more="+left).confirm("sale").shows(200, "The target is set")
+	if a.ann.open("/scale").hasLink("/actions/scale-out") {
+		t.Error("the button is offered without a worker to add")
+	}
 }

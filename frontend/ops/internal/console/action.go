@@ -210,6 +210,11 @@ func (q *actionRequest) form() {
 		q.preview()
 		return
 	}
+	for i, f := range q.action.fields {
+		if now := new(api.Scale); f.most != nil && q.get(q.r, "/api/v1/scale", now) == nil && f.most(now) < numberMax {
+			v.Fields[i].Max, v.Fields[i].Hint = f.most(now), q.l.text("actions.at-most", "max", f.most(now))
+		}
+	}
 	q.render(q.w, q.r, http.StatusOK, "action-form", v)
 }
 

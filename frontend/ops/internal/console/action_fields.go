@@ -8,6 +8,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"netbank/frontend/ops/internal/api"
 )
 
 // fieldRunesMax bounds the value of a field.
@@ -32,7 +34,8 @@ type field struct {
 	kind     fieldKind
 	choices  []string
 	initial  string
-	optional bool // a checkbox always is
+	optional bool                 // a checkbox always is
+	most     func(*api.Scale) int // the highest number that the form offers; nil: any
 }
 
 // valuesOf returns the value of each field, and no other parameter of the query.
@@ -77,6 +80,7 @@ type fieldView struct {
 	Name, Kind, Label, Hint, Value string
 	Required                       bool
 	Choices                        []choiceView
+	Max                            int // of a number; 0: none
 }
 
 type choiceView struct{ Value, Label string }

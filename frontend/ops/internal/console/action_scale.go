@@ -68,6 +68,19 @@ func operatorName(name string) localized {
 	return func(l locale) string { return l.word("events.operator", name) }
 }
 
+var (
+	moreField  = field{name: "more", kind: fieldNumber, initial: "1", most: workersLeft}
+	fewerField = field{name: "fewer", kind: fieldNumber, initial: "1", most: func(s *api.Scale) int { return int(s.Workers.Value) }}
+)
+
+// workersLeft returns how many workers can be added.
+func workersLeft(s *api.Scale) int {
+	if s.Provider.Max == nil { // a leader of an earlier version
+		return numberMax
+	}
+	return max(*s.Provider.Max-int(s.Workers.Value), 0)
+}
+
 func planScaleOut(in *actionInput) (*actionPlan, *api.Problem) {
 	var now api.Scale
 	if wrong := in.get("/api/v1/scale", &now); wrong != nil {

@@ -8,8 +8,8 @@ import (
 // actions lists the actions that compare before and after. Simpler ones are a Form.
 // docs/internals/adding-a-command.md says how to add one.
 var actions = []action{
-	{name: "scale-out", page: "/scale", plan: planScaleOut, fields: []field{{name: "more", kind: fieldNumber, initial: "1"}, durationField("2h"), approvalField}},
-	{name: "scale-in", page: "/scale", plan: planScaleIn, fields: []field{{name: "fewer", kind: fieldNumber, initial: "1"}, durationField(noEnd), approvalField}},
+	{name: "scale-out", page: "/scale", plan: planScaleOut, fields: []field{moreField, durationField("2h"), approvalField}},
+	{name: "scale-in", page: "/scale", plan: planScaleIn, fields: []field{fewerField, durationField(noEnd), approvalField}},
 	{
 		name: "level", page: "/scale", plan: planLevel,
 		fields: []field{{name: "level", kind: fieldRadio, choices: api.Levels[:]}, durationField("2h"), approvalField},

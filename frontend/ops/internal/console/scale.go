@@ -20,6 +20,7 @@ type scaleView struct {
 	Scale          *api.Scale // nil: not known
 	Headline, Tone string     // the end of a message's key, and a class
 	Workers, Level settingView
+	Left           int    // workers that can be added
 	Fewer          uint32 // workers to remove, to begin with: those of a temporary change
 	Classes        []classView
 }
@@ -57,6 +58,7 @@ func (p *Console) scalePage(w http.ResponseWriter, r *http.Request) {
 			v.Verdict = said.Headline
 			v.Advice = []template.HTML{sentenceHTML(said.Wait), sentenceHTML(said.Cause), sentenceHTML(said.Remedy), sentenceHTML(said.NoHelp)}
 		}
+		v.Left = workersLeft(&s)
 		v.Fewer = max(s.Workers.Value-min(s.Workers.Base, s.Workers.Value), 1)
 		for _, class := range closableClasses {
 			v.Classes = append(v.Classes, classView{class, policy.Shares[class], slices.Contains(policy.Closed, class)})
