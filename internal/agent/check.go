@@ -69,6 +69,26 @@ func Check(ctx context.Context, c Config) []Finding {
 	return k.findings
 }
 
+// CheckConnections is the part of Check about the core and the message gateway, for a node whose other files do not exist
+// yet. It does not read --core-pin.
+func CheckConnections(c Config) error {
+	if err := errors.Join(c.CoreConnection.Check(), c.checkCapacity(), c.checkFactors()); err != nil {
+		return err
+	}
+	k := &checker{Agent: &Agent{config: c}}
+	k.checkSecrets()
+	k.checkCore()
+	k.config.CorePin = ""
+	k.checkCertificates()
+	var wrong []error
+	for _, f := range k.findings {
+		if f.Severity == SeverityError {
+			wrong = append(wrong, errors.New(f.Text))
+		}
+	}
+	return errors.Join(wrong...)
+}
+
 func (k *checker) add(s Severity, format string, args ...any) {
 	if f := (Finding{s, strings.TrimPrefix(fmt.Sprintf(format, args...), "bank: ")}); !slices.Contains(k.findings, f) {
 		k.findings = append(k.findings, f)
@@ -126,6 +146,8 @@ func (k *checker) checkSecrets() {
 	_, err := c.riskToken()
 	k.failed(err)
 	_, err = c.gatewayToken()
+	k.failed(err)
+	_, err = c.CoreGateway.read()
 	k.failed(err)
 }
 

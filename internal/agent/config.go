@@ -95,6 +95,7 @@ type Config struct {
 	ArchiveFlags
 
 	CoreConnection
+	CoreCapacity   int           `help:"Payments a second that the core can do, for a bank that has no policy yet. It is stored in the journal once; after that only 'netbank policy set' changes it." group:"Core banking system:"`
 	CoreSeats      int           `help:"Maximum concurrent calls to the core (seats), 1 to 4096." default:"64" group:"Core banking system:"`
 	CoreSeatsAuto  bool          `help:"Derive the seats of all levels from the stated capacity (see 'netbank policy set') and the core's unloaded latency. A ceiling that you set, such as --core-seats, still holds. The same on every node." group:"Core banking system:"`
 	CoreReserve    int           `name:"core-seats-reserve" help:"Maximum concurrent calls to the core while the level is 'reserve' (see 'netbank scale level'). Default: --core-seats." group:"Core banking system:"`
@@ -225,7 +226,7 @@ func (c *Config) mistakes() []error {
 	wrong := []error{
 		checkHostPort("--customer-addr", c.CustomerAddr), checkHostPort("--partner-addr", c.PartnerAddr), checkHostPort("--operator-addr", c.OperatorAddr),
 		c.checkOperator(), c.checkCustomerURL(), flagError("--proxy-from", proxies), c.checkCluster(), c.checkAutoscaler(), c.checkFactors(),
-		c.checkPartners(), c.checkRisk(), c.checkEvents(), c.checkArchive(), c.CoreConnection.Check(),
+		c.checkPartners(), c.checkRisk(), c.checkEvents(), c.checkArchive(), c.CoreConnection.Check(), c.checkCapacity(),
 	}
 	refuse := func(format string, args ...any) { wrong = append(wrong, Usage(format, args...)) }
 	if c.MetricsAddr != "" {

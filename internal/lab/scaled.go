@@ -123,8 +123,10 @@ func (d *Dev) scaledAt(slot int) *harness.Node {
 }
 
 // end stops all of them.
-func (s *scaled) end() error {
+func (s *scaled) end() error { return endWorkers(s.local) }
+
+func endWorkers(local *scaling.Local) error {
 	ctx, cancel := context.WithTimeout(context.Background(), harness.StopLimit)
 	defer cancel()
-	return s.local.EndAll(ctx)
+	return local.EndAll(ctx)
 }

@@ -119,7 +119,10 @@ func (r *demoBank) start(among *processes, c *child) {
 	_ = os.Truncate(c.Log, 0) // it may not exist; Run reports a log that cannot be written
 	among.all.Go(func() {
 		if err := c.Run(among.ctx); err != nil {
-			r.failures <- err
+			select {
+			case r.failures <- err:
+			default: // earlier ones end the bank
+			}
 		}
 	})
 }

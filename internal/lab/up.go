@@ -2,17 +2,23 @@ package lab
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net/http"
 	"os"
+	"os/signal"
 	"path/filepath"
+	"syscall"
 
+	"netbank/cluster/scaling"
 	"netbank/internal/agent"
 	"netbank/internal/cli"
 	"netbank/internal/lab/harness"
 	"netbank/internal/setup"
 )
+
+const otherPorts = "For other ports, run `netbank init` with --first-port"
 
 // Up is the command that runs on this machine what `netbank init` has written.
 type Up struct {
@@ -21,7 +27,9 @@ type Up struct {
 
 // Help is what `netbank-lab up --help` says first.
 func (*Up) Help() string {
-	return `It does for a trial what systemd does on real machines: it runs 'netbank serve --config' for each node, the simulated core, and HAProxy if init was given --balancer, and restarts what ends. Logs and process IDs are in the folder's directory run.`
+	return `It does for a trial what systemd does on real machines: it runs 'netbank serve --config' for each node, the simulated core, and HAProxy if init was given --balancer, and restarts what ends. Logs and process IDs are in the folder's directory run.
+
+Customers and partners also reach the workers of 'netbank scale out': through HAProxy, or else through a small balancer that listens in place of the first node. The workers end with the bank.`
 }
 
 // Run runs the bank until it is interrupted.
@@ -41,17 +49,35 @@ func (u *Up) Run() error {
 	if err := os.MkdirAll(logs, 0o700); err != nil {
 		return &agent.Error{Code: agent.ExitDirectory, Err: err}
 	}
-	ctx, cancel := harness.Interruptible()
-	defer cancel()
-	r := newDemoBank(ctx, nil)
-	defer r.close()
-	if err := u.start(r, bank, logs); err != nil {
+	operator, err := MutualTLS(filepath.Join(u.Dir, setup.OperatorCA), filepath.Join(u.Dir, setup.OperatorCert), filepath.Join(u.Dir, setup.OperatorKey))
+	if err != nil {
+		return agent.Usage("%w", err)
+	}
+	var routes routing
+	defer routes.close()
+	if err := routes.open(u.Dir, bank, operator); err != nil {
 		return err
 	}
-	if err := u.await(ctx, r, bank); errors.Is(err, context.Canceled) {
+	// Workers outlive a coordinator that is killed, in this run or in the one before.
+	u.endWorkers()
+	defer u.endWorkers()
+	ctx, cancel := harness.Interruptible()
+	defer cancel()
+	if !signal.Ignored(syscall.SIGHUP) { // a terminal that is closed must not leave workers either
+		var stop context.CancelFunc
+		ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
+		defer stop()
+	}
+	go routes.follow(ctx)
+	r := newDemoBank(ctx, nil)
+	defer r.close()
+	if err := u.start(r, bank, logs, routes.flags); err != nil {
+		return err
+	}
+	if err := u.await(ctx, r, bank, operator); errors.Is(err, context.Canceled) {
 		return nil
 	} else if err != nil {
-		return fmt.Errorf("%w\nThe logs are in %s. For other ports, run `netbank init` with --first-port", err, shown(logs))
+		return fmt.Errorf("%w\nThe logs are in %s. %s", err, shown(logs), otherPorts)
 	}
 	fmt.Printf("The bank is running at %s; its logs are in %s.\nTo pay: %s pay %s --enroll. To stop: Ctrl-C, or kill %d.\n", bank.CustomerURL, shown(logs), cli.Program("netbank-lab"), shown(u.Dir), os.Getpid())
 	select {
@@ -63,7 +89,14 @@ func (u *Up) Run() error {
 	}
 }
 
-func (u *Up) start(r *demoBank, bank *setup.Bank, logs string) error {
+func (u *Up) endWorkers() {
+	if err := endWorkers(&scaling.Local{Dir: filepath.Join(u.Dir, setup.ScaleFolder)}); err != nil {
+		say("%v", err)
+	}
+}
+
+// start starts all processes. flags has further ones for each coordinator.
+func (u *Up) start(r *demoBank, bank *setup.Bank, logs string, flags [][]string) error {
 	netbank, err := Netbank()
 	if err != nil {
 		return err
@@ -78,18 +111,20 @@ func (u *Up) start(r *demoBank, bank *setup.Bank, logs string) error {
 	if home := filepath.Join(u.Dir, setup.CoreFolder); bank.SimulatedCore != "" {
 		r.start(&r.core, newChild(logs, "core", "", setup.CoreArgs(home, filepath.Join(home, "data"), bank.SimulatedCore)...))
 	}
-	for _, n := range bank.Nodes {
-		r.start(&r.bank, newChild(logs, filepath.Base(n.Folder), netbank, "serve", "--config", filepath.Join(u.Dir, n.Folder, setup.NodeFile)))
+	serve := func(n setup.Node) []string {
+		return []string{"serve", "--config", filepath.Join(u.Dir, n.Folder, setup.NodeFile)}
+	}
+	for i, n := range bank.Nodes {
+		r.start(&r.bank, newChild(logs, filepath.Base(n.Folder), netbank, append(serve(n), flags[i]...)...))
+	}
+	for _, n := range bank.Standbys {
+		r.start(&r.bank, newChild(logs, "standby-"+filepath.Base(n.Folder), netbank, serve(n)...))
 	}
 	return nil
 }
 
-// await waits until all nodes are ready.
-func (u *Up) await(ctx context.Context, r *demoBank, bank *setup.Bank) error {
-	config, err := MutualTLS(filepath.Join(u.Dir, setup.OperatorCA), filepath.Join(u.Dir, setup.OperatorCert), filepath.Join(u.Dir, setup.OperatorKey))
-	if err != nil {
-		return agent.Usage("%w", err)
-	}
+// await waits until all coordinators are ready.
+func (u *Up) await(ctx context.Context, r *demoBank, bank *setup.Bank, config *tls.Config) error {
 	transport := &http.Transport{TLSClientConfig: config}
 	defer transport.CloseIdleConnections()
 	for _, n := range bank.Nodes {

@@ -14,6 +14,7 @@ const (
 	CoreFolder    = "simulated-core"
 	HAProxyFolder = "haproxy"
 	NodeFile      = "netbank.yaml" // in a node's folder
+	ScaleFolder   = "run/workers"  // of the workers of `scale: local`
 
 	TestPartnerFile  = "test/partner.ndjson"
 	TestCustomerFile = "test/customer.ndjson"
@@ -36,6 +37,7 @@ type Bank struct {
 	Entrances []Entrance `json:"entrances"`
 	HAProxy   bool       `json:"haproxy"`
 	Nodes     []Node     `json:"nodes"`
+	Standbys  []Node     `json:"standbys,omitempty"`
 	// SimulatedCore is the simulated core's host:port; empty if the bank has its own core.
 	SimulatedCore string `json:"simulatedCore,omitempty"`
 	Payee         string `json:"payee"` // the account to which test payments go
@@ -47,7 +49,7 @@ type Entrance struct {
 	Partner  string `json:"partner"`
 }
 
-// Node is a coordinator.
+// Node is a coordinator or a standby worker.
 type Node struct {
 	Folder      string `json:"folder"`
 	OperatorURL string `json:"operatorURL"`
@@ -76,16 +78,21 @@ func CoreArgs(home, ledger, addr string) []string {
 	return []string{"core", "--addr=" + addr, "--admin=", "--dir=" + ledger, "--cert=" + in("core.pem"), "--key=" + in("core-key.pem"), "--accounts=" + in(accountsFile)}
 }
 
+func (n *node) described() Node { return Node{n.Folder, "https://" + n.Operator.String()} }
+
 func (p *plan) bank() Bank {
 	b := Bank{Local: p.Local, CustomerURL: p.URL.String(), PartnerURL: p.PartnerURL, HAProxy: len(p.Balancers) > 0, Payee: p.TestPayee}
 	for _, host := range p.Balancers {
 		b.Entrances = append(b.Entrances, Entrance{address{numeric(host), p.BalancerCustomer}.String(), address{numeric(host), p.BalancerPartner}.String()})
 	}
 	for _, n := range p.Nodes {
-		b.Nodes = append(b.Nodes, Node{n.Folder, "https://" + n.Operator.String()})
+		b.Nodes = append(b.Nodes, n.described())
 		if !b.HAProxy {
 			b.Entrances = append(b.Entrances, Entrance{n.Customer.String(), n.Partner.String()})
 		}
+	}
+	for _, n := range p.Standbys {
+		b.Standbys = append(b.Standbys, n.described())
 	}
 	if p.Simulated != nil {
 		b.SimulatedCore = p.Core.String()

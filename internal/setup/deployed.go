@@ -1,9 +1,9 @@
 package setup
 
 import (
-	"cmp"
 	"fmt"
 	"net"
+	"path"
 	"regexp"
 	"slices"
 	"strconv"
@@ -25,7 +25,9 @@ func unit(description, zone, archive, command string) []byte {
 		case "Environment", "EnvironmentFile":
 			continue
 		case "ReadWritePaths":
-			line = "ReadWritePaths=-" + cmp.Or(archive, "/mnt/netbank-archive") + "\n"
+			if path.IsAbs(archive) {
+				line = "ReadWritePaths=-" + archive + "\n"
+			}
 		case "ExecStart":
 			if line = "ExecStart=" + command + "\n"; zone != "" {
 				line = "Environment=TZ=" + zone + "\n" + line
@@ -62,7 +64,7 @@ func (w *writer) haproxy() {
 			}
 		}
 	}
-	w.write(in("haproxy.cfg"), public, append(w.render("haproxy.cfg", p), config...))
+	w.write(haproxyFile, public, append(w.render("haproxy.cfg", p), w.balanceStandbys(config)...))
 }
 
 // Bind returns the address at which HAProxy listens on a port.
@@ -81,21 +83,25 @@ func (p *plan) Bind(port int) string {
 
 var targets = regexp.MustCompile(`(?m)\{role: (\w+)\}\n +targets: \[.*\]$`)
 
-// prometheus writes the deployed configuration with this bank's coordinators, and with no workers yet.
-func (w *writer) prometheus() {
-	var coordinators []string
-	for _, n := range w.plan.Nodes {
-		coordinators = append(coordinators, "'"+n.Operator.String()+"'")
+func targetList(nodes []node) string {
+	var all []string
+	for _, n := range nodes {
+		all = append(all, "'"+n.Operator.String()+"'")
 	}
+	return strings.Join(all, ", ")
+}
+
+// prometheus writes the deployed configuration with this bank's coordinators and standby workers.
+func (w *writer) prometheus() {
 	config := targets.ReplaceAllStringFunc(prometheus.Config, func(group string) string {
 		head, _, _ := strings.Cut(group, "[")
 		if strings.Contains(head, "coordinator") {
-			return head + "[" + strings.Join(coordinators, ", ") + "]"
+			return head + "[" + targetList(w.plan.Nodes) + "]"
 		}
 		return head + "[]"
 	})
-	w.write("prometheus/prometheus.yml", public, []byte(config))
-	w.write("prometheus/alerts.yaml", public, prometheus.Alerts)
+	w.write(prometheusFile, public, []byte(w.monitorStandbys(config)))
+	w.write(alertsFile, public, prometheus.Alerts)
 	w.write("prometheus/"+operatorsCA+".pem", public, w.operators.Cert)
 	w.writePair("prometheus/monitoring", w.issue(w.operators, "prometheus"))
 }

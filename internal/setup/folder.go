@@ -37,7 +37,7 @@ func openFolder(dir string) (*folder, error) {
 	entries, err := os.ReadDir(dir)
 	switch {
 	case len(entries) > 0:
-		return nil, fmt.Errorf("%s is not empty, and nothing was changed; choose another folder with --dir, or change that bank with --add or --replace", dir)
+		return nil, fmt.Errorf("%s is not empty, and nothing was changed; choose another folder with --dir, or change that bank with --standby, --add or --replace", dir)
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return nil, fmt.Errorf("%w; choose another folder with --dir", err)
 	}
@@ -104,7 +104,9 @@ func (f *folder) fail(err error) {
 // render fills in one of the templates.
 func (f *folder) render(name string, values any) []byte {
 	var text strings.Builder
-	t, err := template.New(name).Funcs(template.FuncMap{"sh": cli.Quoted, "program": cli.Program}).ParseFS(templates, "templates/"+name)
+	steps := 0
+	funcs := template.FuncMap{"sh": cli.Quoted, "program": cli.Program, "step": func() int { steps++; return steps }}
+	t, err := template.New(name).Funcs(funcs).ParseFS(templates, "templates/"+name, "templates/shared.txt")
 	if err == nil {
 		err = t.Execute(&text, values)
 	}

@@ -28,8 +28,8 @@ const (
 	replacedFolder = "replaced"
 )
 
-// hostChange adds a coordinator to the folder of a bank, or replaces one. It edits the files that are there instead of
-// making them anew, so that what operators have changed in them stays.
+// hostChange adds nodes to the folder of a bank, or replaces a coordinator. It edits the files that are there instead
+// of making them anew, so that what operators have changed in them stays.
 type hostChange struct {
 	writer // into a temporary folder
 	bank   *Bank
@@ -37,8 +37,8 @@ type hostChange struct {
 	Old    string
 	New    node
 	// OldPeer is the address of the node that is replaced; empty if one is added.
-	OldPeer string
-	Notes   []string
+	OldPeer  string
+	Restarts []restart
 }
 
 func changeHosts(o *Options, out io.Writer) error {
@@ -49,12 +49,22 @@ func changeHosts(o *Options, out io.Writer) error {
 	c.folder = &folder{dir: filepath.Join(o.Dir, ".new")}
 	c.fail(os.RemoveAll(c.dir))
 	defer os.RemoveAll(c.dir)
-	c.node()
-	c.balancer()
-	c.monitoring()
-	c.description()
+	text := "hosts.txt"
+	if len(o.Standby) > 0 {
+		text = "standby.txt"
+		c.addStandbys()
+	} else {
+		c.node()
+		c.balancer()
+		c.monitoring()
+		c.description()
+	}
+	if !c.plan.Local {
+		c.write("deploy.sh", script, c.render("deploy.sh", c.plan))
+	}
+	c.writeJSON(BankFile, public, c.bank)
 	kept := path.Join(replacedFolder, time.Now().UTC().Format("20060102T150405.000Z"))
-	steps := c.render("hosts.txt", struct {
+	steps := c.render(text, struct {
 		*hostChange
 		*plan
 		Shown, Kept string
@@ -76,14 +86,21 @@ func (o *Options) onlyHosts() error {
 	if _, err := cli.Parser(&usual, "init", "").Parse(nil); err != nil {
 		return err
 	}
-	usual.Dir, usual.Replace, usual.Add = o.Dir, o.Replace, o.Add
-	if fmt.Sprint(usual) != fmt.Sprint(*o) || o.Replace != "" && o.Add != "" {
-		return errors.New("--replace or --add takes no other flag than --dir, because the new node gets the settings of the others")
+	switch usual.Dir = o.Dir; {
+	case o.Replace != "":
+		usual.Replace, usual.ForRestore, usual.AfterRestore = o.Replace, o.ForRestore, o.AfterRestore
+	case o.Add != "":
+		usual.Add = o.Add
+	default:
+		usual.Standby = o.Standby
+	}
+	if fmt.Sprint(usual) != fmt.Sprint(*o) {
+		return errors.New("for an existing bank, --standby, --replace or --add takes no other flag than --dir, because a new node gets the settings of the others")
 	}
 	return nil
 }
 
-// load reads the bank, and decides which node is the model and where the new one goes.
+// load reads the bank, and decides where the new nodes go.
 func (c *hostChange) load() (err error) {
 	p := c.plan
 	if c.bank, err = Load(p.Dir); err != nil {
@@ -101,10 +118,49 @@ func (c *hostChange) load() (err error) {
 	if c.bank.SimulatedCore != "" {
 		p.Simulated = &service{Folder: CoreFolder, Host: addressOf(c.bank.SimulatedCore).Host}
 	}
-	var names []string
 	for i, n := range c.bank.Nodes {
-		operator := addressOf(strings.TrimPrefix(n.OperatorURL, "https://"))
-		p.Nodes = append(p.Nodes, node{service: service{Folder: n.Folder, Host: operator.Host}, Number: i + 1, Operator: operator})
+		p.Nodes = append(p.Nodes, n.placed(i+1))
+	}
+	for i, n := range c.bank.Standbys {
+		p.Standbys = append(p.Standbys, n.placed(i+1))
+	}
+	if len(p.Standby)+len(p.Standbys) > 0 { // they name every coordinator
+		for i := range p.Nodes {
+			if err := p.Nodes[i].loadAddresses(p.Dir); err != nil {
+				return err
+			}
+		}
+	}
+	if len(p.Standby) > 0 {
+		return cmp.Or(p.placeStandbys(), c.loadAuthority())
+	}
+	return cmp.Or(c.chooseModel(), c.loadAuthority())
+}
+
+func (n Node) placed(number int) node {
+	operator := addressOf(strings.TrimPrefix(n.OperatorURL, "https://"))
+	return node{service: service{Folder: n.Folder, Host: operator.Host}, Number: number, Operator: operator}
+}
+
+// loadAddresses completes a coordinator from its netbank.yaml.
+func (n *node) loadAddresses(dir string) error {
+	has, err := n.described().Settings(dir)
+	if err != nil {
+		return err
+	}
+	n.Customer, n.Partner, n.Peer = addressOf(has["customer-addr"]), addressOf(has["partner-addr"]), addressOf(has["peer-advertise"])
+	n.Operator.Port = cmp.Or(addressOf(has["operator-addr"]).Port, n.Operator.Port)
+	if n.Customer.Port == 0 || n.Partner.Port == 0 || n.Peer.Port == 0 {
+		return fmt.Errorf("%s/%s lacks a line with customer-addr, partner-addr or peer-advertise; add it", n.Folder, NodeFile)
+	}
+	return nil
+}
+
+// chooseModel decides which coordinator is the model, and places the new one.
+func (c *hostChange) chooseModel() (err error) {
+	p := c.plan
+	var names []string
+	for _, n := range p.Nodes {
 		names = append(names, path.Base(n.Folder))
 	}
 	flag, host := "--add", p.Add
@@ -128,14 +184,17 @@ func (c *hostChange) load() (err error) {
 func (c *hostChange) place(flag, host string) error {
 	p := c.plan
 	c.New = p.Nodes[c.model]
+	if err := c.New.loadAddresses(p.Dir); err != nil {
+		return err
+	}
 	stays := c.Old != "" && c.New.Host == host
 	switch {
 	case agent.OnLoopback(host) != p.Local:
 		return fmt.Errorf("%s has %s; it must be a loopback address if those of the other nodes are, and only then", flag, host)
-	case !stays && slices.ContainsFunc(p.Nodes, func(n node) bool { return n.Host == host }):
-		return fmt.Errorf("%s has %s, where a coordinator of this bank runs; name another machine", flag, host)
+	case !stays && p.runsOn(host):
+		return fmt.Errorf("%s has %s, where a node of this bank runs; name another machine", flag, host)
 	case c.Old == "" && len(p.Nodes) >= replica.VotersMax:
-		return fmt.Errorf("the bank has %d coordinators, and no more are possible; replace one, or add workers as docs/scaling.md describes", len(p.Nodes))
+		return fmt.Errorf("the bank has %d coordinators, and no more are possible; replace one, or add workers with --standby", len(p.Nodes))
 	case !stays:
 		c.New.Folder, c.New.Host, c.New.Operator.Host = nodeFolder(host), host, host
 		if _, err := os.Stat(filepath.Join(p.Dir, c.New.Folder)); err == nil {
@@ -144,8 +203,18 @@ func (c *hostChange) place(flag, host string) error {
 	}
 	if c.Old == "" {
 		c.New.Number = len(p.Nodes) + 1
+	} else {
+		c.OldPeer = c.New.Peer.String()
 	}
-	ca := filepath.Join(p.Dir, "ca", operatorsCA)
+	c.New.Customer.Host, c.New.Partner.Host, c.New.Peer.Host = host, host, host
+	return nil
+}
+
+// Moved reports whether the new coordinator has an address that the bank did not have.
+func (c *hostChange) Moved() bool { return c.OldPeer != c.New.Peer.String() }
+
+func (c *hostChange) loadAuthority() error {
+	ca := filepath.Join(c.plan.Dir, "ca", operatorsCA)
 	cert, certErr := os.ReadFile(ca + ".pem")
 	key, err := os.ReadFile(ca + "-key.pem")
 	if err = cmp.Or(certErr, err); err == nil {
@@ -163,111 +232,27 @@ func addressOf(text string) address {
 	return address{host, number}
 }
 
-// read returns a file of the bank as it is.
-func (c *hostChange) read(name string) string {
-	text, err := os.ReadFile(filepath.Join(c.plan.Dir, name))
-	c.fail(err)
-	return string(text)
-}
-
-// readText is read for a file that may have been saved by any editor.
-func (c *hostChange) readText(name string) string {
-	return strings.TrimRight(strings.ReplaceAll(c.read(name), "\r\n", "\n"), "\n") + "\n"
-}
-
-func (c *hostChange) note(format string, args ...any) {
-	c.Notes = append(c.Notes, fmt.Sprintf(format, args...))
-}
-
-var (
-	ownAddress = regexp.MustCompile(`(?m)^(\w+-addr|\w+-advertise): *["']?([^"'\s]+)["']?`)
-	founders   = regexp.MustCompile(`(?m)^(# The first nodes,.*|# A node joins.*|bootstrap-expect:.*|join-token-file:.*|join:.*(\n *- .*)*)\n`)
-	heading    = regexp.MustCompile(`# A coordinator on \S+\.`)
-	configFlag = regexp.MustCompile(`--config (\S+)/` + NodeFile)
-	dataDir    = regexp.MustCompile(`(?m)(?:--data-dir|^data-dir:) +["']?([^"'\s]+)`)
-)
-
-// node writes the folder of the new node as a copy of the model's, with its own addresses and certificates.
+// node writes the folder of the new coordinator.
 func (c *hostChange) node() {
-	n, from := &c.New, c.plan.Nodes[c.model].Folder
-	entries, err := os.ReadDir(filepath.Join(c.plan.Dir, from))
-	c.fail(err)
-	config, unit := c.readText(path.Join(from, NodeFile)), ""
-	files := []string{joinTokenFile}
-	for _, e := range entries {
-		switch name := e.Name(); {
-		case strings.HasSuffix(name, ".service"):
-			n.Unit, unit = name, c.readText(path.Join(from, name))
-		case !e.IsDir() && name != "install.sh" && name != joinTokenFile && cli.Quoted(name) == name:
-			files = append(files, name)
-		}
-	}
-	home, data := configFlag.FindStringSubmatch(unit), dataDir.FindStringSubmatch(unit+config)
-	if home == nil || data == nil {
-		c.fail(fmt.Errorf("%s lacks a unit with --config, or data-dir; restore them as `netbank init` wrote them", from))
-		return
-	}
-	n.Program, n.Home, n.DataDir, n.Joins = "netbank", home[1], data[1], true
+	n, from := &c.New, c.plan.Nodes[c.model].service
+	unit := c.readUnit(&from)
+	n.Program, n.Home, n.Unit, n.DataDir, n.Joins = from.Program, from.Home, from.Unit, from.DataDir, !c.plan.ForRestore
 	if c.Old == "" && c.plan.Local { // beside the model
 		number := "-" + strconv.Itoa(n.Number)
 		n.Home, n.Unit, n.DataDir = "/etc/netbank/node"+number, "netbank-coordinator"+number+".service", "/var/lib/netbank/journal"+number
-		unit = strings.NewReplacer(home[0], "--config "+path.Join(n.Home, NodeFile), data[0], "--data-dir "+n.DataDir).Replace(unit)
 	}
-	contents := map[string][]byte{NodeFile: []byte(c.settings(config))}
-	for name, names := range map[string][]string{"operator": {n.Host, sharedName}, "partner": {n.Host}} {
-		if c.operators.Signed([]byte(c.read(path.Join(from, name+".pem")))) {
-			pair := c.issue(c.operators, "netbank "+name+" port", c.plan.names(names...)...)
-			contents[name+".pem"], contents[name+"-key.pem"] = pair.Cert, pair.Key
-		} else {
-			c.note("%s.pem is not from the authority in ca, so it was copied. Replace it if it does not fit %s.", name, n.Host)
-		}
+	config := n.readdress(without(c.readText(path.Join(from.Folder, NodeFile)), "bootstrap-expect|join|join-token-file"), "coordinator")
+	if n.Joins {
+		config += "# A node joins the running cluster with this token. Ignored once there is a journal.\njoin-token-file: " + joinTokenFile + "\n"
 	}
-	for _, name := range files[1:] {
-		if contents[name] == nil {
-			contents[name] = []byte(c.read(path.Join(from, name)))
-		}
-		c.write(path.Join(n.Folder, name), secret, contents[name])
-	}
-	c.write(path.Join(n.Folder, n.Unit), public, []byte(unit))
-	c.installScript(n.service, files)
-}
-
-// settings returns the model's configuration with the new node's addresses, for a node that joins.
-func (c *hostChange) settings(config string) string {
-	n := &c.New
-	config = ownAddress.ReplaceAllStringFunc(config, func(line string) string {
-		found := ownAddress.FindStringSubmatch(line)
-		key, at := found[1], address{n.Host, addressOf(found[2]).Port}
-		switch key {
-		case "customer-addr":
-			n.Customer = at
-		case "partner-addr":
-			n.Partner = at
-		case "operator-addr", "peer-addr":
-		case "peer-advertise":
-			if n.Peer = at; c.Old != "" {
-				c.OldPeer = found[2]
-			}
-			fallthrough
-		case "operator-advertise":
-			return fmt.Sprintf("%s: %q", key, at)
-		default:
-			return line
-		}
-		return fmt.Sprintf("%s: %q", key, at.Listen())
-	})
-	if n.Customer.Port == 0 || n.Partner.Port == 0 || n.Peer.Port == 0 {
-		c.fail(fmt.Errorf("%s/%s lacks a line with customer-addr, partner-addr or peer-advertise; add it", c.plan.Nodes[c.model].Folder, NodeFile))
-	}
-	config = heading.ReplaceAllLiteralString(founders.ReplaceAllString(config, ""), "# A coordinator on "+n.Host+".")
-	return config + "# A node joins the running cluster with this token. Ignored once there is a journal.\njoin-token-file: " + joinTokenFile + "\n"
+	c.copyNode(from, *n, config, unit)
 }
 
 // pairedServers finds the servers of HAProxy's file that come in twos, since a new bank has an odd number of nodes.
 var pairedServers = regexp.MustCompile(`(?m)^(\tserver coordinator[24] .*\n)(\tserver coordinator([35]) )`)
 
 func (c *hostChange) balancer() {
-	const name = HAProxyFolder + "/haproxy.cfg"
+	const name = haproxyFile
 	config, number := c.readText(name), c.New.Number
 	line := fmt.Sprintf("\tpresetenv NETBANK_COORDINATOR_%d %s\n", number, c.New.Host)
 	if c.Old == "" {
@@ -283,7 +268,7 @@ func (c *hostChange) balancer() {
 }
 
 func (c *hostChange) monitoring() {
-	const name = "prometheus/prometheus.yml"
+	const name = prometheusFile
 	config, model, target := c.readText(name), c.plan.Nodes[c.model].Operator.String(), "'"+c.New.Operator.String()+"'"
 	if c.Old == "" {
 		target = "${0}, " + target
@@ -309,7 +294,7 @@ func (c *hostChange) description() {
 	if c.Old == "" {
 		p.Nodes, b.Nodes = append(p.Nodes, n), append(b.Nodes, Node{})
 	}
-	p.Nodes[n.Number-1], b.Nodes[n.Number-1] = n, Node{n.Folder, "https://" + n.Operator.String()}
+	p.Nodes[n.Number-1], b.Nodes[n.Number-1] = n, n.described()
 	if !b.HAProxy {
 		entrance := Entrance{n.Customer.String(), n.Partner.String()}
 		b.Entrances = slices.Replace(b.Entrances, min(n.Number-1, len(b.Entrances)), min(n.Number, len(b.Entrances)), entrance)
@@ -317,10 +302,11 @@ func (c *hostChange) description() {
 	if len(p.Nodes)%2 == 0 {
 		c.note("%d coordinators survive no more failures than %d: add another.", len(p.Nodes), len(p.Nodes)-1)
 	}
-	c.writeJSON(BankFile, public, b)
 	c.operatorEnv(*b)
-	if !p.Local {
-		c.write("deploy.sh", script, c.render("deploy.sh", p))
+	for _, s := range p.Standbys {
+		if name := path.Join(s.Folder, NodeFile); c.Moved() {
+			c.write(name, secret, []byte(without(c.readText(name), "join")+p.joinList()))
+		}
 	}
 }
 
@@ -333,11 +319,16 @@ func (c *hostChange) install(kept string) error {
 		}
 		return cmp.Or(os.MkdirAll(filepath.Dir(target), 0o700), os.Rename(source, target))
 	}
-	names := []string{c.New.Folder, HAProxyFolder + "/haproxy.cfg", "prometheus/prometheus.yml", OperatorEnvFile, "deploy.sh", BankFile}
-	if c.Old != "" && c.Old != c.New.Folder {
-		names = slices.Insert(names, 0, c.Old)
+	if c.Old != "" {
+		if err := move(c.plan.Dir, kept, c.Old); err != nil {
+			return err
+		}
 	}
-	for _, name := range names {
+	for _, file := range c.created {
+		if info, err := os.Stat(file); err == nil && info.IsDir() {
+			continue
+		}
+		name := strings.TrimPrefix(file, c.dir)
 		if err := move(c.plan.Dir, kept, name); err != nil {
 			return err
 		}

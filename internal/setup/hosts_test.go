@@ -62,7 +62,7 @@ func TestANewHostGetsTheOldOnesSettingsAndItsPlace(t *testing.T) {
 	f("prometheus/prometheus.yml", "  alertmanagers:\n    - static_configs:\n        - targets: ['localhost:9093']\n")
 	f("prometheus/prometheus.yml", "['10.0.0.1:9090', '[fd00::4]:9090', '10.0.0.2:9090', 'new.bank.example:9090']")
 	files = written(t, options(t, "--dir", o.Dir, "--replace=[fd00::4]"))
-	if text := files["nodes/fd00__4/"+NodeFile]; bytes.Count(text, []byte("join")) != 3 {
+	if text := files["nodes/fd00__4/"+NodeFile]; bytes.Count(text, []byte("\njoin")) != 2 {
 		t.Errorf("a node that joins is replaced by:\n%s", text)
 	}
 }
@@ -84,6 +84,11 @@ func TestABadChangeOfHostsChangesNothing(t *testing.T) {
 	f("neither a host name", "--add=a,b")
 	f("no other flag", "--add=10.0.0.4", "--time-zone=UTC")
 	f("no other flag", "--add=10.0.0.4", "--replace=10.0.0.3")
+	f("no other flag", "--add=10.0.0.4", "--standby=10.0.0.21")
+	f("no other flag", "--standby=10.0.0.21", "--core-capacity=800")
+	f("name another machine", "--standby=10.0.0.21,10.0.0.21")
+	f("name another machine", "--standby=10.0.0.2")
+	f("need --replace", "--add=10.0.0.4", "--after-restore")
 	delete(first, "ca/operators-ca-key.pem")
 	os.Remove(filepath.Join(o.Dir, "ca/operators-ca-key.pem"))
 	f("put the folder ca back", "--add=10.0.0.4")

@@ -1,13 +1,10 @@
 package setup
 
 import (
-	"crypto/x509"
-	"encoding/pem"
 	"fmt"
 	"net"
 	"net/netip"
 	"net/url"
-	"os"
 	"regexp"
 	"strconv"
 	"strings"
@@ -16,7 +13,6 @@ import (
 	"unicode/utf8"
 
 	"netbank/cluster/journal"
-	"netbank/cluster/peer"
 	"netbank/internal/agent"
 )
 
@@ -25,21 +21,33 @@ type Options struct {
 	Dir         string   `help:"Folder to write; it must be empty or absent." default:"bank" type:"path"`
 	Hosts       []string `help:"Names or IP addresses of the 1, 3 or 5 machines, separated by commas. Nodes on the same machine get different ports." default:"localhost"`
 	Nodes       int      `help:"Put this many nodes, 1, 3 or 5, on the one machine in --hosts. Default: one on each."`
+	Standby     []string `help:"Names or IP addresses of reserve machines, separated by commas. Each runs a worker that is idle until the bank scales out. Can also be added later, to the bank in --dir." placeholder:"HOSTS"`
 	Balancer    []string `help:"IP addresses of the machines for HAProxy, separated by commas. The nodes then expect customers and partners to come through it. Default: none; they come to the first node."`
 	CustomerURL string   `name:"customer-url" help:"URL at which customers reach the bank, such as https://pay.bank.example. Default: that of the first balancer, or else of the first node."`
 	BankName    string   `help:"Name of the bank on all pages." default:"netbank"`
 	TimeZone    string   `help:"Time zone for pages and for messages to the core, such as Asia/Shanghai. It is written into the units. Default: that of each machine."`
-	Archive     string   `help:"Directory for the archive, on storage that all machines share. Default: /mnt/netbank-archive; on loopback, one in --dir."`
-	FirstPort   int      `help:"Number all ports consecutively from this one: four for each node, and three more. Default: 8080 for customers, 8443 for partners, 9090 for operators, 7000 between nodes."`
+	FirstPort   int      `help:"Number all ports consecutively from this one: four for each node, and three more. On loopback, workers begin 30 higher, and are ten apart. Default: 8080 for customers, 8443 for partners, 9090 for operators, 7000 between nodes."`
 
-	CoreAddr       string `help:"host:port of your core banking system (ISO 8583). Default: a simulated core on the first machine." group:"Core banking system:"`
-	CorePin        string `help:"Certificate of your core (PEM file). Needed unless the core is on loopback." type:"path" group:"Core banking system:"`
-	TestAccount    string `help:"Account of the test customer, in CNY." default:"9999000000000000001" group:"Core banking system:"`
-	TestPayee      string `help:"Account to which test payments go." default:"9999000000000000002" group:"Core banking system:"`
-	ReferenceRange int    `help:"First character of the references at the core, 0 to 9. Give each cluster on the same core its own." group:"Core banking system:"`
+	agent.CoreConnection `set:"core_addr="`
+	CoreCapacity         int    `help:"Payments a second that the core can do. In force from the first start, until 'netbank policy set' changes it. Default: it is measured." group:"Core banking system:"`
+	TestAccount          string `help:"Account of the test customer, in CNY." default:"9999000000000000001" group:"Core banking system:"`
+	TestPayee            string `help:"Account to which test payments go." default:"9999000000000000002" group:"Core banking system:"`
+	ReferenceRange       int    `help:"First character of the references at the core, 0 to 9. Give each cluster on the same core its own." group:"Core banking system:"`
 
-	Replace string `help:"Replace a coordinator of the bank in --dir: OLD=NEW with their machines, or OLD alone for a new node on the same machine." placeholder:"OLD=NEW" group:"Changing a bank:"`
-	Add     string `help:"Add a coordinator on this machine to the bank in --dir." placeholder:"HOST" group:"Changing a bank:"`
+	MessageGateway          string `help:"URL to which netbank posts one-time codes for customers. See docs/reference/message-gateway.md. Default: no codes by message." group:"Second factors:"`
+	MessageGatewayTokenFile string `help:"File with the bearer token for the gateway." type:"path" group:"Second factors:"`
+
+	Archive            string `help:"s3://BUCKET/PREFIX, or a directory on storage that all coordinators share. Default: /mnt/netbank-archive; on loopback, one in --dir." group:"Archive:"`
+	ArchiveEndpoint    string `help:"For S3: URL of the service, such as https://s3.eu-central-1.amazonaws.com." group:"Archive:"`
+	ArchiveRegion      string `help:"For S3: region of the bucket. Default: what the service says." group:"Archive:"`
+	ArchiveCredentials string `help:"For S3: file with the keys, in the format of ~/.aws/credentials. The coordinators get the whole file." type:"path" group:"Archive:"`
+
+	Replace      string `help:"Replace a coordinator of the bank in --dir: OLD=NEW with their machines, or OLD alone for a new node on the same machine." placeholder:"OLD=NEW" group:"Changing a bank:"`
+	Add          string `help:"Add a coordinator on this machine to the bank in --dir." placeholder:"HOST" group:"Changing a bank:"`
+	ForRestore   bool   `help:"With --replace: you will restore the journal on the new node, so it joins no cluster." xor:"restore" group:"Changing a bank:"`
+	AfterRestore bool   `help:"With --replace: the new node joins a bank that was just restored, and is still closed." xor:"restore" group:"Changing a bank:"`
+
+	settings []setting
 }
 
 const (
@@ -87,7 +95,7 @@ func (o *Options) hosts() ([]string, error) {
 		count = o.Nodes
 	}
 	if count != 1 && count != 3 && count != 5 {
-		return nil, fmt.Errorf("--hosts and --nodes ask for %d nodes; there must be 1, 3 or 5, because an even number survives no more failures than one fewer. Workers are added later", count)
+		return nil, fmt.Errorf("--hosts and --nodes ask for %d nodes; there must be 1, 3 or 5, because an even number survives no more failures than one fewer. Name further machines in --standby", count)
 	}
 	hosts := make([]string, count)
 	for i := range hosts {
@@ -142,37 +150,6 @@ func (o *Options) customerURL(local bool) (*url.URL, error) {
 	return u, nil
 }
 
-// corePin returns the certificate of the bank's own core, or nil.
-func (o *Options) corePin() ([]byte, error) {
-	host, _, _ := net.SplitHostPort(o.CoreAddr)
-	switch {
-	case o.CoreAddr == "" && o.CorePin != "":
-		return nil, fmt.Errorf("--core-pin needs --core-addr; give both, or neither for a simulated core")
-	case o.CoreAddr == "":
-		return nil, nil
-	case peer.CheckAddr(o.CoreAddr) != nil:
-		return nil, fmt.Errorf("--core-addr is %.80q; write host:port, such as core.bank.example:8583", o.CoreAddr)
-	case o.CorePin == "" && !agent.OnLoopback(host):
-		return nil, fmt.Errorf("--core-addr is %s, which is reached only with TLS; give the core's certificate with --core-pin", o.CoreAddr)
-	case o.CorePin == "":
-		return nil, nil
-	}
-	text, err := os.ReadFile(o.CorePin)
-	if err != nil {
-		return nil, fmt.Errorf("--core-pin: %w", err)
-	}
-	var pins []byte // without a private key that the file may have
-	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
-		if _, err := x509.ParseCertificate(block.Bytes); err == nil {
-			pins = append(pins, pem.EncodeToMemory(block)...)
-		}
-	}
-	if pins == nil {
-		return nil, fmt.Errorf("--core-pin: %s holds no certificate in PEM form", o.CorePin)
-	}
-	return pins, nil
-}
-
 // checkTexts refuses what would make a file that cannot be used.
 func (o *Options) checkTexts() error {
 	if runes := utf8.RuneCountInString(o.BankName); runes < 1 || runes > bankNameRunesMax || !utf8.ValidString(o.BankName) || strings.ContainsFunc(o.BankName, unicode.IsControl) {
@@ -183,9 +160,6 @@ func (o *Options) checkTexts() error {
 	}
 	if o.ReferenceRange < 0 || o.ReferenceRange >= journal.ReferenceRanges {
 		return fmt.Errorf("--reference-range is %d; it must be 0 to %d", o.ReferenceRange, journal.ReferenceRanges-1)
-	}
-	if o.Archive != "" && !plainPath.MatchString(o.Archive) {
-		return fmt.Errorf("--archive is %.80q; write an absolute path of letters, digits and _.+-, or change netbank.yaml later, as for S3", o.Archive)
 	}
 	for flag, number := range map[string]string{"--test-account": o.TestAccount, "--test-payee": o.TestPayee} {
 		if !accountNumber.MatchString(number) {

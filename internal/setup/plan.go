@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"netbank/cluster/scaling"
 	"netbank/internal/agent"
 )
 
@@ -19,6 +20,10 @@ const (
 	operatorPort = 9090
 	peerPort     = 7000
 	corePort     = 8583
+	workerPort   = 7210 // the default of --scale-port
+
+	// workerPortOffset is the distance from --first-port to the workers on loopback. Five coordinators fit below it.
+	workerPortOffset = 30
 
 	// HAProxy has these where the usual ones would need root, or be a node's.
 	balancerCustomerPort = 8000
@@ -51,9 +56,10 @@ type service struct {
 	Program string
 	DataDir string // under systemd
 	Joins   bool   // a running cluster, with a token
+	Worker  bool
 }
 
-// node is a coordinator.
+// node is a coordinator or a standby worker.
 type node struct {
 	service
 	Number                            int // from 1, in the order of --hosts
@@ -63,9 +69,10 @@ type node struct {
 // plan has all addresses and names of a new bank.
 type plan struct {
 	*Options
-	Local bool // all on this machine, on loopback
-	Nodes []node
-	URL   *url.URL // for customers
+	Local    bool   // all on this machine, on loopback
+	Nodes    []node // the coordinators
+	Standbys []node
+	URL      *url.URL // for customers
 	// PartnerURL has the host of URL.
 	PartnerURL string
 
@@ -74,7 +81,8 @@ type plan struct {
 
 	Core      address  // of the simulated core
 	Simulated *service // nil: the bank has its own core
-	pin       []byte   // of its own core
+
+	files map[string][]byte // that the settings name, by their names in a node's folder
 }
 
 func newPlan(o *Options) (*plan, error) {
@@ -92,19 +100,17 @@ func newPlan(o *Options) (*plan, error) {
 	if p.URL, err = o.customerURL(p.Local); err != nil {
 		return nil, err
 	}
-	if p.pin, err = o.corePin(); err != nil {
-		return nil, err
-	}
 	p.placeNodes(hosts)
-	if p.Core = (address{numeric(hosts[0]), p.port(corePort, 4*len(hosts))}); o.CoreAddr == "" {
+	if p.Core = (address{numeric(hosts[0]), p.port(corePort, 4*len(hosts))}); o.CoreAddress() == "" {
 		p.Simulated = &service{
-			CoreFolder, hosts[0], "/etc/netbank/simulated-core", "netbank-simulated-core.service", "netbank-lab", "/var/lib/netbank/simulated-core", false,
+			Folder: CoreFolder, Host: hosts[0], Home: "/etc/netbank/simulated-core",
+			Unit: "netbank-simulated-core.service", Program: "netbank-lab", DataDir: "/var/lib/netbank/simulated-core",
 		}
 	}
 	if err := p.placeEntrance(hosts); err != nil {
 		return nil, err
 	}
-	return p, o.checkTexts()
+	return p, cmp.Or(o.checkTexts(), p.placeStandbys(), p.loadConnections())
 }
 
 // port returns the usual port, or the one at this distance from --first-port.
@@ -113,6 +119,15 @@ func (p *plan) port(usual, offset int) int {
 		return p.FirstPort + offset
 	}
 	return usual
+}
+
+// WorkerPort returns the first port of the workers on loopback.
+func (p *plan) WorkerPort() int {
+	first := p.Nodes[0].Customer.Port
+	if first == customerPort || first+workerPortOffset+scaling.SlotsMax*agent.WorkerPorts > 65536 {
+		return workerPort
+	}
+	return first + workerPortOffset
 }
 
 func nodeFolder(host string) string { return "nodes/" + strings.ReplaceAll(host, ":", "_") }
@@ -128,7 +143,7 @@ func (p *plan) placeNodes(hosts []string) {
 		at := func(usual, offset int) address {
 			return address{numeric(host), p.port(usual+earlier[i], 4*earlier[i]+offset)}
 		}
-		s := service{nodeFolder(host), host, "/etc/netbank", "netbank-coordinator.service", "netbank", "/var/lib/netbank/journal", false}
+		s := service{Folder: nodeFolder(host), Host: host, Home: "/etc/netbank", Unit: "netbank-coordinator.service", Program: "netbank", DataDir: "/var/lib/netbank/journal"}
 		number := "-" + strconv.Itoa(i+1)
 		if len(seen) < len(hosts) {
 			s.Folder += number
@@ -192,9 +207,6 @@ func (p *plan) ProxyFrom() []string {
 	return p.Balancers
 }
 
-// CoreAddress returns where the nodes find the core.
-func (p *plan) CoreAddress() string { return cmp.Or(p.CoreAddr, p.Core.String()) }
-
 // ArchiveDir returns the archive as a node's file names it.
 func (p *plan) ArchiveDir() string {
 	if p.Local {
@@ -203,10 +215,7 @@ func (p *plan) ArchiveDir() string {
 	return cmp.Or(p.Archive, "/mnt/netbank-archive")
 }
 
-// Pinned reports whether the nodes have a certificate of the core.
-func (p *plan) Pinned() bool { return p.Simulated != nil || p.pin != nil }
-
-// Services returns what systemd runs, in the order in which it is started.
+// Services returns the core and the coordinators, in the order in which they are started.
 func (p *plan) Services() (all []service) {
 	if p.Simulated != nil {
 		all = append(all, *p.Simulated)

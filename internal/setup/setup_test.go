@@ -153,6 +153,17 @@ func TestBadOptionsAreNamedAndNothingIsWritten(t *testing.T) {
 	f("write host:port", "--core-addr=core")
 	f("--core-pin", "--core-addr=core:8583")
 	f("holds no certificate", "--core-addr=core:8583", "--core-pin=doc.go")
+	f("folder of an existing one", "--standby=10.0.0.21")
+	f("at most 64", "--standby=localhost"+strings.Repeat(",localhost", 64))
+	f("only one of the two", "--core-addr=localhost:1", "--core-url=http://localhost:1")
+	f("--core-ca", "--core-url=https://core.bank.example")
+	f("add --core-addr", "--core-dialect=doc.go")
+	f("neither a file nor a preset", "--core-addr=localhost:1", "--core-dialect=none")
+	f("terminal", "--core-terminal=much-too-long")
+	f("1 to 1000000", "--core-capacity=-1")
+	f("--message-gateway:", "--message-gateway=http://sms.bank.example")
+	f("needs --archive-endpoint and", "--archive=s3://bucket")
+	f("are for S3", "--archive-region=north")
 	f("digits", "--test-account=6222 0000")
 }
 

@@ -1,7 +1,6 @@
 package setup
 
 import (
-	"cmp"
 	"crypto/rand"
 	"fmt"
 	"io"
@@ -24,7 +23,14 @@ const (
 	partnersCA   = "partners-ca"
 	tokenFile    = "operator.token"
 	accountsFile = "accounts.ndjson"
+
+	haproxyFile    = HAProxyFolder + "/haproxy.cfg"
+	prometheusFile = "prometheus/prometheus.yml"
+	alertsFile     = "prometheus/alerts.yaml"
 )
+
+// rehearsalAccounts is the number of the simulated core's accounts for `netbank-lab rehearse`.
+const rehearsalAccounts = 100
 
 // sharedName is in every node's certificate, because nginx checks all nodes against one name (deploy/nginx).
 const sharedName = "node.netbank.internal"
@@ -47,11 +53,20 @@ type writer struct {
 	*folder
 	plan                *plan
 	operators, partners *pki.Authority
+	Notes               []string // what the operator must see to
+}
+
+func (w *writer) note(format string, args ...any) {
+	w.Notes = append(w.Notes, fmt.Sprintf(format, args...))
 }
 
 // Write writes the folder of a new bank, and prints what it has and the next steps. After an error nothing is left.
 func Write(o *Options, out io.Writer) error {
-	if o.Replace != "" || o.Add != "" {
+	if (o.ForRestore || o.AfterRestore) && o.Replace == "" {
+		return agent.Usage("--for-restore and --after-restore need --replace; name the coordinator with it")
+	}
+	_, absent := os.Stat(filepath.Join(o.Dir, BankFile))
+	if o.Replace != "" || o.Add != "" || len(o.Standby) > 0 && absent == nil {
 		return changeHosts(o, out)
 	}
 	p, err := newPlan(o)
@@ -71,7 +86,9 @@ func Write(o *Options, out io.Writer) error {
 	}
 	w.writePair("ca/"+operatorsCA, w.operators.Pair)
 	w.writePair("ca/"+partnersCA, w.partners.Pair)
-	w.nodes(w.operator(), w.core())
+	w.core()
+	w.nodes(w.operator())
+	w.standbys()
 	w.haproxy()
 	w.prometheus()
 	w.test()
@@ -113,20 +130,25 @@ func (w *writer) operatorEnv(bank Bank) {
 	w.write(OperatorEnvFile, public, []byte(env))
 }
 
-// core writes the files of the simulated core, if there is one, and returns the certificate that the nodes pin.
-func (w *writer) core() []byte {
+// core writes the files of the simulated core, if there is one.
+func (w *writer) core() {
 	p := w.plan
 	if p.Simulated == nil {
-		return p.pin
+		return
 	}
 	pair := w.issue(w.operators, "simulated core", p.Core.Host)
 	w.writePair(CoreFolder+"/core", pair)
-	w.write(path.Join(CoreFolder, accountsFile), public, fmt.Appendf(nil, `{"number":%q,"currency":"CNY","balanceMinor":%d}`+"\n", p.TestAccount, testBalanceMinor))
+	const line = `{"number":%q,"currency":"CNY","balanceMinor":%d}` + "\n"
+	accounts := fmt.Appendf(nil, line, p.TestAccount, testBalanceMinor)
+	for i := range rehearsalAccounts {
+		accounts = fmt.Appendf(accounts, line, fmt.Sprintf("6299%015d", i+1), testBalanceMinor)
+	}
+	w.write(path.Join(CoreFolder, accountsFile), public, accounts)
 	w.service(*p.Simulated, "netbank's simulated core, for trials", CoreArgs(p.Simulated.Home, p.Simulated.DataDir, p.Core.Listen())...)
-	return pair.Cert
+	p.files[pinFile] = pair.Cert
 }
 
-func (w *writer) nodes(token, pin []byte) {
+func (w *writer) nodes(token []byte) {
 	p := w.plan
 	key := w.generate("ca/kek", kek.Generate)
 	for _, n := range p.Nodes {
@@ -137,16 +159,19 @@ func (w *writer) nodes(token, pin []byte) {
 		w.write(in(partnersCA+".pem"), public, w.partners.Cert)
 		w.writePair(in("operator"), w.issue(w.operators, "netbank node", p.names(n.Host, sharedName)...))
 		w.writePair(in("partner"), w.issue(w.operators, "netbank partner API", p.names(n.Host)...))
-		if pin != nil {
-			w.write(in("core.pem"), public, pin)
+		for name, text := range p.files {
+			w.write(in(name), secret, text)
 		}
 		w.write(in(NodeFile), public, w.render(NodeFile, struct {
 			*plan
 			Node node
 		}{p, n}))
 		args := []string{"serve", "--config", path.Join(n.Home, NodeFile)}
-		if p.Local { // whose file names a directory beside it, which systemd makes read-only
-			args = append(args, "--data-dir", n.DataDir, "--archive", cmp.Or(p.Archive, "/var/lib/netbank/archive"))
+		if p.Local { // whose file names directories beside it, which systemd makes read-only
+			args = append(args, "--data-dir", n.DataDir, "--scale-dir", "/var/lib/netbank/workers")
+			if p.Archive == "" {
+				args = append(args, "--archive", "/var/lib/netbank/archive")
+			}
 		}
 		w.service(n.service, "netbank coordinator", args...)
 	}

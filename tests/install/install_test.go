@@ -45,7 +45,7 @@ func (s *shell) steps(command string) (all []string) {
 	return all
 }
 
-func firstPort(t *testing.T) string { return fmt.Sprint(" --first-port ", ports.ForTest(t, 15).First) }
+func firstPort(t *testing.T) string { return fmt.Sprint(" --first-port ", ports.ForTest(t, 33).First) }
 
 // takePayments runs the demo, and the guide's commands from `netbank init` on.
 func takePayments(t *testing.T, bin string) {
@@ -61,12 +61,12 @@ func takePayments(t *testing.T, bin string) {
 		t.Parallel()
 		s, commands := newShell(t, bin), guide(t)[3:]
 		printed := s.steps(commands[0] + firstPort(t))
-		if len(printed) != 4 || !slices.Equal(printed[:2], commands[1:]) {
-			t.Fatalf("init prints %q, want the guide's %q and then how to set the core's capacity and the limits", printed, commands[1:])
+		if len(printed) != 6 || !slices.Equal(printed[:2], commands[1:]) {
+			t.Fatalf("init prints %q, want the guide's %q and then how to set the limits and the core's capacity, and to scale out", printed, commands[1:])
 		}
 		s.expect(append(commands[1:], "netbank-lab core --dir bank/simulated-core/data --audit",
-			printed[2]+" --yes", printed[3]+" --yes", "netbank cluster status"),
-			"imported the test partner and the test customer", settled, `"debits": 1,`, "capacity is stated as 800", "of 3 coordinators answer")
+			printed[2], printed[3]+" --yes", printed[4]+" --yes", printed[5]+" --yes", "netbank cluster status"),
+			"imported the test partner and the test customer", settled, `"debits": 1,`, "capacity is stated as 800", "done: 1 worker", "of 3 coordinators answer")
 	})
 }
 
@@ -124,16 +124,16 @@ func completion(s *shell, share string) {
 // behindHAProxy also pays in the other ways, and with the mistakes that people make.
 func behindHAProxy(s *shell) {
 	need(s.T, "haproxy")
-	first := ports.ForTest(s.T, 16).First
+	first := ports.ForTest(s.T, 33).First
 	steps := s.steps(fmt.Sprintf(`netbank init --dir "the bank" --nodes 3 --bank-name '示例: "Bank" #1' --balancer 127.0.0.1 --customer-url https://localhost:%d --first-port %d`, first+15, first))
 	other := fmt.Sprintf("netbank-lab pay --partner-url https://127.0.0.1:%d --partner-cert test/shop.pem --partner-key test/shop-key.pem --redirect-uri https://test-partner.invalid/return --payee-account 17 --partner-ca ", first+14)
 	fails := func(command string) string { return "if " + command + "; then exit 1; fi" }
 	s.expect([]string{
 		"netbank config check --config 'the bank/nodes/localhost-2/netbank.yaml'",
-		steps[0], fails("netbank-lab pay 'the bank'"), steps[1], "cd 'the bank'",
+		steps[0], fails("netbank-lab pay 'the bank'"), steps[1], steps[2], steps[5] + " --yes", "cd 'the bank'",
 		fails("netbank-lab up ."), fails("netbank-lab pay . --amount 5000"), fails("netbank-lab pay . --amount 1,5"), fails(other + "ca/partners-ca.pem"),
 		other + "operator/operators-ca.pem --customer test/customer.ndjson --amount 0.02",
-	}, settled, "add --enroll", "is running already", "--totp-max", "not an amount", "name its authority with --partner-ca", ": CNY 0.02")
+	}, settled, "done: 1 worker", "add --enroll", "is running already", "--totp-max", "not an amount", "name its authority with --partner-ca", ": CNY 0.02")
 }
 
 // otherMachines runs deploy.sh with a stand-in for ssh that gives each machine a directory, and with stand-ins for what
@@ -147,7 +147,7 @@ func otherMachines(s *shell) {
 	} {
 		check(s.T, os.WriteFile(filepath.Join(s.home, "stubs", name), []byte("#!/bin/sh\n"+script+"\n"), 0o700))
 	}
-	const command = "netbank init --hosts 192.0.2.1,192.0.2.2,2001:db8::3 --balancer 192.0.2.10 --customer-url https://pay.bank.example --time-zone Asia/Shanghai"
+	const command = "netbank init --hosts 192.0.2.1,192.0.2.2,2001:db8::3 --standby 192.0.2.21 --balancer 192.0.2.10 --customer-url https://pay.bank.example --time-zone Asia/Shanghai"
 	deploy := "PATH=~/stubs:$PATH " + s.steps(command)[0]
 	s.expect([]string{
 		deploy, deploy, command + " --dir second", "if PATH=~/stubs:$PATH sh second/deploy.sh; then exit 1; fi",
@@ -156,6 +156,7 @@ func otherMachines(s *shell) {
 		"haproxy -c -f bank/haproxy/haproxy.cfg", "rm -r bank/haproxy", "haproxy -c -f machines/192.0.2.10/etc/haproxy/haproxy.cfg",
 		"promtool check config bank/prometheus/prometheus.yml", "cat bank/prometheus/prometheus.yml",
 	}, "192.0.2.1: systemctl enable --now netbank-simulated-core.service", "2001:db8::3: systemctl enable --now netbank-coordinator.service", "192.0.2.10: systemctl restart haproxy",
+		"192.0.2.10: systemctl reload-or-restart haproxy", "192.0.2.21: systemctl enable --now netbank-worker.service",
 		"exists and differs", "600 machines", "TZ=Asia/Shanghai", "netbank serve --config /etc/netbank/netbank.yaml\n", "['192.0.2.1:9090', '192.0.2.2:9090', '[2001:db8::3]:9090']", "targets: []")
 
 	// A new machine, then the same machine with a new disk, then a fourth.
@@ -168,6 +169,7 @@ func otherMachines(s *shell) {
 		"if sh bank/deploy.sh nodes/192.0.2.1; then exit 1; fi", "rm -r machines/192.0.2.1/var", "sh bank/deploy.sh nodes/192.0.2.1",
 		"cat machines/192.0.2.1/etc/netbank/netbank.yaml", "netbank init --add 192.0.2.5", "haproxy -c -f bank/haproxy/haproxy.cfg",
 		"promtool check config bank/prometheus/prometheus.yml",
+		"sh bank/deploy.sh workers/192.0.2.21", "grep 192.0.2.5:7000 machines/192.0.2.21/etc/netbank/netbank.yaml",
 	}, "has no join.token", "192.0.2.4: systemctl enable --now", "192.0.2.10: systemctl restart haproxy", "TZ=Asia/Shanghai", "journal is not empty",
 		"192.0.2.1: systemctl stop", "join-token-file: join.token")
 }

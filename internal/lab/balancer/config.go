@@ -2,6 +2,7 @@ package balancer
 
 import (
 	"cmp"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -96,6 +97,7 @@ type Config struct {
 	ConnectionsMax int           // of each front; 0: DefaultConnectionsMax
 	CheckEvery     time.Duration // 0: DefaultCheckEvery
 	SlowStart      time.Duration // 0: DefaultSlowStart
+	CheckTLS       *tls.Config   // for readiness URLs with https
 	Logger         *slog.Logger
 
 	silent, hold time.Duration // 0: silentLimit, holdLimit; tests wait less long

@@ -19,3 +19,6 @@ on {{.Host}} {{.Folder}}
 {{- range .Balancers}}
 on {{.}} haproxy
 {{- end}}
+{{- range .Standbys}}
+on {{.Host}} {{.Folder}}
+{{- end}}

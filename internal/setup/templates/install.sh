@@ -22,9 +22,19 @@ if ! cmp -s join.token "$home/join.token" && [ -e "$unit" ]; then
 fi
 {{- end}}
 for file in $files; do
+{{- if .Worker}}
+	[ "$file" != netbank.yaml ] || continue
+{{- end}}
 	[ ! -e "$home/$file" ] || cmp -s "$file" "$home/$file" || fail "$home/$file exists and differs, so nothing was changed; if that bank is not needed any more, move its files and its journal away"
 done
 [ ! -e "$unit" ] || [ "$(cat "$unit")" = "$text" ] || fail "$unit exists and differs, so nothing was changed; move it away"
+{{- if .Worker}}
+# A worker takes new settings, such as the coordinators' addresses. The old ones are kept, as netbank.yaml.~1~.
+if [ -e "$home/netbank.yaml" ] && ! cmp -s netbank.yaml "$home/netbank.yaml"; then
+	[ ! -e "$unit" ] || systemctl stop {{.Unit}}
+	install --backup=numbered -m 0600 netbank.yaml "$home/netbank.yaml"
+fi
+{{- end}}
 
 getent passwd netbank >/dev/null || useradd --system --user-group --home-dir /var/lib/netbank --no-create-home --shell /usr/sbin/nologin netbank
 umask 022

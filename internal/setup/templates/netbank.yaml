@@ -12,14 +12,18 @@ peer-advertise: {{printf "%q" .Node.Peer.String}}
 # All that follows is the same on every node.
 bank-name: {{printf "%q" .BankName}}
 customer-url: {{printf "%q" .URL.String}}
+{{- with .Given "message-"}}{{.}}{{else}}
 # Without a gateway for text messages, customers need an authenticator or a passkey.
 # message-gateway: https://sms.bank.example/v1/messages
+{{- end}}
 # The risk engine is asked before payments, debits, consents and new passkeys. See docs/reference/risk.md.
 # risk-url: https://risk.bank.example/v1/data/netbank/risk
 
 # The journal is copied here twice a second. All coordinators must share this storage, and it must outlive their disks.
+{{- if not .InS3}}
 # For another directory, change ReadWritePaths in the unit too. For S3, see docs/reference/archive.md.
-archive: {{printf "%q" .ArchiveDir}}
+{{- end}}
+archive: {{printf "%q" .ArchiveDir}}{{.Given "archive-"}}
 
 # HAProxy's addresses. Connections from them must tell the client's address.
 {{if .Balancers}}proxy-from:
@@ -29,15 +33,25 @@ archive: {{printf "%q" .ArchiveDir}}
 {{- else}}# proxy-from: [10.0.0.10]{{end}}
 
 {{if .Simulated}}# A simulated core, which moves no real money. A journal that has used it must not be used with a real core.
-{{end -}}
-core-addr: {{printf "%q" .CoreAddress}}
-{{- if .Pinned}}
+core-addr: {{printf "%q" .Core.String}}
 core-pin: core.pem
-{{- end}}
+{{- else}}# The core banking system.
+{{- end}}{{.Given "core-"}}
 # Each cluster on the same core needs its own range, 0 to 9. It can be raised, but never lowered.
 {{if not .ReferenceRange}}# {{end}}reference-range: {{.ReferenceRange}}
 # The calls inside the core follow from its latency and from the capacity that you state with `netbank policy set`.
 core-seats-auto: true
+
+{{if and .Local (not .Standbys) -}}
+# To scale out, the leader starts workers on this machine. `netbank-lab up` sends customers to them.
+scale: local
+scale-dir: ../../run/workers
+scale-port: {{.WorkerPort}}
+{{- else -}}
+# To scale out, the leader calls on standby workers, which prove the key in kek. `netbank init --standby` adds some.
+scale: standby
+join-by-key: true
+{{- end}}
 
 # The first nodes, which find each other and know each other by the key in kek. Ignored once there is a journal.
 bootstrap-expect: {{len .Nodes}}

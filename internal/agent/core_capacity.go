@@ -1,0 +1,45 @@
+package agent
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"time"
+
+	"netbank/cluster/journal"
+	"netbank/cluster/journal/command"
+)
+
+// capacityEvery is the time between two attempts to put --core-capacity into the journal.
+const capacityEvery = 100 * time.Millisecond
+
+func (c *Config) checkCapacity() error {
+	if c.CoreCapacity < 0 || c.CoreCapacity > journal.CapacityMax {
+		return Usage("--core-capacity is %d; it must be 1 to %d, or 0 to have it measured", c.CoreCapacity, journal.CapacityMax)
+	}
+	return nil
+}
+
+// commitCapacityFlag makes --core-capacity the bank's first policy. With the fence 0, it never replaces an operator's.
+func (a *Agent) commitCapacityFlag(ctx context.Context) {
+	if a.config.CoreCapacity == 0 || a.node.Worker() {
+		return
+	}
+	for range ticks(ctx, capacityEvery) {
+		policy := a.node.Policy()
+		if policy.Version > 0 {
+			return
+		}
+		if !a.node.Leading() {
+			continue
+		}
+		put := &command.PutPolicy{
+			CoreCapacity: new(uint32(a.config.CoreCapacity)), Operator: "netbank", Reason: "a coordinator was started with --core-capacity",
+			Detail: fmt.Sprintf("the core's capacity is stated as %d payments a second", a.config.CoreCapacity),
+		}
+		for _, share := range policy.Shares {
+			put.Shares = append(put.Shares, uint32(math.Round(share*journal.ShareWhole)))
+		}
+		_, _ = a.node.Submit(&journal.Command{Body: &command.Command_PutPolicy{PutPolicy: put}}, time.Now().Add(time.Second)) // the version tells
+	}
+}
