@@ -117,6 +117,7 @@ func (w *writer) balanceStandbys(config string) string {
 	if earlier, err := readText(filepath.Join(p.Dir, name)); err == nil {
 		states = earlier
 	}
+	ids := map[string]int{"customers": 3, "partners": 5} // HAProxy goes by the names, but warns if these differ
 	for _, backend := range []string{"customers", "partners"} {
 		// Beside the slots, the servers count as workers for NETBANK_WORKERS_FIRST.
 		slots := regexp.MustCompile(`(?m)^backend ` + backend + `\b.*\n(([ \t.#].*)?\n)*?[ \t]+server-template worker .*\n(.*(standby|server-state).*\n)*`).FindString(config)
@@ -130,7 +131,7 @@ func (w *writer) balanceStandbys(config string) string {
 				at = n.Partner
 			}
 			lines += fmt.Sprintf("\tserver %s %s:%d port %d init-addr libc,none tcp-ut 3s\n", server, at.Host, at.Port, n.Operator.Port)
-			states += fmt.Sprintf("0 %s 0 %s - 0 0 1 1 0 1 0 0 6 0 0 0 - %d -\n", backend, server, at.Port)
+			states += fmt.Sprintf("%d %s 0 %s - 0 0 1 1 0 1 0 0 6 0 0 0 - %d -\n", ids[backend], backend, server, at.Port)
 		}
 		if slots == "" {
 			w.note("%s has no backend %s with a line server-template worker. Add these lines to that backend yourself:\n%s", haproxyFile, backend, lines)

@@ -41,5 +41,5 @@ func TestABankMadeByInitTakesAPaymentAndScalesOut(t *testing.T) {
 		t.Setenv(name, value)
 	}
 	run(programs.Bank, "scale out 1 --for 10m --reason test --yes", "done: 1 worker")
-	run(programs.Bank, "policy", "can do 321 payments a second")
+	run(programs.Bank, "policy show", "can do 321 payments a second")
 }
