@@ -97,6 +97,7 @@ var limitSources = map[string]string{
 	"coordinators":                                       "cluster/journal Limits.Coordinators cluster/replica VotersMax",
 	"followers and workers of one leader":                "cluster GuestsMax",
 	"workers that `--scale local` starts on one machine": "cluster/scaling SlotsMax",
+	"workers that join by key":                           "cluster/membership keyJoinNodesMax keyJoinNodesMax",
 	"how long a worker may be down":                      "cluster/membership workerExpiresAfter ephemeralWorkerExpiresAfter",
 	"connections between nodes":                          "cluster/peer Limits.PerNode Limits.Exchanges",
 	"open files that a node reserves for itself":         "internal/agent ownFilesMax",
