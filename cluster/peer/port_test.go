@@ -535,7 +535,7 @@ func TestMetricsCountConnectionsByKindAndRole(t *testing.T) {
 			}
 		}
 	}
-	if strings.Join(names, " ") != "netbank_peer_certificate_remaining_seconds netbank_peer_connections netbank_peer_handshakes_total" {
+	if strings.Join(names, " ") != "netbank_peer_certificate_remaining_seconds netbank_peer_connections netbank_peer_handshakes_total netbank_peer_joins_refused_total" {
 		t.Fatalf("the metrics are %v", names)
 	}
 	c.Close()
