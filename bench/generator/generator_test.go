@@ -3,7 +3,10 @@ package generator
 import (
 	"bytes"
 	"context"
+	"crypto/x509"
 	"encoding/json"
+	"encoding/pem"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"strings"
@@ -86,6 +89,30 @@ func TestServe_EndsWithItsInputAndReportsErrors(t *testing.T) {
 	f(string(text), "none.pem", true)
 	// After an order that fails, the process must still accept the next.
 	f(string(text)+"\n"+string(text), "none.pem", true)
+}
+
+func TestServe_ARemoteLoadStopsWhenItsInputEnds(t *testing.T) {
+	server := httptest.NewTLSServer(nil)
+	defer server.Close()
+	key, err := x509.MarshalPKCS8PrivateKey(server.TLS.Certificates[0].PrivateKey)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := func(kind string, der []byte) string {
+		return string(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
+	}
+	bank := &demo.Demo{
+		Customer: demo.Customer{URL: server.URL}, Partner: demo.Partner{URL: server.URL, CA: "cert", Cert: "cert", Key: "key"},
+		Files: map[string]string{"cert": text("CERTIFICATE", server.Certificate().Raw), "key": text("PRIVATE KEY", key)},
+	}
+	j := job()
+	j.Kind, j.Measure = people.Create, time.Minute
+	var in, out bytes.Buffer
+	_ = json.NewEncoder(&in).Encode(order{Bank: bank, Jobs: []people.Job{j}})
+	_ = json.NewEncoder(&in).Encode(order{Start: time.Now()})
+	if err := Serve(t.Context(), &in, &out); err != nil || !strings.Contains(out.String(), context.Canceled.Error()) {
+		t.Errorf("%v, said %.200q", err, &out)
+	}
 }
 
 func TestProcesses_ErrorsNameTheProcess(t *testing.T) {

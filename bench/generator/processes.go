@@ -46,6 +46,8 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 			return fmt.Errorf("generator: an order: %w", err)
 		}
 		answer := report{}
+		running, stop := context.WithCancel(ctx)
+		var listener sync.WaitGroup
 		err := func() (err error) {
 			if o.Bank != nil {
 				d, dir = o.Bank, ""
@@ -55,13 +57,20 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 				}
 				dir = o.Demo
 			}
-			answer.Outcomes, err = carryOut(ctx, d, o.Jobs, func() (time.Time, error) {
+			answer.Outcomes, err = carryOut(running, d, o.Jobs, func() (time.Time, error) {
 				if err := reports.Encode(report{Ready: true}); err != nil {
 					return time.Time{}, err
 				}
 				var start order
 				if err := orders.Decode(&start); err != nil {
 					return time.Time{}, fmt.Errorf("generator: no start came: %w", err)
+				}
+				if o.Bank != nil { // no signal reaches another machine, so the end of the input stops the load
+					listener.Go(func() {
+						if !orders.More() {
+							stop()
+						}
+					})
 				}
 				return start.Start, nil
 			})
@@ -70,9 +79,11 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 		if err != nil {
 			answer = report{Error: err.Error()}
 		}
+		stop()
 		if err := reports.Encode(answer); err != nil {
 			return fmt.Errorf("generator: %w", err)
 		}
+		listener.Wait()
 	}
 }
 

@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"netbank/bench/report"
@@ -42,6 +44,7 @@ Money moves, so it says how much and asks first. The exit code is 0 only if the 
 const (
 	rehearsalRateMax                   = 20_000
 	rehearsalStepMin, rehearsalStepMax = 3 * time.Second, 5 * time.Minute
+	rehearsalPaymentsMax               = 5_000_000 // the audit holds them in memory
 )
 
 // Run rehearses, and reports.
@@ -53,6 +56,8 @@ func (r *Rehearse) Run() error {
 		return agent.Usage("--debits is %d and --passkeys %d; each must be 0 or more, and their sum at most 100", r.Debits, r.Passkeys)
 	case r.Step < rehearsalStepMin || r.Step > rehearsalStepMax:
 		return agent.Usage("--step is %v; it must be %v to %v", r.Step, rehearsalStepMin, rehearsalStepMax)
+	case rehearsal.PaymentsMax(r.Rate, int(r.Step.Seconds())) > rehearsalPaymentsMax:
+		return agent.Usage("steps of %v at %d a second may make more than %d payments; shorten --step", r.Step, r.Rate, rehearsalPaymentsMax)
 	}
 	ctx, cancel := harness.Interruptible()
 	defer cancel()
@@ -99,6 +104,9 @@ func (s *sale) notes(runErr error) []string {
 	notes := []string{fmt.Sprintf("The mix: %d %% passwords, %d %% passkeys, %d %% debits. No text message and no webhook was sent.", s.mix[byPassword], s.mix[byPasskey], s.mix[byDebit])}
 	if runErr != nil {
 		notes = append(notes, fmt.Sprintf("The search for the limit ended early: %v.", runErr))
+	}
+	for _, reason := range slices.Sorted(maps.Keys(s.rejections)) {
+		notes = append(notes, fmt.Sprintf("%d payments were rejected with `%s`.", s.rejections[reason], reason))
 	}
 	if s.ledger() == "" {
 		notes = append(notes, "The audit has not seen the core's books. Compare them with `netbank reconcile`.")

@@ -56,8 +56,9 @@ type staging struct {
 	chosen      atomic.Int32 // index of the one that is asked
 	partner     *flow.Partner
 	partnerID   uint32
-	fingerprint string    // of the partner's certificate
-	began       time.Time // by the journal's clock
+	fingerprint string         // of the partner's certificate
+	began       time.Time      // by the journal's clock
+	rejections  map[string]int // that audit has found, by the journal's reason
 }
 
 // stagingName is that of the partner, the payee and the customers, and the reason in the audit log.
@@ -96,7 +97,7 @@ func (f *stagingFlags) stage(ctx context.Context, need stagingNeed, use func(*st
 
 // newStaging reads the flags and files.
 func (f *stagingFlags) newStaging(need stagingNeed) (s *staging, err error) {
-	s = &staging{flags: f, need: need}
+	s = &staging{flags: f, need: need, rejections: map[string]int{}}
 	if s.minor, err = money.Parse(f.Amount, f.Currency); err != nil {
 		return nil, agent.Usage("--amount and --currency: %w", err)
 	}

@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"netbank/bench/audit"
@@ -56,6 +57,10 @@ func (s *staging) drain(ctx context.Context) error {
 	err := s.cancelOpen(ctx)
 	if err == nil {
 		_ = s.flags.persist(func() error { // the audit names what stays in doubt
+			status, _ := fetch[ops.Status](ctx, s, "status")
+			if slices.ContainsFunc(status.Classes, func(c ops.ClassStatus) bool { return c.Queued > 0 }) {
+				return notYet{errors.New("calls still wait for a seat")}
+			}
 			var open []ops.Payment
 			if open, err = s.payments(ctx, onlyOpen); slices.ContainsFunc(open, func(p ops.Payment) bool { return p.Status != "RCVD" }) {
 				return notYet{errors.New("payments are still at the core, or in doubt")}
@@ -94,6 +99,8 @@ func (s *staging) audit(ctx context.Context, told []audit.Told) (*audit.Report, 
 	for _, p := range payments {
 		if p.Status == "ACSC" {
 			moved += p.Minor
+		} else if p.State == "rejected" {
+			s.rejections[strings.TrimSpace(p.Reason+" "+p.ResponseCode)]++
 		}
 	}
 	if err == nil && moved > s.need.paymentsMax*s.minor {

@@ -9,8 +9,8 @@ const (
 	precision = 0.08
 )
 
-// PaymentsMax is the budget of a run: twice the wanted rate for the way up, and five more steps near it.
-func PaymentsMax(wanted, seconds int) int64 { return 7 * int64(wanted) * int64(seconds) }
+// PaymentsMax is the budget of a run: twice the wanted rate for the way up, and six more steps near it.
+func PaymentsMax(wanted, seconds int) int64 { return 8 * int64(wanted) * int64(seconds) }
 
 // bracket returns the highest step that was sustained, and the lowest above it that was not. Either may be nil.
 func bracket(steps []Step) (held, short *Step) {
