@@ -190,6 +190,9 @@ func (t *target) entrance() setup.Entrance {
 	return t.initialised.Entrances[0]
 }
 
+// local reports whether the whole bank runs on this machine.
+func (t *target) local() bool { return t.demo != nil || t.initialised != nil && t.initialised.Local }
+
 func listens(addr string) bool {
 	c, err := net.DialTimeout("tcp", addr, dialLimit)
 	if err == nil {

@@ -111,7 +111,7 @@ func (s *sale) notes(runErr error) []string {
 	if s.ledger() == "" {
 		notes = append(notes, "The audit has not seen the core's books. Compare them with `netbank reconcile`.")
 	}
-	if t := s.target; t.demo != nil || t.initialised != nil && t.initialised.Local {
+	if s.target.local() {
 		notes = append(notes, "All nodes and the generator shared one machine, to which workers add no processor.")
 	}
 	return notes

@@ -37,8 +37,6 @@ const (
 	saleConnections = 4000
 	// saleGrace is how long visits may go on after a step.
 	saleGrace = 5 * time.Second
-	// progressSeconds is how often a step prints what the bank does.
-	progressSeconds = 10
 )
 
 // sale is the load of a rehearsal.
@@ -185,11 +183,11 @@ func (s *sale) step(ctx context.Context, rate int) (step rehearsal.Step, _ error
 		return step, err
 	}
 	var (
-		watcher  sync.WaitGroup
-		statuses []ops.Status
+		watcher sync.WaitGroup
+		seen    rehearsal.Observation
 	)
 	watching, stop := context.WithCancel(ctx)
-	outcomes, err := s.generate(ctx, s.bank, jobs, func() { watcher.Go(func() { statuses = s.watch(watching, rate) }) })
+	outcomes, err := s.generate(ctx, s.bank, jobs, func() { watcher.Go(func() { seen = s.watch(watching, rate) }) })
 	stop()
 	if watcher.Wait(); err != nil {
 		return step, err
@@ -204,29 +202,9 @@ func (s *sale) step(ctx context.Context, rate int) (step rehearsal.Step, _ error
 	step = rehearsal.NewStep(rate, s.seconds, outcomes)
 	series, seriesErr := fetch[ops.Series](ctx, s.staging, "series")
 	scale, scaleErr := fetch[ops.Scale](ctx, s.staging, "scale")
-	step.Observe(statuses, slices.DeleteFunc(series.Samples, func(second verdict.Sample) bool {
+	step.Observe(seen, slices.DeleteFunc(series.Samples, func(second verdict.Sample) bool {
 		since := int(second.At.Sub(outcomes[0].Start).Seconds())
 		return since < rehearsal.WarmUp(s.seconds) || since >= s.seconds
 	}), &scale)
 	return step, errors.Join(seriesErr, scaleErr)
-}
-
-// watch shows the progress of a step, and returns the bank's status of each second after the warm-up.
-func (s *sale) watch(ctx context.Context, rate int) (statuses []ops.Status) {
-	began := time.Now()
-	for second := 1; second < s.seconds; second = int(time.Since(began).Seconds()) + 1 {
-		select {
-		case <-ctx.Done():
-			return statuses
-		case <-time.After(time.Duration(second)*time.Second - time.Since(began)):
-		}
-		status, err := fetch[ops.Status](ctx, s.staging, "status")
-		if err == nil && second >= rehearsal.WarmUp(s.seconds) {
-			statuses = append(statuses, status)
-		}
-		if err == nil && second%progressSeconds == 0 {
-			say("%6d  %d of %d s: %s", rate, second, s.seconds, status.Verdict)
-		}
-	}
-	return statuses
 }

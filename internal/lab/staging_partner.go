@@ -130,7 +130,8 @@ func (s *staging) enrolPartner(ctx context.Context) error {
 	s.bank.Customer.URL = link.Scheme + "://" + link.Host
 	if bank := s.target.initialised; bank != nil && bank.CustomerURL == s.bank.Customer.URL {
 		for _, e := range bank.Entrances {
-			if listens(e.Partner) {
+			// On one machine, the first is the balancer of `up`, which also leads to the workers.
+			if (!bank.Local || len(s.bank.Entrances) == 0) && listens(e.Partner) {
 				s.bank.Entrances = append(s.bank.Entrances, demo.Entrance{Customer: e.Customer, Partner: e.Partner})
 			}
 		}

@@ -31,7 +31,7 @@ func TestRehearse_TouchesOnlyItsOwnCustomersAndLeavesNone(t *testing.T) {
 			t.Fatalf("%s does not say %q (%v):\n%s", args, want, err, out)
 		}
 	}
-	run(programs.Bank, fmt.Sprint("init --nodes 1 --first-port ", ports.ForTest(t, 20).First), "netbank-lab up bank")
+	run(programs.Bank, fmt.Sprint("init --nodes 1 --first-port ", ports.ForTest(t, 33).First), "netbank-lab up bank")
 	folder := filepath.Join(dir, "bank")
 	bank, err := setup.Load(folder)
 	if err != nil {

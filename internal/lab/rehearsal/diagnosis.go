@@ -22,6 +22,7 @@ const (
 	Failures   Cause = "failures"
 	Quota      Cause = "quota"
 	Processors Cause = "processors"
+	Leader     Cause = "leader"
 	Seats      Cause = "seats"
 	Capacity   Cause = "stated-capacity"
 	Core       Cause = "core"
@@ -104,18 +105,24 @@ func roundUp(x float64) int { return int(math.Ceil(x)) }
 func (s *Step) cause(unloadedMillis float64, policy *ops.Policy) (_ Cause, evidence string) {
 	at, slower := fmt.Sprintf("At %d a second, ", s.Rate), s.CoreMillis > congested*unloadedMillis
 	switch {
-	case s.LagMillis > lagMaxMillis || s.many(s.Unsent):
-		return Generator, at + fmt.Sprintf("the generator was %d ms late, and could not send %d payments. The bank may do more.", s.LagMillis, s.Unsent)
+	case s.LagMillis > lagMaxMillis:
+		return Generator, at + fmt.Sprintf("the generator was %d ms behind its schedule. The bank may do more.", s.LagMillis)
+	case s.Unsent > 0:
+		return Generator, at + fmt.Sprintf("the generator had no open file, port or room left for %d payments. The bank may do more.", s.Unsent)
 	case s.many(s.Reasons["status 429"]):
 		return Quota, at + fmt.Sprintf("%d of %d payments were over the partner's quota.", s.Reasons["status 429"], s.Arrivals)
 	case s.Busy >= full:
 		return Processors, at + fmt.Sprintf("the serving nodes (%d) were %.0f %% busy with passwords and pages.", s.Nodes, 100*s.Busy)
+	case s.LeaderBusy >= full:
+		return Leader, at + fmt.Sprintf("one coordinator used %.0f %% of its processors.", 100*s.LeaderBusy)
 	case s.many(s.Failed):
 		return Failures, at + fmt.Sprintf("%d of %d payments failed; the most frequent reason was %q.", s.Failed, s.Arrivals, s.commonReason())
 	case !slower && s.Seats >= full*float64(s.Ceiling):
 		return Seats, at + fmt.Sprintf("%.0f of %d seats were taken, and the core still answered in %.0f ms.", s.Seats, s.Ceiling, s.CoreMillis)
 	case !slower && policy.CoreCapacity > 0 && s.Line > 0 && s.Paid >= full*float64(policy.CoreCapacity):
 		return Capacity, at + fmt.Sprintf("customers waited in line, because the core's capacity is stated as %d.", policy.CoreCapacity)
+	case s.MachineBusy >= full:
+		return Processors, at + fmt.Sprintf("the one machine of all nodes was %.0f %% busy.", 100*s.MachineBusy)
 	case slower || s.CoreFull > 0.5:
 		return Core, at + fmt.Sprintf("the core did %.0f a second with %.0f of %d seats, and took %.0f ms; at best it took %.0f ms.",
 			s.Paid, s.Seats, s.Ceiling, s.CoreMillis, unloadedMillis)
@@ -149,6 +156,9 @@ func (d *Diagnosis) advise(short *Step, policy *ops.Policy) {
 	switch d.Cause {
 	case Generator:
 		d.Advice = append(d.Advice, "Share the load among other machines: add `--generator 'ssh HOST netbank-lab'` for each.")
+		return
+	case Leader:
+		d.Advice = append(d.Advice, "Give the coordinators more processors, and let workers take the customers and partners off them.")
 		return
 	case Quota:
 		add("Import the partner with createsPerSecond and debitsPerSecond above %d, and without a low openPaymentsMax.", d.Wanted)

@@ -83,5 +83,7 @@ func TestDiagnose(t *testing.T) {
 	f(derived, func(s *Step) { s.Unsent, s.Failed = 100, 100 }, Generator)
 	f(derived, func(s *Step) { s.Reasons = map[string]int64{"status 429": 100} }, Quota)
 	f(derived, func(s *Step) { s.Failed, s.Reasons = 100, map[string]int64{"closed": 1, "rejected": 99} }, Failures, `"rejected"`)
+	f(derived, func(s *Step) { s.LeaderBusy, s.CoreMillis = 0.95, 800 }, Leader)
+	f(derived, func(s *Step) { s.MachineBusy, s.CoreMillis = 0.95, 800 }, Processors)
 	f(derived, func(*Step) {}, Unknown)
 }

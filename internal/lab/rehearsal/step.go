@@ -38,6 +38,14 @@ type Step struct {
 	CoreFull   float64 `json:"coreFull"` // share of the time in which the bank named the core as its bottleneck
 	Nodes      int     `json:"nodes"`    // that served customers
 	Workers    int     `json:"workers"`
+	Observation
+}
+
+// Observation is what was seen while a step ran. Shares are of the processor time, 0 to 1.
+type Observation struct {
+	Statuses    []ops.Status `json:"-"`
+	LeaderBusy  float64      `json:"leaderBusy"`  // of the busiest coordinator
+	MachineBusy float64      `json:"machineBusy"` // 0 unless the whole bank is on the generator's machine
 }
 
 // WarmUp returns how many seconds at the beginning of a step do not count.
@@ -92,8 +100,9 @@ func NewStep(rate, seconds int, outcomes []*people.Outcome) Step {
 func (s *Step) many(n int64) bool { return float64(n) > lossMax*float64(s.Arrivals) }
 
 // Observe adds what the bank has said of itself after the warm-up.
-func (s *Step) Observe(statuses []ops.Status, seconds []verdict.Sample, scale *ops.Scale) {
-	statuses = slices.DeleteFunc(statuses, func(status ops.Status) bool { return status.Bottleneck == nil })
+func (s *Step) Observe(seen Observation, seconds []verdict.Sample, scale *ops.Scale) {
+	s.Observation = seen
+	statuses := slices.DeleteFunc(seen.Statuses, func(status ops.Status) bool { return status.Bottleneck == nil })
 	for _, status := range statuses {
 		weight, limit := 1/float64(len(statuses)), status.Bottleneck
 		s.Seats += weight * float64(status.Seats)
