@@ -56,6 +56,7 @@ type Autoscaler struct {
 	began    time.Time
 	finding  atomic.Pointer[expansion.Finding] // nil: the node does not lead
 	changes  *prometheus.CounterVec
+	missing  prometheus.Gauge
 	gate     gateSampler
 	capacity capacityTracker
 }
@@ -68,7 +69,10 @@ func NewAutoscaler(c AutoscalerConfig) (*Autoscaler, error) {
 	for _, direction := range []string{"out", "in", "kept"} {
 		as.changes.WithLabelValues(direction)
 	}
-	all := []prometheus.Collector{as.changes}
+	as.missing = prometheus.NewGauge(prometheus.GaugeOpts{
+		Name: "netbank_expansion_workers_missing", Help: "By how many the ready workers fall short of the target. 0 on nodes that do not lead.",
+	})
+	all := []prometheus.Collector{as.changes, as.missing}
 	for part := range expansion.Part(expansion.Parts) {
 		all = append(all, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "netbank_expansion_pressure_ratio", Help: "How busy the front end is, 0 to 1, by part: mean of all nodes that serve customers. 0 on nodes that do not lead.",
@@ -108,12 +112,14 @@ func (as *Autoscaler) Run(ctx context.Context) {
 		if !as.config.Node.Leading() {
 			e, as.capacity = nil, capacityTracker{}
 			as.finding.Store(nil)
+			as.missing.Set(0)
 			continue
 		}
 		if e == nil {
 			e = expansion.New(as.config.Policy)
 		}
 		s := as.sample()
+		as.missing.Set(float64(shortfall(&s, as.readyWorkers())))
 		as.serveSchedule(&s)
 		f := e.Look(&s)
 		if m := f.Move; m != nil {

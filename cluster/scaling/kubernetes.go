@@ -43,7 +43,8 @@ const (
 // target that belongs to a HorizontalPodAutoscaler is not changed.
 //
 // In the target's namespace, the service account needs get and patch on deployments/scale (or statefulsets/scale), and
-// list on horizontalpodautoscalers. With get on deployments (or statefulsets) it sees which pods are ready.
+// list on horizontalpodautoscalers. With get on deployments (or statefulsets) it sees which pods are ready, and with list
+// on pods why the others are not.
 type Kubernetes struct {
 	target    Target
 	namespace string
@@ -305,6 +306,8 @@ func (k *Kubernetes) refusal(method, path string, e *statusError) error {
 	}
 	if strings.HasSuffix(path, "horizontalpodautoscalers") {
 		resource, verb = "horizontalpodautoscalers", "list"
+	} else if strings.Contains(path, "/pods?") {
+		resource, verb = "pods", "list"
 	}
 	switch e.code {
 	case http.StatusUnauthorized:

@@ -1,10 +1,12 @@
 package scaling
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
+	"time"
 
 	"netbank/cluster/phrase"
 )
@@ -13,6 +15,9 @@ import (
 type workload struct {
 	Spec struct {
 		Replicas int `json:"replicas"`
+		Selector struct {
+			Labels map[string]string `json:"matchLabels"`
+		} `json:"selector"`
 	} `json:"spec"`
 	Status struct {
 		Replicas   int         `json:"replicas"`
@@ -22,10 +27,11 @@ type workload struct {
 }
 
 type condition struct {
-	Type    string `json:"type"`
-	Status  string `json:"status"`
-	Reason  string `json:"reason"`
-	Message string `json:"message"`
+	Type    string    `json:"type"`
+	Status  string    `json:"status"`
+	Reason  string    `json:"reason"`
+	Message string    `json:"message"`
+	Changed time.Time `json:"lastTransitionTime"`
 }
 
 // badConditions are those that explain missing pods, the most telling first. stuck means that waiting will not help.
@@ -47,21 +53,30 @@ func (k *Kubernetes) Status(ctx context.Context) (Standing, error) {
 	if s.Running == s.Wanted {
 		return s, nil
 	}
+	cause, remedy := k.explainPods(ctx, w.Spec.Selector.Labels)
+	own, stuck := w.explain()
+	if stuck && remedy == nil {
+		cause, remedy = phrase.Join("join.clauses", own, cause), k.describe(k.target.String())
+	}
 	ready := phrase.New("scaling.kubernetes.pods", "n", s.Running, "wanted", s.Wanted, "target", k.target)
+	why := phrase.Join("join.causes", ready, cmp.Or(cause, own))
+	if remedy != nil {
+		s.Stuck = fault(nil, why, remedy)
+	}
+	return s.with(why), nil
+}
+
+// explain returns the first of badConditions that holds, or nil.
+func (w *workload) explain() (why *phrase.Phrase, stuck bool) {
 	for _, bad := range badConditions {
 		for _, c := range w.Status.Conditions {
-			if c.Type != bad.kind || c.Status != bad.status {
-				continue
+			if c.Type == bad.kind && c.Status == bad.status {
+				said := fmt.Sprintf("%s=%s, %s (%s)", c.Type, c.Status, lastLine([]byte(c.Reason)), lastLine([]byte(c.Message)))
+				return phrase.Untranslated(said), bad.stuck
 			}
-			said := fmt.Sprintf("%s=%s, %s (%s)", c.Type, c.Status, lastLine([]byte(c.Reason)), lastLine([]byte(c.Message)))
-			why := phrase.Join("join.causes", ready, phrase.Untranslated(said))
-			if bad.stuck {
-				s.Stuck = fault(nil, why, phrase.New("scaling.do.describe", "command", fmt.Sprintf("kubectl -n %s describe %s", k.namespace, k.target)))
-			}
-			return s.with(why), nil
 		}
 	}
-	return s.with(ready), nil
+	return nil, false
 }
 
 // scaleStatus is Status for an account that may read only the scale, which counts pods whether they are ready or not.

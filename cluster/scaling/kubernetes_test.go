@@ -17,6 +17,8 @@ import (
 	"testing"
 )
 
+const podsURL = "/api/v1/namespaces/bank/pods"
+
 // apiServer simulates the part of Kubernetes that is needed to scale one Deployment, including the checks of a real
 // server.
 type apiServer struct {
@@ -28,6 +30,7 @@ type apiServer struct {
 	running   int
 	pending   int    // pods that are not ready
 	condition string // JSON items
+	pods      string // JSON items
 	hpa       string // JSON items
 	conflicts int    // number of PATCHes that conflict with another change
 	forbidden string // a verb and a resource
@@ -58,7 +61,10 @@ func (a *apiServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.Method == http.MethodGet && r.URL.Path == hpaPath:
 		fmt.Fprintf(w, `{"kind":"HorizontalPodAutoscalerList","apiVersion":"autoscaling/v2","items":[%s]}`, a.hpa)
 	case r.Method == http.MethodGet && r.URL.Path == workersURL:
-		fmt.Fprintf(w, `{"kind":"Deployment","spec":{"replicas":%d},"status":{"replicas":%d,"readyReplicas":%d,"conditions":[%s]}}`, a.replicas, a.running, a.running-a.pending, a.condition)
+		fmt.Fprintf(w, `{"kind":"Deployment","spec":{"replicas":%d,"selector":{"matchLabels":{"role":"worker","app":"netbank"}}},"status":{"replicas":%d,"readyReplicas":%d,"conditions":[%s]}}`,
+			a.replicas, a.running, a.running-a.pending, a.condition)
+	case r.Method == http.MethodGet && r.URL.Path == podsURL && r.FormValue("labelSelector") == "app=netbank,role=worker":
+		fmt.Fprintf(w, `{"kind":"PodList","items":[%s]}`, a.pods)
 	case r.Method == http.MethodGet && r.URL.Path == scalePath:
 		a.answer(w)
 	case r.Method == http.MethodPatch && r.URL.Path == scalePath:
@@ -171,6 +177,43 @@ func TestOnlyReadyPodsRunAndTheDeploymentSaysWhyOthersDoNot(t *testing.T) {
 	f(1, 0, unavailable+","+quota, 1, "exceeded quota: compute", true)
 	a.forbidden = "GET " + workersURL // the role of an earlier version
 	f(3, 3, "", 3, "may not get deployments/netbank-worker", false)
+}
+
+func TestAPodSaysWhyItIsNotReady(t *testing.T) {
+	k, a, _ := kubernetes(t)
+	a.pending = 1
+	f := func(want string, stuck bool, pods ...string) {
+		t.Helper()
+		a.pods = strings.Join(pods, ",")
+		s, err := k.Status(t.Context())
+		if err != nil || s.Running != 1 || !strings.HasSuffix(s.Condition, want) || (s.Stuck != nil) != stuck {
+			t.Errorf("%+v, %v", s, err)
+		} else if stuck {
+			faulty(t, s.Stuck, want, "kubectl -n bank describe pod/w")
+		}
+	}
+	pod := func(condition, container string) string {
+		return fmt.Sprintf(`{"metadata":{"name":"w"},"status":{"conditions":[{%s}],"containerStatuses":[{%s}]}}`, condition, container)
+	}
+	const (
+		unready = `"type":"Ready","status":"False","lastTransitionTime":"2026-11-11T02:00:00Z"`
+		crashed = `"lastState":{"terminated":{"exitCode":64,"reason":"Error","message":"starting\nnetbank: wrong key\n"}},`
+		cause   = "pod w has ended with exit code 64 (netbank: wrong key)"
+		none    = "are ready"
+	)
+	looping := pod(unready, crashed+`"state":{"waiting":{"reason":"CrashLoopBackOff"}}`)
+	creating := pod(unready, `"state":{"waiting":{"reason":"ContainerCreating"}}`)
+	f("pod w has not started (ContainerCreating)", false, creating)
+	f(cause, true, creating, looping)
+	f(cause, true, pod(unready, crashed+`"state":{"running":{"startedAt":"2026-11-11T02:00:10Z"}}`))
+	f("its log says what it waits for", false, pod(unready, crashed+`"state":{"running":{"startedAt":"2026-11-01T00:00:00Z"}}`)) // it has been ready since
+	f(none, false, pod(`"type":"Ready","status":"True"`, crashed+`"state":{"running":{}}`))
+	f(none, false, strings.Replace(looping, `"name"`, `"deletionTimestamp":"2026-11-11T02:01:00Z","name"`, 1))
+	f("137 (OOMKilled)", true, pod(unready, `"state":{"terminated":{"exitCode":137,"reason":"OOMKilled","message":"open"}}`))
+	f("(ErrImagePull: not found)", true, pod(unready, `"state":{"waiting":{"reason":"ErrImagePull","message":"not found"}}`))
+	f("(Unschedulable: Insufficient cpu)", false, pod(`"type":"PodScheduled","status":"False","reason":"Unschedulable","message":"Insufficient cpu"`, ""))
+	a.forbidden = "GET " + podsURL // the role of 0.3.0
+	f(`may not list pods ("netbank" cannot do that)`, false, looping)
 }
 
 func TestTheTokenIsReadForEachCall(t *testing.T) {

@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -179,8 +180,9 @@ func dash(text string) string {
 // changeCommand has the flags of all commands that change the cluster.
 type changeCommand struct {
 	operator
-	silent bool         // standard output is for the result only
-	ready  func() error // prepares the change once it is agreed; may be nil
+	silent  bool         // standard output is for the result only
+	ready   func() error // prepares the change once it is agreed; may be nil
+	closing string       // replaces "Done." for a change that takes effect later
 	changeFlags
 }
 
@@ -236,7 +238,7 @@ func (c *changeCommand) change(t *terminal, path string, body any, after func(*o
 	if done.Waits {
 		return said.printChange(c.JSON, &done, "Nothing has changed yet: it waits for a second operator.")
 	}
-	return said.printChange(c.JSON, &done, "Done.")
+	return said.printChange(c.JSON, &done, cmp.Or(c.closing, "Done."))
 }
 
 // outcomeUnknown says that a change may have been made if the node was reached but its answer was not heard.

@@ -414,7 +414,7 @@ func TestStatusPrintsTheDiskAndWhereTheLineStands(t *testing.T) {
 	at := time.Date(2010, 11, 11, 2, 0, 0, 0, time.UTC)
 	v := ops.Status{Ready: true, Verdict: "Payments are getting through", Role: "leader", Disk: &ops.DiskStatus{FreeBytes: 5 << 30}, Line: &ops.LineStatus{Closed: true, Waiting: 1042, There: &there, Watermark: &at, PerSecond: 2.5, Carried: &carried, Waits: ops.Waits{Inside: 9, Later: 1}}}
 	code, out, _ := newNode(t, 200, v).try(t, "", false, "status")
-	for _, want := range []string{"disk      5,120 MB free", "line      1042 waiting (830 still there), 2.5 admitted a second; everybody who came before 2010-11-11T02:00:00Z has been called; capacity 2.75 customers a second", "9 of 10 customers waited as long as the page had said (0 shorter, 1 longer)"} {
+	for _, want := range []string{"disk      5,120 MB free", "archive   none", "line      1042 waiting (830 still there), 2.5 admitted a second; everybody who came before 2010-11-11T02:00:00Z has been called; capacity 2.75 customers a second", "9 of 10 customers waited as long as the page had said (0 shorter, 1 longer)"} {
 		if code != 0 || !strings.Contains(out, want) {
 			t.Errorf("%d, lacks %q:\n%s", code, want, out)
 		}

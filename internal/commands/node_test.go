@@ -130,6 +130,21 @@ func TestAScaleOutDoesNotWaitForABalancerThatNobodyTells(t *testing.T) {
 	}
 }
 
+func TestAScaleOutFailsWithTheCauseAndDoesNotSayDone(t *testing.T) {
+	defer func(before time.Duration) { problemFor = before }(problemFor)
+	problemFor = 0
+	f := func(want string, effect func(*ops.Scale)) {
+		t.Helper()
+		code, out, said := try("", false, append([]string{"scale", "out", "1"}, scalable(t, 0, "", effect)...)...)
+		if code != exitNotNow || strings.Contains(strings.ToLower(out), "done") || !strings.Contains(out+said, want) {
+			t.Errorf("%d, want %q\n%s\n%s", code, want, out, said)
+		}
+	}
+	f("keeps trying, so do not repeat the command: wrong key; correct it", func(s *ops.Scale) { s.Provider.Problem, s.Provider.Remedy = "wrong key", "correct it" })
+	f("not ready: node 4: no core", func(s *ops.Scale) { s.Nodes = []ops.Node{{Node: 4, State: ops.NodeUp, NotReady: []string{"no core"}}} })
+	f("no new worker has joined", func(s *ops.Scale) { s.Nodes = nil })
+}
+
 // thinker is a person who takes some time to agree, and looks around meanwhile.
 type thinker func()
 

@@ -11,6 +11,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"netbank/cluster/scaling"
 	"netbank/frontend/ops"
 	"netbank/internal/agent"
 )
@@ -21,6 +22,12 @@ const scalePollEvery = 100 * time.Millisecond
 // unusedFor is how long new workers may be ready without a customer before a balancer that nobody tells is taken not to know them.
 // The leader comes as a customer many times a second.
 var unusedFor = 10 * time.Second
+
+// problemFor is how long a command waits for a provider that has a problem. A call that is merely slow ends within this time.
+var problemFor = scaling.CallTimeout
+
+// targetSet ends the answer to a change of the workers, who may never come.
+const targetSet = "The target is set."
 
 type scaleCommand struct {
 	Out     scaleOut     `cmd:"" help:"Add workers."`
@@ -81,7 +88,7 @@ func (*scaleOut) Help() string {
   netbank scale out 3 --reason "sale on 11 November" --for 2h
   netbank scale out --to 5 --reason "sale on 11 November" --for 2h
 
-The command returns when the new workers serve customers.`
+The command returns when the new workers serve customers. If they cannot start or join, it fails with the cause; the target stays.`
 }
 
 // Run asks for more workers, and returns when they serve.
@@ -154,6 +161,7 @@ func (w *targetFlags) workers(t *terminal, wait time.Duration, target func(now, 
 	if err != nil {
 		return err
 	}
+	w.closing = targetSet
 	if err := w.change(t, "/api/v1/scale/workers", body, nil); err != nil || w.DryRun || wait <= 0 || w.Approval || before.Approval {
 		return err
 	}
@@ -204,13 +212,20 @@ func (f *scaleWatcher) watch(o *operator, wait time.Duration) error {
 	limit := f.began.Add(wait)
 	var last ops.Scale
 	var lost error
-	var unusedSince time.Time
+	var unusedSince, firstProblem time.Time
 	for time.Now().Before(limit) {
 		s, _, err := o.fetchScale()
 		if lost = err; err == nil {
 			last = s
 			if f.done(&s) {
 				return nil
+			}
+			if p := &s.Provider; p.Problem != "" {
+				// It is never reset, because a worker that is started again hides the problem for a moment.
+				if firstProblem = cmp.Or(firstProblem, time.Now()); time.Since(firstProblem) >= problemFor {
+					return &agent.Error{Code: exitNotNow, Err: fmt.Errorf("the target of %d workers is not reached; netbank keeps trying, so do not repeat the command: %s; %s",
+						f.to, p.Problem, p.Remedy)}
+				}
 			}
 			if !f.unreached(&s) || unusedSince.IsZero() {
 				unusedSince = time.Now()
@@ -239,6 +254,8 @@ func (f *scaleWatcher) watch(o *operator, wait time.Duration) error {
 		why = last.Balancers
 	case slices.ContainsFunc(last.Nodes, func(n ops.Node) bool { return !f.known[n.Node] && n.Ready && !n.Serving }):
 		why = "the new workers are ready, but no customer has reached them. Check that the balancers know them, and read the leader's log"
+	case f.need > 0 && !slices.ContainsFunc(last.Nodes, func(n ops.Node) bool { return !f.known[n.Node] && n.State == ops.NodeUp }):
+		why = "no new worker has joined the cluster; the workers' logs say why"
 	}
 	return &agent.Error{Code: exitNotNow, Err: fmt.Errorf("not finished within %v, but it continues in the background, so do not repeat the command: %s", wait, why)}
 }
@@ -281,6 +298,9 @@ func (f *scaleWatcher) done(s *ops.Scale) bool {
 		}
 		if n.Ready {
 			f.say("ready: node %d", n.Node)
+		}
+		if len(n.NotReady) > 0 && time.Since(f.began) >= problemFor { // every worker is not ready at first
+			f.say("not ready: node %d: %s", n.Node, strings.Join(n.NotReady, "; "))
 		}
 		if n.Ready && n.Serving {
 			f.say("serving customers: node %d", n.Node)
@@ -349,6 +369,8 @@ func (c *scaleApprove) Run(t *terminal) error {
 	pending := s.Workers.Pending
 	if c.Lever == "level" {
 		pending = s.Level.Pending
+	} else {
+		c.closing = targetSet
 	}
 	if pending == nil {
 		return errors.New("no request waits for approval")

@@ -119,6 +119,8 @@ func (t *terminal) printStatus(v *ops.Status, asked *operator) {
 	}
 	if v.Archive != nil {
 		t.printArchive(v.Archive)
+	} else if v.Role != ops.RoleWorker || v.FiguresFrom != 0 {
+		t.say("archive   none: the loss of all disks would lose everything since the last backup; give the coordinators --archive")
 	}
 	if l := v.Line; l != nil {
 		t.printLine(l)
