@@ -73,14 +73,30 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} cannot use the archive'
           action: netbank status says why. Every coordinator must see the same storage, and be able to write to it
-      # Workers are stopped whenever they are not needed. The verdict says when one that is needed is missing.
+      # Workers are stopped whenever they are not needed. NetbankWorkersMissing says when one that is needed is missing.
       - alert: NetbankNodeDown
-        expr: up{job="netbank",role!="worker"} == 0
+        expr: up{job="netbank",role!~"worker|standby"} == 0
         for: 30s
         labels: {severity: page}
         annotations:
           summary: '{{ $labels.instance }} does not answer'
           action: 'Start the node again. Payments go on as long as a majority of the coordinators runs: netbank cluster status'
+      # An idle standby worker is not ready, but it answers Prometheus.
+      - alert: NetbankStandbyDown
+        expr: up{job="netbank",role="standby"} == 0
+        for: 2m
+        labels: {severity: ticket}
+        annotations:
+          summary: 'The standby worker {{ $labels.instance }} does not answer'
+          action: Start it again, or remove it from the cluster and from the targets. Until then netbank scale out has one worker fewer
+      # With any provider. A new machine may take minutes to start. The window bridges a change of the leader, and workers that end soon after each start.
+      - alert: NetbankWorkersMissing
+        expr: max(max_over_time(netbank_expansion_workers_missing[1m])) > 0
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: 'The number of ready workers is {{ $value }} below the target'
+          action: netbank scale status says why. Correct that, or lower the target with netbank scale in
       - alert: NetbankNoLeader
         expr: sum(netbank_journal_leading) < 1 or absent(netbank_journal_leading)
         for: 10s

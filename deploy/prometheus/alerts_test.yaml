@@ -142,13 +142,23 @@ tests:
       - {alertname: NetbankPaymentsDegraded, eval_time: 9m}
       - {alertname: NetbankDeclinesHigh, eval_time: 11m}
 
-  - name: a coordinator that is down pages, a standby machine does not
+  - name: a coordinator that is down pages, a standby worker is a ticket, and another worker nothing
     interval: 1m
     input_series:
       - {series: 'up{job="netbank",instance="a",role="coordinator"}', values: 0x5}
       - {series: 'up{job="netbank",instance="b"}', values: 0x5}
       - {series: 'up{job="netbank",instance="c",role="worker"}', values: 1 0x5}
+      - {series: 'up{job="netbank",instance="dead",role="standby"}', values: 1 0x5}
+      - {series: 'up{job="netbank",instance="idle",role="standby"}', values: 1x5}
+      - {series: 'up{job="netbank",instance="restarting",role="standby"}', values: 1x3 0 0}
     alert_rule_test:
+      - alertname: NetbankStandbyDown
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: netbank, instance: dead, role: standby}
+            exp_annotations:
+              summary: The standby worker dead does not answer
+              action: Start it again, or remove it from the cluster and from the targets. Until then netbank scale out has one worker fewer
       - alertname: NetbankNodeDown
         eval_time: 5m
         exp_alerts:
@@ -156,6 +166,23 @@ tests:
             exp_annotations: {summary: a does not answer, action: &start 'Start the node again. Payments go on as long as a majority of the coordinators runs: netbank cluster status'}
           - exp_labels: {severity: page, job: netbank, instance: b}
             exp_annotations: {summary: b does not answer, action: *start}
+
+  - name: workers that take three minutes page nobody, but those that never come do, also across a change of the leader
+    interval: 15s
+    input_series:
+      - {series: 'netbank_expansion_workers_missing{instance="a"}', values: 3x11 0x27 5x11 0x40}
+      - {series: 'netbank_expansion_workers_missing{instance="b"}', values: 0x52 5x15 0x23}
+    alert_rule_test:
+      - {alertname: NetbankWorkersMissing, eval_time: 3m}
+      - {alertname: NetbankWorkersMissing, eval_time: 5m}
+      - alertname: NetbankWorkersMissing
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: page}
+            exp_annotations:
+              summary: The number of ready workers is 5 below the target
+              action: netbank scale status says why. Correct that, or lower the target with netbank scale in
+      - {alertname: NetbankWorkersMissing, eval_time: 19m}
 
   - name: an archive that is behind pages, and one that a follower does not see is a ticket
     interval: 15s

@@ -18,6 +18,6 @@ scrape_configs:
     static_configs:
       - labels: {role: coordinator}
         targets: ['10.0.0.1:9090', '10.0.0.2:9090', '10.0.0.3:9090']
-      # All machines that can be workers. With this label, one that stands by pages nobody.
+      # Workers that run only when they are needed: a stopped one pages nobody. Standby workers always run, and get the role standby.
       - labels: {role: worker}
         targets: ['10.0.0.21:9090']
