@@ -2,14 +2,13 @@
 // Tests make sure that the scripts still fit the bank. bench/external/README.md says how to use the tools, and which delays
 // each of them does not show.
 //
-//	demo.sh ── reads ──> demo.json of the bank's data directory
-//	   ├── targets.sh, payments.sh      creates, each with a key of its own
+//	demo.sh ── reads ──> a demo's data directory, or the folder that netbank-lab drive writes for any bank
+//	   ├── targets.sh, payments.sh      creates and debits, each with a key of its own
 //	   ├── wrk.sh + wrk.lua             closed loop, customer port (wrk2: by intended start)
-//	   ├── vegeta-{page,status,create}.sh
-//	   ├── k6.sh + k6-{page,flow}.js + k6-bank.js
+//	   ├── vegeta-{page,status,create,debit}.sh
+//	   ├── k6.sh + k6-{page,flow,debit}.js + k6-bank.js
 //	   ├── own.sh                       this project's own generator on the same pages
 //	   └── stall.sh, stall-table.sh     the same bank frozen for a second under each of them
 //
-// Do not publish figures from these scripts: no audit follows, so a bank that pays twice would look fast. Use
-// netbank-lab bench for that.
+// Publish figures only from runs under netbank-lab drive. Otherwise no audit follows, so a bank that pays twice would look fast.
 package external

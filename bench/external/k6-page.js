@@ -2,7 +2,7 @@
 // VUS virtual users are created in advance, and more when needed, up to VUS_MAX.
 import exec from 'k6/execution';
 import http from 'k6/http';
-import { create, tlsAuth } from './k6-bank.js';
+import { connection, create } from './k6-bank.js';
 
 const vus = Number(__ENV.VUS || 64);
 
@@ -17,7 +17,7 @@ export const options = {
       maxVUs: Number(__ENV.VUS_MAX || vus),
     },
   },
-  tlsAuth,
+  ...connection,
   discardResponseBodies: true,
   thresholds: { 'http_req_duration{scenario:page}': ['max>=0'] }, // always met; it keeps the creates of setup() out of the figures
   summaryTrendStats: ['med', 'p(95)', 'p(99)', 'p(99.9)', 'max'],

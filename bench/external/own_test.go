@@ -3,6 +3,7 @@ package external
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"net/url"
 	"os"
 	"strconv"
@@ -27,17 +28,19 @@ func pages(b *testing.B) (*load.Pool, load.Work) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	var host string
+	dialer := load.Dialer{Addr: os.Getenv("CUSTOMER_ADDR")}
 	var requests [][]byte
 	for _, line := range bytes.Fields(text) {
 		link, err := url.Parse(string(line))
 		if err != nil {
 			b.Fatal(err)
 		}
-		host = link.Host
-		requests = append(requests, []byte("GET "+link.RequestURI()+" HTTP/1.1\r\nHost: "+host+"\r\n\r\n"))
+		if link.Scheme == "https" {
+			dialer.TLS = &tls.Config{ServerName: link.Hostname()}
+		}
+		requests = append(requests, []byte("GET "+link.RequestURI()+" HTTP/1.1\r\nHost: "+link.Host+"\r\n\r\n"))
 	}
-	pool, err := load.NewPool(context.Background(), load.Dialer{Addr: host}, connections)
+	pool, err := load.NewPool(context.Background(), dialer, connections)
 	if err != nil {
 		b.Fatal(err)
 	}

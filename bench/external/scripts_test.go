@@ -122,7 +122,7 @@ func TestCreatesFitTheOpenAPIDocument(t *testing.T) {
 	fields := properties(order, map[string]bool{})
 	for _, name := range []string{"targets.sh", "k6-bank.js"} {
 		text := read(t, name)
-		if paths := found(t, name, text, `(/v1/[a-z/-]+)`); !slices.Equal(paths, []string{createsAt}) {
+		if paths := found(t, name, text, `(/v1/[a-z/-]+)`); !slices.Equal(paths, []string{"/v1/mandates/", createsAt}) {
 			t.Errorf("%s posts to %v", name, paths)
 		}
 		used := found(t, name, text, `['"]([A-Za-z]+(?:-[A-Za-z]+)+)['"]: `)
@@ -136,8 +136,8 @@ func TestCreatesFitTheOpenAPIDocument(t *testing.T) {
 				t.Errorf("%s does not send %s", name, h)
 			}
 		}
-		body := found(t, name, text, `(?s)(?:body: \(|order = )\{(.*?)\}(?: \| tojson|;)`)
-		used = found(t, name, body[0], `\b([a-z][A-Za-z]+):`)
+		body := found(t, name, text, `(?:body: |order = )\{(.*)\}`)
+		used = found(t, name, strings.Join(body, " "), `\b([a-z][A-Za-z]+):`)
 		for _, f := range used {
 			if !fields[f] {
 				t.Errorf("%s sends the field %s, which the document does not have", name, f)

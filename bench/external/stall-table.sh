@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # stall-table.sh DATA_DIR [SECONDS]: loads a bank for ten seconds with each generator that is installed, and freezes it for SECONDS (1) in the
 # middle. All generators load the same pages. Prints the latencies that each reports, in milliseconds. Open loops send $RATE requests per second (1000).
+[ -r "${1:-}/bank.pid" ] || { echo "only a demo bank can be frozen: give the data directory of a running netbank-lab dev --alone" >&2; exit 2; }
 . "$(dirname "$0")/demo.sh"
 freeze=${1:-1}
 rate=${RATE:-1000}

@@ -19,6 +19,7 @@ import (
 
 	"netbank/bench/demo"
 	"netbank/bench/ports"
+	"netbank/tests/programs"
 )
 
 // bank returns the data directory of a running demo bank: that of $NETBANK_DEMO, or else of one that it starts for the
@@ -28,15 +29,15 @@ func bank(t *testing.T) string {
 	if data := os.Getenv("NETBANK_DEMO"); data != "" {
 		return data
 	}
-	dir := t.TempDir()
-	program, data := filepath.Join(dir, "netbank-lab"), filepath.Join(dir, "data")
-	build := exec.Command("go", "build", "-o", program, "netbank/cmd/netbank-lab")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0") // as in the Makefile, so that the build cache is shared
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("building netbank-lab: %v\n%s", err, out)
-	}
-	args := []string{"dev", "--alone", "--data-dir", data, "--customers", "40", "--password-hash", "cheap", "--core-model", "fixed:0"}
-	start(t, exec.Command(program, append(args, freeAddresses(t)...)...))
+	return newBank(t, "--core-model", "fixed:0")
+}
+
+// newBank starts a demo bank, and returns its data directory.
+func newBank(t *testing.T, flags ...string) string {
+	t.Helper()
+	data := filepath.Join(t.TempDir(), "data")
+	args := append([]string{"dev", "--alone", "--data-dir", data, "--customers", "40", "--password-hash", "cheap"}, flags...)
+	start(t, exec.Command(programs.Lab, append(args, freeAddresses(t)...)...))
 	return data
 }
 
@@ -181,6 +182,21 @@ func TestScriptsDriveABank(t *testing.T) {
 		}
 		call(t, `./payments.sh "$1" 1`, data) // the bank must still work
 	})
+}
+
+// Three times as many customers come as the core can serve.
+func TestFlowWaitsInTheLineAndInTheQueue(t *testing.T) {
+	needs(t, "bash", "jq", "curl", "k6")
+	data := newBank(t, "--core-seats", "1", "--core-fixed", "--core-model", "fixed:1s")
+	summary := filepath.Join(t.TempDir(), "summary.json")
+	call(t, `./k6.sh "$1" k6-flow.js -e RATE=3 -e DURATION=12s -e THINK=0 -e VUS=40 --summary-export "$2"`, data, summary)
+	var said struct {
+		Metrics map[string]struct{ Count int64 }
+	}
+	decode(t, []byte(read(t, summary)), &said)
+	if m := said.Metrics; m["line_wait"].Count == 0 || m["queue_wait"].Count == 0 || m["flows_paid"] != m["iterations"] {
+		t.Errorf("%+v", m)
+	}
 }
 
 // The output of targets.sh is validated against the OpenAPI document like a real request. This needs jq.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# vegeta-status.sh DATA_DIR [vegeta attack's flags]: reads the status of 100 payments over mutual TLS at a constant rate.
+# vegeta-status.sh FOLDER [vegeta attack's flags]: reads the status of 100 payments over mutual TLS at a constant rate.
 . "$(dirname "$0")/demo.sh"
 payments=$("$here/payments.sh" "$data" 100)
 jq -c --arg url "$partner_url" '{method: "GET", url: ($url + ._links.status.href)}' <<<"$payments" |
-	vegeta attack -format=json -root-certs="$ca" -cert="$cert" -key="$key" -max-body=0 "$@"
+	vegeta attack -format=json -root-certs="$ca" -cert="$cert" -key="$key" "${connect_to[@]}" -max-body=0 "$@"

@@ -11,7 +11,7 @@ end
 function init()
   requests = {}
   for link in io.lines(os.getenv("LINKS")) do
-    requests[#requests + 1] = wrk.format("GET", link:match("^http://[^/]+(/.*)$"))
+    requests[#requests + 1] = wrk.format("GET", link:match("^https?://[^/]+(/.*)$"))
   end
   if #requests == 0 then error("no payment link in $LINKS") end
 end

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# wrk.sh DATA_DIR [wrk's flags]: loads the sign-in pages of 2,000 payments. wrk cannot use the partner API, because it does not
+# wrk.sh FOLDER [wrk's flags]: loads the sign-in pages of 2,000 payments. wrk cannot use the partner API, because it does not
 # support client certificates. WRK can name another program with the same scripts, such as wrk2, which then needs -R.
 . "$(dirname "$0")/demo.sh"
 . "$here/links.sh"
-"${WRK:-wrk}" "$@" --latency -s "$here/wrk.lua" "$customer_url"
+"${WRK:-wrk}" "$@" --latency -s "$here/wrk.lua" -H "Host: ${customer_url#*://}" "${customer_url%%://*}://$customer_addr"

@@ -54,6 +54,7 @@ type program struct {
 	Rush     rush.Command       `cmd:"" help:"Show in three minutes what netbank does: a small cluster, a crowd that grows to 20 times, and narration."`
 	Crowd    lab.Crowd          `cmd:"" help:"Send customers to the running demo bank."`
 	Node     lab.Node           `cmd:"" help:"List, restart or replace nodes of the running demo cluster."`
+	Drive    lab.Drive          `cmd:"" help:"Run a script for wrk, vegeta or k6 against any bank, with test customers, an audit and a clean-up."`
 	Core     core               `cmd:"" help:"Run the simulated core, or check its ledger."`
 	Postgres postgresCore       `cmd:"" name:"postgres-core" help:"Run the reference core: JSON over HTTPS, with a ledger in PostgreSQL."`
 	Bank     labBank            `cmd:"" help:"Run a bank with options that only the lab allows." hidden:""`
