@@ -13,7 +13,9 @@ for file in *.http *.pem; do put "$file" "$file"; done
 if grep -s '^NETBANK_' "${DESTDIR:-}/etc/default/haproxy"; then
 	echo "these lines of /etc/default/haproxy win over haproxy.cfg; delete those that are out of date, and restart HAProxy" >&2
 fi
-PATH=$PATH:/usr/sbin haproxy -c -f "$config"
+said=$(PATH=$PATH:/usr/sbin haproxy -c -f "$config" 2>&1) || { echo "$said" >&2; exit 1; }
+# Standby workers are meant to begin down.
+echo "$said" | grep -v -e 'DOWN, changed from server-state' -e '^\[NOTICE\]' -e '^Warnings were found' || true
 # A reload keeps the connections, but also the old values of the variables.
 action=reload-or-restart
 [ "$(grep setenv "$config")" = "$(grep -s setenv "$home/haproxy.cfg")" ] || action=restart
