@@ -97,6 +97,7 @@ var limitSources = map[string]string{
 	"coordinators":                                       "cluster/journal Limits.Coordinators cluster/replica VotersMax",
 	"followers and workers of one leader":                "cluster GuestsMax",
 	"workers that `--scale local` starts on one machine": "cluster/scaling SlotsMax",
+	"standby workers of `netbank init`":                  "internal/setup standbysMax",
 	"workers that join by key":                           "cluster/membership keyJoinNodesMax keyJoinNodesMax",
 	"how long a worker may be down":                      "cluster/membership workerExpiresAfter ephemeralWorkerExpiresAfter",
 	"connections between nodes":                          "cluster/peer Limits.PerNode Limits.Exchanges",
@@ -168,7 +169,7 @@ type codeValues struct {
 
 func newCodeValues(t *testing.T) *codeValues {
 	t.Helper()
-	cmd := exec.Command("go", "list", "-export", "-deps", "-f", "{{.ImportPath}}\t{{.Export}}", "./internal/agent", "./frontend/...")
+	cmd := exec.Command("go", "list", "-export", "-deps", "-f", "{{.ImportPath}}\t{{.Export}}", "./internal/commands", "./frontend/...")
 	cmd.Dir = root
 	var failure bytes.Buffer
 	cmd.Stderr = &failure
