@@ -160,6 +160,9 @@ func (b *bounded) Write(text []byte) (int, error) {
 	return len(text), nil
 }
 
+// lineMax is how many characters of a line are quoted. A worker's last line must fit, because its cause and remedy come last.
+const lineMax = 500
+
 // lastLine returns the last line of a program's output, shortened for a message.
 func lastLine(text []byte) string {
 	lines := strings.Split(strings.TrimSpace(strings.ToValidUTF8(string(text), "?")), "\n")
@@ -169,8 +172,8 @@ func lastLine(text []byte) string {
 		}
 		return r
 	}, lines[len(lines)-1])
-	if r := []rune(last); len(r) > 200 {
-		last = string(r[:199]) + "…"
+	if r := []rune(last); len(r) > lineMax {
+		last = string(r[:lineMax-1]) + "…"
 	}
 	return last
 }

@@ -205,6 +205,7 @@ func TestAPodSaysWhyItIsNotReady(t *testing.T) {
 	creating := pod(unready, `"state":{"waiting":{"reason":"ContainerCreating"}}`)
 	f("pod w has not started (ContainerCreating)", false, creating)
 	f(cause, true, creating, looping)
+	f("wrong key)", true, strings.Replace(looping, "netbank: ", strings.Repeat("netbank: ", 35), 1))
 	f(cause, true, pod(unready, crashed+`"state":{"running":{"startedAt":"2026-11-11T02:00:10Z"}}`))
 	f("its log says what it waits for", false, pod(unready, crashed+`"state":{"running":{"startedAt":"2026-11-01T00:00:00Z"}}`)) // it has been ready since
 	f(none, false, pod(`"type":"Ready","status":"True"`, crashed+`"state":{"running":{}}`))
