@@ -1,4 +1,4 @@
-# Coordinators may read and set the number of workers, see how many are ready, and whether an autoscaler owns it. Nothing more.
+# Coordinators may read and set the number of workers, see how many are ready and why others are not, and whether an autoscaler owns it. Nothing more.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -23,6 +23,9 @@ rules:
     resources: [deployments]
     resourceNames: [netbank-worker]
     verbs: [get]
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [list]
   - apiGroups: [autoscaling]
     resources: [horizontalpodautoscalers]
     verbs: [list]

@@ -5,7 +5,7 @@ metadata:
   name: netbank-customers
   labels: {app.kubernetes.io/name: netbank}
 spec:
-  # TLS ends at an ingress in front. It must send the client's address with X-Forwarded-For or the PROXY protocol; name it in the nodes' --proxy-from.
+  # ingress.yaml leads here.
   type: ClusterIP
   selector: {app.kubernetes.io/name: netbank}
   ports:

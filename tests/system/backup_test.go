@@ -274,7 +274,7 @@ func TestABackupLeavesAPodAndComesBack(t *testing.T) {
 		t.Fatal(pod, err)
 	}
 	disk := t.TempDir()
-	inPod := strings.NewReplacer("/data", disk, "/kek/kek", r.Demo.Path("kek"))
+	inPod := strings.NewReplacer("$(ARCHIVE)", "-", "$(DATA_DIR)", filepath.Join(disk, "journal-2"), "/kek/kek", r.Demo.Path("kek"))
 	restore := func(code int, backup []byte, words string, more ...string) {
 		t.Helper()
 		var args []string

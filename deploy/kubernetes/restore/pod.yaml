@@ -1,5 +1,4 @@
-# Restores a backup, which comes in on standard input, to the disk of netbank-coordinator-0. docs/reference/kubernetes.md says what to do before and
-# afterwards. This file is in a directory of its own, so that nobody applies it together with the others.
+# Restores the archive to the disk of netbank-coordinator-0. docs/reference/kubernetes.md says what to do before and afterwards.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
@@ -19,15 +18,17 @@ spec:
   securityContext: {runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault}}
   containers:
     - name: restore
-      image: netbank:latest
+      image: netbank
       args:
         - restore
-        - --from=-
-        # A new directory beside the old journal, which stays where it is. coordinators.yaml must name the same one from now on.
-        - --data-dir=/data/journal-2
+        - --from=$(ARCHIVE)
+        - --archive-credentials=/archive/credentials
+        - --data-dir=$(DATA_DIR)
         - --kek-file=/kek/kek
         - --yes
-      # The pod waits until `kubectl attach` sends the backup.
+      envFrom:
+        - configMapRef: {name: netbank-env}
+      # With --from=- the pod waits until `kubectl attach` sends a backup.
       stdin: true
       stdinOnce: true
       securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
@@ -35,6 +36,8 @@ spec:
       volumeMounts:
         - {name: data, mountPath: /data}
         - {name: kek, mountPath: /kek, readOnly: true}
+        - {name: archive, mountPath: /archive, readOnly: true}
   volumes:
     - {name: data, persistentVolumeClaim: {claimName: data-netbank-coordinator-0}}
     - {name: kek, secret: {secretName: netbank-kek, defaultMode: 0440}}
+    - {name: archive, secret: {secretName: netbank-archive, defaultMode: 0440, optional: true}}
