@@ -231,11 +231,11 @@ func (f *scaleWatcher) watch(o *operator, wait time.Duration) error {
 				unusedSince = time.Now()
 			} else if time.Since(unusedSince) > unusedFor {
 				if s.Provider.Name == standbyProvider {
-					return &agent.Error{Code: exitNotNow, Err: errors.New("the workers are ready, so do not repeat the command, but no request has reached them. " +
+					return &agent.Error{Code: exitNotNow, Err: errors.New("the workers are ready, so do not repeat the command, but requests have not reached all of them. " +
 						"Check that the balancer lists them and, if no customers come now, that --customer-url leads from the leader to the balancer")}
 				}
 				return &agent.Error{Code: exitNotNow, Err: fmt.Errorf("the workers run, so do not repeat the command, but no balancer sends them customers: %s",
-					cmp.Or(s.Balancers, "give all coordinators --traffic, as docs/scaling.md describes, or tell your balancer of the workers"))}
+					cmp.Or(s.Balancers, "give all coordinators --traffic, as docs/reference/scaling-providers.md describes, or tell your balancer of the workers"))}
 			}
 		}
 		time.Sleep(scalePollEvery)
@@ -260,11 +260,12 @@ func (f *scaleWatcher) watch(o *operator, wait time.Duration) error {
 	return &agent.Error{Code: exitNotNow, Err: fmt.Errorf("not finished within %v, but it continues in the background, so do not repeat the command: %s", wait, why)}
 }
 
-// unreached reports whether new workers are ready, no worker has had a customer, and netbank has told no balancer of them.
+// unreached reports whether a new worker is ready, has had no customer, and may be unknown to the balancers. They must list
+// each standby worker; of other workers, one that serves shows that they are found.
 func (f *scaleWatcher) unreached(s *ops.Scale) bool {
-	return (s.NoTraffic || s.Balancers != "" || s.Provider.Name == standbyProvider) &&
-		!slices.ContainsFunc(s.Nodes, func(n ops.Node) bool { return n.Serving }) &&
-		slices.ContainsFunc(s.Nodes, func(n ops.Node) bool { return !f.known[n.Node] && n.Ready })
+	untold := (s.NoTraffic || s.Balancers != "") && !slices.ContainsFunc(s.Nodes, func(n ops.Node) bool { return n.Serving })
+	return (untold || s.Provider.Name == standbyProvider) &&
+		slices.ContainsFunc(s.Nodes, func(n ops.Node) bool { return !f.known[n.Node] && n.Ready && !n.Serving })
 }
 
 // done reports what is new, and returns whether the target is reached.

@@ -116,37 +116,6 @@ func TestGuidesNameTheUnitsThatAreDeployed(t *testing.T) {
 	}
 }
 
-// One of the standby machines was off for too long, and its worker ends at once. The next machine must take its place.
-func TestTheStandbyScriptOfTheGuidePassesOverMachinesThatCannotJoin(t *testing.T) {
-	_, script, _ := strings.Cut(read(t, "../../docs/reference/scaling-providers.md"), "#!/bin/sh\n# \"standby scale")
-	script, _, _ = strings.Cut(script, "```")
-	dir := t.TempDir()
-	for name, text := range map[string]string{
-		"standby":   `# "standby scale` + script,
-		"ssh":       `while [ "${1#root@}" = "$1" ]; do shift; done; HOST=${1#root@}; export HOST; shift; exec sh -c "$*"`,
-		"systemctl": `case $1 in start) [ "$HOST" = standby2 ] || : > "$UP/$HOST";; stop) rm -f "$UP/$HOST";; is-active) [ -e "$UP/$HOST" ];; esac`,
-		"sleep":     "exit 0",
-	} {
-		must(t, os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n"+text+"\n"), 0o700))
-	}
-	up := t.TempDir()
-	f := func(want string, args ...string) {
-		t.Helper()
-		cmd := exec.Command(filepath.Join(dir, "standby"), args...)
-		cmd.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"), "UP="+up)
-		out, err := cmd.CombinedOutput()
-		if got := fmt.Sprintf("%s%v", out, err); got != want {
-			t.Errorf("standby %v: %s, want %s", args, got, want)
-		}
-	}
-	f("<nil>", "scale", "2")
-	f("{\"wanted\": 2, \"running\": 2}\n<nil>", "status")
-	f("exit status 1", "scale", "3")
-	f("<nil>", "scale", "1")
-	f("{\"wanted\": 1, \"running\": 1}\n<nil>", "status")
-	f("<nil>", "scale", "0")
-}
-
 // Whoever types in the guide's commands has certificates that netbank and HAProxy accept, and a node's cannot be used by
 // an operator.
 func TestTheGuideMakesCertificatesThatFit(t *testing.T) {

@@ -74,7 +74,8 @@ func TestStandby_ReadyOnlyWhileWanted(t *testing.T) {
 		b.change("plan deactivate")
 		b.ready(time.Second)
 
-		b.says(75, "scale out 1 --reason sale --yes", "no request has reached them") // the earlier customer does not count
+		time.AfterFunc(2*time.Second, func() { b.Answers("http://" + b.five.Customer + "/") })
+		b.says(75, "scale out 2 --reason sale --yes", "not reached all of them") // node 4's earlier customer does not count
 	})
 }
 
