@@ -20,6 +20,7 @@ const (
 	byHand     = "docs/reference/manual-setup.md"
 	partners   = "docs/partner-guide.md"
 	sandbox    = "docs/sandbox.md"
+	console    = "docs/console.md"
 )
 
 // step is the examples under a heading of a page, or else a command for what happens around the reader.
@@ -42,7 +43,7 @@ var (
 
 	// installed is a bank on three machines behind HAProxy, with the simulated core in place of the bank's.
 	installed = []step{
-		happens(`PATH=/run/programs:$PATH; network 10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.4 10.0.0.10`),
+		happens(`PATH=/run/programs:$PATH; network 10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.4 10.0.0.10 10.0.0.21 10.0.0.22`),
 		happens(`openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=core -addext subjectAltName=DNS:core.bank.example \
 			-keyout core-key.pem -out core.pem && echo '{"number":"6222000000000000001","currency":"CNY","balanceMinor":10000}' >accounts`),
 		happens(`netbank-lab core --dir core --addr 10.0.0.100:8583 --cert core.pem --key core-key.pem --accounts accounts &`),
@@ -51,6 +52,9 @@ var (
 		section(installing, "4. Make a test payment"),
 	}
 )
+
+// underLoad is the story that allows no failed request. It runs alone, because sign-ins have the lowest priority.
+const underLoad = "standby workers"
 
 var stories = map[string][]step{
 	"the demo": {
@@ -84,6 +88,11 @@ var stories = map[string][]step{
 			(.[] | select(.type == "payment.settled") | "\(.reference),0.01,CNY,debited,\(.payment)")' events.ndjson >core.csv`),
 		section(backup, "7. Reconcile and end the hold"), section(backup, "8. Open the bank again"),
 	}),
+	underLoad: slices.Concat(installed, []step{
+		section(installing, "6. Open the bank"), section(installing, "7. Add standby workers"), section(installing, "Try them"), section(console, "The console"),
+		happens(`NETBANK_TEST_CONSOLE=$(grep -ho 'http://.*\.localhost.*' .output-*) NETBANK_PROGRAMS=/run/programs "$tests" -test.run TestStandbys -test.v | tee standbys.log`),
+		happens(`grep -q -- '--- PASS' standbys.log`),
+	}),
 	"the quorum is lost": slices.Concat(installed, []step{
 		happens(`wipe 10.0.0.2 && wipe 10.0.0.3`),
 		section(backup, "The quorum is lost"),
@@ -108,7 +117,9 @@ func TestManual_CommandsPrintWhatThePagesShow(t *testing.T) {
 	need(t, "haproxy", "promtool", "openssl", "python3")
 	for name, story := range stories {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+			if name != underLoad {
+				t.Parallel()
+			}
 			r := newReader(t)
 			for _, s := range story {
 				if s.command != "" {
@@ -141,7 +152,7 @@ func TestManual_EveryExampleIsRun(t *testing.T) {
 			run[[2]string{s.page, s.heading}] = true
 		}
 	}
-	for _, page := range []string{readme, installing, backup, byHand, partners, sandbox} {
+	for _, page := range []string{readme, installing, backup, byHand, partners, sandbox, console} {
 		for _, e := range examples(t, page) {
 			if !run[[2]string{page, e.heading}] {
 				t.Errorf("%s, %q: no story runs %s", page, e.heading, e.command)

@@ -26,7 +26,7 @@ var namespaces = []string{"--map-root-user", "--net", "--mount", "--pid", "--for
 
 var (
 	// staying commands run in a terminal of their own.
-	staying = regexp.MustCompile(`^make run|^bin/netbank-lab (dev|crowd)| &$`)
+	staying = regexp.MustCompile(`^make run|^bin/netbank-lab (dev|crowd)|^netbank console$| &$`)
 	// looking commands change nothing, so a reader repeats them until the bank is ready.
 	looking = regexp.MustCompile(`^netbank (\w+ )?(status|show)$|^jq `)
 )
@@ -49,7 +49,7 @@ func newReader(t *testing.T) *reader {
 	r := &reader{shell: newShell(t, "/run/machines"), times: map[string]string{}}
 	ctx, cancel := context.WithCancel(context.Background())
 	cmd := exec.CommandContext(ctx, "unshare", append(namespaces, "bash")...)
-	cmd.Dir, cmd.Env = r.home, append(r.env, "NETBANK_LAB_SAME_PRIORITY=true", "no_proxy=*", "TZ=UTC")
+	cmd.Dir, cmd.Env = r.home, append(r.env, "NETBANK_LAB_SAME_PRIORITY=true", "no_proxy=*", "TZ=UTC", "DISPLAY=", "WAYLAND_DISPLAY=")
 	keys, err := cmd.StdinPipe()
 	check(t, err)
 	codes, err := cmd.StdoutPipe()
@@ -66,8 +66,10 @@ func newReader(t *testing.T) *reader {
 	})
 	source, err := filepath.Abs(root)
 	check(t, err)
-	r.do(fmt.Sprintf(`source=%q; ip link set lo up && mount -t tmpfs run /run && mkdir /run/programs && mount --bind %q /run/programs &&
-		cp -r "$source/tests/install/testdata/machines" /run`, source, filepath.Dir(programs.Bank)))
+	tests, err := os.Executable()
+	check(t, err)
+	r.do(fmt.Sprintf(`source=%q tests=%q; ip link set lo up && mount -t tmpfs run /run && mkdir /run/programs && mount --bind %q /run/programs &&
+		cp -r "$source/tests/install/testdata/machines" /run`, source, tests, filepath.Dir(programs.Bank)))
 	return r
 }
 
@@ -105,6 +107,8 @@ func (r *reader) do(command string) {
 	r.Helper()
 	if file, code := r.enter(command); code != "0" {
 		r.Fatalf("exit code %s of\n$ %s\n%s", code, command, read(r.T, file))
+	} else if output := read(r.T, file); output != "" {
+		r.Logf("\n$ %s\n%s", command, output)
 	}
 }
 
