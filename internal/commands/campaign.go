@@ -126,7 +126,7 @@ func (c *campaignShow) Run(t *terminal) error {
 				t.say("  - %s", s.Text)
 			}
 			t.say("A grant does not follow by itself. To compute it again, run:")
-			c.command(t, "netbank campaign grant "+v.ID+` --anew --reason "there is room now"`)
+			c.command(t, fmt.Sprintf(`netbank campaign grant %s --anew --reason "there is room now"`, v.ID))
 		}
 	})
 }

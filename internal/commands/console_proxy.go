@@ -18,7 +18,7 @@ const (
 	consoleUnanswered = `No node has answered. Reload the page. If you were confirming a change, it may have been made: look at Events first.
 没有节点应答，请刷新页面。如果您刚才在确认变更，该变更可能已经生效，请先查看操作记录。`
 	consoleOnlyPages = `'netbank console' serves only the console's pages, with the token in its --operator-token-file. To use another token, run it again.
-netbank console 仅提供控制台页面，并使用 --operator-token-file 中的令牌。如需使用其他令牌，请重新运行该命令。`
+该命令仅提供控制台页面，并使用 --operator-token-file 中的令牌。如需使用其他令牌，请重新运行该命令。`
 )
 
 // consoleProxy passes requests for the console's pages to a node, with the operator's credentials.
