@@ -45,6 +45,7 @@ const (
 	rehearsalRateMax                   = 20_000
 	rehearsalStepMin, rehearsalStepMax = 3 * time.Second, 5 * time.Minute
 	rehearsalPaymentsMax               = 5_000_000 // the audit holds them in memory
+	roughBelow                         = 100       // payments, of which chance makes a tenth
 )
 
 // Run rehearses, and reports.
@@ -91,6 +92,9 @@ func (r *Rehearse) rehearse(ctx context.Context, s *sale) error {
 		result.Moved = s.sum(int64(result.Audit.Settled))
 	}
 	result.Diagnosis, result.Notes = rehearsal.Diagnose(r.Rate, result.Steps, &policy), s.notes(runErr)
+	if counted := result.Reached * (s.seconds - rehearsal.WarmUp(s.seconds)); counted > 0 && counted < roughBelow {
+		result.Notes = append(result.Notes, fmt.Sprintf("The rate rests on only %d payments, so it is rough. Use a longer --step.", counted))
+	}
 	fmt.Print(result.Text())
 	if err := result.Write(out); err != nil {
 		return err
@@ -109,7 +113,7 @@ func (s *sale) notes(runErr error) []string {
 		notes = append(notes, fmt.Sprintf("%d payments were rejected with `%s`.", s.rejections[reason], reason))
 	}
 	if s.ledger() == "" {
-		notes = append(notes, "The audit has not seen the core's books. Compare them with `netbank reconcile`.")
+		notes = append(notes, "The audit has not seen the core's books. Compare them with `netbank reconcile FILE`.")
 	}
 	if s.target.local() {
 		notes = append(notes, "All nodes and the generator shared one machine, to which workers add no processor.")

@@ -189,7 +189,7 @@ func (d *Diagnosis) advise(short *Step, policy *ops.Policy) {
 		d.Advice = append(d.Advice, "Let more calls into the core, and rehearse again to see whether it stands them: `netbank policy set "+flags+" --reason rehearsal`")
 	}
 	if d.Workers.Count > short.Workers {
-		add("Run %d workers, each on a machine of its own like the present nodes': `netbank scale out --to %[1]d --reason rehearsal`. "+
+		add("Add workers, each on a machine of its own like the present nodes': `netbank scale out --to %d --reason rehearsal`. "+
 			"If there are too few, add them with `netbank init --standby HOSTS`.", d.Workers.Count)
 	}
 }
