@@ -38,7 +38,7 @@ func (s *sale) watch(ctx context.Context, rate int) (seen rehearsal.Observation)
 	}
 	last := s.processorTimes(ctx)
 	elapsed := max(last.at.Sub(first.at).Seconds(), 1)
-	seen.MachineBusy = (last.machine - first.machine) / elapsed
+	seen.Coordinators, seen.MachineBusy = len(last.coordinators), (last.machine-first.machine)/elapsed
 	for node, before := range first.coordinators {
 		seen.LeaderBusy = max(seen.LeaderBusy, (last.coordinators[node]-before)/elapsed)
 	}

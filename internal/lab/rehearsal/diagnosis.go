@@ -72,7 +72,7 @@ func Diagnose(wanted int, steps []Step, policy *ops.Policy) Diagnosis {
 		return d
 	}
 	if held != nil {
-		d.Reached = min(int(math.Round(held.Paid)), wanted-1)
+		d.Reached = min(int(math.Round(held.Paid)), held.Rate)
 	}
 	if short == nil {
 		return d
@@ -104,6 +104,7 @@ func roundUp(x float64) int { return int(math.Ceil(x)) }
 // for longer, and sees a slower core.
 func (s *Step) cause(unloadedMillis float64, policy *ops.Policy) (_ Cause, evidence string) {
 	at, slower := fmt.Sprintf("At %d a second, ", s.Rate), s.CoreMillis > congested*unloadedMillis
+	leader := fmt.Sprintf("one coordinator used %.0f %% of its processors.", 100*s.LeaderBusy)
 	switch {
 	case s.LagMillis > lagMaxMillis:
 		return Generator, at + fmt.Sprintf("the generator was %d ms behind its schedule. The bank may do more.", s.LagMillis)
@@ -111,10 +112,12 @@ func (s *Step) cause(unloadedMillis float64, policy *ops.Policy) (_ Cause, evide
 		return Generator, at + fmt.Sprintf("the generator had no open file, port or room left for %d payments. The bank may do more.", s.Unsent)
 	case s.many(s.Reasons["status 429"]):
 		return Quota, at + fmt.Sprintf("%d of %d payments were over the partner's quota.", s.Reasons["status 429"], s.Arrivals)
-	case s.Busy >= full:
-		return Processors, at + fmt.Sprintf("the serving nodes (%d) were %.0f %% busy with passwords and pages.", s.Nodes, 100*s.Busy)
+	case s.LeaderBusy >= full && s.Workers > 0:
+		return Leader, at + leader
+	case s.Busy >= full || s.NodesFull > 0.5:
+		return Processors, at + fmt.Sprintf("the serving nodes (%d) were %.0f %% busy.", s.Nodes, 100*s.Busy)
 	case s.LeaderBusy >= full:
-		return Leader, at + fmt.Sprintf("one coordinator used %.0f %% of its processors.", 100*s.LeaderBusy)
+		return Processors, at + leader
 	case s.many(s.Failed):
 		return Failures, at + fmt.Sprintf("%d of %d payments failed; the most frequent reason was %q.", s.Failed, s.Arrivals, s.commonReason())
 	case !slower && s.Seats >= full*float64(s.Ceiling):
@@ -158,7 +161,7 @@ func (d *Diagnosis) advise(short *Step, policy *ops.Policy) {
 		d.Advice = append(d.Advice, "Share the load among other machines: add `--generator 'ssh HOST netbank-lab'` for each.")
 		return
 	case Leader:
-		d.Advice = append(d.Advice, "Give the coordinators more processors, and let workers take the customers and partners off them.")
+		d.Advice = append(d.Advice, "Give the coordinators more processors. More workers do not help: every payment passes the leader.")
 		return
 	case Quota:
 		add("Import the partner with createsPerSecond and debitsPerSecond above %d, and without a low openPaymentsMax.", d.Wanted)

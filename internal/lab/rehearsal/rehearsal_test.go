@@ -28,6 +28,13 @@ func TestNext_FindsAnyLimitWithinTheBudget(t *testing.T) {
 	}
 }
 
+func TestNext_LooksAboveWhatACollapsedBankPaid(t *testing.T) {
+	steps := []Step{{Rate: 50, Paid: 50, Sustained: true}, {Rate: 100, Paid: 20}, {Rate: 100, Paid: 20}}
+	if next := Next(400, steps); next <= 50 || next >= 100 {
+		t.Errorf("the next rate is %d", next)
+	}
+}
+
 func TestNext_OneShortfallIsNoLimit(t *testing.T) {
 	var steps []Step
 	var rates []int
@@ -83,7 +90,9 @@ func TestDiagnose(t *testing.T) {
 	f(derived, func(s *Step) { s.Unsent, s.Failed = 100, 100 }, Generator)
 	f(derived, func(s *Step) { s.Reasons = map[string]int64{"status 429": 100} }, Quota)
 	f(derived, func(s *Step) { s.Failed, s.Reasons = 100, map[string]int64{"closed": 1, "rejected": 99} }, Failures, `"rejected"`)
-	f(derived, func(s *Step) { s.LeaderBusy, s.CoreMillis = 0.95, 800 }, Leader)
+	f(derived, func(s *Step) { s.LeaderBusy, s.CoreMillis = 0.95, 800 }, Processors)
+	f(derived, func(s *Step) { s.LeaderBusy, s.Workers = 0.95, 4 }, Leader)
 	f(derived, func(s *Step) { s.MachineBusy, s.CoreMillis = 0.95, 800 }, Processors)
+	f(derived, func(s *Step) { s.Busy, s.NodesFull = 0.7, 1 }, Processors)
 	f(derived, func(*Step) {}, Unknown)
 }

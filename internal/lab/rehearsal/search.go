@@ -52,8 +52,9 @@ func Next(wanted int, steps []Step) int {
 	case shortfalls == 1:
 		return short.Rate
 	}
-	high := min(float64(short.Rate), short.Paid*(1+precision))
-	if next := (low + int(high)) / 2; next > low && high-float64(low) > precision*high {
+	// What was paid under overload is a good guess, but no bound: an overloaded part may do less than it can.
+	guess := max(int(short.Paid), roundUp(float64(low)*(1+2*precision)), short.Rate/firstDivisor)
+	if next := min(guess, (low+short.Rate)/2); next > low && float64(short.Rate-low) > precision*float64(short.Rate) {
 		return next
 	}
 	return 0

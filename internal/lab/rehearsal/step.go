@@ -1,6 +1,7 @@
 package rehearsal
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"syscall"
@@ -34,18 +35,20 @@ type Step struct {
 	Seats      float64 `json:"seats"` // taken
 	Ceiling    int     `json:"ceiling"`
 	Line       float64 `json:"line"`
-	Busy       float64 `json:"busy"`     // of the serving nodes' processors or password checks, 0 to 1
-	CoreFull   float64 `json:"coreFull"` // share of the time in which the bank named the core as its bottleneck
-	Nodes      int     `json:"nodes"`    // that served customers
+	Busy       float64 `json:"busy"`      // of the serving nodes' processors or password checks, 0 to 1
+	CoreFull   float64 `json:"coreFull"`  // share of the time in which the bank named the core as its bottleneck
+	NodesFull  float64 `json:"nodesFull"` // the same for the nodes, which a line can keep from looking busy
+	Nodes      int     `json:"nodes"`     // that served customers
 	Workers    int     `json:"workers"`
 	Observation
 }
 
 // Observation is what was seen while a step ran. Shares are of the processor time, 0 to 1.
 type Observation struct {
-	Statuses    []ops.Status `json:"-"`
-	LeaderBusy  float64      `json:"leaderBusy"`  // of the busiest coordinator
-	MachineBusy float64      `json:"machineBusy"` // 0 unless the whole bank is on the generator's machine
+	Statuses     []ops.Status `json:"-"`
+	Coordinators int          `json:"coordinators"`
+	LeaderBusy   float64      `json:"leaderBusy"`  // of the busiest coordinator
+	MachineBusy  float64      `json:"machineBusy"` // 0 unless the whole bank is on the generator's machine
 }
 
 // WarmUp returns how many seconds at the beginning of a step do not count.
@@ -109,6 +112,8 @@ func (s *Step) Observe(seen Observation, seconds []verdict.Sample, scale *ops.Sc
 		s.Busy += weight * float64(max(limit.SignIn, limit.Processor, limit.Connections)) / 100
 		if s.Nodes = limit.Nodes; limit.What == string(verdict.BottleneckCore) {
 			s.CoreFull += weight
+		} else if limit.WorkersHelp {
+			s.NodesFull += weight
 		}
 	}
 	var flow verdict.Flow
@@ -120,5 +125,8 @@ func (s *Step) Observe(seen Observation, seconds []verdict.Sample, scale *ops.Sc
 		if worker.Ready {
 			s.Workers++
 		}
+	}
+	if s.Nodes == 0 { // with debits alone, the bank counts no node as serving
+		s.Nodes, s.Busy = cmp.Or(s.Workers, seen.Coordinators), seen.LeaderBusy
 	}
 }
