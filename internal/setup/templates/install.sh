@@ -25,7 +25,7 @@ for file in $files; do
 {{- if .Worker}}
 	[ "$file" != netbank.yaml ] || continue
 {{- end}}
-	[ ! -e "$home/$file" ] || cmp -s "$file" "$home/$file" || fail "$home/$file exists and differs, so nothing was changed; if that bank is not needed any more, move its files and its journal away"
+	[ ! -e "$home/$file" ] || cmp -s "$file" "$home/$file" || fail "$home/$file exists and differs, so nothing was changed; if it was renewed on this machine, copy it to {{.Folder}}; if it is of a bank that is not needed any more, move its files and its journal away"
 done
 [ ! -e "$unit" ] || [ "$(cat "$unit")" = "$text" ] || fail "$unit exists and differs, so nothing was changed; move it away"
 {{- if .Worker}}
