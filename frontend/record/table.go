@@ -76,6 +76,16 @@ func (r *row) cell(i int) string {
 	return r.cells[i]
 }
 
+func (r *row) checkVisibleText(columns []int) error {
+	if r.hidden {
+		return errors.New("the row is hidden or filtered out; copy the rows that are meant to a new workbook")
+	}
+	if slices.ContainsFunc(columns, func(i int) bool { return i < len(r.kinds) && r.kinds[i] != textCell }) {
+		return errors.New("a cell is a number or a date, and may have lost digits; format the column as text, and enter the values again")
+	}
+	return nil
+}
+
 var errEmpty = errors.New("the file is empty")
 
 // OpenTable finds a header that has all columns. Its errors, and those of Next, say what to do about the file. The caller
@@ -237,6 +247,9 @@ func (t *Table) Next() ([]string, error) {
 	r, err := t.nextRow()
 	if err != nil {
 		return nil, err
+	}
+	if r.fault == nil && t.options.VisibleText {
+		r.fault = r.checkVisibleText(t.at[:t.required])
 	}
 	if r.fault != nil {
 		return nil, &LineError{Place{Line: r.line}, r.fault}

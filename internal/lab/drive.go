@@ -10,13 +10,13 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
-	"os/signal"
 	"path/filepath"
 	"syscall"
 	"time"
 
 	"netbank/frontend/ops"
 	"netbank/internal/agent"
+	"netbank/internal/lab/harness"
 )
 
 // Drive is the command that runs an outside load tool against a bank, with the test customers of a rehearsal.
@@ -69,7 +69,7 @@ func (d *Drive) Run() error {
 		return agent.Usage("%w; write `drive FOLDER -- SCRIPT`", err)
 	}
 	// A closed terminal does not stop the script by itself, because that has a process group of its own.
-	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	ctx, cancel := harness.Interruptible()
 	defer cancel()
 	return d.stage(ctx, stagingNeed{customers: d.Customers, mandates: d.Customers, paymentsMax: d.Payments}, func(s *staging) error {
 		scriptErr := d.runScript(ctx, s)

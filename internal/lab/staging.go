@@ -86,8 +86,9 @@ func (f *stagingFlags) stage(ctx context.Context, need stagingNeed, use func(*st
 	if err := s.ask(ctx); err != nil {
 		return err
 	}
-	// Ctrl-C also ends the reader of a pipe, and the next line of output must not end the clean-up.
-	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
+	// Ctrl-C also ends the reader of a pipe, and the next line of output must not end the clean-up. Nor must a
+	// closed terminal, which may signal twice.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE, syscall.SIGHUP)
 	defer func() { err = errors.Join(err, s.cleanUp(context.WithoutCancel(ctx))) }()
 	if err := s.enrol(ctx); err != nil {
 		return err

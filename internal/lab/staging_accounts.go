@@ -40,14 +40,14 @@ func (s *staging) testAccounts() (accounts []string, err error) {
 	return accounts[:min(len(accounts), s.need.customers)], nil
 }
 
-// readAccounts reads a column of account numbers. A misread one might be somebody else's, so it refuses all that is doubtful.
+// readAccounts reads a column of account numbers. A misread one might be somebody else's, so none that is doubtful is used.
 func readAccounts(path string, column record.Column) (accounts []string, _ error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, rootCause(err)
 	}
 	defer file.Close()
-	table, err := record.OpenTable(file, column)
+	table, err := record.OpenTableWith(file, record.TableOptions{VisibleText: true}, column)
 	if err != nil {
 		return nil, err
 	}
@@ -65,13 +65,18 @@ func readAccounts(path string, column record.Column) (accounts []string, _ error
 		}
 		accounts = append(accounts, number)
 	}
-	exact := func(number string) bool {
-		return len(number) <= record.ExactDigits || len(strings.TrimRight(number, "0")) > record.ExactDigits
-	}
-	if len(accounts) == 0 {
+	all := len(accounts)
+	accounts = slices.DeleteFunc(accounts, func(number string) bool {
+		return len(number) > record.ExactDigits && len(strings.TrimRight(number, "0")) <= record.ExactDigits
+	})
+	const rounded = "only zeros after the 15th digit, as when a spreadsheet has rounded them"
+	switch {
+	case all == 0:
 		return nil, errors.New("it has no accounts; write one on each line below the header")
-	} else if !slices.ContainsFunc(accounts, exact) {
-		return nil, errors.New("every account number has only zeros after its 15th digit, as when a spreadsheet has rounded it; format the column as text")
+	case len(accounts) == 0:
+		return nil, errors.New("all account numbers have " + rounded + "; format the column as text")
+	case len(accounts) < all:
+		say("%d of %d account numbers are not used, because they have %s.", all-len(accounts), all, rounded)
 	}
 	return accounts, nil
 }

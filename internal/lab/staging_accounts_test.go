@@ -1,11 +1,14 @@
 package lab
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/xuri/excelize/v2"
 
 	"netbank/frontend/record"
 )
@@ -26,4 +29,16 @@ func TestReadAccounts_RefusesWhatMayBeAnotherAccount(t *testing.T) {
 	f("account\n1\n6.222E+18\n", "line 3")
 	f("account\n6222000000000010000\n", "rounded")
 	f("account\n", "no accounts")
+	f("account\n6222000000000010000\n12\n", "[12]")
+
+	workbook := func(change func(*excelize.File) error) string {
+		w, saved := excelize.NewFile(), new(strings.Builder)
+		if err := errors.Join(w.SetSheetCol("Sheet1", "A1", &[]string{"account", "01", "02"}), change(w), w.Write(saved)); err != nil {
+			t.Fatal(err)
+		}
+		return saved.String()
+	}
+	f(workbook(func(*excelize.File) error { return nil }), "[01 02]")
+	f(workbook(func(w *excelize.File) error { return w.SetRowVisible("Sheet1", 3, false) }), "line 3: the row is hidden")
+	f(workbook(func(w *excelize.File) error { return w.SetCellInt("Sheet1", "A2", 1) }), "line 2: a cell is a number")
 }

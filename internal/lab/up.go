@@ -7,9 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"os/signal"
 	"path/filepath"
-	"syscall"
 
 	"netbank/cluster/scaling"
 	"netbank/internal/agent"
@@ -63,11 +61,6 @@ func (u *Up) Run() error {
 	defer u.endWorkers()
 	ctx, cancel := harness.Interruptible()
 	defer cancel()
-	if !signal.Ignored(syscall.SIGHUP) { // a terminal that is closed must not leave workers either
-		var stop context.CancelFunc
-		ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
-		defer stop()
-	}
 	go routes.follow(ctx)
 	r := newDemoBank(ctx, nil)
 	defer r.close()

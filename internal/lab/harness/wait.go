@@ -31,7 +31,11 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 	return ctx.Err() == nil
 }
 
-// Interruptible returns a context that ends with Ctrl-C or SIGTERM. Once it is cancelled, these signals end the process again.
+// Interruptible returns a context that ends with Ctrl-C, SIGTERM or SIGHUP. Once it is cancelled, these signals end the process again.
 func Interruptible() (context.Context, context.CancelFunc) {
-	return signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
+	if !signal.Ignored(syscall.SIGHUP) { // a terminal that is closed must leave nothing behind either, but nohup holds
+		signals = append(signals, syscall.SIGHUP)
+	}
+	return signal.NotifyContext(context.Background(), signals...)
 }
