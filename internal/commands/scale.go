@@ -175,8 +175,11 @@ func (w *targetFlags) workers(t *terminal, wait time.Duration, target func(now, 
 		f.told["started: "+i.Name] = true
 	}
 	for _, n := range before.Nodes {
-		if n.State == ops.NodeUp && n.Standby != ops.StandbyIdle {
-			f.known[n.Node] = true
+		f.known[n.Node] = n.State == ops.NodeUp && n.Standby == ""
+	}
+	if before.Provider.Name == standbyProvider { // none is new, and one that was about to become idle may stay
+		if f.need = 0; to > int(before.Workers.Value) {
+			f.need = to
 		}
 	}
 	return f.watch(&w.operator, wait)
@@ -191,7 +194,7 @@ type scaleWatcher struct {
 	need   int // workers to be added
 	began  time.Time
 	silent bool
-	known  map[uint32]bool // nodes that were up before, and not idle
+	known  map[uint32]bool // nodes that were up before, except standby workers
 	told   map[string]bool
 }
 
@@ -264,7 +267,7 @@ func (f *scaleWatcher) watch(o *operator, wait time.Duration) error {
 // each standby worker; of other workers, one that serves shows that they are found.
 func (f *scaleWatcher) unreached(s *ops.Scale) bool {
 	untold := (s.NoTraffic || s.Balancers != "") && !slices.ContainsFunc(s.Nodes, func(n ops.Node) bool { return n.Serving })
-	return (untold || s.Provider.Name == standbyProvider) &&
+	return (untold || s.Provider.Name == standbyProvider && f.need > 0) &&
 		slices.ContainsFunc(s.Nodes, func(n ops.Node) bool { return !f.known[n.Node] && n.Ready && !n.Serving })
 }
 
@@ -291,7 +294,7 @@ func (f *scaleWatcher) done(s *ops.Scale) bool {
 	}
 	serving := 0
 	for _, n := range s.Nodes {
-		if f.known[n.Node] || n.State != ops.NodeUp {
+		if f.known[n.Node] || n.State != ops.NodeUp || n.Standby != "" && f.need == 0 {
 			continue
 		}
 		if n.Standby == "" {
