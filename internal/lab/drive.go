@@ -71,11 +71,18 @@ func (d *Drive) Run() error {
 	// A closed terminal does not stop the script by itself, because that has a process group of its own.
 	ctx, cancel := harness.Interruptible()
 	defer cancel()
-	return d.stage(ctx, stagingNeed{customers: d.Customers, mandates: d.Customers, paymentsMax: d.Payments}, func(s *staging) error {
+	need := stagingNeed{
+		customers: d.Customers, mandates: d.Customers, paymentsMax: d.Payments,
+		caveat: "The scripts of bench/external keep to this amount. Another script can move more, unless it reads paymentsMax in " + driveName + ".",
+	}
+	return d.stage(ctx, need, func(s *staging) error {
 		scriptErr := d.runScript(ctx, s)
 		report, err := s.audit(context.WithoutCancel(ctx), nil) // a script that failed may have moved money too
 		if err == nil {
 			say("%v", report)
+			if s.ledger() == "" {
+				say(ledgerUnseen)
+			}
 			if !report.OK() {
 				err = errors.New("the audit has findings")
 			}

@@ -113,7 +113,7 @@ func (s *sale) notes(runErr error) []string {
 		notes = append(notes, fmt.Sprintf("%d payments were rejected with `%s`.", s.rejections[reason], reason))
 	}
 	if s.ledger() == "" {
-		notes = append(notes, "The audit has not seen the core's books. Compare them with `netbank reconcile FILE`.")
+		notes = append(notes, ledgerUnseen)
 	}
 	if s.target.local() {
 		notes = append(notes, "All nodes and the generator shared one machine, to which workers add no processor.")

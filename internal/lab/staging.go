@@ -36,8 +36,9 @@ type stagingFlags struct {
 // stagingNeed is what a load needs of a bank.
 type stagingNeed struct {
 	customers   int
-	mandates    int   // the first so many customers get one
-	paymentsMax int64 // is announced, and the load must keep to it
+	mandates    int    // the first so many customers get one
+	paymentsMax int64  // is announced, and the load must keep to it
+	caveat      string // is added to the announcement
 }
 
 // staging is a bank with a partner and customers for one run. Their secrets are new for each run and only in memory, so
@@ -166,6 +167,10 @@ func (s *staging) checkBank(ctx context.Context) error {
 func (s *staging) ask(ctx context.Context) error {
 	say("This enrols %s test customers at %s, and makes up to %s payments of %s.\nUp to %s move from the test accounts (%d) to account %s, and are not paid back.",
 		money.Grouped(int64(s.need.customers)), s.operators[0].URL, money.Grouped(s.need.paymentsMax), s.sum(1), s.sum(s.need.paymentsMax), len(s.accounts), s.terms.Payee)
+	say("Each customer's removal is an entry of 'netbank audit', which keeps only the newest 1,000.")
+	if s.need.caveat != "" {
+		say("%s", s.need.caveat)
+	}
 	if s.flags.Yes {
 		return nil
 	}

@@ -33,7 +33,7 @@ func (s *staging) testAccounts() (accounts []string, err error) {
 		return nil, agent.Usage("--accounts is missing; name a file with test accounts that exist in the bank's core, in a column named account")
 	}
 	if path != "" {
-		if accounts, err = readAccounts(path, column); err != nil {
+		if accounts, err = readAccounts(path, column, s.flags.Accounts != ""); err != nil {
 			return nil, agent.Usage("%s: %w", shown(path), err)
 		}
 	}
@@ -41,7 +41,8 @@ func (s *staging) testAccounts() (accounts []string, err error) {
 }
 
 // readAccounts reads a column of account numbers. A misread one might be somebody else's, so none that is doubtful is used.
-func readAccounts(path string, column record.Column) (accounts []string, _ error) {
+// With oneLength, a total, a date or a number without its leading zeros stands out.
+func readAccounts(path string, column record.Column, oneLength bool) (accounts []string, _ error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, rootCause(err)
@@ -61,7 +62,10 @@ func readAccounts(path string, column record.Column) (accounts []string, _ error
 		}
 		number := strings.NewReplacer(" ", "", "-", "").Replace(norm.NFKC.String(cells[0]))
 		if number == "" || len(number) > accountDigitsMax || strings.Trim(number, "0123456789") != "" {
-			return nil, fmt.Errorf("line %d: an account number has 1 to %d digits; in a spreadsheet, format the column as text", table.Line(), accountDigitsMax)
+			return nil, fmt.Errorf("line %d: an account number has 1 to %d digits; delete any other line, and in a spreadsheet, format the column as text", table.Line(), accountDigitsMax)
+		}
+		if oneLength && len(accounts) > 0 && len(number) != len(accounts[0]) {
+			return nil, fmt.Errorf("line %d has %d digits, but the first account has %d; list only accounts, all of one length", table.Line(), len(number), len(accounts[0]))
 		}
 		accounts = append(accounts, number)
 	}

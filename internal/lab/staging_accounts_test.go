@@ -20,16 +20,19 @@ func TestReadAccounts_RefusesWhatMayBeAnotherAccount(t *testing.T) {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got := fmt.Sprint(readAccounts(path, record.Column{"account"})); !strings.Contains(got, want) {
+		if got := fmt.Sprint(readAccounts(path, record.Column{"account"}, true)); !strings.Contains(got, want) {
 			t.Errorf("%q: %s, want %s", text, got, want)
 		}
 	}
-	f("account\n6222 0000 0000 0000 001\n００１２\n", "[6222000000000000001 0012]")
+	f("account\n6222 0000 0000 0000 001\n", "[6222000000000000001]")
+	f("account\n００１２\n", "[0012]")
+	f("name,account\nWang,1234\nTotal,1\n", "line 3 has 1 digits")
+	f("account\n1234\n2026-12-30\n", "line 3 has 8 digits")
 	f("Name;Account\r\nWang;12-34\r\n", "[1234]")
 	f("account\n1\n6.222E+18\n", "line 3")
 	f("account\n6222000000000010000\n", "rounded")
 	f("account\n", "no accounts")
-	f("account\n6222000000000010000\n12\n", "[12]")
+	f("account\n6222000000000010000\n6222000000000010001\n", "[6222000000000010001]")
 
 	workbook := func(change func(*excelize.File) error) string {
 		w, saved := excelize.NewFile(), new(strings.Builder)

@@ -110,6 +110,8 @@ func (s *staging) audit(ctx context.Context, told []audit.Told) (*audit.Report, 
 	return report, err
 }
 
+const ledgerUnseen = "The audit has not seen the core's books. Compare them with `netbank reconcile FILE`."
+
 // ledger returns the directory of the simulated core, if it is on this machine.
 func (s *staging) ledger() string {
 	dir := filepath.Join(s.folder(), setup.CoreFolder, "data")

@@ -85,7 +85,7 @@ func TestDiagnose(t *testing.T) {
 	f(ops.Policy{CoreCapacity: 80, SeatsMax: 4096}, func(s *Step) { s.Line = 100 }, Capacity, "--core-capacity 250")
 	f(derived, func(s *Step) { s.Seats, s.CoreMillis = 63, 800 }, Core, "do not help", "--core-capacity 75")
 	f(derived, func(s *Step) { s.CoreFull = 1 }, Core)
-	f(derived, func(s *Step) { s.Busy, s.CoreMillis = 0.95, 800 }, Processors, "scale out --to 10 ")
+	f(derived, func(s *Step) { s.Busy, s.CoreMillis = 0.95, 800 }, Processors, "scale out --to 7 ") // ten nodes, three of them coordinators
 	f(derived, func(s *Step) { s.LagMillis, s.Seats = 500, 63 }, Generator, "--generator")
 	f(derived, func(s *Step) { s.Unsent, s.Failed = 100, 100 }, Generator)
 	f(derived, func(s *Step) { s.Reasons = map[string]int64{"status 429": 100} }, Quota)

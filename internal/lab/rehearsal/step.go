@@ -1,7 +1,6 @@
 package rehearsal
 
 import (
-	"cmp"
 	"math"
 	"slices"
 	"syscall"
@@ -127,6 +126,6 @@ func (s *Step) Observe(seen Observation, seconds []verdict.Sample, scale *ops.Sc
 		}
 	}
 	if s.Nodes == 0 { // with debits alone, the bank counts no node as serving
-		s.Nodes, s.Busy = cmp.Or(s.Workers, seen.Coordinators), seen.LeaderBusy
+		s.Nodes, s.Busy = s.Workers+seen.Coordinators, seen.LeaderBusy
 	}
 }
