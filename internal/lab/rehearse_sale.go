@@ -96,6 +96,9 @@ func (s *sale) addPasskeys(ctx context.Context) error {
 	}
 	defer site.Close()
 	return inParallel(ctx, len(s.passkeys), func(i int) error {
+		if i > 0 && i%customerBatch == 0 { // each signs in first, so thousands take minutes
+			say("%6d of %d", i, len(s.passkeys))
+		}
 		customer, err := site.NewCustomer(s.bank.Customers[i])
 		if err != nil {
 			return err
