@@ -75,6 +75,7 @@ type lanes struct {
 func (l *lanes) Wishes() *journal.Wishes          { return &l.wishes }
 func (l *lanes) Ceilings() [3]int                 { return [3]int{64, 96, 128} }
 func (l *lanes) Workers() (string, scaling.State) { return "local", l.state }
+func (l *lanes) WorkersMax() int                  { return scaling.SlotsMax }
 func (l *lanes) Approval() bool                   { return false }
 func (l *lanes) Balancers() error                 { return nil }
 func (l *lanes) Policy() cluster.Policy           { return cluster.Policy{Shares: gate.Default().Shares} }
