@@ -14,7 +14,8 @@ import (
 )
 
 const (
-	// standbyReportsWait is how long a new leader waits to learn which standby workers are active.
+	// standbyReportsWait is how long a new leader waits before it passes a standby worker over. It learns a worker's report
+	// and liveness separately, and the first report may date from the election.
 	standbyReportsWait = 2 * time.Second
 	// standbyLostAfter is how long a standby worker that is down or drained still counts, so that a restart changes no grant.
 	standbyLostAfter = time.Minute
@@ -85,7 +86,7 @@ func (p *standbyPool) assign() map[journal.NodeID]bool {
 		p.led, p.active = time.Time{}, nil
 		return nil
 	}
-	if p.led = cmp.Or(p.led, now); now.Sub(p.led) < standbyReportsWait && slices.ContainsFunc(pool, unreportedWorker) {
+	if p.led = cmp.Or(p.led, now); now.Sub(p.led) < standbyReportsWait && slices.ContainsFunc(pool, cannotServe) {
 		return p.active
 	}
 	if n := readyIn(pool); p.standing.Wanted == 0 && onlyWorkers(nodes, n) {
@@ -111,7 +112,7 @@ func (p *standbyPool) choose(pool []ops.ClusterNode) {
 	for _, n := range pool {
 		p.active[n.Node] = false
 		switch {
-		case !n.Up || n.Standby == "" || len(n.NotReady) > 0:
+		case cannotServe(n):
 			unusable = append(unusable, phrase.New("node", "n", uint32(n.Node)))
 		case chosen < s.Wanted:
 			p.active[n.Node] = true
@@ -132,6 +133,9 @@ func (p *standbyPool) choose(pool []ops.ClusterNode) {
 		s.Stuck = &scaling.Fault{What: what.Text, WhatPhrase: what, Remedy: remedy.Text, RemedyPhrase: remedy}
 	}
 }
+
+// cannotServe reports whether a worker of the pool is not known to be healthy.
+func cannotServe(n ops.ClusterNode) bool { return !n.Up || n.Standby == "" || len(n.NotReady) > 0 }
 
 // unreportedWorker reports whether this node has no status report of a worker, which may therefore be a standby worker.
 func unreportedWorker(n ops.ClusterNode) bool { return n.Role == ops.RoleWorker && n.Core == nil }

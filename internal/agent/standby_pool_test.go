@@ -43,8 +43,14 @@ func TestStandbyPool_LateReportsChangeNoChoice(t *testing.T) {
 	}
 	f(nil) // node 5 has not found the new leader yet
 	four, five := &p.nodes()[0], &p.nodes()[1]
-	five.Standby, five.Up, five.Core = ops.StandbyActive, true, idle.Core
+	five.Standby, five.Core = ops.StandbyActive, idle.Core
+	f(nil) // its liveness is not known yet
+	five.Up, five.NotReady = true, []string{"no leader"}
+	f(nil) // its report dates from the election
+	five.NotReady = nil
 	f(map[journal.NodeID]bool{4: false, 5: true})
 	four.Standby, five.Standby = ops.StandbyActive, ops.StandbyIdle
 	f(map[journal.NodeID]bool{4: false, 5: true})
+	five.Up, p.led = false, p.led.Add(-standbyReportsWait)
+	f(map[journal.NodeID]bool{4: true, 5: false})
 }
