@@ -11,9 +11,10 @@ import (
 
 // TableOptions are what a caller knows, or wants to know, of a table.
 type TableOptions struct {
-	// VisibleText refuses hidden rows of a workbook, and cells that are not text: a number has lost its leading zeros.
-	VisibleText bool
-	MinorUnits  bool // amounts are read as fen or cents, so a header or title may say so
+	// Strict refuses hidden rows of a workbook, and cells that are not text: a number has lost its leading zeros. It skips
+	// a row that is labelled as a total, even if its cells look like data.
+	Strict     bool
+	MinorUnits bool // amounts are read as fen or cents, so a header or title may say so
 	// Title is called with each line that is tried as the header and is none, perhaps once for each delimiter.
 	Title func(cells []string, line int)
 }

@@ -248,7 +248,7 @@ func (t *Table) Next() ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r.fault == nil && t.options.VisibleText {
+	if r.fault == nil && t.options.Strict {
 		r.fault = r.checkVisibleText(t.at[:t.required])
 	}
 	if r.fault != nil {
@@ -284,6 +284,8 @@ var footer = regexp.MustCompile(`(?i)^((sub|grand )?totals?\W*(\d.*)?$|sum$|[合
 func (t *Table) isData(r *row) bool {
 	key := t.cells[0]
 	switch {
+	case t.options.Strict && footer.MatchString(r.label()):
+		return false
 	case t.exact && digits(key): // a customer may be called Sum, and have an id further right
 		return true
 	case len(key) >= 12 && key[0] < utf8.RuneSelf && strings.ContainsAny(key, "0123456789") && !strings.Contains(key, " "): // a reference
@@ -291,12 +293,18 @@ func (t *Table) isData(r *row) bool {
 	case t.file.form != jsonLines && t.file.form != jsonValues && t.followHeader(r.cells):
 		return false
 	}
+	label := r.label()
+	return label != "" && (!footer.MatchString(label) || t.required == 1 && key != "") // a plan may be called total
+}
+
+// label returns the first cell that is not blank.
+func (r *row) label() string {
 	for _, cell := range r.cells {
 		if cell = clean(cell); cell != "" {
-			return !footer.MatchString(cell) || t.required == 1 && key != "" // a plan may be called total
+			return cell
 		}
 	}
-	return false
+	return ""
 }
 
 // followHeader reports whether a row is another header: that of a joined file, which may order its columns differently, or

@@ -41,14 +41,14 @@ func (s *staging) testAccounts() (accounts []string, err error) {
 }
 
 // readAccounts reads a column of account numbers. A misread one might be somebody else's, so none that is doubtful is used.
-// With oneLength, a total, a date or a number without its leading zeros stands out.
+// With oneLength, an unlabelled total or a number without its leading zeros stands out.
 func readAccounts(path string, column record.Column, oneLength bool) (accounts []string, _ error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, rootCause(err)
 	}
 	defer file.Close()
-	table, err := record.OpenTableWith(file, record.TableOptions{VisibleText: true}, column)
+	table, err := record.OpenTableWith(file, record.TableOptions{Strict: true}, column)
 	if err != nil {
 		return nil, err
 	}
@@ -60,9 +60,9 @@ func readAccounts(path string, column record.Column, oneLength bool) (accounts [
 		} else if err != nil {
 			return nil, err
 		}
-		number := strings.NewReplacer(" ", "", "-", "").Replace(norm.NFKC.String(cells[0]))
+		number := strings.ReplaceAll(norm.NFKC.String(cells[0]), " ", "") // not hyphens: a date has them too
 		if number == "" || len(number) > accountDigitsMax || strings.Trim(number, "0123456789") != "" {
-			return nil, fmt.Errorf("line %d: an account number has 1 to %d digits; delete any other line, and in a spreadsheet, format the column as text", table.Line(), accountDigitsMax)
+			return nil, fmt.Errorf("line %d: an account number has 1 to %d digits and no hyphens; delete any other line, and in a spreadsheet, format the column as text", table.Line(), accountDigitsMax)
 		}
 		if oneLength && len(accounts) > 0 && len(number) != len(accounts[0]) {
 			return nil, fmt.Errorf("line %d has %d digits, but the first account has %d; list only accounts, all of one length", table.Line(), len(number), len(accounts[0]))

@@ -68,7 +68,7 @@ func Diagnose(wanted int, steps []Step, policy *ops.Policy) Diagnosis {
 	if held != nil && held.Rate >= wanted {
 		d.Reached, d.Cause, d.Evidence = wanted, None, "The bank kept up with every way to pay."
 		d.Seats = &Need{roundUp(held.Paid * held.CoreMillis / 1000), measured, fmt.Sprintf("taken by payments on average, of %d allowed", held.Ceiling)}
-		d.Workers = &Need{held.Workers, measured, fmt.Sprintf("so many ran, and the serving nodes (%d) were %.0f %% busy", held.Nodes, 100*held.Busy)}
+		d.Workers = &Need{held.Workers, measured, fmt.Sprintf("at most; so many ran, and the serving nodes (%d) were %.0f %% busy", held.Nodes, 100*held.Busy)}
 		return d
 	}
 	if held != nil {
