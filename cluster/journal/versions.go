@@ -30,7 +30,8 @@ const (
 	VersionSecurity   = 19 // activation of mandates, recovery of customers, locks of partners, operators and approvals
 	VersionArchive    = 20 // the archive, the hold after a restore, the cursor of notices, marks of disagreements
 	VersionRush       = 21 // a waiting confirmation outlives a newer sign-in and a later use of its factor; RecordSeats
-	VersionNewest     = VersionRush
+	VersionDecisions  = 22 // imports apply what has changed; blocks are a list; outdated requests are dropped; reset codes from support
+	VersionNewest     = VersionDecisions
 )
 
 // VersionOf returns the lowest batch version in which the command takes full effect.
