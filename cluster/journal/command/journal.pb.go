@@ -653,6 +653,8 @@ type Command struct {
 	//	*Command_ResetFactors
 	//	*Command_ReplacePassword
 	//	*Command_ResetPassword
+	//	*Command_IssueResetCode
+	//	*Command_UnlockPassword
 	//	*Command_Freeze
 	//	*Command_ChangePassword
 	//	*Command_PutPolicy
@@ -1238,6 +1240,24 @@ func (x *Command) GetResetPassword() *ResetPassword {
 	if x != nil {
 		if x, ok := x.Body.(*Command_ResetPassword); ok {
 			return x.ResetPassword
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetIssueResetCode() *IssueResetCode {
+	if x != nil {
+		if x, ok := x.Body.(*Command_IssueResetCode); ok {
+			return x.IssueResetCode
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetUnlockPassword() *UnlockPassword {
+	if x != nil {
+		if x, ok := x.Body.(*Command_UnlockPassword); ok {
+			return x.UnlockPassword
 		}
 	}
 	return nil
@@ -1881,6 +1901,14 @@ type Command_ResetPassword struct {
 	ResetPassword *ResetPassword `protobuf:"bytes,150,opt,name=reset_password,json=resetPassword,proto3,oneof"`
 }
 
+type Command_IssueResetCode struct {
+	IssueResetCode *IssueResetCode `protobuf:"bytes,245,opt,name=issue_reset_code,json=issueResetCode,proto3,oneof"`
+}
+
+type Command_UnlockPassword struct {
+	UnlockPassword *UnlockPassword `protobuf:"bytes,246,opt,name=unlock_password,json=unlockPassword,proto3,oneof"`
+}
+
 type Command_Freeze struct {
 	Freeze *Freeze `protobuf:"bytes,151,opt,name=freeze,proto3,oneof"`
 }
@@ -2174,6 +2202,10 @@ func (*Command_ResetFactors) isCommand_Body() {}
 func (*Command_ReplacePassword) isCommand_Body() {}
 
 func (*Command_ResetPassword) isCommand_Body() {}
+
+func (*Command_IssueResetCode) isCommand_Body() {}
+
+func (*Command_UnlockPassword) isCommand_Body() {}
 
 func (*Command_Freeze) isCommand_Body() {}
 
@@ -4464,8 +4496,12 @@ type ResetPassword struct {
 	CodeDigests    [][]byte               `protobuf:"bytes,2,rep,name=code_digests,json=codeDigests,proto3" json:"code_digests,omitempty"`          // of the code that was typed, under each root key that may have made it
 	Passkey        *SignInByPasskey       `protobuf:"bytes,3,opt,name=passkey,proto3" json:"passkey,omitempty"`                                     // the assertion; its customer is ignored
 	PasswordSealed []byte                 `protobuf:"bytes,4,opt,name=password_sealed,json=passwordSealed,proto3" json:"password_sealed,omitempty"` // as in ChangePassword; empty: the code or passkey is checked, and not used up
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// A code from IssueResetCode also needs a second factor. At most one of these is set, and only a proof comes with a password.
+	SendCode      int64  `protobuf:"varint,5,opt,name=send_code,json=sendCode,proto3" json:"send_code,omitempty"`           // a one-time code with this number is about to be sent, as in SendCode
+	Attempt       Factor `protobuf:"varint,6,opt,name=attempt,proto3,enum=netbank.journal.Factor" json:"attempt,omitempty"` // this factor is about to be checked, as in Attempt
+	Proof         *Proof `protobuf:"bytes,7,opt,name=proof,proto3" json:"proof,omitempty"`                                  // it was right
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ResetPassword) Reset() {
@@ -4526,6 +4562,226 @@ func (x *ResetPassword) GetPasswordSealed() []byte {
 	return nil
 }
 
+func (x *ResetPassword) GetSendCode() int64 {
+	if x != nil {
+		return x.SendCode
+	}
+	return 0
+}
+
+func (x *ResetPassword) GetAttempt() Factor {
+	if x != nil {
+		return x.Attempt
+	}
+	return Factor_FACTOR_UNSPECIFIED
+}
+
+func (x *ResetPassword) GetProof() *Proof {
+	if x != nil {
+		return x.Proof
+	}
+	return nil
+}
+
+// IssueResetCode stores a reset code that works only together with one of the customer's second factors.
+type IssueResetCode struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Customer      uint64                 `protobuf:"varint,1,opt,name=customer,proto3" json:"customer,omitempty"`
+	SessionEpoch  uint64                 `protobuf:"varint,2,opt,name=session_epoch,json=sessionEpoch,proto3" json:"session_epoch,omitempty"` // as in RecoverCustomer
+	CodeDigest    []byte                 `protobuf:"bytes,3,opt,name=code_digest,json=codeDigest,proto3" json:"code_digest,omitempty"`
+	Reason        string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	Operator      string                 `protobuf:"bytes,5,opt,name=operator,proto3" json:"operator,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *IssueResetCode) Reset() {
+	*x = IssueResetCode{}
+	mi := &file_journal_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *IssueResetCode) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*IssueResetCode) ProtoMessage() {}
+
+func (x *IssueResetCode) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use IssueResetCode.ProtoReflect.Descriptor instead.
+func (*IssueResetCode) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{29}
+}
+
+func (x *IssueResetCode) GetCustomer() uint64 {
+	if x != nil {
+		return x.Customer
+	}
+	return 0
+}
+
+func (x *IssueResetCode) GetSessionEpoch() uint64 {
+	if x != nil {
+		return x.SessionEpoch
+	}
+	return 0
+}
+
+func (x *IssueResetCode) GetCodeDigest() []byte {
+	if x != nil {
+		return x.CodeDigest
+	}
+	return nil
+}
+
+func (x *IssueResetCode) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *IssueResetCode) GetOperator() string {
+	if x != nil {
+		return x.Operator
+	}
+	return ""
+}
+
+// ResetGuard is the stored state that limits a customer's codes from IssueResetCode. It outlives each of them.
+type ResetGuard struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	ChangedMs     int64                  `protobuf:"varint,1,opt,name=changed_ms,json=changedMs,proto3" json:"changed_ms,omitempty"`    // when the phone or the authenticator last changed
+	Attempts      uint32                 `protobuf:"varint,2,opt,name=attempts,proto3" json:"attempts,omitempty"`                       // at second factors, since the last right one or the last new password
+	Sent          uint32                 `protobuf:"varint,3,opt,name=sent,proto3" json:"sent,omitempty"`                               // one-time codes sent for the present reset code
+	SentNumber    int64                  `protobuf:"varint,4,opt,name=sent_number,json=sentNumber,proto3" json:"sent_number,omitempty"` // the newest of them
+	SentMs        int64                  `protobuf:"varint,5,opt,name=sent_ms,json=sentMs,proto3" json:"sent_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResetGuard) Reset() {
+	*x = ResetGuard{}
+	mi := &file_journal_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResetGuard) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResetGuard) ProtoMessage() {}
+
+func (x *ResetGuard) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResetGuard.ProtoReflect.Descriptor instead.
+func (*ResetGuard) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *ResetGuard) GetChangedMs() int64 {
+	if x != nil {
+		return x.ChangedMs
+	}
+	return 0
+}
+
+func (x *ResetGuard) GetAttempts() uint32 {
+	if x != nil {
+		return x.Attempts
+	}
+	return 0
+}
+
+func (x *ResetGuard) GetSent() uint32 {
+	if x != nil {
+		return x.Sent
+	}
+	return 0
+}
+
+func (x *ResetGuard) GetSentNumber() int64 {
+	if x != nil {
+		return x.SentNumber
+	}
+	return 0
+}
+
+func (x *ResetGuard) GetSentMs() int64 {
+	if x != nil {
+		return x.SentMs
+	}
+	return 0
+}
+
+// UnlockPassword is an Unlock that clears only the attempts at the password.
+type UnlockPassword struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Customer      uint64                 `protobuf:"varint,1,opt,name=customer,proto3" json:"customer,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UnlockPassword) Reset() {
+	*x = UnlockPassword{}
+	mi := &file_journal_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnlockPassword) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnlockPassword) ProtoMessage() {}
+
+func (x *UnlockPassword) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnlockPassword.ProtoReflect.Descriptor instead.
+func (*UnlockPassword) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *UnlockPassword) GetCustomer() uint64 {
+	if x != nil {
+		return x.Customer
+	}
+	return 0
+}
+
 // Freeze is the customer's own block. It is asked for in a session, or with one factor that a node has checked: a passkey if
 // there is a credential, an authenticator's code if there is a step, and otherwise the password.
 type Freeze struct {
@@ -4542,7 +4798,7 @@ type Freeze struct {
 
 func (x *Freeze) Reset() {
 	*x = Freeze{}
-	mi := &file_journal_proto_msgTypes[29]
+	mi := &file_journal_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4554,7 +4810,7 @@ func (x *Freeze) String() string {
 func (*Freeze) ProtoMessage() {}
 
 func (x *Freeze) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[29]
+	mi := &file_journal_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4567,7 +4823,7 @@ func (x *Freeze) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Freeze.ProtoReflect.Descriptor instead.
 func (*Freeze) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{29}
+	return file_journal_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Freeze) GetCustomer() uint64 {
@@ -4624,7 +4880,7 @@ type RehashPassword struct {
 
 func (x *RehashPassword) Reset() {
 	*x = RehashPassword{}
-	mi := &file_journal_proto_msgTypes[30]
+	mi := &file_journal_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4636,7 +4892,7 @@ func (x *RehashPassword) String() string {
 func (*RehashPassword) ProtoMessage() {}
 
 func (x *RehashPassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[30]
+	mi := &file_journal_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4649,7 +4905,7 @@ func (x *RehashPassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RehashPassword.ProtoReflect.Descriptor instead.
 func (*RehashPassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{30}
+	return file_journal_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *RehashPassword) GetCustomer() uint64 {
@@ -4683,7 +4939,7 @@ type EndSession struct {
 
 func (x *EndSession) Reset() {
 	*x = EndSession{}
-	mi := &file_journal_proto_msgTypes[31]
+	mi := &file_journal_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4695,7 +4951,7 @@ func (x *EndSession) String() string {
 func (*EndSession) ProtoMessage() {}
 
 func (x *EndSession) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[31]
+	mi := &file_journal_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4708,7 +4964,7 @@ func (x *EndSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndSession.ProtoReflect.Descriptor instead.
 func (*EndSession) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{31}
+	return file_journal_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *EndSession) GetCustomer() uint64 {
@@ -4734,7 +4990,7 @@ type Unlock struct {
 
 func (x *Unlock) Reset() {
 	*x = Unlock{}
-	mi := &file_journal_proto_msgTypes[32]
+	mi := &file_journal_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4746,7 +5002,7 @@ func (x *Unlock) String() string {
 func (*Unlock) ProtoMessage() {}
 
 func (x *Unlock) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[32]
+	mi := &file_journal_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4759,7 +5015,7 @@ func (x *Unlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unlock.ProtoReflect.Descriptor instead.
 func (*Unlock) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{32}
+	return file_journal_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Unlock) GetCustomer() uint64 {
@@ -4781,7 +5037,7 @@ type OutboxDone struct {
 
 func (x *OutboxDone) Reset() {
 	*x = OutboxDone{}
-	mi := &file_journal_proto_msgTypes[33]
+	mi := &file_journal_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4793,7 +5049,7 @@ func (x *OutboxDone) String() string {
 func (*OutboxDone) ProtoMessage() {}
 
 func (x *OutboxDone) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[33]
+	mi := &file_journal_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4806,7 +5062,7 @@ func (x *OutboxDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxDone.ProtoReflect.Descriptor instead.
 func (*OutboxDone) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{33}
+	return file_journal_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *OutboxDone) GetPartner() uint32 {
@@ -4843,7 +5099,7 @@ type ResendNotice struct {
 
 func (x *ResendNotice) Reset() {
 	*x = ResendNotice{}
-	mi := &file_journal_proto_msgTypes[34]
+	mi := &file_journal_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4855,7 +5111,7 @@ func (x *ResendNotice) String() string {
 func (*ResendNotice) ProtoMessage() {}
 
 func (x *ResendNotice) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[34]
+	mi := &file_journal_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4868,7 +5124,7 @@ func (x *ResendNotice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResendNotice.ProtoReflect.Descriptor instead.
 func (*ResendNotice) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{34}
+	return file_journal_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ResendNotice) GetPartner() uint32 {
@@ -4911,7 +5167,7 @@ type ResumeWebhooks struct {
 
 func (x *ResumeWebhooks) Reset() {
 	*x = ResumeWebhooks{}
-	mi := &file_journal_proto_msgTypes[35]
+	mi := &file_journal_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4923,7 +5179,7 @@ func (x *ResumeWebhooks) String() string {
 func (*ResumeWebhooks) ProtoMessage() {}
 
 func (x *ResumeWebhooks) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[35]
+	mi := &file_journal_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4936,7 +5192,7 @@ func (x *ResumeWebhooks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeWebhooks.ProtoReflect.Descriptor instead.
 func (*ResumeWebhooks) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{35}
+	return file_journal_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ResumeWebhooks) GetPartner() uint32 {
@@ -4976,7 +5232,7 @@ type Prune struct {
 
 func (x *Prune) Reset() {
 	*x = Prune{}
-	mi := &file_journal_proto_msgTypes[36]
+	mi := &file_journal_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4988,7 +5244,7 @@ func (x *Prune) String() string {
 func (*Prune) ProtoMessage() {}
 
 func (x *Prune) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[36]
+	mi := &file_journal_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5001,7 +5257,7 @@ func (x *Prune) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prune.ProtoReflect.Descriptor instead.
 func (*Prune) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{36}
+	return file_journal_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Prune) GetFinishedBeforeMs() int64 {
@@ -5045,7 +5301,7 @@ type Contradiction struct {
 
 func (x *Contradiction) Reset() {
 	*x = Contradiction{}
-	mi := &file_journal_proto_msgTypes[37]
+	mi := &file_journal_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5057,7 +5313,7 @@ func (x *Contradiction) String() string {
 func (*Contradiction) ProtoMessage() {}
 
 func (x *Contradiction) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[37]
+	mi := &file_journal_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5070,7 +5326,7 @@ func (x *Contradiction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Contradiction.ProtoReflect.Descriptor instead.
 func (*Contradiction) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{37}
+	return file_journal_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Contradiction) GetPaymentId() []byte {
@@ -5113,7 +5369,7 @@ type BumpEpoch struct {
 
 func (x *BumpEpoch) Reset() {
 	*x = BumpEpoch{}
-	mi := &file_journal_proto_msgTypes[38]
+	mi := &file_journal_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5125,7 +5381,7 @@ func (x *BumpEpoch) String() string {
 func (*BumpEpoch) ProtoMessage() {}
 
 func (x *BumpEpoch) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[38]
+	mi := &file_journal_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5138,7 +5394,7 @@ func (x *BumpEpoch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BumpEpoch.ProtoReflect.Descriptor instead.
 func (*BumpEpoch) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{38}
+	return file_journal_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *BumpEpoch) GetReferencesAbove() uint64 {
@@ -5173,7 +5429,7 @@ type RaiseReferenceRange struct {
 
 func (x *RaiseReferenceRange) Reset() {
 	*x = RaiseReferenceRange{}
-	mi := &file_journal_proto_msgTypes[39]
+	mi := &file_journal_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5185,7 +5441,7 @@ func (x *RaiseReferenceRange) String() string {
 func (*RaiseReferenceRange) ProtoMessage() {}
 
 func (x *RaiseReferenceRange) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[39]
+	mi := &file_journal_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5198,7 +5454,7 @@ func (x *RaiseReferenceRange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseReferenceRange.ProtoReflect.Descriptor instead.
 func (*RaiseReferenceRange) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{39}
+	return file_journal_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *RaiseReferenceRange) GetRange() uint32 {
@@ -5228,7 +5484,7 @@ type PutAuthority struct {
 
 func (x *PutAuthority) Reset() {
 	*x = PutAuthority{}
-	mi := &file_journal_proto_msgTypes[40]
+	mi := &file_journal_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5240,7 +5496,7 @@ func (x *PutAuthority) String() string {
 func (*PutAuthority) ProtoMessage() {}
 
 func (x *PutAuthority) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[40]
+	mi := &file_journal_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5253,7 +5509,7 @@ func (x *PutAuthority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAuthority.ProtoReflect.Descriptor instead.
 func (*PutAuthority) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{40}
+	return file_journal_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *PutAuthority) GetId() uint32 {
@@ -5287,7 +5543,7 @@ type IssueFrom struct {
 
 func (x *IssueFrom) Reset() {
 	*x = IssueFrom{}
-	mi := &file_journal_proto_msgTypes[41]
+	mi := &file_journal_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5299,7 +5555,7 @@ func (x *IssueFrom) String() string {
 func (*IssueFrom) ProtoMessage() {}
 
 func (x *IssueFrom) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[41]
+	mi := &file_journal_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5312,7 +5568,7 @@ func (x *IssueFrom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueFrom.ProtoReflect.Descriptor instead.
 func (*IssueFrom) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{41}
+	return file_journal_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *IssueFrom) GetId() uint32 {
@@ -5332,7 +5588,7 @@ type DropAuthority struct {
 
 func (x *DropAuthority) Reset() {
 	*x = DropAuthority{}
-	mi := &file_journal_proto_msgTypes[42]
+	mi := &file_journal_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5344,7 +5600,7 @@ func (x *DropAuthority) String() string {
 func (*DropAuthority) ProtoMessage() {}
 
 func (x *DropAuthority) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[42]
+	mi := &file_journal_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5357,7 +5613,7 @@ func (x *DropAuthority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropAuthority.ProtoReflect.Descriptor instead.
 func (*DropAuthority) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{42}
+	return file_journal_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *DropAuthority) GetId() uint32 {
@@ -5381,7 +5637,7 @@ type PutToken struct {
 
 func (x *PutToken) Reset() {
 	*x = PutToken{}
-	mi := &file_journal_proto_msgTypes[43]
+	mi := &file_journal_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5393,7 +5649,7 @@ func (x *PutToken) String() string {
 func (*PutToken) ProtoMessage() {}
 
 func (x *PutToken) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[43]
+	mi := &file_journal_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5406,7 +5662,7 @@ func (x *PutToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutToken.ProtoReflect.Descriptor instead.
 func (*PutToken) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{43}
+	return file_journal_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *PutToken) GetId() []byte {
@@ -5457,7 +5713,7 @@ type Enrol struct {
 
 func (x *Enrol) Reset() {
 	*x = Enrol{}
-	mi := &file_journal_proto_msgTypes[44]
+	mi := &file_journal_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5469,7 +5725,7 @@ func (x *Enrol) String() string {
 func (*Enrol) ProtoMessage() {}
 
 func (x *Enrol) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[44]
+	mi := &file_journal_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5482,7 +5738,7 @@ func (x *Enrol) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enrol.ProtoReflect.Descriptor instead.
 func (*Enrol) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{44}
+	return file_journal_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Enrol) GetToken() []byte {
@@ -5518,7 +5774,7 @@ type PutNode struct {
 
 func (x *PutNode) Reset() {
 	*x = PutNode{}
-	mi := &file_journal_proto_msgTypes[45]
+	mi := &file_journal_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5530,7 +5786,7 @@ func (x *PutNode) String() string {
 func (*PutNode) ProtoMessage() {}
 
 func (x *PutNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[45]
+	mi := &file_journal_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5543,7 +5799,7 @@ func (x *PutNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutNode.ProtoReflect.Descriptor instead.
 func (*PutNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{45}
+	return file_journal_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *PutNode) GetNode() uint32 {
@@ -5577,7 +5833,7 @@ type RemoveNode struct {
 
 func (x *RemoveNode) Reset() {
 	*x = RemoveNode{}
-	mi := &file_journal_proto_msgTypes[46]
+	mi := &file_journal_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5589,7 +5845,7 @@ func (x *RemoveNode) String() string {
 func (*RemoveNode) ProtoMessage() {}
 
 func (x *RemoveNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[46]
+	mi := &file_journal_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5602,7 +5858,7 @@ func (x *RemoveNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNode.ProtoReflect.Descriptor instead.
 func (*RemoveNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{46}
+	return file_journal_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *RemoveNode) GetNode() uint32 {
@@ -5633,7 +5889,7 @@ type PutWish struct {
 
 func (x *PutWish) Reset() {
 	*x = PutWish{}
-	mi := &file_journal_proto_msgTypes[47]
+	mi := &file_journal_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5645,7 +5901,7 @@ func (x *PutWish) String() string {
 func (*PutWish) ProtoMessage() {}
 
 func (x *PutWish) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[47]
+	mi := &file_journal_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5658,7 +5914,7 @@ func (x *PutWish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutWish.ProtoReflect.Descriptor instead.
 func (*PutWish) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{47}
+	return file_journal_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *PutWish) GetLever() Lever {
@@ -5729,7 +5985,7 @@ type ApproveWish struct {
 
 func (x *ApproveWish) Reset() {
 	*x = ApproveWish{}
-	mi := &file_journal_proto_msgTypes[48]
+	mi := &file_journal_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5741,7 +5997,7 @@ func (x *ApproveWish) String() string {
 func (*ApproveWish) ProtoMessage() {}
 
 func (x *ApproveWish) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[48]
+	mi := &file_journal_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5754,7 +6010,7 @@ func (x *ApproveWish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveWish.ProtoReflect.Descriptor instead.
 func (*ApproveWish) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{48}
+	return file_journal_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ApproveWish) GetLever() Lever {
@@ -5787,7 +6043,7 @@ type LapseWishes struct {
 
 func (x *LapseWishes) Reset() {
 	*x = LapseWishes{}
-	mi := &file_journal_proto_msgTypes[49]
+	mi := &file_journal_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5799,7 +6055,7 @@ func (x *LapseWishes) String() string {
 func (*LapseWishes) ProtoMessage() {}
 
 func (x *LapseWishes) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[49]
+	mi := &file_journal_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5812,7 +6068,7 @@ func (x *LapseWishes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LapseWishes.ProtoReflect.Descriptor instead.
 func (*LapseWishes) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{49}
+	return file_journal_proto_rawDescGZIP(), []int{52}
 }
 
 // DrainNode stops sending customers to a member, or resumes it.
@@ -5828,7 +6084,7 @@ type DrainNode struct {
 
 func (x *DrainNode) Reset() {
 	*x = DrainNode{}
-	mi := &file_journal_proto_msgTypes[50]
+	mi := &file_journal_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5840,7 +6096,7 @@ func (x *DrainNode) String() string {
 func (*DrainNode) ProtoMessage() {}
 
 func (x *DrainNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[50]
+	mi := &file_journal_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5853,7 +6109,7 @@ func (x *DrainNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainNode.ProtoReflect.Descriptor instead.
 func (*DrainNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{50}
+	return file_journal_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *DrainNode) GetNode() uint32 {
@@ -5897,7 +6153,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_journal_proto_msgTypes[51]
+	mi := &file_journal_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5909,7 +6165,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[51]
+	mi := &file_journal_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5922,7 +6178,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{51}
+	return file_journal_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Note) GetVerb() string {
@@ -5967,7 +6223,7 @@ type AddOperator struct {
 
 func (x *AddOperator) Reset() {
 	*x = AddOperator{}
-	mi := &file_journal_proto_msgTypes[52]
+	mi := &file_journal_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5979,7 +6235,7 @@ func (x *AddOperator) String() string {
 func (*AddOperator) ProtoMessage() {}
 
 func (x *AddOperator) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[52]
+	mi := &file_journal_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5992,7 +6248,7 @@ func (x *AddOperator) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddOperator.ProtoReflect.Descriptor instead.
 func (*AddOperator) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{52}
+	return file_journal_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *AddOperator) GetName() string {
@@ -6042,7 +6298,7 @@ type RemoveOperator struct {
 
 func (x *RemoveOperator) Reset() {
 	*x = RemoveOperator{}
-	mi := &file_journal_proto_msgTypes[53]
+	mi := &file_journal_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6054,7 +6310,7 @@ func (x *RemoveOperator) String() string {
 func (*RemoveOperator) ProtoMessage() {}
 
 func (x *RemoveOperator) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[53]
+	mi := &file_journal_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6067,7 +6323,7 @@ func (x *RemoveOperator) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveOperator.ProtoReflect.Descriptor instead.
 func (*RemoveOperator) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{53}
+	return file_journal_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *RemoveOperator) GetName() string {
@@ -6103,7 +6359,7 @@ type SetApprovalRule struct {
 
 func (x *SetApprovalRule) Reset() {
 	*x = SetApprovalRule{}
-	mi := &file_journal_proto_msgTypes[54]
+	mi := &file_journal_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6115,7 +6371,7 @@ func (x *SetApprovalRule) String() string {
 func (*SetApprovalRule) ProtoMessage() {}
 
 func (x *SetApprovalRule) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[54]
+	mi := &file_journal_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6128,7 +6384,7 @@ func (x *SetApprovalRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetApprovalRule.ProtoReflect.Descriptor instead.
 func (*SetApprovalRule) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{54}
+	return file_journal_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *SetApprovalRule) GetOn() bool {
@@ -6165,7 +6421,7 @@ type DecideRequest struct {
 
 func (x *DecideRequest) Reset() {
 	*x = DecideRequest{}
-	mi := &file_journal_proto_msgTypes[55]
+	mi := &file_journal_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6177,7 +6433,7 @@ func (x *DecideRequest) String() string {
 func (*DecideRequest) ProtoMessage() {}
 
 func (x *DecideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[55]
+	mi := &file_journal_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6190,7 +6446,7 @@ func (x *DecideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideRequest.ProtoReflect.Descriptor instead.
 func (*DecideRequest) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{55}
+	return file_journal_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *DecideRequest) GetNumber() uint64 {
@@ -6234,7 +6490,7 @@ type SignOutOfConsole struct {
 
 func (x *SignOutOfConsole) Reset() {
 	*x = SignOutOfConsole{}
-	mi := &file_journal_proto_msgTypes[56]
+	mi := &file_journal_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6246,7 +6502,7 @@ func (x *SignOutOfConsole) String() string {
 func (*SignOutOfConsole) ProtoMessage() {}
 
 func (x *SignOutOfConsole) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[56]
+	mi := &file_journal_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6259,7 +6515,7 @@ func (x *SignOutOfConsole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignOutOfConsole.ProtoReflect.Descriptor instead.
 func (*SignOutOfConsole) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{56}
+	return file_journal_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *SignOutOfConsole) GetToken() string {
@@ -6299,7 +6555,7 @@ type NoteBackup struct {
 
 func (x *NoteBackup) Reset() {
 	*x = NoteBackup{}
-	mi := &file_journal_proto_msgTypes[57]
+	mi := &file_journal_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6311,7 +6567,7 @@ func (x *NoteBackup) String() string {
 func (*NoteBackup) ProtoMessage() {}
 
 func (x *NoteBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[57]
+	mi := &file_journal_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6324,7 +6580,7 @@ func (x *NoteBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteBackup.ProtoReflect.Descriptor instead.
 func (*NoteBackup) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{57}
+	return file_journal_proto_rawDescGZIP(), []int{60}
 }
 
 // NoteArchive records that the leader has opened an archive.
@@ -6338,7 +6594,7 @@ type NoteArchive struct {
 
 func (x *NoteArchive) Reset() {
 	*x = NoteArchive{}
-	mi := &file_journal_proto_msgTypes[58]
+	mi := &file_journal_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6350,7 +6606,7 @@ func (x *NoteArchive) String() string {
 func (*NoteArchive) ProtoMessage() {}
 
 func (x *NoteArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[58]
+	mi := &file_journal_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6363,7 +6619,7 @@ func (x *NoteArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteArchive.ProtoReflect.Descriptor instead.
 func (*NoteArchive) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{58}
+	return file_journal_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *NoteArchive) GetJournalId() uint64 {
@@ -6390,7 +6646,7 @@ type Arrive struct {
 
 func (x *Arrive) Reset() {
 	*x = Arrive{}
-	mi := &file_journal_proto_msgTypes[59]
+	mi := &file_journal_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6402,7 +6658,7 @@ func (x *Arrive) String() string {
 func (*Arrive) ProtoMessage() {}
 
 func (x *Arrive) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[59]
+	mi := &file_journal_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6415,7 +6671,7 @@ func (x *Arrive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Arrive.ProtoReflect.Descriptor instead.
 func (*Arrive) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{59}
+	return file_journal_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Arrive) GetPaymentId() []byte {
@@ -6437,7 +6693,7 @@ type Enter struct {
 
 func (x *Enter) Reset() {
 	*x = Enter{}
-	mi := &file_journal_proto_msgTypes[60]
+	mi := &file_journal_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6449,7 +6705,7 @@ func (x *Enter) String() string {
 func (*Enter) ProtoMessage() {}
 
 func (x *Enter) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[60]
+	mi := &file_journal_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6462,7 +6718,7 @@ func (x *Enter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enter.ProtoReflect.Descriptor instead.
 func (*Enter) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{60}
+	return file_journal_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Enter) GetPaymentId() []byte {
@@ -6491,7 +6747,7 @@ type MoveLine struct {
 
 func (x *MoveLine) Reset() {
 	*x = MoveLine{}
-	mi := &file_journal_proto_msgTypes[61]
+	mi := &file_journal_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6503,7 +6759,7 @@ func (x *MoveLine) String() string {
 func (*MoveLine) ProtoMessage() {}
 
 func (x *MoveLine) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[61]
+	mi := &file_journal_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6516,7 +6772,7 @@ func (x *MoveLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveLine.ProtoReflect.Descriptor instead.
 func (*MoveLine) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{61}
+	return file_journal_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *MoveLine) GetClosed() bool {
@@ -6544,7 +6800,7 @@ type FindLimit struct {
 
 func (x *FindLimit) Reset() {
 	*x = FindLimit{}
-	mi := &file_journal_proto_msgTypes[62]
+	mi := &file_journal_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6556,7 +6812,7 @@ func (x *FindLimit) String() string {
 func (*FindLimit) ProtoMessage() {}
 
 func (x *FindLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[62]
+	mi := &file_journal_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6569,7 +6825,7 @@ func (x *FindLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindLimit.ProtoReflect.Descriptor instead.
 func (*FindLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{62}
+	return file_journal_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *FindLimit) GetSeats() uint32 {
@@ -6595,7 +6851,7 @@ type RecordCoreProfile struct {
 
 func (x *RecordCoreProfile) Reset() {
 	*x = RecordCoreProfile{}
-	mi := &file_journal_proto_msgTypes[63]
+	mi := &file_journal_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6607,7 +6863,7 @@ func (x *RecordCoreProfile) String() string {
 func (*RecordCoreProfile) ProtoMessage() {}
 
 func (x *RecordCoreProfile) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[63]
+	mi := &file_journal_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6620,7 +6876,7 @@ func (x *RecordCoreProfile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordCoreProfile.ProtoReflect.Descriptor instead.
 func (*RecordCoreProfile) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{63}
+	return file_journal_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *RecordCoreProfile) GetAlone() uint32 {
@@ -6663,7 +6919,7 @@ type RecordSeats struct {
 
 func (x *RecordSeats) Reset() {
 	*x = RecordSeats{}
-	mi := &file_journal_proto_msgTypes[64]
+	mi := &file_journal_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6675,7 +6931,7 @@ func (x *RecordSeats) String() string {
 func (*RecordSeats) ProtoMessage() {}
 
 func (x *RecordSeats) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[64]
+	mi := &file_journal_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6688,7 +6944,7 @@ func (x *RecordSeats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordSeats.ProtoReflect.Descriptor instead.
 func (*RecordSeats) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{64}
+	return file_journal_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *RecordSeats) GetLatencyMs() uint32 {
@@ -6728,7 +6984,7 @@ type PutPolicy struct {
 
 func (x *PutPolicy) Reset() {
 	*x = PutPolicy{}
-	mi := &file_journal_proto_msgTypes[65]
+	mi := &file_journal_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6740,7 +6996,7 @@ func (x *PutPolicy) String() string {
 func (*PutPolicy) ProtoMessage() {}
 
 func (x *PutPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[65]
+	mi := &file_journal_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6753,7 +7009,7 @@ func (x *PutPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPolicy.ProtoReflect.Descriptor instead.
 func (*PutPolicy) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{65}
+	return file_journal_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *PutPolicy) GetFence() uint64 {
@@ -6837,7 +7093,7 @@ type Weight struct {
 
 func (x *Weight) Reset() {
 	*x = Weight{}
-	mi := &file_journal_proto_msgTypes[66]
+	mi := &file_journal_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6849,7 +7105,7 @@ func (x *Weight) String() string {
 func (*Weight) ProtoMessage() {}
 
 func (x *Weight) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[66]
+	mi := &file_journal_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6862,7 +7118,7 @@ func (x *Weight) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Weight.ProtoReflect.Descriptor instead.
 func (*Weight) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{66}
+	return file_journal_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Weight) GetPartner() uint32 {
@@ -6893,7 +7149,7 @@ type SendCode struct {
 
 func (x *SendCode) Reset() {
 	*x = SendCode{}
-	mi := &file_journal_proto_msgTypes[67]
+	mi := &file_journal_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6905,7 +7161,7 @@ func (x *SendCode) String() string {
 func (*SendCode) ProtoMessage() {}
 
 func (x *SendCode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[67]
+	mi := &file_journal_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6918,7 +7174,7 @@ func (x *SendCode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendCode.ProtoReflect.Descriptor instead.
 func (*SendCode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{67}
+	return file_journal_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *SendCode) GetCustomer() uint64 {
@@ -6967,7 +7223,7 @@ type PutPasskey struct {
 
 func (x *PutPasskey) Reset() {
 	*x = PutPasskey{}
-	mi := &file_journal_proto_msgTypes[68]
+	mi := &file_journal_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6979,7 +7235,7 @@ func (x *PutPasskey) String() string {
 func (*PutPasskey) ProtoMessage() {}
 
 func (x *PutPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[68]
+	mi := &file_journal_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6992,7 +7248,7 @@ func (x *PutPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPasskey.ProtoReflect.Descriptor instead.
 func (*PutPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{68}
+	return file_journal_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *PutPasskey) GetCustomer() uint64 {
@@ -7073,7 +7329,7 @@ type SignInByPasskey struct {
 
 func (x *SignInByPasskey) Reset() {
 	*x = SignInByPasskey{}
-	mi := &file_journal_proto_msgTypes[69]
+	mi := &file_journal_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7085,7 +7341,7 @@ func (x *SignInByPasskey) String() string {
 func (*SignInByPasskey) ProtoMessage() {}
 
 func (x *SignInByPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[69]
+	mi := &file_journal_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7098,7 +7354,7 @@ func (x *SignInByPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInByPasskey.ProtoReflect.Descriptor instead.
 func (*SignInByPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{69}
+	return file_journal_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *SignInByPasskey) GetCustomer() uint64 {
@@ -7185,7 +7441,7 @@ type DropPasskey struct {
 
 func (x *DropPasskey) Reset() {
 	*x = DropPasskey{}
-	mi := &file_journal_proto_msgTypes[70]
+	mi := &file_journal_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7197,7 +7453,7 @@ func (x *DropPasskey) String() string {
 func (*DropPasskey) ProtoMessage() {}
 
 func (x *DropPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[70]
+	mi := &file_journal_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7210,7 +7466,7 @@ func (x *DropPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropPasskey.ProtoReflect.Descriptor instead.
 func (*DropPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{70}
+	return file_journal_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *DropPasskey) GetCustomer() uint64 {
@@ -7261,7 +7517,7 @@ type ResetFactors struct {
 
 func (x *ResetFactors) Reset() {
 	*x = ResetFactors{}
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7273,7 +7529,7 @@ func (x *ResetFactors) String() string {
 func (*ResetFactors) ProtoMessage() {}
 
 func (x *ResetFactors) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7286,7 +7542,7 @@ func (x *ResetFactors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetFactors.ProtoReflect.Descriptor instead.
 func (*ResetFactors) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{71}
+	return file_journal_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *ResetFactors) GetCustomer() uint64 {
@@ -7327,7 +7583,7 @@ type ReplacePassword struct {
 
 func (x *ReplacePassword) Reset() {
 	*x = ReplacePassword{}
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7339,7 +7595,7 @@ func (x *ReplacePassword) String() string {
 func (*ReplacePassword) ProtoMessage() {}
 
 func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7352,7 +7608,7 @@ func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplacePassword.ProtoReflect.Descriptor instead.
 func (*ReplacePassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{72}
+	return file_journal_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *ReplacePassword) GetCustomer() uint64 {
@@ -7423,7 +7679,7 @@ type CloseContradictions struct {
 
 func (x *CloseContradictions) Reset() {
 	*x = CloseContradictions{}
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7435,7 +7691,7 @@ func (x *CloseContradictions) String() string {
 func (*CloseContradictions) ProtoMessage() {}
 
 func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7448,7 +7704,7 @@ func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseContradictions.ProtoReflect.Descriptor instead.
 func (*CloseContradictions) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{73}
+	return file_journal_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *CloseContradictions) GetPaymentId() []byte {
@@ -7507,7 +7763,7 @@ type CloseManyContradictions struct {
 
 func (x *CloseManyContradictions) Reset() {
 	*x = CloseManyContradictions{}
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7519,7 +7775,7 @@ func (x *CloseManyContradictions) String() string {
 func (*CloseManyContradictions) ProtoMessage() {}
 
 func (x *CloseManyContradictions) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7532,7 +7788,7 @@ func (x *CloseManyContradictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseManyContradictions.ProtoReflect.Descriptor instead.
 func (*CloseManyContradictions) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{74}
+	return file_journal_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *CloseManyContradictions) GetUntilMs() int64 {
@@ -7581,7 +7837,7 @@ type ReleaseHold struct {
 
 func (x *ReleaseHold) Reset() {
 	*x = ReleaseHold{}
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7593,7 +7849,7 @@ func (x *ReleaseHold) String() string {
 func (*ReleaseHold) ProtoMessage() {}
 
 func (x *ReleaseHold) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7606,7 +7862,7 @@ func (x *ReleaseHold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseHold.ProtoReflect.Descriptor instead.
 func (*ReleaseHold) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{75}
+	return file_journal_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *ReleaseHold) GetReason() string {
@@ -7637,7 +7893,7 @@ type Coverage struct {
 
 func (x *Coverage) Reset() {
 	*x = Coverage{}
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7649,7 +7905,7 @@ func (x *Coverage) String() string {
 func (*Coverage) ProtoMessage() {}
 
 func (x *Coverage) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7662,7 +7918,7 @@ func (x *Coverage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Coverage.ProtoReflect.Descriptor instead.
 func (*Coverage) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{76}
+	return file_journal_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Coverage) GetFromMs() int64 {
@@ -7713,7 +7969,7 @@ type ListDifferences struct {
 
 func (x *ListDifferences) Reset() {
 	*x = ListDifferences{}
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7725,7 +7981,7 @@ func (x *ListDifferences) String() string {
 func (*ListDifferences) ProtoMessage() {}
 
 func (x *ListDifferences) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7738,7 +7994,7 @@ func (x *ListDifferences) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDifferences.ProtoReflect.Descriptor instead.
 func (*ListDifferences) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{77}
+	return file_journal_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *ListDifferences) GetDifferences() []*Difference {
@@ -7771,7 +8027,7 @@ type Difference struct {
 
 func (x *Difference) Reset() {
 	*x = Difference{}
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7783,7 +8039,7 @@ func (x *Difference) String() string {
 func (*Difference) ProtoMessage() {}
 
 func (x *Difference) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7796,7 +8052,7 @@ func (x *Difference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Difference.ProtoReflect.Descriptor instead.
 func (*Difference) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{78}
+	return file_journal_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Difference) GetPaymentId() []byte {
@@ -7857,7 +8113,7 @@ type Reconciled struct {
 
 func (x *Reconciled) Reset() {
 	*x = Reconciled{}
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7869,7 +8125,7 @@ func (x *Reconciled) String() string {
 func (*Reconciled) ProtoMessage() {}
 
 func (x *Reconciled) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7882,7 +8138,7 @@ func (x *Reconciled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reconciled.ProtoReflect.Descriptor instead.
 func (*Reconciled) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{79}
+	return file_journal_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Reconciled) GetUntilMs() int64 {
@@ -7949,7 +8205,7 @@ type Resolve struct {
 
 func (x *Resolve) Reset() {
 	*x = Resolve{}
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7961,7 +8217,7 @@ func (x *Resolve) String() string {
 func (*Resolve) ProtoMessage() {}
 
 func (x *Resolve) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7974,7 +8230,7 @@ func (x *Resolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resolve.ProtoReflect.Descriptor instead.
 func (*Resolve) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{80}
+	return file_journal_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Resolve) GetPaymentId() []byte {
@@ -8032,7 +8288,7 @@ type ApproveResolution struct {
 
 func (x *ApproveResolution) Reset() {
 	*x = ApproveResolution{}
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8044,7 +8300,7 @@ func (x *ApproveResolution) String() string {
 func (*ApproveResolution) ProtoMessage() {}
 
 func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8057,7 +8313,7 @@ func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveResolution.ProtoReflect.Descriptor instead.
 func (*ApproveResolution) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{81}
+	return file_journal_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *ApproveResolution) GetPaymentId() []byte {
@@ -8102,7 +8358,7 @@ type BlockCustomer struct {
 
 func (x *BlockCustomer) Reset() {
 	*x = BlockCustomer{}
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8114,7 +8370,7 @@ func (x *BlockCustomer) String() string {
 func (*BlockCustomer) ProtoMessage() {}
 
 func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8127,7 +8383,7 @@ func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockCustomer.ProtoReflect.Descriptor instead.
 func (*BlockCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{82}
+	return file_journal_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *BlockCustomer) GetCustomer() uint64 {
@@ -8171,7 +8427,7 @@ type RemoveCustomer struct {
 
 func (x *RemoveCustomer) Reset() {
 	*x = RemoveCustomer{}
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8183,7 +8439,7 @@ func (x *RemoveCustomer) String() string {
 func (*RemoveCustomer) ProtoMessage() {}
 
 func (x *RemoveCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8196,7 +8452,7 @@ func (x *RemoveCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveCustomer.ProtoReflect.Descriptor instead.
 func (*RemoveCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{83}
+	return file_journal_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *RemoveCustomer) GetCustomer() uint64 {
@@ -8239,7 +8495,7 @@ type ReadmitCustomer struct {
 
 func (x *ReadmitCustomer) Reset() {
 	*x = ReadmitCustomer{}
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8251,7 +8507,7 @@ func (x *ReadmitCustomer) String() string {
 func (*ReadmitCustomer) ProtoMessage() {}
 
 func (x *ReadmitCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8264,7 +8520,7 @@ func (x *ReadmitCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadmitCustomer.ProtoReflect.Descriptor instead.
 func (*ReadmitCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{84}
+	return file_journal_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *ReadmitCustomer) GetCustomer() uint64 {
@@ -8308,7 +8564,7 @@ type RecoverCustomer struct {
 
 func (x *RecoverCustomer) Reset() {
 	*x = RecoverCustomer{}
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8320,7 +8576,7 @@ func (x *RecoverCustomer) String() string {
 func (*RecoverCustomer) ProtoMessage() {}
 
 func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8333,7 +8589,7 @@ func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverCustomer.ProtoReflect.Descriptor instead.
 func (*RecoverCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{85}
+	return file_journal_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *RecoverCustomer) GetCustomer() uint64 {
@@ -8426,7 +8682,7 @@ type Reseal struct {
 
 func (x *Reseal) Reset() {
 	*x = Reseal{}
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8438,7 +8694,7 @@ func (x *Reseal) String() string {
 func (*Reseal) ProtoMessage() {}
 
 func (x *Reseal) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8451,7 +8707,7 @@ func (x *Reseal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reseal.ProtoReflect.Descriptor instead.
 func (*Reseal) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{86}
+	return file_journal_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Reseal) GetSecret() Secret {
@@ -8499,7 +8755,7 @@ type CreateMandate struct {
 
 func (x *CreateMandate) Reset() {
 	*x = CreateMandate{}
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8511,7 +8767,7 @@ func (x *CreateMandate) String() string {
 func (*CreateMandate) ProtoMessage() {}
 
 func (x *CreateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8524,7 +8780,7 @@ func (x *CreateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateMandate.ProtoReflect.Descriptor instead.
 func (*CreateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{87}
+	return file_journal_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *CreateMandate) GetRequest() *CreatePayment {
@@ -8580,7 +8836,7 @@ type PeriodicLimit struct {
 
 func (x *PeriodicLimit) Reset() {
 	*x = PeriodicLimit{}
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8592,7 +8848,7 @@ func (x *PeriodicLimit) String() string {
 func (*PeriodicLimit) ProtoMessage() {}
 
 func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8605,7 +8861,7 @@ func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeriodicLimit.ProtoReflect.Descriptor instead.
 func (*PeriodicLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{88}
+	return file_journal_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *PeriodicLimit) GetPeriod() uint32 {
@@ -8647,7 +8903,7 @@ type ConsentMandate struct {
 
 func (x *ConsentMandate) Reset() {
 	*x = ConsentMandate{}
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8659,7 +8915,7 @@ func (x *ConsentMandate) String() string {
 func (*ConsentMandate) ProtoMessage() {}
 
 func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8672,7 +8928,7 @@ func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsentMandate.ProtoReflect.Descriptor instead.
 func (*ConsentMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{89}
+	return file_journal_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *ConsentMandate) GetMandateId() []byte {
@@ -8750,7 +9006,7 @@ type AllowImport struct {
 
 func (x *AllowImport) Reset() {
 	*x = AllowImport{}
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8762,7 +9018,7 @@ func (x *AllowImport) String() string {
 func (*AllowImport) ProtoMessage() {}
 
 func (x *AllowImport) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8775,7 +9031,7 @@ func (x *AllowImport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AllowImport.ProtoReflect.Descriptor instead.
 func (*AllowImport) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{90}
+	return file_journal_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *AllowImport) GetFile() []byte {
@@ -8812,7 +9068,7 @@ type ImportMandates struct {
 
 func (x *ImportMandates) Reset() {
 	*x = ImportMandates{}
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8824,7 +9080,7 @@ func (x *ImportMandates) String() string {
 func (*ImportMandates) ProtoMessage() {}
 
 func (x *ImportMandates) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8837,7 +9093,7 @@ func (x *ImportMandates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMandates.ProtoReflect.Descriptor instead.
 func (*ImportMandates) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{91}
+	return file_journal_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *ImportMandates) GetFile() []byte {
@@ -8892,7 +9148,7 @@ type Agreement struct {
 
 func (x *Agreement) Reset() {
 	*x = Agreement{}
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8904,7 +9160,7 @@ func (x *Agreement) String() string {
 func (*Agreement) ProtoMessage() {}
 
 func (x *Agreement) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8917,7 +9173,7 @@ func (x *Agreement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreement.ProtoReflect.Descriptor instead.
 func (*Agreement) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{92}
+	return file_journal_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Agreement) GetNumber() string {
@@ -9030,7 +9286,7 @@ type ActivateMandate struct {
 
 func (x *ActivateMandate) Reset() {
 	*x = ActivateMandate{}
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9042,7 +9298,7 @@ func (x *ActivateMandate) String() string {
 func (*ActivateMandate) ProtoMessage() {}
 
 func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9055,7 +9311,7 @@ func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateMandate.ProtoReflect.Descriptor instead.
 func (*ActivateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{93}
+	return file_journal_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *ActivateMandate) GetMandateId() []byte {
@@ -9094,7 +9350,7 @@ type RevokeMandate struct {
 
 func (x *RevokeMandate) Reset() {
 	*x = RevokeMandate{}
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9106,7 +9362,7 @@ func (x *RevokeMandate) String() string {
 func (*RevokeMandate) ProtoMessage() {}
 
 func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9119,7 +9375,7 @@ func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeMandate.ProtoReflect.Descriptor instead.
 func (*RevokeMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{94}
+	return file_journal_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *RevokeMandate) GetMandateId() []byte {
@@ -9173,7 +9429,7 @@ type ExpireMandates struct {
 
 func (x *ExpireMandates) Reset() {
 	*x = ExpireMandates{}
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9185,7 +9441,7 @@ func (x *ExpireMandates) String() string {
 func (*ExpireMandates) ProtoMessage() {}
 
 func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9198,7 +9454,7 @@ func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireMandates.ProtoReflect.Descriptor instead.
 func (*ExpireMandates) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{95}
+	return file_journal_proto_rawDescGZIP(), []int{98}
 }
 
 // Express creates and grants a payment in one step: a debit under a mandate, or a refund. Like Authorise, it needs a seat.
@@ -9225,7 +9481,7 @@ type Express struct {
 
 func (x *Express) Reset() {
 	*x = Express{}
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9237,7 +9493,7 @@ func (x *Express) String() string {
 func (*Express) ProtoMessage() {}
 
 func (x *Express) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9250,7 +9506,7 @@ func (x *Express) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Express.ProtoReflect.Descriptor instead.
 func (*Express) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{96}
+	return file_journal_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Express) GetPaymentId() []byte {
@@ -9369,7 +9625,7 @@ type SetDailyLimit struct {
 
 func (x *SetDailyLimit) Reset() {
 	*x = SetDailyLimit{}
-	mi := &file_journal_proto_msgTypes[97]
+	mi := &file_journal_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9381,7 +9637,7 @@ func (x *SetDailyLimit) String() string {
 func (*SetDailyLimit) ProtoMessage() {}
 
 func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[97]
+	mi := &file_journal_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9394,7 +9650,7 @@ func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDailyLimit.ProtoReflect.Descriptor instead.
 func (*SetDailyLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{97}
+	return file_journal_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *SetDailyLimit) GetCustomer() uint64 {
@@ -9467,7 +9723,7 @@ type SetBankLimits struct {
 
 func (x *SetBankLimits) Reset() {
 	*x = SetBankLimits{}
-	mi := &file_journal_proto_msgTypes[98]
+	mi := &file_journal_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9479,7 +9735,7 @@ func (x *SetBankLimits) String() string {
 func (*SetBankLimits) ProtoMessage() {}
 
 func (x *SetBankLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[98]
+	mi := &file_journal_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9492,7 +9748,7 @@ func (x *SetBankLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBankLimits.ProtoReflect.Descriptor instead.
 func (*SetBankLimits) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{98}
+	return file_journal_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *SetBankLimits) GetChanges() []*BankLimit {
@@ -9542,7 +9798,7 @@ type BankLimit struct {
 
 func (x *BankLimit) Reset() {
 	*x = BankLimit{}
-	mi := &file_journal_proto_msgTypes[99]
+	mi := &file_journal_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9554,7 +9810,7 @@ func (x *BankLimit) String() string {
 func (*BankLimit) ProtoMessage() {}
 
 func (x *BankLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[99]
+	mi := &file_journal_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9567,7 +9823,7 @@ func (x *BankLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BankLimit.ProtoReflect.Descriptor instead.
 func (*BankLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{99}
+	return file_journal_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *BankLimit) GetKind() uint32 {
@@ -9612,7 +9868,7 @@ type PutRetention struct {
 
 func (x *PutRetention) Reset() {
 	*x = PutRetention{}
-	mi := &file_journal_proto_msgTypes[100]
+	mi := &file_journal_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9624,7 +9880,7 @@ func (x *PutRetention) String() string {
 func (*PutRetention) ProtoMessage() {}
 
 func (x *PutRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[100]
+	mi := &file_journal_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9637,7 +9893,7 @@ func (x *PutRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRetention.ProtoReflect.Descriptor instead.
 func (*PutRetention) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{100}
+	return file_journal_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *PutRetention) GetPaymentsMs() int64 {
@@ -9694,7 +9950,7 @@ type Plan struct {
 
 func (x *Plan) Reset() {
 	*x = Plan{}
-	mi := &file_journal_proto_msgTypes[101]
+	mi := &file_journal_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9706,7 +9962,7 @@ func (x *Plan) String() string {
 func (*Plan) ProtoMessage() {}
 
 func (x *Plan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[101]
+	mi := &file_journal_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9719,7 +9975,7 @@ func (x *Plan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Plan.ProtoReflect.Descriptor instead.
 func (*Plan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{101}
+	return file_journal_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Plan) GetName() string {
@@ -9805,7 +10061,7 @@ type PutPlan struct {
 
 func (x *PutPlan) Reset() {
 	*x = PutPlan{}
-	mi := &file_journal_proto_msgTypes[102]
+	mi := &file_journal_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9817,7 +10073,7 @@ func (x *PutPlan) String() string {
 func (*PutPlan) ProtoMessage() {}
 
 func (x *PutPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[102]
+	mi := &file_journal_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9830,7 +10086,7 @@ func (x *PutPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPlan.ProtoReflect.Descriptor instead.
 func (*PutPlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{102}
+	return file_journal_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *PutPlan) GetPlan() *Plan {
@@ -9877,7 +10133,7 @@ type ActivatePlan struct {
 
 func (x *ActivatePlan) Reset() {
 	*x = ActivatePlan{}
-	mi := &file_journal_proto_msgTypes[103]
+	mi := &file_journal_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9889,7 +10145,7 @@ func (x *ActivatePlan) String() string {
 func (*ActivatePlan) ProtoMessage() {}
 
 func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[103]
+	mi := &file_journal_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9902,7 +10158,7 @@ func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivatePlan.ProtoReflect.Descriptor instead.
 func (*ActivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{103}
+	return file_journal_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *ActivatePlan) GetPlan() *Plan {
@@ -9965,7 +10221,7 @@ type ApprovePlan struct {
 
 func (x *ApprovePlan) Reset() {
 	*x = ApprovePlan{}
-	mi := &file_journal_proto_msgTypes[104]
+	mi := &file_journal_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9977,7 +10233,7 @@ func (x *ApprovePlan) String() string {
 func (*ApprovePlan) ProtoMessage() {}
 
 func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[104]
+	mi := &file_journal_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9990,7 +10246,7 @@ func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApprovePlan.ProtoReflect.Descriptor instead.
 func (*ApprovePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{104}
+	return file_journal_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *ApprovePlan) GetNumber() uint64 {
@@ -10019,7 +10275,7 @@ type DeactivatePlan struct {
 
 func (x *DeactivatePlan) Reset() {
 	*x = DeactivatePlan{}
-	mi := &file_journal_proto_msgTypes[105]
+	mi := &file_journal_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10031,7 +10287,7 @@ func (x *DeactivatePlan) String() string {
 func (*DeactivatePlan) ProtoMessage() {}
 
 func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[105]
+	mi := &file_journal_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10044,7 +10300,7 @@ func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeactivatePlan.ProtoReflect.Descriptor instead.
 func (*DeactivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{105}
+	return file_journal_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *DeactivatePlan) GetNumber() uint64 {
@@ -10084,7 +10340,7 @@ type NoticeCampaign struct {
 
 func (x *NoticeCampaign) Reset() {
 	*x = NoticeCampaign{}
-	mi := &file_journal_proto_msgTypes[106]
+	mi := &file_journal_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10096,7 +10352,7 @@ func (x *NoticeCampaign) String() string {
 func (*NoticeCampaign) ProtoMessage() {}
 
 func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[106]
+	mi := &file_journal_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10109,7 +10365,7 @@ func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoticeCampaign.ProtoReflect.Descriptor instead.
 func (*NoticeCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{106}
+	return file_journal_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *NoticeCampaign) GetCampaignId() []byte {
@@ -10171,7 +10427,7 @@ type CampaignStep struct {
 
 func (x *CampaignStep) Reset() {
 	*x = CampaignStep{}
-	mi := &file_journal_proto_msgTypes[107]
+	mi := &file_journal_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10183,7 +10439,7 @@ func (x *CampaignStep) String() string {
 func (*CampaignStep) ProtoMessage() {}
 
 func (x *CampaignStep) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[107]
+	mi := &file_journal_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10196,7 +10452,7 @@ func (x *CampaignStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CampaignStep.ProtoReflect.Descriptor instead.
 func (*CampaignStep) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{107}
+	return file_journal_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *CampaignStep) GetFromMs() int64 {
@@ -10226,7 +10482,7 @@ type DecideCampaign struct {
 
 func (x *DecideCampaign) Reset() {
 	*x = DecideCampaign{}
-	mi := &file_journal_proto_msgTypes[108]
+	mi := &file_journal_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10238,7 +10494,7 @@ func (x *DecideCampaign) String() string {
 func (*DecideCampaign) ProtoMessage() {}
 
 func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[108]
+	mi := &file_journal_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10251,7 +10507,7 @@ func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideCampaign.ProtoReflect.Descriptor instead.
 func (*DecideCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{108}
+	return file_journal_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *DecideCampaign) GetCampaignId() []byte {
@@ -10295,7 +10551,7 @@ type CancelCampaign struct {
 
 func (x *CancelCampaign) Reset() {
 	*x = CancelCampaign{}
-	mi := &file_journal_proto_msgTypes[109]
+	mi := &file_journal_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10307,7 +10563,7 @@ func (x *CancelCampaign) String() string {
 func (*CancelCampaign) ProtoMessage() {}
 
 func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[109]
+	mi := &file_journal_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10320,7 +10576,7 @@ func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelCampaign.ProtoReflect.Descriptor instead.
 func (*CancelCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{109}
+	return file_journal_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *CancelCampaign) GetCampaignId() []byte {
@@ -10364,7 +10620,7 @@ type RecordNodeCapacity struct {
 
 func (x *RecordNodeCapacity) Reset() {
 	*x = RecordNodeCapacity{}
-	mi := &file_journal_proto_msgTypes[110]
+	mi := &file_journal_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10376,7 +10632,7 @@ func (x *RecordNodeCapacity) String() string {
 func (*RecordNodeCapacity) ProtoMessage() {}
 
 func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[110]
+	mi := &file_journal_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10389,7 +10645,7 @@ func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordNodeCapacity.ProtoReflect.Descriptor instead.
 func (*RecordNodeCapacity) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{110}
+	return file_journal_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *RecordNodeCapacity) GetSignIns() uint32 {
@@ -10431,7 +10687,7 @@ type StartStatistics struct {
 
 func (x *StartStatistics) Reset() {
 	*x = StartStatistics{}
-	mi := &file_journal_proto_msgTypes[111]
+	mi := &file_journal_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10443,7 +10699,7 @@ func (x *StartStatistics) String() string {
 func (*StartStatistics) ProtoMessage() {}
 
 func (x *StartStatistics) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[111]
+	mi := &file_journal_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10456,7 +10712,7 @@ func (x *StartStatistics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartStatistics.ProtoReflect.Descriptor instead.
 func (*StartStatistics) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{111}
+	return file_journal_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *StartStatistics) GetUtcOffset() int32 {
@@ -10484,7 +10740,7 @@ type CountRefusals struct {
 
 func (x *CountRefusals) Reset() {
 	*x = CountRefusals{}
-	mi := &file_journal_proto_msgTypes[112]
+	mi := &file_journal_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10496,7 +10752,7 @@ func (x *CountRefusals) String() string {
 func (*CountRefusals) ProtoMessage() {}
 
 func (x *CountRefusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[112]
+	mi := &file_journal_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10509,7 +10765,7 @@ func (x *CountRefusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRefusals.ProtoReflect.Descriptor instead.
 func (*CountRefusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{112}
+	return file_journal_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *CountRefusals) GetCounts() []*Refusals {
@@ -10539,7 +10795,7 @@ type Refusals struct {
 
 func (x *Refusals) Reset() {
 	*x = Refusals{}
-	mi := &file_journal_proto_msgTypes[113]
+	mi := &file_journal_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10551,7 +10807,7 @@ func (x *Refusals) String() string {
 func (*Refusals) ProtoMessage() {}
 
 func (x *Refusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[113]
+	mi := &file_journal_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10564,7 +10820,7 @@ func (x *Refusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusals.ProtoReflect.Descriptor instead.
 func (*Refusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{113}
+	return file_journal_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Refusals) GetPartner() uint32 {
@@ -10618,7 +10874,7 @@ type RecordMinute struct {
 
 func (x *RecordMinute) Reset() {
 	*x = RecordMinute{}
-	mi := &file_journal_proto_msgTypes[114]
+	mi := &file_journal_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10630,7 +10886,7 @@ func (x *RecordMinute) String() string {
 func (*RecordMinute) ProtoMessage() {}
 
 func (x *RecordMinute) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[114]
+	mi := &file_journal_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10643,7 +10899,7 @@ func (x *RecordMinute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordMinute.ProtoReflect.Descriptor instead.
 func (*RecordMinute) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{114}
+	return file_journal_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *RecordMinute) GetStartMs() int64 {
@@ -10705,7 +10961,7 @@ const file_journal_proto_rawDesc = "" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x19\n" +
 	"\bstamp_ms\x18\x03 \x01(\x03R\astampMs\x124\n" +
 	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\x12&\n" +
-	"\x0fclock_offset_ms\x18F \x01(\x03R\rclockOffsetMs\"\xd35\n" +
+	"\x0fclock_offset_ms\x18F \x01(\x03R\rclockOffsetMs\"\xee6\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12>\n" +
 	"\vput_partner\x18\x02 \x01(\v2\x1b.netbank.journal.PutPartnerH\x00R\n" +
@@ -10772,7 +11028,9 @@ const file_journal_proto_rawDesc = "" +
 	"\fdrop_passkey\x184 \x01(\v2\x1c.netbank.journal.DropPasskeyH\x00R\vdropPasskey\x12D\n" +
 	"\rreset_factors\x185 \x01(\v2\x1d.netbank.journal.ResetFactorsH\x00R\fresetFactors\x12M\n" +
 	"\x10replace_password\x186 \x01(\v2 .netbank.journal.ReplacePasswordH\x00R\x0freplacePassword\x12H\n" +
-	"\x0ereset_password\x18\x96\x01 \x01(\v2\x1e.netbank.journal.ResetPasswordH\x00R\rresetPassword\x122\n" +
+	"\x0ereset_password\x18\x96\x01 \x01(\v2\x1e.netbank.journal.ResetPasswordH\x00R\rresetPassword\x12L\n" +
+	"\x10issue_reset_code\x18\xf5\x01 \x01(\v2\x1f.netbank.journal.IssueResetCodeH\x00R\x0eissueResetCode\x12K\n" +
+	"\x0funlock_password\x18\xf6\x01 \x01(\v2\x1f.netbank.journal.UnlockPasswordH\x00R\x0eunlockPassword\x122\n" +
 	"\x06freeze\x18\x97\x01 \x01(\v2\x17.netbank.journal.FreezeH\x00R\x06freeze\x12J\n" +
 	"\x0fchange_password\x18< \x01(\v2\x1f.netbank.journal.ChangePasswordH\x00R\x0echangePassword\x12;\n" +
 	"\n" +
@@ -11034,12 +11292,33 @@ const file_journal_proto_rawDesc = "" +
 	"\rsession_epoch\x18\x02 \x01(\x04R\fsessionEpoch\x12\x1a\n" +
 	"\breplaces\x18\x03 \x01(\fR\breplaces\x12'\n" +
 	"\x0fpassword_sealed\x18\x04 \x01(\fR\x0epasswordSealed\x12!\n" +
-	"\fknown_device\x18\x05 \x01(\bR\vknownDevice\"\xb3\x01\n" +
+	"\fknown_device\x18\x05 \x01(\bR\vknownDevice\"\xb1\x02\n" +
 	"\rResetPassword\x12\x1a\n" +
 	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12!\n" +
 	"\fcode_digests\x18\x02 \x03(\fR\vcodeDigests\x12:\n" +
 	"\apasskey\x18\x03 \x01(\v2 .netbank.journal.SignInByPasskeyR\apasskey\x12'\n" +
-	"\x0fpassword_sealed\x18\x04 \x01(\fR\x0epasswordSealed\"\xc3\x01\n" +
+	"\x0fpassword_sealed\x18\x04 \x01(\fR\x0epasswordSealed\x12\x1b\n" +
+	"\tsend_code\x18\x05 \x01(\x03R\bsendCode\x121\n" +
+	"\aattempt\x18\x06 \x01(\x0e2\x17.netbank.journal.FactorR\aattempt\x12,\n" +
+	"\x05proof\x18\a \x01(\v2\x16.netbank.journal.ProofR\x05proof\"\xa6\x01\n" +
+	"\x0eIssueResetCode\x12\x1a\n" +
+	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12#\n" +
+	"\rsession_epoch\x18\x02 \x01(\x04R\fsessionEpoch\x12\x1f\n" +
+	"\vcode_digest\x18\x03 \x01(\fR\n" +
+	"codeDigest\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x1a\n" +
+	"\boperator\x18\x05 \x01(\tR\boperator\"\x95\x01\n" +
+	"\n" +
+	"ResetGuard\x12\x1d\n" +
+	"\n" +
+	"changed_ms\x18\x01 \x01(\x03R\tchangedMs\x12\x1a\n" +
+	"\battempts\x18\x02 \x01(\rR\battempts\x12\x12\n" +
+	"\x04sent\x18\x03 \x01(\rR\x04sent\x12\x1f\n" +
+	"\vsent_number\x18\x04 \x01(\x03R\n" +
+	"sentNumber\x12\x17\n" +
+	"\asent_ms\x18\x05 \x01(\x03R\x06sentMs\",\n" +
+	"\x0eUnlockPassword\x12\x1a\n" +
+	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\"\xc3\x01\n" +
 	"\x06Freeze\x12\x1a\n" +
 	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12#\n" +
 	"\rsession_epoch\x18\x02 \x01(\x04R\fsessionEpoch\x12\x1e\n" +
@@ -11634,7 +11913,7 @@ func file_journal_proto_rawDescGZIP() []byte {
 }
 
 var file_journal_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 115)
+var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 118)
 var file_journal_proto_goTypes = []any{
 	(WebhookEvents)(0),              // 0: netbank.journal.WebhookEvents
 	(Person)(0),                     // 1: netbank.journal.Person
@@ -11674,92 +11953,95 @@ var file_journal_proto_goTypes = []any{
 	(*SignIn)(nil),                  // 35: netbank.journal.SignIn
 	(*ChangePassword)(nil),          // 36: netbank.journal.ChangePassword
 	(*ResetPassword)(nil),           // 37: netbank.journal.ResetPassword
-	(*Freeze)(nil),                  // 38: netbank.journal.Freeze
-	(*RehashPassword)(nil),          // 39: netbank.journal.RehashPassword
-	(*EndSession)(nil),              // 40: netbank.journal.EndSession
-	(*Unlock)(nil),                  // 41: netbank.journal.Unlock
-	(*OutboxDone)(nil),              // 42: netbank.journal.OutboxDone
-	(*ResendNotice)(nil),            // 43: netbank.journal.ResendNotice
-	(*ResumeWebhooks)(nil),          // 44: netbank.journal.ResumeWebhooks
-	(*Prune)(nil),                   // 45: netbank.journal.Prune
-	(*Contradiction)(nil),           // 46: netbank.journal.Contradiction
-	(*BumpEpoch)(nil),               // 47: netbank.journal.BumpEpoch
-	(*RaiseReferenceRange)(nil),     // 48: netbank.journal.RaiseReferenceRange
-	(*PutAuthority)(nil),            // 49: netbank.journal.PutAuthority
-	(*IssueFrom)(nil),               // 50: netbank.journal.IssueFrom
-	(*DropAuthority)(nil),           // 51: netbank.journal.DropAuthority
-	(*PutToken)(nil),                // 52: netbank.journal.PutToken
-	(*Enrol)(nil),                   // 53: netbank.journal.Enrol
-	(*PutNode)(nil),                 // 54: netbank.journal.PutNode
-	(*RemoveNode)(nil),              // 55: netbank.journal.RemoveNode
-	(*PutWish)(nil),                 // 56: netbank.journal.PutWish
-	(*ApproveWish)(nil),             // 57: netbank.journal.ApproveWish
-	(*LapseWishes)(nil),             // 58: netbank.journal.LapseWishes
-	(*DrainNode)(nil),               // 59: netbank.journal.DrainNode
-	(*Note)(nil),                    // 60: netbank.journal.Note
-	(*AddOperator)(nil),             // 61: netbank.journal.AddOperator
-	(*RemoveOperator)(nil),          // 62: netbank.journal.RemoveOperator
-	(*SetApprovalRule)(nil),         // 63: netbank.journal.SetApprovalRule
-	(*DecideRequest)(nil),           // 64: netbank.journal.DecideRequest
-	(*SignOutOfConsole)(nil),        // 65: netbank.journal.SignOutOfConsole
-	(*NoteBackup)(nil),              // 66: netbank.journal.NoteBackup
-	(*NoteArchive)(nil),             // 67: netbank.journal.NoteArchive
-	(*Arrive)(nil),                  // 68: netbank.journal.Arrive
-	(*Enter)(nil),                   // 69: netbank.journal.Enter
-	(*MoveLine)(nil),                // 70: netbank.journal.MoveLine
-	(*FindLimit)(nil),               // 71: netbank.journal.FindLimit
-	(*RecordCoreProfile)(nil),       // 72: netbank.journal.RecordCoreProfile
-	(*RecordSeats)(nil),             // 73: netbank.journal.RecordSeats
-	(*PutPolicy)(nil),               // 74: netbank.journal.PutPolicy
-	(*Weight)(nil),                  // 75: netbank.journal.Weight
-	(*SendCode)(nil),                // 76: netbank.journal.SendCode
-	(*PutPasskey)(nil),              // 77: netbank.journal.PutPasskey
-	(*SignInByPasskey)(nil),         // 78: netbank.journal.SignInByPasskey
-	(*DropPasskey)(nil),             // 79: netbank.journal.DropPasskey
-	(*ResetFactors)(nil),            // 80: netbank.journal.ResetFactors
-	(*ReplacePassword)(nil),         // 81: netbank.journal.ReplacePassword
-	(*CloseContradictions)(nil),     // 82: netbank.journal.CloseContradictions
-	(*CloseManyContradictions)(nil), // 83: netbank.journal.CloseManyContradictions
-	(*ReleaseHold)(nil),             // 84: netbank.journal.ReleaseHold
-	(*Coverage)(nil),                // 85: netbank.journal.Coverage
-	(*ListDifferences)(nil),         // 86: netbank.journal.ListDifferences
-	(*Difference)(nil),              // 87: netbank.journal.Difference
-	(*Reconciled)(nil),              // 88: netbank.journal.Reconciled
-	(*Resolve)(nil),                 // 89: netbank.journal.Resolve
-	(*ApproveResolution)(nil),       // 90: netbank.journal.ApproveResolution
-	(*BlockCustomer)(nil),           // 91: netbank.journal.BlockCustomer
-	(*RemoveCustomer)(nil),          // 92: netbank.journal.RemoveCustomer
-	(*ReadmitCustomer)(nil),         // 93: netbank.journal.ReadmitCustomer
-	(*RecoverCustomer)(nil),         // 94: netbank.journal.RecoverCustomer
-	(*Reseal)(nil),                  // 95: netbank.journal.Reseal
-	(*CreateMandate)(nil),           // 96: netbank.journal.CreateMandate
-	(*PeriodicLimit)(nil),           // 97: netbank.journal.PeriodicLimit
-	(*ConsentMandate)(nil),          // 98: netbank.journal.ConsentMandate
-	(*AllowImport)(nil),             // 99: netbank.journal.AllowImport
-	(*ImportMandates)(nil),          // 100: netbank.journal.ImportMandates
-	(*Agreement)(nil),               // 101: netbank.journal.Agreement
-	(*ActivateMandate)(nil),         // 102: netbank.journal.ActivateMandate
-	(*RevokeMandate)(nil),           // 103: netbank.journal.RevokeMandate
-	(*ExpireMandates)(nil),          // 104: netbank.journal.ExpireMandates
-	(*Express)(nil),                 // 105: netbank.journal.Express
-	(*SetDailyLimit)(nil),           // 106: netbank.journal.SetDailyLimit
-	(*SetBankLimits)(nil),           // 107: netbank.journal.SetBankLimits
-	(*BankLimit)(nil),               // 108: netbank.journal.BankLimit
-	(*PutRetention)(nil),            // 109: netbank.journal.PutRetention
-	(*Plan)(nil),                    // 110: netbank.journal.Plan
-	(*PutPlan)(nil),                 // 111: netbank.journal.PutPlan
-	(*ActivatePlan)(nil),            // 112: netbank.journal.ActivatePlan
-	(*ApprovePlan)(nil),             // 113: netbank.journal.ApprovePlan
-	(*DeactivatePlan)(nil),          // 114: netbank.journal.DeactivatePlan
-	(*NoticeCampaign)(nil),          // 115: netbank.journal.NoticeCampaign
-	(*CampaignStep)(nil),            // 116: netbank.journal.CampaignStep
-	(*DecideCampaign)(nil),          // 117: netbank.journal.DecideCampaign
-	(*CancelCampaign)(nil),          // 118: netbank.journal.CancelCampaign
-	(*RecordNodeCapacity)(nil),      // 119: netbank.journal.RecordNodeCapacity
-	(*StartStatistics)(nil),         // 120: netbank.journal.StartStatistics
-	(*CountRefusals)(nil),           // 121: netbank.journal.CountRefusals
-	(*Refusals)(nil),                // 122: netbank.journal.Refusals
-	(*RecordMinute)(nil),            // 123: netbank.journal.RecordMinute
+	(*IssueResetCode)(nil),          // 38: netbank.journal.IssueResetCode
+	(*ResetGuard)(nil),              // 39: netbank.journal.ResetGuard
+	(*UnlockPassword)(nil),          // 40: netbank.journal.UnlockPassword
+	(*Freeze)(nil),                  // 41: netbank.journal.Freeze
+	(*RehashPassword)(nil),          // 42: netbank.journal.RehashPassword
+	(*EndSession)(nil),              // 43: netbank.journal.EndSession
+	(*Unlock)(nil),                  // 44: netbank.journal.Unlock
+	(*OutboxDone)(nil),              // 45: netbank.journal.OutboxDone
+	(*ResendNotice)(nil),            // 46: netbank.journal.ResendNotice
+	(*ResumeWebhooks)(nil),          // 47: netbank.journal.ResumeWebhooks
+	(*Prune)(nil),                   // 48: netbank.journal.Prune
+	(*Contradiction)(nil),           // 49: netbank.journal.Contradiction
+	(*BumpEpoch)(nil),               // 50: netbank.journal.BumpEpoch
+	(*RaiseReferenceRange)(nil),     // 51: netbank.journal.RaiseReferenceRange
+	(*PutAuthority)(nil),            // 52: netbank.journal.PutAuthority
+	(*IssueFrom)(nil),               // 53: netbank.journal.IssueFrom
+	(*DropAuthority)(nil),           // 54: netbank.journal.DropAuthority
+	(*PutToken)(nil),                // 55: netbank.journal.PutToken
+	(*Enrol)(nil),                   // 56: netbank.journal.Enrol
+	(*PutNode)(nil),                 // 57: netbank.journal.PutNode
+	(*RemoveNode)(nil),              // 58: netbank.journal.RemoveNode
+	(*PutWish)(nil),                 // 59: netbank.journal.PutWish
+	(*ApproveWish)(nil),             // 60: netbank.journal.ApproveWish
+	(*LapseWishes)(nil),             // 61: netbank.journal.LapseWishes
+	(*DrainNode)(nil),               // 62: netbank.journal.DrainNode
+	(*Note)(nil),                    // 63: netbank.journal.Note
+	(*AddOperator)(nil),             // 64: netbank.journal.AddOperator
+	(*RemoveOperator)(nil),          // 65: netbank.journal.RemoveOperator
+	(*SetApprovalRule)(nil),         // 66: netbank.journal.SetApprovalRule
+	(*DecideRequest)(nil),           // 67: netbank.journal.DecideRequest
+	(*SignOutOfConsole)(nil),        // 68: netbank.journal.SignOutOfConsole
+	(*NoteBackup)(nil),              // 69: netbank.journal.NoteBackup
+	(*NoteArchive)(nil),             // 70: netbank.journal.NoteArchive
+	(*Arrive)(nil),                  // 71: netbank.journal.Arrive
+	(*Enter)(nil),                   // 72: netbank.journal.Enter
+	(*MoveLine)(nil),                // 73: netbank.journal.MoveLine
+	(*FindLimit)(nil),               // 74: netbank.journal.FindLimit
+	(*RecordCoreProfile)(nil),       // 75: netbank.journal.RecordCoreProfile
+	(*RecordSeats)(nil),             // 76: netbank.journal.RecordSeats
+	(*PutPolicy)(nil),               // 77: netbank.journal.PutPolicy
+	(*Weight)(nil),                  // 78: netbank.journal.Weight
+	(*SendCode)(nil),                // 79: netbank.journal.SendCode
+	(*PutPasskey)(nil),              // 80: netbank.journal.PutPasskey
+	(*SignInByPasskey)(nil),         // 81: netbank.journal.SignInByPasskey
+	(*DropPasskey)(nil),             // 82: netbank.journal.DropPasskey
+	(*ResetFactors)(nil),            // 83: netbank.journal.ResetFactors
+	(*ReplacePassword)(nil),         // 84: netbank.journal.ReplacePassword
+	(*CloseContradictions)(nil),     // 85: netbank.journal.CloseContradictions
+	(*CloseManyContradictions)(nil), // 86: netbank.journal.CloseManyContradictions
+	(*ReleaseHold)(nil),             // 87: netbank.journal.ReleaseHold
+	(*Coverage)(nil),                // 88: netbank.journal.Coverage
+	(*ListDifferences)(nil),         // 89: netbank.journal.ListDifferences
+	(*Difference)(nil),              // 90: netbank.journal.Difference
+	(*Reconciled)(nil),              // 91: netbank.journal.Reconciled
+	(*Resolve)(nil),                 // 92: netbank.journal.Resolve
+	(*ApproveResolution)(nil),       // 93: netbank.journal.ApproveResolution
+	(*BlockCustomer)(nil),           // 94: netbank.journal.BlockCustomer
+	(*RemoveCustomer)(nil),          // 95: netbank.journal.RemoveCustomer
+	(*ReadmitCustomer)(nil),         // 96: netbank.journal.ReadmitCustomer
+	(*RecoverCustomer)(nil),         // 97: netbank.journal.RecoverCustomer
+	(*Reseal)(nil),                  // 98: netbank.journal.Reseal
+	(*CreateMandate)(nil),           // 99: netbank.journal.CreateMandate
+	(*PeriodicLimit)(nil),           // 100: netbank.journal.PeriodicLimit
+	(*ConsentMandate)(nil),          // 101: netbank.journal.ConsentMandate
+	(*AllowImport)(nil),             // 102: netbank.journal.AllowImport
+	(*ImportMandates)(nil),          // 103: netbank.journal.ImportMandates
+	(*Agreement)(nil),               // 104: netbank.journal.Agreement
+	(*ActivateMandate)(nil),         // 105: netbank.journal.ActivateMandate
+	(*RevokeMandate)(nil),           // 106: netbank.journal.RevokeMandate
+	(*ExpireMandates)(nil),          // 107: netbank.journal.ExpireMandates
+	(*Express)(nil),                 // 108: netbank.journal.Express
+	(*SetDailyLimit)(nil),           // 109: netbank.journal.SetDailyLimit
+	(*SetBankLimits)(nil),           // 110: netbank.journal.SetBankLimits
+	(*BankLimit)(nil),               // 111: netbank.journal.BankLimit
+	(*PutRetention)(nil),            // 112: netbank.journal.PutRetention
+	(*Plan)(nil),                    // 113: netbank.journal.Plan
+	(*PutPlan)(nil),                 // 114: netbank.journal.PutPlan
+	(*ActivatePlan)(nil),            // 115: netbank.journal.ActivatePlan
+	(*ApprovePlan)(nil),             // 116: netbank.journal.ApprovePlan
+	(*DeactivatePlan)(nil),          // 117: netbank.journal.DeactivatePlan
+	(*NoticeCampaign)(nil),          // 118: netbank.journal.NoticeCampaign
+	(*CampaignStep)(nil),            // 119: netbank.journal.CampaignStep
+	(*DecideCampaign)(nil),          // 120: netbank.journal.DecideCampaign
+	(*CancelCampaign)(nil),          // 121: netbank.journal.CancelCampaign
+	(*RecordNodeCapacity)(nil),      // 122: netbank.journal.RecordNodeCapacity
+	(*StartStatistics)(nil),         // 123: netbank.journal.StartStatistics
+	(*CountRefusals)(nil),           // 124: netbank.journal.CountRefusals
+	(*Refusals)(nil),                // 125: netbank.journal.Refusals
+	(*RecordMinute)(nil),            // 126: netbank.journal.RecordMinute
 }
 var file_journal_proto_depIdxs = []int32{
 	10,  // 0: netbank.journal.Batch.commands:type_name -> netbank.journal.Command
@@ -11781,132 +12063,136 @@ var file_journal_proto_depIdxs = []int32{
 	32,  // 16: netbank.journal.Command.note_failures:type_name -> netbank.journal.NoteFailures
 	33,  // 17: netbank.journal.Command.notices_sent:type_name -> netbank.journal.NoticesSent
 	35,  // 18: netbank.journal.Command.sign_in:type_name -> netbank.journal.SignIn
-	40,  // 19: netbank.journal.Command.end_session:type_name -> netbank.journal.EndSession
-	41,  // 20: netbank.journal.Command.unlock:type_name -> netbank.journal.Unlock
-	42,  // 21: netbank.journal.Command.outbox_done:type_name -> netbank.journal.OutboxDone
-	45,  // 22: netbank.journal.Command.prune:type_name -> netbank.journal.Prune
-	46,  // 23: netbank.journal.Command.contradiction:type_name -> netbank.journal.Contradiction
-	47,  // 24: netbank.journal.Command.bump_epoch:type_name -> netbank.journal.BumpEpoch
-	48,  // 25: netbank.journal.Command.raise_reference_range:type_name -> netbank.journal.RaiseReferenceRange
+	43,  // 19: netbank.journal.Command.end_session:type_name -> netbank.journal.EndSession
+	44,  // 20: netbank.journal.Command.unlock:type_name -> netbank.journal.Unlock
+	45,  // 21: netbank.journal.Command.outbox_done:type_name -> netbank.journal.OutboxDone
+	48,  // 22: netbank.journal.Command.prune:type_name -> netbank.journal.Prune
+	49,  // 23: netbank.journal.Command.contradiction:type_name -> netbank.journal.Contradiction
+	50,  // 24: netbank.journal.Command.bump_epoch:type_name -> netbank.journal.BumpEpoch
+	51,  // 25: netbank.journal.Command.raise_reference_range:type_name -> netbank.journal.RaiseReferenceRange
 	34,  // 26: netbank.journal.Command.factor_passed:type_name -> netbank.journal.FactorPassed
-	49,  // 27: netbank.journal.Command.put_authority:type_name -> netbank.journal.PutAuthority
-	50,  // 28: netbank.journal.Command.issue_from:type_name -> netbank.journal.IssueFrom
-	51,  // 29: netbank.journal.Command.drop_authority:type_name -> netbank.journal.DropAuthority
-	52,  // 30: netbank.journal.Command.put_token:type_name -> netbank.journal.PutToken
-	53,  // 31: netbank.journal.Command.enrol:type_name -> netbank.journal.Enrol
-	54,  // 32: netbank.journal.Command.put_node:type_name -> netbank.journal.PutNode
-	55,  // 33: netbank.journal.Command.remove_node:type_name -> netbank.journal.RemoveNode
-	56,  // 34: netbank.journal.Command.put_wish:type_name -> netbank.journal.PutWish
-	57,  // 35: netbank.journal.Command.approve_wish:type_name -> netbank.journal.ApproveWish
-	58,  // 36: netbank.journal.Command.lapse_wishes:type_name -> netbank.journal.LapseWishes
-	59,  // 37: netbank.journal.Command.drain_node:type_name -> netbank.journal.DrainNode
-	60,  // 38: netbank.journal.Command.note:type_name -> netbank.journal.Note
-	61,  // 39: netbank.journal.Command.add_operator:type_name -> netbank.journal.AddOperator
-	62,  // 40: netbank.journal.Command.remove_operator:type_name -> netbank.journal.RemoveOperator
-	63,  // 41: netbank.journal.Command.set_approval_rule:type_name -> netbank.journal.SetApprovalRule
-	64,  // 42: netbank.journal.Command.decide_request:type_name -> netbank.journal.DecideRequest
-	65,  // 43: netbank.journal.Command.sign_out_of_console:type_name -> netbank.journal.SignOutOfConsole
-	68,  // 44: netbank.journal.Command.arrive:type_name -> netbank.journal.Arrive
-	69,  // 45: netbank.journal.Command.enter:type_name -> netbank.journal.Enter
-	72,  // 46: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
-	73,  // 47: netbank.journal.Command.record_seats:type_name -> netbank.journal.RecordSeats
-	70,  // 48: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
-	71,  // 49: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
-	76,  // 50: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
-	77,  // 51: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
-	79,  // 52: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
-	80,  // 53: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
-	81,  // 54: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
+	52,  // 27: netbank.journal.Command.put_authority:type_name -> netbank.journal.PutAuthority
+	53,  // 28: netbank.journal.Command.issue_from:type_name -> netbank.journal.IssueFrom
+	54,  // 29: netbank.journal.Command.drop_authority:type_name -> netbank.journal.DropAuthority
+	55,  // 30: netbank.journal.Command.put_token:type_name -> netbank.journal.PutToken
+	56,  // 31: netbank.journal.Command.enrol:type_name -> netbank.journal.Enrol
+	57,  // 32: netbank.journal.Command.put_node:type_name -> netbank.journal.PutNode
+	58,  // 33: netbank.journal.Command.remove_node:type_name -> netbank.journal.RemoveNode
+	59,  // 34: netbank.journal.Command.put_wish:type_name -> netbank.journal.PutWish
+	60,  // 35: netbank.journal.Command.approve_wish:type_name -> netbank.journal.ApproveWish
+	61,  // 36: netbank.journal.Command.lapse_wishes:type_name -> netbank.journal.LapseWishes
+	62,  // 37: netbank.journal.Command.drain_node:type_name -> netbank.journal.DrainNode
+	63,  // 38: netbank.journal.Command.note:type_name -> netbank.journal.Note
+	64,  // 39: netbank.journal.Command.add_operator:type_name -> netbank.journal.AddOperator
+	65,  // 40: netbank.journal.Command.remove_operator:type_name -> netbank.journal.RemoveOperator
+	66,  // 41: netbank.journal.Command.set_approval_rule:type_name -> netbank.journal.SetApprovalRule
+	67,  // 42: netbank.journal.Command.decide_request:type_name -> netbank.journal.DecideRequest
+	68,  // 43: netbank.journal.Command.sign_out_of_console:type_name -> netbank.journal.SignOutOfConsole
+	71,  // 44: netbank.journal.Command.arrive:type_name -> netbank.journal.Arrive
+	72,  // 45: netbank.journal.Command.enter:type_name -> netbank.journal.Enter
+	75,  // 46: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
+	76,  // 47: netbank.journal.Command.record_seats:type_name -> netbank.journal.RecordSeats
+	73,  // 48: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
+	74,  // 49: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
+	79,  // 50: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
+	80,  // 51: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
+	82,  // 52: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
+	83,  // 53: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
+	84,  // 54: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
 	37,  // 55: netbank.journal.Command.reset_password:type_name -> netbank.journal.ResetPassword
-	38,  // 56: netbank.journal.Command.freeze:type_name -> netbank.journal.Freeze
-	36,  // 57: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
-	74,  // 58: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
-	82,  // 59: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
-	91,  // 60: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
-	94,  // 61: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
-	92,  // 62: netbank.journal.Command.remove_customer:type_name -> netbank.journal.RemoveCustomer
-	93,  // 63: netbank.journal.Command.readmit_customer:type_name -> netbank.journal.ReadmitCustomer
-	95,  // 64: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
-	25,  // 65: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
-	26,  // 66: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
-	86,  // 67: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
-	88,  // 68: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
-	84,  // 69: netbank.journal.Command.release_hold:type_name -> netbank.journal.ReleaseHold
-	20,  // 70: netbank.journal.Command.deny:type_name -> netbank.journal.Deny
-	83,  // 71: netbank.journal.Command.close_many_contradictions:type_name -> netbank.journal.CloseManyContradictions
-	89,  // 72: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
-	90,  // 73: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
-	96,  // 74: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
-	98,  // 75: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
-	102, // 76: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
-	99,  // 77: netbank.journal.Command.allow_import:type_name -> netbank.journal.AllowImport
-	100, // 78: netbank.journal.Command.import_mandates:type_name -> netbank.journal.ImportMandates
-	103, // 79: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
-	104, // 80: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
-	105, // 81: netbank.journal.Command.express:type_name -> netbank.journal.Express
-	106, // 82: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
-	107, // 83: netbank.journal.Command.set_bank_limits:type_name -> netbank.journal.SetBankLimits
-	109, // 84: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
-	120, // 85: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
-	121, // 86: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
-	123, // 87: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
-	111, // 88: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
-	112, // 89: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
-	113, // 90: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
-	114, // 91: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
-	115, // 92: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
-	117, // 93: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
-	118, // 94: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
-	119, // 95: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
-	66,  // 96: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
-	67,  // 97: netbank.journal.Command.note_archive:type_name -> netbank.journal.NoteArchive
-	43,  // 98: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
-	44,  // 99: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
-	39,  // 100: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
-	78,  // 101: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
-	13,  // 102: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
-	0,   // 103: netbank.journal.PutPartner.webhook_events:type_name -> netbank.journal.WebhookEvents
-	15,  // 104: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
-	1,   // 105: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
-	2,   // 106: netbank.journal.Deny.factor:type_name -> netbank.journal.Factor
-	2,   // 107: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
-	2,   // 108: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
-	3,   // 109: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
-	4,   // 110: netbank.journal.Settle.source:type_name -> netbank.journal.Source
-	4,   // 111: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
-	2,   // 112: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
-	31,  // 113: netbank.journal.NoteFailures.failures:type_name -> netbank.journal.Attempt
-	2,   // 114: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
-	78,  // 115: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
-	5,   // 116: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
-	3,   // 117: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
-	6,   // 118: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
-	6,   // 119: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
-	7,   // 120: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
-	7,   // 121: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
-	75,  // 122: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
-	22,  // 123: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
-	22,  // 124: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
-	22,  // 125: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
-	87,  // 126: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
-	85,  // 127: netbank.journal.Reconciled.coverage:type_name -> netbank.journal.Coverage
-	8,   // 128: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
-	18,  // 129: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
-	97,  // 130: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
-	22,  // 131: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
-	101, // 132: netbank.journal.ImportMandates.page:type_name -> netbank.journal.Agreement
-	22,  // 133: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
-	108, // 134: netbank.journal.SetBankLimits.changes:type_name -> netbank.journal.BankLimit
-	75,  // 135: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
-	110, // 136: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
-	110, // 137: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
-	116, // 138: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
-	122, // 139: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
-	140, // [140:140] is the sub-list for method output_type
-	140, // [140:140] is the sub-list for method input_type
-	140, // [140:140] is the sub-list for extension type_name
-	140, // [140:140] is the sub-list for extension extendee
-	0,   // [0:140] is the sub-list for field type_name
+	38,  // 56: netbank.journal.Command.issue_reset_code:type_name -> netbank.journal.IssueResetCode
+	40,  // 57: netbank.journal.Command.unlock_password:type_name -> netbank.journal.UnlockPassword
+	41,  // 58: netbank.journal.Command.freeze:type_name -> netbank.journal.Freeze
+	36,  // 59: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
+	77,  // 60: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
+	85,  // 61: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
+	94,  // 62: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
+	97,  // 63: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
+	95,  // 64: netbank.journal.Command.remove_customer:type_name -> netbank.journal.RemoveCustomer
+	96,  // 65: netbank.journal.Command.readmit_customer:type_name -> netbank.journal.ReadmitCustomer
+	98,  // 66: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
+	25,  // 67: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
+	26,  // 68: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
+	89,  // 69: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
+	91,  // 70: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
+	87,  // 71: netbank.journal.Command.release_hold:type_name -> netbank.journal.ReleaseHold
+	20,  // 72: netbank.journal.Command.deny:type_name -> netbank.journal.Deny
+	86,  // 73: netbank.journal.Command.close_many_contradictions:type_name -> netbank.journal.CloseManyContradictions
+	92,  // 74: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
+	93,  // 75: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
+	99,  // 76: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
+	101, // 77: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
+	105, // 78: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
+	102, // 79: netbank.journal.Command.allow_import:type_name -> netbank.journal.AllowImport
+	103, // 80: netbank.journal.Command.import_mandates:type_name -> netbank.journal.ImportMandates
+	106, // 81: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
+	107, // 82: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
+	108, // 83: netbank.journal.Command.express:type_name -> netbank.journal.Express
+	109, // 84: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
+	110, // 85: netbank.journal.Command.set_bank_limits:type_name -> netbank.journal.SetBankLimits
+	112, // 86: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
+	123, // 87: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
+	124, // 88: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
+	126, // 89: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
+	114, // 90: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
+	115, // 91: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
+	116, // 92: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
+	117, // 93: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
+	118, // 94: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
+	120, // 95: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
+	121, // 96: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
+	122, // 97: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
+	69,  // 98: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
+	70,  // 99: netbank.journal.Command.note_archive:type_name -> netbank.journal.NoteArchive
+	46,  // 100: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
+	47,  // 101: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
+	42,  // 102: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
+	81,  // 103: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
+	13,  // 104: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
+	0,   // 105: netbank.journal.PutPartner.webhook_events:type_name -> netbank.journal.WebhookEvents
+	15,  // 106: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
+	1,   // 107: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
+	2,   // 108: netbank.journal.Deny.factor:type_name -> netbank.journal.Factor
+	2,   // 109: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
+	2,   // 110: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
+	3,   // 111: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
+	4,   // 112: netbank.journal.Settle.source:type_name -> netbank.journal.Source
+	4,   // 113: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
+	2,   // 114: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
+	31,  // 115: netbank.journal.NoteFailures.failures:type_name -> netbank.journal.Attempt
+	2,   // 116: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
+	81,  // 117: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
+	2,   // 118: netbank.journal.ResetPassword.attempt:type_name -> netbank.journal.Factor
+	22,  // 119: netbank.journal.ResetPassword.proof:type_name -> netbank.journal.Proof
+	5,   // 120: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
+	3,   // 121: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
+	6,   // 122: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
+	6,   // 123: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
+	7,   // 124: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
+	7,   // 125: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
+	78,  // 126: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
+	22,  // 127: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
+	22,  // 128: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
+	22,  // 129: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
+	90,  // 130: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
+	88,  // 131: netbank.journal.Reconciled.coverage:type_name -> netbank.journal.Coverage
+	8,   // 132: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
+	18,  // 133: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
+	100, // 134: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
+	22,  // 135: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
+	104, // 136: netbank.journal.ImportMandates.page:type_name -> netbank.journal.Agreement
+	22,  // 137: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
+	111, // 138: netbank.journal.SetBankLimits.changes:type_name -> netbank.journal.BankLimit
+	78,  // 139: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
+	113, // 140: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
+	113, // 141: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
+	119, // 142: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
+	125, // 143: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
+	144, // [144:144] is the sub-list for method output_type
+	144, // [144:144] is the sub-list for method input_type
+	144, // [144:144] is the sub-list for extension type_name
+	144, // [144:144] is the sub-list for extension extendee
+	0,   // [0:144] is the sub-list for field type_name
 }
 
 func init() { file_journal_proto_init() }
@@ -11970,6 +12256,8 @@ func file_journal_proto_init() {
 		(*Command_ResetFactors)(nil),
 		(*Command_ReplacePassword)(nil),
 		(*Command_ResetPassword)(nil),
+		(*Command_IssueResetCode)(nil),
+		(*Command_UnlockPassword)(nil),
 		(*Command_Freeze)(nil),
 		(*Command_ChangePassword)(nil),
 		(*Command_PutPolicy)(nil),
@@ -12018,15 +12306,15 @@ func file_journal_proto_init() {
 		(*Command_SignInByPasskey)(nil),
 	}
 	file_journal_proto_msgTypes[5].OneofWrappers = []any{}
-	file_journal_proto_msgTypes[65].OneofWrappers = []any{}
-	file_journal_proto_msgTypes[98].OneofWrappers = []any{}
+	file_journal_proto_msgTypes[68].OneofWrappers = []any{}
+	file_journal_proto_msgTypes[101].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_journal_proto_rawDesc), len(file_journal_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   115,
+			NumMessages:   118,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
