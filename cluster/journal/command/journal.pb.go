@@ -2475,6 +2475,8 @@ type LockPartner struct {
 	On            bool                   `protobuf:"varint,2,opt,name=on,proto3" json:"on,omitempty"`
 	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	Operator      string                 `protobuf:"bytes,4,opt,name=operator,proto3" json:"operator,omitempty"`
+	Number        uint64                 `protobuf:"varint,5,opt,name=number,proto3" json:"number,omitempty"` // as in BlockCustomer
+	Beside        bool                   `protobuf:"varint,6,opt,name=beside,proto3" json:"beside,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2535,6 +2537,20 @@ func (x *LockPartner) GetOperator() string {
 		return x.Operator
 	}
 	return ""
+}
+
+func (x *LockPartner) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *LockPartner) GetBeside() bool {
+	if x != nil {
+		return x.Beside
+	}
+	return false
 }
 
 type Money struct {
@@ -8352,6 +8368,8 @@ type BlockCustomer struct {
 	On            bool                   `protobuf:"varint,2,opt,name=on,proto3" json:"on,omitempty"`
 	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	Operator      string                 `protobuf:"bytes,4,opt,name=operator,proto3" json:"operator,omitempty"`
+	Number        uint64                 `protobuf:"varint,5,opt,name=number,proto3" json:"number,omitempty"` // of the block to end; 0: see journal.Blocks.Meant
+	Beside        bool                   `protobuf:"varint,6,opt,name=beside,proto3" json:"beside,omitempty"` // there is another block, which versions without the list would replace
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8414,6 +8432,158 @@ func (x *BlockCustomer) GetOperator() string {
 	return ""
 }
 
+func (x *BlockCustomer) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *BlockCustomer) GetBeside() bool {
+	if x != nil {
+		return x.Beside
+	}
+	return false
+}
+
+// BlockList is the stored form of a customer's blocks, or of a partner's locks.
+type BlockList struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Blocks        []*ListedBlock         `protobuf:"bytes,1,rep,name=blocks,proto3" json:"blocks,omitempty"`                            // oldest first
+	LastNumber    uint64                 `protobuf:"varint,2,opt,name=last_number,json=lastNumber,proto3" json:"last_number,omitempty"` // stays when the list is empty, so that no number is used twice
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BlockList) Reset() {
+	*x = BlockList{}
+	mi := &file_journal_proto_msgTypes[86]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BlockList) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BlockList) ProtoMessage() {}
+
+func (x *BlockList) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[86]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BlockList.ProtoReflect.Descriptor instead.
+func (*BlockList) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{86}
+}
+
+func (x *BlockList) GetBlocks() []*ListedBlock {
+	if x != nil {
+		return x.Blocks
+	}
+	return nil
+}
+
+func (x *BlockList) GetLastNumber() uint64 {
+	if x != nil {
+		return x.LastNumber
+	}
+	return 0
+}
+
+// ListedBlock is one decision to block.
+type ListedBlock struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Number        uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
+	AtMs          int64                  `protobuf:"varint,2,opt,name=at_ms,json=atMs,proto3" json:"at_ms,omitempty"`
+	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	Operator      string                 `protobuf:"bytes,4,opt,name=operator,proto3" json:"operator,omitempty"`
+	Freeze        bool                   `protobuf:"varint,5,opt,name=freeze,proto3" json:"freeze,omitempty"` // the customer's own
+	Spared        bool                   `protobuf:"varint,6,opt,name=spared,proto3" json:"spared,omitempty"` // it stayed when another block was ended
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListedBlock) Reset() {
+	*x = ListedBlock{}
+	mi := &file_journal_proto_msgTypes[87]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListedBlock) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListedBlock) ProtoMessage() {}
+
+func (x *ListedBlock) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[87]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListedBlock.ProtoReflect.Descriptor instead.
+func (*ListedBlock) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{87}
+}
+
+func (x *ListedBlock) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *ListedBlock) GetAtMs() int64 {
+	if x != nil {
+		return x.AtMs
+	}
+	return 0
+}
+
+func (x *ListedBlock) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *ListedBlock) GetOperator() string {
+	if x != nil {
+		return x.Operator
+	}
+	return ""
+}
+
+func (x *ListedBlock) GetFreeze() bool {
+	if x != nil {
+		return x.Freeze
+	}
+	return false
+}
+
+func (x *ListedBlock) GetSpared() bool {
+	if x != nil {
+		return x.Spared
+	}
+	return false
+}
+
 // RemoveCustomer ends a customer's session and mandates, erases the record, and bars the id from imports.
 type RemoveCustomer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8427,7 +8597,7 @@ type RemoveCustomer struct {
 
 func (x *RemoveCustomer) Reset() {
 	*x = RemoveCustomer{}
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8439,7 +8609,7 @@ func (x *RemoveCustomer) String() string {
 func (*RemoveCustomer) ProtoMessage() {}
 
 func (x *RemoveCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8452,7 +8622,7 @@ func (x *RemoveCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveCustomer.ProtoReflect.Descriptor instead.
 func (*RemoveCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{86}
+	return file_journal_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *RemoveCustomer) GetCustomer() uint64 {
@@ -8495,7 +8665,7 @@ type ReadmitCustomer struct {
 
 func (x *ReadmitCustomer) Reset() {
 	*x = ReadmitCustomer{}
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8507,7 +8677,7 @@ func (x *ReadmitCustomer) String() string {
 func (*ReadmitCustomer) ProtoMessage() {}
 
 func (x *ReadmitCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8520,7 +8690,7 @@ func (x *ReadmitCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadmitCustomer.ProtoReflect.Descriptor instead.
 func (*ReadmitCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{87}
+	return file_journal_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *ReadmitCustomer) GetCustomer() uint64 {
@@ -8558,13 +8728,14 @@ type RecoverCustomer struct {
 	UnblockMs      int64                  `protobuf:"varint,9,opt,name=unblock_ms,json=unblockMs,proto3" json:"unblock_ms,omitempty"` // ends the block that began at this time, and no later one
 	Reason         string                 `protobuf:"bytes,10,opt,name=reason,proto3" json:"reason,omitempty"`
 	Operator       string                 `protobuf:"bytes,11,opt,name=operator,proto3" json:"operator,omitempty"`
+	UnblockNumber  uint64                 `protobuf:"varint,20,opt,name=unblock_number,json=unblockNumber,proto3" json:"unblock_number,omitempty"` // ends the block with this number; instead of unblock_ms
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *RecoverCustomer) Reset() {
 	*x = RecoverCustomer{}
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8576,7 +8747,7 @@ func (x *RecoverCustomer) String() string {
 func (*RecoverCustomer) ProtoMessage() {}
 
 func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8589,7 +8760,7 @@ func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverCustomer.ProtoReflect.Descriptor instead.
 func (*RecoverCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{88}
+	return file_journal_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *RecoverCustomer) GetCustomer() uint64 {
@@ -8669,6 +8840,13 @@ func (x *RecoverCustomer) GetOperator() string {
 	return ""
 }
 
+func (x *RecoverCustomer) GetUnblockNumber() uint64 {
+	if x != nil {
+		return x.UnblockNumber
+	}
+	return 0
+}
+
 // Reseal replaces a sealed secret by the same secret sealed under another key-encryption key.
 type Reseal struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8682,7 +8860,7 @@ type Reseal struct {
 
 func (x *Reseal) Reset() {
 	*x = Reseal{}
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8694,7 +8872,7 @@ func (x *Reseal) String() string {
 func (*Reseal) ProtoMessage() {}
 
 func (x *Reseal) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8707,7 +8885,7 @@ func (x *Reseal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reseal.ProtoReflect.Descriptor instead.
 func (*Reseal) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{89}
+	return file_journal_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Reseal) GetSecret() Secret {
@@ -8755,7 +8933,7 @@ type CreateMandate struct {
 
 func (x *CreateMandate) Reset() {
 	*x = CreateMandate{}
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8767,7 +8945,7 @@ func (x *CreateMandate) String() string {
 func (*CreateMandate) ProtoMessage() {}
 
 func (x *CreateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8780,7 +8958,7 @@ func (x *CreateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateMandate.ProtoReflect.Descriptor instead.
 func (*CreateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{90}
+	return file_journal_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *CreateMandate) GetRequest() *CreatePayment {
@@ -8836,7 +9014,7 @@ type PeriodicLimit struct {
 
 func (x *PeriodicLimit) Reset() {
 	*x = PeriodicLimit{}
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8848,7 +9026,7 @@ func (x *PeriodicLimit) String() string {
 func (*PeriodicLimit) ProtoMessage() {}
 
 func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8861,7 +9039,7 @@ func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeriodicLimit.ProtoReflect.Descriptor instead.
 func (*PeriodicLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{91}
+	return file_journal_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *PeriodicLimit) GetPeriod() uint32 {
@@ -8903,7 +9081,7 @@ type ConsentMandate struct {
 
 func (x *ConsentMandate) Reset() {
 	*x = ConsentMandate{}
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8915,7 +9093,7 @@ func (x *ConsentMandate) String() string {
 func (*ConsentMandate) ProtoMessage() {}
 
 func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8928,7 +9106,7 @@ func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsentMandate.ProtoReflect.Descriptor instead.
 func (*ConsentMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{92}
+	return file_journal_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *ConsentMandate) GetMandateId() []byte {
@@ -9006,7 +9184,7 @@ type AllowImport struct {
 
 func (x *AllowImport) Reset() {
 	*x = AllowImport{}
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9018,7 +9196,7 @@ func (x *AllowImport) String() string {
 func (*AllowImport) ProtoMessage() {}
 
 func (x *AllowImport) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9031,7 +9209,7 @@ func (x *AllowImport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AllowImport.ProtoReflect.Descriptor instead.
 func (*AllowImport) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{93}
+	return file_journal_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *AllowImport) GetFile() []byte {
@@ -9068,7 +9246,7 @@ type ImportMandates struct {
 
 func (x *ImportMandates) Reset() {
 	*x = ImportMandates{}
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9080,7 +9258,7 @@ func (x *ImportMandates) String() string {
 func (*ImportMandates) ProtoMessage() {}
 
 func (x *ImportMandates) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9093,7 +9271,7 @@ func (x *ImportMandates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMandates.ProtoReflect.Descriptor instead.
 func (*ImportMandates) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{94}
+	return file_journal_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *ImportMandates) GetFile() []byte {
@@ -9148,7 +9326,7 @@ type Agreement struct {
 
 func (x *Agreement) Reset() {
 	*x = Agreement{}
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9160,7 +9338,7 @@ func (x *Agreement) String() string {
 func (*Agreement) ProtoMessage() {}
 
 func (x *Agreement) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9173,7 +9351,7 @@ func (x *Agreement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreement.ProtoReflect.Descriptor instead.
 func (*Agreement) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{95}
+	return file_journal_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Agreement) GetNumber() string {
@@ -9286,7 +9464,7 @@ type ActivateMandate struct {
 
 func (x *ActivateMandate) Reset() {
 	*x = ActivateMandate{}
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9298,7 +9476,7 @@ func (x *ActivateMandate) String() string {
 func (*ActivateMandate) ProtoMessage() {}
 
 func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9311,7 +9489,7 @@ func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateMandate.ProtoReflect.Descriptor instead.
 func (*ActivateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{96}
+	return file_journal_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *ActivateMandate) GetMandateId() []byte {
@@ -9350,7 +9528,7 @@ type RevokeMandate struct {
 
 func (x *RevokeMandate) Reset() {
 	*x = RevokeMandate{}
-	mi := &file_journal_proto_msgTypes[97]
+	mi := &file_journal_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9362,7 +9540,7 @@ func (x *RevokeMandate) String() string {
 func (*RevokeMandate) ProtoMessage() {}
 
 func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[97]
+	mi := &file_journal_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9375,7 +9553,7 @@ func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeMandate.ProtoReflect.Descriptor instead.
 func (*RevokeMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{97}
+	return file_journal_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *RevokeMandate) GetMandateId() []byte {
@@ -9429,7 +9607,7 @@ type ExpireMandates struct {
 
 func (x *ExpireMandates) Reset() {
 	*x = ExpireMandates{}
-	mi := &file_journal_proto_msgTypes[98]
+	mi := &file_journal_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9441,7 +9619,7 @@ func (x *ExpireMandates) String() string {
 func (*ExpireMandates) ProtoMessage() {}
 
 func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[98]
+	mi := &file_journal_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9454,7 +9632,7 @@ func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireMandates.ProtoReflect.Descriptor instead.
 func (*ExpireMandates) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{98}
+	return file_journal_proto_rawDescGZIP(), []int{100}
 }
 
 // Express creates and grants a payment in one step: a debit under a mandate, or a refund. Like Authorise, it needs a seat.
@@ -9481,7 +9659,7 @@ type Express struct {
 
 func (x *Express) Reset() {
 	*x = Express{}
-	mi := &file_journal_proto_msgTypes[99]
+	mi := &file_journal_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9493,7 +9671,7 @@ func (x *Express) String() string {
 func (*Express) ProtoMessage() {}
 
 func (x *Express) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[99]
+	mi := &file_journal_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9506,7 +9684,7 @@ func (x *Express) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Express.ProtoReflect.Descriptor instead.
 func (*Express) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{99}
+	return file_journal_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Express) GetPaymentId() []byte {
@@ -9625,7 +9803,7 @@ type SetDailyLimit struct {
 
 func (x *SetDailyLimit) Reset() {
 	*x = SetDailyLimit{}
-	mi := &file_journal_proto_msgTypes[100]
+	mi := &file_journal_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9637,7 +9815,7 @@ func (x *SetDailyLimit) String() string {
 func (*SetDailyLimit) ProtoMessage() {}
 
 func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[100]
+	mi := &file_journal_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9650,7 +9828,7 @@ func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDailyLimit.ProtoReflect.Descriptor instead.
 func (*SetDailyLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{100}
+	return file_journal_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *SetDailyLimit) GetCustomer() uint64 {
@@ -9723,7 +9901,7 @@ type SetBankLimits struct {
 
 func (x *SetBankLimits) Reset() {
 	*x = SetBankLimits{}
-	mi := &file_journal_proto_msgTypes[101]
+	mi := &file_journal_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9735,7 +9913,7 @@ func (x *SetBankLimits) String() string {
 func (*SetBankLimits) ProtoMessage() {}
 
 func (x *SetBankLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[101]
+	mi := &file_journal_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9748,7 +9926,7 @@ func (x *SetBankLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBankLimits.ProtoReflect.Descriptor instead.
 func (*SetBankLimits) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{101}
+	return file_journal_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *SetBankLimits) GetChanges() []*BankLimit {
@@ -9798,7 +9976,7 @@ type BankLimit struct {
 
 func (x *BankLimit) Reset() {
 	*x = BankLimit{}
-	mi := &file_journal_proto_msgTypes[102]
+	mi := &file_journal_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9810,7 +9988,7 @@ func (x *BankLimit) String() string {
 func (*BankLimit) ProtoMessage() {}
 
 func (x *BankLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[102]
+	mi := &file_journal_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9823,7 +10001,7 @@ func (x *BankLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BankLimit.ProtoReflect.Descriptor instead.
 func (*BankLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{102}
+	return file_journal_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *BankLimit) GetKind() uint32 {
@@ -9868,7 +10046,7 @@ type PutRetention struct {
 
 func (x *PutRetention) Reset() {
 	*x = PutRetention{}
-	mi := &file_journal_proto_msgTypes[103]
+	mi := &file_journal_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9880,7 +10058,7 @@ func (x *PutRetention) String() string {
 func (*PutRetention) ProtoMessage() {}
 
 func (x *PutRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[103]
+	mi := &file_journal_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9893,7 +10071,7 @@ func (x *PutRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRetention.ProtoReflect.Descriptor instead.
 func (*PutRetention) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{103}
+	return file_journal_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *PutRetention) GetPaymentsMs() int64 {
@@ -9950,7 +10128,7 @@ type Plan struct {
 
 func (x *Plan) Reset() {
 	*x = Plan{}
-	mi := &file_journal_proto_msgTypes[104]
+	mi := &file_journal_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9962,7 +10140,7 @@ func (x *Plan) String() string {
 func (*Plan) ProtoMessage() {}
 
 func (x *Plan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[104]
+	mi := &file_journal_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9975,7 +10153,7 @@ func (x *Plan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Plan.ProtoReflect.Descriptor instead.
 func (*Plan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{104}
+	return file_journal_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Plan) GetName() string {
@@ -10061,7 +10239,7 @@ type PutPlan struct {
 
 func (x *PutPlan) Reset() {
 	*x = PutPlan{}
-	mi := &file_journal_proto_msgTypes[105]
+	mi := &file_journal_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10073,7 +10251,7 @@ func (x *PutPlan) String() string {
 func (*PutPlan) ProtoMessage() {}
 
 func (x *PutPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[105]
+	mi := &file_journal_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10086,7 +10264,7 @@ func (x *PutPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPlan.ProtoReflect.Descriptor instead.
 func (*PutPlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{105}
+	return file_journal_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *PutPlan) GetPlan() *Plan {
@@ -10133,7 +10311,7 @@ type ActivatePlan struct {
 
 func (x *ActivatePlan) Reset() {
 	*x = ActivatePlan{}
-	mi := &file_journal_proto_msgTypes[106]
+	mi := &file_journal_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10145,7 +10323,7 @@ func (x *ActivatePlan) String() string {
 func (*ActivatePlan) ProtoMessage() {}
 
 func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[106]
+	mi := &file_journal_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10158,7 +10336,7 @@ func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivatePlan.ProtoReflect.Descriptor instead.
 func (*ActivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{106}
+	return file_journal_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *ActivatePlan) GetPlan() *Plan {
@@ -10221,7 +10399,7 @@ type ApprovePlan struct {
 
 func (x *ApprovePlan) Reset() {
 	*x = ApprovePlan{}
-	mi := &file_journal_proto_msgTypes[107]
+	mi := &file_journal_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10233,7 +10411,7 @@ func (x *ApprovePlan) String() string {
 func (*ApprovePlan) ProtoMessage() {}
 
 func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[107]
+	mi := &file_journal_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10246,7 +10424,7 @@ func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApprovePlan.ProtoReflect.Descriptor instead.
 func (*ApprovePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{107}
+	return file_journal_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *ApprovePlan) GetNumber() uint64 {
@@ -10275,7 +10453,7 @@ type DeactivatePlan struct {
 
 func (x *DeactivatePlan) Reset() {
 	*x = DeactivatePlan{}
-	mi := &file_journal_proto_msgTypes[108]
+	mi := &file_journal_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10287,7 +10465,7 @@ func (x *DeactivatePlan) String() string {
 func (*DeactivatePlan) ProtoMessage() {}
 
 func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[108]
+	mi := &file_journal_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10300,7 +10478,7 @@ func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeactivatePlan.ProtoReflect.Descriptor instead.
 func (*DeactivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{108}
+	return file_journal_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *DeactivatePlan) GetNumber() uint64 {
@@ -10340,7 +10518,7 @@ type NoticeCampaign struct {
 
 func (x *NoticeCampaign) Reset() {
 	*x = NoticeCampaign{}
-	mi := &file_journal_proto_msgTypes[109]
+	mi := &file_journal_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10352,7 +10530,7 @@ func (x *NoticeCampaign) String() string {
 func (*NoticeCampaign) ProtoMessage() {}
 
 func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[109]
+	mi := &file_journal_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10365,7 +10543,7 @@ func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoticeCampaign.ProtoReflect.Descriptor instead.
 func (*NoticeCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{109}
+	return file_journal_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *NoticeCampaign) GetCampaignId() []byte {
@@ -10427,7 +10605,7 @@ type CampaignStep struct {
 
 func (x *CampaignStep) Reset() {
 	*x = CampaignStep{}
-	mi := &file_journal_proto_msgTypes[110]
+	mi := &file_journal_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10439,7 +10617,7 @@ func (x *CampaignStep) String() string {
 func (*CampaignStep) ProtoMessage() {}
 
 func (x *CampaignStep) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[110]
+	mi := &file_journal_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10452,7 +10630,7 @@ func (x *CampaignStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CampaignStep.ProtoReflect.Descriptor instead.
 func (*CampaignStep) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{110}
+	return file_journal_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *CampaignStep) GetFromMs() int64 {
@@ -10482,7 +10660,7 @@ type DecideCampaign struct {
 
 func (x *DecideCampaign) Reset() {
 	*x = DecideCampaign{}
-	mi := &file_journal_proto_msgTypes[111]
+	mi := &file_journal_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10494,7 +10672,7 @@ func (x *DecideCampaign) String() string {
 func (*DecideCampaign) ProtoMessage() {}
 
 func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[111]
+	mi := &file_journal_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10507,7 +10685,7 @@ func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideCampaign.ProtoReflect.Descriptor instead.
 func (*DecideCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{111}
+	return file_journal_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *DecideCampaign) GetCampaignId() []byte {
@@ -10551,7 +10729,7 @@ type CancelCampaign struct {
 
 func (x *CancelCampaign) Reset() {
 	*x = CancelCampaign{}
-	mi := &file_journal_proto_msgTypes[112]
+	mi := &file_journal_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10563,7 +10741,7 @@ func (x *CancelCampaign) String() string {
 func (*CancelCampaign) ProtoMessage() {}
 
 func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[112]
+	mi := &file_journal_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10576,7 +10754,7 @@ func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelCampaign.ProtoReflect.Descriptor instead.
 func (*CancelCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{112}
+	return file_journal_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *CancelCampaign) GetCampaignId() []byte {
@@ -10620,7 +10798,7 @@ type RecordNodeCapacity struct {
 
 func (x *RecordNodeCapacity) Reset() {
 	*x = RecordNodeCapacity{}
-	mi := &file_journal_proto_msgTypes[113]
+	mi := &file_journal_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10632,7 +10810,7 @@ func (x *RecordNodeCapacity) String() string {
 func (*RecordNodeCapacity) ProtoMessage() {}
 
 func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[113]
+	mi := &file_journal_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10645,7 +10823,7 @@ func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordNodeCapacity.ProtoReflect.Descriptor instead.
 func (*RecordNodeCapacity) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{113}
+	return file_journal_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *RecordNodeCapacity) GetSignIns() uint32 {
@@ -10687,7 +10865,7 @@ type StartStatistics struct {
 
 func (x *StartStatistics) Reset() {
 	*x = StartStatistics{}
-	mi := &file_journal_proto_msgTypes[114]
+	mi := &file_journal_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10699,7 +10877,7 @@ func (x *StartStatistics) String() string {
 func (*StartStatistics) ProtoMessage() {}
 
 func (x *StartStatistics) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[114]
+	mi := &file_journal_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10712,7 +10890,7 @@ func (x *StartStatistics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartStatistics.ProtoReflect.Descriptor instead.
 func (*StartStatistics) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{114}
+	return file_journal_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *StartStatistics) GetUtcOffset() int32 {
@@ -10740,7 +10918,7 @@ type CountRefusals struct {
 
 func (x *CountRefusals) Reset() {
 	*x = CountRefusals{}
-	mi := &file_journal_proto_msgTypes[115]
+	mi := &file_journal_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10752,7 +10930,7 @@ func (x *CountRefusals) String() string {
 func (*CountRefusals) ProtoMessage() {}
 
 func (x *CountRefusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[115]
+	mi := &file_journal_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10765,7 +10943,7 @@ func (x *CountRefusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRefusals.ProtoReflect.Descriptor instead.
 func (*CountRefusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{115}
+	return file_journal_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *CountRefusals) GetCounts() []*Refusals {
@@ -10795,7 +10973,7 @@ type Refusals struct {
 
 func (x *Refusals) Reset() {
 	*x = Refusals{}
-	mi := &file_journal_proto_msgTypes[116]
+	mi := &file_journal_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10807,7 +10985,7 @@ func (x *Refusals) String() string {
 func (*Refusals) ProtoMessage() {}
 
 func (x *Refusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[116]
+	mi := &file_journal_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10820,7 +10998,7 @@ func (x *Refusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusals.ProtoReflect.Descriptor instead.
 func (*Refusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{116}
+	return file_journal_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Refusals) GetPartner() uint32 {
@@ -10874,7 +11052,7 @@ type RecordMinute struct {
 
 func (x *RecordMinute) Reset() {
 	*x = RecordMinute{}
-	mi := &file_journal_proto_msgTypes[117]
+	mi := &file_journal_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10886,7 +11064,7 @@ func (x *RecordMinute) String() string {
 func (*RecordMinute) ProtoMessage() {}
 
 func (x *RecordMinute) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[117]
+	mi := &file_journal_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10899,7 +11077,7 @@ func (x *RecordMinute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordMinute.ProtoReflect.Descriptor instead.
 func (*RecordMinute) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{117}
+	return file_journal_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *RecordMinute) GetStartMs() int64 {
@@ -11100,12 +11278,14 @@ const file_journal_proto_rawDesc = "" +
 	"\x12require_activation\x18\x19 \x01(\bR\x11requireActivation\x12%\n" +
 	"\x0eend_activation\x18\x14 \x01(\bR\rendActivation\x12E\n" +
 	"\x0ewebhook_events\x18\x15 \x01(\x0e2\x1e.netbank.journal.WebhookEventsR\rwebhookEvents\x12-\n" +
-	"\x12symmetric_webhooks\x18\x16 \x01(\bR\x11symmetricWebhooks\"k\n" +
+	"\x12symmetric_webhooks\x18\x16 \x01(\bR\x11symmetricWebhooks\"\x9b\x01\n" +
 	"\vLockPartner\x12\x18\n" +
 	"\apartner\x18\x01 \x01(\rR\apartner\x12\x0e\n" +
 	"\x02on\x18\x02 \x01(\bR\x02on\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1a\n" +
-	"\boperator\x18\x04 \x01(\tR\boperator\"9\n" +
+	"\boperator\x18\x04 \x01(\tR\boperator\x12\x16\n" +
+	"\x06number\x18\x05 \x01(\x04R\x06number\x12\x16\n" +
+	"\x06beside\x18\x06 \x01(\bR\x06beside\"9\n" +
 	"\x05Money\x12\x14\n" +
 	"\x05minor\x18\x01 \x01(\x03R\x05minor\x12\x1a\n" +
 	"\bcurrency\x18\x02 \x01(\tR\bcurrency\"\xab\x04\n" +
@@ -11603,12 +11783,25 @@ const file_journal_proto_rawDesc = "" +
 	"payment_id\x18\x01 \x01(\fR\tpaymentId\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\rR\aversion\x12\x12\n" +
 	"\x04paid\x18\x03 \x01(\bR\x04paid\x12\x1a\n" +
-	"\boperator\x18\x04 \x01(\tR\boperator\"o\n" +
+	"\boperator\x18\x04 \x01(\tR\boperator\"\x9f\x01\n" +
 	"\rBlockCustomer\x12\x1a\n" +
 	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12\x0e\n" +
 	"\x02on\x18\x02 \x01(\bR\x02on\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1a\n" +
-	"\boperator\x18\x04 \x01(\tR\boperator\"\x85\x01\n" +
+	"\boperator\x18\x04 \x01(\tR\boperator\x12\x16\n" +
+	"\x06number\x18\x05 \x01(\x04R\x06number\x12\x16\n" +
+	"\x06beside\x18\x06 \x01(\bR\x06beside\"b\n" +
+	"\tBlockList\x124\n" +
+	"\x06blocks\x18\x01 \x03(\v2\x1c.netbank.journal.ListedBlockR\x06blocks\x12\x1f\n" +
+	"\vlast_number\x18\x02 \x01(\x04R\n" +
+	"lastNumber\"\x9e\x01\n" +
+	"\vListedBlock\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x13\n" +
+	"\x05at_ms\x18\x02 \x01(\x03R\x04atMs\x12\x16\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1a\n" +
+	"\boperator\x18\x04 \x01(\tR\boperator\x12\x16\n" +
+	"\x06freeze\x18\x05 \x01(\bR\x06freeze\x12\x16\n" +
+	"\x06spared\x18\x06 \x01(\bR\x06spared\"\x85\x01\n" +
 	"\x0eRemoveCustomer\x12\x1a\n" +
 	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12#\n" +
 	"\rsession_epoch\x18\x02 \x01(\x04R\fsessionEpoch\x12\x16\n" +
@@ -11617,7 +11810,7 @@ const file_journal_proto_rawDesc = "" +
 	"\x0fReadmitCustomer\x12\x1a\n" +
 	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1a\n" +
-	"\boperator\x18\x03 \x01(\tR\boperator\"\xf4\x02\n" +
+	"\boperator\x18\x03 \x01(\tR\boperator\"\x9b\x03\n" +
 	"\x0fRecoverCustomer\x12\x1a\n" +
 	"\bcustomer\x18\x01 \x01(\x04R\bcustomer\x12#\n" +
 	"\rsession_epoch\x18\x02 \x01(\x04R\fsessionEpoch\x12'\n" +
@@ -11633,7 +11826,8 @@ const file_journal_proto_rawDesc = "" +
 	"unblock_ms\x18\t \x01(\x03R\tunblockMs\x12\x16\n" +
 	"\x06reason\x18\n" +
 	" \x01(\tR\x06reason\x12\x1a\n" +
-	"\boperator\x18\v \x01(\tR\boperator\"}\n" +
+	"\boperator\x18\v \x01(\tR\boperator\x12%\n" +
+	"\x0eunblock_number\x18\x14 \x01(\x04R\runblockNumber\"}\n" +
 	"\x06Reseal\x12/\n" +
 	"\x06secret\x18\x01 \x01(\x0e2\x17.netbank.journal.SecretR\x06secret\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x04R\x02id\x12\x1a\n" +
@@ -11913,7 +12107,7 @@ func file_journal_proto_rawDescGZIP() []byte {
 }
 
 var file_journal_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 118)
+var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 120)
 var file_journal_proto_goTypes = []any{
 	(WebhookEvents)(0),              // 0: netbank.journal.WebhookEvents
 	(Person)(0),                     // 1: netbank.journal.Person
@@ -12010,38 +12204,40 @@ var file_journal_proto_goTypes = []any{
 	(*Resolve)(nil),                 // 92: netbank.journal.Resolve
 	(*ApproveResolution)(nil),       // 93: netbank.journal.ApproveResolution
 	(*BlockCustomer)(nil),           // 94: netbank.journal.BlockCustomer
-	(*RemoveCustomer)(nil),          // 95: netbank.journal.RemoveCustomer
-	(*ReadmitCustomer)(nil),         // 96: netbank.journal.ReadmitCustomer
-	(*RecoverCustomer)(nil),         // 97: netbank.journal.RecoverCustomer
-	(*Reseal)(nil),                  // 98: netbank.journal.Reseal
-	(*CreateMandate)(nil),           // 99: netbank.journal.CreateMandate
-	(*PeriodicLimit)(nil),           // 100: netbank.journal.PeriodicLimit
-	(*ConsentMandate)(nil),          // 101: netbank.journal.ConsentMandate
-	(*AllowImport)(nil),             // 102: netbank.journal.AllowImport
-	(*ImportMandates)(nil),          // 103: netbank.journal.ImportMandates
-	(*Agreement)(nil),               // 104: netbank.journal.Agreement
-	(*ActivateMandate)(nil),         // 105: netbank.journal.ActivateMandate
-	(*RevokeMandate)(nil),           // 106: netbank.journal.RevokeMandate
-	(*ExpireMandates)(nil),          // 107: netbank.journal.ExpireMandates
-	(*Express)(nil),                 // 108: netbank.journal.Express
-	(*SetDailyLimit)(nil),           // 109: netbank.journal.SetDailyLimit
-	(*SetBankLimits)(nil),           // 110: netbank.journal.SetBankLimits
-	(*BankLimit)(nil),               // 111: netbank.journal.BankLimit
-	(*PutRetention)(nil),            // 112: netbank.journal.PutRetention
-	(*Plan)(nil),                    // 113: netbank.journal.Plan
-	(*PutPlan)(nil),                 // 114: netbank.journal.PutPlan
-	(*ActivatePlan)(nil),            // 115: netbank.journal.ActivatePlan
-	(*ApprovePlan)(nil),             // 116: netbank.journal.ApprovePlan
-	(*DeactivatePlan)(nil),          // 117: netbank.journal.DeactivatePlan
-	(*NoticeCampaign)(nil),          // 118: netbank.journal.NoticeCampaign
-	(*CampaignStep)(nil),            // 119: netbank.journal.CampaignStep
-	(*DecideCampaign)(nil),          // 120: netbank.journal.DecideCampaign
-	(*CancelCampaign)(nil),          // 121: netbank.journal.CancelCampaign
-	(*RecordNodeCapacity)(nil),      // 122: netbank.journal.RecordNodeCapacity
-	(*StartStatistics)(nil),         // 123: netbank.journal.StartStatistics
-	(*CountRefusals)(nil),           // 124: netbank.journal.CountRefusals
-	(*Refusals)(nil),                // 125: netbank.journal.Refusals
-	(*RecordMinute)(nil),            // 126: netbank.journal.RecordMinute
+	(*BlockList)(nil),               // 95: netbank.journal.BlockList
+	(*ListedBlock)(nil),             // 96: netbank.journal.ListedBlock
+	(*RemoveCustomer)(nil),          // 97: netbank.journal.RemoveCustomer
+	(*ReadmitCustomer)(nil),         // 98: netbank.journal.ReadmitCustomer
+	(*RecoverCustomer)(nil),         // 99: netbank.journal.RecoverCustomer
+	(*Reseal)(nil),                  // 100: netbank.journal.Reseal
+	(*CreateMandate)(nil),           // 101: netbank.journal.CreateMandate
+	(*PeriodicLimit)(nil),           // 102: netbank.journal.PeriodicLimit
+	(*ConsentMandate)(nil),          // 103: netbank.journal.ConsentMandate
+	(*AllowImport)(nil),             // 104: netbank.journal.AllowImport
+	(*ImportMandates)(nil),          // 105: netbank.journal.ImportMandates
+	(*Agreement)(nil),               // 106: netbank.journal.Agreement
+	(*ActivateMandate)(nil),         // 107: netbank.journal.ActivateMandate
+	(*RevokeMandate)(nil),           // 108: netbank.journal.RevokeMandate
+	(*ExpireMandates)(nil),          // 109: netbank.journal.ExpireMandates
+	(*Express)(nil),                 // 110: netbank.journal.Express
+	(*SetDailyLimit)(nil),           // 111: netbank.journal.SetDailyLimit
+	(*SetBankLimits)(nil),           // 112: netbank.journal.SetBankLimits
+	(*BankLimit)(nil),               // 113: netbank.journal.BankLimit
+	(*PutRetention)(nil),            // 114: netbank.journal.PutRetention
+	(*Plan)(nil),                    // 115: netbank.journal.Plan
+	(*PutPlan)(nil),                 // 116: netbank.journal.PutPlan
+	(*ActivatePlan)(nil),            // 117: netbank.journal.ActivatePlan
+	(*ApprovePlan)(nil),             // 118: netbank.journal.ApprovePlan
+	(*DeactivatePlan)(nil),          // 119: netbank.journal.DeactivatePlan
+	(*NoticeCampaign)(nil),          // 120: netbank.journal.NoticeCampaign
+	(*CampaignStep)(nil),            // 121: netbank.journal.CampaignStep
+	(*DecideCampaign)(nil),          // 122: netbank.journal.DecideCampaign
+	(*CancelCampaign)(nil),          // 123: netbank.journal.CancelCampaign
+	(*RecordNodeCapacity)(nil),      // 124: netbank.journal.RecordNodeCapacity
+	(*StartStatistics)(nil),         // 125: netbank.journal.StartStatistics
+	(*CountRefusals)(nil),           // 126: netbank.journal.CountRefusals
+	(*Refusals)(nil),                // 127: netbank.journal.Refusals
+	(*RecordMinute)(nil),            // 128: netbank.journal.RecordMinute
 }
 var file_journal_proto_depIdxs = []int32{
 	10,  // 0: netbank.journal.Batch.commands:type_name -> netbank.journal.Command
@@ -12107,10 +12303,10 @@ var file_journal_proto_depIdxs = []int32{
 	77,  // 60: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
 	85,  // 61: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
 	94,  // 62: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
-	97,  // 63: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
-	95,  // 64: netbank.journal.Command.remove_customer:type_name -> netbank.journal.RemoveCustomer
-	96,  // 65: netbank.journal.Command.readmit_customer:type_name -> netbank.journal.ReadmitCustomer
-	98,  // 66: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
+	99,  // 63: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
+	97,  // 64: netbank.journal.Command.remove_customer:type_name -> netbank.journal.RemoveCustomer
+	98,  // 65: netbank.journal.Command.readmit_customer:type_name -> netbank.journal.ReadmitCustomer
+	100, // 66: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
 	25,  // 67: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
 	26,  // 68: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
 	89,  // 69: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
@@ -12120,28 +12316,28 @@ var file_journal_proto_depIdxs = []int32{
 	86,  // 73: netbank.journal.Command.close_many_contradictions:type_name -> netbank.journal.CloseManyContradictions
 	92,  // 74: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
 	93,  // 75: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
-	99,  // 76: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
-	101, // 77: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
-	105, // 78: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
-	102, // 79: netbank.journal.Command.allow_import:type_name -> netbank.journal.AllowImport
-	103, // 80: netbank.journal.Command.import_mandates:type_name -> netbank.journal.ImportMandates
-	106, // 81: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
-	107, // 82: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
-	108, // 83: netbank.journal.Command.express:type_name -> netbank.journal.Express
-	109, // 84: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
-	110, // 85: netbank.journal.Command.set_bank_limits:type_name -> netbank.journal.SetBankLimits
-	112, // 86: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
-	123, // 87: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
-	124, // 88: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
-	126, // 89: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
-	114, // 90: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
-	115, // 91: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
-	116, // 92: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
-	117, // 93: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
-	118, // 94: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
-	120, // 95: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
-	121, // 96: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
-	122, // 97: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
+	101, // 76: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
+	103, // 77: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
+	107, // 78: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
+	104, // 79: netbank.journal.Command.allow_import:type_name -> netbank.journal.AllowImport
+	105, // 80: netbank.journal.Command.import_mandates:type_name -> netbank.journal.ImportMandates
+	108, // 81: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
+	109, // 82: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
+	110, // 83: netbank.journal.Command.express:type_name -> netbank.journal.Express
+	111, // 84: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
+	112, // 85: netbank.journal.Command.set_bank_limits:type_name -> netbank.journal.SetBankLimits
+	114, // 86: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
+	125, // 87: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
+	126, // 88: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
+	128, // 89: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
+	116, // 90: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
+	117, // 91: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
+	118, // 92: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
+	119, // 93: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
+	120, // 94: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
+	122, // 95: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
+	123, // 96: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
+	124, // 97: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
 	69,  // 98: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
 	70,  // 99: netbank.journal.Command.note_archive:type_name -> netbank.journal.NoteArchive
 	46,  // 100: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
@@ -12176,23 +12372,24 @@ var file_journal_proto_depIdxs = []int32{
 	22,  // 129: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
 	90,  // 130: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
 	88,  // 131: netbank.journal.Reconciled.coverage:type_name -> netbank.journal.Coverage
-	8,   // 132: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
-	18,  // 133: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
-	100, // 134: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
-	22,  // 135: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
-	104, // 136: netbank.journal.ImportMandates.page:type_name -> netbank.journal.Agreement
-	22,  // 137: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
-	111, // 138: netbank.journal.SetBankLimits.changes:type_name -> netbank.journal.BankLimit
-	78,  // 139: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
-	113, // 140: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
-	113, // 141: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
-	119, // 142: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
-	125, // 143: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
-	144, // [144:144] is the sub-list for method output_type
-	144, // [144:144] is the sub-list for method input_type
-	144, // [144:144] is the sub-list for extension type_name
-	144, // [144:144] is the sub-list for extension extendee
-	0,   // [0:144] is the sub-list for field type_name
+	96,  // 132: netbank.journal.BlockList.blocks:type_name -> netbank.journal.ListedBlock
+	8,   // 133: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
+	18,  // 134: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
+	102, // 135: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
+	22,  // 136: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
+	106, // 137: netbank.journal.ImportMandates.page:type_name -> netbank.journal.Agreement
+	22,  // 138: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
+	113, // 139: netbank.journal.SetBankLimits.changes:type_name -> netbank.journal.BankLimit
+	78,  // 140: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
+	115, // 141: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
+	115, // 142: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
+	121, // 143: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
+	127, // 144: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
+	145, // [145:145] is the sub-list for method output_type
+	145, // [145:145] is the sub-list for method input_type
+	145, // [145:145] is the sub-list for extension type_name
+	145, // [145:145] is the sub-list for extension extendee
+	0,   // [0:145] is the sub-list for field type_name
 }
 
 func init() { file_journal_proto_init() }
@@ -12307,14 +12504,14 @@ func file_journal_proto_init() {
 	}
 	file_journal_proto_msgTypes[5].OneofWrappers = []any{}
 	file_journal_proto_msgTypes[68].OneofWrappers = []any{}
-	file_journal_proto_msgTypes[101].OneofWrappers = []any{}
+	file_journal_proto_msgTypes[103].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_journal_proto_rawDesc), len(file_journal_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   118,
+			NumMessages:   120,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
