@@ -236,7 +236,7 @@ func TestUpgrade_ANewLeaderWaitsForItsWorkersButNotForever(t *testing.T) {
 func TestUpgrade_AnOldWorkerKeepsConfirmationsBoundToTheNewestSession(t *testing.T) {
 	withNode(t, func(t *testing.T, r *testNode) {
 		r.boot()
-		for i, version := range []uint32{journal.VersionArchive, journal.VersionRush} {
+		for i, version := range []uint32{journal.VersionArchive, journal.VersionNewest} {
 			near, far := net.Pipe()
 			go func() { _ = r.node.Serve(far, 50) }()
 			link, _, err := stream.Knock(near, stream.Identity{Node: 50, Incarnation: uint64(i + 1), Role: stream.Worker, Journal: version}, new(stream.Traffic))

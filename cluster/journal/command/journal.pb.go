@@ -677,6 +677,7 @@ type Command struct {
 	//	*Command_ConsentMandate
 	//	*Command_ActivateMandate
 	//	*Command_AllowImport
+	//	*Command_AllowWidening
 	//	*Command_ImportMandates
 	//	*Command_RevokeMandate
 	//	*Command_ExpireMandates
@@ -1461,6 +1462,15 @@ func (x *Command) GetAllowImport() *AllowImport {
 	return nil
 }
 
+func (x *Command) GetAllowWidening() *AllowWidening {
+	if x != nil {
+		if x, ok := x.Body.(*Command_AllowWidening); ok {
+			return x.AllowWidening
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetImportMandates() *ImportMandates {
 	if x != nil {
 		if x, ok := x.Body.(*Command_ImportMandates); ok {
@@ -1997,6 +2007,10 @@ type Command_AllowImport struct {
 	AllowImport *AllowImport `protobuf:"bytes,211,opt,name=allow_import,json=allowImport,proto3,oneof"`
 }
 
+type Command_AllowWidening struct {
+	AllowWidening *AllowWidening `protobuf:"bytes,230,opt,name=allow_widening,json=allowWidening,proto3,oneof"`
+}
+
 type Command_ImportMandates struct {
 	ImportMandates *ImportMandates `protobuf:"bytes,212,opt,name=import_mandates,json=importMandates,proto3,oneof"`
 }
@@ -2251,6 +2265,8 @@ func (*Command_ActivateMandate) isCommand_Body() {}
 
 func (*Command_AllowImport) isCommand_Body() {}
 
+func (*Command_AllowWidening) isCommand_Body() {}
+
 func (*Command_ImportMandates) isCommand_Body() {}
 
 func (*Command_RevokeMandate) isCommand_Body() {}
@@ -2321,7 +2337,8 @@ type PutPartner struct {
 	EndActivation       bool          `protobuf:"varint,20,opt,name=end_activation,json=endActivation,proto3" json:"end_activation,omitempty"`                                    // ends that, and is audited. Without either, the partner keeps its setting.
 	WebhookEvents       WebhookEvents `protobuf:"varint,21,opt,name=webhook_events,json=webhookEvents,proto3,enum=netbank.journal.WebhookEvents" json:"webhook_events,omitempty"` // from Batch.version 20 on
 	// Its webhooks have only the signature v1, which needs the secret. From Batch.version 20 on.
-	SymmetricWebhooks bool `protobuf:"varint,22,opt,name=symmetric_webhooks,json=symmetricWebhooks,proto3" json:"symmetric_webhooks,omitempty"`
+	SymmetricWebhooks bool        `protobuf:"varint,22,opt,name=symmetric_webhooks,json=symmetricWebhooks,proto3" json:"symmetric_webhooks,omitempty"`
+	Line              *ImportLine `protobuf:"bytes,26,opt,name=line,proto3" json:"line,omitempty"` // ignored before Batch.version 22
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -2466,6 +2483,13 @@ func (x *PutPartner) GetSymmetricWebhooks() bool {
 		return x.SymmetricWebhooks
 	}
 	return false
+}
+
+func (x *PutPartner) GetLine() *ImportLine {
+	if x != nil {
+		return x.Line
+	}
+	return nil
 }
 
 // LockPartner locks a partner and cancels its campaigns, or ends the lock.
@@ -2629,7 +2653,8 @@ type PutCustomer struct {
 	// The credentials (journal.Credentials) that the proposer has found to be the stored ones. They stay as they are, even if
 	// they have been sealed anew since. With this field, a replaced credential ends the session, and one that is reset is
 	// protected from then on.
-	Unchanged     *uint32 `protobuf:"varint,25,opt,name=unchanged,proto3,oneof" json:"unchanged,omitempty"`
+	Unchanged     *uint32     `protobuf:"varint,25,opt,name=unchanged,proto3,oneof" json:"unchanged,omitempty"`
+	Line          *ImportLine `protobuf:"bytes,26,opt,name=line,proto3" json:"line,omitempty"` // ignored before Batch.version 22
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2776,6 +2801,396 @@ func (x *PutCustomer) GetUnchanged() uint32 {
 	return 0
 }
 
+func (x *PutCustomer) GetLine() *ImportLine {
+	if x != nil {
+		return x.Line
+	}
+	return nil
+}
+
+// ImportLine is what the proposer of a PutCustomer or PutPartner has found out, because only it can open sealed secrets.
+type ImportLine struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Base          []byte                 `protobuf:"bytes,1,opt,name=base,proto3" json:"base,omitempty"`                                      // the digest of the state that the line was compared with
+	Revoked       uint32                 `protobuf:"varint,2,opt,name=revoked,proto3" json:"revoked,omitempty"`                               // journal.Credentials of the line that are revoked
+	Hashed        bool                   `protobuf:"varint,3,opt,name=hashed,proto3" json:"hashed,omitempty"`                                 // the line has a hash, which may be that of a revoked password with another salt
+	KnownAccount  bool                   `protobuf:"varint,4,opt,name=known_account,json=knownAccount,proto3" json:"known_account,omitempty"` // a new customer has an account that another one has or had
+	Approval      []byte                 `protobuf:"bytes,5,opt,name=approval,proto3" json:"approval,omitempty"`                              // AllowWidening.digest
+	Operator      string                 `protobuf:"bytes,6,opt,name=operator,proto3" json:"operator,omitempty"`
+	Reason        string                 `protobuf:"bytes,7,opt,name=reason,proto3" json:"reason,omitempty"`
+	FeedOnly      bool                   `protobuf:"varint,8,opt,name=feed_only,json=feedOnly,proto3" json:"feed_only,omitempty"` // the audit event of a widening is kept out of the audit log, which is short
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportLine) Reset() {
+	*x = ImportLine{}
+	mi := &file_journal_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportLine) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportLine) ProtoMessage() {}
+
+func (x *ImportLine) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportLine.ProtoReflect.Descriptor instead.
+func (*ImportLine) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *ImportLine) GetBase() []byte {
+	if x != nil {
+		return x.Base
+	}
+	return nil
+}
+
+func (x *ImportLine) GetRevoked() uint32 {
+	if x != nil {
+		return x.Revoked
+	}
+	return 0
+}
+
+func (x *ImportLine) GetHashed() bool {
+	if x != nil {
+		return x.Hashed
+	}
+	return false
+}
+
+func (x *ImportLine) GetKnownAccount() bool {
+	if x != nil {
+		return x.KnownAccount
+	}
+	return false
+}
+
+func (x *ImportLine) GetApproval() []byte {
+	if x != nil {
+		return x.Approval
+	}
+	return nil
+}
+
+func (x *ImportLine) GetOperator() string {
+	if x != nil {
+		return x.Operator
+	}
+	return ""
+}
+
+func (x *ImportLine) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *ImportLine) GetFeedOnly() bool {
+	if x != nil {
+		return x.FeedOnly
+	}
+	return false
+}
+
+// ImportHistory is stored for a customer or a partner whose record does not tell all that imports must know.
+type ImportHistory struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Revision      uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`                         // counts the imports and recoveries that have changed the record
+	Former        []*FormerCredential    `protobuf:"bytes,2,rep,name=former,proto3" json:"former,omitempty"`                              // oldest first
+	Tracked       uint32                 `protobuf:"varint,3,opt,name=tracked,proto3" json:"tracked,omitempty"`                           // journal.Credentials for which former has what the file had, although they are protected
+	Person        Person                 `protobuf:"varint,4,opt,name=person,proto3,enum=netbank.journal.Person" json:"person,omitempty"` // as in the last line that was applied
+	Reassigned    bool                   `protobuf:"varint,5,opt,name=reassigned,proto3" json:"reassigned,omitempty"`                     // the id has gone to another person before
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportHistory) Reset() {
+	*x = ImportHistory{}
+	mi := &file_journal_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportHistory) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportHistory) ProtoMessage() {}
+
+func (x *ImportHistory) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportHistory.ProtoReflect.Descriptor instead.
+func (*ImportHistory) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *ImportHistory) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *ImportHistory) GetFormer() []*FormerCredential {
+	if x != nil {
+		return x.Former
+	}
+	return nil
+}
+
+func (x *ImportHistory) GetTracked() uint32 {
+	if x != nil {
+		return x.Tracked
+	}
+	return 0
+}
+
+func (x *ImportHistory) GetPerson() Person {
+	if x != nil {
+		return x.Person
+	}
+	return Person_PERSON_UNSPECIFIED
+}
+
+func (x *ImportHistory) GetReassigned() bool {
+	if x != nil {
+		return x.Reassigned
+	}
+	return false
+}
+
+type FormerCredential struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Secret        Secret                 `protobuf:"varint,1,opt,name=secret,proto3,enum=netbank.journal.Secret" json:"secret,omitempty"` // unspecified: a partner's fingerprint, which is not sealed
+	Value         []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
+	Revoked       bool                   `protobuf:"varint,3,opt,name=revoked,proto3" json:"revoked,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FormerCredential) Reset() {
+	*x = FormerCredential{}
+	mi := &file_journal_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FormerCredential) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FormerCredential) ProtoMessage() {}
+
+func (x *FormerCredential) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FormerCredential.ProtoReflect.Descriptor instead.
+func (*FormerCredential) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *FormerCredential) GetSecret() Secret {
+	if x != nil {
+		return x.Secret
+	}
+	return Secret_SECRET_UNSPECIFIED
+}
+
+func (x *FormerCredential) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *FormerCredential) GetRevoked() bool {
+	if x != nil {
+		return x.Revoked
+	}
+	return false
+}
+
+// AllowWidening lets the lines of one file that widen access be imported. From Batch.version 22 on.
+type AllowWidening struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Digest        []byte                 `protobuf:"bytes,1,opt,name=digest,proto3" json:"digest,omitempty"`      // of those lines, and of the revisions of their records
+	Partners      bool                   `protobuf:"varint,2,opt,name=partners,proto3" json:"partners,omitempty"` // otherwise customers
+	Count         uint32                 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
+	Shown         []*WidenedRecord       `protobuf:"bytes,4,rep,name=shown,proto3" json:"shown,omitempty"` // the first of them
+	Reason        string                 `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	Operator      string                 `protobuf:"bytes,6,opt,name=operator,proto3" json:"operator,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AllowWidening) Reset() {
+	*x = AllowWidening{}
+	mi := &file_journal_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AllowWidening) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AllowWidening) ProtoMessage() {}
+
+func (x *AllowWidening) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AllowWidening.ProtoReflect.Descriptor instead.
+func (*AllowWidening) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *AllowWidening) GetDigest() []byte {
+	if x != nil {
+		return x.Digest
+	}
+	return nil
+}
+
+func (x *AllowWidening) GetPartners() bool {
+	if x != nil {
+		return x.Partners
+	}
+	return false
+}
+
+func (x *AllowWidening) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *AllowWidening) GetShown() []*WidenedRecord {
+	if x != nil {
+		return x.Shown
+	}
+	return nil
+}
+
+func (x *AllowWidening) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *AllowWidening) GetOperator() string {
+	if x != nil {
+		return x.Operator
+	}
+	return ""
+}
+
+type WidenedRecord struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Revision      uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
+	Text          string                 `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WidenedRecord) Reset() {
+	*x = WidenedRecord{}
+	mi := &file_journal_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WidenedRecord) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WidenedRecord) ProtoMessage() {}
+
+func (x *WidenedRecord) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WidenedRecord.ProtoReflect.Descriptor instead.
+func (*WidenedRecord) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *WidenedRecord) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *WidenedRecord) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *WidenedRecord) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
 type Account struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Number        string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"`
@@ -2788,7 +3203,7 @@ type Account struct {
 
 func (x *Account) Reset() {
 	*x = Account{}
-	mi := &file_journal_proto_msgTypes[6]
+	mi := &file_journal_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2800,7 +3215,7 @@ func (x *Account) String() string {
 func (*Account) ProtoMessage() {}
 
 func (x *Account) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[6]
+	mi := &file_journal_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2813,7 +3228,7 @@ func (x *Account) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Account.ProtoReflect.Descriptor instead.
 func (*Account) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{6}
+	return file_journal_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Account) GetNumber() string {
@@ -2856,7 +3271,7 @@ type PutKey struct {
 
 func (x *PutKey) Reset() {
 	*x = PutKey{}
-	mi := &file_journal_proto_msgTypes[7]
+	mi := &file_journal_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2868,7 +3283,7 @@ func (x *PutKey) String() string {
 func (*PutKey) ProtoMessage() {}
 
 func (x *PutKey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[7]
+	mi := &file_journal_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2881,7 +3296,7 @@ func (x *PutKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutKey.ProtoReflect.Descriptor instead.
 func (*PutKey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{7}
+	return file_journal_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *PutKey) GetId() uint32 {
@@ -2914,7 +3329,7 @@ type KeepKey struct {
 
 func (x *KeepKey) Reset() {
 	*x = KeepKey{}
-	mi := &file_journal_proto_msgTypes[8]
+	mi := &file_journal_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2926,7 +3341,7 @@ func (x *KeepKey) String() string {
 func (*KeepKey) ProtoMessage() {}
 
 func (x *KeepKey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[8]
+	mi := &file_journal_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2939,7 +3354,7 @@ func (x *KeepKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepKey.ProtoReflect.Descriptor instead.
 func (*KeepKey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{8}
+	return file_journal_proto_rawDescGZIP(), []int{13}
 }
 
 type CreatePayment struct {
@@ -2966,7 +3381,7 @@ type CreatePayment struct {
 
 func (x *CreatePayment) Reset() {
 	*x = CreatePayment{}
-	mi := &file_journal_proto_msgTypes[9]
+	mi := &file_journal_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2978,7 +3393,7 @@ func (x *CreatePayment) String() string {
 func (*CreatePayment) ProtoMessage() {}
 
 func (x *CreatePayment) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[9]
+	mi := &file_journal_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2991,7 +3406,7 @@ func (x *CreatePayment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreatePayment.ProtoReflect.Descriptor instead.
 func (*CreatePayment) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{9}
+	return file_journal_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *CreatePayment) GetPaymentId() []byte {
@@ -3118,7 +3533,7 @@ type CancelPayment struct {
 
 func (x *CancelPayment) Reset() {
 	*x = CancelPayment{}
-	mi := &file_journal_proto_msgTypes[10]
+	mi := &file_journal_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3130,7 +3545,7 @@ func (x *CancelPayment) String() string {
 func (*CancelPayment) ProtoMessage() {}
 
 func (x *CancelPayment) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[10]
+	mi := &file_journal_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3143,7 +3558,7 @@ func (x *CancelPayment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelPayment.ProtoReflect.Descriptor instead.
 func (*CancelPayment) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{10}
+	return file_journal_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *CancelPayment) GetPaymentId() []byte {
@@ -3181,7 +3596,7 @@ type Deny struct {
 
 func (x *Deny) Reset() {
 	*x = Deny{}
-	mi := &file_journal_proto_msgTypes[11]
+	mi := &file_journal_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3193,7 +3608,7 @@ func (x *Deny) String() string {
 func (*Deny) ProtoMessage() {}
 
 func (x *Deny) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[11]
+	mi := &file_journal_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3206,7 +3621,7 @@ func (x *Deny) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Deny.ProtoReflect.Descriptor instead.
 func (*Deny) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{11}
+	return file_journal_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Deny) GetPaymentId() []byte {
@@ -3283,7 +3698,7 @@ type Authorise struct {
 
 func (x *Authorise) Reset() {
 	*x = Authorise{}
-	mi := &file_journal_proto_msgTypes[12]
+	mi := &file_journal_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3295,7 +3710,7 @@ func (x *Authorise) String() string {
 func (*Authorise) ProtoMessage() {}
 
 func (x *Authorise) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[12]
+	mi := &file_journal_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3308,7 +3723,7 @@ func (x *Authorise) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Authorise.ProtoReflect.Descriptor instead.
 func (*Authorise) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{12}
+	return file_journal_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Authorise) GetPaymentId() []byte {
@@ -3469,7 +3884,7 @@ type Proof struct {
 
 func (x *Proof) Reset() {
 	*x = Proof{}
-	mi := &file_journal_proto_msgTypes[13]
+	mi := &file_journal_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3481,7 +3896,7 @@ func (x *Proof) String() string {
 func (*Proof) ProtoMessage() {}
 
 func (x *Proof) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[13]
+	mi := &file_journal_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3494,7 +3909,7 @@ func (x *Proof) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Proof.ProtoReflect.Descriptor instead.
 func (*Proof) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{13}
+	return file_journal_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Proof) GetFactor() Factor {
@@ -3552,7 +3967,7 @@ type NotSent struct {
 
 func (x *NotSent) Reset() {
 	*x = NotSent{}
-	mi := &file_journal_proto_msgTypes[14]
+	mi := &file_journal_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3564,7 +3979,7 @@ func (x *NotSent) String() string {
 func (*NotSent) ProtoMessage() {}
 
 func (x *NotSent) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[14]
+	mi := &file_journal_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3577,7 +3992,7 @@ func (x *NotSent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotSent.ProtoReflect.Descriptor instead.
 func (*NotSent) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{14}
+	return file_journal_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *NotSent) GetPaymentId() []byte {
@@ -3625,7 +4040,7 @@ type Settle struct {
 
 func (x *Settle) Reset() {
 	*x = Settle{}
-	mi := &file_journal_proto_msgTypes[15]
+	mi := &file_journal_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3637,7 +4052,7 @@ func (x *Settle) String() string {
 func (*Settle) ProtoMessage() {}
 
 func (x *Settle) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[15]
+	mi := &file_journal_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3650,7 +4065,7 @@ func (x *Settle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settle.ProtoReflect.Descriptor instead.
 func (*Settle) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{15}
+	return file_journal_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Settle) GetPaymentId() []byte {
@@ -3728,7 +4143,7 @@ type RecordAnswer struct {
 
 func (x *RecordAnswer) Reset() {
 	*x = RecordAnswer{}
-	mi := &file_journal_proto_msgTypes[16]
+	mi := &file_journal_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3740,7 +4155,7 @@ func (x *RecordAnswer) String() string {
 func (*RecordAnswer) ProtoMessage() {}
 
 func (x *RecordAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[16]
+	mi := &file_journal_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3753,7 +4168,7 @@ func (x *RecordAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordAnswer.ProtoReflect.Descriptor instead.
 func (*RecordAnswer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{16}
+	return file_journal_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RecordAnswer) GetPaymentId() []byte {
@@ -3795,7 +4210,7 @@ type Recheck struct {
 
 func (x *Recheck) Reset() {
 	*x = Recheck{}
-	mi := &file_journal_proto_msgTypes[17]
+	mi := &file_journal_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3807,7 +4222,7 @@ func (x *Recheck) String() string {
 func (*Recheck) ProtoMessage() {}
 
 func (x *Recheck) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[17]
+	mi := &file_journal_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3820,7 +4235,7 @@ func (x *Recheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recheck.ProtoReflect.Descriptor instead.
 func (*Recheck) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{17}
+	return file_journal_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Recheck) GetPaymentId() []byte {
@@ -3882,7 +4297,7 @@ type MarkInDoubt struct {
 
 func (x *MarkInDoubt) Reset() {
 	*x = MarkInDoubt{}
-	mi := &file_journal_proto_msgTypes[18]
+	mi := &file_journal_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3894,7 +4309,7 @@ func (x *MarkInDoubt) String() string {
 func (*MarkInDoubt) ProtoMessage() {}
 
 func (x *MarkInDoubt) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[18]
+	mi := &file_journal_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3907,7 +4322,7 @@ func (x *MarkInDoubt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkInDoubt.ProtoReflect.Descriptor instead.
 func (*MarkInDoubt) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{18}
+	return file_journal_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *MarkInDoubt) GetPaymentId() []byte {
@@ -3928,7 +4343,7 @@ type BeginReversal struct {
 
 func (x *BeginReversal) Reset() {
 	*x = BeginReversal{}
-	mi := &file_journal_proto_msgTypes[19]
+	mi := &file_journal_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3940,7 +4355,7 @@ func (x *BeginReversal) String() string {
 func (*BeginReversal) ProtoMessage() {}
 
 func (x *BeginReversal) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[19]
+	mi := &file_journal_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3953,7 +4368,7 @@ func (x *BeginReversal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginReversal.ProtoReflect.Descriptor instead.
 func (*BeginReversal) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{19}
+	return file_journal_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *BeginReversal) GetPaymentId() []byte {
@@ -3977,7 +4392,7 @@ type Reversed struct {
 
 func (x *Reversed) Reset() {
 	*x = Reversed{}
-	mi := &file_journal_proto_msgTypes[20]
+	mi := &file_journal_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3989,7 +4404,7 @@ func (x *Reversed) String() string {
 func (*Reversed) ProtoMessage() {}
 
 func (x *Reversed) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[20]
+	mi := &file_journal_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4002,7 +4417,7 @@ func (x *Reversed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reversed.ProtoReflect.Descriptor instead.
 func (*Reversed) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{20}
+	return file_journal_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Reversed) GetPaymentId() []byte {
@@ -4042,7 +4457,7 @@ type Expire struct {
 
 func (x *Expire) Reset() {
 	*x = Expire{}
-	mi := &file_journal_proto_msgTypes[21]
+	mi := &file_journal_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4054,7 +4469,7 @@ func (x *Expire) String() string {
 func (*Expire) ProtoMessage() {}
 
 func (x *Expire) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[21]
+	mi := &file_journal_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4067,7 +4482,7 @@ func (x *Expire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expire.ProtoReflect.Descriptor instead.
 func (*Expire) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{21}
+	return file_journal_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Expire) GetPaymentIds() [][]byte {
@@ -4095,7 +4510,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_journal_proto_msgTypes[22]
+	mi := &file_journal_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4107,7 +4522,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[22]
+	mi := &file_journal_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4120,7 +4535,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{22}
+	return file_journal_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Attempt) GetCustomer() uint64 {
@@ -4175,7 +4590,7 @@ type NoteFailures struct {
 
 func (x *NoteFailures) Reset() {
 	*x = NoteFailures{}
-	mi := &file_journal_proto_msgTypes[23]
+	mi := &file_journal_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4187,7 +4602,7 @@ func (x *NoteFailures) String() string {
 func (*NoteFailures) ProtoMessage() {}
 
 func (x *NoteFailures) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[23]
+	mi := &file_journal_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4200,7 +4615,7 @@ func (x *NoteFailures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteFailures.ProtoReflect.Descriptor instead.
 func (*NoteFailures) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{23}
+	return file_journal_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *NoteFailures) GetFailures() []*Attempt {
@@ -4221,7 +4636,7 @@ type NoticesSent struct {
 
 func (x *NoticesSent) Reset() {
 	*x = NoticesSent{}
-	mi := &file_journal_proto_msgTypes[24]
+	mi := &file_journal_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4233,7 +4648,7 @@ func (x *NoticesSent) String() string {
 func (*NoticesSent) ProtoMessage() {}
 
 func (x *NoticesSent) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[24]
+	mi := &file_journal_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4246,7 +4661,7 @@ func (x *NoticesSent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoticesSent.ProtoReflect.Descriptor instead.
 func (*NoticesSent) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{24}
+	return file_journal_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *NoticesSent) GetQueue() uint32 {
@@ -4286,7 +4701,7 @@ type FactorPassed struct {
 
 func (x *FactorPassed) Reset() {
 	*x = FactorPassed{}
-	mi := &file_journal_proto_msgTypes[25]
+	mi := &file_journal_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4298,7 +4713,7 @@ func (x *FactorPassed) String() string {
 func (*FactorPassed) ProtoMessage() {}
 
 func (x *FactorPassed) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[25]
+	mi := &file_journal_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4311,7 +4726,7 @@ func (x *FactorPassed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FactorPassed.ProtoReflect.Descriptor instead.
 func (*FactorPassed) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{25}
+	return file_journal_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *FactorPassed) GetCustomer() uint64 {
@@ -4377,7 +4792,7 @@ type SignIn struct {
 
 func (x *SignIn) Reset() {
 	*x = SignIn{}
-	mi := &file_journal_proto_msgTypes[26]
+	mi := &file_journal_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4389,7 +4804,7 @@ func (x *SignIn) String() string {
 func (*SignIn) ProtoMessage() {}
 
 func (x *SignIn) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[26]
+	mi := &file_journal_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4402,7 +4817,7 @@ func (x *SignIn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignIn.ProtoReflect.Descriptor instead.
 func (*SignIn) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{26}
+	return file_journal_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *SignIn) GetCustomer() uint64 {
@@ -4442,7 +4857,7 @@ type ChangePassword struct {
 
 func (x *ChangePassword) Reset() {
 	*x = ChangePassword{}
-	mi := &file_journal_proto_msgTypes[27]
+	mi := &file_journal_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4454,7 +4869,7 @@ func (x *ChangePassword) String() string {
 func (*ChangePassword) ProtoMessage() {}
 
 func (x *ChangePassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[27]
+	mi := &file_journal_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4467,7 +4882,7 @@ func (x *ChangePassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangePassword.ProtoReflect.Descriptor instead.
 func (*ChangePassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{27}
+	return file_journal_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ChangePassword) GetCustomer() uint64 {
@@ -4522,7 +4937,7 @@ type ResetPassword struct {
 
 func (x *ResetPassword) Reset() {
 	*x = ResetPassword{}
-	mi := &file_journal_proto_msgTypes[28]
+	mi := &file_journal_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4534,7 +4949,7 @@ func (x *ResetPassword) String() string {
 func (*ResetPassword) ProtoMessage() {}
 
 func (x *ResetPassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[28]
+	mi := &file_journal_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4547,7 +4962,7 @@ func (x *ResetPassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetPassword.ProtoReflect.Descriptor instead.
 func (*ResetPassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{28}
+	return file_journal_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ResetPassword) GetCustomer() uint64 {
@@ -4613,7 +5028,7 @@ type IssueResetCode struct {
 
 func (x *IssueResetCode) Reset() {
 	*x = IssueResetCode{}
-	mi := &file_journal_proto_msgTypes[29]
+	mi := &file_journal_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4625,7 +5040,7 @@ func (x *IssueResetCode) String() string {
 func (*IssueResetCode) ProtoMessage() {}
 
 func (x *IssueResetCode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[29]
+	mi := &file_journal_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4638,7 +5053,7 @@ func (x *IssueResetCode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueResetCode.ProtoReflect.Descriptor instead.
 func (*IssueResetCode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{29}
+	return file_journal_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *IssueResetCode) GetCustomer() uint64 {
@@ -4690,7 +5105,7 @@ type ResetGuard struct {
 
 func (x *ResetGuard) Reset() {
 	*x = ResetGuard{}
-	mi := &file_journal_proto_msgTypes[30]
+	mi := &file_journal_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4702,7 +5117,7 @@ func (x *ResetGuard) String() string {
 func (*ResetGuard) ProtoMessage() {}
 
 func (x *ResetGuard) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[30]
+	mi := &file_journal_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4715,7 +5130,7 @@ func (x *ResetGuard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetGuard.ProtoReflect.Descriptor instead.
 func (*ResetGuard) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{30}
+	return file_journal_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ResetGuard) GetChangedMs() int64 {
@@ -4763,7 +5178,7 @@ type UnlockPassword struct {
 
 func (x *UnlockPassword) Reset() {
 	*x = UnlockPassword{}
-	mi := &file_journal_proto_msgTypes[31]
+	mi := &file_journal_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4775,7 +5190,7 @@ func (x *UnlockPassword) String() string {
 func (*UnlockPassword) ProtoMessage() {}
 
 func (x *UnlockPassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[31]
+	mi := &file_journal_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4788,7 +5203,7 @@ func (x *UnlockPassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnlockPassword.ProtoReflect.Descriptor instead.
 func (*UnlockPassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{31}
+	return file_journal_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *UnlockPassword) GetCustomer() uint64 {
@@ -4814,7 +5229,7 @@ type Freeze struct {
 
 func (x *Freeze) Reset() {
 	*x = Freeze{}
-	mi := &file_journal_proto_msgTypes[32]
+	mi := &file_journal_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4826,7 +5241,7 @@ func (x *Freeze) String() string {
 func (*Freeze) ProtoMessage() {}
 
 func (x *Freeze) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[32]
+	mi := &file_journal_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4839,7 +5254,7 @@ func (x *Freeze) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Freeze.ProtoReflect.Descriptor instead.
 func (*Freeze) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{32}
+	return file_journal_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Freeze) GetCustomer() uint64 {
@@ -4896,7 +5311,7 @@ type RehashPassword struct {
 
 func (x *RehashPassword) Reset() {
 	*x = RehashPassword{}
-	mi := &file_journal_proto_msgTypes[33]
+	mi := &file_journal_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4908,7 +5323,7 @@ func (x *RehashPassword) String() string {
 func (*RehashPassword) ProtoMessage() {}
 
 func (x *RehashPassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[33]
+	mi := &file_journal_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4921,7 +5336,7 @@ func (x *RehashPassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RehashPassword.ProtoReflect.Descriptor instead.
 func (*RehashPassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{33}
+	return file_journal_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *RehashPassword) GetCustomer() uint64 {
@@ -4955,7 +5370,7 @@ type EndSession struct {
 
 func (x *EndSession) Reset() {
 	*x = EndSession{}
-	mi := &file_journal_proto_msgTypes[34]
+	mi := &file_journal_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4967,7 +5382,7 @@ func (x *EndSession) String() string {
 func (*EndSession) ProtoMessage() {}
 
 func (x *EndSession) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[34]
+	mi := &file_journal_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4980,7 +5395,7 @@ func (x *EndSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndSession.ProtoReflect.Descriptor instead.
 func (*EndSession) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{34}
+	return file_journal_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *EndSession) GetCustomer() uint64 {
@@ -5006,7 +5421,7 @@ type Unlock struct {
 
 func (x *Unlock) Reset() {
 	*x = Unlock{}
-	mi := &file_journal_proto_msgTypes[35]
+	mi := &file_journal_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5018,7 +5433,7 @@ func (x *Unlock) String() string {
 func (*Unlock) ProtoMessage() {}
 
 func (x *Unlock) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[35]
+	mi := &file_journal_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5031,7 +5446,7 @@ func (x *Unlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unlock.ProtoReflect.Descriptor instead.
 func (*Unlock) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{35}
+	return file_journal_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Unlock) GetCustomer() uint64 {
@@ -5053,7 +5468,7 @@ type OutboxDone struct {
 
 func (x *OutboxDone) Reset() {
 	*x = OutboxDone{}
-	mi := &file_journal_proto_msgTypes[36]
+	mi := &file_journal_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5065,7 +5480,7 @@ func (x *OutboxDone) String() string {
 func (*OutboxDone) ProtoMessage() {}
 
 func (x *OutboxDone) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[36]
+	mi := &file_journal_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5078,7 +5493,7 @@ func (x *OutboxDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxDone.ProtoReflect.Descriptor instead.
 func (*OutboxDone) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{36}
+	return file_journal_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *OutboxDone) GetPartner() uint32 {
@@ -5115,7 +5530,7 @@ type ResendNotice struct {
 
 func (x *ResendNotice) Reset() {
 	*x = ResendNotice{}
-	mi := &file_journal_proto_msgTypes[37]
+	mi := &file_journal_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5127,7 +5542,7 @@ func (x *ResendNotice) String() string {
 func (*ResendNotice) ProtoMessage() {}
 
 func (x *ResendNotice) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[37]
+	mi := &file_journal_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5140,7 +5555,7 @@ func (x *ResendNotice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResendNotice.ProtoReflect.Descriptor instead.
 func (*ResendNotice) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{37}
+	return file_journal_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ResendNotice) GetPartner() uint32 {
@@ -5183,7 +5598,7 @@ type ResumeWebhooks struct {
 
 func (x *ResumeWebhooks) Reset() {
 	*x = ResumeWebhooks{}
-	mi := &file_journal_proto_msgTypes[38]
+	mi := &file_journal_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5195,7 +5610,7 @@ func (x *ResumeWebhooks) String() string {
 func (*ResumeWebhooks) ProtoMessage() {}
 
 func (x *ResumeWebhooks) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[38]
+	mi := &file_journal_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5208,7 +5623,7 @@ func (x *ResumeWebhooks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeWebhooks.ProtoReflect.Descriptor instead.
 func (*ResumeWebhooks) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{38}
+	return file_journal_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ResumeWebhooks) GetPartner() uint32 {
@@ -5248,7 +5663,7 @@ type Prune struct {
 
 func (x *Prune) Reset() {
 	*x = Prune{}
-	mi := &file_journal_proto_msgTypes[39]
+	mi := &file_journal_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5260,7 +5675,7 @@ func (x *Prune) String() string {
 func (*Prune) ProtoMessage() {}
 
 func (x *Prune) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[39]
+	mi := &file_journal_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5273,7 +5688,7 @@ func (x *Prune) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prune.ProtoReflect.Descriptor instead.
 func (*Prune) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{39}
+	return file_journal_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Prune) GetFinishedBeforeMs() int64 {
@@ -5317,7 +5732,7 @@ type Contradiction struct {
 
 func (x *Contradiction) Reset() {
 	*x = Contradiction{}
-	mi := &file_journal_proto_msgTypes[40]
+	mi := &file_journal_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5329,7 +5744,7 @@ func (x *Contradiction) String() string {
 func (*Contradiction) ProtoMessage() {}
 
 func (x *Contradiction) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[40]
+	mi := &file_journal_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5342,7 +5757,7 @@ func (x *Contradiction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Contradiction.ProtoReflect.Descriptor instead.
 func (*Contradiction) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{40}
+	return file_journal_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Contradiction) GetPaymentId() []byte {
@@ -5385,7 +5800,7 @@ type BumpEpoch struct {
 
 func (x *BumpEpoch) Reset() {
 	*x = BumpEpoch{}
-	mi := &file_journal_proto_msgTypes[41]
+	mi := &file_journal_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5397,7 +5812,7 @@ func (x *BumpEpoch) String() string {
 func (*BumpEpoch) ProtoMessage() {}
 
 func (x *BumpEpoch) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[41]
+	mi := &file_journal_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5410,7 +5825,7 @@ func (x *BumpEpoch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BumpEpoch.ProtoReflect.Descriptor instead.
 func (*BumpEpoch) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{41}
+	return file_journal_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *BumpEpoch) GetReferencesAbove() uint64 {
@@ -5445,7 +5860,7 @@ type RaiseReferenceRange struct {
 
 func (x *RaiseReferenceRange) Reset() {
 	*x = RaiseReferenceRange{}
-	mi := &file_journal_proto_msgTypes[42]
+	mi := &file_journal_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5457,7 +5872,7 @@ func (x *RaiseReferenceRange) String() string {
 func (*RaiseReferenceRange) ProtoMessage() {}
 
 func (x *RaiseReferenceRange) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[42]
+	mi := &file_journal_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5470,7 +5885,7 @@ func (x *RaiseReferenceRange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseReferenceRange.ProtoReflect.Descriptor instead.
 func (*RaiseReferenceRange) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{42}
+	return file_journal_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *RaiseReferenceRange) GetRange() uint32 {
@@ -5500,7 +5915,7 @@ type PutAuthority struct {
 
 func (x *PutAuthority) Reset() {
 	*x = PutAuthority{}
-	mi := &file_journal_proto_msgTypes[43]
+	mi := &file_journal_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5512,7 +5927,7 @@ func (x *PutAuthority) String() string {
 func (*PutAuthority) ProtoMessage() {}
 
 func (x *PutAuthority) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[43]
+	mi := &file_journal_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5525,7 +5940,7 @@ func (x *PutAuthority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAuthority.ProtoReflect.Descriptor instead.
 func (*PutAuthority) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{43}
+	return file_journal_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *PutAuthority) GetId() uint32 {
@@ -5559,7 +5974,7 @@ type IssueFrom struct {
 
 func (x *IssueFrom) Reset() {
 	*x = IssueFrom{}
-	mi := &file_journal_proto_msgTypes[44]
+	mi := &file_journal_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5571,7 +5986,7 @@ func (x *IssueFrom) String() string {
 func (*IssueFrom) ProtoMessage() {}
 
 func (x *IssueFrom) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[44]
+	mi := &file_journal_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5584,7 +5999,7 @@ func (x *IssueFrom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueFrom.ProtoReflect.Descriptor instead.
 func (*IssueFrom) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{44}
+	return file_journal_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *IssueFrom) GetId() uint32 {
@@ -5604,7 +6019,7 @@ type DropAuthority struct {
 
 func (x *DropAuthority) Reset() {
 	*x = DropAuthority{}
-	mi := &file_journal_proto_msgTypes[45]
+	mi := &file_journal_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5616,7 +6031,7 @@ func (x *DropAuthority) String() string {
 func (*DropAuthority) ProtoMessage() {}
 
 func (x *DropAuthority) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[45]
+	mi := &file_journal_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5629,7 +6044,7 @@ func (x *DropAuthority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropAuthority.ProtoReflect.Descriptor instead.
 func (*DropAuthority) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{45}
+	return file_journal_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *DropAuthority) GetId() uint32 {
@@ -5653,7 +6068,7 @@ type PutToken struct {
 
 func (x *PutToken) Reset() {
 	*x = PutToken{}
-	mi := &file_journal_proto_msgTypes[46]
+	mi := &file_journal_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5665,7 +6080,7 @@ func (x *PutToken) String() string {
 func (*PutToken) ProtoMessage() {}
 
 func (x *PutToken) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[46]
+	mi := &file_journal_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5678,7 +6093,7 @@ func (x *PutToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutToken.ProtoReflect.Descriptor instead.
 func (*PutToken) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{46}
+	return file_journal_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *PutToken) GetId() []byte {
@@ -5729,7 +6144,7 @@ type Enrol struct {
 
 func (x *Enrol) Reset() {
 	*x = Enrol{}
-	mi := &file_journal_proto_msgTypes[47]
+	mi := &file_journal_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5741,7 +6156,7 @@ func (x *Enrol) String() string {
 func (*Enrol) ProtoMessage() {}
 
 func (x *Enrol) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[47]
+	mi := &file_journal_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5754,7 +6169,7 @@ func (x *Enrol) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enrol.ProtoReflect.Descriptor instead.
 func (*Enrol) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{47}
+	return file_journal_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Enrol) GetToken() []byte {
@@ -5790,7 +6205,7 @@ type PutNode struct {
 
 func (x *PutNode) Reset() {
 	*x = PutNode{}
-	mi := &file_journal_proto_msgTypes[48]
+	mi := &file_journal_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5802,7 +6217,7 @@ func (x *PutNode) String() string {
 func (*PutNode) ProtoMessage() {}
 
 func (x *PutNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[48]
+	mi := &file_journal_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5815,7 +6230,7 @@ func (x *PutNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutNode.ProtoReflect.Descriptor instead.
 func (*PutNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{48}
+	return file_journal_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *PutNode) GetNode() uint32 {
@@ -5849,7 +6264,7 @@ type RemoveNode struct {
 
 func (x *RemoveNode) Reset() {
 	*x = RemoveNode{}
-	mi := &file_journal_proto_msgTypes[49]
+	mi := &file_journal_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5861,7 +6276,7 @@ func (x *RemoveNode) String() string {
 func (*RemoveNode) ProtoMessage() {}
 
 func (x *RemoveNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[49]
+	mi := &file_journal_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5874,7 +6289,7 @@ func (x *RemoveNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNode.ProtoReflect.Descriptor instead.
 func (*RemoveNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{49}
+	return file_journal_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *RemoveNode) GetNode() uint32 {
@@ -5905,7 +6320,7 @@ type PutWish struct {
 
 func (x *PutWish) Reset() {
 	*x = PutWish{}
-	mi := &file_journal_proto_msgTypes[50]
+	mi := &file_journal_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5917,7 +6332,7 @@ func (x *PutWish) String() string {
 func (*PutWish) ProtoMessage() {}
 
 func (x *PutWish) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[50]
+	mi := &file_journal_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5930,7 +6345,7 @@ func (x *PutWish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutWish.ProtoReflect.Descriptor instead.
 func (*PutWish) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{50}
+	return file_journal_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *PutWish) GetLever() Lever {
@@ -6001,7 +6416,7 @@ type ApproveWish struct {
 
 func (x *ApproveWish) Reset() {
 	*x = ApproveWish{}
-	mi := &file_journal_proto_msgTypes[51]
+	mi := &file_journal_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6013,7 +6428,7 @@ func (x *ApproveWish) String() string {
 func (*ApproveWish) ProtoMessage() {}
 
 func (x *ApproveWish) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[51]
+	mi := &file_journal_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6026,7 +6441,7 @@ func (x *ApproveWish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveWish.ProtoReflect.Descriptor instead.
 func (*ApproveWish) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{51}
+	return file_journal_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ApproveWish) GetLever() Lever {
@@ -6059,7 +6474,7 @@ type LapseWishes struct {
 
 func (x *LapseWishes) Reset() {
 	*x = LapseWishes{}
-	mi := &file_journal_proto_msgTypes[52]
+	mi := &file_journal_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6071,7 +6486,7 @@ func (x *LapseWishes) String() string {
 func (*LapseWishes) ProtoMessage() {}
 
 func (x *LapseWishes) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[52]
+	mi := &file_journal_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6084,7 +6499,7 @@ func (x *LapseWishes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LapseWishes.ProtoReflect.Descriptor instead.
 func (*LapseWishes) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{52}
+	return file_journal_proto_rawDescGZIP(), []int{57}
 }
 
 // DrainNode stops sending customers to a member, or resumes it.
@@ -6100,7 +6515,7 @@ type DrainNode struct {
 
 func (x *DrainNode) Reset() {
 	*x = DrainNode{}
-	mi := &file_journal_proto_msgTypes[53]
+	mi := &file_journal_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6112,7 +6527,7 @@ func (x *DrainNode) String() string {
 func (*DrainNode) ProtoMessage() {}
 
 func (x *DrainNode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[53]
+	mi := &file_journal_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6125,7 +6540,7 @@ func (x *DrainNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainNode.ProtoReflect.Descriptor instead.
 func (*DrainNode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{53}
+	return file_journal_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *DrainNode) GetNode() uint32 {
@@ -6169,7 +6584,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_journal_proto_msgTypes[54]
+	mi := &file_journal_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6181,7 +6596,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[54]
+	mi := &file_journal_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6194,7 +6609,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{54}
+	return file_journal_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Note) GetVerb() string {
@@ -6239,7 +6654,7 @@ type AddOperator struct {
 
 func (x *AddOperator) Reset() {
 	*x = AddOperator{}
-	mi := &file_journal_proto_msgTypes[55]
+	mi := &file_journal_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6251,7 +6666,7 @@ func (x *AddOperator) String() string {
 func (*AddOperator) ProtoMessage() {}
 
 func (x *AddOperator) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[55]
+	mi := &file_journal_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6264,7 +6679,7 @@ func (x *AddOperator) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddOperator.ProtoReflect.Descriptor instead.
 func (*AddOperator) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{55}
+	return file_journal_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *AddOperator) GetName() string {
@@ -6314,7 +6729,7 @@ type RemoveOperator struct {
 
 func (x *RemoveOperator) Reset() {
 	*x = RemoveOperator{}
-	mi := &file_journal_proto_msgTypes[56]
+	mi := &file_journal_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6326,7 +6741,7 @@ func (x *RemoveOperator) String() string {
 func (*RemoveOperator) ProtoMessage() {}
 
 func (x *RemoveOperator) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[56]
+	mi := &file_journal_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6339,7 +6754,7 @@ func (x *RemoveOperator) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveOperator.ProtoReflect.Descriptor instead.
 func (*RemoveOperator) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{56}
+	return file_journal_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *RemoveOperator) GetName() string {
@@ -6369,13 +6784,14 @@ type SetApprovalRule struct {
 	On            bool                   `protobuf:"varint,1,opt,name=on,proto3" json:"on,omitempty"`
 	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
 	Operator      string                 `protobuf:"bytes,3,opt,name=operator,proto3" json:"operator,omitempty"` // empty: a node's flag, which only turns on a rule that nobody has decided about
+	Imports       bool                   `protobuf:"varint,4,opt,name=imports,proto3" json:"imports,omitempty"`  // with on: also for lines of imports that widen access. From Batch.version 22 on.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SetApprovalRule) Reset() {
 	*x = SetApprovalRule{}
-	mi := &file_journal_proto_msgTypes[57]
+	mi := &file_journal_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6387,7 +6803,7 @@ func (x *SetApprovalRule) String() string {
 func (*SetApprovalRule) ProtoMessage() {}
 
 func (x *SetApprovalRule) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[57]
+	mi := &file_journal_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6400,7 +6816,7 @@ func (x *SetApprovalRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetApprovalRule.ProtoReflect.Descriptor instead.
 func (*SetApprovalRule) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{57}
+	return file_journal_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *SetApprovalRule) GetOn() bool {
@@ -6424,6 +6840,13 @@ func (x *SetApprovalRule) GetOperator() string {
 	return ""
 }
 
+func (x *SetApprovalRule) GetImports() bool {
+	if x != nil {
+		return x.Imports
+	}
+	return false
+}
+
 // DecideRequest approves or rejects a command that waits for a second operator.
 type DecideRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6437,7 +6860,7 @@ type DecideRequest struct {
 
 func (x *DecideRequest) Reset() {
 	*x = DecideRequest{}
-	mi := &file_journal_proto_msgTypes[58]
+	mi := &file_journal_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6449,7 +6872,7 @@ func (x *DecideRequest) String() string {
 func (*DecideRequest) ProtoMessage() {}
 
 func (x *DecideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[58]
+	mi := &file_journal_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6462,7 +6885,7 @@ func (x *DecideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideRequest.ProtoReflect.Descriptor instead.
 func (*DecideRequest) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{58}
+	return file_journal_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *DecideRequest) GetNumber() uint64 {
@@ -6506,7 +6929,7 @@ type SignOutOfConsole struct {
 
 func (x *SignOutOfConsole) Reset() {
 	*x = SignOutOfConsole{}
-	mi := &file_journal_proto_msgTypes[59]
+	mi := &file_journal_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6518,7 +6941,7 @@ func (x *SignOutOfConsole) String() string {
 func (*SignOutOfConsole) ProtoMessage() {}
 
 func (x *SignOutOfConsole) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[59]
+	mi := &file_journal_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6531,7 +6954,7 @@ func (x *SignOutOfConsole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignOutOfConsole.ProtoReflect.Descriptor instead.
 func (*SignOutOfConsole) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{59}
+	return file_journal_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *SignOutOfConsole) GetToken() string {
@@ -6571,7 +6994,7 @@ type NoteBackup struct {
 
 func (x *NoteBackup) Reset() {
 	*x = NoteBackup{}
-	mi := &file_journal_proto_msgTypes[60]
+	mi := &file_journal_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6583,7 +7006,7 @@ func (x *NoteBackup) String() string {
 func (*NoteBackup) ProtoMessage() {}
 
 func (x *NoteBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[60]
+	mi := &file_journal_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6596,7 +7019,7 @@ func (x *NoteBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteBackup.ProtoReflect.Descriptor instead.
 func (*NoteBackup) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{60}
+	return file_journal_proto_rawDescGZIP(), []int{65}
 }
 
 // NoteArchive records that the leader has opened an archive.
@@ -6610,7 +7033,7 @@ type NoteArchive struct {
 
 func (x *NoteArchive) Reset() {
 	*x = NoteArchive{}
-	mi := &file_journal_proto_msgTypes[61]
+	mi := &file_journal_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6622,7 +7045,7 @@ func (x *NoteArchive) String() string {
 func (*NoteArchive) ProtoMessage() {}
 
 func (x *NoteArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[61]
+	mi := &file_journal_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6635,7 +7058,7 @@ func (x *NoteArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteArchive.ProtoReflect.Descriptor instead.
 func (*NoteArchive) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{61}
+	return file_journal_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *NoteArchive) GetJournalId() uint64 {
@@ -6662,7 +7085,7 @@ type Arrive struct {
 
 func (x *Arrive) Reset() {
 	*x = Arrive{}
-	mi := &file_journal_proto_msgTypes[62]
+	mi := &file_journal_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6674,7 +7097,7 @@ func (x *Arrive) String() string {
 func (*Arrive) ProtoMessage() {}
 
 func (x *Arrive) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[62]
+	mi := &file_journal_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6687,7 +7110,7 @@ func (x *Arrive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Arrive.ProtoReflect.Descriptor instead.
 func (*Arrive) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{62}
+	return file_journal_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Arrive) GetPaymentId() []byte {
@@ -6709,7 +7132,7 @@ type Enter struct {
 
 func (x *Enter) Reset() {
 	*x = Enter{}
-	mi := &file_journal_proto_msgTypes[63]
+	mi := &file_journal_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6721,7 +7144,7 @@ func (x *Enter) String() string {
 func (*Enter) ProtoMessage() {}
 
 func (x *Enter) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[63]
+	mi := &file_journal_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6734,7 +7157,7 @@ func (x *Enter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enter.ProtoReflect.Descriptor instead.
 func (*Enter) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{63}
+	return file_journal_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Enter) GetPaymentId() []byte {
@@ -6763,7 +7186,7 @@ type MoveLine struct {
 
 func (x *MoveLine) Reset() {
 	*x = MoveLine{}
-	mi := &file_journal_proto_msgTypes[64]
+	mi := &file_journal_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6775,7 +7198,7 @@ func (x *MoveLine) String() string {
 func (*MoveLine) ProtoMessage() {}
 
 func (x *MoveLine) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[64]
+	mi := &file_journal_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6788,7 +7211,7 @@ func (x *MoveLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveLine.ProtoReflect.Descriptor instead.
 func (*MoveLine) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{64}
+	return file_journal_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *MoveLine) GetClosed() bool {
@@ -6816,7 +7239,7 @@ type FindLimit struct {
 
 func (x *FindLimit) Reset() {
 	*x = FindLimit{}
-	mi := &file_journal_proto_msgTypes[65]
+	mi := &file_journal_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6828,7 +7251,7 @@ func (x *FindLimit) String() string {
 func (*FindLimit) ProtoMessage() {}
 
 func (x *FindLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[65]
+	mi := &file_journal_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6841,7 +7264,7 @@ func (x *FindLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindLimit.ProtoReflect.Descriptor instead.
 func (*FindLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{65}
+	return file_journal_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *FindLimit) GetSeats() uint32 {
@@ -6867,7 +7290,7 @@ type RecordCoreProfile struct {
 
 func (x *RecordCoreProfile) Reset() {
 	*x = RecordCoreProfile{}
-	mi := &file_journal_proto_msgTypes[66]
+	mi := &file_journal_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6879,7 +7302,7 @@ func (x *RecordCoreProfile) String() string {
 func (*RecordCoreProfile) ProtoMessage() {}
 
 func (x *RecordCoreProfile) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[66]
+	mi := &file_journal_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6892,7 +7315,7 @@ func (x *RecordCoreProfile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordCoreProfile.ProtoReflect.Descriptor instead.
 func (*RecordCoreProfile) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{66}
+	return file_journal_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *RecordCoreProfile) GetAlone() uint32 {
@@ -6935,7 +7358,7 @@ type RecordSeats struct {
 
 func (x *RecordSeats) Reset() {
 	*x = RecordSeats{}
-	mi := &file_journal_proto_msgTypes[67]
+	mi := &file_journal_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6947,7 +7370,7 @@ func (x *RecordSeats) String() string {
 func (*RecordSeats) ProtoMessage() {}
 
 func (x *RecordSeats) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[67]
+	mi := &file_journal_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6960,7 +7383,7 @@ func (x *RecordSeats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordSeats.ProtoReflect.Descriptor instead.
 func (*RecordSeats) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{67}
+	return file_journal_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *RecordSeats) GetLatencyMs() uint32 {
@@ -7000,7 +7423,7 @@ type PutPolicy struct {
 
 func (x *PutPolicy) Reset() {
 	*x = PutPolicy{}
-	mi := &file_journal_proto_msgTypes[68]
+	mi := &file_journal_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7012,7 +7435,7 @@ func (x *PutPolicy) String() string {
 func (*PutPolicy) ProtoMessage() {}
 
 func (x *PutPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[68]
+	mi := &file_journal_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7025,7 +7448,7 @@ func (x *PutPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPolicy.ProtoReflect.Descriptor instead.
 func (*PutPolicy) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{68}
+	return file_journal_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *PutPolicy) GetFence() uint64 {
@@ -7109,7 +7532,7 @@ type Weight struct {
 
 func (x *Weight) Reset() {
 	*x = Weight{}
-	mi := &file_journal_proto_msgTypes[69]
+	mi := &file_journal_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7121,7 +7544,7 @@ func (x *Weight) String() string {
 func (*Weight) ProtoMessage() {}
 
 func (x *Weight) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[69]
+	mi := &file_journal_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7134,7 +7557,7 @@ func (x *Weight) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Weight.ProtoReflect.Descriptor instead.
 func (*Weight) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{69}
+	return file_journal_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Weight) GetPartner() uint32 {
@@ -7165,7 +7588,7 @@ type SendCode struct {
 
 func (x *SendCode) Reset() {
 	*x = SendCode{}
-	mi := &file_journal_proto_msgTypes[70]
+	mi := &file_journal_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7177,7 +7600,7 @@ func (x *SendCode) String() string {
 func (*SendCode) ProtoMessage() {}
 
 func (x *SendCode) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[70]
+	mi := &file_journal_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7190,7 +7613,7 @@ func (x *SendCode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendCode.ProtoReflect.Descriptor instead.
 func (*SendCode) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{70}
+	return file_journal_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *SendCode) GetCustomer() uint64 {
@@ -7239,7 +7662,7 @@ type PutPasskey struct {
 
 func (x *PutPasskey) Reset() {
 	*x = PutPasskey{}
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7251,7 +7674,7 @@ func (x *PutPasskey) String() string {
 func (*PutPasskey) ProtoMessage() {}
 
 func (x *PutPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[71]
+	mi := &file_journal_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7264,7 +7687,7 @@ func (x *PutPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPasskey.ProtoReflect.Descriptor instead.
 func (*PutPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{71}
+	return file_journal_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *PutPasskey) GetCustomer() uint64 {
@@ -7345,7 +7768,7 @@ type SignInByPasskey struct {
 
 func (x *SignInByPasskey) Reset() {
 	*x = SignInByPasskey{}
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7357,7 +7780,7 @@ func (x *SignInByPasskey) String() string {
 func (*SignInByPasskey) ProtoMessage() {}
 
 func (x *SignInByPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[72]
+	mi := &file_journal_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7370,7 +7793,7 @@ func (x *SignInByPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignInByPasskey.ProtoReflect.Descriptor instead.
 func (*SignInByPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{72}
+	return file_journal_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *SignInByPasskey) GetCustomer() uint64 {
@@ -7457,7 +7880,7 @@ type DropPasskey struct {
 
 func (x *DropPasskey) Reset() {
 	*x = DropPasskey{}
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7469,7 +7892,7 @@ func (x *DropPasskey) String() string {
 func (*DropPasskey) ProtoMessage() {}
 
 func (x *DropPasskey) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[73]
+	mi := &file_journal_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7482,7 +7905,7 @@ func (x *DropPasskey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropPasskey.ProtoReflect.Descriptor instead.
 func (*DropPasskey) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{73}
+	return file_journal_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *DropPasskey) GetCustomer() uint64 {
@@ -7533,7 +7956,7 @@ type ResetFactors struct {
 
 func (x *ResetFactors) Reset() {
 	*x = ResetFactors{}
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7545,7 +7968,7 @@ func (x *ResetFactors) String() string {
 func (*ResetFactors) ProtoMessage() {}
 
 func (x *ResetFactors) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[74]
+	mi := &file_journal_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7558,7 +7981,7 @@ func (x *ResetFactors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetFactors.ProtoReflect.Descriptor instead.
 func (*ResetFactors) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{74}
+	return file_journal_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *ResetFactors) GetCustomer() uint64 {
@@ -7599,7 +8022,7 @@ type ReplacePassword struct {
 
 func (x *ReplacePassword) Reset() {
 	*x = ReplacePassword{}
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7611,7 +8034,7 @@ func (x *ReplacePassword) String() string {
 func (*ReplacePassword) ProtoMessage() {}
 
 func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[75]
+	mi := &file_journal_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7624,7 +8047,7 @@ func (x *ReplacePassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplacePassword.ProtoReflect.Descriptor instead.
 func (*ReplacePassword) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{75}
+	return file_journal_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *ReplacePassword) GetCustomer() uint64 {
@@ -7695,7 +8118,7 @@ type CloseContradictions struct {
 
 func (x *CloseContradictions) Reset() {
 	*x = CloseContradictions{}
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7707,7 +8130,7 @@ func (x *CloseContradictions) String() string {
 func (*CloseContradictions) ProtoMessage() {}
 
 func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[76]
+	mi := &file_journal_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7720,7 +8143,7 @@ func (x *CloseContradictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseContradictions.ProtoReflect.Descriptor instead.
 func (*CloseContradictions) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{76}
+	return file_journal_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *CloseContradictions) GetPaymentId() []byte {
@@ -7779,7 +8202,7 @@ type CloseManyContradictions struct {
 
 func (x *CloseManyContradictions) Reset() {
 	*x = CloseManyContradictions{}
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7791,7 +8214,7 @@ func (x *CloseManyContradictions) String() string {
 func (*CloseManyContradictions) ProtoMessage() {}
 
 func (x *CloseManyContradictions) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[77]
+	mi := &file_journal_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7804,7 +8227,7 @@ func (x *CloseManyContradictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseManyContradictions.ProtoReflect.Descriptor instead.
 func (*CloseManyContradictions) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{77}
+	return file_journal_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *CloseManyContradictions) GetUntilMs() int64 {
@@ -7853,7 +8276,7 @@ type ReleaseHold struct {
 
 func (x *ReleaseHold) Reset() {
 	*x = ReleaseHold{}
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7865,7 +8288,7 @@ func (x *ReleaseHold) String() string {
 func (*ReleaseHold) ProtoMessage() {}
 
 func (x *ReleaseHold) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[78]
+	mi := &file_journal_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7878,7 +8301,7 @@ func (x *ReleaseHold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseHold.ProtoReflect.Descriptor instead.
 func (*ReleaseHold) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{78}
+	return file_journal_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *ReleaseHold) GetReason() string {
@@ -7909,7 +8332,7 @@ type Coverage struct {
 
 func (x *Coverage) Reset() {
 	*x = Coverage{}
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7921,7 +8344,7 @@ func (x *Coverage) String() string {
 func (*Coverage) ProtoMessage() {}
 
 func (x *Coverage) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[79]
+	mi := &file_journal_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7934,7 +8357,7 @@ func (x *Coverage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Coverage.ProtoReflect.Descriptor instead.
 func (*Coverage) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{79}
+	return file_journal_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Coverage) GetFromMs() int64 {
@@ -7985,7 +8408,7 @@ type ListDifferences struct {
 
 func (x *ListDifferences) Reset() {
 	*x = ListDifferences{}
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7997,7 +8420,7 @@ func (x *ListDifferences) String() string {
 func (*ListDifferences) ProtoMessage() {}
 
 func (x *ListDifferences) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[80]
+	mi := &file_journal_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8010,7 +8433,7 @@ func (x *ListDifferences) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDifferences.ProtoReflect.Descriptor instead.
 func (*ListDifferences) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{80}
+	return file_journal_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *ListDifferences) GetDifferences() []*Difference {
@@ -8043,7 +8466,7 @@ type Difference struct {
 
 func (x *Difference) Reset() {
 	*x = Difference{}
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8055,7 +8478,7 @@ func (x *Difference) String() string {
 func (*Difference) ProtoMessage() {}
 
 func (x *Difference) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[81]
+	mi := &file_journal_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8068,7 +8491,7 @@ func (x *Difference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Difference.ProtoReflect.Descriptor instead.
 func (*Difference) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{81}
+	return file_journal_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Difference) GetPaymentId() []byte {
@@ -8129,7 +8552,7 @@ type Reconciled struct {
 
 func (x *Reconciled) Reset() {
 	*x = Reconciled{}
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8141,7 +8564,7 @@ func (x *Reconciled) String() string {
 func (*Reconciled) ProtoMessage() {}
 
 func (x *Reconciled) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[82]
+	mi := &file_journal_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8154,7 +8577,7 @@ func (x *Reconciled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reconciled.ProtoReflect.Descriptor instead.
 func (*Reconciled) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{82}
+	return file_journal_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Reconciled) GetUntilMs() int64 {
@@ -8221,7 +8644,7 @@ type Resolve struct {
 
 func (x *Resolve) Reset() {
 	*x = Resolve{}
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8233,7 +8656,7 @@ func (x *Resolve) String() string {
 func (*Resolve) ProtoMessage() {}
 
 func (x *Resolve) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[83]
+	mi := &file_journal_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8246,7 +8669,7 @@ func (x *Resolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resolve.ProtoReflect.Descriptor instead.
 func (*Resolve) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{83}
+	return file_journal_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *Resolve) GetPaymentId() []byte {
@@ -8304,7 +8727,7 @@ type ApproveResolution struct {
 
 func (x *ApproveResolution) Reset() {
 	*x = ApproveResolution{}
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8316,7 +8739,7 @@ func (x *ApproveResolution) String() string {
 func (*ApproveResolution) ProtoMessage() {}
 
 func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8329,7 +8752,7 @@ func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveResolution.ProtoReflect.Descriptor instead.
 func (*ApproveResolution) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{84}
+	return file_journal_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *ApproveResolution) GetPaymentId() []byte {
@@ -8376,7 +8799,7 @@ type BlockCustomer struct {
 
 func (x *BlockCustomer) Reset() {
 	*x = BlockCustomer{}
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8388,7 +8811,7 @@ func (x *BlockCustomer) String() string {
 func (*BlockCustomer) ProtoMessage() {}
 
 func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8401,7 +8824,7 @@ func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockCustomer.ProtoReflect.Descriptor instead.
 func (*BlockCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{85}
+	return file_journal_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *BlockCustomer) GetCustomer() uint64 {
@@ -8457,7 +8880,7 @@ type BlockList struct {
 
 func (x *BlockList) Reset() {
 	*x = BlockList{}
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8469,7 +8892,7 @@ func (x *BlockList) String() string {
 func (*BlockList) ProtoMessage() {}
 
 func (x *BlockList) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8482,7 +8905,7 @@ func (x *BlockList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockList.ProtoReflect.Descriptor instead.
 func (*BlockList) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{86}
+	return file_journal_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *BlockList) GetBlocks() []*ListedBlock {
@@ -8514,7 +8937,7 @@ type ListedBlock struct {
 
 func (x *ListedBlock) Reset() {
 	*x = ListedBlock{}
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8526,7 +8949,7 @@ func (x *ListedBlock) String() string {
 func (*ListedBlock) ProtoMessage() {}
 
 func (x *ListedBlock) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8539,7 +8962,7 @@ func (x *ListedBlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListedBlock.ProtoReflect.Descriptor instead.
 func (*ListedBlock) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{87}
+	return file_journal_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *ListedBlock) GetNumber() uint64 {
@@ -8597,7 +9020,7 @@ type RemoveCustomer struct {
 
 func (x *RemoveCustomer) Reset() {
 	*x = RemoveCustomer{}
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8609,7 +9032,7 @@ func (x *RemoveCustomer) String() string {
 func (*RemoveCustomer) ProtoMessage() {}
 
 func (x *RemoveCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8622,7 +9045,7 @@ func (x *RemoveCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveCustomer.ProtoReflect.Descriptor instead.
 func (*RemoveCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{88}
+	return file_journal_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *RemoveCustomer) GetCustomer() uint64 {
@@ -8665,7 +9088,7 @@ type ReadmitCustomer struct {
 
 func (x *ReadmitCustomer) Reset() {
 	*x = ReadmitCustomer{}
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8677,7 +9100,7 @@ func (x *ReadmitCustomer) String() string {
 func (*ReadmitCustomer) ProtoMessage() {}
 
 func (x *ReadmitCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8690,7 +9113,7 @@ func (x *ReadmitCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadmitCustomer.ProtoReflect.Descriptor instead.
 func (*ReadmitCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{89}
+	return file_journal_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *ReadmitCustomer) GetCustomer() uint64 {
@@ -8735,7 +9158,7 @@ type RecoverCustomer struct {
 
 func (x *RecoverCustomer) Reset() {
 	*x = RecoverCustomer{}
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8747,7 +9170,7 @@ func (x *RecoverCustomer) String() string {
 func (*RecoverCustomer) ProtoMessage() {}
 
 func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8760,7 +9183,7 @@ func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverCustomer.ProtoReflect.Descriptor instead.
 func (*RecoverCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{90}
+	return file_journal_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *RecoverCustomer) GetCustomer() uint64 {
@@ -8860,7 +9283,7 @@ type Reseal struct {
 
 func (x *Reseal) Reset() {
 	*x = Reseal{}
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8872,7 +9295,7 @@ func (x *Reseal) String() string {
 func (*Reseal) ProtoMessage() {}
 
 func (x *Reseal) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8885,7 +9308,7 @@ func (x *Reseal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reseal.ProtoReflect.Descriptor instead.
 func (*Reseal) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{91}
+	return file_journal_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Reseal) GetSecret() Secret {
@@ -8933,7 +9356,7 @@ type CreateMandate struct {
 
 func (x *CreateMandate) Reset() {
 	*x = CreateMandate{}
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8945,7 +9368,7 @@ func (x *CreateMandate) String() string {
 func (*CreateMandate) ProtoMessage() {}
 
 func (x *CreateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8958,7 +9381,7 @@ func (x *CreateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateMandate.ProtoReflect.Descriptor instead.
 func (*CreateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{92}
+	return file_journal_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *CreateMandate) GetRequest() *CreatePayment {
@@ -9014,7 +9437,7 @@ type PeriodicLimit struct {
 
 func (x *PeriodicLimit) Reset() {
 	*x = PeriodicLimit{}
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9026,7 +9449,7 @@ func (x *PeriodicLimit) String() string {
 func (*PeriodicLimit) ProtoMessage() {}
 
 func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9039,7 +9462,7 @@ func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeriodicLimit.ProtoReflect.Descriptor instead.
 func (*PeriodicLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{93}
+	return file_journal_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *PeriodicLimit) GetPeriod() uint32 {
@@ -9081,7 +9504,7 @@ type ConsentMandate struct {
 
 func (x *ConsentMandate) Reset() {
 	*x = ConsentMandate{}
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9093,7 +9516,7 @@ func (x *ConsentMandate) String() string {
 func (*ConsentMandate) ProtoMessage() {}
 
 func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9106,7 +9529,7 @@ func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsentMandate.ProtoReflect.Descriptor instead.
 func (*ConsentMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{94}
+	return file_journal_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *ConsentMandate) GetMandateId() []byte {
@@ -9184,7 +9607,7 @@ type AllowImport struct {
 
 func (x *AllowImport) Reset() {
 	*x = AllowImport{}
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9196,7 +9619,7 @@ func (x *AllowImport) String() string {
 func (*AllowImport) ProtoMessage() {}
 
 func (x *AllowImport) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9209,7 +9632,7 @@ func (x *AllowImport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AllowImport.ProtoReflect.Descriptor instead.
 func (*AllowImport) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{95}
+	return file_journal_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *AllowImport) GetFile() []byte {
@@ -9246,7 +9669,7 @@ type ImportMandates struct {
 
 func (x *ImportMandates) Reset() {
 	*x = ImportMandates{}
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9258,7 +9681,7 @@ func (x *ImportMandates) String() string {
 func (*ImportMandates) ProtoMessage() {}
 
 func (x *ImportMandates) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9271,7 +9694,7 @@ func (x *ImportMandates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMandates.ProtoReflect.Descriptor instead.
 func (*ImportMandates) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{96}
+	return file_journal_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *ImportMandates) GetFile() []byte {
@@ -9326,7 +9749,7 @@ type Agreement struct {
 
 func (x *Agreement) Reset() {
 	*x = Agreement{}
-	mi := &file_journal_proto_msgTypes[97]
+	mi := &file_journal_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9338,7 +9761,7 @@ func (x *Agreement) String() string {
 func (*Agreement) ProtoMessage() {}
 
 func (x *Agreement) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[97]
+	mi := &file_journal_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9351,7 +9774,7 @@ func (x *Agreement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreement.ProtoReflect.Descriptor instead.
 func (*Agreement) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{97}
+	return file_journal_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Agreement) GetNumber() string {
@@ -9464,7 +9887,7 @@ type ActivateMandate struct {
 
 func (x *ActivateMandate) Reset() {
 	*x = ActivateMandate{}
-	mi := &file_journal_proto_msgTypes[98]
+	mi := &file_journal_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9476,7 +9899,7 @@ func (x *ActivateMandate) String() string {
 func (*ActivateMandate) ProtoMessage() {}
 
 func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[98]
+	mi := &file_journal_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9489,7 +9912,7 @@ func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateMandate.ProtoReflect.Descriptor instead.
 func (*ActivateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{98}
+	return file_journal_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *ActivateMandate) GetMandateId() []byte {
@@ -9528,7 +9951,7 @@ type RevokeMandate struct {
 
 func (x *RevokeMandate) Reset() {
 	*x = RevokeMandate{}
-	mi := &file_journal_proto_msgTypes[99]
+	mi := &file_journal_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9540,7 +9963,7 @@ func (x *RevokeMandate) String() string {
 func (*RevokeMandate) ProtoMessage() {}
 
 func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[99]
+	mi := &file_journal_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9553,7 +9976,7 @@ func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeMandate.ProtoReflect.Descriptor instead.
 func (*RevokeMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{99}
+	return file_journal_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *RevokeMandate) GetMandateId() []byte {
@@ -9607,7 +10030,7 @@ type ExpireMandates struct {
 
 func (x *ExpireMandates) Reset() {
 	*x = ExpireMandates{}
-	mi := &file_journal_proto_msgTypes[100]
+	mi := &file_journal_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9619,7 +10042,7 @@ func (x *ExpireMandates) String() string {
 func (*ExpireMandates) ProtoMessage() {}
 
 func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[100]
+	mi := &file_journal_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9632,7 +10055,7 @@ func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireMandates.ProtoReflect.Descriptor instead.
 func (*ExpireMandates) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{100}
+	return file_journal_proto_rawDescGZIP(), []int{105}
 }
 
 // Express creates and grants a payment in one step: a debit under a mandate, or a refund. Like Authorise, it needs a seat.
@@ -9659,7 +10082,7 @@ type Express struct {
 
 func (x *Express) Reset() {
 	*x = Express{}
-	mi := &file_journal_proto_msgTypes[101]
+	mi := &file_journal_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9671,7 +10094,7 @@ func (x *Express) String() string {
 func (*Express) ProtoMessage() {}
 
 func (x *Express) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[101]
+	mi := &file_journal_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9684,7 +10107,7 @@ func (x *Express) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Express.ProtoReflect.Descriptor instead.
 func (*Express) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{101}
+	return file_journal_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Express) GetPaymentId() []byte {
@@ -9803,7 +10226,7 @@ type SetDailyLimit struct {
 
 func (x *SetDailyLimit) Reset() {
 	*x = SetDailyLimit{}
-	mi := &file_journal_proto_msgTypes[102]
+	mi := &file_journal_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9815,7 +10238,7 @@ func (x *SetDailyLimit) String() string {
 func (*SetDailyLimit) ProtoMessage() {}
 
 func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[102]
+	mi := &file_journal_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9828,7 +10251,7 @@ func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDailyLimit.ProtoReflect.Descriptor instead.
 func (*SetDailyLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{102}
+	return file_journal_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *SetDailyLimit) GetCustomer() uint64 {
@@ -9901,7 +10324,7 @@ type SetBankLimits struct {
 
 func (x *SetBankLimits) Reset() {
 	*x = SetBankLimits{}
-	mi := &file_journal_proto_msgTypes[103]
+	mi := &file_journal_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9913,7 +10336,7 @@ func (x *SetBankLimits) String() string {
 func (*SetBankLimits) ProtoMessage() {}
 
 func (x *SetBankLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[103]
+	mi := &file_journal_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9926,7 +10349,7 @@ func (x *SetBankLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBankLimits.ProtoReflect.Descriptor instead.
 func (*SetBankLimits) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{103}
+	return file_journal_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *SetBankLimits) GetChanges() []*BankLimit {
@@ -9976,7 +10399,7 @@ type BankLimit struct {
 
 func (x *BankLimit) Reset() {
 	*x = BankLimit{}
-	mi := &file_journal_proto_msgTypes[104]
+	mi := &file_journal_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9988,7 +10411,7 @@ func (x *BankLimit) String() string {
 func (*BankLimit) ProtoMessage() {}
 
 func (x *BankLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[104]
+	mi := &file_journal_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10001,7 +10424,7 @@ func (x *BankLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BankLimit.ProtoReflect.Descriptor instead.
 func (*BankLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{104}
+	return file_journal_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *BankLimit) GetKind() uint32 {
@@ -10046,7 +10469,7 @@ type PutRetention struct {
 
 func (x *PutRetention) Reset() {
 	*x = PutRetention{}
-	mi := &file_journal_proto_msgTypes[105]
+	mi := &file_journal_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10058,7 +10481,7 @@ func (x *PutRetention) String() string {
 func (*PutRetention) ProtoMessage() {}
 
 func (x *PutRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[105]
+	mi := &file_journal_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10071,7 +10494,7 @@ func (x *PutRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRetention.ProtoReflect.Descriptor instead.
 func (*PutRetention) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{105}
+	return file_journal_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *PutRetention) GetPaymentsMs() int64 {
@@ -10128,7 +10551,7 @@ type Plan struct {
 
 func (x *Plan) Reset() {
 	*x = Plan{}
-	mi := &file_journal_proto_msgTypes[106]
+	mi := &file_journal_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10140,7 +10563,7 @@ func (x *Plan) String() string {
 func (*Plan) ProtoMessage() {}
 
 func (x *Plan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[106]
+	mi := &file_journal_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10153,7 +10576,7 @@ func (x *Plan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Plan.ProtoReflect.Descriptor instead.
 func (*Plan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{106}
+	return file_journal_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *Plan) GetName() string {
@@ -10239,7 +10662,7 @@ type PutPlan struct {
 
 func (x *PutPlan) Reset() {
 	*x = PutPlan{}
-	mi := &file_journal_proto_msgTypes[107]
+	mi := &file_journal_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10251,7 +10674,7 @@ func (x *PutPlan) String() string {
 func (*PutPlan) ProtoMessage() {}
 
 func (x *PutPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[107]
+	mi := &file_journal_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10264,7 +10687,7 @@ func (x *PutPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPlan.ProtoReflect.Descriptor instead.
 func (*PutPlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{107}
+	return file_journal_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *PutPlan) GetPlan() *Plan {
@@ -10311,7 +10734,7 @@ type ActivatePlan struct {
 
 func (x *ActivatePlan) Reset() {
 	*x = ActivatePlan{}
-	mi := &file_journal_proto_msgTypes[108]
+	mi := &file_journal_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10323,7 +10746,7 @@ func (x *ActivatePlan) String() string {
 func (*ActivatePlan) ProtoMessage() {}
 
 func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[108]
+	mi := &file_journal_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10336,7 +10759,7 @@ func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivatePlan.ProtoReflect.Descriptor instead.
 func (*ActivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{108}
+	return file_journal_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *ActivatePlan) GetPlan() *Plan {
@@ -10399,7 +10822,7 @@ type ApprovePlan struct {
 
 func (x *ApprovePlan) Reset() {
 	*x = ApprovePlan{}
-	mi := &file_journal_proto_msgTypes[109]
+	mi := &file_journal_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10411,7 +10834,7 @@ func (x *ApprovePlan) String() string {
 func (*ApprovePlan) ProtoMessage() {}
 
 func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[109]
+	mi := &file_journal_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10424,7 +10847,7 @@ func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApprovePlan.ProtoReflect.Descriptor instead.
 func (*ApprovePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{109}
+	return file_journal_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *ApprovePlan) GetNumber() uint64 {
@@ -10453,7 +10876,7 @@ type DeactivatePlan struct {
 
 func (x *DeactivatePlan) Reset() {
 	*x = DeactivatePlan{}
-	mi := &file_journal_proto_msgTypes[110]
+	mi := &file_journal_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10465,7 +10888,7 @@ func (x *DeactivatePlan) String() string {
 func (*DeactivatePlan) ProtoMessage() {}
 
 func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[110]
+	mi := &file_journal_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10478,7 +10901,7 @@ func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeactivatePlan.ProtoReflect.Descriptor instead.
 func (*DeactivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{110}
+	return file_journal_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *DeactivatePlan) GetNumber() uint64 {
@@ -10518,7 +10941,7 @@ type NoticeCampaign struct {
 
 func (x *NoticeCampaign) Reset() {
 	*x = NoticeCampaign{}
-	mi := &file_journal_proto_msgTypes[111]
+	mi := &file_journal_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10530,7 +10953,7 @@ func (x *NoticeCampaign) String() string {
 func (*NoticeCampaign) ProtoMessage() {}
 
 func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[111]
+	mi := &file_journal_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10543,7 +10966,7 @@ func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoticeCampaign.ProtoReflect.Descriptor instead.
 func (*NoticeCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{111}
+	return file_journal_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *NoticeCampaign) GetCampaignId() []byte {
@@ -10605,7 +11028,7 @@ type CampaignStep struct {
 
 func (x *CampaignStep) Reset() {
 	*x = CampaignStep{}
-	mi := &file_journal_proto_msgTypes[112]
+	mi := &file_journal_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10617,7 +11040,7 @@ func (x *CampaignStep) String() string {
 func (*CampaignStep) ProtoMessage() {}
 
 func (x *CampaignStep) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[112]
+	mi := &file_journal_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10630,7 +11053,7 @@ func (x *CampaignStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CampaignStep.ProtoReflect.Descriptor instead.
 func (*CampaignStep) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{112}
+	return file_journal_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *CampaignStep) GetFromMs() int64 {
@@ -10660,7 +11083,7 @@ type DecideCampaign struct {
 
 func (x *DecideCampaign) Reset() {
 	*x = DecideCampaign{}
-	mi := &file_journal_proto_msgTypes[113]
+	mi := &file_journal_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10672,7 +11095,7 @@ func (x *DecideCampaign) String() string {
 func (*DecideCampaign) ProtoMessage() {}
 
 func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[113]
+	mi := &file_journal_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10685,7 +11108,7 @@ func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideCampaign.ProtoReflect.Descriptor instead.
 func (*DecideCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{113}
+	return file_journal_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *DecideCampaign) GetCampaignId() []byte {
@@ -10729,7 +11152,7 @@ type CancelCampaign struct {
 
 func (x *CancelCampaign) Reset() {
 	*x = CancelCampaign{}
-	mi := &file_journal_proto_msgTypes[114]
+	mi := &file_journal_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10741,7 +11164,7 @@ func (x *CancelCampaign) String() string {
 func (*CancelCampaign) ProtoMessage() {}
 
 func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[114]
+	mi := &file_journal_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10754,7 +11177,7 @@ func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelCampaign.ProtoReflect.Descriptor instead.
 func (*CancelCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{114}
+	return file_journal_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *CancelCampaign) GetCampaignId() []byte {
@@ -10798,7 +11221,7 @@ type RecordNodeCapacity struct {
 
 func (x *RecordNodeCapacity) Reset() {
 	*x = RecordNodeCapacity{}
-	mi := &file_journal_proto_msgTypes[115]
+	mi := &file_journal_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10810,7 +11233,7 @@ func (x *RecordNodeCapacity) String() string {
 func (*RecordNodeCapacity) ProtoMessage() {}
 
 func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[115]
+	mi := &file_journal_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10823,7 +11246,7 @@ func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordNodeCapacity.ProtoReflect.Descriptor instead.
 func (*RecordNodeCapacity) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{115}
+	return file_journal_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *RecordNodeCapacity) GetSignIns() uint32 {
@@ -10865,7 +11288,7 @@ type StartStatistics struct {
 
 func (x *StartStatistics) Reset() {
 	*x = StartStatistics{}
-	mi := &file_journal_proto_msgTypes[116]
+	mi := &file_journal_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10877,7 +11300,7 @@ func (x *StartStatistics) String() string {
 func (*StartStatistics) ProtoMessage() {}
 
 func (x *StartStatistics) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[116]
+	mi := &file_journal_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10890,7 +11313,7 @@ func (x *StartStatistics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartStatistics.ProtoReflect.Descriptor instead.
 func (*StartStatistics) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{116}
+	return file_journal_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *StartStatistics) GetUtcOffset() int32 {
@@ -10918,7 +11341,7 @@ type CountRefusals struct {
 
 func (x *CountRefusals) Reset() {
 	*x = CountRefusals{}
-	mi := &file_journal_proto_msgTypes[117]
+	mi := &file_journal_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10930,7 +11353,7 @@ func (x *CountRefusals) String() string {
 func (*CountRefusals) ProtoMessage() {}
 
 func (x *CountRefusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[117]
+	mi := &file_journal_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10943,7 +11366,7 @@ func (x *CountRefusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRefusals.ProtoReflect.Descriptor instead.
 func (*CountRefusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{117}
+	return file_journal_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *CountRefusals) GetCounts() []*Refusals {
@@ -10973,7 +11396,7 @@ type Refusals struct {
 
 func (x *Refusals) Reset() {
 	*x = Refusals{}
-	mi := &file_journal_proto_msgTypes[118]
+	mi := &file_journal_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10985,7 +11408,7 @@ func (x *Refusals) String() string {
 func (*Refusals) ProtoMessage() {}
 
 func (x *Refusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[118]
+	mi := &file_journal_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10998,7 +11421,7 @@ func (x *Refusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusals.ProtoReflect.Descriptor instead.
 func (*Refusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{118}
+	return file_journal_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *Refusals) GetPartner() uint32 {
@@ -11052,7 +11475,7 @@ type RecordMinute struct {
 
 func (x *RecordMinute) Reset() {
 	*x = RecordMinute{}
-	mi := &file_journal_proto_msgTypes[119]
+	mi := &file_journal_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11064,7 +11487,7 @@ func (x *RecordMinute) String() string {
 func (*RecordMinute) ProtoMessage() {}
 
 func (x *RecordMinute) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[119]
+	mi := &file_journal_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11077,7 +11500,7 @@ func (x *RecordMinute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordMinute.ProtoReflect.Descriptor instead.
 func (*RecordMinute) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{119}
+	return file_journal_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *RecordMinute) GetStartMs() int64 {
@@ -11139,7 +11562,7 @@ const file_journal_proto_rawDesc = "" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x19\n" +
 	"\bstamp_ms\x18\x03 \x01(\x03R\astampMs\x124\n" +
 	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\x12&\n" +
-	"\x0fclock_offset_ms\x18F \x01(\x03R\rclockOffsetMs\"\xee6\n" +
+	"\x0fclock_offset_ms\x18F \x01(\x03R\rclockOffsetMs\"\xb87\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12>\n" +
 	"\vput_partner\x18\x02 \x01(\v2\x1b.netbank.journal.PutPartnerH\x00R\n" +
@@ -11233,7 +11656,8 @@ const file_journal_proto_rawDesc = "" +
 	"\x0ecreate_mandate\x18d \x01(\v2\x1e.netbank.journal.CreateMandateH\x00R\rcreateMandate\x12J\n" +
 	"\x0fconsent_mandate\x18e \x01(\v2\x1f.netbank.journal.ConsentMandateH\x00R\x0econsentMandate\x12N\n" +
 	"\x10activate_mandate\x18\x8c\x01 \x01(\v2 .netbank.journal.ActivateMandateH\x00R\x0factivateMandate\x12B\n" +
-	"\fallow_import\x18\xd3\x01 \x01(\v2\x1c.netbank.journal.AllowImportH\x00R\vallowImport\x12K\n" +
+	"\fallow_import\x18\xd3\x01 \x01(\v2\x1c.netbank.journal.AllowImportH\x00R\vallowImport\x12H\n" +
+	"\x0eallow_widening\x18\xe6\x01 \x01(\v2\x1e.netbank.journal.AllowWideningH\x00R\rallowWidening\x12K\n" +
 	"\x0fimport_mandates\x18\xd4\x01 \x01(\v2\x1f.netbank.journal.ImportMandatesH\x00R\x0eimportMandates\x12G\n" +
 	"\x0erevoke_mandate\x18f \x01(\v2\x1e.netbank.journal.RevokeMandateH\x00R\rrevokeMandate\x12J\n" +
 	"\x0fexpire_mandates\x18g \x01(\v2\x1f.netbank.journal.ExpireMandatesH\x00R\x0eexpireMandates\x124\n" +
@@ -11259,7 +11683,7 @@ const file_journal_proto_rawDesc = "" +
 	"\x0fresume_webhooks\x18| \x01(\v2\x1f.netbank.journal.ResumeWebhooksH\x00R\x0eresumeWebhooks\x12K\n" +
 	"\x0frehash_password\x18\x82\x01 \x01(\v2\x1f.netbank.journal.RehashPasswordH\x00R\x0erehashPassword\x12P\n" +
 	"\x12sign_in_by_passkey\x18\x84\x01 \x01(\v2 .netbank.journal.SignInByPasskeyH\x00R\x0fsignInByPasskeyB\x06\n" +
-	"\x04body\"\xb8\x05\n" +
+	"\x04body\"\xe9\x05\n" +
 	"\n" +
 	"PutPartner\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x12\n" +
@@ -11278,7 +11702,8 @@ const file_journal_proto_rawDesc = "" +
 	"\x12require_activation\x18\x19 \x01(\bR\x11requireActivation\x12%\n" +
 	"\x0eend_activation\x18\x14 \x01(\bR\rendActivation\x12E\n" +
 	"\x0ewebhook_events\x18\x15 \x01(\x0e2\x1e.netbank.journal.WebhookEventsR\rwebhookEvents\x12-\n" +
-	"\x12symmetric_webhooks\x18\x16 \x01(\bR\x11symmetricWebhooks\"\x9b\x01\n" +
+	"\x12symmetric_webhooks\x18\x16 \x01(\bR\x11symmetricWebhooks\x12/\n" +
+	"\x04line\x18\x1a \x01(\v2\x1b.netbank.journal.ImportLineR\x04line\"\x9b\x01\n" +
 	"\vLockPartner\x12\x18\n" +
 	"\apartner\x18\x01 \x01(\rR\apartner\x12\x0e\n" +
 	"\x02on\x18\x02 \x01(\bR\x02on\x12\x16\n" +
@@ -11288,7 +11713,7 @@ const file_journal_proto_rawDesc = "" +
 	"\x06beside\x18\x06 \x01(\bR\x06beside\"9\n" +
 	"\x05Money\x12\x14\n" +
 	"\x05minor\x18\x01 \x01(\x03R\x05minor\x12\x1a\n" +
-	"\bcurrency\x18\x02 \x01(\tR\bcurrency\"\xab\x04\n" +
+	"\bcurrency\x18\x02 \x01(\tR\bcurrency\"\xdc\x04\n" +
 	"\vPutCustomer\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1a\n" +
 	"\busername\x18\x02 \x01(\tR\busername\x12'\n" +
@@ -11309,9 +11734,43 @@ const file_journal_proto_rawDesc = "" +
 	"reset_totp\x18\x17 \x01(\bR\tresetTotp\x12\x1f\n" +
 	"\vreset_phone\x18\x18 \x01(\bR\n" +
 	"resetPhone\x12!\n" +
-	"\tunchanged\x18\x19 \x01(\rH\x00R\tunchanged\x88\x01\x01B\f\n" +
+	"\tunchanged\x18\x19 \x01(\rH\x00R\tunchanged\x88\x01\x01\x12/\n" +
+	"\x04line\x18\x1a \x01(\v2\x1b.netbank.journal.ImportLineR\x04lineB\f\n" +
 	"\n" +
-	"_unchanged\"g\n" +
+	"_unchanged\"\xe4\x01\n" +
+	"\n" +
+	"ImportLine\x12\x12\n" +
+	"\x04base\x18\x01 \x01(\fR\x04base\x12\x18\n" +
+	"\arevoked\x18\x02 \x01(\rR\arevoked\x12\x16\n" +
+	"\x06hashed\x18\x03 \x01(\bR\x06hashed\x12#\n" +
+	"\rknown_account\x18\x04 \x01(\bR\fknownAccount\x12\x1a\n" +
+	"\bapproval\x18\x05 \x01(\fR\bapproval\x12\x1a\n" +
+	"\boperator\x18\x06 \x01(\tR\boperator\x12\x16\n" +
+	"\x06reason\x18\a \x01(\tR\x06reason\x12\x1b\n" +
+	"\tfeed_only\x18\b \x01(\bR\bfeedOnly\"\xd1\x01\n" +
+	"\rImportHistory\x12\x1a\n" +
+	"\brevision\x18\x01 \x01(\x04R\brevision\x129\n" +
+	"\x06former\x18\x02 \x03(\v2!.netbank.journal.FormerCredentialR\x06former\x12\x18\n" +
+	"\atracked\x18\x03 \x01(\rR\atracked\x12/\n" +
+	"\x06person\x18\x04 \x01(\x0e2\x17.netbank.journal.PersonR\x06person\x12\x1e\n" +
+	"\n" +
+	"reassigned\x18\x05 \x01(\bR\n" +
+	"reassigned\"s\n" +
+	"\x10FormerCredential\x12/\n" +
+	"\x06secret\x18\x01 \x01(\x0e2\x17.netbank.journal.SecretR\x06secret\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value\x12\x18\n" +
+	"\arevoked\x18\x03 \x01(\bR\arevoked\"\xc3\x01\n" +
+	"\rAllowWidening\x12\x16\n" +
+	"\x06digest\x18\x01 \x01(\fR\x06digest\x12\x1a\n" +
+	"\bpartners\x18\x02 \x01(\bR\bpartners\x12\x14\n" +
+	"\x05count\x18\x03 \x01(\rR\x05count\x124\n" +
+	"\x05shown\x18\x04 \x03(\v2\x1e.netbank.journal.WidenedRecordR\x05shown\x12\x16\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\x12\x1a\n" +
+	"\boperator\x18\x06 \x01(\tR\boperator\"O\n" +
+	"\rWidenedRecord\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1a\n" +
+	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x12\n" +
+	"\x04text\x18\x03 \x01(\tR\x04text\"g\n" +
 	"\aAccount\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x1a\n" +
 	"\bcurrency\x18\x02 \x01(\tR\bcurrency\x12\x14\n" +
@@ -11609,11 +12068,12 @@ const file_journal_proto_rawDesc = "" +
 	"\x0eRemoveOperator\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1a\n" +
-	"\boperator\x18\x03 \x01(\tR\boperator\"U\n" +
+	"\boperator\x18\x03 \x01(\tR\boperator\"o\n" +
 	"\x0fSetApprovalRule\x12\x0e\n" +
 	"\x02on\x18\x01 \x01(\bR\x02on\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x1a\n" +
-	"\boperator\x18\x03 \x01(\tR\boperator\"u\n" +
+	"\boperator\x18\x03 \x01(\tR\boperator\x12\x18\n" +
+	"\aimports\x18\x04 \x01(\bR\aimports\"u\n" +
 	"\rDecideRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x18\n" +
 	"\aapprove\x18\x02 \x01(\bR\aapprove\x12\x16\n" +
@@ -12107,7 +12567,7 @@ func file_journal_proto_rawDescGZIP() []byte {
 }
 
 var file_journal_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 120)
+var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 125)
 var file_journal_proto_goTypes = []any{
 	(WebhookEvents)(0),              // 0: netbank.journal.WebhookEvents
 	(Person)(0),                     // 1: netbank.journal.Person
@@ -12124,272 +12584,284 @@ var file_journal_proto_goTypes = []any{
 	(*LockPartner)(nil),             // 12: netbank.journal.LockPartner
 	(*Money)(nil),                   // 13: netbank.journal.Money
 	(*PutCustomer)(nil),             // 14: netbank.journal.PutCustomer
-	(*Account)(nil),                 // 15: netbank.journal.Account
-	(*PutKey)(nil),                  // 16: netbank.journal.PutKey
-	(*KeepKey)(nil),                 // 17: netbank.journal.KeepKey
-	(*CreatePayment)(nil),           // 18: netbank.journal.CreatePayment
-	(*CancelPayment)(nil),           // 19: netbank.journal.CancelPayment
-	(*Deny)(nil),                    // 20: netbank.journal.Deny
-	(*Authorise)(nil),               // 21: netbank.journal.Authorise
-	(*Proof)(nil),                   // 22: netbank.journal.Proof
-	(*NotSent)(nil),                 // 23: netbank.journal.NotSent
-	(*Settle)(nil),                  // 24: netbank.journal.Settle
-	(*RecordAnswer)(nil),            // 25: netbank.journal.RecordAnswer
-	(*Recheck)(nil),                 // 26: netbank.journal.Recheck
-	(*MarkInDoubt)(nil),             // 27: netbank.journal.MarkInDoubt
-	(*BeginReversal)(nil),           // 28: netbank.journal.BeginReversal
-	(*Reversed)(nil),                // 29: netbank.journal.Reversed
-	(*Expire)(nil),                  // 30: netbank.journal.Expire
-	(*Attempt)(nil),                 // 31: netbank.journal.Attempt
-	(*NoteFailures)(nil),            // 32: netbank.journal.NoteFailures
-	(*NoticesSent)(nil),             // 33: netbank.journal.NoticesSent
-	(*FactorPassed)(nil),            // 34: netbank.journal.FactorPassed
-	(*SignIn)(nil),                  // 35: netbank.journal.SignIn
-	(*ChangePassword)(nil),          // 36: netbank.journal.ChangePassword
-	(*ResetPassword)(nil),           // 37: netbank.journal.ResetPassword
-	(*IssueResetCode)(nil),          // 38: netbank.journal.IssueResetCode
-	(*ResetGuard)(nil),              // 39: netbank.journal.ResetGuard
-	(*UnlockPassword)(nil),          // 40: netbank.journal.UnlockPassword
-	(*Freeze)(nil),                  // 41: netbank.journal.Freeze
-	(*RehashPassword)(nil),          // 42: netbank.journal.RehashPassword
-	(*EndSession)(nil),              // 43: netbank.journal.EndSession
-	(*Unlock)(nil),                  // 44: netbank.journal.Unlock
-	(*OutboxDone)(nil),              // 45: netbank.journal.OutboxDone
-	(*ResendNotice)(nil),            // 46: netbank.journal.ResendNotice
-	(*ResumeWebhooks)(nil),          // 47: netbank.journal.ResumeWebhooks
-	(*Prune)(nil),                   // 48: netbank.journal.Prune
-	(*Contradiction)(nil),           // 49: netbank.journal.Contradiction
-	(*BumpEpoch)(nil),               // 50: netbank.journal.BumpEpoch
-	(*RaiseReferenceRange)(nil),     // 51: netbank.journal.RaiseReferenceRange
-	(*PutAuthority)(nil),            // 52: netbank.journal.PutAuthority
-	(*IssueFrom)(nil),               // 53: netbank.journal.IssueFrom
-	(*DropAuthority)(nil),           // 54: netbank.journal.DropAuthority
-	(*PutToken)(nil),                // 55: netbank.journal.PutToken
-	(*Enrol)(nil),                   // 56: netbank.journal.Enrol
-	(*PutNode)(nil),                 // 57: netbank.journal.PutNode
-	(*RemoveNode)(nil),              // 58: netbank.journal.RemoveNode
-	(*PutWish)(nil),                 // 59: netbank.journal.PutWish
-	(*ApproveWish)(nil),             // 60: netbank.journal.ApproveWish
-	(*LapseWishes)(nil),             // 61: netbank.journal.LapseWishes
-	(*DrainNode)(nil),               // 62: netbank.journal.DrainNode
-	(*Note)(nil),                    // 63: netbank.journal.Note
-	(*AddOperator)(nil),             // 64: netbank.journal.AddOperator
-	(*RemoveOperator)(nil),          // 65: netbank.journal.RemoveOperator
-	(*SetApprovalRule)(nil),         // 66: netbank.journal.SetApprovalRule
-	(*DecideRequest)(nil),           // 67: netbank.journal.DecideRequest
-	(*SignOutOfConsole)(nil),        // 68: netbank.journal.SignOutOfConsole
-	(*NoteBackup)(nil),              // 69: netbank.journal.NoteBackup
-	(*NoteArchive)(nil),             // 70: netbank.journal.NoteArchive
-	(*Arrive)(nil),                  // 71: netbank.journal.Arrive
-	(*Enter)(nil),                   // 72: netbank.journal.Enter
-	(*MoveLine)(nil),                // 73: netbank.journal.MoveLine
-	(*FindLimit)(nil),               // 74: netbank.journal.FindLimit
-	(*RecordCoreProfile)(nil),       // 75: netbank.journal.RecordCoreProfile
-	(*RecordSeats)(nil),             // 76: netbank.journal.RecordSeats
-	(*PutPolicy)(nil),               // 77: netbank.journal.PutPolicy
-	(*Weight)(nil),                  // 78: netbank.journal.Weight
-	(*SendCode)(nil),                // 79: netbank.journal.SendCode
-	(*PutPasskey)(nil),              // 80: netbank.journal.PutPasskey
-	(*SignInByPasskey)(nil),         // 81: netbank.journal.SignInByPasskey
-	(*DropPasskey)(nil),             // 82: netbank.journal.DropPasskey
-	(*ResetFactors)(nil),            // 83: netbank.journal.ResetFactors
-	(*ReplacePassword)(nil),         // 84: netbank.journal.ReplacePassword
-	(*CloseContradictions)(nil),     // 85: netbank.journal.CloseContradictions
-	(*CloseManyContradictions)(nil), // 86: netbank.journal.CloseManyContradictions
-	(*ReleaseHold)(nil),             // 87: netbank.journal.ReleaseHold
-	(*Coverage)(nil),                // 88: netbank.journal.Coverage
-	(*ListDifferences)(nil),         // 89: netbank.journal.ListDifferences
-	(*Difference)(nil),              // 90: netbank.journal.Difference
-	(*Reconciled)(nil),              // 91: netbank.journal.Reconciled
-	(*Resolve)(nil),                 // 92: netbank.journal.Resolve
-	(*ApproveResolution)(nil),       // 93: netbank.journal.ApproveResolution
-	(*BlockCustomer)(nil),           // 94: netbank.journal.BlockCustomer
-	(*BlockList)(nil),               // 95: netbank.journal.BlockList
-	(*ListedBlock)(nil),             // 96: netbank.journal.ListedBlock
-	(*RemoveCustomer)(nil),          // 97: netbank.journal.RemoveCustomer
-	(*ReadmitCustomer)(nil),         // 98: netbank.journal.ReadmitCustomer
-	(*RecoverCustomer)(nil),         // 99: netbank.journal.RecoverCustomer
-	(*Reseal)(nil),                  // 100: netbank.journal.Reseal
-	(*CreateMandate)(nil),           // 101: netbank.journal.CreateMandate
-	(*PeriodicLimit)(nil),           // 102: netbank.journal.PeriodicLimit
-	(*ConsentMandate)(nil),          // 103: netbank.journal.ConsentMandate
-	(*AllowImport)(nil),             // 104: netbank.journal.AllowImport
-	(*ImportMandates)(nil),          // 105: netbank.journal.ImportMandates
-	(*Agreement)(nil),               // 106: netbank.journal.Agreement
-	(*ActivateMandate)(nil),         // 107: netbank.journal.ActivateMandate
-	(*RevokeMandate)(nil),           // 108: netbank.journal.RevokeMandate
-	(*ExpireMandates)(nil),          // 109: netbank.journal.ExpireMandates
-	(*Express)(nil),                 // 110: netbank.journal.Express
-	(*SetDailyLimit)(nil),           // 111: netbank.journal.SetDailyLimit
-	(*SetBankLimits)(nil),           // 112: netbank.journal.SetBankLimits
-	(*BankLimit)(nil),               // 113: netbank.journal.BankLimit
-	(*PutRetention)(nil),            // 114: netbank.journal.PutRetention
-	(*Plan)(nil),                    // 115: netbank.journal.Plan
-	(*PutPlan)(nil),                 // 116: netbank.journal.PutPlan
-	(*ActivatePlan)(nil),            // 117: netbank.journal.ActivatePlan
-	(*ApprovePlan)(nil),             // 118: netbank.journal.ApprovePlan
-	(*DeactivatePlan)(nil),          // 119: netbank.journal.DeactivatePlan
-	(*NoticeCampaign)(nil),          // 120: netbank.journal.NoticeCampaign
-	(*CampaignStep)(nil),            // 121: netbank.journal.CampaignStep
-	(*DecideCampaign)(nil),          // 122: netbank.journal.DecideCampaign
-	(*CancelCampaign)(nil),          // 123: netbank.journal.CancelCampaign
-	(*RecordNodeCapacity)(nil),      // 124: netbank.journal.RecordNodeCapacity
-	(*StartStatistics)(nil),         // 125: netbank.journal.StartStatistics
-	(*CountRefusals)(nil),           // 126: netbank.journal.CountRefusals
-	(*Refusals)(nil),                // 127: netbank.journal.Refusals
-	(*RecordMinute)(nil),            // 128: netbank.journal.RecordMinute
+	(*ImportLine)(nil),              // 15: netbank.journal.ImportLine
+	(*ImportHistory)(nil),           // 16: netbank.journal.ImportHistory
+	(*FormerCredential)(nil),        // 17: netbank.journal.FormerCredential
+	(*AllowWidening)(nil),           // 18: netbank.journal.AllowWidening
+	(*WidenedRecord)(nil),           // 19: netbank.journal.WidenedRecord
+	(*Account)(nil),                 // 20: netbank.journal.Account
+	(*PutKey)(nil),                  // 21: netbank.journal.PutKey
+	(*KeepKey)(nil),                 // 22: netbank.journal.KeepKey
+	(*CreatePayment)(nil),           // 23: netbank.journal.CreatePayment
+	(*CancelPayment)(nil),           // 24: netbank.journal.CancelPayment
+	(*Deny)(nil),                    // 25: netbank.journal.Deny
+	(*Authorise)(nil),               // 26: netbank.journal.Authorise
+	(*Proof)(nil),                   // 27: netbank.journal.Proof
+	(*NotSent)(nil),                 // 28: netbank.journal.NotSent
+	(*Settle)(nil),                  // 29: netbank.journal.Settle
+	(*RecordAnswer)(nil),            // 30: netbank.journal.RecordAnswer
+	(*Recheck)(nil),                 // 31: netbank.journal.Recheck
+	(*MarkInDoubt)(nil),             // 32: netbank.journal.MarkInDoubt
+	(*BeginReversal)(nil),           // 33: netbank.journal.BeginReversal
+	(*Reversed)(nil),                // 34: netbank.journal.Reversed
+	(*Expire)(nil),                  // 35: netbank.journal.Expire
+	(*Attempt)(nil),                 // 36: netbank.journal.Attempt
+	(*NoteFailures)(nil),            // 37: netbank.journal.NoteFailures
+	(*NoticesSent)(nil),             // 38: netbank.journal.NoticesSent
+	(*FactorPassed)(nil),            // 39: netbank.journal.FactorPassed
+	(*SignIn)(nil),                  // 40: netbank.journal.SignIn
+	(*ChangePassword)(nil),          // 41: netbank.journal.ChangePassword
+	(*ResetPassword)(nil),           // 42: netbank.journal.ResetPassword
+	(*IssueResetCode)(nil),          // 43: netbank.journal.IssueResetCode
+	(*ResetGuard)(nil),              // 44: netbank.journal.ResetGuard
+	(*UnlockPassword)(nil),          // 45: netbank.journal.UnlockPassword
+	(*Freeze)(nil),                  // 46: netbank.journal.Freeze
+	(*RehashPassword)(nil),          // 47: netbank.journal.RehashPassword
+	(*EndSession)(nil),              // 48: netbank.journal.EndSession
+	(*Unlock)(nil),                  // 49: netbank.journal.Unlock
+	(*OutboxDone)(nil),              // 50: netbank.journal.OutboxDone
+	(*ResendNotice)(nil),            // 51: netbank.journal.ResendNotice
+	(*ResumeWebhooks)(nil),          // 52: netbank.journal.ResumeWebhooks
+	(*Prune)(nil),                   // 53: netbank.journal.Prune
+	(*Contradiction)(nil),           // 54: netbank.journal.Contradiction
+	(*BumpEpoch)(nil),               // 55: netbank.journal.BumpEpoch
+	(*RaiseReferenceRange)(nil),     // 56: netbank.journal.RaiseReferenceRange
+	(*PutAuthority)(nil),            // 57: netbank.journal.PutAuthority
+	(*IssueFrom)(nil),               // 58: netbank.journal.IssueFrom
+	(*DropAuthority)(nil),           // 59: netbank.journal.DropAuthority
+	(*PutToken)(nil),                // 60: netbank.journal.PutToken
+	(*Enrol)(nil),                   // 61: netbank.journal.Enrol
+	(*PutNode)(nil),                 // 62: netbank.journal.PutNode
+	(*RemoveNode)(nil),              // 63: netbank.journal.RemoveNode
+	(*PutWish)(nil),                 // 64: netbank.journal.PutWish
+	(*ApproveWish)(nil),             // 65: netbank.journal.ApproveWish
+	(*LapseWishes)(nil),             // 66: netbank.journal.LapseWishes
+	(*DrainNode)(nil),               // 67: netbank.journal.DrainNode
+	(*Note)(nil),                    // 68: netbank.journal.Note
+	(*AddOperator)(nil),             // 69: netbank.journal.AddOperator
+	(*RemoveOperator)(nil),          // 70: netbank.journal.RemoveOperator
+	(*SetApprovalRule)(nil),         // 71: netbank.journal.SetApprovalRule
+	(*DecideRequest)(nil),           // 72: netbank.journal.DecideRequest
+	(*SignOutOfConsole)(nil),        // 73: netbank.journal.SignOutOfConsole
+	(*NoteBackup)(nil),              // 74: netbank.journal.NoteBackup
+	(*NoteArchive)(nil),             // 75: netbank.journal.NoteArchive
+	(*Arrive)(nil),                  // 76: netbank.journal.Arrive
+	(*Enter)(nil),                   // 77: netbank.journal.Enter
+	(*MoveLine)(nil),                // 78: netbank.journal.MoveLine
+	(*FindLimit)(nil),               // 79: netbank.journal.FindLimit
+	(*RecordCoreProfile)(nil),       // 80: netbank.journal.RecordCoreProfile
+	(*RecordSeats)(nil),             // 81: netbank.journal.RecordSeats
+	(*PutPolicy)(nil),               // 82: netbank.journal.PutPolicy
+	(*Weight)(nil),                  // 83: netbank.journal.Weight
+	(*SendCode)(nil),                // 84: netbank.journal.SendCode
+	(*PutPasskey)(nil),              // 85: netbank.journal.PutPasskey
+	(*SignInByPasskey)(nil),         // 86: netbank.journal.SignInByPasskey
+	(*DropPasskey)(nil),             // 87: netbank.journal.DropPasskey
+	(*ResetFactors)(nil),            // 88: netbank.journal.ResetFactors
+	(*ReplacePassword)(nil),         // 89: netbank.journal.ReplacePassword
+	(*CloseContradictions)(nil),     // 90: netbank.journal.CloseContradictions
+	(*CloseManyContradictions)(nil), // 91: netbank.journal.CloseManyContradictions
+	(*ReleaseHold)(nil),             // 92: netbank.journal.ReleaseHold
+	(*Coverage)(nil),                // 93: netbank.journal.Coverage
+	(*ListDifferences)(nil),         // 94: netbank.journal.ListDifferences
+	(*Difference)(nil),              // 95: netbank.journal.Difference
+	(*Reconciled)(nil),              // 96: netbank.journal.Reconciled
+	(*Resolve)(nil),                 // 97: netbank.journal.Resolve
+	(*ApproveResolution)(nil),       // 98: netbank.journal.ApproveResolution
+	(*BlockCustomer)(nil),           // 99: netbank.journal.BlockCustomer
+	(*BlockList)(nil),               // 100: netbank.journal.BlockList
+	(*ListedBlock)(nil),             // 101: netbank.journal.ListedBlock
+	(*RemoveCustomer)(nil),          // 102: netbank.journal.RemoveCustomer
+	(*ReadmitCustomer)(nil),         // 103: netbank.journal.ReadmitCustomer
+	(*RecoverCustomer)(nil),         // 104: netbank.journal.RecoverCustomer
+	(*Reseal)(nil),                  // 105: netbank.journal.Reseal
+	(*CreateMandate)(nil),           // 106: netbank.journal.CreateMandate
+	(*PeriodicLimit)(nil),           // 107: netbank.journal.PeriodicLimit
+	(*ConsentMandate)(nil),          // 108: netbank.journal.ConsentMandate
+	(*AllowImport)(nil),             // 109: netbank.journal.AllowImport
+	(*ImportMandates)(nil),          // 110: netbank.journal.ImportMandates
+	(*Agreement)(nil),               // 111: netbank.journal.Agreement
+	(*ActivateMandate)(nil),         // 112: netbank.journal.ActivateMandate
+	(*RevokeMandate)(nil),           // 113: netbank.journal.RevokeMandate
+	(*ExpireMandates)(nil),          // 114: netbank.journal.ExpireMandates
+	(*Express)(nil),                 // 115: netbank.journal.Express
+	(*SetDailyLimit)(nil),           // 116: netbank.journal.SetDailyLimit
+	(*SetBankLimits)(nil),           // 117: netbank.journal.SetBankLimits
+	(*BankLimit)(nil),               // 118: netbank.journal.BankLimit
+	(*PutRetention)(nil),            // 119: netbank.journal.PutRetention
+	(*Plan)(nil),                    // 120: netbank.journal.Plan
+	(*PutPlan)(nil),                 // 121: netbank.journal.PutPlan
+	(*ActivatePlan)(nil),            // 122: netbank.journal.ActivatePlan
+	(*ApprovePlan)(nil),             // 123: netbank.journal.ApprovePlan
+	(*DeactivatePlan)(nil),          // 124: netbank.journal.DeactivatePlan
+	(*NoticeCampaign)(nil),          // 125: netbank.journal.NoticeCampaign
+	(*CampaignStep)(nil),            // 126: netbank.journal.CampaignStep
+	(*DecideCampaign)(nil),          // 127: netbank.journal.DecideCampaign
+	(*CancelCampaign)(nil),          // 128: netbank.journal.CancelCampaign
+	(*RecordNodeCapacity)(nil),      // 129: netbank.journal.RecordNodeCapacity
+	(*StartStatistics)(nil),         // 130: netbank.journal.StartStatistics
+	(*CountRefusals)(nil),           // 131: netbank.journal.CountRefusals
+	(*Refusals)(nil),                // 132: netbank.journal.Refusals
+	(*RecordMinute)(nil),            // 133: netbank.journal.RecordMinute
 }
 var file_journal_proto_depIdxs = []int32{
 	10,  // 0: netbank.journal.Batch.commands:type_name -> netbank.journal.Command
 	11,  // 1: netbank.journal.Command.put_partner:type_name -> netbank.journal.PutPartner
 	12,  // 2: netbank.journal.Command.lock_partner:type_name -> netbank.journal.LockPartner
 	14,  // 3: netbank.journal.Command.put_customer:type_name -> netbank.journal.PutCustomer
-	16,  // 4: netbank.journal.Command.put_key:type_name -> netbank.journal.PutKey
-	17,  // 5: netbank.journal.Command.keep_key:type_name -> netbank.journal.KeepKey
-	18,  // 6: netbank.journal.Command.create_payment:type_name -> netbank.journal.CreatePayment
-	19,  // 7: netbank.journal.Command.cancel_payment:type_name -> netbank.journal.CancelPayment
-	21,  // 8: netbank.journal.Command.authorise:type_name -> netbank.journal.Authorise
-	23,  // 9: netbank.journal.Command.not_sent:type_name -> netbank.journal.NotSent
-	24,  // 10: netbank.journal.Command.settle:type_name -> netbank.journal.Settle
-	27,  // 11: netbank.journal.Command.mark_in_doubt:type_name -> netbank.journal.MarkInDoubt
-	28,  // 12: netbank.journal.Command.begin_reversal:type_name -> netbank.journal.BeginReversal
-	29,  // 13: netbank.journal.Command.reversed:type_name -> netbank.journal.Reversed
-	30,  // 14: netbank.journal.Command.expire:type_name -> netbank.journal.Expire
-	31,  // 15: netbank.journal.Command.attempt:type_name -> netbank.journal.Attempt
-	32,  // 16: netbank.journal.Command.note_failures:type_name -> netbank.journal.NoteFailures
-	33,  // 17: netbank.journal.Command.notices_sent:type_name -> netbank.journal.NoticesSent
-	35,  // 18: netbank.journal.Command.sign_in:type_name -> netbank.journal.SignIn
-	43,  // 19: netbank.journal.Command.end_session:type_name -> netbank.journal.EndSession
-	44,  // 20: netbank.journal.Command.unlock:type_name -> netbank.journal.Unlock
-	45,  // 21: netbank.journal.Command.outbox_done:type_name -> netbank.journal.OutboxDone
-	48,  // 22: netbank.journal.Command.prune:type_name -> netbank.journal.Prune
-	49,  // 23: netbank.journal.Command.contradiction:type_name -> netbank.journal.Contradiction
-	50,  // 24: netbank.journal.Command.bump_epoch:type_name -> netbank.journal.BumpEpoch
-	51,  // 25: netbank.journal.Command.raise_reference_range:type_name -> netbank.journal.RaiseReferenceRange
-	34,  // 26: netbank.journal.Command.factor_passed:type_name -> netbank.journal.FactorPassed
-	52,  // 27: netbank.journal.Command.put_authority:type_name -> netbank.journal.PutAuthority
-	53,  // 28: netbank.journal.Command.issue_from:type_name -> netbank.journal.IssueFrom
-	54,  // 29: netbank.journal.Command.drop_authority:type_name -> netbank.journal.DropAuthority
-	55,  // 30: netbank.journal.Command.put_token:type_name -> netbank.journal.PutToken
-	56,  // 31: netbank.journal.Command.enrol:type_name -> netbank.journal.Enrol
-	57,  // 32: netbank.journal.Command.put_node:type_name -> netbank.journal.PutNode
-	58,  // 33: netbank.journal.Command.remove_node:type_name -> netbank.journal.RemoveNode
-	59,  // 34: netbank.journal.Command.put_wish:type_name -> netbank.journal.PutWish
-	60,  // 35: netbank.journal.Command.approve_wish:type_name -> netbank.journal.ApproveWish
-	61,  // 36: netbank.journal.Command.lapse_wishes:type_name -> netbank.journal.LapseWishes
-	62,  // 37: netbank.journal.Command.drain_node:type_name -> netbank.journal.DrainNode
-	63,  // 38: netbank.journal.Command.note:type_name -> netbank.journal.Note
-	64,  // 39: netbank.journal.Command.add_operator:type_name -> netbank.journal.AddOperator
-	65,  // 40: netbank.journal.Command.remove_operator:type_name -> netbank.journal.RemoveOperator
-	66,  // 41: netbank.journal.Command.set_approval_rule:type_name -> netbank.journal.SetApprovalRule
-	67,  // 42: netbank.journal.Command.decide_request:type_name -> netbank.journal.DecideRequest
-	68,  // 43: netbank.journal.Command.sign_out_of_console:type_name -> netbank.journal.SignOutOfConsole
-	71,  // 44: netbank.journal.Command.arrive:type_name -> netbank.journal.Arrive
-	72,  // 45: netbank.journal.Command.enter:type_name -> netbank.journal.Enter
-	75,  // 46: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
-	76,  // 47: netbank.journal.Command.record_seats:type_name -> netbank.journal.RecordSeats
-	73,  // 48: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
-	74,  // 49: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
-	79,  // 50: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
-	80,  // 51: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
-	82,  // 52: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
-	83,  // 53: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
-	84,  // 54: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
-	37,  // 55: netbank.journal.Command.reset_password:type_name -> netbank.journal.ResetPassword
-	38,  // 56: netbank.journal.Command.issue_reset_code:type_name -> netbank.journal.IssueResetCode
-	40,  // 57: netbank.journal.Command.unlock_password:type_name -> netbank.journal.UnlockPassword
-	41,  // 58: netbank.journal.Command.freeze:type_name -> netbank.journal.Freeze
-	36,  // 59: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
-	77,  // 60: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
-	85,  // 61: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
-	94,  // 62: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
-	99,  // 63: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
-	97,  // 64: netbank.journal.Command.remove_customer:type_name -> netbank.journal.RemoveCustomer
-	98,  // 65: netbank.journal.Command.readmit_customer:type_name -> netbank.journal.ReadmitCustomer
-	100, // 66: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
-	25,  // 67: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
-	26,  // 68: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
-	89,  // 69: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
-	91,  // 70: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
-	87,  // 71: netbank.journal.Command.release_hold:type_name -> netbank.journal.ReleaseHold
-	20,  // 72: netbank.journal.Command.deny:type_name -> netbank.journal.Deny
-	86,  // 73: netbank.journal.Command.close_many_contradictions:type_name -> netbank.journal.CloseManyContradictions
-	92,  // 74: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
-	93,  // 75: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
-	101, // 76: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
-	103, // 77: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
-	107, // 78: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
-	104, // 79: netbank.journal.Command.allow_import:type_name -> netbank.journal.AllowImport
-	105, // 80: netbank.journal.Command.import_mandates:type_name -> netbank.journal.ImportMandates
-	108, // 81: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
-	109, // 82: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
-	110, // 83: netbank.journal.Command.express:type_name -> netbank.journal.Express
-	111, // 84: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
-	112, // 85: netbank.journal.Command.set_bank_limits:type_name -> netbank.journal.SetBankLimits
-	114, // 86: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
-	125, // 87: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
-	126, // 88: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
-	128, // 89: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
-	116, // 90: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
-	117, // 91: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
-	118, // 92: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
-	119, // 93: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
-	120, // 94: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
-	122, // 95: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
-	123, // 96: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
-	124, // 97: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
-	69,  // 98: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
-	70,  // 99: netbank.journal.Command.note_archive:type_name -> netbank.journal.NoteArchive
-	46,  // 100: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
-	47,  // 101: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
-	42,  // 102: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
-	81,  // 103: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
-	13,  // 104: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
-	0,   // 105: netbank.journal.PutPartner.webhook_events:type_name -> netbank.journal.WebhookEvents
-	15,  // 106: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
-	1,   // 107: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
-	2,   // 108: netbank.journal.Deny.factor:type_name -> netbank.journal.Factor
-	2,   // 109: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
-	2,   // 110: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
-	3,   // 111: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
-	4,   // 112: netbank.journal.Settle.source:type_name -> netbank.journal.Source
-	4,   // 113: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
-	2,   // 114: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
-	31,  // 115: netbank.journal.NoteFailures.failures:type_name -> netbank.journal.Attempt
-	2,   // 116: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
-	81,  // 117: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
-	2,   // 118: netbank.journal.ResetPassword.attempt:type_name -> netbank.journal.Factor
-	22,  // 119: netbank.journal.ResetPassword.proof:type_name -> netbank.journal.Proof
-	5,   // 120: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
-	3,   // 121: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
-	6,   // 122: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
-	6,   // 123: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
-	7,   // 124: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
-	7,   // 125: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
-	78,  // 126: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
-	22,  // 127: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
-	22,  // 128: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
-	22,  // 129: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
-	90,  // 130: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
-	88,  // 131: netbank.journal.Reconciled.coverage:type_name -> netbank.journal.Coverage
-	96,  // 132: netbank.journal.BlockList.blocks:type_name -> netbank.journal.ListedBlock
-	8,   // 133: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
-	18,  // 134: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
-	102, // 135: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
-	22,  // 136: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
-	106, // 137: netbank.journal.ImportMandates.page:type_name -> netbank.journal.Agreement
-	22,  // 138: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
-	113, // 139: netbank.journal.SetBankLimits.changes:type_name -> netbank.journal.BankLimit
-	78,  // 140: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
-	115, // 141: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
-	115, // 142: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
-	121, // 143: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
-	127, // 144: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
-	145, // [145:145] is the sub-list for method output_type
-	145, // [145:145] is the sub-list for method input_type
-	145, // [145:145] is the sub-list for extension type_name
-	145, // [145:145] is the sub-list for extension extendee
-	0,   // [0:145] is the sub-list for field type_name
+	21,  // 4: netbank.journal.Command.put_key:type_name -> netbank.journal.PutKey
+	22,  // 5: netbank.journal.Command.keep_key:type_name -> netbank.journal.KeepKey
+	23,  // 6: netbank.journal.Command.create_payment:type_name -> netbank.journal.CreatePayment
+	24,  // 7: netbank.journal.Command.cancel_payment:type_name -> netbank.journal.CancelPayment
+	26,  // 8: netbank.journal.Command.authorise:type_name -> netbank.journal.Authorise
+	28,  // 9: netbank.journal.Command.not_sent:type_name -> netbank.journal.NotSent
+	29,  // 10: netbank.journal.Command.settle:type_name -> netbank.journal.Settle
+	32,  // 11: netbank.journal.Command.mark_in_doubt:type_name -> netbank.journal.MarkInDoubt
+	33,  // 12: netbank.journal.Command.begin_reversal:type_name -> netbank.journal.BeginReversal
+	34,  // 13: netbank.journal.Command.reversed:type_name -> netbank.journal.Reversed
+	35,  // 14: netbank.journal.Command.expire:type_name -> netbank.journal.Expire
+	36,  // 15: netbank.journal.Command.attempt:type_name -> netbank.journal.Attempt
+	37,  // 16: netbank.journal.Command.note_failures:type_name -> netbank.journal.NoteFailures
+	38,  // 17: netbank.journal.Command.notices_sent:type_name -> netbank.journal.NoticesSent
+	40,  // 18: netbank.journal.Command.sign_in:type_name -> netbank.journal.SignIn
+	48,  // 19: netbank.journal.Command.end_session:type_name -> netbank.journal.EndSession
+	49,  // 20: netbank.journal.Command.unlock:type_name -> netbank.journal.Unlock
+	50,  // 21: netbank.journal.Command.outbox_done:type_name -> netbank.journal.OutboxDone
+	53,  // 22: netbank.journal.Command.prune:type_name -> netbank.journal.Prune
+	54,  // 23: netbank.journal.Command.contradiction:type_name -> netbank.journal.Contradiction
+	55,  // 24: netbank.journal.Command.bump_epoch:type_name -> netbank.journal.BumpEpoch
+	56,  // 25: netbank.journal.Command.raise_reference_range:type_name -> netbank.journal.RaiseReferenceRange
+	39,  // 26: netbank.journal.Command.factor_passed:type_name -> netbank.journal.FactorPassed
+	57,  // 27: netbank.journal.Command.put_authority:type_name -> netbank.journal.PutAuthority
+	58,  // 28: netbank.journal.Command.issue_from:type_name -> netbank.journal.IssueFrom
+	59,  // 29: netbank.journal.Command.drop_authority:type_name -> netbank.journal.DropAuthority
+	60,  // 30: netbank.journal.Command.put_token:type_name -> netbank.journal.PutToken
+	61,  // 31: netbank.journal.Command.enrol:type_name -> netbank.journal.Enrol
+	62,  // 32: netbank.journal.Command.put_node:type_name -> netbank.journal.PutNode
+	63,  // 33: netbank.journal.Command.remove_node:type_name -> netbank.journal.RemoveNode
+	64,  // 34: netbank.journal.Command.put_wish:type_name -> netbank.journal.PutWish
+	65,  // 35: netbank.journal.Command.approve_wish:type_name -> netbank.journal.ApproveWish
+	66,  // 36: netbank.journal.Command.lapse_wishes:type_name -> netbank.journal.LapseWishes
+	67,  // 37: netbank.journal.Command.drain_node:type_name -> netbank.journal.DrainNode
+	68,  // 38: netbank.journal.Command.note:type_name -> netbank.journal.Note
+	69,  // 39: netbank.journal.Command.add_operator:type_name -> netbank.journal.AddOperator
+	70,  // 40: netbank.journal.Command.remove_operator:type_name -> netbank.journal.RemoveOperator
+	71,  // 41: netbank.journal.Command.set_approval_rule:type_name -> netbank.journal.SetApprovalRule
+	72,  // 42: netbank.journal.Command.decide_request:type_name -> netbank.journal.DecideRequest
+	73,  // 43: netbank.journal.Command.sign_out_of_console:type_name -> netbank.journal.SignOutOfConsole
+	76,  // 44: netbank.journal.Command.arrive:type_name -> netbank.journal.Arrive
+	77,  // 45: netbank.journal.Command.enter:type_name -> netbank.journal.Enter
+	80,  // 46: netbank.journal.Command.record_core_profile:type_name -> netbank.journal.RecordCoreProfile
+	81,  // 47: netbank.journal.Command.record_seats:type_name -> netbank.journal.RecordSeats
+	78,  // 48: netbank.journal.Command.move_line:type_name -> netbank.journal.MoveLine
+	79,  // 49: netbank.journal.Command.find_limit:type_name -> netbank.journal.FindLimit
+	84,  // 50: netbank.journal.Command.send_code:type_name -> netbank.journal.SendCode
+	85,  // 51: netbank.journal.Command.put_passkey:type_name -> netbank.journal.PutPasskey
+	87,  // 52: netbank.journal.Command.drop_passkey:type_name -> netbank.journal.DropPasskey
+	88,  // 53: netbank.journal.Command.reset_factors:type_name -> netbank.journal.ResetFactors
+	89,  // 54: netbank.journal.Command.replace_password:type_name -> netbank.journal.ReplacePassword
+	42,  // 55: netbank.journal.Command.reset_password:type_name -> netbank.journal.ResetPassword
+	43,  // 56: netbank.journal.Command.issue_reset_code:type_name -> netbank.journal.IssueResetCode
+	45,  // 57: netbank.journal.Command.unlock_password:type_name -> netbank.journal.UnlockPassword
+	46,  // 58: netbank.journal.Command.freeze:type_name -> netbank.journal.Freeze
+	41,  // 59: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
+	82,  // 60: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
+	90,  // 61: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
+	99,  // 62: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
+	104, // 63: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
+	102, // 64: netbank.journal.Command.remove_customer:type_name -> netbank.journal.RemoveCustomer
+	103, // 65: netbank.journal.Command.readmit_customer:type_name -> netbank.journal.ReadmitCustomer
+	105, // 66: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
+	30,  // 67: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
+	31,  // 68: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
+	94,  // 69: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
+	96,  // 70: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
+	92,  // 71: netbank.journal.Command.release_hold:type_name -> netbank.journal.ReleaseHold
+	25,  // 72: netbank.journal.Command.deny:type_name -> netbank.journal.Deny
+	91,  // 73: netbank.journal.Command.close_many_contradictions:type_name -> netbank.journal.CloseManyContradictions
+	97,  // 74: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
+	98,  // 75: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
+	106, // 76: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
+	108, // 77: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
+	112, // 78: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
+	109, // 79: netbank.journal.Command.allow_import:type_name -> netbank.journal.AllowImport
+	18,  // 80: netbank.journal.Command.allow_widening:type_name -> netbank.journal.AllowWidening
+	110, // 81: netbank.journal.Command.import_mandates:type_name -> netbank.journal.ImportMandates
+	113, // 82: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
+	114, // 83: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
+	115, // 84: netbank.journal.Command.express:type_name -> netbank.journal.Express
+	116, // 85: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
+	117, // 86: netbank.journal.Command.set_bank_limits:type_name -> netbank.journal.SetBankLimits
+	119, // 87: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
+	130, // 88: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
+	131, // 89: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
+	133, // 90: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
+	121, // 91: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
+	122, // 92: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
+	123, // 93: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
+	124, // 94: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
+	125, // 95: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
+	127, // 96: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
+	128, // 97: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
+	129, // 98: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
+	74,  // 99: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
+	75,  // 100: netbank.journal.Command.note_archive:type_name -> netbank.journal.NoteArchive
+	51,  // 101: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
+	52,  // 102: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
+	47,  // 103: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
+	86,  // 104: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
+	13,  // 105: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
+	0,   // 106: netbank.journal.PutPartner.webhook_events:type_name -> netbank.journal.WebhookEvents
+	15,  // 107: netbank.journal.PutPartner.line:type_name -> netbank.journal.ImportLine
+	20,  // 108: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
+	1,   // 109: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
+	15,  // 110: netbank.journal.PutCustomer.line:type_name -> netbank.journal.ImportLine
+	17,  // 111: netbank.journal.ImportHistory.former:type_name -> netbank.journal.FormerCredential
+	1,   // 112: netbank.journal.ImportHistory.person:type_name -> netbank.journal.Person
+	8,   // 113: netbank.journal.FormerCredential.secret:type_name -> netbank.journal.Secret
+	19,  // 114: netbank.journal.AllowWidening.shown:type_name -> netbank.journal.WidenedRecord
+	2,   // 115: netbank.journal.Deny.factor:type_name -> netbank.journal.Factor
+	2,   // 116: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
+	2,   // 117: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
+	3,   // 118: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
+	4,   // 119: netbank.journal.Settle.source:type_name -> netbank.journal.Source
+	4,   // 120: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
+	2,   // 121: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
+	36,  // 122: netbank.journal.NoteFailures.failures:type_name -> netbank.journal.Attempt
+	2,   // 123: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
+	86,  // 124: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
+	2,   // 125: netbank.journal.ResetPassword.attempt:type_name -> netbank.journal.Factor
+	27,  // 126: netbank.journal.ResetPassword.proof:type_name -> netbank.journal.Proof
+	5,   // 127: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
+	3,   // 128: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
+	6,   // 129: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
+	6,   // 130: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
+	7,   // 131: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
+	7,   // 132: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
+	83,  // 133: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
+	27,  // 134: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
+	27,  // 135: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
+	27,  // 136: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
+	95,  // 137: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
+	93,  // 138: netbank.journal.Reconciled.coverage:type_name -> netbank.journal.Coverage
+	101, // 139: netbank.journal.BlockList.blocks:type_name -> netbank.journal.ListedBlock
+	8,   // 140: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
+	23,  // 141: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
+	107, // 142: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
+	27,  // 143: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
+	111, // 144: netbank.journal.ImportMandates.page:type_name -> netbank.journal.Agreement
+	27,  // 145: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
+	118, // 146: netbank.journal.SetBankLimits.changes:type_name -> netbank.journal.BankLimit
+	83,  // 147: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
+	120, // 148: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
+	120, // 149: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
+	126, // 150: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
+	132, // 151: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
+	152, // [152:152] is the sub-list for method output_type
+	152, // [152:152] is the sub-list for method input_type
+	152, // [152:152] is the sub-list for extension type_name
+	152, // [152:152] is the sub-list for extension extendee
+	0,   // [0:152] is the sub-list for field type_name
 }
 
 func init() { file_journal_proto_init() }
@@ -12477,6 +12949,7 @@ func file_journal_proto_init() {
 		(*Command_ConsentMandate)(nil),
 		(*Command_ActivateMandate)(nil),
 		(*Command_AllowImport)(nil),
+		(*Command_AllowWidening)(nil),
 		(*Command_ImportMandates)(nil),
 		(*Command_RevokeMandate)(nil),
 		(*Command_ExpireMandates)(nil),
@@ -12503,15 +12976,15 @@ func file_journal_proto_init() {
 		(*Command_SignInByPasskey)(nil),
 	}
 	file_journal_proto_msgTypes[5].OneofWrappers = []any{}
-	file_journal_proto_msgTypes[68].OneofWrappers = []any{}
-	file_journal_proto_msgTypes[103].OneofWrappers = []any{}
+	file_journal_proto_msgTypes[73].OneofWrappers = []any{}
+	file_journal_proto_msgTypes[108].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_journal_proto_rawDesc), len(file_journal_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   120,
+			NumMessages:   125,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
