@@ -160,6 +160,7 @@ func (m *Machine) emitCustomer(id CustomerID, action string) {
 
 // emitCredentials records one event for each credential that was replaced.
 func (m *Machine) emitCredentials(id CustomerID, replaced Credentials, reason string) {
+	m.guardReset(id, replaced)
 	for name := range strings.FieldsSeq(replaced.String()) {
 		m.emit(&Event{Subject: "credential", Action: "changed", Factor: name, Reason: reason, Customer: id})
 	}

@@ -195,7 +195,11 @@ func (m *Machine) Apply(entryTerm uint64, b *Batch, results []Result, changes []
 			out.Verdict = BadCommand
 			continue
 		}
+		first, upgraded := m.version >= VersionDecisions && m.newest < VersionDecisions, m.access.len() > 0
 		m.applyOnce(c, out)
+		if first && (out.Verdict == Done || m.newest >= VersionDecisions) {
+			m.beginResetGuards(upgraded)
+		}
 		if m.fault.Load() != nil {
 			break
 		}
@@ -374,7 +378,8 @@ const (
 	keyDenial      = 'D' // denials of the risk check, and their counts; see denials.go
 	keyCodes       = 'e' // + customer: the one-time codes sent before the last one, for other payments and changes
 	keyNoticesSent = 'E' // + queue: the cursor of customers' notices
-	keyResetCode   = 'P' // + customer: the one-time code for a new password
+	keyResetCode   = 'P' // + customer: a recovery's code for a new password; + 's': support's
+	keyResetGuard  = 'Q' // + customer: what limits reset codes from support
 	keyFactors     = 'f' // + customer: passkeys, and the one-time code sent last
 	keyCampaign    = 'g' // + partner + id: a campaign that has ended
 	keyHistory     = 'h' // + customer + grant, newest first: the id of a finished payment

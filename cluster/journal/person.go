@@ -78,6 +78,7 @@ func (m *Machine) forgetPerson(slot uint32, event string) Verdict {
 	*r = accessRecord{id: r.id, epoch: last + 1, flags: r.flags&flagBlocked | flagEnded}
 	m.delete(appendFactorsKey(nil, r.id))
 	m.keepOtherCodes(r.id, nil)
+	m.guardReset(r.id, credentialsAll)
 	m.dailyLimits.dropAll(r.id)
 	m.touchCustomer(PartFactors, r.id)
 	m.emitCustomer(r.id, event)

@@ -56,6 +56,7 @@ func (m *Machine) removeCustomer(c *command.RemoveCustomer, out *Result) {
 	r.flags, m.removed = flagsRemoved, m.removed+1
 	out.Access = r.access()
 	m.dropResetCode(id)
+	m.delete(resetGuardKey(id))
 	m.dropRequests("the customer was removed", func(c *Command) bool { return c.GetRecoverCustomer().GetCustomer() == uint64(id) })
 	m.countOldHash(old.OldHash, false)
 	m.indexIBANs(nil, old.Accounts)

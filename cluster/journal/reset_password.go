@@ -20,7 +20,7 @@ const (
 	ResetDigestsMax = 4
 )
 
-// resetCode is a customer's one-time code for a new password. There is at most one.
+// resetCode is a customer's one-time code for a new password. There is at most one from a recovery, and one from support.
 type resetCode struct {
 	digest  [ResetDigestSize]byte
 	expires Millis
@@ -29,16 +29,23 @@ type resetCode struct {
 	guesses uint8  // wrong codes whose first half was right
 }
 
-// issueResetCode stores a code's digest, of ResetDigestSize bytes, in the place of the customer's earlier one. The code is
+// issueResetCode stores the digest of a recovery's code, of ResetDigestSize bytes, in the place of the earlier one. The code is
 // valid for ResetCodeFor, until the session epoch changes. So a command that changes the epoch calls this afterwards.
 func (m *Machine) issueResetCode(id CustomerID, digest []byte) {
-	m.needs(VersionSecurity)
-	access, _ := m.Access(id)
-	m.keepResetCode(id, &resetCode{digest: [ResetDigestSize]byte(digest), expires: m.now + ResetCodeFor, session: access.Epoch, epoch: m.epoch})
+	m.putResetCode(recoveryCodeKey(id), id, digest)
 }
 
-// dropResetCode ends a customer's code, if there is one.
-func (m *Machine) dropResetCode(id CustomerID) { m.delete(appendResetCodeKey(nil, id)) }
+func (m *Machine) putResetCode(key []byte, id CustomerID, digest []byte) {
+	m.needs(VersionSecurity)
+	access, _ := m.Access(id)
+	m.keepResetCode(key, &resetCode{digest: [ResetDigestSize]byte(digest), expires: m.now + ResetCodeFor, session: access.Epoch, epoch: m.epoch})
+}
+
+// dropResetCode ends a customer's codes, if there are any.
+func (m *Machine) dropResetCode(id CustomerID) {
+	m.delete(recoveryCodeKey(id))
+	m.delete(supportCodeKey(id))
+}
 
 // resetPassword sets a password without the present one, for a reset code or a passkey, which it uses up. It ends the
 // session and begins none. Without a password it only checks. A blocked customer's password stays: the block may be the bank's
@@ -53,13 +60,17 @@ func (m *Machine) resetPassword(c *command.ResetPassword, out *Result) {
 		return
 	}
 	var f factors
-	if c.Passkey == nil {
-		if out.Verdict = m.tryResetCode(r, c.CodeDigests); out.Verdict != Done {
-			m.emit(&Event{Subject: "factor", Action: "failed", Factor: "reset-code", Customer: r.id})
-		}
-	} else {
+	switch {
+	case c.Passkey != nil:
 		f = m.factorsOf(r.id)
 		out.Verdict = m.acceptsAssertion(r, &f, c.Passkey)
+	case m.tryResetCode(recoveryCodeKey(r.id), r, c.CodeDigests):
+	case m.tryResetCode(supportCodeKey(r.id), r, c.CodeDigests):
+		out.Verdict = m.stepOfReset(r, c)
+		out.Access = r.access()
+	default:
+		out.Verdict = FactorRefused
+		m.emit(&Event{Subject: "factor", Action: "failed", Factor: "reset-code", Customer: r.id})
 	}
 	if out.Verdict != Done {
 		return
@@ -89,8 +100,11 @@ func (m *Machine) resetPassword(c *command.ResetPassword, out *Result) {
 }
 
 func (m *Machine) wellFormedReset(c *command.ResetPassword) bool {
-	digests := c.GetCodeDigests()
+	digests, p := c.GetCodeDigests(), proofOf(c.GetProof())
+	sends, attempts, finishes := c.GetSendCode() != 0, c.GetAttempt() != command.Factor_FACTOR_UNSPECIFIED, c.GetProof() != nil || len(c.GetPasswordSealed()) > 0
 	switch {
+	case bit(sends)+bit(attempts)+bit(finishes) > 1, c.GetProof() != nil && !m.wellFormed(&p):
+		return false
 	case len(c.GetPasswordSealed()) > m.limits.SealedBytes:
 		return false
 	case c.GetPasskey() != nil:
@@ -100,29 +114,29 @@ func (m *Machine) wellFormedReset(c *command.ResetPassword) bool {
 }
 
 // tryResetCode counts an attempt and compares the code in one step, so nobody learns of a guess that the log does not have
-// (rule 9). It returns Done or FactorRefused, which never says why.
+// (rule 9). It never says why a code is refused.
 //
 // Only guesses whose first half is right count, and LockAfter of them end the code. So however many guesses there are, at
 // most five reach the second half. If all counted, whoever knows the user name could end every code before it is read out.
-func (m *Machine) tryResetCode(r *accessRecord, digests [][]byte) Verdict {
-	if m.key = appendResetCodeKey(m.key[:0], r.id); !m.get(m.key) {
-		return FactorRefused
+func (m *Machine) tryResetCode(key []byte, r *accessRecord, digests [][]byte) bool {
+	if !m.get(key) {
+		return false
 	}
 	code, ok := readResetCode(m.value)
 	if !ok {
 		m.fail(errResetCode)
-		return FactorRefused
+		return false
 	}
 	at := slices.IndexFunc(digests, func(d []byte) bool { return bytes.HasPrefix(d, code.digest[:ResetDigestSize/2]) })
 	switch {
 	case at < 0, m.now >= code.expires, code.session != r.epoch, code.epoch != m.epoch, code.guesses >= LockAfter:
 	case bytes.Equal(digests[at], code.digest[:]):
-		return Done
+		return true
 	default:
 		code.guesses++
-		m.keepResetCode(r.id, &code)
+		m.keepResetCode(key, &code)
 	}
-	return FactorRefused
+	return false
 }
 
 var errResetCode = errors.New("the record of a customer's reset code is damaged")
@@ -130,17 +144,18 @@ var errResetCode = errors.New("the record of a customer's reset code is damaged"
 // resetCodeFormat is the first byte of every stored record.
 const resetCodeFormat = 1
 
-func appendResetCodeKey(to []byte, id CustomerID) []byte {
-	return binary.BigEndian.AppendUint64(append(to, keyResetCode), uint64(id))
+func recoveryCodeKey(id CustomerID) []byte {
+	return binary.BigEndian.AppendUint64([]byte{keyResetCode}, uint64(id))
 }
 
-func (m *Machine) keepResetCode(id CustomerID, c *resetCode) {
-	m.key = appendResetCodeKey(m.key[:0], id)
+func supportCodeKey(id CustomerID) []byte { return append(recoveryCodeKey(id), 's') }
+
+func (m *Machine) keepResetCode(key []byte, c *resetCode) {
 	m.value = append(append(m.value[:0], resetCodeFormat), c.digest[:]...)
 	for _, v := range [...]uint64{uint64(c.expires), uint64(c.session), uint64(c.epoch), uint64(c.guesses)} {
 		m.value = binary.AppendUvarint(m.value, v)
 	}
-	m.set(m.key, m.value)
+	m.set(key, m.value)
 }
 
 func readResetCode(b []byte) (c resetCode, ok bool) {

@@ -38,13 +38,14 @@ const (
 	Held                   // Express: the journal was restored from a backup, and its Hold has not ended
 	NotUpgraded            // the cluster has nodes that do not know the command yet; see VerdictBeforeUpgrade
 	PartnerLocked          // operators have locked the partner, or taken away its last certificate
+	FactorNeeded           // ResetPassword: the code is right, and needs a second factor
 )
 
 func (v Verdict) String() string {
 	names := [...]string{
 		"done", "repeated", "attached", "exists", "key-conflict", "not-found", "not-allowed", "stale-term",
 		"no-session", "consent-differs", "locked", "factor-used", "too-many", "bad-command", "token-used", "token-expired",
-		"factor-refused", "full", "rejected", "over-limit", "held", "not-upgraded", "partner-locked",
+		"factor-refused", "full", "rejected", "over-limit", "held", "not-upgraded", "partner-locked", "factor-needed",
 	}
 	if int(v) < len(names) {
 		return names[v]

@@ -69,14 +69,12 @@ func versionsOf(c *Command) versions {
 func syncedNeeds(body proto.Message) uint32 {
 	synced := false
 	switch c := body.(type) {
+	case *command.ResetPassword: // with a proof, it needs a later version anyway
+		synced = c.GetPasskey().GetSynced()
 	case interface{ GetSynced() bool }:
 		synced = c.GetSynced()
 	case interface{ GetProof() *command.Proof }:
 		synced = c.GetProof().GetSynced()
-	case interface {
-		GetPasskey() *command.SignInByPasskey
-	}:
-		synced = c.GetPasskey().GetSynced()
 	}
 	if synced {
 		return VersionArchive
@@ -263,10 +261,17 @@ func putCustomerFieldsNeed(c *command.PutCustomer) versions {
 
 func attemptNeeds(c *command.Attempt) versions {
 	switch {
-	case len(c.GetSubject()) > 0:
-		return effectiveFrom(VersionRush)
+	case len(c.GetSubject()) > 0: // so that the first payment after an upgrade brings about beginResetGuards
+		return effectiveFrom(VersionDecisions)
 	case c.GetFactor() == command.Factor_FACTOR_MESSAGE:
 		return effectiveFrom(VersionGuesses)
+	}
+	return firstVersion
+}
+
+func resetNeeds(c *command.ResetPassword) versions {
+	if c.GetSendCode() != 0 || c.GetAttempt() != command.Factor_FACTOR_UNSPECIFIED || c.GetProof() != nil {
+		return knownFrom(VersionDecisions)
 	}
 	return firstVersion
 }
