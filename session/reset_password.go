@@ -27,7 +27,8 @@ type Reset struct {
 	Customer journal.CustomerID
 	Epoch    journal.Epoch // of the newest session when it was given
 	Profile  Profile
-	Used     bool // a password has been set with it, or the customer has got in otherwise
+	Factors  Factors // only while it NeedsFactor
+	Used     bool    // a password has been set with it, or the customer has got in otherwise
 
 	bond    Bond
 	command *command.ResetPassword
@@ -36,8 +37,8 @@ type Reset struct {
 // BeginResetByCode checks a reset code, and returns a sealed Reset. The journal counts and compares in one entry (rule 9). A
 // user name that nobody has costs the same entry, and gets the same answer as a wrong code.
 //
-// Errors: ErrMalformed, ErrBusy and ErrAddress (nothing was tried), ErrWrong, ErrBlocked (the code was right), ErrUnavailable,
-// ErrNoKey.
+// Errors: ErrMalformed, ErrBusy and ErrAddress (nothing was tried), ErrWrong, ErrBlocked, ErrLocked and ErrRecoveryNeeded (the
+// code was right), ErrUnavailable, ErrNoKey.
 func (s *Store) BeginResetByCode(from Client, username, code string, deadline time.Time) (token string, err error) {
 	defer func() { s.metrics.resetRefused(err) }()
 	names := usernameForms(username)
@@ -69,18 +70,26 @@ func (s *Store) BeginResetByPasskey(a *Assertion, deadline time.Time) (token str
 
 func (s *Store) beginReset(c *command.ResetPassword, refused error, deadline time.Time) (string, error) {
 	access, err := s.commitReset(commandID(), c, refused, deadline)
-	if err != nil {
+	if errors.Is(err, errFactorNeeded) {
+		c.Proof = new(command.Proof) // CheckResetFactor fills it in
+	} else if err != nil {
 		return "", err
 	}
+	bond := Bond{Issued: s.clock(), customer: journal.CustomerID(c.Customer), epoch: access.Epoch}
+	rand.Read(bond.nonce[:])
+	return s.sealReset(&bond, c)
+}
+
+var errFactorNeeded = errors.New("session: the reset code needs a second factor")
+
+func (s *Store) sealReset(bond *Bond, c *command.ResetPassword) (string, error) {
 	encoded, err := c.MarshalVT()
 	if err != nil {
 		return "", fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
 	memory := scratches.Get().(*scratch)
 	defer scratches.Put(memory)
-	bond := Bond{Issued: s.clock(), customer: journal.CustomerID(c.Customer), epoch: access.Epoch}
-	rand.Read(bond.nonce[:])
-	return s.seal(&resetKind, append(bond.encode(memory.plain[:0]), encoded...), memory, bond.Issued)
+	return s.seal(&resetKind, append(bond.encode(memory.plain[:0]), encoded...), memory, s.clock())
 }
 
 // commitReset submits the command. refused is the error for a code or a passkey that is not the customer's.
@@ -92,12 +101,18 @@ func (s *Store) commitReset(id []byte, c *command.ResetPassword, refused error, 
 	switch result.Verdict {
 	case journal.Done, journal.Repeated:
 		return result.Access, nil
+	case journal.FactorNeeded:
+		return result.Access, errFactorNeeded
+	case journal.NotAllowed:
+		err = ErrRecoveryNeeded
+	case journal.TooMany:
+		err = ErrTooSoon
 	case journal.FactorRefused, journal.NotFound:
 		err = refused
 	case journal.FactorUsed:
 		err = ErrChallenge
 	case journal.Locked:
-		if err = ErrBlocked; c.Passkey != nil && !result.Access.Blocked {
+		if err = ErrBlocked; !result.Access.Blocked {
 			err = lockedUntil(&result.Access, journal.LaneOneTimeCode)
 		}
 	default:
@@ -129,13 +144,18 @@ func (s *Store) OpenReset(token []byte) (*Reset, error) {
 		return nil, ErrReset
 	}
 	r.Profile, r.Used = profileOf(&record), access.Epoch > r.Epoch
+	if r.NeedsFactor() {
+		if r.Factors, err = s.factorsOf(&record); err != nil {
+			return nil, fmt.Errorf("%w: %w", ErrUnavailable, err)
+		}
+	}
 	return r, nil
 }
 
 // ResetPassword sets the password that the customer has chosen, under the rules of PreparePassword, and ends the session. It
 // may be repeated with the same password, as by a double click or after ErrUnavailable, and then takes effect once.
 //
-// Errors: ErrUnfit (a *UnfitError), ErrBusy, ErrReset, ErrChallenge, ErrBlocked, ErrLocked, ErrUnavailable.
+// Errors: ErrUnfit (a *UnfitError), ErrBusy, ErrReset, ErrRecoveryNeeded, ErrChallenge, ErrBlocked, ErrLocked, ErrUnavailable.
 func (s *Store) ResetPassword(r *Reset, chosen string, deadline time.Time) (err error) {
 	defer func() { s.metrics.resets.WithLabelValues(outcomeOf(err)).Inc() }()
 	if chosen, err = s.checkPolicy(&r.Profile, chosen); err != nil {

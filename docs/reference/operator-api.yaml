@@ -1032,14 +1032,32 @@ paths:
     post:
       operationId: unlock
       summary: Unlock a customer who is locked after too many wrong attempts. It is idempotent.
-      description: The reason may also be in the body, as for a block.
+      description: The reason may also be in the body, as for a block. The role support ends only the lock after wrong passwords, and gets 409 until all coordinators are upgraded.
       parameters: [{$ref: '#/components/parameters/DryRun'}, {$ref: '#/components/parameters/Reason'}]
       responses:
-        '200': {description: "Done; with dryRun there is such a customer.", content: {application/json: {schema: {type: object, required: [result], properties: {result: {type: string, enum: [unlocked, nothing was changed]}, blocked: {type: boolean, description: "Operators have blocked the customer, who still cannot sign in."}, effect: {type: array, items: {type: string}}, effectPhrases: {$ref: '#/components/schemas/Phrases'}}}}}}
+        '200': {description: "Done; with dryRun there is such a customer.", content: {application/json: {schema: {type: object, required: [result], properties: {result: {type: string, enum: [unlocked, nothing was changed]}, blocked: {type: boolean, description: "Operators have blocked the customer, who still cannot sign in."}, codesLocked: {type: boolean, description: "A lock after wrong codes stays, because the caller has the role support."}, effect: {type: array, items: {type: string}}, effectPhrases: {$ref: '#/components/schemas/Phrases'}}}}}}
         '400': {$ref: '#/components/responses/Invalid'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}
         '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Refused'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+  /api/v1/customers/{name}/reset-code:
+    parameters:
+      - {name: name, in: path, required: true, description: "User name of the customer; or id, a space and the customer's number.", schema: {type: string, maxLength: 512}}
+    post:
+      operationId: issueResetCode
+      summary: Issue a one-time code that sets a new password together with the customer's second factor. Mandates and passkeys stay.
+      description: It needs no approval. It is refused for a blocked customer, without a second factor, for 7 days after a change of one, and after five wrong ones. A repeat ends this route's earlier code, but never a recovery's.
+      parameters: [{$ref: '#/components/parameters/DryRun'}]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/CustomerRequest'}}}}
+      responses:
+        '200': {description: "Done, with the code in recovery; with dryRun, what would happen.", content: {application/json: {schema: {$ref: '#/components/schemas/Change'}}}}
+        '400': {$ref: '#/components/responses/Invalid'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Refused'}
         '503': {$ref: '#/components/responses/Unavailable'}
   /api/v1/customers/{name}/reset-factors:
     parameters:
@@ -1140,7 +1158,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 components:
   securitySchemes:
-    token: {type: http, scheme: bearer, description: "The token in the node's --operator-token-file, or a personal one. With the role support, that opens only what the support token does, a customer's state, and block. A node that cannot check a personal token answers 503."}
+    token: {type: http, scheme: bearer, description: "The token in the node's --operator-token-file, or a personal one. With the role support, that opens only what the support token does, a customer's state, block, unlock and reset-code. A node that cannot check a personal token answers 503."}
     supportToken: {type: http, scheme: bearer, description: "The token in the node's --support-token-file, for the support look-up and search only."}
     supportPassword: {type: http, scheme: basic, description: "Any user name, with the support token or the operator token as the password, for the Support page only."}
     clientCertificate: {type: mutualTLS, description: "A certificate signed by the node's --operator-ca. It is enough if the node has no token file."}
@@ -1430,7 +1448,7 @@ components:
       additionalProperties: false
       required: [verb, dryRun, effect]
       properties:
-        verb: {type: string, enum: [operator-add, operator-remove, approval-on, approval-off, request-approve, request-reject, token, remove, promote, drain, undrain, lead, rotate-authority, scale-workers, scale-level, scale-approve, policy, limits, reset-factors, close-disagreement, release-hold, block, unblock, recover, lock-partner, unlock-partner, resolve, resolve-approve, revoke-mandate, import-mandates, remove-customer, readmit-customer, retention, plan-put, plan-delete, plan-activate, plan-approve, plan-deactivate, campaign-grant, campaign-cancel, resend-webhook, resume-webhooks]}
+        verb: {type: string, enum: [operator-add, operator-remove, approval-on, approval-off, request-approve, request-reject, token, remove, promote, drain, undrain, lead, rotate-authority, scale-workers, scale-level, scale-approve, policy, limits, reset-factors, close-disagreement, release-hold, block, unblock, recover, reset-code, lock-partner, unlock-partner, resolve, resolve-approve, revoke-mandate, import-mandates, remove-customer, readmit-customer, retention, plan-put, plan-delete, plan-activate, plan-approve, plan-deactivate, campaign-grant, campaign-cancel, resend-webhook, resume-webhooks]}
         dryRun: {type: boolean}
         effect: {type: array, items: {type: string}, description: "What happens, in sentences."}
         recovery:

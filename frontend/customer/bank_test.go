@@ -423,7 +423,7 @@ func (v *browser) get(address string) page { v.h.t.Helper(); return v.send("GET"
 
 // places are the addresses without a number to which a redirect may lead.
 var places = strings.Fields(`/signed-out /sign-in /session /payments /mandates /security /factors /factors/new /factors/code /locked /blocked /wait
-	/reset /new-password /password-set /freeze /frozen`)
+	/reset /reset-factor /reset-message /new-password /password-set /freeze /frozen`)
 
 // follow follows redirects, and checks that each leads to this site.
 func (v *browser) follow(p page) page {

@@ -29,7 +29,7 @@ var fuzzed = []string{
 	"qr", "return", "forget", "add-passkey", "/forget",
 	"/", "/sign-in", "/sign-out", "/session", "/wait", "/mandates", "/payments", "/payments/{payment}", "/security", passwordAction,
 	"/factors", "/factors/new", "/factors/remove", "/factors/code", "/factors/message", "/mandates/{payment}", limitAction,
-	"reset", "new-password", "password-set", "/reset", "/new-password", "/freeze", "/frozen",
+	"reset", "new-password", "password-set", "/reset", "/reset-factor", "/reset-message", "/new-password", "/freeze", "/frozen",
 }
 
 // fuzzSession is a customer who is signed in, with the values that are valid at the moment.

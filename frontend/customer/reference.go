@@ -50,6 +50,7 @@ var shownPages = strings.Fields(`/
 	bank-limit/- bank-limit/bank-limit-day rejected/rejected-bank-limit
 	rejected/rejected-risk no-way/no-way-step-up /alert-step-up /alert-unchecked
 	no-way/no-way-browser
+	reset-factor/ /alert-reset-factor-wrong /alert-reset-factor-old /alert-reset-soon /alert-reset-unsent /alert-reset-call
 `)
 
 // shownPositions has the position of each entry of shownPages, by heading and sentence.

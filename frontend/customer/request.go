@@ -282,7 +282,7 @@ func (q *request) here() string {
 			return "/"
 		case path == "/locked", path == "/blocked", path == "/security", path == "/payments", path == "/payments/"+q.payment.ID.String():
 		case path == "/signed-out", path == "/sign-in", path == "/session", path == "/mandates", path == "/wait":
-		case path == "/reset", path == "/new-password", path == "/password-set", path == "/freeze", path == "/frozen":
+		case path == "/reset", path == "/reset-factor", path == "/new-password", path == "/password-set", path == "/freeze", path == "/frozen":
 		case q.mandate != nil:
 		case path == "/factors", path == "/factors/new", path == "/factors/code":
 		default:

@@ -12,13 +12,13 @@ import (
 )
 
 // showReset asks a customer who has forgotten the password for a passkey, or for the code that the bank's hotline has read
-// out. There is no way by text message: whoever has a stolen telephone would have the account.
+// out. A text message alone is no way: whoever has a stolen telephone would have the account.
 func (c *Pages) showReset(q *request) {
 	if q.id() != "" && !c.find(q) {
 		return
 	}
 	view := web.Reset{Frame: c.frame(q, "reset-title"), Action: q.step("reset"), SignIn: q.step("")}
-	c.alert(q, &view.Frame, "reset-wrong", "reset-malformed", "reset-old", "reset-address", "reset-later", "passkey-unknown", "passkey-old", "passkey-whose")
+	c.alert(q, &view.Frame, "reset-wrong", "reset-malformed", "reset-old", "reset-address", "reset-later", "reset-call", "passkey-unknown", "passkey-old", "passkey-whose")
 	view.Passkey, view.Forget = c.askPasskey(q, &view.Frame, session.ToReset, c.passkeyDevice(q, nil), view.Action)
 	if s, _ := c.openSession(q); s != nil && view.Forget != nil { // a customer may come here from Security
 		view.Forget.CSRF = s.CSRFToken()
@@ -33,8 +33,7 @@ func (c *Pages) beginReset(q *request) {
 		return
 	}
 	token, err := c.checkReset(q, time.Now().Add(PasswordBudget))
-	if locked, ok := errors.AsType[*session.LockedError](err); ok {
-		c.redirectLocked(q, "code", locked.Until)
+	if c.endReset(q, err) {
 		return
 	}
 	if err != nil {
@@ -43,6 +42,23 @@ func (c *Pages) beginReset(q *request) {
 	}
 	c.setCookie(q.RequestCtx, c.resetCookie, token, session.ResetLifetime)
 	c.redirect(q, withSignInTime(q.step("new-password")))
+}
+
+// endReset answers the request if the error leaves no way on at any step of a reset, and reports whether it has.
+func (c *Pages) endReset(q *request, err error) bool {
+	switch locked, isLocked := errors.AsType[*session.LockedError](err); {
+	case isLocked:
+		c.redirectLocked(q, "code", locked.Until)
+	case errors.Is(err, session.ErrBlocked):
+		c.redirectToStep(q, "blocked", "")
+	case errors.Is(err, session.ErrRecoveryNeeded):
+		c.redirectToStep(q, "reset", "reset-call")
+	case errors.Is(err, session.ErrReset):
+		c.redirectToStep(q, "reset", "reset-old")
+	default:
+		return false
+	}
+	return true
 }
 
 func (c *Pages) checkReset(q *request, deadline time.Time) (token string, err error) {
@@ -59,8 +75,8 @@ func (c *Pages) checkReset(q *request, deadline time.Time) (token string, err er
 	return c.Sessions.BeginResetByCode(c.client(q), q.field("username"), q.field("code"), deadline)
 }
 
-// requireReset opens the browser's permission to set a password. If it returns nil, it has answered the request.
-func (c *Pages) requireReset(q *request) *session.Reset {
+// requireReset opens the browser's permission to set a password, if this step is due. If it returns nil, it has answered the request.
+func (c *Pages) requireReset(q *request, step string) *session.Reset {
 	if q.id() != "" && !c.find(q) {
 		return nil
 	}
@@ -73,6 +89,10 @@ func (c *Pages) requireReset(q *request) *session.Reset {
 		c.showUnavailable(q, "factors-unseen", q.step("new-password"))
 	case err != nil, r.Used && !q.IsPost(): // the form may be the second half of a double click
 		c.redirectToStep(q, "reset", "reset-old")
+	case r.NeedsFactor() && step != "reset-factor":
+		c.redirectToStep(q, "reset-factor", "")
+	case !r.NeedsFactor() && step != "new-password":
+		c.redirectToStep(q, "new-password", "")
 	default:
 		return r
 	}
@@ -80,7 +100,7 @@ func (c *Pages) requireReset(q *request) *session.Reset {
 }
 
 func (c *Pages) showNewPassword(q *request) {
-	r := c.requireReset(q)
+	r := c.requireReset(q, "new-password")
 	if r == nil {
 		return
 	}
@@ -90,7 +110,7 @@ func (c *Pages) showNewPassword(q *request) {
 }
 
 func (c *Pages) setNewPassword(q *request) {
-	r := c.requireReset(q)
+	r := c.requireReset(q, "new-password")
 	if r == nil {
 		return
 	}
@@ -112,9 +132,8 @@ func (c *Pages) setNewPassword(q *request) {
 		c.redirectToStep(q, "password-set", "")
 	case errors.As(err, &unfit):
 		c.redirectToStep(q, "new-password", "password-"+string(unfit.Why))
-	case errors.Is(err, session.ErrBlocked):
-		c.redirectToStep(q, "blocked", "")
-	case errors.Is(err, session.ErrUsed), errors.Is(err, session.ErrLocked):
+	case c.endReset(q, err):
+	case errors.Is(err, session.ErrUsed):
 		c.redirectToStep(q, "reset", "reset-old")
 	default:
 		c.redirectToStep(q, "new-password", "reset-again")

@@ -24,6 +24,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"netbank/cluster"
+	"netbank/cluster/journal"
 	"netbank/cluster/gate"
 )
 
@@ -244,6 +245,7 @@ func TestPortKeepsTheDocumentedContract(t *testing.T) {
 	c.check(h, "POST", unlock, "", "", 403, "Sec-Fetch-Site", "same-site")
 	c.check(h, "POST", unlock, "", "", 404)
 	c.check(h, "POST", unlock, "?reason=%07", "", 400)
+	c.check(newPort(t, &fakeBank{verdict: journal.NotUpgraded}), "POST", unlock, "", "", 409)
 	c.check(newPort(t, &fakeBank{err: cluster.ErrNoLeader}), "POST", unlock, "", "", 503)
 
 	const reset = "/api/v1/customers/{name}/reset-factors"

@@ -33,15 +33,19 @@ func (p *port) customerRoutes() []route {
 			form: &console.Form{Name: "unblock", Page: "/support", Fields: []string{"username"}, Command: "customers unblock"},
 		},
 		{
-			pattern: "POST /api/v1/customers/{name}/unlock", handle: p.unlock, token: true,
+			pattern: "POST /api/v1/customers/{name}/unlock", handle: p.unlock, token: true, staff: true,
 			form: &console.Form{Name: "unlock", Page: "/support", Fields: []string{"username"}, Command: "customers unlock"},
+		},
+		{
+			pattern: "POST /api/v1/customers/{name}/reset-code", handle: p.issueResetCode, token: true, staff: true,
+			form: &console.Form{Name: "reset-code", Page: "/support", Fields: []string{"username"}, Command: "customers reset-code"},
 		},
 	}
 }
 
 var errNoCustomer = api.NotFound("problem.no-customer")
 
-// customerRefusals are those of unlock and reset-factors. The API has no 409 for these routes, so a command that
+// customerRefusals are those of unlock and reset-factors. Operators get no 409 at these routes, so a command that
 // coordinators do not know is answered with 503.
 var customerRefusals = refusals{
 	journal.NotFound:   errNoCustomer,
@@ -124,7 +128,8 @@ func (p *port) resetFactors(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-// unlock clears a customer's failed attempts. Its command carries no operator or reason, so it is not selfAudited.
+// unlock clears a customer's failed attempts; for the role support, only those at the password. Its command carries no operator
+// or reason, so it is not selfAudited.
 func (p *port) unlock(w http.ResponseWriter, r *http.Request) {
 	var in CustomerRequest
 	_ = json.NewDecoder(http.MaxBytesReader(w, r.Body, LineBytesMax)).Decode(&in) // the body is optional
@@ -135,16 +140,26 @@ func (p *port) unlock(w http.ResponseWriter, r *http.Request) {
 	}
 	block, _ := p.Bank.Block(customer.ID) // only for advice
 	effect := sentences{phrase.New("effect.unlock", "customer", customer.ID)}
+	name, cmd := "unlock", &journal.Command{Body: &command.Command_Unlock{Unlock: &command.Unlock{Customer: uint64(customer.ID)}}}
+	var codesLocked journal.Millis
+	if p.identify(r).Permission == api.PermissionSupport {
+		name, cmd.Body = "unlock-password", &command.Command_UnlockPassword{UnlockPassword: &command.UnlockPassword{Customer: uint64(customer.ID)}}
+		effect = sentences{phrase.New("effect.unlock-password", "customer", customer.ID)}
+		access, _, _ := p.Bank.Access(customer.ID) // only for advice
+		if codesLocked = access.Lanes[journal.LaneOneTimeCode].LockedUntil(p.Bank.Now()); codesLocked != 0 {
+			effect = append(effect, phrase.Warning(phrase.New("effect.codes-locked", "time", timeOf(codesLocked))))
+		}
+	}
 	if block.At != 0 {
 		effect = append(effect, phrase.Warning(blocked(customer.ID, &block)))
 	}
 	p.perform(w, r, action{
-		name: "unlock", reason: reason, attributes: []any{"customer", customer.ID}, concurrent: true, idempotent: true,
+		name: name, reason: reason, attributes: []any{"customer", customer.ID}, concurrent: true, idempotent: true,
 		preview:  says(),
-		command:  &journal.Command{Body: &command.Command_Unlock{Unlock: &command.Unlock{Customer: uint64(customer.ID)}}},
+		command:  cmd,
 		refusals: customerRefusals,
 		response: func(dry bool) any {
-			done := Unlocked{Result: "unlocked", Blocked: block.At != 0}
+			done := Unlocked{Result: "unlocked", Blocked: block.At != 0, CodesLocked: codesLocked != 0}
 			if dry {
 				done = Unlocked{Result: "nothing was changed"}
 			}

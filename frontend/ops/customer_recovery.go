@@ -29,7 +29,7 @@ func (p *port) recoverCustomer(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	c := &command.RecoverCustomer{Customer: uint64(customer.ID), Reason: in.Reason, Operator: caller(r)}
-	secrets := &Recovery{ValidMinutes: int(time.Duration(journal.ResetCodeFor) * time.Millisecond / time.Minute), Page: p.ResetPage}
+	secrets := &Recovery{ValidMinutes: resetCodeMinutes, Page: p.ResetPage}
 	p.perform(w, r, action{
 		name: journal.VerbRecover, reason: in.Reason, attributes: []any{"customer", customer.ID},
 		selfAudited: true, concurrent: true, idempotent: true, approval: true,
@@ -68,14 +68,11 @@ func (p *port) prepareRecovery(c *command.RecoverCustomer, secrets *Recovery, cu
 		return readFailed(err)
 	}
 	c.SessionEpoch, c.UnblockMs = uint64(access.Epoch), int64(block.At)
-	if p.ResetCode == nil {
-		return api.Refuse("problem.no-recovery")
+	if c.CodeDigest, err = p.newResetCode(customer.ID, secrets); err != nil {
+		return err
 	}
-	if secrets.Code, c.CodeDigest, err = p.ResetCode(customer.ID); err == nil {
-		// A real hash, so that a sign-in fails as it does for any wrong password, and takes as long.
-		c.PasswordSealed, err = p.Credentials.Password(customer.ID, rand.Text())
-	}
-	if err != nil {
+	// A real hash, so that a sign-in fails as it does for any wrong password, and takes as long.
+	if c.PasswordSealed, err = p.Credentials.Password(customer.ID, rand.Text()); err != nil {
 		return unavailable(err, phrase.New("remedy.repeat"))
 	}
 	return nil

@@ -92,7 +92,11 @@ func (b *customerBank) posts(path, body string, status int, words ...string) str
 }
 
 func checkRecoveryContract(c *contract) {
-	const path, set = "/api/v1/customers/{name}/recover", `{"reason":"x","phone":"+8613800001234","authenticator":"new","unblock":true}`
+	checkCodeContract(c, "/api/v1/customers/{name}/recover", `{"reason":"x","phone":"+8613800001234","authenticator":"new","unblock":true}`)
+	checkCodeContract(c, "/api/v1/customers/{name}/reset-code", `{"reason":"x"}`)
+}
+
+func checkCodeContract(c *contract, path, set string) {
 	port := func(b *fakeBank) http.Handler { return changedPort(c.t, io.Discard, b, nil, withResetCodes) }
 	h := port(&fakeBank{})
 	c.check(h, "POST", path, "?dryRun=1", set, 200)
@@ -140,7 +144,7 @@ func TestRecovery_IsNotForSupportStaff(t *testing.T) {
 		c.Tokens = func() Tokens { return Tokens{Operator: token, Support: supportToken} }
 	})
 	staff := newTab(t, h, "").signIn(supportToken)
-	for _, verb := range []string{"recover", "unlock"} {
+	for _, verb := range []string{"recover", "unlock", "reset-code"} {
 		if staff.open("/support").hasLink("/actions/"+verb) || strings.Contains(staff.preview(verb+"?username=wang").page, `id="confirm"`) {
 			t.Errorf("the console offers %s", verb)
 		}

@@ -68,8 +68,33 @@ customer meanwhile.`
 // Run recovers the customer.
 func (c *customerRecover) Run(t *terminal) error {
 	request := ops.RecoverRequest{Reason: c.Reason, Phone: c.Phone, Authenticator: c.Authenticator, KeepMandates: c.KeepMandate, Unblock: c.Unblock}
+	return c.issueCode(t, c.path("/recover"), request, "the recovery")
+}
+
+type resetCode struct {
+	changeCommand
+	customerArg
+}
+
+// Help is what `netbank customers reset-code --help` says first.
+func (*resetCode) Help() string {
+	return `Examples:
+  netbank customers reset-code wang --reason "forgot the password; identity verified, ticket 4711"
+
+Prints a one-time code with which the customer sets a new password, together with a passkey, a code by message or the authenticator. Verify the
+identity first, and not by the phone number alone. A personal token of the role support is enough, and no approval is needed. After a theft, and
+for 7 days after a change of the customer's second factors, use "netbank customers recover".`
+}
+
+// Run issues the code.
+func (c *resetCode) Run(t *terminal) error {
+	return c.issueCode(t, c.path("/reset-code"), ops.RecoverRequest{Reason: c.Reason}, "now")
+}
+
+// issueCode makes a change whose answer has a reset code, and prints that.
+func (c *changeCommand) issueCode(t *terminal, path string, request ops.RecoverRequest, validFrom string) error {
 	var secrets *ops.Recovery
-	err := c.change(t, c.path("/recover"), request, func(done *ops.Change) error {
+	err := c.change(t, path, request, func(done *ops.Change) error {
 		secrets = done.Recovery
 		return nil
 	})
@@ -77,7 +102,7 @@ func (c *customerRecover) Run(t *terminal) error {
 		return err
 	}
 	t.say("\nGive this to the customer only. It is not shown again.")
-	t.say("%-13s %s, valid once, for %d minutes from the recovery", "code", secrets.Code, secrets.ValidMinutes)
+	t.say("%-13s %s, valid once, for %d minutes from %s", "code", secrets.Code, secrets.ValidMinutes, validFrom)
 	t.say("%-13s %s", "enter it at", secrets.Page)
 	if secrets.TOTP != "" {
 		t.say("%-13s %s", "authenticator", secrets.TOTP)

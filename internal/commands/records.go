@@ -12,6 +12,7 @@ type customers struct {
 	Import importCommand `cmd:"" help:"Add or replace customers from a file: CSV, xlsx or JSON."`
 	Unlock unlock        `cmd:"" help:"Unlock a customer who is locked after too many wrong attempts."`
 
+	ResetCode    resetCode       `cmd:"" help:"Issue a code for a forgotten password. It needs the customer's second factor, and keeps mandates and passkeys."`
 	Recover      customerRecover `cmd:"" help:"Take an account back from a thief, and issue a code for a new password. Verify the customer's identity first."`
 	ResetFactors resetFactors    `cmd:"" help:"Remove all passkeys of a customer who has lost a device. Verify the customer's identity first."`
 
@@ -38,7 +39,9 @@ type unlock struct {
 // Help is what `netbank customers unlock --help` says first.
 func (*unlock) Help() string {
 	return `Examples:
-  netbank customers unlock wang --reason "identity verified by call-back"`
+  netbank customers unlock wang --reason "identity verified by call-back"
+
+With the role support it ends only the lock after wrong passwords, not that after wrong codes. It never ends a block or a freeze.`
 }
 
 // Run unlocks the customer.
@@ -60,6 +63,9 @@ func (u *unlock) Run(t *terminal) error {
 		return nil
 	}
 	fmt.Fprintf(t.out, "unlocked %s\n", u.name())
+	if done.CodesLocked {
+		t.say("The lock after wrong codes stays. It ends by itself within 15 minutes, or when an operator runs this command.")
+	}
 	if done.Blocked {
 		t.say("The customer is also blocked, and still cannot sign in. To see why:")
 		u.command(t, fmt.Sprintf("netbank customers show %s", u.words()))

@@ -12,6 +12,16 @@ func (c *consoleLab) recoverAndUnlock(t *testing.T) {
 	for language, change := range map[string]string{"en": "Password works to be set with a one-time code", "zh-CN": "密码 有效 须凭重置码重新设置"} {
 		o, who := c.signedIn(t, language), c.somebody()
 		o.goTo("/support")
+		o.click(`a[href^="/actions/reset-code"]`)
+		o.sees("#action")
+		o.fill("#username", who.Username)
+		o.previews()
+		o.fill("#reason", "forgotten")
+		o.click("#confirm button")
+		o.sees("#reset-code")
+		o.inspect("action-reset-code-result")
+
+		o.goTo("/support")
 		o.click(`a[href^="/actions/recover"]`)
 		o.sees("#action")
 		o.inspect("action-recover-form")

@@ -43,6 +43,7 @@ func (v *visitor) choosesPassword(chosen string) {
 func (i *inspector) helpsItself() {
 	const ask = `form[data-passkey] button`
 	i.authenticator()
+	i.callsSupport()
 	_, link := i.lab.simplePay(i.t)
 	i.open(link)
 	i.signIn()
@@ -70,6 +71,22 @@ func (i *inspector) helpsItself() {
 	i.look("frozen")
 	i.who.Password = chosenPassword
 	i.isBlocked(i.language)
+}
+
+// callsSupport comes to the new password with a reset code from support and the authenticator.
+func (i *inspector) callsSupport() {
+	who := i.lab.somebody()
+	said := i.lab.netbank(i.t, "customers", "reset-code", who.Username, "--reason", "forgot the password", "--yes")
+	i.open(i.host() + "/reset")
+	i.fill("#username", who.Username)
+	i.fill("#code", regexp.MustCompile(`\d{4} \d{4} \d{4}`).FindString(said))
+	i.click(`form[action="/reset"] button.go`)
+	i.sees(`form[action^="/reset-"]`)
+	i.look("reset-factor")
+	i.at("reset-factor-wrong", i.host()+"/reset-factor?f=totp&why=reset-factor-wrong")
+	i.fill("#code", codeOf(i.t, who, 0))
+	i.click("button.go")
+	i.sees("#chosen")
 }
 
 func (v *visitor) isBlocked(language string) {

@@ -32,6 +32,7 @@ var limitSources = map[string]string{
 	"validity of a code by message":                                   "cluster/journal CodeFor",
 	"codes by message":                                                "cluster/journal CodesForOne CodeEvery CodesPerHour",
 	"validity of a reset code":                                        "cluster/journal ResetCodeFor",
+	"time without a change of factors before support's reset code":    "cluster/journal FactorAgeMin",
 	"passkeys of one customer":                                        "cluster/journal Limits.Passkeys",
 	"mandates of one customer":                                        "cluster/journal Limits.MandatesOfOne",
 	"how long a browser stays a known device without a second factor": "session DeviceLifetime",

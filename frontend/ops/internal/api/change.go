@@ -14,7 +14,7 @@ type Change struct {
 	Effect []string `json:"effect"` // what it does, in sentences, as foreseen by the node that was asked
 	// EffectPhrases is parallel to Effect. A warning has the key phrase.KeyWarning.
 	EffectPhrases []*phrase.Phrase `json:"effectPhrases,omitempty"`
-	// Recovery has the secrets for a customer who was recovered.
+	// Recovery has the secrets for a customer who was recovered, or was issued a reset code.
 	Recovery *Recovery `json:"recovery,omitempty"`
 	// Token is the join token or the personal token: one line, a secret. Expires is when a join token becomes invalid.
 	Token   string     `json:"token,omitempty"`

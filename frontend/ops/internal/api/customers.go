@@ -108,6 +108,8 @@ type CustomerRequest struct {
 type Unlocked struct {
 	Result  string `json:"result"`
 	Blocked bool   `json:"blocked,omitempty"` // operators have blocked the customer, who still cannot sign in
+	// CodesLocked says that a lock after wrong codes stays, because the caller has the role support.
+	CodesLocked bool `json:"codesLocked,omitempty"`
 }
 
 // What a recovery may do with a phone or an authenticator, besides keeping it.

@@ -28,7 +28,7 @@ func (who Identity) Opens(support bool) bool {
 	return who.Permission == PermissionOperator || support && who.Permission == PermissionSupport
 }
 
-// Staff reports whether the identity may look a customer up and block.
+// Staff reports whether the identity may look a customer up, block, and help with a forgotten password.
 func (who Identity) Staff() bool { return who.Opens(who.Digest != "") }
 
 // PersonalPrefix begins every personal token, so that no other text costs a look-up.

@@ -1,0 +1,133 @@
+package customer
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"netbank/cluster/journal/command"
+	"netbank/frontend/web"
+	"netbank/session"
+)
+
+// resetMethods returns the second factors that can go with a reset code from support, and the one that the request is about.
+func (c *Pages) resetMethods(q *request, r *session.Reset) (ways []method, w method) {
+	ways = c.usableMethods(q, &challenge{change: new(session.Change), stepUp: true}, &r.Factors)
+	if r.Factors.TOTP { // also beside better factors, because the hotline has verified the caller too
+		ways = append(ways, byTOTP)
+	}
+	if w = q.requestedMethod(); !slices.Contains(ways, w) {
+		w = cmp.Or(ways...)
+	}
+	return ways, w
+}
+
+func (q *request) resetFactorAt(w method) string { return with(q.step("reset-factor"), "f", string(w)) }
+
+func (c *Pages) showResetFactor(q *request) {
+	r := c.requireReset(q, "reset-factor")
+	if r == nil {
+		return
+	}
+	ways, w := c.resetMethods(q, r)
+	view := web.Code{
+		Frame: c.frame(q, "reset-factor-title"), Heading: c.text(q, "reset-factor-title"), What: c.text(q, "reset-factor-text"),
+		Way: string(w), Action: q.resetFactorAt(w), Phone: r.Factors.Phone, Button: c.text(q, "continue"),
+		Leave: &web.Link{Href: q.step(""), Text: c.text(q, "reset-back")},
+	}
+	c.alert(q, &view.Frame, "code-malformed", "reset-factor-wrong", "reset-factor-old", "reset-soon", "reset-unsent", "reset-later")
+	switch send := (&web.Form{Action: q.step("reset-message")}); {
+	case w == byDefault:
+		view.What = c.text(q, "reset-factor-none")
+	case w == byPasskey:
+		view.Button, view.Options = c.text(q, "reset-passkey"), c.Sessions.PasskeySite().AssertionOptions(r.Challenge(), r.Factors.Passkeys)
+		c.allowScript(q, &view.Frame)
+	case w == byMessage && r.Sent().Number == 0:
+		view.Send = send
+	case w == byMessage:
+		view.Resend = send
+	}
+	for _, other := range ways {
+		if other != w {
+			view.Others = append(view.Others, web.Link{Href: q.resetFactorAt(other), Text: c.text(q, "way-"+string(other))})
+		}
+	}
+	c.render(q, fasthttp.StatusOK, &view)
+}
+
+func (c *Pages) checkResetFactor(q *request) {
+	r := c.requireReset(q, "reset-factor")
+	if r == nil {
+		return
+	}
+	_, w := c.resetMethods(q, r)
+	factor, given := command.Factor_FACTOR_TOTP, q.field("code")
+	switch w {
+	case byPasskey:
+		factor, given = command.Factor_FACTOR_PASSKEY, string(q.PostArgs().Peek("credential"))
+	case byMessage:
+		factor = command.Factor_FACTOR_MESSAGE
+	}
+	token, err := "", c.paceSelfHelp(q, r.Customer)
+	if err == nil {
+		token, err = c.Sessions.CheckResetFactor(r, factor, given, time.Now().Add(SubmitBudget))
+	}
+	if err != nil {
+		c.refuseResetFactor(q, w, err)
+		return
+	}
+	c.setCookie(q.RequestCtx, c.resetCookie, token, session.ResetLifetime)
+	c.redirectToStep(q, "new-password", "")
+}
+
+var errUnsent = errors.New("customer: no message can be sent now")
+
+func (c *Pages) sendResetMessage(q *request) {
+	r := c.requireReset(q, "reset-factor")
+	if r == nil {
+		return
+	}
+	if err := c.textResetFactor(q, r); err != nil {
+		c.refuseResetFactor(q, byMessage, err)
+		return
+	}
+	c.redirect(q, q.resetFactorAt(byMessage))
+}
+
+func (c *Pages) textResetFactor(q *request, r *session.Reset) error {
+	if c.Messages == nil || c.Messages.Ready() != nil || c.paceSelfHelp(q, r.Customer) != nil {
+		return errUnsent
+	}
+	token, to, err := c.Sessions.PrepareResetMessage(r, time.Now().Add(SubmitBudget))
+	if err != nil {
+		return err
+	}
+	c.setCookie(q.RequestCtx, c.resetCookie, token, session.ResetLifetime)
+	text := c.composeMessage(c.site.Match([]byte(r.Profile.Locale), []byte(q.locale)), "text-reset-factor", "Code", r.Sent().Digits())
+	if id := messageID(r.Sent().Number); c.codes.Take([]byte(id)) == 0 && c.Messages.Send(text.For(id, to)) != nil { // once for a double click
+		return errUnsent
+	}
+	return nil
+}
+
+func (c *Pages) refuseResetFactor(q *request, w method, err error) {
+	why := "reset-later"
+	switch {
+	case c.endReset(q, err):
+		return
+	case errors.Is(err, session.ErrMalformed):
+		why = "code-malformed"
+	case errors.Is(err, session.ErrWrong):
+		why = "reset-factor-wrong"
+	case errors.Is(err, session.ErrUsed), errors.Is(err, session.ErrCodeOld):
+		why = "reset-factor-old"
+	case errors.Is(err, session.ErrTooSoon):
+		why = "reset-soon"
+	case errors.Is(err, errUnsent):
+		why = "reset-unsent"
+	}
+	c.redirect(q, with(q.resetFactorAt(w), "why", why))
+}

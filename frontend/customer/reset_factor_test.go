@@ -1,0 +1,75 @@
+package customer
+
+import (
+	"testing"
+	"time"
+
+	"netbank/cluster/journal"
+	"netbank/cluster/journal/command"
+)
+
+// callsSupport lets anna's factors grow old, and returns a reset code from support.
+func (h *fixture) callsSupport() string {
+	h.t.Helper()
+	h.bank.Must(&journal.Command{Body: &command.Command_UnlockPassword{UnlockPassword: &command.UnlockPassword{Customer: anna}}})
+	h.bank.Skip(time.Duration(journal.FactorAgeMin) * time.Millisecond)
+	code, digest, err := h.sessions.NewResetCode(anna)
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	h.bank.Must(&journal.Command{Body: &command.Command_IssueResetCode{IssueResetCode: &command.IssueResetCode{
+		Customer: anna, CodeDigest: digest, Reason: "she called", Operator: "li",
+	}}})
+	return code
+}
+
+func TestSupportCode_TakesEachSecondFactor_FiveTimesAtMost(t *testing.T) {
+	f := func(w method, wrong int) {
+		withFactors(t, func(t *testing.T, h *fixture, v *browser) {
+			v.enters("anna", password)
+			key, code := v.enrols(), h.callsSupport()
+			other := h.browser().entersReset("anna", code)
+			v.entersReset("anna", code).want(t, 200, h.says("reset-factor-title"))
+			v.open("/new-password").want(t, 200, h.says("reset-factor-title"))
+			p, field, bad, good := v.get("/reset-factor?f="+string(w)), "code", h.code(9), h.code(0)
+			switch w {
+			case byPasskey:
+				field, bad, good = "credential", signs(t, key, other), signs(t, key, p)
+			case byMessage:
+				p, bad = v.follow(v.submit(p, "reset-message")), good
+				_, good = h.phone.last(t)
+				v.follow(v.submit(p, "reset-message")).want(t, 200, h.says("alert-reset-soon"))
+			}
+			for range wrong {
+				v.follow(v.submit(p, "reset-factor", field, bad)).want(t, 200, h.says("alert-reset-factor-wrong"))
+			}
+			if p = v.follow(v.submit(p, "reset-factor", field, good)); wrong == journal.LockAfter {
+				p.want(t, 200, h.says("alert-reset-call"))
+				return
+			}
+			v.chooses(p, newPassword).want(t, 200, h.says("password-set-title"))
+			v.enters("anna", newPassword)
+			v.get("/factors").want(t, 200, "My phone")
+		})
+	}
+	for _, w := range []method{byPasskey, byMessage, byTOTP} {
+		f(w, journal.LockAfter-1)
+		f(w, journal.LockAfter)
+	}
+}
+
+func TestSupportCode_RefusesAnOldMessage_AndANewPhoneUpToTheLastStep(t *testing.T) {
+	withFactors(t, func(t *testing.T, h *fixture, v *browser) {
+		p := v.entersReset("anna", h.callsSupport())
+		answersAfter := func(wait time.Duration) page {
+			asked := v.follow(v.submit(p, "reset-message"))
+			h.bank.Skip(wait)
+			_, code := h.phone.last(t)
+			return v.follow(v.submit(asked, "reset-factor", "code", code))
+		}
+		answersAfter(5*time.Minute).want(t, 200, h.says("alert-reset-factor-old"))
+		p = answersAfter(0)
+		h.reimportWith(t, true, "+8613900005678")
+		v.chooses(p, newPassword).want(t, 200, h.says("alert-reset-call"))
+	})
+}
