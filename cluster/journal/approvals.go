@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"netbank/cluster/journal/command"
@@ -30,7 +31,7 @@ const (
 type Request struct {
 	Number      uint64
 	At, Expires Millis
-	// The texts of its audit event. They are all that the second operator is shown.
+	// The texts of its audit event.
 	Verb, Detail, Operator, Reason string
 	Command                        *Command
 }
@@ -50,7 +51,7 @@ func (m *Machine) awaitApproval(act *Act, out *Result) bool {
 	}
 	o := m.Operators()
 	if o.Rule != ApprovalOn {
-		m.supersede()
+		m.supersede(subjectOfRequest(m.command))
 		return false
 	}
 	waiting := m.Requests(m.now)
@@ -63,7 +64,10 @@ func (m *Machine) awaitApproval(act *Act, out *Result) bool {
 	case len(waiting) >= RequestsMax:
 		out.Verdict = TooMany
 	default:
-		m.supersede()
+		if m.tracksRequests() {
+			m.needs(VersionDecisions)
+		}
+		m.supersede(subjectOfRequest(m.command))
 		o.requests++
 		m.putOperators(o)
 		oldest := o.requests
@@ -85,18 +89,16 @@ func (m *Machine) awaitApproval(act *Act, out *Result) bool {
 
 // dropRequests drops the waiting requests whose commands match.
 func (m *Machine) dropRequests(reason string, match func(*Command) bool) {
-	for _, r := range m.Requests(m.now) {
+	for _, r := range m.waiting() {
 		if match(r.Command) {
-			m.delete(requestKey(r.Number))
-			m.audit(Act{Verb: r.Verb + VerbDropped, Reason: reason, Detail: requestDetail(r.Number, r.Detail)})
+			m.drop(&r, reason)
 		}
 	}
 }
 
 // supersede drops the request that the present command replaces. Approved later, it would undo the newer decision.
-func (m *Machine) supersede() {
-	subject := subjectOfRequest(m.command)
-	m.dropRequests("a newer command has replaced it", func(c *Command) bool { return subjectOfRequest(c) == subject })
+func (m *Machine) supersede(subject string) {
+	m.dropRequests(causeReplaced, func(c *Command) bool { return subjectOfRequest(c) == subject })
 }
 
 // subjectOfRequest says what a command that needs approval is about.
@@ -114,6 +116,12 @@ func subjectOfRequest(c *Command) string {
 		return "rule"
 	case *command.Command_ReleaseHold:
 		return "hold"
+	case *command.Command_ApproveWish:
+		return Lever(body.ApproveWish.Lever).String()
+	case *command.Command_ApprovePlan:
+		return VerbPlan
+	case *command.Command_ApproveResolution:
+		return PaymentID(body.ApproveResolution.PaymentId).String()
 	}
 	return string(c.Id)
 }
@@ -128,16 +136,16 @@ func requestDetail(number uint64, detail string) string {
 
 var errRequest = errors.New("a request for approval is damaged")
 
-// Requests returns those that can be approved at the given time, oldest first.
+// Requests returns the stored commands that can be approved at the given time, oldest first.
 func (m *Machine) Requests(now Millis) (all []Request) {
-	o, whole := m.Operators(), true
+	whole := true
 	err := m.store.Scan([]byte{keyRequest}, []byte{keyRequest + 1}, func(key, value []byte) bool {
 		p := parser{rest: value}
 		r := Request{At: p.millis(), Verb: p.string(), Detail: p.string(), Operator: p.string(), Reason: p.string(), Command: new(Command)}
 		if whole = !p.bad && len(key) == 1+8 && r.Command.UnmarshalVT(p.rest) == nil; !whole {
 			return false
 		}
-		if r.Number, r.Expires = binary.BigEndian.Uint64(key[1:]), r.At+m.limits.WishPending; now < r.Expires && o.Counts(r.Operator, r.At) {
+		if r.Number, r.Expires = binary.BigEndian.Uint64(key[1:]), r.At+m.limits.WishPending; now < r.Expires {
 			all = append(all, r)
 		}
 		return true
@@ -148,14 +156,18 @@ func (m *Machine) Requests(now Millis) (all []Request) {
 	if err != nil {
 		m.fail(err)
 	}
-	return all
+	if len(all) == 0 { // imports ask for each changed customer
+		return nil
+	}
+	o := m.Operators()
+	return slices.DeleteFunc(all, func(r Request) bool { return !o.Counts(r.Operator, r.At) })
 }
 
 // decideRequest applies the command of a request, or drops it. If that command is refused now, so is the approval, with
 // the same verdict, and the request stays.
 func (m *Machine) decideRequest(c *command.DecideRequest, out *Result) {
 	var r Request
-	for _, waiting := range m.Requests(m.now) {
+	for _, waiting := range m.waiting() {
 		if waiting.Number == c.GetNumber() {
 			r = waiting
 		}
@@ -171,11 +183,11 @@ func (m *Machine) decideRequest(c *command.DecideRequest, out *Result) {
 		out.Verdict = NotAllowed
 	default:
 		verb, m.approver = VerbRequestApprove, strings.Clone(c.Operator)
-		m.rowOf(r.Command).apply(m, r.Command, out)
+		m.rowOf(r.Command).apply(m, r.signedBy(m.approver), out)
 		m.approver = ""
 	}
 	if out.Verdict == Done {
-		m.delete(requestKey(r.Number))
+		m.withdraw(&r)
 		m.audit(Act{Verb: verb, Operator: strings.Clone(c.Operator), Reason: strings.Clone(c.Reason), Detail: requestDetail(r.Number, r.Verb)})
 	}
 }

@@ -160,7 +160,7 @@ func TestRemovedOperator_HasNoRequestThatCanBeApproved_AlsoUnderTheSameNameAgain
 		b.must(NotAllowed, &command.ApproveWish{Lever: command.Lever_LEVER_LEVEL, Number: 1, Operator: "ann"})
 		b.now += second
 		b.do(adding("cat", "ann"))
-		b.do(approving(3, "bob"))
+		b.do(approving(4, "bob"))
 	}
 	if b.m.Operators().Named("cat") == nil {
 		t.Error("cat was not added again")

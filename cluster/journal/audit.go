@@ -49,7 +49,7 @@ const (
 	VerbRequestReject  = "request-reject"
 
 	VerbProposed = "-proposed" // waits for a second operator
-	VerbDropped  = "-dropped"  // no second operator agreed in time
+	VerbDropped  = "-dropped"  // it was outdated, or no second operator agreed in time
 	VerbLapsed   = "-lapsed"   // its time is over, and the setting went back to its base
 )
 

@@ -105,6 +105,19 @@ func (all BankLimits) RaisedBy(next BankLimits) bool {
 	return false
 }
 
+// differIn reports whether a limit that the command names is another with next, before the command or after it.
+func (all BankLimits) differIn(next BankLimits, c *command.SetBankLimits) bool {
+	for _, l := range limitsIn(c) {
+		for tier := range Tiers {
+			differ := func(a, b BankLimits) bool { return a.For(tier, l.Currency)[l.Kind] != b.For(tier, l.Currency)[l.Kind] }
+			if (l.Tier == AllTiers || l.Tier == tier) && (differ(all, next) || differ(all.After(c), next.After(c))) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // limitsIn returns the limits that a command names. One that it removes is NoLimit.
 func limitsIn(c *command.SetBankLimits) (named []BankLimit) {
 	for _, change := range c.GetChanges() {
@@ -165,7 +178,7 @@ func (m *Machine) supersedeLimits(named []BankLimit) {
 	again := func(l BankLimit) bool {
 		return slices.ContainsFunc(named, func(other BankLimit) bool { return compareLimits(l, other) == 0 })
 	}
-	m.dropRequests("a newer command has replaced it", func(c *Command) bool {
+	m.dropRequests(causeReplaced, func(c *Command) bool {
 		return !bytes.Equal(c.Id, m.command.Id) && slices.ContainsFunc(limitsIn(c.GetSetBankLimits()), again)
 	})
 }

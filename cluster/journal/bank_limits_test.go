@@ -114,7 +114,8 @@ func TestBankLimits_AllowingMoreNeedsASecondOperator(t *testing.T) {
 	f(limiting(AllTiers, LimitDay, 100), 100, 0)
 	f(limiting(AllTiers, LimitDay, NoLimit), 100, 1)
 	f(limiting(0, LimitDay, 101), 100, 2)
-	f(limiting(AllTiers, LimitDay, 90), 90, 1) // the removal would undo it
+	f(limiting(AllTiers, LimitDay, 90), 90, 0) // it outdates both
+	f(limiting(0, LimitDay, 101), 90, 1)
 	number := b.m.Requests(b.now)[0].Number
 	b.must(NotAllowed, approving(number, "ann"))
 	f(approving(number, "bob"), 101, 0)

@@ -19,7 +19,7 @@ var commandTable = indexByBody(
 	row((*Command).GetAuthorise, (*Machine).authorise, Version, authoriseNeeds, ofPaymentAndCustomer),
 	row((*Command).GetNotSent, (*Machine).notSent, Version, needsNothing, ofPayment),
 	row((*Command).GetSettle, (*Machine).settle, Version, settleNeeds, ofPayment),
-	row((*Command).GetSetBankLimits, (*Machine).setBankLimits, VersionArchive, needsNothing, noSubject),
+	row((*Command).GetSetBankLimits, (*Machine).setBankLimits, VersionArchive, requestNeeds, noSubject),
 	row((*Command).GetExpire, (*Machine).expire, Version, needsNothing, noSubject),
 
 	// Mandates, their debits, and refunds.
@@ -38,14 +38,14 @@ var commandTable = indexByBody(
 	row((*Command).GetReversed, (*Machine).reversed, Version, reversedNeeds, ofPayment),
 	row((*Command).GetRecordAnswer, (*Machine).recordAnswer, VersionCores, needsNothing, ofPayment),
 	row((*Command).GetRecheck, (*Machine).recheck, VersionCores, recheckNeeds, noSubject),
-	row((*Command).GetResolve, (*Machine).resolve, VersionCores, needsNothing, ofPayment),
+	row((*Command).GetResolve, (*Machine).resolve, VersionCores, requestNeeds, ofPayment),
 	row((*Command).GetApproveResolution, (*Machine).approveResolution, VersionCores, approvalNeeds, ofPayment),
 	row((*Command).GetContradiction, (*Machine).contradiction, Version, contradictionNeeds, ofPayment),
 	row((*Command).GetCloseContradictions, (*Machine).closeContradictions, VersionRestored, closeContradictionsNeeds, noSubject),
 	row((*Command).GetCloseManyContradictions, (*Machine).closeManyContradictions, VersionArchive, needsNothing, noSubject),
 	row((*Command).GetListDifferences, (*Machine).listDifferences, VersionCores, differencesNeed, noSubject),
 	row((*Command).GetReconciled, (*Machine).reconciled, VersionCores, reconciledNeeds, noSubject),
-	row((*Command).GetReleaseHold, (*Machine).releaseHold, VersionArchive, needsNothing, noSubject),
+	row((*Command).GetReleaseHold, (*Machine).releaseHold, VersionArchive, requestNeeds, noSubject),
 
 	// Customers, their sessions and their factors.
 	row((*Command).GetPutCustomer, (*Machine).putCustomer, Version, putCustomerNeeds, ofImportedCustomer),
@@ -56,8 +56,8 @@ var commandTable = indexByBody(
 	row((*Command).GetEndSession, (*Machine).endSession, Version, endSessionNeeds, ofCustomer),
 	row((*Command).GetUnlock, (*Machine).unlock, Version, needsNothing, ofCustomer),
 	row((*Command).GetBlockCustomer, (*Machine).blockCustomer, VersionBlock, needsNothing, ofCustomer),
-	row((*Command).GetRecoverCustomer, (*Machine).recoverCustomer, VersionSecurity, needsNothing, ofCustomer),
-	row((*Command).GetRemoveCustomer, (*Machine).removeCustomer, VersionArchive, needsNothing, ofCustomer),
+	row((*Command).GetRecoverCustomer, (*Machine).recoverCustomer, VersionSecurity, requestNeeds, ofCustomer),
+	row((*Command).GetRemoveCustomer, (*Machine).removeCustomer, VersionArchive, requestNeeds, ofCustomer),
 	row((*Command).GetReadmitCustomer, (*Machine).readmitCustomer, VersionArchive, needsNothing, noSubject),
 	row((*Command).GetFactorPassed, (*Machine).factorPassed, Version, factorPassedNeeds, ofCustomer),
 	row((*Command).GetChangePassword, (*Machine).changePassword, Version, needsNothing, ofCustomer),
@@ -98,7 +98,7 @@ var commandTable = indexByBody(
 
 	// Contingency plans and campaigns.
 	row((*Command).GetPutPlan, (*Machine).putPlan, VersionStatistics, needsNothing, noSubject),
-	row((*Command).GetActivatePlan, (*Machine).activatePlan, VersionStatistics, needsNothing, noSubject),
+	row((*Command).GetActivatePlan, (*Machine).activatePlan, VersionStatistics, requestNeeds, noSubject),
 	row((*Command).GetApprovePlan, (*Machine).approvePlan, VersionStatistics, approvalNeeds, noSubject),
 	row((*Command).GetDeactivatePlan, (*Machine).deactivatePlan, VersionStatistics, needsNothing, noSubject),
 	row((*Command).GetNoticeCampaign, (*Machine).noticeCampaign, VersionStatistics, grantNeeds, noSubject),
@@ -124,14 +124,14 @@ var commandTable = indexByBody(
 	row((*Command).GetDrainNode, (*Machine).drainNode, Version, needsNothing, noSubject),
 
 	// Operators' targets, the policy and the audit log.
-	row((*Command).GetPutWish, (*Machine).putWish, Version, needsNothing, noSubject),
+	row((*Command).GetPutWish, (*Machine).putWish, Version, requestNeeds, noSubject),
 	row((*Command).GetApproveWish, (*Machine).approveWish, Version, approvalNeeds, noSubject),
 	row((*Command).GetLapseWishes, (*Machine).lapseWishes, Version, needsNothing, noSubject),
 	row((*Command).GetPutPolicy, (*Machine).putPolicy, Version, putPolicyNeeds, noSubject),
 	row((*Command).GetNote, (*Machine).note, Version, needsNothing, noSubject),
 
 	// Operators, and their approvals.
-	row((*Command).GetAddOperator, (*Machine).addOperator, VersionSecurity, needsNothing, noSubject),
+	row((*Command).GetAddOperator, (*Machine).addOperator, VersionSecurity, requestNeeds, noSubject),
 	row((*Command).GetRemoveOperator, (*Machine).removeOperator, VersionSecurity, needsNothing, noSubject),
 	row((*Command).GetSetApprovalRule, (*Machine).setApprovalRule, VersionSecurity, needsNothing, noSubject),
 	row((*Command).GetDecideRequest, (*Machine).decideRequest, VersionSecurity, decideRequestNeeds, noSubject),

@@ -103,7 +103,7 @@ func TestVersions_DependOnTheFieldsThatAreSet(t *testing.T) {
 	f(&command.CloseContradictions{}, 20, 4)
 	f(&command.CloseContradictions{StateStands: true}, 20, 20)
 	f(&command.CloseContradictions{Reference: "01000000000A"}, 14, 14)
-	f(&command.Resolve{}, 14, 14)
+	f(&command.Resolve{}, 22, 14)
 	f(&command.CloseContradictions{RefundOf: some}, 20, 20)
 	f(&command.ListDifferences{}, 20, 14)
 	f(&command.ListDifferences{KeysOnly: true}, 20, 20)

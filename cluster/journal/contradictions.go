@@ -215,6 +215,7 @@ func (m *Machine) repeated(c *Contradiction) {
 	if c.Closed != 0 {
 		c.Closed, c.Reason, c.Operator = 0, "", ""
 		m.closed--
+		m.outdateDecision(c.Payment, causeDisagreement)
 	}
 }
 

@@ -176,6 +176,11 @@ func (m *Machine) emitAct(a *Act) {
 	if a.Verb == VerbFreeze { // no operator's action, and it has an event of its own
 		return
 	}
+	m.emit(m.eventOf(a))
+}
+
+// eventOf returns the event of an act, with the ids that its detail names.
+func (m *Machine) eventOf(a *Act) *Event {
 	e := Event{
 		Subject: "operator", Action: "acted", Verb: a.Verb, Operator: a.Operator, Approver: a.Approver,
 		Number: a.Number, Node: a.Node, From: a.From, To: a.To,
@@ -203,7 +208,7 @@ func (m *Machine) emitAct(a *Act) {
 			e.Mandate = id
 		}
 	}
-	m.emit(&e)
+	return &e
 }
 
 // FailuresMax is how many failures one NoteFailures may carry.

@@ -247,7 +247,9 @@ func (m *Machine) applyOnce(c *Command, out *Result) {
 		out.Verdict = BadCommand
 	} else {
 		m.command = c
+		before := m.baseline()
 		kind.apply(m, c, out)
+		m.dropOutdated(&before)
 		m.command = nil
 	}
 	switch out.Verdict {
@@ -304,6 +306,9 @@ func (m *Machine) answer(v Verdict, out *Result) {
 func (m *Machine) move(to State, reason Reason) {
 	f := &m.found
 	from, inLine, refused := f.rec.state, f.rec.place != 0 && f.rec.place.entered() == 0, f.rec.refused
+	if from.Resolvable() {
+		m.outdateDecision(f.rec.id, "the payment has changed, and is now "+to.String())
+	}
 	m.leaveLine()
 	f.rec.refused = false
 	m.open.move(f.slot, f.rec.customer, from, to)
@@ -398,6 +403,7 @@ const (
 	keyOperators   = 'O' // the holders of personal tokens, and the approval rule
 	keySignOuts    = 'S' // + token: sessions in the console that were ended
 	keyRequest     = 'W' // + number: a command that waits for a second operator
+	keyProposed    = 'w' // + subject: the number of the request for a target, an activation or a decision
 	keyPayment     = 'p' // + id, which begins with a time: a finished payment
 	keyRecheck     = 'r' // + time + id: empty, or what is known so far; a reversed payment to ask the core about at that time
 	keyHour        = 's' // + time + partner: statistics

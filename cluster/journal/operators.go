@@ -25,6 +25,7 @@ const (
 	NameSharedToken = "token"
 	NameCertificate = "certificate " // followed by the common name in quotes
 	NameAutomatic   = "automatic expansion"
+	NameRestore     = "netbank restore"
 )
 
 // Operator is the holder of a personal token.

@@ -276,6 +276,7 @@ func (m *Machine) reconcile(word, code string) bool {
 		m.repeated(&m.contradictions[i])
 		return true
 	}
+	m.outdateDecision(key.payment, causeDisagreement)
 	if len(m.contradictions) >= m.limits.Contradictions {
 		m.pruneContradictions(math.MaxInt64)
 	}

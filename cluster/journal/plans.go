@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
 	"netbank/cluster/journal/command"
 )
 
@@ -139,6 +141,8 @@ func (p *Plan) Message() *command.Plan {
 	return c
 }
 
+func (p *Plan) equal(other Plan) bool { return proto.Equal(p.Message(), other.Message()) }
+
 // planOf is the reverse of Message. It reports whether the plan is within its bounds.
 func (m *Machine) planOf(c *command.Plan) (p Plan, ok bool) {
 	if len(c.GetShares()) != PolicyClasses || slices.Max(c.Shares) > ShareWhole || c.HasShare|c.Closed >= 1<<PolicyClasses ||
@@ -211,11 +215,13 @@ func (m *Machine) activatePlan(c *command.ActivatePlan, out *Result) {
 	if out.Verdict != Done {
 		return
 	}
+	m.supersede(VerbPlan)
 	s := m.editSchedule()
 	s.Fence++
 	a := Activation{Number: s.Fence, Plan: plan, Start: start, End: end, At: m.now, Reason: strings.Clone(c.Reason), Operator: strings.Clone(c.Operator)}
 	if m.needsApproval(c.Approval) {
 		s.Pending = a
+		m.assignNumber(VerbPlan)
 		m.audit(a.event(VerbPlan + VerbProposed))
 	} else {
 		m.addActivation(s, a)

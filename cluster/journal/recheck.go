@@ -49,6 +49,7 @@ func (m *Machine) reverseAgain(c *command.Settle) bool {
 		return false
 	}
 	m.scheduleRecheck(Recheck{Payment: r.id, Due: 1, Approved: true})
+	m.outdateDecision(r.id, "the core has approved the payment late")
 	if listed, _ := m.Listed(r.id); listed && r.state.Final() { // whoever has examined the payment did not know this
 		m.reconcile(SaidApproved, cmp.Or(m.coreCode(c.CoreCode), c.ResponseCode))
 	}

@@ -136,6 +136,7 @@ func (m *Machine) listDifferences(c *command.ListDifferences, out *Result) {
 	}
 	for _, entry := range fresh {
 		m.noteLost(&entry, false)
+		m.outdateDecision(entry.Payment, causeDisagreement)
 		if _, twice := m.contradictionIndex[entry.key()]; twice || c.KeysOnly || len(m.contradictions) >= m.limits.Contradictions {
 			continue
 		}

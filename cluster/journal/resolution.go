@@ -57,6 +57,7 @@ func (m *Machine) resolve(c *command.Resolve, out *Result) {
 	}
 	p := Proposal{m.found.rec.id, c.Paid, min(m.now+m.limits.WishPending, stampMax), strings.Clone(c.Reason), strings.Clone(c.Operator)}
 	if !m.needsApproval(c.Approval) {
+		m.outdateDecision(p.Payment, causeReplaced)
 		m.decide(&p, "", out)
 		return
 	}
@@ -66,7 +67,9 @@ func (m *Machine) resolve(c *command.Resolve, out *Result) {
 		return
 	}
 	m.needs(VersionCores)
+	m.outdateDecision(p.Payment, causeReplaced)
 	m.proposals = append(others, p)
+	m.assignNumber(p.Payment.String())
 	m.audit(p.auditEvent(VerbResolve+VerbProposed, m.found.rec.state, ""))
 	m.answer(Done, out)
 }
@@ -95,13 +98,13 @@ func (m *Machine) approveResolution(c *command.ApproveResolution, out *Result) {
 func (m *Machine) decide(p *Proposal, approver string, out *Result) {
 	m.needs(VersionCores)
 	m.audit(p.auditEvent(VerbResolve, m.found.rec.state, approver))
+	m.forgetProposal(p.Payment)
 	if p.Paid {
 		m.move(StateSettled, ReasonByOperator)
 	} else {
 		m.move(StateRejected, ReasonByOperator)
 	}
 	m.scheduleRecheck(Recheck{Payment: p.Payment, Due: m.now + RecheckResolvedAfter})
-	m.proposals = m.Proposals(m.now)
 	m.answer(Done, out)
 }
 

@@ -147,15 +147,19 @@ func (m *Machine) putWish(c *command.PutWish, out *Result) {
 		out.Verdict = NotAllowed
 		return
 	}
+	m.supersede(lever.String())
 	next := m.editTargets().Of(lever)
 	next.Fence++
 	if next.Now.Number == 0 {
 		next.Base = c.Base
 	}
 	wish := Wish{Number: next.Fence, Value: c.Value, Until: until, At: m.now, Reason: string([]byte(c.Reason)), Operator: string([]byte(c.Operator))}
-	// Automatic expansion, whose base is the present number, may keep and remove workers by itself.
-	if c.Approval || (c.Operator != NameAutomatic || c.Value > c.Base) && m.needsApproval(false) {
+	// Automatic expansion, whose base is the present number, may keep and remove workers by itself. So may a restore,
+	// whose request nobody could approve.
+	byNetbank := c.Operator == NameAutomatic || c.Operator == NameRestore && m.version >= VersionDecisions
+	if c.Approval || (!byNetbank || c.Value > c.Base) && m.needsApproval(false) {
 		next.Pending = wish
+		m.assignNumber(lever.String())
 		m.audit(auditEventOf(lever, VerbProposed, next.standing(), &wish))
 		return
 	}

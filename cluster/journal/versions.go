@@ -337,8 +337,16 @@ func putKeyNeeds(c *command.PutKey) versions {
 
 func approvalNeeds[B proto.Message](B) versions { return effectiveFrom(VersionSecurity) }
 
+// requestNeeds is for the commands that may become a request.
+func requestNeeds[B proto.Message](B) versions { return effectiveFrom(VersionDecisions) }
+
 // decideRequestNeeds covers whatever the stored command needs.
-func decideRequestNeeds(*command.DecideRequest) versions { return effectiveFrom(VersionNewest) }
+func decideRequestNeeds(c *command.DecideRequest) versions {
+	if c.GetNumber() >= derivedNumbers {
+		return knownFrom(VersionDecisions)
+	}
+	return effectiveFrom(VersionNewest)
+}
 
 func putPolicyNeeds(c *command.PutPolicy) versions {
 	switch {

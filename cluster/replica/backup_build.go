@@ -199,7 +199,7 @@ func (r *restore) writeLog() (err error) {
 func (r *restore) entries() ([]*raft.Log, error) {
 	// Workers would open the bank to everybody while operators still look for the payments made after the backup.
 	rest := append(r.removals(), &journal.Command{Body: &command.Command_PutWish{PutWish: &command.PutWish{
-		Lever: command.Lever_LEVER_WORKERS, Fence: r.machine.Wishes().Workers.Fence, Reason: "restored from a backup", Operator: "netbank restore",
+		Lever: command.Lever_LEVER_WORKERS, Fence: r.machine.Wishes().Workers.Fence, Reason: "restored from a backup", Operator: journal.NameRestore,
 	}}})
 	if r.cfg.Drill && r.RangeBefore < journal.ReferenceRanges {
 		raise := &command.RaiseReferenceRange{Range: uint32(r.Range)}

@@ -454,7 +454,7 @@ paths:
   /api/v1/approvals:
     get:
       operationId: approvals
-      summary: The approval rule, and the numbered requests that wait. Targets, activations and decisions about payments are listed with their subjects.
+      summary: The approval rule, and all requests that wait, including targets, activations and decisions about payments.
       responses:
         '200': {description: "The list.", content: {application/json: {schema: {$ref: '#/components/schemas/Approvals'}}}}
         '401': {$ref: '#/components/responses/Unauthorized'}
@@ -479,6 +479,7 @@ paths:
     post:
       operationId: approveRequest
       summary: Check another operator's request again, and carry it out. Both need personal tokens, or both personal certificates.
+      description: A request that was outdated or replaced is answered with 404 and the cause. Its successor has another number.
       parameters: [{$ref: '#/components/parameters/DryRun'}]
       requestBody: *planReason
       responses: *operatorsChanged
@@ -1595,6 +1596,7 @@ components:
       additionalProperties: false
       required: [number, plan, start, end, outage, reason, operator, after]
       properties:
+        request: {type: integer, minimum: 1, description: "Its number in /api/v1/approvals, while it waits."}
         number: {type: integer}
         plan: {$ref: '#/components/schemas/Plan'}
         start: {type: string, format: date-time}
@@ -1768,6 +1770,7 @@ components:
       additionalProperties: false
       required: [number, value, at]
       properties:
+        request: {type: integer, minimum: 1, description: "Its number in /api/v1/approvals, while it waits."}
         number: {type: integer}
         value: {type: integer}
         at: {type: string, format: date-time}
@@ -2717,6 +2720,7 @@ components:
             additionalProperties: false
             required: [payment, outcome, expires, operator, reason]
             properties:
+              request: {type: integer, minimum: 1, description: "Its number in /api/v1/approvals, while it waits."}
               payment: {type: string}
               outcome: {type: string, enum: [paid, not-charged]}
               expires: {type: string, format: date-time}

@@ -49,7 +49,9 @@ type action struct {
 	// approval means that the method of command calls awaitApproval: while the rule is on, the command waits for a second
 	// operator, and the Change says so in Waits and Request.
 	approval bool
-	token    string // a secret for Change.Token, which a dry run leaves out
+	// subject is that of the request which a target, an activation or a decision may become: see journal.Request.Subject.
+	subject string
+	token   string // a secret for Change.Token, which a dry run leaves out
 
 	results  func() []any       // further attributes, which are known only after success; may be nil
 	response func(dry bool) any // the JSON answer after success; nil: a Change
@@ -84,6 +86,11 @@ func (p *port) perform(w http.ResponseWriter, r *http.Request, a action) {
 		p.audit(r, a.name, outcome, append(attributes, "error", err)...)
 		failWith(w, err)
 		return
+	}
+	if !dry && a.subject != "" {
+		p.enterRequest(done, func(q *journal.Request) bool {
+			return q.Subject() == a.subject && q.Operator == caller(r) && q.Reason == a.reason
+		})
 	}
 	if a.results != nil {
 		attributes = append(attributes, a.results()...)

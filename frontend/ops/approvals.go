@@ -3,10 +3,12 @@ package ops
 import (
 	"bytes"
 	"context"
-	"errors"
+	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"netbank/cluster"
 	"netbank/cluster/journal"
@@ -29,13 +31,41 @@ func (p *port) approvalRoutes() []route {
 	}
 }
 
+// requests returns those of all kinds that wait. A Bank that was written before View has only the stored commands.
+func (p *port) requests() (all []journal.Request) {
+	if p.Operators == nil {
+		return nil
+	}
+	if now := p.Bank.Now(); p.view(func(m *journal.Machine) { all = m.AllRequests(now) }) != nil {
+		return p.Operators.Requests()
+	}
+	return all
+}
+
+// requestNumbers returns the numbers of the waiting requests by their subjects.
+func (p *port) requestNumbers() map[string]uint64 {
+	numbers := make(map[string]uint64)
+	for _, q := range p.requests() {
+		numbers[q.Subject()] = q.Number
+	}
+	return numbers
+}
+
+// approveCommand returns what a second operator runs; number is 0 if it is not known.
+func approveCommand(number uint64) string {
+	if number == 0 {
+		return "netbank approvals list"
+	}
+	return fmt.Sprintf(`netbank approvals approve %d --reason "checked"`, number)
+}
+
 func (p *port) approvals(w http.ResponseWriter, r *http.Request) {
 	o, ok := p.requireOperators(w)
 	if !ok {
 		return
 	}
 	out := Approvals{Approval: o.Rule == journal.ApprovalOn, Guarded: o.Guarded(p.Bank.Now()), Requests: []ApprovalRequest{}}
-	for _, q := range p.Operators.Requests() {
+	for _, q := range p.requests() {
 		out.Requests = append(out.Requests, ApprovalRequest{
 			Number: q.Number, Verb: q.Verb, Detail: q.Detail, Operator: q.Operator, Reason: q.Reason, Expires: timeOf(q.Expires),
 			MayApprove: o.Two(q.Operator, q.At, caller(r)),
@@ -61,12 +91,16 @@ func (p *port) planApproval(r *http.Request, done *Change) error {
 
 // findRequest enters the request that a committed command has become, if any.
 func (p *port) findRequest(cmd *journal.Command, done *Change) {
+	p.enterRequest(done, func(q *journal.Request) bool { return bytes.Equal(q.Command.Id, cmd.Id) })
+}
+
+func (p *port) enterRequest(done *Change, match func(*journal.Request) bool) {
 	if p.Operators == nil || !p.Operators.CatchUp(cluster.CatchUpMax) {
 		return // the preview stands
 	}
 	done.Waits = false
-	for _, q := range p.Operators.Requests() {
-		if bytes.Equal(q.Command.Id, cmd.Id) {
+	for _, q := range p.requests() {
+		if match(&q) {
 			done.Waits, done.Request = true, q.Number
 			done.Say(phrase.New("effect.request-waits", "number", q.Number))
 		}
@@ -92,13 +126,24 @@ func (p *port) checkApprover(r *http.Request, requester string, at journal.Milli
 	return api.Refuse("problem.needs-personal-token", "operator", requester)
 }
 
-// unapprovable warns a requester whose target, activation or decision nobody could approve. Released versions have taken such
-// requests, so they are not refused.
-func (p *port) unapprovable(requester string) sentences {
-	if p.ownOperators().Counts(requester, p.Bank.Now()) {
-		return nil
+// planProposal says that a target, an activation or a decision waits, and warns if nobody could approve it. Released versions
+// have taken such requests, so they are not refused.
+func (p *port) planProposal(requester string) sentences {
+	effect := sentences{phrase.New("effect.needs-approval")}
+	if !p.ownOperators().Counts(requester, p.Bank.Now()) {
+		effect = append(effect, phrase.Warning(phrase.New("effect.unapprovable", "operator", requester)))
 	}
-	return sentences{phrase.Warning(phrase.New("effect.unapprovable", "operator", requester))}
+	return effect
+}
+
+// whyDropped returns the cause if a request was dropped, and else the given error.
+func (p *port) whyDropped(number uint64, otherwise error) error {
+	_ = p.view(func(m *journal.Machine) {
+		if act, ok := m.Dropped(number); ok {
+			otherwise = api.NotFound("problem.request-dropped", "number", number, "time", timeOf(act.At), "cause", phrase.Untranslated(act.Reason))
+		}
+	})
+	return otherwise
 }
 
 func (p *port) decideRequest(approve bool) http.HandlerFunc {
@@ -115,49 +160,46 @@ func (p *port) decideRequest(approve bool) http.HandlerFunc {
 			return
 		}
 		number, _ := strconv.ParseUint(r.PathValue("request"), 10, 64)
-		decide := &command.DecideRequest{Number: number, Approve: approve, Reason: in.Reason, Operator: caller(r)}
-		// The verdict may also be that of the stored command.
-		overtaken := api.Refuse("problem.request-overtaken", "number", number)
+		var q journal.Request
 		approved := func() {}
 		p.perform(w, r, action{
 			name: name, reason: in.Reason, attributes: []any{"request", number}, selfAudited: true, concurrent: true,
-			preview: func(*Members) (sentences, error) {
-				for _, q := range p.Operators.Requests() {
-					if q.Number != number {
-						continue
-					}
-					if err := p.checkApprover(r, q.Operator, q.At); approve && err != nil {
-						return nil, err
-					}
-					what := phrase.Join("join.causes", phrase.Word("word.request", q.Verb), phrase.Untranslated(q.Detail))
-					var more sentences
-					var err error
-					if c := q.Command.GetRecoverCustomer(); approve && c != nil {
-						more, approved, err = p.approveRecovery(c)
-					}
-					if c := q.Command.GetSetBankLimits(); approve && c != nil {
-						more, err = p.approveLimits(r.Context(), c)
-					}
-					if c := q.Command.GetRemoveCustomer(); approve && c != nil {
-						more, err = p.approveRemoval(c)
-					}
-					if approve && q.Command.GetAllowImport() != nil {
-						more = sentences{phrase.New("effect.import-mandates"), phrase.Warning(phrase.New("effect.import-compare"))}
-					}
-					return append(sentences{phrase.New(effect, "number", number, "what", what, "operator", q.Operator, "reason", q.Reason)}, more...), err
+			preview: func(*Members) (more sentences, err error) {
+				all := p.requests()
+				i := slices.IndexFunc(all, func(q journal.Request) bool { return q.Number == number })
+				if i < 0 {
+					return nil, p.whyDropped(number, api.NotFound("problem.request-unknown", "value", api.Quote(r.PathValue("request"))))
 				}
-				return nil, api.NotFound("problem.request-unknown", "value", api.Quote(r.PathValue("request")))
+				if q = all[i]; approve {
+					more, approved, err = p.previewApproval(r, &q)
+				}
+				what := phrase.Join("join.causes", phrase.Word("word.request", q.Verb), phrase.Untranslated(q.Detail))
+				return append(sentences{phrase.New(effect, "number", number, "what", what, "operator", q.Operator, "reason", q.Reason)}, more...), err
 			},
 			do: func(context.Context, *Change) error {
-				result, err := p.submit(&journal.Command{Body: &command.Command_DecideRequest{DecideRequest: decide}}, nil)
-				if errors.Is(err, unexpectedVerdict(result.Verdict)) {
-					return overtaken
-				}
-				return err
+				return p.commitDecision(&q, q.Decision(approve, caller(r), in.Reason))
 			},
 			completed: func(*Change) { approved() },
 		})
 	}
+}
+
+func (p *port) commitDecision(q *journal.Request, decision *journal.Command) error {
+	var result journal.Result
+	var err error
+	if q.Command.GetApproveWish() != nil && p.Levers != nil { // Move also wakes the provider
+		result.Verdict, err = p.Levers.Move(decision)
+	} else {
+		result, err = p.Bank.Submit(decision, time.Now().Add(submitTimeout))
+	}
+	switch {
+	case err != nil, result.Verdict == journal.Done, result.Verdict == journal.Repeated:
+		return err
+	case result.Verdict == journal.NotUpgraded:
+		return errUpgradeAll
+	}
+	// The verdict may also be that of the request's own command.
+	return p.whyDropped(q.Number, api.Refuse("problem.request-overtaken", "number", q.Number))
 }
 
 func (p *port) setRule(on bool) http.HandlerFunc {

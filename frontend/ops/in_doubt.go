@@ -37,9 +37,7 @@ func (p *port) inDoubt(w http.ResponseWriter, r *http.Request) {
 	for i := range listed {
 		out.Payments = append(out.Payments, paymentOf(&listed[i]))
 	}
-	for i := range proposals {
-		out.Proposals = append(out.Proposals, proposalOf(&proposals[i]))
-	}
+	out.Proposals = p.appendProposals(out.Proposals, proposals)
 	answer(w, http.StatusOK, out)
 }
 

@@ -168,15 +168,15 @@ func TestApprovals_RefusalsNameTheCause(t *testing.T) {
 	if dry := s.post(ann, "/operators?dryRun=1", newcomer("cat", "operator"), 200); !dry.Waits || dry.Token != "" || len(s.Requests()) > 0 {
 		t.Errorf("the dry run is %+v", dry)
 	}
-	cat := s.post(ann, "/operators", newcomer("cat", "operator"), 200, `"request":1`, "netbank approvals approve 1").Token
-	s.post(cat, "/approvals/1/approve", because, 401)
-	s.post(ann, "/approvals/1/approve", because, 409, "your own request")
-	s.post(token, "/approvals/1/approve", because, 409, "token is no person")
-	sendAs(t, s.h, "bob", "POST", "/api/v1/approvals/1/approve", because, 409, "approve with your own personal token")
+	cat := s.post(ann, "/operators", newcomer("cat", "operator"), 200, `"request":2`, "netbank approvals approve 2").Token
+	s.post(cat, "/approvals/2/approve", because, 401)
+	s.post(ann, "/approvals/2/approve", because, 409, "your own request")
+	s.post(token, "/approvals/2/approve", because, 409, "token is no person")
+	sendAs(t, s.h, "bob", "POST", "/api/v1/approvals/2/approve", because, 409, "approve with your own personal token")
 	s.post(bob, "/operators", newcomer("dan", "support"), 200)
-	s.post(bob, "/approvals/1/approve", because, 200, "add an operator: cat, operator")
+	s.post(bob, "/approvals/2/approve", because, 200, "add an operator: cat, operator")
 	s.post(cat, "/operators/bob/remove", because, 200)
-	s.post(cat, "/approvals/2/approve", because, 404, "its operator was removed")
+	s.post(cat, "/approvals/3/approve", because, 404, "its operator was removed")
 	s.post(cat, "/operators/ann/remove", because, 200, "One operator is left")
 	s.post(cat, "/approvals/off", because, 200, "This needs approval until", `"waits":true`)
 }

@@ -137,7 +137,7 @@ func (p *port) activatePlan(w http.ResponseWriter, r *http.Request) {
 		Plan: plan.Message(), Fence: in.Fence, StartMs: int64(start), EndMs: int64(end), Reason: in.Reason, Operator: caller(r), Approval: in.Approval || p.Levers.Approval(),
 	}
 	p.perform(w, r, action{
-		name: "plan-activate", reason: in.Reason, selfAudited: true, concurrent: true,
+		name: "plan-activate", reason: in.Reason, subject: journal.VerbPlan, selfAudited: true, concurrent: true,
 		attributes: []any{"plan", plan.Name, "start", stamp(timeOf(start)), "end", stamp(timeOf(end)), "approval", put.Approval},
 		preview:    func(*Members) (sentences, error) { return p.previewActivation(&plan, put) },
 		command:    &journal.Command{Body: &command.Command_ActivatePlan{ActivatePlan: put}},
@@ -166,8 +166,7 @@ func (p *port) previewActivation(plan *journal.Plan, put *command.ActivatePlan) 
 		effect = append(effect, phrase.New("effect.plan-drops", "operator", a.Operator, "plan", a.Plan.Name, "reason", a.Reason))
 	}
 	if put.Approval {
-		effect = append(effect, phrase.New("effect.plan-needs-approval"))
-		effect = append(effect, p.unapprovable(put.Operator)...)
+		effect = append(effect, p.planProposal(put.Operator)...)
 	}
 	return effect, nil
 }

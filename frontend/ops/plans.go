@@ -125,6 +125,9 @@ func (p *port) plans(w http.ResponseWriter, _ *http.Request) {
 		Fence: s.Fence, Active: p.activationOf(s.Active()), Scheduled: []Activation{}, Pending: p.activationOf(&s.Pending),
 		Approval: p.Levers.Approval(), Base: p.settingsUnder(nil),
 	}
+	if out.Pending != nil {
+		out.Pending.Request = p.requestNumbers()[journal.VerbPlan]
+	}
 	for _, plan := range knownPlans(s) {
 		after := p.settingsUnder(&journal.Activation{Plan: plan})
 		effect := p.planEffect(&plan, &out.Base, &after)
@@ -159,7 +162,7 @@ func (p *port) planAdvice() (all sentences) {
 		all = append(all, phrase.New("advice.plan-active", "plan", a.Plan.Name, "time", timeOf(a.End)))
 	}
 	if a := &s.Pending; a.Number > 0 {
-		all = append(all, phrase.New("advice.plan-waits", "plan", a.Plan.Name))
+		all = append(all, phrase.New("advice.plan-waits", "plan", a.Plan.Name, "command", approveCommand(p.requestNumbers()[journal.VerbPlan])))
 	}
 	return all
 }

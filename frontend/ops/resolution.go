@@ -3,7 +3,6 @@ package ops
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 
@@ -22,19 +21,24 @@ func (p *port) paymentRoutes() []route {
 	}
 }
 
-func proposalOf(p *journal.Proposal) Proposal {
-	out := Proposal{Payment: p.Payment.String(), Outcome: OutcomeNotCharged, Expires: timeOf(p.Expires), Operator: p.Operator, Reason: p.Reason}
-	if p.Paid {
-		out.Outcome = OutcomePaid
+// appendProposals appends the waiting decisions, with the numbers of their requests.
+func (p *port) appendProposals(to []Proposal, waiting []journal.Proposal) []Proposal {
+	if len(waiting) == 0 {
+		return to
 	}
-	return out
+	numbers := p.requestNumbers()
+	for _, w := range waiting {
+		id := w.Payment.String()
+		to = append(to, Proposal{Payment: id, Outcome: outcomeWord(w.Paid), Expires: timeOf(w.Expires), Operator: w.Operator, Reason: w.Reason, Request: numbers[id]})
+	}
+	return to
 }
 
-func approveCommand(payment, outcome string) string {
-	if outcome == OutcomePaid {
-		return fmt.Sprintf(`netbank payments approve %s --paid --reason "checked with the core"`, payment)
+func outcomeWord(paid bool) string {
+	if paid {
+		return OutcomePaid
 	}
-	return fmt.Sprintf(`netbank payments approve %s --not-charged --reason "checked with the core"`, payment)
+	return OutcomeNotCharged
 }
 
 // decision is a request to end a payment, with the payment as it stands.
@@ -83,6 +87,7 @@ func (p *port) resolve(w http.ResponseWriter, r *http.Request) {
 	d.Approval = d.Approval || p.Levers != nil && p.Levers.Approval()
 	p.perform(w, r, action{
 		name: journal.VerbResolve, reason: d.Reason, standalone: true, selfAudited: true, attributes: []any{"payment", id.String(), "decision", d.Outcome, "approval", d.Approval},
+		subject: id.String(),
 		preview: func(*Members) (sentences, error) {
 			effect, err := d.preview()
 			if earlier := p.proposal(id); earlier != nil {
@@ -90,8 +95,7 @@ func (p *port) resolve(w http.ResponseWriter, r *http.Request) {
 					"outcome", phrase.Word("word.outcome", earlier.Outcome()), "reason", earlier.Reason))
 			}
 			if d.Approval {
-				effect = append(effect, phrase.New("effect.if-approved", "command", approveCommand(id.String(), d.Outcome)))
-				effect = append(effect, p.unapprovable(caller(r))...)
+				effect = append(effect, p.planProposal(caller(r))...)
 			}
 			return effect, err
 		},

@@ -72,7 +72,7 @@ func TestResolve_WaitsForAnotherOperatorIfTheNodeRequiresApproval(t *testing.T) 
 	levers.approval = true
 	p, h := j.paymentIn(journal.StateInDoubt), j.port(levers)
 	sendAs(t, h, "bob", "POST", pathOf(p, "approve"), paid, 409, "no request")
-	sendAs(t, h, "ann", "POST", pathOf(p, "resolve"), paid, 200, "netbank payments approve "+p.ID.String()+" --paid")
+	sendAs(t, h, "ann", "POST", pathOf(p, "resolve"), paid, 200, "netbank approvals list")
 	sendAs(t, j.port(levers), "bob", "GET", "/api/v1/status", "", 200, "waits for a second operator", "netbank payments resolve ID")
 	sendAs(t, h, "ann", "POST", pathOf(p, "approve"), paid, 409, "your own request")
 	sendAs(t, h, "bob", "POST", pathOf(p, "approve"), notCharged, 409, "wants to call it paid")

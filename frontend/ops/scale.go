@@ -137,6 +137,12 @@ func (p *port) scaleNow() (s Scale, ok bool) {
 		Node: members.Self, Leader: members.Leader, Leading: leading(&members), Workers: leverOf(&w.Workers), Level: leverOf(&w.Level),
 		Ceilings: p.Levers.Ceilings(), Approval: p.Levers.Approval(), Nodes: []Node{}, Provider: Runner{Instances: []Instance{}},
 	}
+	if w := s.Workers.Pending; w != nil {
+		w.Request = p.requestNumbers()[journal.LeverWorkers.String()]
+	}
+	if w := s.Level.Pending; w != nil {
+		w.Request = p.requestNumbers()[journal.LeverLevel.String()]
+	}
 	for _, n := range members.Nodes {
 		if n.Role == RoleWorker {
 			s.Nodes = append(s.Nodes, n)
@@ -230,7 +236,7 @@ func (p *port) setTarget(w http.ResponseWriter, r *http.Request) {
 	}
 	in.Approval = in.Approval || p.Levers.Approval()
 	p.perform(w, r, action{
-		name: "scale-" + lever.String(), reason: in.Reason, standalone: lever == journal.LeverLevel, selfAudited: true,
+		name: "scale-" + lever.String(), reason: in.Reason, standalone: lever == journal.LeverLevel, selfAudited: true, subject: lever.String(),
 		attributes: []any{"lever", lever.String(), "value", in.Value, "for", (time.Duration(in.ForSeconds) * time.Second).String(), "approval", in.Approval},
 		preview:    func(m *Members) (sentences, error) { return p.previewTarget(r, m, lever, &in) },
 		do:         func(context.Context, *Change) error { return p.commitTarget(lever, &in, caller(r)) },
@@ -383,8 +389,7 @@ func (p *port) previewTarget(r *http.Request, m *Members, lever journal.Lever, i
 		effect = append(effect, phrase.New("effect.target-stays"))
 	}
 	if in.Approval {
-		effect = append(effect, phrase.New("effect.target-needs-approval", "setting", lever))
-		effect = append(effect, p.unapprovable(caller(r))...)
+		effect = append(effect, p.planProposal(caller(r))...)
 	}
 	return effect, nil
 }

@@ -217,7 +217,7 @@ func (s *nodeStatus) judgePayments() {
 		s.advise(advice)
 	}
 	for _, p := range s.Proposals[:min(len(s.Proposals), proposalsAdvised)] {
-		s.advise(phrase.New("advice.proposal", "operator", p.Operator, "time", p.Expires, "command", approveCommand(p.Payment, p.Outcome)))
+		s.advise(phrase.New("advice.proposal", "operator", p.Operator, "time", p.Expires, "command", approveCommand(p.Request)))
 	}
 	if more := len(s.Proposals) - proposalsAdvised; more > 0 {
 		s.advise(phrase.New("advice.proposals", "n", more))
@@ -287,9 +287,7 @@ func (p *port) statusOf(s cluster.Status) nodeStatus {
 		out.leaving = scaleInWarning(&workers, p.Bank.Now)
 	}
 	if out.Restored = timeOrNil(s.Counts.Restored); p.Records != nil && !p.worker() {
-		for _, waiting := range p.Records.Proposals() {
-			out.Proposals = append(out.Proposals, proposalOf(&waiting))
-		}
+		out.Proposals = p.appendProposals(out.Proposals, p.Records.Proposals())
 	}
 	out.scheduleAdvice, out.closedByPlan = slices.Concat(p.planAdvice(), p.campaignAdvice(), p.lockAdvice()), p.closedByPlan()
 	out.Line = lineOf(&s, p.Waits)

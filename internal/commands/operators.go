@@ -92,8 +92,8 @@ func (*approvalsCommand) Help() string {
   netbank approvals list
   netbank approvals approve 3 --reason "called the customer back"
 
-A request and its approval need two personal tokens, or two personal certificates. A request expires after an hour. Those about workers, the level,
-plans and payments in doubt are approved with "netbank scale approve", "netbank plan approve" and "netbank payments approve".`
+A request and its approval need two personal tokens, or two personal certificates. A request expires after an hour. It is dropped earlier
+if an operator's act or new evidence changes what its approver is shown; "netbank audit" then has the cause.`
 }
 
 type approvalsList operatorsList

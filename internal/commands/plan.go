@@ -20,7 +20,7 @@ type planCommand struct {
 	Delete     planDelete     `cmd:"" help:"Delete a stored plan."`
 	Preview    planPreview    `cmd:"" help:"Show what a plan would change."`
 	Activate   planActivate   `cmd:"" help:"Put a plan in force, at once or at a given time."`
-	Approve    planApprove    `cmd:"" help:"Approve another operator's activation."`
+	Approve    planApprove    `cmd:"" hidden:"" help:"Approve another operator's activation."`
 	Deactivate planDeactivate `cmd:"" help:"End the active plan, or call off a scheduled one."`
 }
 
@@ -188,7 +188,7 @@ func (c *planApprove) Run(t *terminal) error {
 		return err
 	}
 	if all.Pending == nil {
-		return errors.New("no activation waits for approval")
+		return errors.New("no activation waits for approval; if `netbank audit` shows that it was dropped, ask again")
 	}
 	return c.change(t, fmt.Sprintf("/api/v1/activations/%d/approve", all.Pending.Number), ops.ReasonRequest{Reason: c.Reason}, nil)
 }

@@ -50,7 +50,7 @@ func (*paymentsResolve) Help() string {
 Ends a payment that is in doubt or being reversed. This cannot be undone: partner and customer are told the outcome. No money is moved, but a reversal
 that is under way may still reach the core. If the core says otherwise later, "netbank disagreements" lists it. Any coordinator can be asked.
 
-With --approval, and always if the node requires approval, nothing happens until another operator runs "netbank payments approve" within an hour.`
+With --approval, and always if the node requires approval, nothing happens until another operator runs "netbank approvals approve" within an hour.`
 }
 
 // Run ends the payment, or proposes that.

@@ -33,7 +33,7 @@ type scaleCommand struct {
 	Out     scaleOut     `cmd:"" help:"Add workers."`
 	In      scaleIn      `cmd:"" help:"Remove workers, without failing a request."`
 	Level   scaleLevel   `cmd:"" help:"Set the limit of concurrent calls to the core: normal, reserve or emergency."`
-	Approve scaleApprove `cmd:"" help:"Approve another operator's request."`
+	Approve scaleApprove `cmd:"" hidden:"" help:"Approve another operator's request."`
 	Status  scaleStatus  `cmd:"" help:"Show the target, how many workers run, and the bottleneck."`
 }
 
@@ -377,7 +377,7 @@ func (c *scaleApprove) Run(t *terminal) error {
 		c.closing = targetSet
 	}
 	if pending == nil {
-		return errors.New("no request waits for approval")
+		return errors.New("no request waits for approval; if `netbank audit` shows that it was dropped, ask again")
 	}
 	return c.change(t, "/api/v1/scale/"+c.Lever+"/approve", ops.ApproveRequest{Number: pending.Number, Reason: c.Reason}, nil)
 }
@@ -430,7 +430,11 @@ func (t *terminal) printScale(s *ops.Scale, asked *operator) {
 				asks = ops.LevelName(w.Value)
 			}
 			t.say("  ! %s asks for %s, because: %s. A second operator can approve it:", w.Operator, asks, w.Reason)
-			asked.command(t, fmt.Sprintf(`netbank scale approve %s --reason "it is needed"`, name))
+			approve := fmt.Sprint("netbank approvals approve ", w.Request)
+			if w.Request == 0 { // the node runs an earlier version
+				approve = "netbank scale approve " + name
+			}
+			asked.command(t, approve+` --reason "it is needed"`)
 		}
 	}
 	wish("workers", fmt.Sprint(s.Workers.Value), &s.Workers, fmt.Sprint(s.Workers.Base))

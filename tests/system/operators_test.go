@@ -141,11 +141,11 @@ func (o *namedOperators) initIsOnePerson() {
 func (o *namedOperators) thirdNeedsTwo() {
 	o.says(0, "Done", o.by("annika", o.plain[0], o.adding("boris", "operator")...)...)
 	o.says(1, "token is no person", o.by("shared", o.plain[1], o.adding("cat", "operator")...)...)
-	o.says(0, "(?s)approvals approve 1 .*Nothing has changed yet", o.by("annika", o.plain[3], o.adding("cat", "operator")...)...)
+	o.says(0, "(?s)approvals approve 2 .*Nothing has changed yet", o.by("annika", o.plain[3], o.adding("cat", "operator")...)...)
 	o.says(77, "token", o.by("cat", o.plain[3], "operators")...)
-	o.says(1, "your own request", o.by("annika", o.plain[1], agreed("approvals", "approve", "1")...)...)
-	o.says(0, `1 +operator-add \(cat, operator\) +annika`, o.by("boris", o.plain[2], "approvals", "list")...)
-	o.says(0, "Done", o.by("boris", o.plain[2], agreed("approvals", "approve", "1")...)...)
+	o.says(1, "your own request", o.by("annika", o.plain[1], agreed("approvals", "approve", "2")...)...)
+	o.says(0, `(?s)1 +level \(reserve.*2 +operator-add \(cat, operator\) +annika`, o.by("boris", o.plain[2], "approvals", "list")...)
+	o.says(0, "Done", o.by("boris", o.plain[2], agreed("approvals", "approve", "2")...)...)
 	o.says(0, `operator-add \(cat, operator\) +annika, and boris`, o.by("cat", o.plain[3], "audit")...)
 	o.says(0, `sue +support`, o.by("cat", o.plain[3], "operators", "list")...)
 }

@@ -68,6 +68,7 @@ type Proposal struct {
 	Expires  time.Time `json:"expires"`
 	Operator string    `json:"operator"`
 	Reason   string    `json:"reason"`
+	Request  uint64    `json:"request,omitempty"` // its number in Approvals, while it waits
 }
 
 // Disagreements is the answer of GET /api/v1/disagreements.

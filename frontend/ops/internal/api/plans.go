@@ -61,7 +61,8 @@ type Activation struct {
 	Reason   string    `json:"reason"`
 	Operator string    `json:"operator"`
 	Approver string    `json:"approver,omitempty"`
-	After    Settings  `json:"after"` // what is in force under it
+	After    Settings  `json:"after"`             // what is in force under it
+	Request  uint64    `json:"request,omitempty"` // its number in Approvals, while it waits
 }
 
 // Settings are all that a plan can change.

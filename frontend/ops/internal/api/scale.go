@@ -97,6 +97,7 @@ type Wish struct {
 	Reason   string     `json:"reason,omitempty"`
 	Operator string     `json:"operator,omitempty"` // empty: a temporary change ended
 	Approver string     `json:"approver,omitempty"`
+	Request  uint64     `json:"request,omitempty"` // its number in Approvals, while it waits
 }
 
 // Runner is the provider of workers, as the leader sees it.

@@ -88,7 +88,7 @@ func planApproveResolution(in *actionInput) (*actionPlan, *api.Problem) {
 	plan := d.planDecision("approve", d.Proposal.Outcome, false)
 	plan.subject = localize("actions.two-sentences", "first", plan.subject,
 		"second", localize("actions.asked-by", "operator", operatorName(d.Proposal.Operator), "reason", d.Proposal.Reason))
-	return plan, nil
+	return plan.approving(d.Proposal.Request), nil
 }
 
 func planCloseDisagreement(in *actionInput) (*actionPlan, *api.Problem) {

@@ -121,12 +121,13 @@ func planApproveScale(in *actionInput) (*actionPlan, *api.Problem) {
 	if asked == nil {
 		return nil, in.cannot("actions.nothing-waits")
 	}
-	return &actionPlan{
+	plan := &actionPlan{
 		path: "/api/v1/scale/" + s.name + "/approve", command: []string{"scale", "approve", s.name},
 		body:    func(reason string) any { return api.ApproveRequest{Number: asked.Number, Reason: reason} },
 		subject: localize("actions.asked-by", "operator", operatorName(asked.Operator), "reason", asked.Reason),
 		changes: s.changes(asked.Value, s.lasting(asked)),
-	}, nil
+	}
+	return plan.approving(asked.Request), nil
 }
 
 // planClass closes or opens a class, and keeps the rest of the policy.

@@ -171,7 +171,7 @@ func planOnActivation(verb string) func(*actionInput) (*actionPlan, *api.Problem
 		state := all.StateOf(a)
 		if verb == "approve" {
 			plan.changes, plan.warnings = changesBetween(&all.Base, &a.After), planWarnings(&a.Plan, &a.After)
-			return plan, nil
+			return plan.approving(a.Request), nil
 		}
 		plan.command = append(plan.command, number)
 		plan.changes = []beforeAfter{{verbatim(a.Plan.Name), localize("plans.state." + state), localize("plans.state.ended")}}
