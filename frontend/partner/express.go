@@ -37,7 +37,8 @@ var (
 //
 // It refuses nothing that may be a repeat: not a currency that the bank no longer lists, and not a requestedExecutionDate of
 // the last days, which is due. The caller checks expiresAt.
-func readExpress(body []byte, route *expressRoute, today journal.Day) (order, error) {
+func readExpress(body []byte, route *expressRoute, now journal.Millis, offset journal.UTCOffset) (order, error) {
+	today := journal.DayOf(now, offset)
 	var o order
 	unknown, err := readBody(body, orderFields, func(s *scanner, name []byte) error {
 		switch string(name) {
@@ -57,7 +58,7 @@ func readExpress(body []byte, route *expressRoute, today journal.Day) (order, er
 	if route == debits {
 		o.endToEndID = cmp.Or(o.endToEndID, notProvided)
 	}
-	err = cmp.Or(o.checkUnknown(unknown, body, today), o.checkAmount(&instructedAmount, nil), o.joinRemittance(), o.checkExecutionDate(today))
+	err = cmp.Or(o.checkUnknown(unknown, body, now, offset), o.checkAmount(&instructedAmount, nil), o.joinRemittance(), o.checkExecutionDate(today))
 	return o, err
 }
 
@@ -110,9 +111,10 @@ func (a *API) expressRequest(ctx *fasthttp.RequestCtx, p *partner, route *expres
 	if x.Key, ok = a.idempotencyKey(ctx); !ok {
 		return x, false
 	}
-	o, err := readExpress(ctx.PostBody(), route, a.today())
+	now := a.timeOfDay()
+	o, err := readExpress(ctx.PostBody(), route, now, a.offset(now))
 	if err == nil && o.seen&fieldExpiresAt != 0 {
-		err = o.checkExpiry(a.timeOfDay())
+		err = o.checkExpiry(now)
 		x.Expires = max(o.expires, 1) // 0 would mean never
 	}
 	if err == nil {

@@ -212,7 +212,7 @@ func FuzzReadExpress(f *testing.F) {
 	f.Add([]byte(refundJSON("0.01")), true)
 	f.Add([]byte(`{"remittanceInformationUnstructured":"\u978b \ud83d\ude00","instructedAmount":{"currency":"JPY","amount":"1","x":[]}}`), true)
 	f.Fuzz(func(t *testing.T, body []byte, refund bool) {
-		o, err := readExpress(body, map[bool]*expressRoute{false: debits, true: refunds}[refund], journal.DayOf(testNow, 0))
+		o, err := readExpress(body, map[bool]*expressRoute{false: debits, true: refunds}[refund], testNow, 0)
 		if err != nil {
 			return
 		}

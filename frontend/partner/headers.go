@@ -107,7 +107,7 @@ func readsAsUTF8(body, names []byte) bool {
 	for part := range bytes.SplitSeq(names, []byte(",")) {
 		name := foldName(string(bytes.Trim(part, " \t\"'")))
 		begins := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
-		if name == "" || name == "application/json" || slices.ContainsFunc(utf8Names, begins) {
+		if name == "" || name == "applicationjson" || slices.ContainsFunc(utf8Names, begins) {
 			continue
 		}
 		if slices.ContainsFunc(notASCII, begins) || slices.ContainsFunc(body, func(c byte) bool { return c >= utf8.RuneSelf }) {

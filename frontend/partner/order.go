@@ -91,7 +91,7 @@ func readOrder(body []byte, currencies []string, now journal.Millis, offset jour
 		return o, err
 	}
 	today := journal.DayOf(now, offset)
-	err = cmp.Or(o.checkUnknown(unknown, body, today), o.check(currencies, now, today))
+	err = cmp.Or(o.checkUnknown(unknown, body, now, offset), o.check(currencies, now, today))
 	return o, err
 }
 

@@ -22,7 +22,8 @@ type scanner struct {
 	*decoder // taken from the pool by the first call of object
 
 	rules   fieldRules     // for the fields that the call does not use
-	refused []refusedField // those that they name
+	refused []refusedField // those that they name, and those that may be a time
+	topic   topic          // of the unknown field that is being read
 }
 
 type decoder struct {
@@ -127,15 +128,21 @@ func (s *scanner) raw() ([]byte, error) {
 	return value, nil
 }
 
-// skip reads a value of any type and ignores it, apart from the fields in it that the rules name.
-func (s *scanner) skip() error {
+// skip reads a value of any type and ignores it, apart from the fields in it that the rules name, and what may be a time.
+func (s *scanner) skip() (err error) {
+	from := s.json.InputOffset()
 	switch s.peek() {
 	case '{':
-		return s.object((*scanner).unknown)
+		err = s.object((*scanner).unknown)
 	case '[':
-		return s.array((*scanner).skip)
+		err = s.array((*scanner).skip)
+	default:
+		err = s.token()
 	}
-	return s.token()
+	if err == nil && s.topic != topicNone && s.topic < topicUnknown {
+		s.noteTime(bytes.TrimLeft(s.in[from:s.json.InputOffset()], ":, \t\r\n"))
+	}
+	return err
 }
 
 // appendJSON appends text as a JSON string. The text must be valid UTF-8.

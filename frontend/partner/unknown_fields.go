@@ -7,6 +7,9 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/go-json-experiment/json/jsontext"
+	"golang.org/x/text/width"
+
 	"netbank/cluster/journal"
 )
 
@@ -18,14 +21,14 @@ var (
 	scheduleFields = []string{
 		anyTime, "standingOrderDetails", "multiplicator", "withinAMonthFlag", "recurringIndicator", "occurrences",
 		"frequency", "dayOfExecution", "monthsOfExecution", "executionRule", "startDate", "endDate",
-		"numberOfPayments",
+		"numberOfPayments", "Frqcy",
 	}
 	conversionFields = []string{"currencyOfTransfer", "exchangeRateInformation", "equivalentAmount"}
 	amountFields     = []string{"payments", "creditTransfers", "directDebits", "firstPaymentAmount", "recurringPaymentAmount", "finalPaymentAmount"}
 	termsFields      = []string{"validFrom", "validTo", "periodicLimits", "maximumIndividualAmount"}
 	otherTermsFields = []string{
 		"validUntil", "validFromDateTime", "validToDateTime", "frequencyPerDay", "controlParameters",
-		anyLimit, "limitAmount", "countPerPeriod", "collectionAmount", "firstCollectionAmount",
+		anyLimit, "MaxAmt", "limitAmount", "countPerPeriod", "collectionAmount", "firstCollectionAmount",
 	}
 	partyFields = []string{"creditorAccount", "creditorName", "debtorAccount", "expiresAt"}
 )
@@ -92,11 +95,11 @@ func (r fieldRules) spell(names ...string) fieldRules {
 // foldName returns a name in small letters, without what separates its words.
 func foldName(name string) string {
 	return strings.Map(func(r rune) rune {
-		if r == '_' || r == '-' || r == ' ' {
+		if !unicode.IsLetter(r) && !unicode.IsDigit(r) {
 			return -1
 		}
 		return unicode.ToLower(r)
-	}, name)
+	}, width.Fold.String(name))
 }
 
 // why returns the reason to refuse a field with a folded name, or "".
@@ -112,16 +115,18 @@ func (r fieldRules) why(name string) string {
 	return ""
 }
 
-// refusedField is a field that fieldRules name.
+// refusedField is a field that fieldRules name, or a value that may be a time.
 type refusedField struct {
-	path  string // such as periodicLimits[0].frequency
-	name  string // folded
+	path  jsontext.Pointer
+	name  string // folded; empty for a value that may be a time
+	topic topic  // of such a value
 	value string // as it is written
 	why   string
 }
 
 func (f *refusedField) refusal() error {
-	return &fieldError{problemParameter, fmt.Sprintf("%.200s: %s", f.path, f.why)}
+	path := indexInPath.ReplaceAllString(strings.Join(slices.Collect(f.path.Tokens()), "."), "[$1]") // such as periodicLimits[0].frequency
+	return &fieldError{problemParameter, fmt.Sprintf("%.200s: %s", path, f.why)}
 }
 
 var indexInPath = regexp.MustCompile(`\.(\d+)\b`)
@@ -131,9 +136,13 @@ var indexInPath = regexp.MustCompile(`\.(\d+)\b`)
 func (s *scanner) unknown(name []byte) error {
 	f := refusedField{name: foldName(string(name))}
 	if f.why = s.rules.why(f.name); f.why == "" || s.json.StackDepth() > 1 && labelFields[f.name] != "" {
-		return s.skip()
+		outer := s.topic
+		s.topic = outer.of(f.name)
+		err := s.skip()
+		s.topic = outer
+		return err
 	}
-	f.path = indexInPath.ReplaceAllString(strings.Join(slices.Collect(s.json.StackPointer().Tokens()), "."), "[$1]")
+	f.path = s.json.StackPointer()
 	value, err := s.raw()
 	if f.value = string(value); !slices.Contains([]string{"null", `""`, "[]", "{}"}, strings.Join(strings.Fields(f.value), "")) {
 		s.refused = append(s.refused, f)
@@ -141,9 +150,27 @@ func (s *scanner) unknown(name []byte) error {
 	return err
 }
 
+// noteTime notes the value that was just read, if the rules refuse times and it may be one.
+func (s *scanner) noteTime(value []byte) {
+	why := s.rules[foldName(anyTime)]
+	if why == "" || len(value) > timeValueMax || len(value) < len(`"T+1"`) && s.topic != topicDelay {
+		return
+	}
+	if text, err := jsontext.AppendUnquote(nil, value); err == nil {
+		value = text
+	}
+	s.refused = append(s.refused, refusedField{path: s.json.StackPointer(), topic: s.topic, value: string(value), why: why})
+}
+
 // checkUnknownTerms refuses the unknown fields of a mandate, except those that ask for what every mandate allows.
-func checkUnknownTerms(unknown []refusedField) error {
+func (t *terms) checkUnknownTerms(unknown []refusedField, now journal.Millis) error {
 	for _, f := range unknown {
+		if f.name == "" {
+			if !f.movesTime(max(journal.DayOf(now, t.offset), t.validFrom), t.validTo, now, t.offset) {
+				continue
+			}
+			f.why = mandateFields.why(foldName(anyLimit))
+		}
 		text := strings.Trim(f.value, `"`)
 		if repeats := f.name == "recurringindicator" && text == "true" || f.name == "sequencetype" && (text == "RCUR" || text == "FRST"); !repeats {
 			return f.refusal()
@@ -153,7 +180,9 @@ func checkUnknownTerms(unknown []refusedField) error {
 }
 
 // checkUnknown refuses the unknown fields of an order, except those that ask for what happens anyway.
-func (o *order) checkUnknown(unknown []refusedField, body []byte, today journal.Day) error {
+func (o *order) checkUnknown(unknown []refusedField, body []byte, now journal.Millis, offset journal.UTCOffset) error {
+	today := journal.DayOf(now, offset)
+	unknown = slices.DeleteFunc(unknown, func(f refusedField) bool { return f.name == "" && !f.movesTime(today, today, now, offset) })
 	if len(unknown) == 0 {
 		return nil
 	}
