@@ -27,7 +27,7 @@ var commandTable = indexByBody(
 	row((*Command).GetConsentMandate, (*Machine).consentMandate, VersionMandates, consentNeeds, ofMandateAndCustomer),
 	row((*Command).GetActivateMandate, (*Machine).activateMandate, VersionSecurity, needsNothing, noSubject),
 	row((*Command).GetAllowImport, (*Machine).allowImport, VersionArchive, needsNothing, noSubject),
-	row((*Command).GetImportMandates, (*Machine).importMandates, VersionArchive, needsNothing, noSubject),
+	row((*Command).GetImportMandates, (*Machine).importMandates, VersionArchive, importMandatesNeeds, noSubject),
 	row((*Command).GetRevokeMandate, (*Machine).revokeMandate, VersionMandates, needsNothing, noSubject),
 	row((*Command).GetExpireMandates, (*Machine).expireMandates, VersionMandates, needsNothing, noSubject),
 	row((*Command).GetExpress, (*Machine).express, VersionMandates, expressNeeds, ofExpress),

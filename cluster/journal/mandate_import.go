@@ -102,7 +102,7 @@ const (
 	AgreementUnknownURI                           // the partner has not registered its notification URI
 	AgreementNoCustomer                           // there is no such customer, or the customer was removed
 	AgreementNoAccount                            // the customer has no such account in the currency
-	AgreementLastDay                              // its last day is over, or more than MandateMonthsMax away
+	AgreementLastDay                              // its last day is over, or its first is more than MandateMonthsMax away
 	AgreementTooMany                              // the customer has Limits.MandatesOfOne
 	AgreementFull                                 // the bank has Limits.Mandates
 )
@@ -111,9 +111,13 @@ func appendAgreementKey(to []byte, id MandateID) []byte {
 	return append(append(to, keyAgreement), id[:]...)
 }
 
-func termsIn(a *command.Agreement) Terms {
+// latestEnd returns the last day of the longest mandate that can be imported on a day.
+func latestEnd(imported Day) Day { return min(imported.AddMonths(MandateMonthsMax), dayMax-2) }
+
+// termsIn returns the terms of an agreement that is imported on a day. One that runs longer than a mandate may is cut short.
+func termsIn(a *command.Agreement, imported Day) Terms {
 	return Terms{
-		DebitMax: a.DebitMax, ValidFrom: Day(a.ValidFrom), ValidTo: Day(a.ValidTo),
+		DebitMax: a.DebitMax, ValidFrom: Day(a.ValidFrom), ValidTo: min(Day(a.ValidTo), latestEnd(imported)),
 		Limits: [Periods]PeriodicLimit{
 			{Minor: a.DayLimit, Calendar: true}, {Minor: a.WeekLimit, Calendar: a.WeekLimit != 0}, {Minor: a.MonthLimit, Calendar: a.MonthLimit != 0},
 		},
@@ -147,7 +151,7 @@ func (m *Machine) Agreement(a *command.Agreement, offset UTCOffset) AgreementSta
 		return AgreementNoCustomer
 	case !slices.ContainsFunc(customer.Accounts, func(own Account) bool { return own.Number == a.DebtorAccount && own.Currency == a.Currency }):
 		return AgreementNoAccount
-	case Day(a.ValidTo) < today || Day(a.ValidTo) > min(today.AddMonths(MandateMonthsMax), dayMax-2):
+	case Day(a.ValidTo) < today || Day(a.ValidFrom) > latestEnd(today):
 		return AgreementLastDay
 	case len(m.mandates.of(customer.ID)) >= m.limits.MandatesOfOne:
 		return AgreementTooMany
@@ -167,8 +171,9 @@ func (l *Limits) wellFormedAgreement(a *command.Agreement) bool {
 // compare returns how an agreement stands to the mandate that has its number.
 func (t *mandateTable) compare(slot uint32, a *command.Agreement, now Millis) AgreementStatus {
 	have := t.mandate(slot)
+	terms := termsIn(a, DayOf(have.Created, have.Offset))
 	want := Mandate{
-		ID: have.ID, Partner: PartnerID(a.Partner), Terms: termsIn(a), Currency: a.Currency, CreditorAccount: a.CreditorAccount, CreditorName: a.CreditorName,
+		ID: have.ID, Partner: PartnerID(a.Partner), Terms: terms, Currency: a.Currency, CreditorAccount: a.CreditorAccount, CreditorName: a.CreditorName,
 	}
 	switch {
 	case have.StatusAt(now).Final():
@@ -242,6 +247,9 @@ func (m *Machine) allowImport(c *command.AllowImport, out *Result) {
 	}
 }
 
+// importMandatesNeeds is for agreements that are cut short, which earlier batches pass over.
+func importMandatesNeeds(*command.ImportMandates) versions { return effectiveFrom(VersionDecisions) }
+
 // importMandates puts the new agreements of a page into force, and passes over the others. NotAllowed means that the file is not
 // allowed, and ConsentDiffers that the page is neither its first nor the one that is due.
 func (m *Machine) importMandates(c *command.ImportMandates, out *Result) {
@@ -260,7 +268,7 @@ func (m *Machine) importMandates(c *command.ImportMandates, out *Result) {
 	default:
 		m.putImport(file, rest, until)
 		for _, a := range c.Page {
-			if m.Agreement(a, offset) == AgreementNew {
+			if m.Agreement(a, offset) == AgreementNew && (m.version >= VersionDecisions || Day(a.ValidTo) <= latestEnd(DayOf(m.now, offset))) {
 				m.importMandate(a, offset)
 			}
 		}
@@ -271,8 +279,9 @@ func (m *Machine) importMandates(c *command.ImportMandates, out *Result) {
 func (m *Machine) importMandate(a *command.Agreement, offset UTCOffset) {
 	access, _ := m.Access(CustomerID(a.Customer))
 	r := mandateRecord{
-		id: ImportedID(a.Number), Terms: termsIn(a), partner: PartnerID(a.Partner), status: MandateInForce, version: 1, currency: [3]byte([]byte(a.Currency)),
-		created: m.now, changed: m.now, consented: m.now, customer: CustomerID(a.Customer), sessionEpoch: access.Epoch,
+		id: ImportedID(a.Number), Terms: termsIn(a, DayOf(m.now, offset)), partner: PartnerID(a.Partner), status: MandateInForce, version: 1,
+		currency: [3]byte([]byte(a.Currency)),
+		created:  m.now, changed: m.now, consented: m.now, customer: CustomerID(a.Customer), sessionEpoch: access.Epoch,
 	}
 	r.Offset, r.FirstDay = offset, max(DayOf(m.now, offset), r.ValidFrom)
 	r.debtor.length = uint8(copy(r.debtor.chars[:], a.DebtorAccount))

@@ -142,9 +142,32 @@ func TestImport_PassesOverWhatItMustNotTake(t *testing.T) {
 	f("B", AgreementNoCustomer, func(a *command.Agreement) { a.Customer, a.DebtorAccount = 2, account(2) })
 	f("B", AgreementNoAccount, func(a *command.Agreement) { a.DebtorAccount = account(2) })
 	f("B", AgreementLastDay, func(a *command.Agreement) { a.ValidTo = date("2010-11-10") })
-	f("B", AgreementLastDay, func(a *command.Agreement) { a.ValidTo = date("2013-11-12") })
+	f("B", AgreementLastDay, func(a *command.Agreement) { a.ValidFrom, a.ValidTo = date("2013-11-12"), date("2099-12-31") })
 	b.imports(b.agreement("A2"))
 	f("B", AgreementTooMany, func(*command.Agreement) {})
+}
+
+func TestBoundConsent_ALongerAgreementGetsTheLongestTermOnce(t *testing.T) {
+	b := newMandateBank(t, DefaultLimits())
+	a := b.agreement("A1")
+	a.ValidTo = date("9999-12-31")
+	allow, pages := paged(a)
+	b.must(Done, allow)
+	b.m.Apply(1, &Batch{Version: VersionRush, Term: 1, Commands: []*Command{wrap(named("page", "1"), pages[0])}}, nil, nil)
+	if _, ok := b.m.Mandate(ImportedID("A1")); ok {
+		t.Fatal("a batch of an earlier version has imported it")
+	}
+	for range 2 {
+		b.imports(a)
+		if m := b.mandate(ImportedID("A1"), MandateInForce); m.ValidTo != Day(date("2013-11-11")) || b.m.Agreement(a, beijing) != AgreementInForce {
+			t.Errorf("it ends on %v, and stands as %d", m.ValidTo, b.m.Agreement(a, beijing))
+		}
+		b.m, b.store = restored(t, b.m, b.store, DefaultLimits())
+		b.now += 40 * day
+	}
+	if a.ValidTo = date("2013-11-10"); b.m.Agreement(a, beijing) != AgreementDiffers {
+		t.Error("an earlier end counts as the same terms")
+	}
 }
 
 func TestEverythingIsBounded_AllowedImports(t *testing.T) {

@@ -2221,6 +2221,7 @@ components:
               status: {type: string, enum: [new, in-force, ended], description: "new only in a dry run."}
               error: {type: string, description: "Why it is rejected. Then there is no mandateId and no status."}
               blocked: {type: boolean, description: "Its customer is blocked or frozen."}
+              shortened: {type: boolean, description: "Its validTo is more than 36 months away, so the mandate ends 36 months after its import."}
     Imported:
       type: object
       additionalProperties: false

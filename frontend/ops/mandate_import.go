@@ -143,16 +143,18 @@ func (p *port) standingOf(page []*command.Agreement, offset journal.UTCOffset, d
 		return out, err
 	}
 	all, err := reader.Agreements(page, offset)
+	today := journal.DayOf(p.Bank.Now(), offset)
 	for i, status := range all {
 		a, line := page[i], &out.Lines[i]
 		line.Agreement, line.Partner = a.Number, a.Partner
 		if status > journal.AgreementEnded || status == journal.AgreementNew && !dry {
-			line.Error = p.importer.Refusal(a, status, journal.DayOf(p.Bank.Now(), offset))
+			line.Error = p.importer.Refusal(a, status, today)
 			continue
 		}
 		access, _, _ := p.Bank.Access(journal.CustomerID(a.Customer)) // only for a warning
 		line.ID, line.Status = journal.ImportedID(a.Number).String(), [...]string{"new", "in-force", "ended"}[status]
 		line.Blocked = access.Blocked && status != journal.AgreementEnded
+		line.Shortened = journal.Day(a.ValidTo) > today.AddMonths(journal.MandateMonthsMax) && status != journal.AgreementEnded
 	}
 	return out, err
 }

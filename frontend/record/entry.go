@@ -24,7 +24,9 @@ func (b *Batch) add(e *entry) error {
 	bad := uint64(0)
 	if e.bad {
 		b.drop(e)
-		bad, e.json, e.Unique, e.Aliases = 1, nil, nil, nil
+		if bad, e.json, e.Aliases = 1, nil, nil; !b.layout.consents {
+			e.Unique = nil
+		}
 	}
 	b.aliases += len(e.Aliases)
 	texts := append([]string{e.Holder}, e.Unique...)

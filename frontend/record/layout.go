@@ -23,6 +23,9 @@ type Rules struct {
 	Decimal  []string          // texts that are numbers, which may have a decimal comma
 	Dates    []string          // texts that are days, which a workbook may have as date cells
 	Secret   []string          // taken character by character, or refused
+	// Consents says that each record permits something, which the rest of the file may restrict. Unknown columns and JSON
+	// fields are then judged by their names and all their values, and a rejected record still contradicts others.
+	Consents bool
 }
 
 // Layout maps the columns of a table to the JSON fields of a record. A list of texts is one column. A list of objects has a
@@ -30,6 +33,7 @@ type Rules struct {
 type Layout struct {
 	fields   []field // the required ones first
 	required int
+	consents bool
 	usual    []string // the columns in the order of the record's fields
 }
 
@@ -45,7 +49,7 @@ type field struct {
 
 // LayoutOf derives the layout from the JSON fields of a struct.
 func LayoutOf[T any](rules Rules) *Layout {
-	l := &Layout{}
+	l := &Layout{consents: rules.Consents}
 	l.add(reflect.TypeFor[T](), "", &rules)
 	return l
 }
@@ -152,6 +156,8 @@ func (f *field) value(cell string, kind cellKind) ([]byte, error) {
 		return nil, errors.New("is a date cell, which has no time zone and may have been another text; format the column as text, and enter the value again")
 	case kind == distortedCell && !f.number && !reflect.Zero(f.of).CanFloat(): // an amount or a share is the same in any format
 		return nil, errors.New("has a number format that shows other digits than the cell holds; format the column as text, and enter the whole value")
+	case kind == unitCell && f.number:
+		return nil, fmt.Errorf("has a number format that %w", ErrUnit)
 	case Rounded(text):
 		return nil, ErrRounded
 	case errorValue.MatchString(text):

@@ -26,6 +26,7 @@ type formatSection struct {
 	adds     bool // it has digits of its own
 	fraction bool // it has a decimal point or an exponent
 	distorts bool // it scales the number, shows it as a ratio, or fills the cell with a digit
+	unit     bool // it shows a unit such as 万 beside the number
 }
 
 // The placeholders of a mask are characters that XML cannot hold.
@@ -60,6 +61,7 @@ func parseFormat(code string) (f numberFormat) {
 		shown := ""
 		switch condition := formatCondition.FindStringSubmatch(token); {
 		case token == ";":
+			s.unit = namesUnit(s.mask) && (s.fraction || !strings.Contains(s.mask, ".")) // a literal point scales the number to the unit
 			f.sections, s = append(f.sections, s), formatSection{}
 		case condition != nil:
 			s.compare = condition[1]
@@ -137,6 +139,8 @@ func (f numberFormat) show(value string) (string, cellKind) {
 	switch {
 	case s.distorts, (s.adds || width > len(text)) && (s.fraction || !digits(text)):
 		return text, distortedCell
+	case s.unit && !s.adds && width <= len(text):
+		return text, unitCell
 	case s.adds:
 		return s.fill(text), textCell
 	case width > len(text):

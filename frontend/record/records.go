@@ -2,7 +2,7 @@ package record
 
 import (
 	"cmp"
-	"errors"
+	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
@@ -19,11 +19,8 @@ type Record struct {
 // Options are an operator's choices about a file.
 type Options struct {
 	Sheet         string // of a workbook; empty: the only one that has the header
-	IgnoreUnknown bool   // a column that is no field is left out with a warning, even if it may be a misspelt one
+	IgnoreUnknown bool   // a column that is no field is left out with a warning, even if it may be a misspelt one or restrict a consent
 }
-
-// ErrUnknownColumn ends the error about a column that is no field, but may be meant as one. Its values would be lost.
-var ErrUnknownColumn = errors.New("rename or delete it")
 
 // Records reads a file of any form as JSON objects.
 type Records struct {
@@ -31,7 +28,9 @@ type Records struct {
 	layout  *Layout
 	options Options
 	next    func() (Record, error)
-	numbers []bool // by field: it has been said that it has number cells
+	numbers []bool   // by field: it has been said that it has number cells
+	doubted []string // the unknown columns that refuse the file
+	doubts  error    // why they do
 }
 
 // OpenRecords decides the form and the encoding of a file. An empty file has no records. The caller closes the result.
@@ -41,14 +40,24 @@ func OpenRecords(r io.Reader, layout *Layout, options Options) (*Records, error)
 		return nil, err
 	}
 	all := &Records{table: Table{file: f, required: layout.required, exact: true}, layout: layout, options: options, numbers: make([]bool, len(layout.fields))}
+	t := &all.table
+	for n, f := range layout.fields {
+		if t.columns = append(t.columns, f.Column); f.number {
+			t.amounts = append(t.amounts, n)
+		}
+	}
 	if !all.isTable() {
-		all.next = f.objects()
+		if all.next = f.objects(); layout.consents {
+			above := comments.Find(f.head)
+			t.noteUnit([]string{string(above), string(arrayStart.Find(f.head[len(above):]))}, 1)
+			all.next = all.asRows(all.next)
+		}
 		return all, nil
 	}
-	for _, f := range layout.fields {
-		all.table.columns = append(all.table.columns, f.Column)
+	if err = t.findHeader(options.Sheet); err == nil {
+		err = t.checkHeaderUnits(t.header, t.at, t.headerLine)
 	}
-	switch err := all.table.findHeader(options.Sheet); {
+	switch {
 	case err == errEmpty:
 		all.next = func() (Record, error) { return Record{}, io.EOF }
 	case err != nil:
@@ -66,13 +75,41 @@ func (r *Records) Close() { r.table.Close() }
 func (r *Records) isTable() bool { return r.table.file.form == delimited || r.table.file.form == xlsx }
 
 // Next returns the next record, or io.EOF. Any other error means that the file cannot be read.
-func (r *Records) Next() (Record, error) { return r.next() }
+func (r *Records) Next() (Record, error) {
+	record, err := r.next()
+	// One choice leaves out all unknown columns, so whoever makes it for consents must have been told of them all.
+	if err == io.EOF || !r.layout.consents {
+		err = cmp.Or(r.table.checkNotedUnit(), r.doubts, err)
+	}
+	return record, err
+}
+
+// asRows reads an object that has other keys than the layout's fields as a row, with its keys as the header.
+func (r *Records) asRows(next func() (Record, error)) func() (Record, error) {
+	return func() (Record, error) {
+		object, err := next()
+		var members map[string]json.RawMessage
+		_ = json.Unmarshal(object.JSON, &members) // the caller names what is wrong
+		for key := range members {
+			if slices.ContainsFunc(r.layout.fields, func(f field) bool { return strings.EqualFold(f.name, key) }) {
+				continue
+			}
+			t := &r.table
+			row := t.rowOf(object)
+			if row.fault != nil {
+				return Record{Place: object.Place, Err: row.fault}, nil
+			}
+			if t.unknown == nil { // the keys have changed
+				err = t.checkHeaderUnits(t.header, t.at, row.line)
+			}
+			return r.recordOf(&row, object.Place), err
+		}
+		return object, err
+	}
+}
 
 func (r *Records) nextRow() (Record, error) {
 	row, err := r.table.nextRow()
-	if err == nil && row.fault == nil {
-		err = r.checkUnknown(&row)
-	}
 	if err != nil {
 		return Record{}, err
 	}
@@ -82,14 +119,19 @@ func (r *Records) nextRow() (Record, error) {
 	if row.hidden {
 		r.table.warn("the sheet has rows that are hidden or filtered out; they are read like the others")
 	}
-	out := Record{Place: Place{Line: row.line}, JSON: append(make([]byte, 0, 512), '{'), Err: row.fault}
+	return r.recordOf(&row, Place{Line: row.line}), nil
+}
+
+func (r *Records) recordOf(row *row, at Place) Record {
+	if row.fault == nil {
+		r.checkUnknown(row)
+	}
+	out := Record{Place: at, JSON: append(make([]byte, 0, 512), '{'), Err: row.fault}
 	list := "" // whose object is open
 	for n := range r.layout.fields {
-		f, i, kind := &r.layout.fields[n], r.table.at[n], textCell
-		if i >= 0 && i < len(row.kinds) {
-			kind = row.kinds[i]
-		}
-		if cell := trimmed(row.cell(i)); cell == "NULL" || cell == `\N` {
+		f, i := &r.layout.fields[n], r.table.at[n]
+		kind := row.kind(i)
+		if cell := trimmed(row.cell(i)); isNull(cell) {
 			r.table.warn(`%s is read as an empty cell, as databases mean it; write ="%[1]s" for that text`, cell)
 			continue
 		}
@@ -119,37 +161,5 @@ func (r *Records) nextRow() (Record, error) {
 		out.JSON = append(out.JSON, "}]"...)
 	}
 	out.JSON = append(out.JSON, '}')
-	return out, nil
-}
-
-// checkUnknown looks for values in columns that are no field.
-func (r *Records) checkUnknown(row *row) error {
-	t := &r.table
-	for i := len(t.unknown); i < len(row.cells); i++ {
-		t.unknown = append(t.unknown, !slices.Contains(t.at, i))
-	}
-	for i, cell := range row.cells {
-		name := ""
-		if i < len(t.header) {
-			name = t.header[i]
-		}
-		if !t.unknown[i] || trimmed(cell) == "" || cell == name { // the last is the middle of a delimiter such as |@|
-			continue
-		}
-		what, doubt := fmt.Sprintf("the column %.40q", trimmed(name)), r.layout.resembling(name)
-		if doubt != "" {
-			doubt = "is not known, and may be meant as " + doubt
-		}
-		if trimmed(name) == "" {
-			if what = fmt.Sprintf("column %d", i+1); i > 0 { // the first often numbers the rows
-				doubt = "has a value, but no name"
-			}
-		}
-		if doubt != "" && !r.options.IgnoreUnknown {
-			return lineErrorf(row.line, "%s %s; %w", what, doubt, ErrUnknownColumn)
-		}
-		t.unknown[i] = false
-		t.warn("%s is left out, because it is none of %s", what, strings.Join(r.layout.usual, ", "))
-	}
-	return nil
+	return out
 }

@@ -63,9 +63,6 @@ func (t *Table) NextRow() (Row, error) {
 			return Row{}, &LineError{Place{Line: r.line}, r.fault}
 		}
 		if !objects && !strings.ContainsAny(r.cell(t.at[0]), "0123456789") && t.followHeader(r.cells) {
-			if t.line != t.headerLine+1 { // not a translation, so the other columns may differ
-				t.header = slices.Clone(r.cells)
-			}
 			continue
 		}
 		t.cells = t.cells[:0]

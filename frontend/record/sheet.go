@@ -73,7 +73,7 @@ func (t *Table) findSheet(name string) error {
 var ErrSeveralSheets = errors.New("each have the table's header; hide or delete those that are not meant")
 
 func (t *Table) findSheetHeader(s *sheet) (found, empty bool, err error) {
-	empty = true
+	empty, t.unit = true, nil
 	for range TitleLinesMax + 1 {
 		r, err := s.next()
 		if err == io.EOF {

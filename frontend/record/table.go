@@ -21,6 +21,8 @@ const (
 	RowBytesMax = 64 << 10
 	// TitleLinesMax bounds the lines above the header of a table.
 	TitleLinesMax = 100
+	// warningsMax bounds the warnings about a file, in which each JSON object may have other fields.
+	warningsMax = 100
 )
 
 // Column is a column of a table, as the names that its header may give it: the usual one first. Case, spaces, punctuation
@@ -43,8 +45,10 @@ type Table struct {
 	fewest   int      // columns that it lacks
 	warnings []string
 
-	headerLine int    // of the first header
-	unknown    []bool // by column of the file: nothing has been said yet about its not being a field
+	headerLine int           // of the first header
+	unknown    []otherColumn // by column of the file
+	amounts    []int         // the wanted columns that a unit would apply to
+	unit       *LineError    // see noteUnit
 
 	cells []string
 	line  int
@@ -67,7 +71,15 @@ const (
 	numberCell
 	dateCell
 	distortedCell // a number whose format shows other digits than it has; its text is the number itself
+	unitCell      // a number whose format adds a unit such as 万
 )
+
+func (r *row) kind(i int) cellKind {
+	if i < 0 || i >= len(r.kinds) {
+		return textCell
+	}
+	return r.kinds[i]
+}
 
 func (r *row) cell(i int) string {
 	if i < 0 || i >= len(r.cells) {
@@ -98,7 +110,7 @@ func OpenTable(r io.Reader, columns ...Column) (*Table, error) {
 func (t *Table) Close() { t.file.close() }
 
 func (t *Table) warn(format string, args ...any) {
-	if text := fmt.Sprintf(format, args...); !slices.Contains(t.warnings, text) {
+	if text := fmt.Sprintf(format, args...); len(t.warnings) < warningsMax && !slices.Contains(t.warnings, text) {
 		t.warnings = append(t.warnings, text)
 	}
 }
@@ -144,7 +156,7 @@ func (t *Table) rowOf(object Record) row {
 		if at, missing, _ := t.locate(keys); len(missing) > 0 {
 			r.fault = fmt.Errorf("the record has no %s", strings.Join(missing, " and no "))
 		} else {
-			t.header, t.at = keys, at
+			t.header, t.at, t.unknown = keys, at, nil
 		}
 	}
 	for _, key := range keys {
@@ -158,7 +170,7 @@ func (t *Table) rowOf(object Record) row {
 }
 
 // otherUnit matches a remark by which amounts are not in the major unit of their currency.
-var otherUnit = regexp.MustCompile(`(?i)([(\[]|(单位|units?):) *(人民币|in )?(分|[千万亿]元|fen|cents?|minor( units?)?|thousands|'?000s?) *([)\]]|$)`)
+var otherUnit = regexp.MustCompile(`(?i)([(\[]|(单位|units?):) *(人民币|in )?(分|[百千万亿]+元?|fen|cents?|minor( units?)?|thousands|'?000s?) *([)\]]|$)`)
 
 // tryHeader makes a line the header if it names all required columns.
 func (t *Table) tryHeader(cells []string, line int) (bool, error) {
@@ -167,8 +179,13 @@ func (t *Table) tryHeader(cells []string, line int) (bool, error) {
 		// A title speaks of amounts, which records seldom have. A cell with a delimiter may be a header that is split wrongly.
 		applies := len(missing) == 0 && slices.Contains(at, i) || len(missing) > 0 && !t.exact && !strings.ContainsAny(cell, delimiters)
 		if remark := otherUnit.FindString(clean(cell)); applies && remark != "" && !(t.options.MinorUnits && minorUnit.MatchString(remark)) {
-			return false, lineErrorf(line, "%.40q %w", trimmed(cell), ErrUnit)
+			return false, &LineError{Place{Line: line}, unitError(cell)}
 		}
+	}
+	if len(missing) > 0 {
+		t.noteUnit(cells, line)
+	} else if t.unit != nil && t.unit.Line == line { // the header itself, split by another delimiter
+		t.unit = nil
 	}
 	if len(missing) > 0 && t.options.Title != nil {
 		t.options.Title(cells, line)
@@ -226,6 +243,11 @@ func isPadding(r rune) bool {
 
 func trimmed(cell string) string { return strings.TrimFunc(cell, isPadding) }
 
+func folded(cell string) string { return trimmed(width.Fold.String(cell)) }
+
+// isNull reports whether a cell is empty as databases write it.
+func isNull(cell string) bool { return trimmed(cell) == "NULL" || trimmed(cell) == `\N` }
+
 // formulaText returns the text in a cell such as ="0123", which makes a spreadsheet keep it as it is.
 func formulaText(cell string) (string, bool) {
 	inner, ok := strings.CutPrefix(cell, `="`)
@@ -234,7 +256,7 @@ func formulaText(cell string) (string, bool) {
 
 // clean returns a cell that holds a number, a code or a keyword, without padding, marks of text and full-width forms.
 func clean(cell string) string {
-	cell = trimmed(width.Fold.String(cell))
+	cell = folded(cell)
 	if inner, ok := formulaText(cell); ok {
 		return inner
 	}
@@ -267,6 +289,13 @@ func (t *Table) nextRow() (row, error) {
 		t.cells = t.cells[:0]
 		for _, i := range t.at[:t.required] {
 			t.cells = append(t.cells, clean(r.cell(i)))
+		}
+		if len(t.amounts) > 0 && !wholeNumber.MatchString(t.cells[0]) { // no id: a note, a row of units or another header
+			if at, missing, _ := t.locate(r.cells); len(missing) > 0 {
+				t.noteUnit(r.cells, r.line)
+			} else if err := t.checkHeaderUnits(r.cells, at, r.line); err != nil {
+				return r, err
+			}
 		}
 		if t.isData(&r) {
 			return r, nil
@@ -315,8 +344,7 @@ func (t *Table) followHeader(cells []string) bool {
 		return false
 	}
 	for c, i := range at {
-		translated := i < 0 && t.line == t.headerLine+1
-		if i != t.at[c] && !translated {
+		if joined := t.line != t.headerLine+1; joined || i >= 0 && i != t.at[c] {
 			t.header, t.at, t.unknown = slices.Clone(cells), at, nil
 			break
 		}

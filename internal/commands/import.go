@@ -24,7 +24,7 @@ type importFile struct {
 	Strict               bool   `help:"Check the whole file first, and import nothing if any record is rejected."`
 	Template             bool   `help:"Print a CSV file to start from."`
 	Sheet                string `help:"The sheet of a workbook. Default: the only one that has the header." placeholder:"NAME"`
-	IgnoreUnknownColumns bool   `help:"Also leave out an unknown column whose name resembles a known one, instead of refusing the file."`
+	IgnoreUnknownColumns bool   `help:"Also leave out an unknown column whose name resembles a known one, or that may restrict a mandate, instead of refusing the file."`
 }
 
 type importCommand struct {

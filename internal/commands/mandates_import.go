@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"netbank/cluster/journal"
 	"netbank/frontend/ops"
 	"netbank/frontend/record"
 	"netbank/internal/agent"
@@ -37,6 +38,7 @@ Puts agreements into force that customers have signed elsewhere. Import their cu
 partner a webhook. Standard output is a CSV file with the mandateId of each agreement; everything else goes to standard error.
 
 Each agreement number is imported once, for good. So an import that was interrupted can simply be repeated, and revives no revoked mandate.
+An import ends no mandate; it names those that are still in force although the file has them as cancelled.
 
 Where approval is on, the first run only asks for it. The second operator checks the file with --dry-run, compares the digest, and approves.
 Then run the command again, within 24 hours.
@@ -46,9 +48,10 @@ Exit codes: 0 no record is rejected; 1 some are; 64 the file cannot be read; 75 
 
 // mandateTally is the result of one pass over a file.
 type mandateTally struct {
-	byStatus map[string]int
-	blocked  int
-	faults   record.Faults
+	byStatus  map[string]int
+	blocked   int
+	shortened int
+	faults    record.Faults
 }
 
 // Run checks the file, has it allowed, and imports it.
@@ -76,6 +79,9 @@ func (i *mandatesImport) Run(t *terminal) error {
 		mapping = t.out
 	}
 	before, err := i.pass(t, file, true, mapping)
+	if err == nil {
+		err = i.warnOfCancelled(t, file.Cancelled)
+	}
 	news := before.byStatus["new"]
 	switch {
 	case err != nil:
@@ -127,6 +133,12 @@ func (i *mandatesImport) pass(t *terminal, file *ops.MandateFile, dry bool, mapp
 				sum.faults.Add(places[n], fmt.Errorf("agreement %s: %s", line.Agreement, line.Error))
 				continue
 			}
+			if err := file.CheckNew(line.Agreement); err != nil && line.Status == "new" {
+				return i.unreadable(&record.LineError{Place: places[n], Err: err})
+			}
+			if line.Shortened {
+				sum.shortened++
+			}
 			if sum.byStatus[line.Status]++; line.Blocked {
 				sum.blocked++
 			}
@@ -141,6 +153,43 @@ func (i *mandatesImport) pass(t *terminal, file *ops.MandateFile, dry bool, mapp
 		err = out.Error()
 	}
 	return sum, err
+}
+
+// warnOfCancelled names the mandates that can still be debited although the file says that their agreements are not in force.
+func (i *mandatesImport) warnOfCancelled(t *terminal, numbers []string) error {
+	if len(numbers) == 0 {
+		return nil
+	}
+	node, err := i.choose(context.Background())
+	if err != nil {
+		return err
+	}
+	defer node.client.CloseIdleConnections()
+	for _, number := range numbers {
+		m, err := i.findMandate(node, journal.ImportedID(number))
+		if err != nil {
+			return err
+		}
+		if m.State == journal.MandateInForce.String() {
+			fmt.Fprintf(t.err, "netbank: warning: agreement %s is still in force here, whatever the file says; end it with `netbank mandates revoke %s --reason \"cancelled\"`\n",
+				m.Agreement, m.ID)
+		}
+	}
+	return nil
+}
+
+// findMandate returns the zero value if there is no such mandate.
+func (i *mandatesImport) findMandate(node endpoint, id journal.MandateID) (m ops.Mandate, err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), changeTimeout)
+	defer cancel()
+	resp, err := i.sendTo(ctx, node, http.MethodGet, "/api/v1/mandates/"+id.String(), nil)
+	text, err := successOf(resp, err)
+	if err == nil {
+		err = decodeAnswer(text, &m)
+	} else if resp != nil && resp.StatusCode == http.StatusNotFound {
+		err = nil
+	}
+	return m, err
 }
 
 func (i *mandatesImport) sendPage(node endpoint, path string, page *ops.MandatePage) ([]ops.ImportedMandate, error) {
@@ -162,6 +211,10 @@ func (i *mandatesImport) sendPage(node endpoint, path string, page *ops.MandateP
 func (sum *mandateTally) report(t *terminal, file *ops.MandateFile, format string, n int, end string) error {
 	if sum.blocked > 0 {
 		fmt.Fprintf(t.err, "netbank: warning: agreements of blocked or frozen customers: %d; their debits are rejected until the block ends\n", sum.blocked)
+	}
+	if sum.shortened > 0 {
+		fmt.Fprintf(t.err, "netbank: warning: agreements that run longer than a mandate may: %d; their mandates end %d months after their first import\n",
+			sum.shortened, journal.MandateMonthsMax)
 	}
 	summary := fmt.Sprintf(format, n)
 	rejected := file.Faults.Count + sum.faults.Count

@@ -52,5 +52,6 @@ type ImportedMandate struct {
 	ID        string `json:"mandateId,omitempty"` // missing if it is rejected
 	Status    string `json:"status,omitempty"`    // the same; otherwise new (only in a dry run), in-force or ended
 	Error     string `json:"error,omitempty"`
-	Blocked   bool   `json:"blocked,omitempty"` // its customer is blocked or frozen
+	Blocked   bool   `json:"blocked,omitempty"`   // its customer is blocked or frozen
+	Shortened bool   `json:"shortened,omitempty"` // it runs longer than a mandate may, so its mandate ends earlier
 }

@@ -33,6 +33,7 @@ func mandateLayout() *record.Layout {
 		Required: []string{"customer", "account", "agreement", "partner", "creditorAccount", "creditorName", "currency", "debitMax", "dayLimit", "validTo"},
 		Decimal:  []string{"debitMax", "dayLimit", "weekLimit", "monthLimit"},
 		Dates:    []string{"validFrom", "validTo"},
+		Consents: true,
 		Names: map[string]record.Column{
 			"customer": {"customer", "customer id", "客户号"}, "account": {"account", "debtorAccount", "account no", "账号", "卡号", "付款账号"},
 			"agreement":       {"agreement", "agreement no", "agreement number", "协议号", "协议编号", "签约协议号"},
@@ -58,31 +59,45 @@ func MandatesTemplate(validTo journal.Day) []byte {
 // MandateFile is an operator's file of agreements, cut into pages.
 type MandateFile struct {
 	*record.Batch
-	links []journal.ImportLink // of each page, and the zero link after the last
+	// Cancelled has the numbers of the first ErrorsMax agreements that are rejected for their status.
+	Cancelled []string
+
+	numbers roundedNumbers
+	links   []journal.ImportLink // of each page, and the zero link after the last
 }
 
 // ReadMandates reads an operator's file of agreements. The caller closes it.
 func ReadMandates(r io.Reader, options record.Options) (*MandateFile, error) {
 	var rounding roundingEvidence
 	var records uint64
+	f := &MandateFile{}
 	identify := func(text []byte, row bool) (record.Identity, error) {
 		records++
 		a, err := ParseAgreement(text)
-		if err != nil {
+		switch {
+		case errors.Is(err, errNotInForce): // it keeps its identity, so that another line cannot import the agreement
+			if len(f.Cancelled) < ErrorsMax {
+				f.Cancelled = append(f.Cancelled, a.Number)
+			}
+		case err != nil:
 			return record.Identity{}, err
-		}
-		if row {
+		case row:
 			rounding.add(a.DebtorAccount)
 			rounding.add(a.CreditorAccount)
+			f.numbers.table = true
 		}
+		f.numbers.add(a.Number)
 		id := journal.ImportedID(a.Number)
-		return record.Identity{ID: records, Unique: []string{string(id[:])}}, nil
+		return record.Identity{ID: records, Unique: []string{string(id[:])}}, err
 	}
 	batch, err := rounding.judge(readImport(r, mandateLayout(), options, record.Comparison{Unique: "agreement number", Identify: identify}))
 	if err != nil {
 		return nil, err
 	}
-	f := &MandateFile{Batch: batch}
+	f.Batch = batch
+	if warning := f.numbers.warning(); warning != "" {
+		f.Warnings = append(f.Warnings, warning)
+	}
 	if err := f.link(); err != nil {
 		batch.Close()
 		return nil, err
@@ -138,7 +153,10 @@ func (f *MandateFile) Pages(send func(*api.MandatePage, []record.Place) error) e
 // inForceWords are what banks' old systems call an agreement that is in force.
 var inForceWords = []string{"", "active", "valid", "in-force", "in force", "auth", "正常", "有效", "生效", "已生效", "已签约"}
 
-// ParseAgreement converts a line of a file of mandates. No error shows an account number.
+var errNotInForce = errors.New("only agreements in force are imported")
+
+// ParseAgreement converts a line of a file of mandates. No error shows an account number. With errNotInForce, the result has
+// the agreement's number.
 func ParseAgreement(line []byte) (*command.Agreement, error) {
 	var in api.Agreement
 	if len(line) > api.LineBytesMax {
@@ -152,11 +170,11 @@ func ParseAgreement(line []byte) (*command.Agreement, error) {
 		Number: strings.TrimSpace(width.Fold.String(in.Agreement)), Customer: in.Customer, Partner: in.Partner,
 		CreditorName: norm.NFC.String(strings.TrimSpace(in.CreditorName)), NotificationUri: strings.TrimSpace(in.NotificationURI),
 	}
+	if !slices.Contains(inForceWords, strings.ToLower(strings.TrimSpace(in.Status))) && len(a.Number) <= journal.AgreementBytesMax {
+		return a, fmt.Errorf(`status is %.20q; %w, and an import ends no mandate. Take the line out, or write "active" if that is meant`, in.Status, errNotInForce)
+	}
 	if err := cmp.Or(checkParties(a), normalise(&account)); err != nil {
 		return nil, err
-	}
-	if !slices.Contains(inForceWords, strings.ToLower(strings.TrimSpace(in.Status))) {
-		return nil, fmt.Errorf(`status is %.20q; only agreements in force are imported, so take the line out, or write "active"`, in.Status)
 	}
 	a.DebtorAccount, a.Currency = account.Number, account.Currency
 	err := cmp.Or(
@@ -244,12 +262,27 @@ func readLimit(field, text, currency string, required bool, into *int64) (err er
 	return nil
 }
 
-// yearFirst matches the dates that cannot be misread, also with the time at which a day begins or ends.
-var yearFirst = regexp.MustCompile(`^(\d{4})(?:(\d\d)(\d\d)|[-/.年](\d\d?)[-/.月](\d\d?)日?)(?:[ T](?:0?0:00(?::00)?|23:59(?::59)?)(?:\.\d+)?)?$`)
+// timeOfDay matches 14:27:05 and its relatives, with a fraction and a zone.
+const timeOfDay = `[- T]*(?:[上下]午 ?)?(?:[01]\d|2[0-3]|\d[:时])[:.时]?[0-5]\d(?:[:.分]?[0-5]\d)?[分秒]?(?:[.,]\d+)?(?: ?[APap][Mm])? ?(?:Z|UTC|[-+]\d\d(?::?\d\d)?)?`
 
-func readDay(field, text string, required bool, into *int32) error {
-	if text = strings.TrimSpace(width.Fold.String(text)); text == "" && !required {
+var (
+	// yearFirst matches the dates that cannot be misread.
+	yearFirst = regexp.MustCompile(`^(\d{4})(?:(\d\d)(\d\d)|[-/.年](\d\d?)[-/.月](\d\d?)(?:日|T|\b))(?:` + timeOfDay + `)?$`)
+	inUTC     = regexp.MustCompile(`(Z|UTC|\+00:?0*)$`)
+	noEnd     = regexp.MustCompile(`(?i)^((长期|永久)(有效)?|无(固定)?期限|无限期|不限|indefinite|unlimited|permanent|perpetual|never|no end|open[- ]ended|until (revoked|further notice)|9{8})$`)
+)
+
+// readDay reads the first or the last day of an agreement. Mandates count whole days, so a time is dropped.
+func readDay(field, text string, last bool, into *int32) error {
+	switch text = strings.TrimSpace(width.Fold.String(text)); {
+	case text == "" && !last:
 		return nil
+	case text == "":
+		return fmt.Errorf("%s is missing; write the last day, or 9999-12-31 for an agreement without an end", field)
+	case last && noEnd.MatchString(text):
+		text = "9999-12-31"
+	case last && inUTC.MatchString(text):
+		return fmt.Errorf("%s is %.30q, which may be another day at the bank; write the day with no time, such as 2027-12-31", field, text)
 	}
 	if parts := yearFirst.FindStringSubmatch(text); parts != nil {
 		if day, err := journal.ParseDay(fmt.Sprintf("%s-%02s-%02s", parts[1], parts[2]+parts[4], parts[3]+parts[5])); err == nil {
@@ -257,7 +290,7 @@ func readDay(field, text string, required bool, into *int32) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("%s is %.30q; write a day with the year first and no time, such as 2027-12-31", field, text)
+	return fmt.Errorf("%s is %.30q; write a day with the year first, such as 2027-12-31", field, text)
 }
 
 // ParsePage converts the lines of a page.
@@ -280,6 +313,9 @@ func (p *Importer) Refusal(a *command.Agreement, status journal.AgreementStatus,
 	limits := journal.DefaultLimits()
 	switch status {
 	case journal.AgreementNew:
+		if journal.Day(a.ValidTo) > today.AddMonths(journal.MandateMonthsMax) {
+			return fmt.Sprintf("validTo is more than %d months away; repeat the command when all nodes have been upgraded", journal.MandateMonthsMax)
+		}
 		return "something has changed during the import; repeat the command"
 	case journal.AgreementDiffers:
 		return fmt.Sprintf("it is in force with other terms, which never change; correct the line, or revoke mandate %v and give the new terms a new number",
@@ -302,8 +338,10 @@ func (p *Importer) Refusal(a *command.Agreement, status journal.AgreementStatus,
 	case journal.AgreementNoAccount:
 		return fmt.Sprintf("customer %d does not have this account in %s; correct the line, or import the customer with it", a.Customer, a.Currency)
 	case journal.AgreementLastDay:
-		return fmt.Sprintf("validTo is %v; it must be from %v to %v, so correct it, or take the line out if the agreement has expired",
-			journal.Day(a.ValidTo), today, today.AddMonths(journal.MandateMonthsMax))
+		if journal.Day(a.ValidTo) >= today {
+			return fmt.Sprintf("validFrom is %v, more than %d months away; correct it, or import the line later", journal.Day(a.ValidFrom), journal.MandateMonthsMax)
+		}
+		return fmt.Sprintf("validTo is %v; it must be %v or later, so correct it, or take the line out if the agreement has expired", journal.Day(a.ValidTo), today)
 	case journal.AgreementTooMany:
 		return fmt.Sprintf("customer %d has %d mandates, which is the most; revoke one first", a.Customer, limits.MandatesOfOne)
 	case journal.AgreementFull:
