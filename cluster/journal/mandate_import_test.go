@@ -207,3 +207,19 @@ func TestRecordedImportAndRemovalReplay(t *testing.T) {
 		t.Errorf("the mandates are %+v", left)
 	}
 }
+
+func TestRecordedLongAgreementReplays(t *testing.T) {
+	const fixture = "testdata/journal-v22-long-agreement"
+	if *record {
+		recordOn(t, fixtureMoving, fixture, func(b *bank, apply func(body any)) {
+			a := b.agreement("A3")
+			a.Customer, a.DebtorAccount, a.ValidTo = 9, account(9), date("9999-12-31")
+			allow, pages := paged(a)
+			apply(allow)
+			apply(pages[0])
+		})
+	}
+	if m, _ := replayed(t, fixture).Mandate(ImportedID("A3")); m.ValidTo != DayOf(m.Created, beijing).AddMonths(MandateMonthsMax) {
+		t.Errorf("the mandate is %+v", m)
+	}
+}
