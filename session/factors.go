@@ -107,6 +107,11 @@ func (s *Store) Contact(customer journal.CustomerID, epoch journal.Epoch) (phone
 	return phone, c.Locale, err
 }
 
+// OpenPhone returns a number that a customer has or had.
+func (s *Store) OpenPhone(customer journal.CustomerID, sealed []byte) (string, error) {
+	return s.phone(&journal.Customer{ID: customer, PhoneSealed: sealed})
+}
+
 // phoneShown is how many digits of a telephone number pages show.
 const phoneShown = 4
 

@@ -1,7 +1,9 @@
 package session
 
 import (
+	"crypto/cipher"
 	"crypto/sha256"
+	"encoding/binary"
 	"fmt"
 	"time"
 
@@ -99,4 +101,45 @@ func (s *Store) freeze(id []byte, c *command.Freeze, deadline time.Time) (Frozen
 		return Frozen{}, ErrWrong
 	}
 	return Frozen{}, fmt.Errorf("%w: freeze: %s", ErrUnavailable, result.Verdict)
+}
+
+var frozenKind = kind{"netbank freeze v1", AbsoluteLimit, func(g *generation) cipher.AEAD { return g.change }}
+
+// SealFrozen returns a token for StillFrozen. The only possible error is ErrNoKey.
+func (s *Store) SealFrozen(f Frozen) (string, error) {
+	memory := scratches.Get().(*scratch)
+	defer scratches.Put(memory)
+	content := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, uint64(f.Customer)), uint64(f.Epoch))
+	return s.seal(&frozenKind, content, memory, s.clock())
+}
+
+// StillFrozen reports whether the customer of a token is known to have a freeze now, and no session since the token was made.
+// An operator's block is no freeze: it may end without a word to the customer. The token is from SealFrozen, or a session's cookie.
+func (s *Store) StillFrozen(token []byte) bool {
+	memory := scratches.Get().(*scratch)
+	defer scratches.Put(memory)
+	c, err := s.openCookie(token, s.clock())
+	if err != nil {
+		content, err := s.open(&frozenKind, token, memory, s.clock())
+		if err != nil || len(content) != 16 {
+			return false
+		}
+		c.customer, c.epoch = journal.CustomerID(binary.BigEndian.Uint64(content)), journal.Epoch(binary.BigEndian.Uint64(content[8:]))
+	}
+	s.directory.CatchUp(catchUpMax) // another node may have taken the freeze
+	access, _, err := s.directory.Access(c.customer)
+	if err != nil || !access.Blocked || access.Epoch != c.epoch {
+		return false
+	}
+	blocks, ok := s.directory.(blockReader)
+	if !ok {
+		return true
+	}
+	block, _ := blocks.Block(c.customer)
+	return block.Frozen()
+}
+
+// blockReader is a Directory that knows why a customer is blocked. Directory is released, and cannot gain the method.
+type blockReader interface {
+	Block(journal.CustomerID) (journal.Block, error)
 }

@@ -3,22 +3,24 @@ package journal
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"math"
-	"strconv"
+	"strings"
 
 	"netbank/cluster/journal/command"
 )
 
-// Block says when and why a customer's online access was blocked. The zero Block means that it is not blocked.
+// Block says when and why a customer's online access was blocked. The zero Block means that it is not blocked. It sums up
+// the Blocks, of which there may be several.
 type Block struct {
 	At       Millis
 	Reason   string
 	Operator string
 }
 
-// blockCustomer blocks a customer's online access, or ends the block. The session ends at once. While the flag is set,
+// blockCustomer blocks a customer's online access, or ends one block. The session ends at once. While the flag is set,
 // signIn begins no other, and no command that needs a session in force has any effect, Authorise included. Payments that
-// were authorised before go on. A second block replaces the reason of the first. Ending a block brings no session back.
+// were authorised before go on. Ending a block brings no session back.
 func (m *Machine) blockCustomer(c *command.BlockCustomer, out *Result) {
 	if !m.signed(c.GetReason(), c.GetOperator()) {
 		out.Verdict = BadCommand
@@ -28,26 +30,32 @@ func (m *Machine) blockCustomer(c *command.BlockCustomer, out *Result) {
 	if r == nil {
 		return
 	}
-	blocked := r.flags&flagBlocked != 0
-	act := Act{Verb: VerbUnblock, Operator: string([]byte(c.Operator)), Reason: string([]byte(c.Reason)), Detail: "customer " + strconv.FormatUint(uint64(r.id), 10)}
-	switch {
-	case c.On:
+	if out.Access = r.access(); !c.On && !out.Access.Blocked {
+		return
+	}
+	after, detail, verdict := m.changeBlocks(blocksKey(r.id), m.Block(r.id), c)
+	if out.Verdict = verdict; verdict != Done {
+		return
+	}
+	act := Act{Verb: VerbUnblock, Operator: strings.Clone(c.Operator), Reason: strings.Clone(c.Reason), Detail: fmt.Sprint("customer ", r.id, detail)}
+	if c.On {
 		act.Verb = VerbBlock
 		m.dropResetCode(r.id)
-		m.putBlock(r, &Block{max(m.now, 1), c.Reason, c.Operator})
 		m.emitCustomer(r.id, "blocked")
-	case blocked:
+	}
+	if after.At != 0 {
+		m.putBlock(r, &after)
+	} else {
 		r.flags &^= flagBlocked
 		m.blocked--
 		m.delete(appendBlockKey(nil, r.id))
 		m.emitCustomer(r.id, "unblocked")
 	}
-	if out.Access = r.access(); c.On || blocked {
-		m.audit(act)
-	}
+	out.Access = r.access()
+	m.audit(act)
 }
 
-// putBlock ends the session, and blocks the customer or replaces the record of the block.
+// putBlock ends the session, and blocks the customer or replaces the summary of the blocks.
 func (m *Machine) putBlock(r *accessRecord, b *Block) {
 	if r.flags&flagBlocked == 0 {
 		m.blocked++

@@ -147,14 +147,14 @@ func TestSnapshotKeepsBlocks(t *testing.T) {
 		}
 	}
 	version(1)
-	b.must(Done, blocking(1, true))
+	b.beforeUpgrade(blocking(1, true))
 	version(8)
 	b.m, b.store = restored(t, b.m, b.store, DefaultLimits())
 	b.must(Locked, &command.SignIn{Customer: 1})
 	if got := b.m.Block(1); got.Reason != "password stolen" {
 		t.Errorf("the journal says %+v", got)
 	}
-	b.must(Done, blocking(1, false))
+	b.beforeUpgrade(blocking(1, false))
 	version(3) // the audit's
 }
 

@@ -55,8 +55,8 @@ var commandTable = indexByBody(
 	row((*Command).GetSignInByPasskey, (*Machine).signInByPasskey, VersionSignIn, passkeySignInNeeds, ofCustomer),
 	row((*Command).GetEndSession, (*Machine).endSession, Version, endSessionNeeds, ofCustomer),
 	row((*Command).GetUnlock, (*Machine).unlock, Version, needsNothing, ofCustomer),
-	row((*Command).GetBlockCustomer, (*Machine).blockCustomer, VersionBlock, needsNothing, ofCustomer),
-	row((*Command).GetRecoverCustomer, (*Machine).recoverCustomer, VersionSecurity, requestNeeds, ofCustomer),
+	row((*Command).GetBlockCustomer, (*Machine).blockCustomer, VersionBlock, blockNeeds, ofCustomer),
+	row((*Command).GetRecoverCustomer, (*Machine).recoverCustomer, VersionSecurity, recoveryNeeds, ofCustomer),
 	row((*Command).GetRemoveCustomer, (*Machine).removeCustomer, VersionArchive, requestNeeds, ofCustomer),
 	row((*Command).GetReadmitCustomer, (*Machine).readmitCustomer, VersionArchive, needsNothing, noSubject),
 	row((*Command).GetFactorPassed, (*Machine).factorPassed, Version, factorPassedNeeds, ofCustomer),
@@ -76,7 +76,7 @@ var commandTable = indexByBody(
 
 	// Partners, keys and housekeeping.
 	row((*Command).GetPutPartner, (*Machine).putPartner, Version, putPartnerNeeds, noSubject),
-	row((*Command).GetLockPartner, (*Machine).lockPartner, VersionSecurity, needsNothing, noSubject),
+	row((*Command).GetLockPartner, (*Machine).lockPartner, VersionSecurity, blockNeeds, noSubject),
 	row((*Command).GetPutKey, (*Machine).putKey, Version, putKeyNeeds, noSubject),
 	row((*Command).GetKeepKey, (*Machine).keepKey, VersionArchive, needsNothing, noSubject),
 	row((*Command).GetReseal, (*Machine).reseal, VersionReseal, resealNeeds, noSubject),
@@ -168,7 +168,7 @@ func row[B interface {
 		versions: func(c *Command) versions {
 			if b := body(c); b != none {
 				v := needs(b).atLeast(since)
-				v.batch = max(v.batch, syncedNeeds(b))
+				v.batch = max(v.batch, syncedNeeds(b), noticeNeeds(b))
 				return v
 			}
 			return firstVersion

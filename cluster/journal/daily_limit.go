@@ -162,7 +162,11 @@ func (m *Machine) setDailyLimit(c *command.SetDailyLimit, out *Result) {
 	if c.Remove {
 		e.Action, e.Amount.Minor = "removed", 0
 	}
-	m.emit(&e)
+	if c.Proof != nil { // it is raised or removed
+		m.emitNotice(&e, "")
+	} else {
+		m.emit(&e)
+	}
 	if slot != 0 && !c.Remove && t.cells.at(slot).offset == offset {
 		t.cells.edit(slot).minor = c.Minor
 		return

@@ -9,7 +9,7 @@ import (
 	"netbank/cluster/journal/command"
 )
 
-// Event is something that an entry has committed, for the feed (docs/reference/events.md). It holds ids and fixed words,
+// Event is something that an entry has committed, for the feed (docs/reference/events.md). It shows ids and fixed words,
 // never a customer's secret, name, phone or account, nor a text that somebody has typed. Unused fields are zero.
 //
 // Events are no part of the replicated state, but a Cursor counts them. So every version of netbank must record the same
@@ -39,6 +39,8 @@ type Event struct {
 	Number, Request          uint64 // of the Act, and of the Request that it is about
 	Node                     NodeID
 	From, To                 uint32
+
+	notice string // an encoded SecurityNotice, which only the sender of notices reads
 }
 
 // Events returns the events of the entry that was applied last, for ParseEvents. They are valid until the next Apply.
@@ -46,9 +48,10 @@ func (m *Machine) Events() []byte { return m.events }
 
 // An encoded event has a bit for each of its fields, in the order of this method, followed by those that are not zero.
 // The order is stored in files: add fields only at the end of a list.
-func (e *Event) fields() (texts [12]*string, ids [3]*PaymentID, numbers [9]uint64) {
+func (e *Event) fields() (texts [13]*string, ids [3]*PaymentID, numbers [9]uint64) {
 	return [...]*string{
 			&e.Subject, &e.Action, &e.Kind, &e.Reason, &e.Amount.Currency, &e.Reference, &e.Factor, &e.Verb, &e.Operator, &e.Approver, &e.Holder, &e.Rule,
+			&e.notice,
 		},
 		[...]*PaymentID{&e.Payment, &e.Mandate, &e.Original},
 		[...]uint64{
@@ -158,16 +161,16 @@ func (m *Machine) emitCustomer(id CustomerID, action string) {
 	m.emit(&Event{Subject: "customer", Action: action, Customer: id})
 }
 
-// emitCredentials records one event for each credential that was replaced.
+// emitCredentials records one event for each credential that is replaced. Call it before the record is stored.
 func (m *Machine) emitCredentials(id CustomerID, replaced Credentials, reason string) {
 	m.guardReset(id, replaced)
 	for name := range strings.FieldsSeq(replaced.String()) {
-		m.emit(&Event{Subject: "credential", Action: "changed", Factor: name, Reason: reason, Customer: id})
+		m.emitNotice(&Event{Subject: "credential", Action: "changed", Factor: name, Reason: reason, Customer: id}, "")
 	}
 }
 
-func (m *Machine) emitPasskey(id CustomerID, action, reason string) {
-	m.emit(&Event{Subject: "credential", Action: action, Factor: "passkey", Reason: reason, Customer: id})
+func passkeyEvent(id CustomerID, action, reason string) *Event {
+	return &Event{Subject: "credential", Action: action, Factor: "passkey", Reason: reason, Customer: id}
 }
 
 // emitAct records an audit event without its reason and detail, which may hold anything. Of the detail's pairs, such as

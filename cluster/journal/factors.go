@@ -239,7 +239,7 @@ func (m *Machine) putPasskey(c *command.PutPasskey, out *Result) {
 	m.spend(slot, Subject(c.Subject), &p)
 	f = m.factorsOf(id)
 	f.passkeys = append(f.passkeys, Passkey{ID: c.Credential, PublicKey: c.PublicKey, SignCount: c.SignCount, Name: c.Name, Added: m.now})
-	m.emitPasskey(id, "added", "customer")
+	m.emitNotice(passkeyEvent(id, "added", "customer"), "")
 	m.keepFactors(id, &f)
 	out.Access = m.access.cells.at(slot).access()
 }
@@ -271,6 +271,7 @@ func (m *Machine) dropPasskey(c *command.DropPasskey, out *Result) {
 	}
 	m.spend(slot, Subject(c.Subject), &p)
 	f = m.factorsOf(id)
+	m.emitNotice(passkeyEvent(id, "removed", "customer"), f.passkey(c.Credential).Name)
 	kept := f.passkeys[:0]
 	for i := range f.passkeys {
 		if string(f.passkeys[i].ID) != string(c.Credential) {
@@ -278,7 +279,6 @@ func (m *Machine) dropPasskey(c *command.DropPasskey, out *Result) {
 		}
 	}
 	f.passkeys = kept
-	m.emitPasskey(id, "removed", "customer")
 	m.keepFactors(id, &f)
 	out.Access = m.access.cells.at(slot).access()
 }
@@ -313,7 +313,7 @@ func (m *Machine) dropFactors(r *accessRecord, reason string) (passkeys int) {
 	m.keepFactors(r.id, &f)
 	m.keepOtherCodes(r.id, nil)
 	for range passkeys {
-		m.emitPasskey(r.id, "removed", reason)
+		m.emit(passkeyEvent(r.id, "removed", reason))
 	}
 	return passkeys
 }

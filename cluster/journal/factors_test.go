@@ -383,7 +383,7 @@ func TestPasskey_TheCounterOfASyncedOneProvesNothing(t *testing.T) {
 	in.Synced = true
 	b.must(Done, in)
 	b.must(FactorUsed, in)
-	if version := VersionOf(wrap(named("command", "reset"), &command.ResetPassword{Passkey: in})); version != VersionArchive {
+	if version := VersionOf(wrap(named("command", "reset"), &command.ResetPassword{Passkey: in})); version != VersionDecisions {
 		t.Errorf("a reset by a synced passkey needs version %d", version)
 	}
 }
@@ -640,7 +640,7 @@ func TestPasskey_LargeIDsAndKeysNeedTheirVersion(t *testing.T) {
 		if results, _, err := b.m.Apply(b.term, old, nil, nil); err != nil || results[0].Verdict != BadCommand {
 			t.Fatalf("an old batch answers %v, %v", results, err)
 		}
-		b.must(Done, put)
+		b.beforeUpgrade(put)
 	}
 	if b.m.Needs() != VersionSignIn {
 		t.Errorf("a snapshot needs version %d", b.m.Needs())

@@ -2,7 +2,7 @@ package journal
 
 import (
 	"crypto/sha256"
-	"strconv"
+	"fmt"
 	"strings"
 
 	"netbank/cluster/journal/command"
@@ -14,11 +14,25 @@ const FrozenBy = "customer"
 // frozenReason begins the reason of such a block.
 const frozenReason = "frozen by the customer"
 
+// alsoFrozen follows an operator's reason in a Block that sums up a freeze too.
+const alsoFrozen = "; " + frozenReason + ", "
+
+// Frozen reports whether the customer's own freeze is among the blocks.
+func (b Block) Frozen() bool {
+	return b.Operator == FrozenBy && strings.Contains(b.Reason, frozenReason) || strings.Contains(b.Reason, alsoFrozen)
+}
+
+func (b Block) withFreeze(at Millis, reason string) Block {
+	if b.At == 0 {
+		return Block{at, reason, FrozenBy}
+	}
+	return Block{max(at, b.At), b.Reason + "; " + reason, b.Operator}
+}
+
 // freeze blocks a customer's online access at the customer's own request. One factor is enough, because it only takes rights
 // away. Like any block, it lasts until an operator ends it.
 //
-// An operator's block keeps its reason, or a thief could replace it. The freeze is added to that once, so that whoever ends the
-// block knows of it, and so that repeating it cannot fill the audit log.
+// A second freeze changes nothing, so that repeating it cannot fill the list or the audit log.
 func (m *Machine) freeze(c *command.Freeze, out *Result) {
 	bySession := c.GetSessionEpoch() != 0
 	if ways := bit(bySession) + bit(len(c.GetCredential()) > 0) + bit(c.GetTotpStep() != 0); ways > 1 || !bySession && len(c.GetChecked()) != sha256.Size {
@@ -35,15 +49,18 @@ func (m *Machine) freeze(c *command.Freeze, out *Result) {
 		return
 	}
 	reason := frozenReason + ", " + way
-	block := Block{max(m.now, 1), reason, FrozenBy}
-	if old := m.Block(r.id); strings.Contains(old.Reason, frozenReason) {
+	block, detail := m.Block(r.id), ""
+	switch listed := m.listsBlocks(); {
+	case listed && m.Blocks(r.id).Freeze() == nil:
+		block, detail, _ = m.changeBlocks(blocksKey(r.id), block, &command.BlockCustomer{On: true, Reason: reason, Operator: FrozenBy})
+	case !listed && !strings.Contains(block.Reason, frozenReason):
+		block = block.withFreeze(max(m.now, 1), reason)
+	default:
 		return
-	} else if out.Access.Blocked {
-		block.Reason, block.Operator = old.Reason+"; "+reason, old.Operator
 	}
 	m.putBlock(r, &block)
-	m.emitCustomer(r.id, "frozen")
-	m.audit(Act{Verb: VerbFreeze, Operator: FrozenBy, Reason: reason, Detail: "customer " + strconv.FormatUint(uint64(r.id), 10)})
+	m.emitNotice(&Event{Subject: "customer", Action: "frozen", Customer: r.id}, "")
+	m.audit(Act{Verb: VerbFreeze, Operator: FrozenBy, Reason: reason, Detail: fmt.Sprint("customer ", r.id, detail)})
 	out.Access = r.access()
 }
 

@@ -35,7 +35,7 @@ func newMandateBank(t testing.TB, limits Limits) *bank {
 	b := newBank(t, limits)
 	b.must(Done, partnerWithMandates(1))
 	b.must(Done, partnerWithMandates(2))
-	b.must(Done, enrolment("k", 0, 1))
+	b.beforeUpgrade(enrolment("k", 0, 1))
 	return b
 }
 

@@ -14,31 +14,37 @@ const (
 	VerbLockOutEnded  = "lock-out-ended" // an import has given a certificate to a partner whose last one was taken away
 )
 
-// lockPartner locks a partner and cancels its campaigns, or ends the lock. Its open payments and its mandates stay as they
-// are, so that a lock made in error costs its customers nothing. A second lock replaces the reason of the first.
+// lockPartner locks a partner and cancels its campaigns, or ends one lock. Its open payments and its mandates stay as they
+// are, so that a lock made in error costs its customers nothing.
 func (m *Machine) lockPartner(c *command.LockPartner, out *Result) {
 	switch p := m.partnerIndex[PartnerID(c.GetPartner())]; {
 	case !m.signed(c.GetReason(), c.GetOperator()):
 		out.Verdict = BadCommand
 	case p == nil:
 		out.Verdict = NotFound
-	case c.On:
-		m.needs(VersionSecurity)
-		p.Lock = Block{max(m.now, 1), strings.Clone(c.Reason), strings.Clone(c.Operator)}
-		m.auditLock(VerbLockPartner, c)
-		for _, campaign := range m.schedule.Campaigns {
-			if campaign.Partner == p.ID {
-				m.cancelCampaign(&command.CancelCampaign{CampaignId: campaign.ID[:], Reason: c.Reason, Operator: c.Operator}, out)
-			}
-		}
-	case p.Lock.At != 0:
-		p.Lock = Block{}
-		m.auditLock(VerbUnlockPartner, c)
+	case c.On, p.Lock.At != 0:
+		m.changeLocks(p, c, out)
 	}
 }
 
-func (m *Machine) auditLock(verb string, c *command.LockPartner) {
-	m.audit(Act{Verb: verb, Operator: strings.Clone(c.Operator), Reason: strings.Clone(c.Reason), Detail: fmt.Sprintf("partner %d", c.Partner)})
+func (m *Machine) changeLocks(p *partnerRecord, c *command.LockPartner, out *Result) {
+	var detail string
+	if p.Lock, detail, out.Verdict = m.changeBlocks(locksKey(p.ID), p.Lock, c); out.Verdict != Done {
+		return
+	}
+	act := Act{Verb: VerbUnlockPartner, Operator: strings.Clone(c.Operator), Reason: strings.Clone(c.Reason), Detail: fmt.Sprint("partner ", c.Partner, detail)}
+	if !c.On {
+		m.audit(act)
+		return
+	}
+	m.needs(VersionSecurity)
+	act.Verb = VerbLockPartner
+	m.audit(act)
+	for _, campaign := range m.schedule.Campaigns {
+		if campaign.Partner == p.ID {
+			m.cancelCampaign(&command.CancelCampaign{CampaignId: campaign.ID[:], Reason: c.Reason, Operator: c.Operator}, out)
+		}
+	}
 }
 
 // locked reports whether nothing new of the partner may be created or granted. Commands ask only after they have looked for

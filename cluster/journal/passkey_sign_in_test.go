@@ -17,7 +17,7 @@ func passkeySignIn(credential string, count uint32, issued Millis) *command.Sign
 
 func newBankWithPasskey(t testing.TB) *bank {
 	b := newBank(t, DefaultLimits())
-	b.must(Done, enrolment("k", 0, 1))
+	b.beforeUpgrade(enrolment("k", 0, 1))
 	b.now += second
 	return b
 }

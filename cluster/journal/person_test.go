@@ -74,7 +74,7 @@ func TestAnotherPerson_InheritsNothingButABlock(t *testing.T) {
 	b.must(Done, &command.BlockCustomer{Customer: 1, On: true, Reason: "fraud", Operator: "test"})
 
 	b.must(Done, carol(command.Person_PERSON_OTHER))
-	if b.m.newest != VersionCores {
+	if b.m.newest != VersionDecisions {
 		t.Error("earlier versions would take the snapshot")
 	}
 	b.m, b.store = restored(t, b.m, b.store, DefaultLimits())

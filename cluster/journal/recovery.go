@@ -32,16 +32,17 @@ func (m *Machine) recoverCustomer(c *command.RecoverCustomer, out *Result) {
 	}
 	record.Protected |= replaces
 	record.Stale |= record.Resets & replaces
-	m.putRecord(&record)
 	m.emitCredentials(id, replaces, "recovery")
+	m.putRecord(&record)
 
 	r := m.editAccess(c.Customer, out)
 	passkeys, revoked := m.dropFactors(r, "recovery"), m.revokeAll(id, c.KeepMandates...)
 	m.issueResetCode(id, c.CodeDigest)
 	act.Detail += fmt.Sprintf(", removed-passkeys %d, revoked-mandates %d, kept-mandates %d", passkeys, revoked, len(m.mandates.of(id)))
 	m.audit(act)
-	if c.UnblockMs != 0 && m.Block(id).At == Millis(c.UnblockMs) {
-		m.blockCustomer(&command.BlockCustomer{Customer: c.Customer, Reason: c.Reason, Operator: c.Operator}, out)
+	unblock := &command.BlockCustomer{Customer: c.Customer, Number: m.Blocks(id).EndedBy(c).GetNumber(), Reason: c.Reason, Operator: c.Operator}
+	if unblock.Number != 0 || !m.listsBlocks() && c.UnblockMs != 0 && m.Block(id).At == Millis(c.UnblockMs) {
+		m.blockCustomer(unblock, out)
 	}
 	out.Access = r.access()
 }

@@ -108,7 +108,7 @@ func TestRecovery_EndsOnlyTheBlockThatItNames(t *testing.T) {
 			c.UnblockMs = int64(b.now)
 		}
 		if b.now += second; blockedAgain {
-			b.must(Done, blocking(1, true))
+			b.must(Done, blockBy("ann", "court order"))
 		}
 		if a := b.must(Done, c).Access; a.Blocked != want || !a.Ended {
 			t.Errorf("the access is %+v", a)

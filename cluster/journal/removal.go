@@ -53,6 +53,7 @@ func (m *Machine) removeCustomer(c *command.RemoveCustomer, out *Result) {
 		m.blocked--
 		m.delete(appendBlockKey(nil, id))
 	}
+	m.delete(blocksKey(id))
 	r.flags, m.removed = flagsRemoved, m.removed+1
 	out.Access = r.access()
 	m.dropResetCode(id)

@@ -41,7 +41,7 @@ func TestResetCode_SetsAChosenPasswordOnceAndEndsTheSession(t *testing.T) {
 	b.must(FactorRefused, resetByCode("789012", "again"))
 	b.must(Done, customer(1, "alice"))
 	b.password(1, "chosen", b.now)
-	if b.m.Needs() != VersionSecurity {
+	if b.m.Needs() != VersionDecisions {
 		t.Errorf("a snapshot needs version %d", b.m.Needs())
 	}
 }

@@ -42,7 +42,7 @@ func (m *Machine) issueSupportCode(c *command.IssueResetCode, out *Result) {
 	guard := m.resetGuard(id)
 	guard.Sent, guard.SentNumber = 0, 0
 	m.keepResetGuard(id, guard)
-	m.emitCustomer(id, "reset-code-issued")
+	m.emitNotice(&Event{Subject: "customer", Action: "reset-code-issued", Customer: id}, "")
 	m.audit(Act{Verb: VerbResetCode, Operator: strings.Clone(c.Operator), Reason: strings.Clone(c.Reason), Detail: fmt.Sprint("customer ", id)})
 }
 

@@ -236,7 +236,7 @@ func resealNeeds(c *command.Reseal) versions {
 func putCustomerNeeds(c *command.PutCustomer) versions {
 	v := putCustomerFieldsNeed(c)
 	if c != nil && c.Unchanged != nil { // until then nothing is protected, so reset_totp and reset_phone may be ignored
-		v.batch = VersionSecurity
+		v.batch = VersionDecisions
 	}
 	return v
 }

@@ -103,6 +103,8 @@ type leaderState struct {
 	Standbys map[journal.NodeID]bool `json:"standbys,omitempty"`
 	// Operators says that it takes forwarded requests of operators.
 	Operators bool `json:"operators,omitempty"`
+	// Journal is the version that the journal needs.
+	Journal uint32 `json:"journal,omitempty"`
 }
 
 // encode leaves the phrases out if they make the report too large to be sent.

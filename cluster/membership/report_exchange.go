@@ -46,6 +46,8 @@ type LeaderReport struct {
 	Verdict    *verdict.Report
 	Capacity   *capacity.Report
 	Standbys   map[journal.NodeID]bool
+	// Journal is the version that the leader's journal needs; 0 if it does not say.
+	Journal uint32
 }
 
 // FollowerReport is what a follower has last reported to this leader; see LocalStatus.
@@ -96,10 +98,12 @@ func (mb *Member) leaderState(m *journal.Membership, s *cluster.Status, local *L
 	if err != nil || issuer == nil {
 		return nil
 	}
+	var version uint32
+	_ = mb.node.Load().View(func(j *journal.Machine) { version = j.Needs() }) // a leader is no worker
 	return &leaderState{
 		Authorities: certificates, Issuer: peer.Fingerprint(issuer.Fingerprint).String(), Verdict: local.Verdict, Capacity: local.Capacity,
 		Coordinators: mb.members.Load().updatedBy(m).coordinators(0), CoreShut: s.CoreShut, CoreSilent: local.CoreSilent, Checksums: local.Checksums,
-		Operators: true, Standbys: local.Standbys,
+		Operators: true, Standbys: local.Standbys, Journal: version,
 	}
 }
 
@@ -150,7 +154,7 @@ func (mb *Member) LeaderReport() LeaderReport {
 	r := LeaderReport{Operator: a.Operator}
 	if l := a.Led; l != nil {
 		r.CoreShut, r.CoreSilent, r.Checksums, r.Verdict = l.CoreShut, l.CoreSilent, l.Checksums, l.Verdict
-		r.Capacity, r.Standbys = l.Capacity, l.Standbys
+		r.Capacity, r.Standbys, r.Journal = l.Capacity, l.Standbys, l.Journal
 	}
 	return r
 }

@@ -87,9 +87,6 @@ func grantIn(c *journal.Command) (TailGrant, bool) {
 // become the bank's, because their sessions may have begun in the tail.
 func restrictionIn(m *journal.Machine, c *journal.Command) (*journal.Command, Restriction) {
 	block := func(customer uint64, reason, operator string) (*journal.Command, Restriction) {
-		if access, _ := m.Access(journal.CustomerID(customer)); access.Blocked {
-			return nil, Restriction{} // the block keeps its reason
-		}
 		b := &command.BlockCustomer{Customer: customer, On: true, Reason: reason, Operator: operator}
 		return &journal.Command{Body: &command.Command_BlockCustomer{BlockCustomer: b}}, Restriction{journal.VerbBlock, fmt.Sprint("customer ", customer)}
 	}
@@ -102,7 +99,7 @@ func restrictionIn(m *journal.Machine, c *journal.Command) (*journal.Command, Re
 			return block(b.Customer, b.Reason, b.Operator)
 		}
 	case *command.Command_Freeze:
-		return block(body.Freeze.Customer, tailReason+"frozen by the customer", journal.FrozenBy)
+		return block(body.Freeze.Customer, "frozen by the customer, "+tailReason+"a freeze", journal.FrozenBy)
 	case *command.Command_RecoverCustomer: // the thief's password is still in force
 		return block(body.RecoverCustomer.Customer, tailReason+"a recovery, which must be made again", tailOperator)
 	case *command.Command_RemoveCustomer:

@@ -907,13 +907,13 @@ paths:
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}
         '404': {$ref: '#/components/responses/NotFound'}
-        '409': {description: "Nothing was changed: not all nodes are upgraded (code not-allowed).", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
+        '409': {description: "Nothing was changed: there are 16 other locks, or not all nodes are upgraded (code not-allowed).", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
         '503': {$ref: '#/components/responses/Unavailable'}
   /api/v1/partners/{partner}/unlock:
     parameters: *partner
     post:
       operationId: unlockPartner
-      summary: End a partner's lock. It is idempotent.
+      summary: End the partner's only lock, or the caller's only one. A lock that stayed when another was ended needs its number, so a repeat ends nothing.
       parameters: [{$ref: '#/components/parameters/DryRun'}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/ResumeRequest'}}}}
       responses:
@@ -922,7 +922,24 @@ paths:
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}
         '404': {$ref: '#/components/responses/NotFound'}
-        '409': {description: "Nothing was changed: not all nodes are upgraded (code not-allowed).", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
+        '409': {description: "Nothing was changed: the request names none of the locks, or not all nodes are upgraded (code not-allowed).", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
+        '503': {$ref: '#/components/responses/Unavailable'}
+  /api/v1/partners/{partner}/unlock/{number}:
+    parameters:
+      - {name: partner, in: path, required: true, description: "Number of the partner.", schema: {type: integer, minimum: 1}}
+      - {name: number, in: path, required: true, description: "Number of the lock.", schema: {type: integer, minimum: 1}}
+    post:
+      operationId: endLock
+      summary: End one lock of a partner.
+      parameters: [{$ref: '#/components/parameters/DryRun'}]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/ResumeRequest'}}}}
+      responses:
+        '200': {description: "Done; with dryRun, what would happen.", content: {application/json: {schema: {$ref: '#/components/schemas/Change'}}}}
+        '400': {$ref: '#/components/responses/Invalid'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {description: "Nothing was changed: the request names none of the locks, or not all nodes are upgraded (code not-allowed).", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
         '503': {$ref: '#/components/responses/Unavailable'}
   /api/v1/partners:
     get:
@@ -995,7 +1012,7 @@ paths:
   /api/v1/blocks:
     get:
       operationId: blocks
-      summary: The customers whose online access operators have blocked, in the order of their numbers, up to 1,000 at once.
+      summary: Every block and freeze, in the order of the customers' numbers, up to 1,000 at once. A customer may have several.
       parameters: [{name: after, in: query, description: "Begin after the customer with this number: `next` of the previous answer.", schema: {type: integer, minimum: 0}}]
       responses:
         '200': {description: "The customers.", content: {application/json: {schema: {$ref: '#/components/schemas/Blocks'}}}}
@@ -1139,14 +1156,14 @@ paths:
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}
         '404': {$ref: '#/components/responses/NotFound'}
-        '409': {description: "Nothing was changed: a coordinator runs a version that does not know this (code not-allowed).", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
+        '409': {description: "Nothing was changed: there are 16 other blocks, or a coordinator runs a version that does not know this (code not-allowed).", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
         '503': {$ref: '#/components/responses/Unavailable'}
   /api/v1/customers/{name}/unblock:
     parameters:
       - {name: name, in: path, required: true, description: "User name of the customer; or id, a space and the customer's number.", schema: {type: string, maxLength: 512}}
     post:
       operationId: unblockCustomer
-      summary: End the block of a customer's online access. The customer can sign in again. It is idempotent.
+      summary: End the customer's only block, or the caller's only one. A block that stayed when another was ended needs its number, so a repeat ends nothing.
       parameters: [{$ref: '#/components/parameters/DryRun'}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/CustomerRequest'}}}}
       responses:
@@ -1155,7 +1172,24 @@ paths:
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}
         '404': {$ref: '#/components/responses/NotFound'}
-        '409': {description: "Nothing was changed: a coordinator runs a version that does not know this (code not-allowed).", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
+        '409': {description: "Nothing was changed: the request names none of the blocks, or a coordinator runs a version that does not know this (code not-allowed).", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
+        '503': {$ref: '#/components/responses/Unavailable'}
+  /api/v1/customers/{name}/unblock/{number}:
+    parameters:
+      - {name: name, in: path, required: true, description: "User name of the customer; or id, a space and the customer's number.", schema: {type: string, maxLength: 512}}
+      - {name: number, in: path, required: true, description: "Number of the block.", schema: {type: integer, minimum: 1}}
+    post:
+      operationId: endBlock
+      summary: End one block. The customer can sign in again when none is left.
+      parameters: [{$ref: '#/components/parameters/DryRun'}]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/CustomerRequest'}}}}
+      responses:
+        '200': {description: "Done; with dryRun, what would happen.", content: {application/json: {schema: {$ref: '#/components/schemas/Change'}}}}
+        '400': {$ref: '#/components/responses/Invalid'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {description: "Nothing was changed: the request names none of the blocks, or a coordinator runs a version that does not know this (code not-allowed).", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
         '503': {$ref: '#/components/responses/Unavailable'}
 components:
   securitySchemes:
@@ -1264,9 +1298,13 @@ components:
         requireActivation: {type: boolean, description: "Each new mandate awaits the partner's activation."}
         webhookEvents: {type: string, enum: [final], description: "The partner is told of every final state, and of no other. Missing: of all changes."}
         webhookSignatures: {type: string, enum: [symmetric], description: "Its webhooks have only the signature v1. Missing: they have v1a, and v1 if there is a secret."}
+        locks:
+          type: array
+          description: "All locks, oldest first."
+          items: {type: object, required: [since, operator, reason], properties: {since: {type: string, format: date-time}, operator: {type: string}, reason: {type: string}, number: {type: integer, minimum: 1}}}
         lock:
           type: object
-          description: "Missing: operators have not locked the partner."
+          description: "The newest lock. Missing: operators have not locked the partner."
           additionalProperties: false
           required: [since, operator, reason]
           properties:
@@ -1423,7 +1461,7 @@ components:
         phone: {type: string, description: "The new number with its country code, or none to remove it. Missing: it stays."}
         authenticator: {type: string, enum: [new, none], description: "With new, the bank makes a seed. Missing: it stays."}
         keepMandates: {type: array, items: {type: string, format: uuid}, description: "All others are revoked."}
-        unblock: {type: boolean, description: "Also end the block that is in force now, but no later one."}
+        unblock: {type: boolean, description: "Also end the customer's present freeze, or else the only block. Other blocks, and later ones, stay."}
     NodeRequest:
       type: object
       additionalProperties: false
@@ -1919,6 +1957,7 @@ components:
         username: {type: string}
         since: {type: string, format: date-time}
         operator: {type: string, description: "Who blocked the customer."}
+        number: {type: integer, minimum: 1, description: "Among the customer's blocks. Missing in a summary."}
         reason: {type: string}
     CustomerState:
       type: object
@@ -1927,7 +1966,8 @@ components:
       properties:
         customer: {type: integer, minimum: 1, description: "The customer's number."}
         username: {type: string}
-        block: {$ref: '#/components/schemas/Block', description: "Missing: operators have not blocked the customer."}
+        block: {$ref: '#/components/schemas/Block', description: "A summary: the newest block by an operator, and the freeze. Missing: the customer is not blocked."}
+        blocks: {type: array, maxItems: 17, items: {$ref: '#/components/schemas/Block'}, description: "All blocks, oldest first."}
         locks:
           type: array
           description: What is refused for a while after too many wrong attempts.

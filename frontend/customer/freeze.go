@@ -21,7 +21,7 @@ func (c *Pages) showFreeze(q *request) {
 	view := web.Freeze{Frame: c.frame(q, "freeze-title"), Action: "/freeze"}
 	view.Advice = ""
 	c.alert(q, &view.Frame, "freeze-wrong", "freeze-malformed", "freeze-locked", "freeze-address", "freeze-session", "freeze-later",
-		"passkey-unknown", "passkey-old", "passkey-whose")
+		"freeze-unseen", "passkey-unknown", "passkey-old", "passkey-whose")
 	if s == nil {
 		view.Passkey, view.Forget = c.askPasskey(q, &view.Frame, session.ToFreeze, c.passkeyDevice(q, nil), view.Action)
 	}
@@ -52,6 +52,11 @@ func (c *Pages) freeze(q *request) {
 		c.answerSelfHelp(q, "freeze", err)
 		return
 	}
+	token := string(q.Request.Header.Cookie(c.sessionCookie))
+	if err == nil {
+		token, _ = c.Sessions.SealFrozen(frozen) // without one, the next page says that it cannot tell
+	}
+	c.setCookie(q.RequestCtx, c.frozenCookie(), token, session.AbsoluteLimit)
 	c.redirect(q, "/frozen")
 }
 
@@ -72,6 +77,14 @@ func (c *Pages) freezeByFactor(q *request, deadline time.Time) (session.Frozen, 
 	return c.Sessions.FreezeByPassword(c.client(q), q.field("username"), q.field("password"), deadline)
 }
 
+func (c *Pages) frozenCookie() string { return c.sessionCookie + "-frozen" }
+
+// showFrozen confirms a freeze to the browser that asked for it, while it holds. A thief could send the address to keep a
+// customer from freezing.
 func (c *Pages) showFrozen(q *request) {
+	if !c.Sessions.StillFrozen(q.Request.Header.Cookie(c.frozenCookie())) {
+		c.redirectToStep(q, "freeze", "freeze-unseen")
+		return
+	}
 	c.showMessage(q, fasthttp.StatusOK, messagePage{tone: "good", page: "frozen", more: []string{"frozen-next"}})
 }

@@ -55,10 +55,10 @@ type NotifierConfig struct {
 	Logger     *slog.Logger
 }
 
-// Notifier makes the messages that tell customers of consents, revocations, debits and refunds, for a sender that reads the
+// Notifier makes the messages that tell customers of changed access, mandates, debits and refunds, for a sender that reads the
 // feed of events. A message's id follows from what it is about, so the gateway recognises one that two leaders send.
 //
-// The Notifier itself sends what the feed cannot hold: notices to a phone that a customer had before. They wait in memory.
+// Applied and Replaced send from memory instead, for programs without a feed and during an upgrade.
 type Notifier struct {
 	config NotifierConfig
 	site   *web.Site
@@ -90,7 +90,7 @@ func NewNotifier(c NotifierConfig) (*Notifier, error) {
 		config: c, site: site, mandates: make(chan notice, NoticesMax), debits: make(chan notice, NoticesMax), warnings: edge.NewRates(time.Minute, 1, 1),
 		results: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "netbank_customer_notices_total",
-			Help: "Notices of consents, revocations, debits and refunds by result: taken (by the gateway), no-phone, failed, dropped (the queue was full).",
+			Help: "Notices of changed access, consents, revocations, debits and refunds by result: taken (by the gateway), no-phone, failed, dropped (the queue was full).",
 		}, []string{"result"}),
 	}
 	for _, result := range []string{"taken", "no-phone", "failed"} {
@@ -118,9 +118,13 @@ func (n *Notifier) Close() {
 	n.senders.Wait()
 }
 
-// Compose returns the message for an event of a mandate that has come into force or was revoked, or of a debit or refund that
-// has settled. Its To is empty if the customer has no phone. After any error but ErrNoticeGone, another try may succeed.
+// Compose returns the message for an event with a security notice, of a mandate that has come into force or was revoked, or of
+// a debit or refund that has settled. Its To is empty if the customer has no phone. After any error but ErrNoticeGone, another
+// try may succeed.
 func (n *Notifier) Compose(e *journal.Event) (message.Message, error) {
+	if notice, ok := e.SecurityNotice(); ok {
+		return n.composeSecurity(e, &notice)
+	}
 	switch e.Action {
 	case journal.MandateInForce.String():
 		return n.compose(notice{id: e.Mandate, status: journal.MandateInForce})

@@ -83,6 +83,9 @@ func (c *Pages) answerSelfHelp(q *request, page string, err error) {
 
 // tell is notify for a customer who may have no session.
 func (c *Pages) tell(q *request, customer journal.CustomerID, epoch journal.Epoch, key string, args ...string) {
+	if c.FeedNotifies != nil && c.FeedNotifies() {
+		return
+	}
 	to, own, err := c.Sessions.Contact(customer, epoch)
 	if err == nil && (to == "" || c.Messages == nil) {
 		return

@@ -302,3 +302,28 @@ func TestFreeze_WorksWhileTheGateIsClosed_AndSaysSoIfItCannot(t *testing.T) {
 	f(func(b *faultyNode) { b.refusals[gate.SignIn] = noLeader() }, "alert-freeze-later")
 	f(func(b *faultyNode) { b.verdict = only[*command.Command_Freeze](journal.NotUpgraded) }, "alert-freeze-later")
 }
+
+func TestFrozen_IsShownOnlyToTheBrowserThatFroze_WhileTheFreezeHolds(t *testing.T) {
+	withOwner(t, func(t *testing.T, h *fixture, o owner) {
+		unseen := h.says("alert-freeze-unseen")
+		o.get("/frozen").want(t, 200, unseen)
+		o.freezes("username", "anna", "password", password).want(t, 200, h.says("frozen-title"))
+		o.get("/frozen?lang=en").want(t, 200, h.says("frozen-title"))
+		h.browser().get("/frozen").want(t, 200, unseen)
+		h.block(false)
+		o.get("/frozen").want(t, 200, unseen)
+	})
+}
+
+func TestFreeze_InASessionThatAnOperatorHasBlocked_AsksForAFactor(t *testing.T) {
+	withOwner(t, func(t *testing.T, h *fixture, o owner) {
+		o.enters("anna", password)
+		form := o.get("/freeze")
+		h.block(true)
+		o.follow(o.submit(form, "freeze")).want(t, 200, h.says("alert-freeze-unseen"))
+		o.freezes("username", "anna", "password", password).want(t, 200, h.says("frozen-title"))
+		if h.block(false); !h.frozen() {
+			t.Error("the freeze has ended with the operator's block")
+		}
+	})
+}

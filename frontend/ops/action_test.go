@@ -20,8 +20,10 @@ func TestCustomerActions_ReportTheJournalsVerdict(t *testing.T) {
 	}
 	for _, action := range []string{"unlock", "reset-factors", "block", "unblock"} {
 		f(action, journal.NotFound, http.StatusNotFound, "there is no customer")
-		f(action, journal.NotAllowed, http.StatusServiceUnavailable, "the journal refused the change: not-allowed")
+		f(action, journal.Exists, http.StatusServiceUnavailable, "the journal refused the change: exists")
 	}
+	f("unblock", journal.NotAllowed, http.StatusConflict, "has just added or ended a block")
+	f("block", journal.TooMany, http.StatusConflict, "this one was not recorded")
 	f("unlock", journal.BadCommand, http.StatusServiceUnavailable, "the journal refused the change")
 	f("reset-factors", journal.BadCommand, http.StatusServiceUnavailable, "the journal refused the change")
 	f("block", journal.BadCommand, http.StatusConflict, "not all coordinators know this command")

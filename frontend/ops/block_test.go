@@ -15,7 +15,7 @@ import (
 func checkBlockContract(c *contract, b *fakeBank) {
 	const set = `{"reason":"x"}`
 	h := newPort(c.t, b)
-	for _, path := range []string{"/api/v1/customers/{name}/block", "/api/v1/customers/{name}/unblock"} {
+	for _, path := range []string{"/api/v1/customers/{name}/block", "/api/v1/customers/{name}/unblock", "/api/v1/customers/{name}/unblock/{number}"} {
 		c.check(h, "POST", path, "?dryRun=1", set, 200)
 		c.check(h, "POST", path, "", set, 200)
 		c.check(h, "POST", path, "?dryRun=maybe", set, 400)
@@ -77,7 +77,7 @@ func TestCustomerState_IsWhatTheJournalSays(t *testing.T) {
 	f(`{"customer":7,"username":"wang","locks":[{"what":"password-known-device","until":"` + until + `"}],"signedIn":"` + stamp(now.Time()) + `","session":true}`)
 	b.access = journal.Access{Epoch: 3, SignedIn: 1000, Ended: true, Blocked: true}
 	b.block = journal.Block{At: 2000, Reason: "password stolen", Operator: "ann"}
-	f(`{"customer":7,"username":"wang","block":{"customer":7,"username":"wang","since":"1970-01-01T00:00:02Z","operator":"ann","reason":"password stolen"},"locks":[],"signedIn":"1970-01-01T00:00:01Z"}`)
+	f(`{"customer":7,"username":"wang","block":{"customer":7,"username":"wang","since":"1970-01-01T00:00:02Z","operator":"ann","reason":"password stolen"},"blocks":[{"customer":7,"username":"wang","since":"1970-01-01T00:00:02Z","operator":"ann","reason":"password stolen"}],"locks":[],"signedIn":"1970-01-01T00:00:01Z"}`)
 }
 
 func TestBlockingACustomer(t *testing.T) {

@@ -129,12 +129,14 @@ func TestActions_EachShowsBeforeAndAfterInBothLanguagesAndItsCommand(t *testing.
 	f(newTab(t, h, "ann"), "resend-webhook?partner=1&id="+doubt, "lost", "one more, about "+doubt, "增加一条")
 	f(newTab(t, h, "ann"), "lock-partner?partner=1", "fraud", "is locked at once", "将立即被锁定")
 	f(newTab(t, h, "ann"), "unlock-partner?partner=1", "cleared", "can debit its mandates again", "可重新凭代扣授权扣款")
+	f(newTab(t, h, "ann"), "end-lock?partner=1&lock=1", "cleared", "is not locked", "未被锁定")
 	customers := newTab(t, changedPort(t, io.Discard, &fakeBank{verdict: journal.Done}, nil, withResetCodes), "").signIn(token)
 	if !customers.open("/support").hasLink("/actions/block") || customers.open("/scale").hasLink("/actions/block") {
 		t.Error("the button of a form is not on its page alone")
 	}
 	f(customers, "block?username=wang", "stolen", "Customer 7 is signed out at once", "客户 7 将立即退出登录")
 	f(customers, "unblock?username=wang", "it is over", "Customer 7 is not blocked", "客户 7 未被冻结")
+	f(customers, "end-block?username=wang&block=2", "it is over", "Customer 7 is not blocked", "客户 7 未被冻结")
 	f(customers, "unlock?username=wang", "called back", "wrong attempts of customer 7", "客户 7 的错误尝试记录")
 	f(customers, "reset-code?username=wang", "forgotten", "Mandates and passkeys stay", "代扣授权和通行密钥保持不变")
 	f(customers, "recover?username=wang&phone=%2B8613900005678&authenticator=none&unblock=yes", "theft", "The authenticator is removed", "身份验证器将被删除")

@@ -100,6 +100,7 @@ func (c *contract) check(h http.Handler, method, template, query, body string, s
 	if strings.Contains(template, "{node}") && status == http.StatusNotFound {
 		path = strings.Replace(template, "{node}", "99", 1) + query
 	}
+	path = strings.Replace(path, "{number}", "1", 1)
 	item := c.spec.Paths.Value(template)
 	r := httptest.NewRequest(method, "http://127.0.0.1:9090"+path, strings.NewReader(body))
 	r.Header.Set("Authorization", "Bearer "+token)

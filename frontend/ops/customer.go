@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"netbank/cluster"
 	"netbank/cluster/journal"
 	"netbank/frontend/ops/internal/api"
 )
@@ -18,7 +19,15 @@ func blockOf(id journal.CustomerID, username string, b *journal.Block) Block {
 	return Block{Customer: uint64(id), Username: username, Since: timeOf(b.At), Operator: b.Operator, Reason: b.Reason}
 }
 
-// blocks lists the blocked customers, a page at a time.
+// eachBlock returns all blocks of a customer.
+func (p *port) eachBlock(id journal.CustomerID, username string, summary journal.Block) (all []Block) {
+	for _, b := range p.blocksOf(id, summary).Blocks {
+		all = append(all, Block{Customer: uint64(id), Username: username, Since: timeOf(journal.Millis(b.AtMs)), Operator: b.Operator, Reason: b.Reason, Number: b.Number})
+	}
+	return all
+}
+
+// blocks lists the blocks of all customers, a page at a time.
 func (p *port) blocks(w http.ResponseWriter, r *http.Request) {
 	after := uint64(0)
 	if text := r.URL.Query().Get("after"); text != "" {
@@ -35,7 +44,12 @@ func (p *port) blocks(w http.ResponseWriter, r *http.Request) {
 	}
 	out := Blocks{All: all, Blocks: make([]Block, 0, len(page))}
 	for i := range page {
-		out.Blocks = append(out.Blocks, blockOf(page[i].ID, page[i].Username, &page[i].Block))
+		each := p.eachBlock(page[i].ID, page[i].Username, page[i].Block)
+		if len(out.Blocks)+len(each) > cluster.BlockedPage {
+			page, more = page[:i], true
+			break
+		}
+		out.Blocks = append(out.Blocks, each...)
 	}
 	if more {
 		out.Next = uint64(page[len(page)-1].ID)
@@ -81,7 +95,7 @@ func (p *port) customer(w http.ResponseWriter, r *http.Request) {
 	}
 	if block.At != 0 {
 		b := blockOf(customer.ID, customer.Username, &block)
-		out.Block = &b
+		out.Block, out.Blocks = &b, p.eachBlock(customer.ID, customer.Username, block)
 	}
 	if access.SignedIn != 0 {
 		out.SignedIn = timeOf(access.SignedIn)

@@ -33,6 +33,10 @@ func (p *port) customerRoutes() []route {
 			form: &console.Form{Name: "unblock", Page: "/support", Fields: []string{"username"}, Command: "customers unblock"},
 		},
 		{
+			pattern: "POST /api/v1/customers/{name}/unblock/{number}", handle: p.unblock, token: true,
+			form: &console.Form{Name: "end-block", Page: "/support", Fields: []string{"username", "block"}, Command: "customers unblock", Inline: true, LastFlag: true},
+		},
+		{
 			pattern: "POST /api/v1/customers/{name}/unlock", handle: p.unlock, token: true, staff: true,
 			form: &console.Form{Name: "unlock", Page: "/support", Fields: []string{"username"}, Command: "customers unlock"},
 		},
@@ -170,65 +174,4 @@ func (p *port) unlock(w http.ResponseWriter, r *http.Request) {
 			}{done, phrase.Texts(effect), effect}
 		},
 	})
-}
-
-func (p *port) block(w http.ResponseWriter, r *http.Request) { p.setBlock(w, r, true) }
-
-func (p *port) unblock(w http.ResponseWriter, r *http.Request) { p.setBlock(w, r, false) }
-
-var errUpgradeToBlock = api.Refuse("problem.upgrade-to-block")
-
-// setBlock blocks a customer's online access, or ends the block. Unlike changes of the cluster, it never waits for
-// another one, and any node can be asked: money may be leaving the account.
-func (p *port) setBlock(w http.ResponseWriter, r *http.Request, on bool) {
-	customer, reason, ok := p.customerRequest(w, r)
-	if !ok {
-		return
-	}
-	name, preview := journal.VerbUnblock, previewUnblock
-	if on {
-		name, preview = journal.VerbBlock, previewBlock
-	}
-	block := &command.BlockCustomer{Customer: uint64(customer.ID), On: on, Reason: reason, Operator: caller(r)}
-	p.perform(w, r, action{
-		name: name, reason: reason, attributes: []any{"customer", customer.ID}, selfAudited: true, concurrent: true, idempotent: true,
-		preview: func(*Members) (sentences, error) {
-			before, err := p.Bank.Block(customer.ID)
-			if err != nil {
-				return nil, readFailed(err)
-			}
-			var remaining sentences
-			if !on {
-				remaining, err = p.remaining(&customer)
-			}
-			return append(preview(customer.ID, &before), remaining...), err
-		},
-		command:  &journal.Command{Body: &command.Command_BlockCustomer{BlockCustomer: block}},
-		refusals: refusals{journal.NotFound: errNoCustomer, journal.BadCommand: errUpgradeToBlock},
-	})
-}
-
-func previewBlock(id journal.CustomerID, before *journal.Block) sentences {
-	effect := sentences{
-		phrase.New("effect.block", "customer", id),
-		phrase.New("effect.block-debits"),
-	}
-	if before.At != 0 {
-		effect = sentences{blocked(id, before), phrase.New("effect.block-again")}
-	}
-	return effect
-}
-
-func previewUnblock(id journal.CustomerID, before *journal.Block) sentences {
-	if before.At == 0 {
-		return sentences{phrase.New("effect.not-blocked", "customer", id)}
-	}
-	return sentences{
-		blocked(id, before),
-		phrase.New("effect.unblock", "number", id),
-	}
-}
-
-func blocked(id journal.CustomerID, b *journal.Block) *phrase.Phrase {
-	return phrase.New("effect.blocked", "customer", id, "time", timeOf(b.At), "operator", b.Operator, "reason", b.Reason)
 }

@@ -67,7 +67,8 @@ func (p *port) prepareRecovery(c *command.RecoverCustomer, secrets *Recovery, cu
 	if err != nil {
 		return readFailed(err)
 	}
-	c.SessionEpoch, c.UnblockMs = uint64(access.Epoch), int64(block.At)
+	c.SessionEpoch = uint64(access.Epoch)
+	p.blocksOf(customer.ID, block).endWith(c)
 	if c.CodeDigest, err = p.newResetCode(customer.ID, secrets); err != nil {
 		return err
 	}
@@ -161,12 +162,13 @@ func (p *port) previewRecovery(c *command.RecoverCustomer, customer *journal.Cus
 		}
 	}
 	effect = append(append(effect, phrase.New("effect.recover-later")), p.previewFactors(c, customer)...)
-	switch {
-	case block.At == 0:
-	case block.At == journal.Millis(c.UnblockMs):
-		effect = append(effect, blocked(customer.ID, &block), phrase.New("effect.recover-unblock"))
-	default:
-		effect = append(effect, blocked(customer.ID, &block), phrase.Warning(phrase.New("effect.recover-blocked", "number", customer.ID)))
+	blocks := p.blocksOf(customer.ID, block)
+	ended := blocks.EndedBy(c)
+	if ended != nil {
+		effect = append(effect, blocks.text(ended), phrase.New("effect.recover-unblock"))
+	}
+	if staying := blocks.staying(ended); len(staying) > 0 {
+		effect = append(append(effect, staying...), phrase.Warning(phrase.New("effect.recover-blocked")))
 	}
 	return effect, nil
 }

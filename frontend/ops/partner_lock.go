@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"fmt"
 	"net/http"
 	"strconv"
 	"strings"
@@ -22,12 +23,16 @@ func (p *port) partnerLockRoutes() []route {
 			pattern: "POST /api/v1/partners/{partner}/unlock", handle: p.lockPartner(false), token: true,
 			form: &console.Form{Name: journal.VerbUnlockPartner, Page: "/partners", Fields: []string{"partner"}, Command: "partners unlock"},
 		},
+		{
+			pattern: "POST /api/v1/partners/{partner}/unlock/{number}", handle: p.lockPartner(false), token: true,
+			form: &console.Form{Name: "end-lock", Page: "/partners", Fields: []string{"partner", "lock"}, Command: "partners unlock", Inline: true, LastFlag: true},
+		},
 	}
 }
 
 var errUpgradeToLock = api.Refuse("problem.upgrade-to-lock")
 
-// lockPartner returns the handler that locks a partner, or ends its lock.
+// lockPartner returns the handler that locks a partner, or ends one lock.
 func (p *port) lockPartner(on bool) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		var in ReasonRequest
@@ -39,50 +44,61 @@ func (p *port) lockPartner(on bool) http.HandlerFunc {
 			failWith(w, err)
 			return
 		}
-		name, effect := journal.VerbUnlockPartner, unlockEffect(&partner)
+		name, prepare := journal.VerbUnlockPartner, p.prepareUnlock
 		if on {
-			name, effect = journal.VerbLockPartner, p.lockEffect(&partner)
+			name, prepare = journal.VerbLockPartner, p.prepareLock
 		}
 		lock := &command.LockPartner{Partner: uint32(partner.ID), On: on, Reason: in.Reason, Operator: caller(r)}
+		effect, err := prepare(r, lock, &partner)
+		upgrade := errUpgradeToLock
+		if lock.Beside || lock.Number != 0 {
+			upgrade = errUpgradeToList
+		}
 		p.perform(w, r, action{
 			name: name, reason: in.Reason, attributes: []any{"partner", partner.ID}, selfAudited: true, concurrent: true, idempotent: true,
-			preview:  says(effect...),
+			preview:  func(*Members) (sentences, error) { return effect, err },
 			command:  &journal.Command{Body: &command.Command_LockPartner{LockPartner: lock}},
-			refusals: refusals{journal.NotFound: errNoPartner, journal.NotUpgraded: errUpgradeToLock},
+			refusals: refusals{journal.NotFound: errNoPartner, journal.NotUpgraded: upgrade, journal.TooMany: errBlocksFull, journal.NotAllowed: errBlocksChanged},
 		})
 	}
 }
 
-func (p *port) lockEffect(partner *journal.Partner) sentences {
-	effect := sentences{phrase.New("effect.lock-partner", "partner", partner.ID, "name", strconv.Quote(partner.Name)), phrase.New("effect.lock-keeps")}
-	if partner.Lock.At != 0 {
-		effect = append(effect, lockText(partner), phrase.New("effect.lock-again"))
-	}
+func (p *port) prepareLock(_ *http.Request, lock *command.LockPartner, partner *journal.Partner) (effect sentences, err error) {
+	effect, lock.Beside, err = p.locksOf(partner).add(lock.Operator, lock.Reason)
+	effect = append(sentences{phrase.New("effect.lock-partner", "partner", partner.ID, "name", strconv.Quote(partner.Name)), phrase.New("effect.lock-keeps")}, effect...)
 	if p.Plans == nil {
-		return effect
+		return effect, err
 	}
 	for _, c := range p.Plans.Schedule().Campaigns {
 		if c.Partner == partner.ID {
 			effect = append(effect, phrase.New("effect.cancel-campaign", "campaign", campaignText(&c), "start", timeOf(c.Start()), "end", timeOf(c.End)))
 		}
 	}
-	return effect
+	return effect, err
 }
 
-func unlockEffect(partner *journal.Partner) sentences {
-	effect := sentences{phrase.New("effect.not-locked", "partner", partner.ID)}
-	if partner.Lock.At != 0 {
-		effect = sentences{lockText(partner), phrase.New("effect.unlock-partner", "name", strconv.Quote(partner.Name))}
+func (p *port) prepareUnlock(r *http.Request, lock *command.LockPartner, partner *journal.Partner) (effect sentences, err error) {
+	effect = sentences{phrase.New("effect.not-locked", "partner", partner.ID)}
+	if locks := p.locksOf(partner); len(locks.Blocks) > 0 {
+		if lock.Number, effect, err = locks.choose(r); len(locks.Blocks) > 1 {
+			return append(effect, phrase.Warning(phrase.New("effect.still-locked", "partner", partner.ID))), err
+		}
+		effect = append(effect, phrase.New("effect.unlock-partner", "name", strconv.Quote(partner.Name)))
 	}
 	if len(partner.Fingerprints) == 0 {
 		effect = append(effect, phrase.Warning(phrase.New("effect.no-certificate")))
 	}
-	return effect
+	return effect, err
 }
 
-func lockText(partner *journal.Partner) *phrase.Phrase {
-	lock := &partner.Lock
-	return phrase.New("effect.locked-since", "partner", partner.ID, "time", timeOf(lock.At), "operator", lock.Operator, "reason", lock.Reason)
+func (p *port) locksOf(partner *journal.Partner) blockList {
+	return blockList{
+		Blocks: p.listed(partner.Lock, func(m *journal.Machine) journal.Blocks { return m.Locks(partner.ID) }),
+		describe: func(lock *journal.Block) *phrase.Phrase {
+			return phrase.New("effect.locked-since", "partner", partner.ID, "time", timeOf(lock.At), "operator", lock.Operator, "reason", lock.Reason)
+		},
+		end: fmt.Sprintf("partners unlock %d --lock", partner.ID),
+	}
 }
 
 // lockAdvice names the locked partners, but no operator and no reason: the status can be read without signing in.

@@ -37,7 +37,7 @@ func TestPartnerLock_IsShownAndNoImportEndsIt(t *testing.T) {
 	f("POST", lock, reason, "is locked at once")
 	f("POST", "/api/v1/partners", nightly, `"imported":1`, "partner 1 stays locked", "!loses")
 	f("GET", "/api/v1/partners", "", `"lock":{"since"`, "fraud")
-	f("GET", "/partners/1", "", "&lt;i&gt;fraud", "/actions/unlock-partner/preview?partner=1", "!/actions/lock-partner/preview")
+	f("GET", "/partners/1", "", "&lt;i&gt;fraud", "/actions/unlock-partner/preview?partner=1", "/actions/lock-partner/preview")
 	f("GET", "/api/v1/status", "", "have locked these partners: 1.", "!fraud")
 	f("POST", unlock, reason, "was locked at", "fraud", "!has no certificate")
 	f("GET", "/api/v1/status", "", "!have locked")

@@ -75,6 +75,9 @@ func (p *port) partnerState(in *journal.Partner) (PartnerState, error) {
 	if lock := &in.Lock; lock.At != 0 {
 		out.Lock = &PartnerLock{Since: timeOf(lock.At), Operator: lock.Operator, Reason: lock.Reason}
 	}
+	for _, lock := range p.locksOf(in).Blocks {
+		out.Locks = append(out.Locks, PartnerLock{Since: timeOf(journal.Millis(lock.AtMs)), Operator: lock.Operator, Reason: lock.Reason, Number: lock.Number})
+	}
 	for _, sum := range in.Fingerprints {
 		out.Fingerprints = append(out.Fingerprints, hex.EncodeToString(sum[:]))
 	}

@@ -109,6 +109,7 @@ func (c *contract) checkPartners() {
 		{"POST", one + "/webhooks/resume", `{"reason":"repaired"}`},
 		{"POST", one + "/lock", `{"reason":"fraud"}`},
 		{"POST", one + "/unlock", `{"reason":"cleared"}`},
+		{"POST", one + "/unlock/{number}", `{"reason":"cleared"}`},
 	} {
 		f := func(partner string, status int, header ...string) {
 			c.partner = partner

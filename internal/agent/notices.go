@@ -29,7 +29,7 @@ const (
 	rushPercent = 70
 )
 
-// startNotifier starts telling customers of consents, revocations, debits and refunds, if there is a gateway.
+// startNotifier starts telling customers of changed access, mandates, debits and refunds, if there is a gateway.
 func (a *Agent) startNotifier() (stop func(), err error) {
 	g := a.gateway.Load()
 	if g == nil {
@@ -48,7 +48,7 @@ func (a *Agent) startNotifier() (stop func(), err error) {
 	var rush atomic.Bool
 	sender := notices.New(notices.Config{Bank: a.node, Feed: a.feed, Notifier: n, Gateway: g, Rush: rush.Load, Logger: a.logger})
 	lag := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "netbank_customer_notices_lag_seconds", Help: "Age of the oldest notice of a mandate, debit or refund that waits at the leader.",
+		Name: "netbank_customer_notices_lag_seconds", Help: "Age of the oldest notice to a customer that waits at the leader.",
 	}, func() float64 { return sender.Lag().Seconds() })
 	gaps := prometheus.NewCounterFunc(prometheus.CounterOpts{
 		Name: "netbank_customer_notices_gaps_total", Help: "Ranges of events whose notices could not be sent, because no coordinator had them any more.",
@@ -69,6 +69,16 @@ func (a *Agent) startNotifier() (stop func(), err error) {
 		running.Wait()
 		n.Close()
 	}, nil
+}
+
+// feedNotifies reports whether the journal's events carry the security notices. Until the upgrade from 0.3.0 is complete they
+// do not, and the node that has made a change tells the customer. In doubt it does so too: two messages are better than none.
+func (a *Agent) feedNotifies() bool {
+	var version uint32
+	if a.node.View(func(m *journal.Machine) { version = m.Needs() }) != nil {
+		version = a.member.LeaderReport().Journal
+	}
+	return version >= journal.VersionDecisions
 }
 
 // watchRush finds out once a second whether payments need this node's processors.

@@ -88,6 +88,10 @@ func (a *Agent) rekeyAdvice() []*phrase.Phrase {
 	if advice == nil {
 		return nil
 	}
+	// A notice from before the last two passes may have its phone under the old key.
+	if sender := a.notices.Load(); advice.Is("node.rekey.done") && sender != nil && sender.Lag() >= RekeyEvery {
+		advice = phrase.New("node.rekey.notices")
+	}
 	if advice.Is("node.rekey.done") {
 		advice = cmp.Or(a.archiveKeepsKeys(), advice)
 	}

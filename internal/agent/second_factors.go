@@ -95,7 +95,7 @@ func (a *Agent) notifyOfCredentials() func(phone, locale string, replaced journa
 		return nil
 	}
 	return func(phone, locale string, replaced journal.Credentials, recovered bool) {
-		if n := a.notifier.Load(); n != nil {
+		if n := a.notifier.Load(); n != nil && !a.feedNotifies() {
 			n.Replaced(phone, locale, replaced, recovered)
 		}
 	}

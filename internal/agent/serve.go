@@ -33,7 +33,7 @@ func (a *Agent) serve(ctx context.Context, d *listeners, ready func()) error {
 	pages, err := customer.New(customer.Config{
 		Bank: a.node, Sessions: a.sessions, BankName: c.BankName, Brand: a.brand, PublicURL: c.CustomerURL, Registerer: a.registry, Logger: a.logger, Location: time.Local, Line: c.hasLine(),
 		Messages: messages, TOTPMax: totpMax, Hidden: c.hidesCustomers(), Maintenance: a.maintenanceEnds, ConfirmWait: c.ConfirmWait,
-		Risk: a.risk.Load(),
+		Risk: a.risk.Load(), FeedNotifies: a.feedNotifies,
 	})
 	if err != nil {
 		return &Error{Code: ExitUsage, Err: err}

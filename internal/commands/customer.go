@@ -24,7 +24,7 @@ func (*customerBlocked) Help() string {
   netbank customers blocked
   netbank customers blocked --json | jq -r '.blocks[].username'
 
-Lists the blocked customers with time, operator and reason, in the order of their numbers. Ask a coordinator. Customers who are locked for a while after
+Lists every block with time, operator and reason, in the order of the customers' numbers. Ask a coordinator. Customers who are locked for a while after
 too many wrong attempts are not on the list; "netbank customers show" tells of them.`
 }
 
@@ -46,7 +46,7 @@ func (c *customerBlocked) Run(t *terminal) error {
 		table := tabwriter.NewWriter(t.out, 0, 0, 2, ' ', 0)
 		fmt.Fprintln(table, "CUSTOMER\tUSER NAME\tSINCE\tBY\tWHY")
 		for _, b := range v.Blocks {
-			fmt.Fprintf(table, "%d\t%s\t%s\t%s\t%s\n", b.Customer, b.Username, b.Since.Format(time.DateTime), b.Operator, b.Reason)
+			fmt.Fprintf(table, "%d\t%s\t%s\t%s\t%s\n", b.Customer, b.Username, b.Since.Format(time.DateTime), b.Operator, b.Reason+numbered("block", b.Number))
 		}
 		_ = table.Flush()
 		if v.Next > 0 {
@@ -94,9 +94,10 @@ func (c *customerShow) Run(t *terminal) error {
 	}
 	return t.print(c.JSON, text, func() {
 		t.say("%-9s %d", "customer", v.Customer)
-		if b := v.Block; b != nil {
-			t.say("%-9s since %s by %s: %s", "blocked", b.Since.Format(withZone), b.Operator, b.Reason)
-		} else {
+		for _, b := range v.EachBlock() {
+			t.say("%-9s since %s by %s: %s%s", "blocked", b.Since.Format(withZone), b.Operator, b.Reason, numbered("block", b.Number))
+		}
+		if v.Block == nil {
 			t.say("%-9s no", "blocked")
 		}
 		if len(v.Locks) == 0 {
@@ -152,4 +153,20 @@ func (t *terminal) printRemaining(v *ops.CustomerState) {
 		t.say("%-9s %d in force, %d awaiting activation", "mandates", inForce, len(v.Mandates)-inForce)
 	}
 	t.printMandates(v.Mandates)
+}
+
+// numbered follows the reason of a block or lock. Nodes of earlier versions send no number.
+func numbered(noun string, number uint64) string {
+	if number == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" (%s %d)", noun, number)
+}
+
+// withNumber returns the path that ends the block or lock with this number, if one is given.
+func withNumber(path string, number *uint64) string {
+	if number == nil {
+		return path
+	}
+	return fmt.Sprint(path, "/", *number)
 }

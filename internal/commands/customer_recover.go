@@ -49,7 +49,7 @@ type customerRecover struct {
 	Phone         string   `help:"The customer's new phone number, with country code; none removes the number. Default: it stays." placeholder:"NUMBER"`
 	Authenticator string   `help:"new prints the seed of a new authenticator; none removes it. Default: it stays." placeholder:"new|none"`
 	KeepMandate   []string `help:"A mandate that the customer recognises, and that is not revoked. May be repeated." placeholder:"ID"`
-	Unblock       bool     `help:"Also end the customer's block."`
+	Unblock       bool     `help:"Also end the customer's freeze, or else the only block. Other blocks stay."`
 }
 
 // Help is what `netbank customers recover --help` says first.

@@ -123,8 +123,8 @@ func (c *partnersShow) Run(t *terminal) error {
 			return cmp.Or(strings.TrimPrefix(strconv.FormatUint(uint64(n), 10), "0"), "default")
 		}
 		t.say("Partner %d: %s", p.ID, p.Name)
-		if p.Lock != nil {
-			line("locked", "since %s, by %s: %s", local(p.Lock.Since), p.Lock.Operator, p.Lock.Reason)
+		for _, lock := range p.EachLock() {
+			line("locked", "since %s, by %s: %s%s", local(lock.Since), lock.Operator, lock.Reason, numbered("lock", lock.Number))
 		}
 		line("open payments", "%d of at most %d", p.OpenPayments, p.OpenPaymentsMax)
 		if line("webhooks", "%s", webhookText(&p.Webhooks)); !p.Webhooks.Oldest.IsZero() {
@@ -185,12 +185,13 @@ func (c *partnersLock) Run(t *terminal) error {
 
 type partnersUnlock struct {
 	changeCommand
-	Partner uint32 `arg:"" help:"Number of the partner."`
+	Partner uint32  `arg:"" help:"Number of the partner."`
+	Lock    *uint64 `help:"Number of the lock to end, from \"netbank partners show\". Default: the only lock, or your own only one." placeholder:"NUMBER"`
 }
 
 // Run ends the lock.
 func (c *partnersUnlock) Run(t *terminal) error {
-	return c.change(t, partnerPath(c.Partner)+"/unlock", ops.ReasonRequest{Reason: c.Reason}, nil)
+	return c.change(t, withNumber(partnerPath(c.Partner)+"/unlock", c.Lock), ops.ReasonRequest{Reason: c.Reason}, nil)
 }
 
 type partnersWebhooks struct {

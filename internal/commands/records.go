@@ -20,7 +20,7 @@ type customers struct {
 	Blocked customerBlocked `cmd:"" help:"List the customers whose online access is blocked."`
 
 	Block   block   `cmd:"" help:"Block a customer's online access at once, for example because the password was stolen."`
-	Unblock unblock `cmd:"" help:"End the block of a customer's online access."`
+	Unblock unblock `cmd:"" help:"End one block of a customer's online access."`
 
 	Remove  customerRemove  `cmd:"" help:"End a customer's session and mandates, and erase the customer's data."`
 	Readmit customerReadmit `cmd:"" help:"Let an import use the id of a removed customer again."`
@@ -106,7 +106,7 @@ func (*block) Help() string {
 
 The customer is signed out on all devices, cannot sign in, and cannot confirm payments. Debits under mandates are rejected. Payments that are
 already with the core go on. Whoever enters the right password is told to call the bank; anybody else sees no difference. Any node can be asked.
-The block lasts until "netbank customers unblock": neither "unlock" nor an import ends it. The audit log records operator and reason.`
+The block lasts until "netbank customers unblock": no other block, "unlock" or import ends it. The audit log records operator and reason.`
 }
 
 // Run blocks the customer's online access.
@@ -117,6 +117,7 @@ func (b *block) Run(t *terminal) error {
 type unblock struct {
 	changeCommand
 	customerArg
+	Block *uint64 `help:"Number of the block to end, from \"netbank customers show\"." placeholder:"NUMBER"`
 }
 
 // Help is what `netbank customers unblock --help` says first.
@@ -124,12 +125,14 @@ func (*unblock) Help() string {
 	return `Examples:
   netbank customers unblock wang --reason "identity verified, ticket 4711" --dry-run
   netbank customers unblock wang --reason "identity verified, ticket 4711"
+  netbank customers unblock wang --block 2 --reason "order lifted, ticket 4712"
 
+Without --block it ends the only block, or among several your own only one. The blocks that stay are listed, and need --block from then on.
 With --dry-run the command says who blocked the customer, when and why, and lists the passkeys and mandates that work again afterwards. If
 somebody else has had the account, use "netbank customers recover".`
 }
 
 // Run ends the block.
 func (u *unblock) Run(t *terminal) error {
-	return u.change(t, u.path("/unblock"), ops.CustomerRequest{Reason: u.Reason}, nil)
+	return u.change(t, withNumber(u.path("/unblock"), u.Block), ops.CustomerRequest{Reason: u.Reason}, nil)
 }

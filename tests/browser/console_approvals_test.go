@@ -35,7 +35,7 @@ func (c *consoleLab) operators(t *testing.T) {
 	}
 	customer := c.Customers[0].Username
 	c.netbank(t, "approvals", "on", "--reason", "two operators", "--yes")
-	for _, step := range []struct{ language, blocked, decision string }{{"en", "sue: stolen", "reject"}, {"zh-CN", "已冻结", "approve"}} {
+	for _, step := range []struct{ language, blocked, second, decision string }{{"en", "sue: stolen", "2", "reject"}, {"zh-CN", "已冻结", "4", "approve"}} {
 		sue := signedIn("sue", step.language)
 		sue.fill("#username", customer)
 		sue.click("#find-customer button")
@@ -46,7 +46,15 @@ func (c *consoleLab) operators(t *testing.T) {
 		sue.goTo("/support?username=" + customer)
 		sue.reads(step.blocked)
 		sue.inspect("support-customer")
-		c.netbank(t, "customers", "unblock", customer, "--reason", "found", "--yes")
+		c.netbank(t, "customers", "block", customer, "--reason", "court order", "--yes")
+		ann := signedIn("ann", step.language)
+		ann.goTo("/support?username=" + customer)
+		ann.inspect("support-blocks")
+		ann.click(`a[href^="/actions/end-block"]`)
+		ann.reads("court order")
+		ann.inspect("action-end-block")
+		done(ann, "found")
+		c.netbank(t, "customers", "unblock", customer, "--block", step.second, "--reason", "found", "--yes")
 
 		if said, err := exec.Command(programs.Bank, "approvals", "off", "--reason", "a <b>quiet</b> week", "--yes",
 			"--operator", c.address, "--operator-token-file", filepath.Join(dir, "ann")).CombinedOutput(); err != nil {

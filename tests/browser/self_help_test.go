@@ -65,6 +65,7 @@ func (i *inspector) helpsItself() {
 	i.look("password-set")
 
 	i.at("freeze-wrong", i.host()+"/freeze?why=freeze-wrong")
+	i.at("freeze-unseen", i.host()+"/frozen")
 	i.at("freeze", i.host()+"/freeze")
 	i.click(ask)
 	i.sees(".state.good")

@@ -70,6 +70,7 @@ var limitSources = map[string]string{
 	"browsers with live updates, at one node":    "frontend/ops StreamsMax",
 	"length of `--reason`":                       "frontend/ops ReasonRunesMax",
 	"changes that wait for a second operator":    "cluster/journal RequestsMax Limits.WishPending",
+	"blocks of a customer, locks of a partner":   "cluster/journal BlocksMax",
 	"entries of `netbank audit`":                 "cluster/journal Limits.Acts",
 	"entries of `netbank disagreements`":         "cluster/journal Limits.Contradictions",
 	"stored contingency plans":                   "cluster/journal PlansMax",

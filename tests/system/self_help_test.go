@@ -31,11 +31,7 @@ const chosenPassword = "four plums in a row"
 
 func TestCustomersHelpThemselves(t *testing.T) {
 	inProcess(t, func(t banktest.Machine) {
-		c := &selfHelp{testCluster: prepareCluster(t, 6)}
-		c.OpenGateway()
-		c.AllowPasskeys()
-		c.open(c.addFounders()...)
-		c.worker = c.works("worker").Customer
+		c := openSelfHelp(t)
 		c.step("FreezeStopsDebitsUntilAnOperatorEndsIt", func() { c.freezeStopsDebits(c.Demo.Customers[0]) })
 		c.step("FreezeTakesAPasskeyOrAnAuthenticator", func() { c.freezeByOtherFactors(c.Demo.Customers[1]) })
 		c.step("PasskeyResetsThePassword", func() { c.resetByPasskey(c.Demo.Customers[2]) })

@@ -49,7 +49,7 @@ type Imported struct {
 // Blocks is the answer of GET /api/v1/blocks.
 type Blocks struct {
 	All    int     `json:"all"`            // how many customers are blocked
-	Blocks []Block `json:"blocks"`         // in the order of the customers' numbers
+	Blocks []Block `json:"blocks"`         // in the order of the customers' numbers; a customer may have several
 	Next   uint64  `json:"next,omitempty"` // the rest begins after this customer; missing: there is none
 }
 
@@ -60,13 +60,15 @@ type Block struct {
 	Since    time.Time `json:"since"`
 	Operator string    `json:"operator"`
 	Reason   string    `json:"reason"`
+	Number   uint64    `json:"number,omitempty"` // among the customer's blocks; missing in a summary
 }
 
 // CustomerState is the answer of GET /api/v1/customers/{name}: whether the customer can sign in and confirm payments.
 type CustomerState struct {
 	Customer    uint64       `json:"customer"`
 	Username    string       `json:"username"`
-	Block       *Block       `json:"block,omitempty"`    // missing: not blocked
+	Block       *Block       `json:"block,omitempty"`    // sums up Blocks; missing: not blocked
+	Blocks      []Block      `json:"blocks,omitempty"`   // oldest first
 	Locks       []Lock       `json:"locks"`              // after wrong attempts
 	SignedIn    time.Time    `json:"signedIn,omitzero"`  // when the newest session began
 	Session     bool         `json:"session,omitempty"`  // it has not been ended
@@ -124,7 +126,7 @@ type RecoverRequest struct {
 	Phone         string   `json:"phone,omitempty"`         // a number with country code, or FactorNone; empty: it stays
 	Authenticator string   `json:"authenticator,omitempty"` // FactorNew or FactorNone; empty: it stays
 	KeepMandates  []string `json:"keepMandates,omitempty"`
-	Unblock       bool     `json:"unblock,omitempty"` // also ends the present block
+	Unblock       bool     `json:"unblock,omitempty"` // also ends the freeze, or else the only block
 }
 
 // Recovery is what the customer needs after a recovery. The bank shows it once.
@@ -133,4 +135,12 @@ type Recovery struct {
 	ValidMinutes int    `json:"validMinutes"`   // from the recovery, which may wait for approval
 	Page         string `json:"page,omitempty"` // where to enter it
 	TOTP         string `json:"totp,omitempty"` // the new authenticator's seed, in base32
+}
+
+// EachBlock returns Blocks, or the one Block in the answer of a node that keeps no list.
+func (c *CustomerState) EachBlock() []Block {
+	if c.Blocks == nil && c.Block != nil {
+		return []Block{*c.Block}
+	}
+	return c.Blocks
 }

@@ -54,10 +54,19 @@ type PartnerState struct {
 	// WebhookSignatures is "symmetric" if its webhooks have only the signature v1; otherwise empty.
 	WebhookSignatures string `json:"webhookSignatures,omitempty"`
 
-	Lock         *PartnerLock `json:"lock,omitempty"` // missing: not locked
-	OpenPayments int          `json:"openPayments"`
-	Webhooks     WebhookState `json:"webhooks"`
-	LastDay      Outcomes     `json:"lastDay"`
+	Lock         *PartnerLock  `json:"lock,omitempty"`  // the newest; missing: not locked
+	Locks        []PartnerLock `json:"locks,omitempty"` // oldest first
+	OpenPayments int           `json:"openPayments"`
+	Webhooks     WebhookState  `json:"webhooks"`
+	LastDay      Outcomes      `json:"lastDay"`
+}
+
+// EachLock returns Locks, or the one Lock in the answer of a node that keeps no list.
+func (p *PartnerState) EachLock() []PartnerLock {
+	if p.Locks == nil && p.Lock != nil {
+		return []PartnerLock{*p.Lock}
+	}
+	return p.Locks
 }
 
 // PartnerLock says who has locked a partner, when and why.
@@ -65,6 +74,7 @@ type PartnerLock struct {
 	Since    time.Time `json:"since"`
 	Operator string    `json:"operator"`
 	Reason   string    `json:"reason"`
+	Number   uint64    `json:"number,omitempty"` // in Locks
 }
 
 // WebhookState says whether a partner's webhooks get through.

@@ -11,12 +11,13 @@ import (
 // Form makes an action of a route that needs only the wildcards of its path and a reason. The action's preview is the
 // route's dry run, which must not depend on the time of day: if it differs at the confirmation, it is shown again.
 type Form struct {
-	Name    string   // as in the phrases action.NAME and action.NAME.lead
-	Page    string   // the path of the section that has its button
-	Fields  []string // one for each wildcard, in their order; the label is the phrase field.FIELD
-	Command string   // the arguments of netbank that come before the fields
-	Danger  bool     // it cannot be undone, or refuses customers
-	Inline  bool     // the page has its own buttons, which fill in the fields
+	Name     string   // as in the phrases action.NAME and action.NAME.lead
+	Page     string   // the path of the section that has its button
+	Fields   []string // one for each wildcard, in their order; the label is the phrase field.FIELD
+	Command  string   // the arguments of netbank that come before the fields
+	Danger   bool     // it cannot be undone, or refuses customers
+	Inline   bool     // the page has its own buttons, which fill in the fields
+	LastFlag bool     // the last field is a flag of the command, not an argument
 }
 
 // Offer adds the form of a route with the method POST; staff says that the role support is enough. It must not be called once pages are served.
@@ -35,8 +36,12 @@ func (p *Console) Offer(pattern string, f *Form, staff bool) {
 			values = append(values, in.Get(f.Fields[len(values)]))
 			return segment(values[len(values)-1])
 		})
+		command := strings.Fields(f.Command)
+		if last := len(values) - 1; f.LastFlag {
+			command, values = append(command, "--"+f.Fields[last], values[last]), values[:last]
+		}
 		return &actionPlan{
-			path: path, command: withArguments(strings.Fields(f.Command), values...), subject: verbatim(strings.Join(values, " ")),
+			path: path, command: withArguments(command, values...), subject: verbatim(strings.Join(values, " ")),
 			body: func(reason string) any { return api.ReasonRequest{Reason: reason} },
 		}, nil
 	}

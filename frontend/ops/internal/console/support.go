@@ -18,6 +18,7 @@ type supportView struct {
 	By, For, Day string // the search
 	Keys         []string
 	Staff        bool // the visitor may look a customer up
+	MayAct       bool
 	Username     string
 
 	Problem  *api.Problem
@@ -60,7 +61,7 @@ func (p *Console) supportPage(w http.ResponseWriter, r *http.Request) {
 	l, query := p.locale(r), r.URL.Query()
 	v := supportView{Reference: strings.TrimSpace(query.Get("reference")), For: strings.TrimSpace(query.Get("q")), Day: query.Get("day"), Keys: api.SearchKeys}
 	v.By = api.SearchKeys[max(slices.Index(api.SearchKeys, query.Get("by")), 0)]
-	v.Staff, v.Username = p.visitor(r).Staff(), strings.TrimSpace(query.Get("username"))
+	v.Staff, v.MayAct, v.Username = p.visitor(r).Staff(), p.visitor(r).MayAct, strings.TrimSpace(query.Get("username"))
 	switch {
 	case v.Username != "":
 		v.Problem = p.get(r, "/api/v1/customers/"+segment(v.Username), &v.Customer)

@@ -1,0 +1,43 @@
+package journal
+
+import (
+	"google.golang.org/protobuf/proto"
+
+	"netbank/cluster/journal/command"
+)
+
+// SecurityNotice is what the message about an event needs, and the journal may no longer have when it is sent.
+type SecurityNotice struct {
+	PhoneSealed []byte // as before the event, so a replaced phone is told
+	Locale      string
+	Passkey     string // the name of one that was removed
+}
+
+// SecurityNotice returns false unless the event has changed a customer's access, and a phone is to be told.
+func (e *Event) SecurityNotice() (SecurityNotice, bool) {
+	if e.notice == "" {
+		return SecurityNotice{}, false
+	}
+	p := parser{rest: []byte(e.notice)}
+	n := SecurityNotice{p.text(storedTextMax), p.string(), p.string()}
+	return n, !p.bad
+}
+
+// emitNotice records an event of which its customer is told. Call it before the record gets another phone.
+func (m *Machine) emitNotice(e *Event, passkey string) {
+	if m.version >= VersionDecisions { // earlier coordinators could not read the event
+		if c, _ := m.record(e.Customer); len(c.PhoneSealed) > 0 {
+			e.notice = string(appendText(appendText(appendText(nil, string(c.PhoneSealed)), c.Locale), passkey))
+		}
+	}
+	m.emit(e)
+}
+
+// noticeNeeds returns the batch version for a customer's command that may call emitNotice.
+func noticeNeeds(body proto.Message) uint32 {
+	switch body.(type) {
+	case *command.ReplacePassword, *command.ResetPassword, *command.Freeze, *command.PutPasskey, *command.DropPasskey, *command.SetDailyLimit:
+		return VersionDecisions
+	}
+	return Version
+}
