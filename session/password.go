@@ -179,6 +179,16 @@ func HashedBy(d Deriver, phc, password string, p Params) bool {
 	return err == nil && h.is(h.keyBy(d, password))
 }
 
+// IsHashOf reports whether a hash that CheckPHC accepts is that of a password. d is as in HashPasswordBy.
+func IsHashOf(d Deriver, hash, password string, cheap bool) bool {
+	h, err := parseImported(hash, cheap)
+	if err != nil {
+		return false
+	}
+	password, err = normalPassword(password)
+	return err == nil && h.is(h.keyBy(d, password))
+}
+
 // keyBy computes what the digest of a password would be.
 func (h Hash) keyBy(d Deriver, password string) []byte {
 	if d != nil {

@@ -203,10 +203,21 @@ func (m *Machine) setApprovalRule(c *command.SetApprovalRule, out *Result) {
 	if !c.On {
 		rule, act.Verb = ApprovalOff, VerbApprovalOff
 	}
-	if o.Rule == rule || c.Operator == "" && o.Rule != ApprovalUnset || o.Guarded(m.now) && m.awaitApproval(&act, out) {
+	imports := c.On && c.Imports && m.version >= VersionDecisions && !m.ImportsNeedApproval()
+	if o.Rule == rule && !imports || c.Operator == "" && o.Rule != ApprovalUnset || !c.On && o.Guarded(m.now) && m.awaitApproval(&act, out) {
 		return
 	}
-	o.Rule, o.GuardedUntil, act.Approver = rule, 0, m.approver
+	if imports {
+		m.needs(VersionDecisions)
+		m.set([]byte{keyWidening}, nil)
+		act.Detail = "imports too"
+	} else if !c.On && m.ImportsNeedApproval() {
+		m.delete([]byte{keyWidening})
+	}
+	if o.Rule != rule {
+		o.GuardedUntil = 0
+	}
+	o.Rule, act.Approver = rule, m.approver
 	m.putOperators(o)
 	m.audit(act)
 }

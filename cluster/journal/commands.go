@@ -133,8 +133,9 @@ var commandTable = indexByBody(
 	// Operators, and their approvals.
 	row((*Command).GetAddOperator, (*Machine).addOperator, VersionSecurity, requestNeeds, noSubject),
 	row((*Command).GetRemoveOperator, (*Machine).removeOperator, VersionSecurity, needsNothing, noSubject),
-	row((*Command).GetSetApprovalRule, (*Machine).setApprovalRule, VersionSecurity, needsNothing, noSubject),
+	row((*Command).GetSetApprovalRule, (*Machine).setApprovalRule, VersionSecurity, approvalRuleNeeds, noSubject),
 	row((*Command).GetDecideRequest, (*Machine).decideRequest, VersionSecurity, decideRequestNeeds, noSubject),
+	row((*Command).GetAllowWidening, (*Machine).allowWidening, VersionDecisions, needsNothing, noSubject),
 	row((*Command).GetSignOutOfConsole, (*Machine).signOutOfConsole, VersionSecurity, needsNothing, noSubject),
 )
 

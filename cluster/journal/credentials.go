@@ -20,14 +20,34 @@ const (
 	credentialsAll = CredentialPassword | CredentialTOTP | CredentialPhone
 )
 
-// Protection keeps a file that is imported every night from undoing a reset or a recovery.
+// Protection covers what the history of imports cannot: hashes, missing factors, and records from before VersionDecisions.
 type Protection struct {
-	// Protected were set by a reset or a recovery. Like a chosen password, they yield only to a line that resets them.
+	// Protected were set by a reset or a recovery. Only a line that resets them replaces such a password, or removes such a factor.
 	Protected Credentials
-	// Resets are those that any line has asked to reset. One file may lack the field while the nightly one still has it.
+	// Resets are those that the last line has asked to reset; before VersionDecisions, any line.
 	Resets Credentials
-	// Stale are those of Resets that a recovery or ResetPassword has replaced afterwards. No line resets them again.
+	// Stale are those of Resets that a recovery or ResetPassword has replaced afterwards.
 	Stale Credentials
+}
+
+// credential is one of the secrets in a record.
+type credential struct {
+	kind   Credentials
+	secret command.Secret
+	sealed *[]byte
+}
+
+func (c *Customer) credentials() [3]credential {
+	return [...]credential{
+		{CredentialPassword, command.Secret_SECRET_PASSWORD, &c.PasswordSealed},
+		{CredentialTOTP, command.Secret_SECRET_TOTP, &c.TOTPSealed},
+		{CredentialPhone, command.Secret_SECRET_PHONE, &c.PhoneSealed},
+	}
+}
+
+// guarded returns the credentials that are protected or chosen.
+func (c *Customer) guarded() Credentials {
+	return c.Protected | CredentialPassword.only(c.PasswordChanged != 0)
 }
 
 // String lists the credentials, such as "password phone".
@@ -55,14 +75,14 @@ func (c *Customer) Differs(put *command.PutCustomer) Credentials {
 		CredentialPhone.only(!bytes.Equal(c.PhoneSealed, put.PhoneSealed))
 }
 
-// Replaces returns the credentials that put replaces, if it is about the same person.
+// Replaces returns the credentials that a put without an ImportLine replaces, if it is about the same person.
 func (c *Customer) Replaces(put *command.PutCustomer) Credentials {
 	return c.Differs(put) &^ Credentials(put.GetUnchanged()) &^ c.withholds(put)
 }
 
 // withholds returns the credentials that put may not replace.
 func (c *Customer) withholds(put *command.PutCustomer) Credentials {
-	return (c.Protected | CredentialPassword.only(c.PasswordChanged != 0)) &^ (resetsOf(put) &^ c.Stale)
+	return c.guarded() &^ (resetsOf(put) &^ c.Stale)
 }
 
 // keepCredentials decides which credentials the record of put takes over from the old one of the same person. A replaced

@@ -211,8 +211,7 @@ func (m *Machine) factorPassed(c *command.FactorPassed, out *Result) {
 	out.Access = r.access()
 }
 
-// putCustomer adds or replaces a customer's record. Locks, a block and used codes are kept, and so are a chosen password
-// and protected credentials, unless the command resets them or is about another person (see inherit).
+// putCustomer adds or replaces a customer's record, as its ImportPlan says. Locks, blocks and used codes are kept. See also checkLine.
 // KeyConflict means that another customer has one of the IBANs for another account number, and Locked that the customer was removed.
 func (m *Machine) putCustomer(c *command.PutCustomer, out *Result) {
 	if m.limits.checkCustomer(c) != nil {
@@ -241,23 +240,33 @@ func (m *Machine) putCustomer(c *command.PutCustomer, out *Result) {
 	record := customerOf(c, m.version)
 	record.OldHash = c.OldHash && m.version >= VersionSignIn
 	record.Resets = resetsOf(c).only(m.compared(c))
-	var old Customer
-	if known {
-		var ok bool
-		if old, ok = m.stored(id); !ok {
-			return
-		}
+	base := m.CustomerBase(id)
+	old, plan := base.Customer, base.PlanCustomer(c)
+	if known && old.ID == 0 {
+		m.fail(errCustomer)
+		return
 	}
 	if !m.ibansFree(record.Accounts, old.Accounts) {
 		out.Verdict = KeyConflict
 		return
 	}
+	if out.Verdict = m.checkLine(c.Line, base, plan); out.Verdict != Done {
+		return
+	}
 	if known {
-		if out.Verdict = m.inherit(&record, &old, c, slot); out.Verdict != Done {
+		if m.takesLine(c.Line) {
+			record, out.Verdict = plan.record, m.inheritByPlan(plan, &old, slot)
+		} else {
+			out.Verdict = m.inherit(&record, &old, c, slot)
+		}
+		if out.Verdict != Done {
 			return
 		}
 		if old.Username != c.Username {
 			m.delete(appendUsernameKey(nil, old.Username))
+		}
+		if !record.sameAs(&old) {
+			m.outdateCustomer(id)
 		}
 		m.matchAccounts(&record)
 		m.countOldHash(old.OldHash, record.OldHash)
@@ -272,6 +281,7 @@ func (m *Machine) putCustomer(c *command.PutCustomer, out *Result) {
 	m.key = appendUsernameKey(m.key[:0], c.Username)
 	m.value = binary.BigEndian.AppendUint64(m.value[:0], c.Id)
 	m.set(m.key, m.value)
+	m.recordLine(c.Line, plan, customerHistoryKey(id), known)
 }
 
 // changePassword replaces the password that was checked by the customer's new one, provided that the checked one is still
@@ -341,6 +351,7 @@ func (m *Machine) replaced(customer, epoch uint64, replaces, sealed []byte, out 
 
 func (m *Machine) newPassword(r *accessRecord, record *Customer, knownDevice bool, reason string, out *Result) {
 	m.emitCredentials(r.id, CredentialPassword, reason)
+	m.revokePassword(r.id)
 	m.countOldHash(record.OldHash, false)
 	record.OldHash, record.RehashedFrom = false, nil
 	m.putRecord(record)

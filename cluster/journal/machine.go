@@ -420,6 +420,14 @@ const (
 	keyStatement     = 'Y'
 )
 
+// The keys of imports of customers and partners.
+const (
+	keyCustomerImports = 'L' // + customer: an ImportHistory
+	keyPartnerImports  = 'l' // + partner: an ImportHistory
+	keyFormerAccount   = 'V' // + AccountDigest: empty value
+	keyWidening        = 'v' // alone: imports need approval; + digest: until when those lines are approved, and by whom
+)
+
 // MayBeMissing reports whether look-ups of such a key of the Store often find nothing. The record of a customer is there,
 // because it is only looked up if the customer is known.
 func MayBeMissing(key []byte) bool { return key[0] != keyCustomer }

@@ -38,6 +38,7 @@ func (m *Machine) changeLocks(p *partnerRecord, c *command.LockPartner, out *Res
 		return
 	}
 	m.needs(VersionSecurity)
+	m.revokeFormerOf(p.ID)
 	act.Verb = VerbLockPartner
 	m.audit(act)
 	for _, campaign := range m.schedule.Campaigns {

@@ -15,49 +15,32 @@ func (m *Machine) putPartner(c *command.PutPartner, out *Result) {
 		out.Verdict = BadCommand
 		return
 	}
-	p := Partner{
-		ID: PartnerID(c.Id), Name: string([]byte(c.Name)),
-		RedirectURIs: ownStrings(c.RedirectUris), NotificationURIs: ownStrings(c.NotificationUris),
-		OpenPaymentsMax: c.OpenPaymentsMax, CreatesPerSecond: c.CreatesPerSecond, PollsPerSecond: c.PollsPerSecond,
-		WebhooksDisabled: c.WebhooksDisabled, DebitsPerSecond: c.DebitsPerSecond,
-		RequireActivation: c.RequireActivation && m.version >= VersionSecurity,
-		FinalWebhooks:     c.WebhookEvents == command.WebhookEvents_WEBHOOK_EVENTS_FINAL && m.version >= VersionArchive,
-		SymmetricWebhooks: c.SymmetricWebhooks && m.version >= VersionArchive,
-	}
-	for _, most := range c.DebitMax {
-		p.DebitMax = append(p.DebitMax, Money{most.Minor, strings.Clone(most.Currency)})
-	}
+	base := m.PartnerBase(PartnerID(c.Id))
+	p, plan := partnerOf(c, &base.Partner, m.version), base.PlanPartner(c)
 	for _, f := range c.Fingerprints {
-		sum := [32]byte(f)
-		if holder, ok := m.fingerprints[sum]; ok && holder != p.ID {
+		if holder, ok := m.fingerprints[[32]byte(f)]; ok && holder != p.ID {
 			out.Verdict = NotAllowed
 			return
 		}
-		p.Fingerprints = append(p.Fingerprints, sum)
 	}
-	if m.partnerIndex[p.ID] == nil && len(m.partners) >= m.limits.Partners {
+	old := m.partnerIndex[p.ID]
+	if old == nil && len(m.partners) >= m.limits.Partners {
 		out.Verdict = TooMany
+		return
+	}
+	if out.Verdict = m.checkLine(c.Line, base, plan); out.Verdict != Done {
 		return
 	}
 	if p.hasExpress() {
 		m.needs(VersionMandates)
 	}
-	if len(c.WebhookSecretSealed) > 0 && m.version >= VersionSignIn {
+	if len(p.WebhookSecretSealed) > 0 {
 		m.needs(VersionSignIn)
-		p.WebhookSecretSealed = slices.Clone(c.WebhookSecretSealed)
 	}
 	withdrawn := false
-	if old := m.partnerIndex[p.ID]; old != nil {
-		if p.Lock = old.Lock; p.Lock.At != 0 && len(old.Fingerprints) == 0 {
-			p.Fingerprints = nil // the nightly file would bring a stolen key back
-		}
+	if old != nil {
 		if old.RequireActivation && !p.RequireActivation {
-			if p.RequireActivation = !c.EndActivation; c.EndActivation {
-				m.audit(Act{Verb: VerbActivationOptional, Detail: fmt.Sprintf("partner %d, by an import", p.ID)})
-			}
-		}
-		if c.WebhookEvents == command.WebhookEvents_WEBHOOK_EVENTS_UNSPECIFIED {
-			p.FinalWebhooks = old.FinalWebhooks
+			m.audit(Act{Verb: VerbActivationOptional, Detail: fmt.Sprintf("partner %d, by an import", p.ID)})
 		}
 		withdrawn = len(p.Fingerprints) == 0 && (old.withdrawn || len(old.Fingerprints) > 0 && m.version >= VersionSecurity)
 		if old.withdrawn && !withdrawn {
@@ -71,6 +54,35 @@ func (m *Machine) putPartner(c *command.PutPartner, out *Result) {
 		m.needs(VersionArchive)
 	}
 	m.setPartner(p).withdrawn = withdrawn
+	m.recordLine(c.Line, plan, partnerHistoryKey(p.ID), old != nil)
+}
+
+// partnerOf returns the record that a command makes of the old one, which is zero for a new partner.
+func partnerOf(c *command.PutPartner, old *Partner, version uint32) Partner {
+	p := Partner{
+		ID: PartnerID(c.Id), Name: strings.Clone(c.Name), Lock: old.Lock,
+		RedirectURIs: ownStrings(c.RedirectUris), NotificationURIs: ownStrings(c.NotificationUris),
+		OpenPaymentsMax: c.OpenPaymentsMax, CreatesPerSecond: c.CreatesPerSecond, PollsPerSecond: c.PollsPerSecond,
+		WebhooksDisabled: c.WebhooksDisabled, DebitsPerSecond: c.DebitsPerSecond,
+		RequireActivation: c.RequireActivation && version >= VersionSecurity || old.RequireActivation && !c.EndActivation,
+		FinalWebhooks:     c.WebhookEvents == command.WebhookEvents_WEBHOOK_EVENTS_FINAL && version >= VersionArchive,
+		SymmetricWebhooks: c.SymmetricWebhooks && version >= VersionArchive,
+	}
+	if c.WebhookEvents == command.WebhookEvents_WEBHOOK_EVENTS_UNSPECIFIED {
+		p.FinalWebhooks = old.FinalWebhooks
+	}
+	for _, most := range c.DebitMax {
+		p.DebitMax = append(p.DebitMax, Money{most.Minor, strings.Clone(most.Currency)})
+	}
+	if old.Lock.At == 0 || len(old.Fingerprints) > 0 { // otherwise the nightly file would bring a stolen key back
+		for _, f := range c.Fingerprints {
+			p.Fingerprints = append(p.Fingerprints, [32]byte(f))
+		}
+	}
+	if len(c.WebhookSecretSealed) > 0 && version >= VersionSignIn {
+		p.WebhookSecretSealed = slices.Clone(c.WebhookSecretSealed)
+	}
+	return p
 }
 
 func (p *Partner) hasExpress() bool { return len(p.DebitMax) > 0 || p.DebitsPerSecond != 0 }

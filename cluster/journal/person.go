@@ -38,6 +38,18 @@ func (c *Customer) needsPerson(put *command.PutCustomer, version uint32) bool {
 	return put.Person == command.Person_PERSON_UNSTATED && renamed && !keeps
 }
 
+// dependsOnLeftover reports whether put says who it is about just as the last line did, and against appearances.
+func (c *Customer) dependsOnLeftover(put *command.PutCustomer, last command.Person) bool {
+	keeps := c.keepsAccount(put) && len(c.Accounts) > 0
+	switch {
+	case put.Person != last:
+		return false
+	case last == command.Person_PERSON_SAME:
+		return (put.Username != c.Username || put.Name != c.Name) && !keeps
+	}
+	return c.ReplacedBy(put) && (put.Name == c.Name || keeps)
+}
+
 // ReplacedBy reports whether put gives this customer's id to another person. Banks import the same file every night, so a
 // record with the same user name, the same name and one of the accounts is about the person who has the id already.
 func (c *Customer) ReplacedBy(put *command.PutCustomer) bool {
@@ -51,7 +63,7 @@ func (c *Customer) keepsAccount(put *command.PutCustomer) bool {
 	})
 }
 
-// inherit decides what the record of put takes over from the old one, or returns why it may not replace it.
+// inherit decides what the record of a put without an ImportLine takes over from the old one, or returns why it may not replace it.
 func (m *Machine) inherit(record, old *Customer, put *command.PutCustomer, slot uint32) Verdict {
 	if m.version >= VersionCores {
 		if old.needsPerson(put, m.version) {

@@ -22,6 +22,7 @@ func (m *Machine) recoverCustomer(c *command.RecoverCustomer, out *Result) {
 	if !ok || m.awaitApproval(&act, out) {
 		return
 	}
+	m.revokeRecovered(&record, replaces)
 	m.countOldHash(record.OldHash, false)
 	record.PasswordSealed, record.PasswordChanged, record.OldHash, record.RehashedFrom = c.PasswordSealed, 0, false, nil
 	if replaces&CredentialTOTP != 0 {

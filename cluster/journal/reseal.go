@@ -31,12 +31,10 @@ func (m *Machine) reseal(c *command.Reseal, out *Result) {
 			return
 		}
 		record, ok := m.stored(CustomerID(c.Id))
-		if !ok {
+		if !ok || m.resealFormer(customerHistoryKey(record.ID), c) {
 			return
 		}
-		secret := map[command.Secret]*[]byte{
-			command.Secret_SECRET_PASSWORD: &record.PasswordSealed, command.Secret_SECRET_TOTP: &record.TOTPSealed, command.Secret_SECRET_PHONE: &record.PhoneSealed,
-		}[c.Secret]
+		secret := record.credentials()[c.Secret-command.Secret_SECRET_PASSWORD].sealed
 		if *secret = replaced(*secret); out.Verdict == Done {
 			m.putRecord(&record)
 		}
@@ -65,7 +63,7 @@ func (m *Machine) reseal(c *command.Reseal, out *Result) {
 			out.Verdict = BadCommand
 		case p == nil || c.Id > math.MaxUint32:
 			out.Verdict = NotFound
-		default:
+		case !m.resealFormer(partnerHistoryKey(p.ID), c):
 			p.WebhookSecretSealed = replaced(p.WebhookSecretSealed)
 		}
 	default:

@@ -238,6 +238,9 @@ func putCustomerNeeds(c *command.PutCustomer) versions {
 	if c != nil && c.Unchanged != nil { // until then nothing is protected, so reset_totp and reset_phone may be ignored
 		v.batch = VersionDecisions
 	}
+	if c.GetLine() != nil {
+		v.batch = VersionDecisions
+	}
 	return v
 }
 
@@ -340,6 +343,13 @@ func approvalNeeds[B proto.Message](B) versions { return effectiveFrom(VersionSe
 // requestNeeds is for the commands that may become a request.
 func requestNeeds[B proto.Message](B) versions { return effectiveFrom(VersionDecisions) }
 
+func approvalRuleNeeds(c *command.SetApprovalRule) versions {
+	if c.GetImports() {
+		return knownFrom(VersionDecisions)
+	}
+	return effectiveFrom(VersionDecisions)
+}
+
 // decideRequestNeeds covers whatever the stored command needs.
 func decideRequestNeeds(c *command.DecideRequest) versions {
 	if c.GetNumber() >= derivedNumbers {
@@ -360,7 +370,9 @@ func putPolicyNeeds(c *command.PutPolicy) versions {
 
 func putPartnerNeeds(c *command.PutPartner) versions {
 	v := firstVersion
-	if len(c.GetFingerprints()) == 0 {
+	if c.GetLine() != nil {
+		v = effectiveFrom(VersionDecisions)
+	} else if len(c.GetFingerprints()) == 0 {
 		v = effectiveFrom(VersionSecurity)
 	}
 	switch {

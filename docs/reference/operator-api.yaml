@@ -465,7 +465,7 @@ paths:
       operationId: approvalOn
       summary: Require a second operator from now on.
       parameters: [{$ref: '#/components/parameters/DryRun'}]
-      requestBody: *planReason
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/ApprovalRuleRequest'}}}}
       responses: *operatorsChanged
   /api/v1/approvals/off:
     post:
@@ -954,14 +954,14 @@ paths:
       operationId: importPartners
       summary: Add or replace partners, one JSON object per line.
       description: &importing If the client closes the connection, the node begins no further line. What is done stays. Lines are not compared with each other; of those with one id, the last counts.
-      parameters: [{$ref: '#/components/parameters/DryRun'}, {$ref: '#/components/parameters/Reason'}, {$ref: '#/components/parameters/Progress'}, {$ref: '#/components/parameters/AllErrors'}]
+      parameters: [{$ref: '#/components/parameters/DryRun'}, {$ref: '#/components/parameters/Reason'}, {$ref: '#/components/parameters/Progress'}, {$ref: '#/components/parameters/AllErrors'}, {$ref: '#/components/parameters/Strict'}]
       requestBody: {required: true, content: {application/x-ndjson: {schema: {type: string}}}}
       responses: &import
         '200': {description: "All lines were imported.", content: {application/json: {schema: {$ref: '#/components/schemas/Imported'}}}}
         '400': {$ref: '#/components/responses/Invalid'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}
-        '422': {description: "Some lines were rejected; all others were imported.", content: {application/json: {schema: {$ref: '#/components/schemas/Imported'}}}}
+        '422': {description: "Some lines were rejected, or wait for a second operator; all others were imported.", content: {application/json: {schema: {$ref: '#/components/schemas/Imported'}}}}
   /api/v1/customers:
     post:
       operationId: importCustomers
@@ -972,6 +972,7 @@ paths:
         - {$ref: '#/components/parameters/Reason'}
         - {$ref: '#/components/parameters/Progress'}
         - {$ref: '#/components/parameters/AllErrors'}
+        - {$ref: '#/components/parameters/Strict'}
         - {name: phoneRegion, in: query, description: "The country of telephone numbers without a country code, such as CN. Without it they are rejected.", schema: {type: string}}
       requestBody: {required: true, content: {application/x-ndjson: {schema: {type: string}}}}
       responses: *import
@@ -1203,6 +1204,7 @@ components:
     DryRun: {name: dryRun, in: query, description: "Describe what would happen; change nothing.", schema: {type: string, enum: ['1', '0', 'true', 'false']}}
     Reason: {name: reason, in: query, description: "Reason, for the audit log. Do not include customer data.", schema: {type: string, maxLength: 200}}
     Progress: {name: progress, in: query, description: "Send an interim response (102 Processing) every second, whose headers Netbank-Imported and Netbank-Failed count the lines that are done.", schema: {type: string, enum: ['1', '0', 'true', 'false']}}
+    Strict: {name: strict, in: query, description: "Reject a line that widens access by a missing field.", schema: {type: boolean}}
     AllErrors: {name: allErrors, in: query, description: "List up to 100,000 errors and 100 warnings, instead of ten of each.", schema: {type: string, enum: ['1', '0', 'true', 'false']}}
     Lever: {name: lever, in: path, required: true, schema: {type: string, enum: [workers, level]}}
     Node: {name: node, in: path, required: true, description: "Number of the node.", schema: {type: integer, minimum: 1, maximum: 4294967295}}
@@ -1487,7 +1489,7 @@ components:
       additionalProperties: false
       required: [verb, dryRun, effect]
       properties:
-        verb: {type: string, enum: [operator-add, operator-remove, approval-on, approval-off, request-approve, request-reject, token, remove, promote, drain, undrain, lead, rotate-authority, scale-workers, scale-level, scale-approve, policy, limits, reset-factors, close-disagreement, release-hold, block, unblock, recover, reset-code, lock-partner, unlock-partner, resolve, resolve-approve, revoke-mandate, import-mandates, remove-customer, readmit-customer, retention, plan-put, plan-delete, plan-activate, plan-approve, plan-deactivate, campaign-grant, campaign-cancel, resend-webhook, resume-webhooks]}
+        verb: {type: string, enum: [operator-add, operator-remove, approval-on, approval-off, request-approve, request-reject, token, remove, promote, drain, undrain, lead, rotate-authority, scale-workers, scale-level, scale-approve, policy, limits, reset-factors, close-disagreement, release-hold, block, unblock, recover, reset-code, lock-partner, unlock-partner, resolve, resolve-approve, revoke-mandate, import-mandates, allow-widening, remove-customer, readmit-customer, retention, plan-put, plan-delete, plan-activate, plan-approve, plan-deactivate, campaign-grant, campaign-cancel, resend-webhook, resume-webhooks]}
         dryRun: {type: boolean}
         effect: {type: array, items: {type: string}, description: "What happens, in sentences."}
         recovery:
@@ -1536,6 +1538,7 @@ components:
       properties:
         approval: {type: boolean, description: "The rule is on."}
         guarded: {type: boolean, description: "Adding an operator and ending the rule need approval too."}
+        imports: {type: boolean, description: "So do lines of imports that widen access."}
         requests:
           type: array
           items:
@@ -1608,6 +1611,13 @@ components:
       required: [plan, reason]
       properties: {plan: {$ref: '#/components/schemas/Plan'}, reason: *reason}
     PlanReason: {type: object, additionalProperties: false, required: [reason], properties: {reason: *reason}}
+    ApprovalRuleRequest:
+      type: object
+      additionalProperties: false
+      required: [reason]
+      properties:
+        reason: *reason
+        imports: {type: boolean, description: "Also for lines of imports that widen access. False keeps the setting."}
     ActivateRequest:
       type: object
       additionalProperties: false
@@ -2270,10 +2280,16 @@ components:
         imported: {type: integer}
         failed: {type: integer}
         errors: {type: array, maxItems: 100000, items: {type: string}, description: "The first ones, in the order of their lines."}
+        unchanged: {type: integer, description: "Imported lines for which nothing was written."}
+        widened: {type: integer, description: "Imported lines that widen access."}
+        waiting: {type: integer, description: "Lines that widen access, and wait. Send the file again after the approval."}
+        widenings: {type: array, maxItems: 100000, items: {type: string}, description: "What the widened and the waiting lines widen."}
+        digest: {type: string, description: "Of the lines that need approval."}
+        request: {type: integer, description: "The request for the waiting lines. A dry run makes none."}
         oldHashes: {type: integer, description: "Imported lines with the password hash of another system."}
         revokedMandates: {type: integer, description: "Of people whose id goes to another person; like the next four, also in a dry run."}
         removedPasskeys: {type: integer}
-        replacedPasswords: {type: integer, description: "A dry run compares only passwordHash."}
+        replacedPasswords: {type: integer}
         replacedAuthenticators: {type: integer}
         replacedPhones: {type: integer}
         warned: {type: integer}
@@ -2732,6 +2748,7 @@ components:
         storage: {type: object, description: "Missing on workers.", additionalProperties: false, required: [stored, storedMax], properties: {stored: *stored, storedMax: *storedMax}}
         mandates: {type: integer, description: "Mandates in force. Missing: none, or a worker."}
         oldHashes: {type: integer, description: "Customers whose password still has the hash of another system. Missing: none, or a worker."}
+        noImportApproval: {type: boolean, description: "One operator can widen access by an import."}
         noLimits: {type: boolean, description: "The bank has set no limit on payments."}
         referenceRange: {type: integer, description: "The range of new references at the core. Missing: 0."}
         archive:

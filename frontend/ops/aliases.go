@@ -17,6 +17,7 @@ type (
 	Amount                = api.Amount
 	ApproveRequest        = api.ApproveRequest
 	ApprovalRequest       = api.ApprovalRequest
+	ApprovalRuleRequest   = api.ApprovalRuleRequest
 	Approvals             = api.Approvals
 	Operator              = api.Operator
 	OperatorRequest       = api.OperatorRequest

@@ -64,7 +64,7 @@ func (p *port) approvals(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	out := Approvals{Approval: o.Rule == journal.ApprovalOn, Guarded: o.Guarded(p.Bank.Now()), Requests: []ApprovalRequest{}}
+	out := Approvals{Approval: o.Rule == journal.ApprovalOn, Imports: p.importsNeedApproval(), Guarded: o.Guarded(p.Bank.Now()), Requests: []ApprovalRequest{}}
 	for _, q := range p.requests() {
 		out.Requests = append(out.Requests, ApprovalRequest{
 			Number: q.Number, Verb: q.Verb, Detail: q.Detail, Operator: q.Operator, Reason: q.Reason, Expires: timeOf(q.Expires),
@@ -204,7 +204,7 @@ func (p *port) commitDecision(q *journal.Request, decision *journal.Command) err
 
 func (p *port) setRule(on bool) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		var in ReasonRequest
+		var in ApprovalRuleRequest
 		if !body(w, r, &in) {
 			return
 		}
@@ -216,10 +216,15 @@ func (p *port) setRule(on bool) http.HandlerFunc {
 		if on {
 			name, effect = journal.VerbApprovalOn, sentences{phrase.New("effect.approval-on")}
 		}
+		if on && (in.Imports || p.importsNeedApproval()) {
+			effect = append(effect, phrase.New("effect.approval-imports"))
+		} else if on {
+			effect = append(effect, phrase.New("effect.approval-no-imports"))
+		}
 		if on && o.Approvers() < 2 {
 			effect = append(effect, phrase.Warning(phrase.New("effect.unguarded")))
 		}
-		set := &command.SetApprovalRule{On: on, Reason: in.Reason, Operator: caller(r)}
+		set := &command.SetApprovalRule{On: on, Imports: on && in.Imports, Reason: in.Reason, Operator: caller(r)}
 		p.perform(w, r, action{
 			name: name, reason: in.Reason, selfAudited: true, concurrent: true, idempotent: true, approval: !on && o.Guarded(p.Bank.Now()),
 			preview: says(append(effect, p.guardedUntil(o)...)...),

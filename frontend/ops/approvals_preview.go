@@ -23,6 +23,8 @@ func (p *port) previewApproval(r *http.Request, q *journal.Request) (effect sent
 		effect, err = p.approveRemoval(body.RemoveCustomer)
 	case *command.Command_AllowImport:
 		effect = sentences{phrase.New("effect.import-mandates"), phrase.Warning(phrase.New("effect.import-compare"))}
+	case *command.Command_AllowWidening:
+		effect = previewWidening(body.AllowWidening)
 	case *command.Command_ReleaseHold:
 		effect, err = p.previewRelease()
 	case *command.Command_ApprovePlan:

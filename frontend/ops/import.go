@@ -2,6 +2,7 @@ package ops
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -12,7 +13,8 @@ import (
 
 	"github.com/nyaruka/phonenumbers"
 
-	"netbank/cluster/journal"
+	"netbank/cluster"
+	"netbank/cluster/journal/command"
 	"netbank/frontend/ops/internal/api"
 	"netbank/frontend/ops/internal/imports"
 	"netbank/frontend/record"
@@ -39,7 +41,7 @@ func ReadPartners(r io.Reader, options record.Options) (*record.Batch, error) {
 func Lines(from io.Reader) *bufio.Scanner { return record.Lines(from, api.LineBytesMax) }
 
 func (p *port) importPartners(w http.ResponseWriter, r *http.Request) {
-	p.importLines(w, r, p.importer.ParsePartner)
+	p.importLines(w, r, imports.ParsePartner, "")
 }
 
 func (p *port) importCustomers(w http.ResponseWriter, r *http.Request) {
@@ -48,41 +50,55 @@ func (p *port) importCustomers(w http.ResponseWriter, r *http.Request) {
 		failWith(w, api.Invalid("problem.phone-region", "value", fmt.Sprintf("%.20q", region)))
 		return
 	}
-	p.importLines(w, r, func(line []byte, dry bool) (*journal.Command, error) {
-		return p.importer.ParseCustomer(line, dry, region)
-	})
+	p.importLines(w, r, imports.ParseCustomer, region)
 }
 
 // importLines imports the lines of a request; with ?dryRun it only checks them, and with ?progress it tells how far it
 // is. Audit and client learn how much was done, also if the client goes away in the middle.
-func (p *port) importLines(w http.ResponseWriter, r *http.Request, parse imports.Parser) {
+func (p *port) importLines(w http.ResponseWriter, r *http.Request, parse imports.Parser, region string) {
 	reason := optionalReason(r)
 	dry, err := checkRequest(r, reason)
-	var progress, allErrors bool
+	var progress, allErrors, strict bool
 	if err == nil {
 		progress, err = boolParameter(r, "progress")
 	}
 	if err == nil {
 		allErrors, err = boolParameter(r, "allErrors")
 	}
+	if err == nil {
+		strict, err = boolParameter(r, "strict")
+	}
+	// An unchanged line is not proposed, so nothing else would notice that this node is out of date.
+	if err == nil && !dry && p.Records != nil {
+		if err = p.Records.Current(); errors.Is(err, cluster.ErrWorker) {
+			err = nil
+		}
+	}
 	if err != nil {
 		failWith(w, err)
 		return
 	}
-	job, tell := p.importer.NewJob(parse, dry, allErrors), func() {}
-	job.Committed = p.auditEffects(r, reason)
+	audit, tell := &importAudit{port: p, request: r, reason: reason}, func() {}
+	job := p.importer.NewJob(parse, imports.Options{
+		Operator: caller(r), Reason: reason, PhoneRegion: region, DryRun: dry, Strict: strict, AllErrors: allErrors, Committed: audit.add,
+		Approve: func(allow *command.AllowWidening) (bool, uint64, error) { return p.requestWidening(r, allow, dry) },
+	})
 	if progress {
 		tell = startProgress(w, job)
 	}
 	out, interrupted := job.Run(r.Context(), upload{r.Body, http.NewResponseController(w)})
+	audit.listRest()
 	tell()
 	status := http.StatusOK
-	if out.Failed > 0 {
+	if out.Failed+out.Waiting > 0 {
 		status = http.StatusUnprocessableEntity
 	}
 	attributes, outcome := []any{"imported", out.Imported, "failed", out.Failed}, "done"
 	if replaced := out.ReplacedPasswords + out.ReplacedAuthenticators + out.ReplacedPhones; replaced+out.RevokedMandates+out.RemovedPasskeys > 0 {
 		attributes = append(attributes, "replaced-credentials", replaced, "revoked-mandates", out.RevokedMandates, "removed-passkeys", out.RemovedPasskeys)
+	}
+	if out.Widened+out.Waiting > 0 {
+		attributes = append(attributes, "widened", out.Widened, "waiting", out.Waiting)
 	}
 	if interrupted {
 		attributes = append(attributes, "interrupted", true)

@@ -276,6 +276,7 @@ func (p *port) statusOf(s cluster.Status) nodeStatus {
 		Core: CoreStatusOf(s.Core), Disk: DiskStatusOf(&s.Replica), ObstaclePhrase: s.ObstaclePhrase,
 		Clock: ClockStatus{DeviationMillis: s.Clock.Deviation.Milliseconds(), Stopped: s.Clock.Stopped, Remedy: s.Clock.Remedy},
 	}
+	_ = p.view(func(m *journal.Machine) { out.NoImportApproval = !m.ImportsNeedApproval() }) // a worker has it from the leader
 	for _, n := range s.CutOff {
 		out.CutOff = append(out.CutOff, uint32(n))
 	}

@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"bytes"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -23,25 +22,20 @@ type credentials struct {
 	params     session.Params
 	allowCheap bool
 	deriver    session.Deriver
-	customers  customers
+	checked    *checkedPasswords
 
 	// Passwords are hashed at once on half of the processors, and on the spare ones as well while no customer signs in.
 	slots, spare chan struct{}
 	signingIn    func() bool
 }
 
-// customers looks up customers by their ids, as cluster.Node does.
-type customers interface {
-	CustomerByID(id journal.CustomerID) (journal.Customer, bool, error)
-}
-
 // newCredentials returns credentials that hash imported passwords on all processors, but leave half of them to customers
 // who sign in. Each hash needs its own memory.
-func newCredentials(key *kek.Key, params session.Params, allowCheap bool, deriver session.Deriver, customers customers, signingIn func() bool) credentials {
+func newCredentials(key *kek.Key, params session.Params, allowCheap bool, deriver session.Deriver, signingIn func() bool) credentials {
 	all := int(processors.Load())
 	half := max(1, all/2)
 	return credentials{
-		key: key, params: params, allowCheap: allowCheap, deriver: deriver, customers: customers,
+		key: key, params: params, allowCheap: allowCheap, deriver: deriver, checked: newCheckedPasswords(),
 		slots: make(chan struct{}, half), spare: make(chan struct{}, all-half), signingIn: signingIn,
 	}
 }
@@ -68,35 +62,19 @@ func (c credentials) acquire() (release func()) {
 	return func() { <-c.spare }
 }
 
-// unchanged returns the customer's sealed password if its hash is the same as the imported one. Sealed again it would look
-// like another password, and a customer who is signing in at that moment would be told that the right one is wrong.
-func (c credentials) unchanged(id journal.CustomerID, same func(phc string) bool) (sealed []byte, ok bool) {
-	customer, ok, err := c.customers.CustomerByID(id)
-	if !ok || err != nil {
-		return nil, false
-	}
-	phc, err := c.key.Open(session.PasswordPurpose(id), customer.PasswordSealed)
-	return customer.PasswordSealed, err == nil && same(string(phc))
-}
-
 func (c credentials) Password(id journal.CustomerID, plain string) ([]byte, error) {
 	defer c.acquire()()
-	if sealed, ok := c.unchanged(id, func(phc string) bool { return session.HashedBy(c.deriver, phc, plain, c.params) }); ok {
-		return sealed, nil
-	}
 	phc, err := session.HashPasswordBy(c.deriver, plain, c.params)
 	if err != nil {
 		return nil, err
 	}
+	c.checked.put(phc, plain, true)
 	return c.key.Seal(session.PasswordPurpose(id), []byte(phc)), nil
 }
 
 func (c credentials) PasswordHash(id journal.CustomerID, phc string) ([]byte, error) {
 	if err := session.CheckPHC(phc, c.allowCheap); err != nil {
 		return nil, err
-	}
-	if sealed, ok := c.unchanged(id, func(present string) bool { return present == phc || session.Rehashed(present, phc) }); ok {
-		return sealed, nil
 	}
 	return c.key.Seal(session.PasswordPurpose(id), []byte(phc)), nil
 }
@@ -121,17 +99,7 @@ func (c credentials) ResealPassword(id journal.CustomerID, sealed []byte) ([]byt
 }
 
 func (c credentials) TOTP(id journal.CustomerID, seed []byte) []byte {
-	customer, _, _ := c.customers.CustomerByID(id)
-	return c.sealUnlessSame(session.TOTPPurpose(id), seed, customer.TOTPSealed)
-}
-
-// sealUnlessSame returns the present sealed secret if it is the same. Sealed again it would look like another one, which
-// ends the customer's session.
-func (c credentials) sealUnlessSame(purpose string, secret, present []byte) []byte {
-	if opened, err := c.key.Open(purpose, present); err == nil && bytes.Equal(opened, secret) {
-		return present
-	}
-	return c.key.Seal(purpose, secret)
+	return c.key.Seal(session.TOTPPurpose(id), seed)
 }
 
 // WebhookSecret implements ops.WebhookSealer.
@@ -140,8 +108,7 @@ func (c credentials) WebhookSecret(id journal.PartnerID, secret []byte) []byte {
 }
 
 func (c credentials) Phone(id journal.CustomerID, number string) []byte {
-	customer, _, _ := c.customers.CustomerByID(id)
-	return c.sealUnlessSame(session.PhonePurpose(id), []byte(number), customer.PhoneSealed)
+	return c.key.Seal(session.PhonePurpose(id), []byte(number))
 }
 
 var _ ops.PhoneOpener = credentials{}

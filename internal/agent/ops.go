@@ -47,7 +47,7 @@ func (a *Agent) openOperator(ctx context.Context) error {
 	handler, err := ops.New(ops.Config{
 		Node: a.node, Cluster: members, Peers: peers, JoinByKey: c.JoinByKey, Levers: scaleSettings, Monitor: a.monitor, Reports: a.reports(), Webhooks: &a.hookHistory,
 		ArchiveKeep: archiveKeep, EventsKeep: eventsKeep, ArchiveStatus: a.archiveStatus, Events: a.eventPages(), OutboxLag: a.outboxLag,
-		Credentials: newCredentials(a.key, params, c.Lab.AllowCheapHash, deriver, a.node, a.signingIn), Gatherer: a.registry, Registerer: a.registry,
+		Credentials: newCredentials(a.key, params, c.Lab.AllowCheapHash, deriver, a.signingIn), Gatherer: a.registry, Registerer: a.registry,
 		Tokens: func() ops.Tokens { return *a.tokens.Load() }, ClientCertificates: c.OperatorCert != "", Why: a.why, Waits: a.waits,
 		Version: c.Version, BankName: c.BankName, ChineseBankName: c.BankNameZH, Location: time.Local, Logger: a.logger,
 		ResetCode: a.resetCode, ResetPage: strings.TrimSuffix(c.CustomerURL, "/") + "/reset", Notify: a.notifyOfCredentials(),

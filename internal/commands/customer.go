@@ -134,7 +134,7 @@ func (c *customerShow) Run(t *terminal) error {
 // printRemaining lists what a new password would leave in place.
 func (t *terminal) printRemaining(v *ops.CustomerState) {
 	if len(v.Protected) > 0 {
-		t.say("%-9s %s; an import replaces these only if its line resets them", "protected", strings.Join(v.Protected, ", "))
+		t.say("%-9s %s; set by a reset or a recovery, which no import undoes", "protected", strings.Join(v.Protected, ", "))
 	}
 	for _, k := range v.Passkeys {
 		used := "never used"

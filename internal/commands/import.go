@@ -12,8 +12,10 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"netbank/cluster/phrase"
 	"netbank/frontend/ops"
 	"netbank/frontend/record"
+	"netbank/internal/agent"
 )
 
 // importFile has the flags of every import.
@@ -43,16 +45,15 @@ func (*importCommand) Help() string {
   netbank partners import partners.ndjson --reason "new contract"
 
 The whole file is read, and searched for duplicates, before anything is changed. Bad records are rejected and named; all others are imported.
-Importing a file twice has the same effect as importing it once, so an import that was interrupted can simply be repeated. In a table, rows with the
-same id add accounts.
+An unchanged line writes nothing, so an import that was interrupted can simply be repeated. In a table, rows with the same id add accounts.
 
-A customer's line that changes the name or the user name and keeps none of the accounts is rejected, unless it has "samePerson":true or
-"samePerson":false. With false, the id goes to another person, who inherits no session, passkey, password, mandate or payment. The output counts
-what is revoked, removed and replaced. What a reset or a recovery has set is replaced only with "resetPassword", "resetTotp" or "resetPhone".
+Each line that widens access is named, and after "netbank approvals on --imports" it waits for a second operator. --strict rejects a line that
+widens access by a missing field, such as tier. A revoked credential never returns. A customer's line that changes the name or the user name and
+keeps none of the accounts needs "samePerson":true or "samePerson":false.
 
-Each plain password takes the node a few hundredths of a second of a processor. Progress and remaining time are shown on standard error.
+Each new plain password takes the node a few hundredths of a second of a processor. Progress and remaining time are shown on standard error.
 
-Exit codes: 0 all records are imported; 1 some are rejected; 64 the file cannot be read, and nothing was changed.`
+Exit codes: 0 all records are imported; 1 some are rejected; 64 the file cannot be read, and nothing was changed; 75 some wait for approval.`
 }
 
 // importMemoryLimit makes the garbage collector work harder before an import reaches 1 GB.
@@ -128,6 +129,9 @@ func (i *importCommand) submit(t *terminal, kind string, batch *record.Batch, dr
 	if i.PhoneRegion != "" {
 		query.Set("phoneRegion", i.PhoneRegion)
 	}
+	if i.Strict {
+		query.Set("strict", "1")
+	}
 	p := &progress{to: t.err, live: t.live, verb: "imported", lines: batch.Count}
 	if dry {
 		query.Set("dryRun", "1")
@@ -138,8 +142,10 @@ func (i *importCommand) submit(t *terminal, kind string, batch *record.Batch, dr
 		return result, err
 	}
 	// The batch's faults are added to at most once: after any, --strict does not go on.
-	warnings := record.Faults{Keep: ops.ImportWarningsMax}
-	err = errors.Join(inFile(&batch.Faults, batch, result.Errors, result.Failed), inFile(&warnings, batch, result.Warnings, result.Warned))
+	warnings, widenings := record.Faults{Keep: ops.ImportWarningsMax}, record.Faults{Keep: ops.ImportErrorsMax}
+	err = errors.Join(inFile(&batch.Faults, batch, result.Errors, result.Failed), inFile(&warnings, batch, result.Warnings, result.Warned),
+		inFile(&widenings, batch, result.Widenings, len(result.Widenings)))
+	result.Widenings = widenings.Texts()
 	result.Failed, result.Errors = batch.Faults.Count, batch.Faults.Texts()
 	result.Warned, result.Warnings = len(batch.Warnings)+warnings.Count, slices.Concat(batch.Warnings, warnings.Texts())
 	return result, err
@@ -148,6 +154,9 @@ func (i *importCommand) submit(t *terminal, kind string, batch *record.Batch, dr
 func (i *importCommand) print(t *terminal, result *ops.Imported, dry bool) error {
 	for _, warning := range withRest(result.Warnings, result.Warned) {
 		fmt.Fprintf(t.err, "netbank: warning: %s\n", warning)
+	}
+	for _, widening := range withRest(result.Widenings, result.Widened+result.Waiting) {
+		fmt.Fprintf(t.err, "netbank: widens access: %s\n", widening)
 	}
 	summary := fmt.Sprintf("imported %d", result.Imported)
 	if dry {
@@ -158,6 +167,9 @@ func (i *importCommand) print(t *terminal, result *ops.Imported, dry bool) error
 	}
 	if result.Failed > 0 {
 		summary += fmt.Sprintf(", rejected %d", result.Failed)
+	}
+	if result.Waiting > 0 {
+		summary += fmt.Sprintf(", waiting for a second operator %d (digest %s)", result.Waiting, result.Digest)
 	}
 	summary += endedBy(result, dry)
 	if dry {
@@ -172,13 +184,17 @@ func (i *importCommand) print(t *terminal, result *ops.Imported, dry bool) error
 			return err
 		}
 	}
+	var rejected error
 	if result.Failed > 0 {
-		return fmt.Errorf("%s:\n  %s", summary, strings.Join(withRest(result.Errors, result.Failed), "\n  "))
-	}
-	if !i.JSON {
+		rejected = fmt.Errorf("%s:\n  %s", summary, strings.Join(withRest(result.Errors, result.Failed), "\n  "))
+	} else if !i.JSON {
 		t.say("%s", summary)
 	}
-	return nil
+	if result.Waiting > 0 && !dry {
+		waits := fmt.Errorf("the lines that widen access are not imported yet. %v Then repeat this command", phrase.New("effect.request-waits", "number", result.Request))
+		return &agent.Error{Code: exitNotNow, Err: errors.Join(rejected, waits)}
+	}
+	return rejected
 }
 
 // endedBy continues the summary with what the import takes from customers, if anything.

@@ -57,7 +57,7 @@ func (i *importCommand) upload(path string, dry bool, batch *record.Batch, p *pr
 }
 
 // importAnswerBytesMax has room for the longest errors, in which JSON may take six bytes for a character.
-const importAnswerBytesMax = (ops.ImportErrorsMax + ops.ImportWarningsMax) * ops.ImportErrorRunesMax * 7
+const importAnswerBytesMax = (2*ops.ImportErrorsMax + ops.ImportWarningsMax) * ops.ImportErrorRunesMax * 7
 
 // sendRecords posts the records as JSON lines, and returns the node's result also if it has rejected some.
 func (i *importCommand) sendRecords(ctx context.Context, path string, batch *record.Batch) (result ops.Imported, err error) {

@@ -81,14 +81,14 @@ type approvalsCommand struct {
 	List    approvalsList   `cmd:"" default:"withargs" help:"Show the rule, and the requests that wait (the default)."`
 	Approve approvalsDecide `cmd:"" help:"Approve another operator's request, which takes effect at once."`
 	Reject  approvalsDecide `cmd:"" help:"Drop a request, also your own."`
-	On      approvalsRule   `cmd:"" help:"Require a second operator from now on."`
-	Off     approvalsRule   `cmd:"" help:"End the rule. With two operators, this needs approval."`
+	On      approvalsOn     `cmd:"" help:"Require a second operator from now on."`
+	Off     approvalsOff    `cmd:"" help:"End the rule. With two operators, this needs approval."`
 }
 
 // Help is what `netbank approvals --help` says first.
 func (*approvalsCommand) Help() string {
 	return `Examples:
-  netbank approvals on --reason "two operators for sensitive changes"
+  netbank approvals on --imports --reason "two operators for sensitive changes"
   netbank approvals list
   netbank approvals approve 3 --reason "called the customer back"
 
@@ -117,6 +117,9 @@ func (c *approvalsList) Run(t *terminal) error {
 		default:
 			t.say("Approval is on.")
 		}
+		if all.Imports {
+			t.say("Imports that widen access need it too.")
+		}
 		if len(all.Requests) == 0 {
 			t.say("No request waits.")
 			return
@@ -141,9 +144,19 @@ func (c *approvalsDecide) Run(t *terminal, k *kong.Context) error {
 	return c.change(t, fmt.Sprintf("/api/v1/approvals/%d/%s", c.Request, k.Selected().Name), ops.ReasonRequest{Reason: c.Reason}, nil)
 }
 
-type approvalsRule struct{ changeCommand }
+type approvalsOn struct {
+	changeCommand
+	Imports bool `help:"Also for lines of imports that widen a customer's or a partner's access. Only 'approvals off' ends that."`
+}
 
-// Run turns the rule on or off.
-func (c *approvalsRule) Run(t *terminal, k *kong.Context) error {
-	return c.change(t, "/api/v1/approvals/"+k.Selected().Name, ops.ReasonRequest{Reason: c.Reason}, nil)
+// Run turns the rule on.
+func (c *approvalsOn) Run(t *terminal) error {
+	return c.change(t, "/api/v1/approvals/on", ops.ApprovalRuleRequest{Reason: c.Reason, Imports: c.Imports}, nil)
+}
+
+type approvalsOff struct{ changeCommand }
+
+// Run turns the rule off.
+func (c *approvalsOff) Run(t *terminal) error {
+	return c.change(t, "/api/v1/approvals/off", ops.ReasonRequest{Reason: c.Reason}, nil)
 }

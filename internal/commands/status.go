@@ -108,6 +108,9 @@ func (t *terminal) printStatus(v *ops.Status, asked *operator) {
 	if v.NoLimits {
 		t.say("limits    %s", noLimits)
 	}
+	if v.NoImportApproval {
+		t.say("imports   one operator can widen access; to require two, run `netbank approvals on --imports --reason TEXT`")
+	}
 	if v.ReferenceRange > 0 {
 		t.say("range     %d: references at the core begin with %s", v.ReferenceRange, strings.ToUpper(strconv.FormatInt(int64(v.ReferenceRange), 36)))
 	}

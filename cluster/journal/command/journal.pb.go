@@ -2812,7 +2812,6 @@ func (x *PutCustomer) GetLine() *ImportLine {
 type ImportLine struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Base          []byte                 `protobuf:"bytes,1,opt,name=base,proto3" json:"base,omitempty"`                                      // the digest of the state that the line was compared with
-	Revoked       uint32                 `protobuf:"varint,2,opt,name=revoked,proto3" json:"revoked,omitempty"`                               // journal.Credentials of the line that are revoked
 	Hashed        bool                   `protobuf:"varint,3,opt,name=hashed,proto3" json:"hashed,omitempty"`                                 // the line has a hash, which may be that of a revoked password with another salt
 	KnownAccount  bool                   `protobuf:"varint,4,opt,name=known_account,json=knownAccount,proto3" json:"known_account,omitempty"` // a new customer has an account that another one has or had
 	Approval      []byte                 `protobuf:"bytes,5,opt,name=approval,proto3" json:"approval,omitempty"`                              // AllowWidening.digest
@@ -2858,13 +2857,6 @@ func (x *ImportLine) GetBase() []byte {
 		return x.Base
 	}
 	return nil
-}
-
-func (x *ImportLine) GetRevoked() uint32 {
-	if x != nil {
-		return x.Revoked
-	}
-	return 0
 }
 
 func (x *ImportLine) GetHashed() bool {
@@ -11737,11 +11729,10 @@ const file_journal_proto_rawDesc = "" +
 	"\tunchanged\x18\x19 \x01(\rH\x00R\tunchanged\x88\x01\x01\x12/\n" +
 	"\x04line\x18\x1a \x01(\v2\x1b.netbank.journal.ImportLineR\x04lineB\f\n" +
 	"\n" +
-	"_unchanged\"\xe4\x01\n" +
+	"_unchanged\"\xca\x01\n" +
 	"\n" +
 	"ImportLine\x12\x12\n" +
-	"\x04base\x18\x01 \x01(\fR\x04base\x12\x18\n" +
-	"\arevoked\x18\x02 \x01(\rR\arevoked\x12\x16\n" +
+	"\x04base\x18\x01 \x01(\fR\x04base\x12\x16\n" +
 	"\x06hashed\x18\x03 \x01(\bR\x06hashed\x12#\n" +
 	"\rknown_account\x18\x04 \x01(\bR\fknownAccount\x12\x1a\n" +
 	"\bapproval\x18\x05 \x01(\fR\bapproval\x12\x1a\n" +

@@ -2848,11 +2848,6 @@ func (m *ImportLine) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i--
 		dAtA[i] = 0x18
 	}
-	if m.Revoked != 0 {
-		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Revoked))
-		i--
-		dAtA[i] = 0x10
-	}
 	if len(m.Base) > 0 {
 		i -= len(m.Base)
 		copy(dAtA[i:], m.Base)
@@ -11821,9 +11816,6 @@ func (m *ImportLine) SizeVT() (n int) {
 	if l > 0 {
 		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
-	if m.Revoked != 0 {
-		n += 1 + protohelpers.SizeOfVarint(uint64(m.Revoked))
-	}
 	if m.Hashed {
 		n += 2
 	}
@@ -20741,25 +20733,6 @@ func (m *ImportLine) UnmarshalVT(dAtA []byte) error {
 				m.Base = []byte{}
 			}
 			iNdEx = postIndex
-		case 2:
-			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field Revoked", wireType)
-			}
-			m.Revoked = 0
-			for shift := uint(0); ; shift += 7 {
-				if shift >= 64 {
-					return protohelpers.ErrIntOverflow
-				}
-				if iNdEx >= l {
-					return io.ErrUnexpectedEOF
-				}
-				b := dAtA[iNdEx]
-				iNdEx++
-				m.Revoked |= uint32(b&0x7F) << shift
-				if b < 0x80 {
-					break
-				}
-			}
 		case 3:
 			if wireType != 0 {
 				return fmt.Errorf("proto: wrong wireType = %d for field Hashed", wireType)

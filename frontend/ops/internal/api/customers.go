@@ -38,12 +38,19 @@ type Imported struct {
 	Warnings []string `json:"warnings,omitempty"` // about lines that are imported, but may not work as meant; as Errors
 	// OldHashes is how many of the imported lines have the password hash of another system.
 	OldHashes int `json:"oldHashes,omitempty"`
-	// What the imported lines have ended, or would in a dry run, which compares no plain password.
+	// What the imported lines have ended, or would in a dry run.
 	RevokedMandates        int `json:"revokedMandates,omitempty"`
 	RemovedPasskeys        int `json:"removedPasskeys,omitempty"`
 	ReplacedPasswords      int `json:"replacedPasswords,omitempty"`
 	ReplacedAuthenticators int `json:"replacedAuthenticators,omitempty"`
 	ReplacedPhones         int `json:"replacedPhones,omitempty"`
+
+	Unchanged int      `json:"unchanged,omitempty"` // imported lines for which nothing was written
+	Widened   int      `json:"widened,omitempty"`   // imported lines that widen access
+	Waiting   int      `json:"waiting,omitempty"`   // lines that widen access, and are not imported before a second operator approves
+	Widenings []string `json:"widenings,omitempty"` // of the first ImportErrorsMax lines of either kind; as Errors
+	Digest    string   `json:"digest,omitempty"`    // of the lines that need approval
+	Request   uint64   `json:"request,omitempty"`   // for the waiting lines; a dry run makes none
 }
 
 // Blocks is the answer of GET /api/v1/blocks.

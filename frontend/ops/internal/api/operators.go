@@ -24,9 +24,16 @@ type OperatorRequest struct {
 
 // Approvals is the answer of GET /api/v1/approvals.
 type Approvals struct {
-	Approval bool              `json:"approval"` // the rule is on
-	Guarded  bool              `json:"guarded"`  // adding an operator and ending the rule need approval too
-	Requests []ApprovalRequest `json:"requests"` // oldest first
+	Approval bool              `json:"approval"`          // the rule is on
+	Guarded  bool              `json:"guarded"`           // adding an operator and ending the rule need approval too
+	Imports  bool              `json:"imports,omitempty"` // so do lines of imports that widen access
+	Requests []ApprovalRequest `json:"requests"`          // oldest first
+}
+
+// ApprovalRuleRequest is the body of POST /api/v1/approvals/on.
+type ApprovalRuleRequest struct {
+	Reason  string `json:"reason"`
+	Imports bool   `json:"imports,omitempty"` // false keeps the setting
 }
 
 // ApprovalRequest is a change that waits for a second operator.

@@ -55,6 +55,8 @@ type Status struct {
 	OutboxLagSeconds int `json:"outboxLagSeconds,omitempty"`
 	// NoLimits says that the bank has set no limit on payments.
 	NoLimits bool `json:"noLimits,omitempty"`
+	// NoImportApproval says that one operator can widen access by an import.
+	NoImportApproval bool `json:"noImportApproval,omitempty"`
 	// ReferenceRange is the range of new references at the core.
 	ReferenceRange int `json:"referenceRange,omitempty"`
 	// FiguresFrom is the leader, if another node was asked and has got the figures that only the leader has.

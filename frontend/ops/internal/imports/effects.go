@@ -11,82 +11,90 @@ import (
 	"netbank/frontend/ops/internal/api"
 )
 
-// PhoneOpener is implemented by Credentials that can read what is stored. They also return the stored bytes for a password,
-// a seed or a number that is the same. Only with them does an import know what it replaces.
+// PhoneOpener is implemented by Credentials that can read what is stored. Unless they are a Comparer, they also return the stored
+// bytes for a password, a seed or a number that is the same. Only with them does an import know what it replaces.
 type PhoneOpener interface {
 	// OpenPhone returns the number that Phone has sealed.
 	OpenPhone(id journal.CustomerID, sealed []byte) (string, error)
 }
 
-// Effect is what a line takes from the customer who has its id.
+// Effect is what a line changes of a record's access.
 type Effect struct {
+	ID                 uint64
+	Name               string // such as "customer 17"
+	Widens             journal.Widenings
+	Audited            bool // the journal has put Widens into its audit log
 	Old                journal.Customer
 	Replaced           journal.Credentials
 	OtherPerson        bool
 	Mandates, Passkeys int // that end with the first person
 }
 
-// markUnchanged tells the journal which credentials are those of the old record, which was read before they were sealed.
-func (p *Importer) markUnchanged(put *command.PutCustomer, old *journal.Customer) {
+// markUnchanged tells a journal that does not compute the plan which credentials stay.
+func (p *Importer) markUnchanged(put *command.PutCustomer, l *Line) {
 	if _, compares := p.Credentials.(PhoneOpener); !compares {
+		l.plan.Replaced, l.plan.Withheld, l.plan.Widens = 0, 0, nil // other bytes need not be another secret
 		return
 	}
-	var same journal.Credentials
-	if old.ID != 0 {
-		same = (journal.CredentialPassword | journal.CredentialTOTP | journal.CredentialPhone) &^ old.Differs(put)
+	if put.Unchanged = new(uint32); l.base.Customer.ID != 0 {
+		*put.Unchanged = uint32((journal.CredentialPassword | journal.CredentialTOTP | journal.CredentialPhone) &^ l.plan.Replaced)
 	}
-	if len(put.PasswordSealed) == 0 { // a dry run hashes no password
-		same |= journal.CredentialPassword
-	}
-	put.Unchanged = new(uint32(same))
 }
 
 // effectOf returns what a line is about to end, and warnings about that and about what it cannot replace.
-func (p *Importer) effectOf(put *command.PutCustomer) (e Effect, warnings []error, err error) {
-	if put == nil {
+func (p *Importer) effectOf(id uint64, l *Line) (e Effect, warnings []error, err error) {
+	e = Effect{ID: id, Name: l.name, Widens: l.plan.Widens, Old: l.base.Customer, Replaced: l.plan.Replaced, OtherPerson: l.plan.OtherPerson}
+	if e.Old.ID == 0 {
 		return e, nil, nil
 	}
-	if e.Old, err = p.present(put.Id); err != nil || e.Old.ID == 0 {
+	put := l.command.GetPutCustomer()
+	warnings = withheld(&e.Old, put, l.plan)
+	unstated := &command.PutCustomer{Username: put.Username, Name: put.Name, Accounts: put.Accounts, Person: command.Person_PERSON_UNSTATED}
+	if !e.OtherPerson && !e.Old.NeedsPerson(unstated) {
+		return e, warnings, nil
+	}
+	whole, err := p.present(id)
+	if err != nil {
 		return e, nil, err
 	}
-	var differs journal.Credentials
-	if put.Unchanged != nil {
-		differs = e.Old.Differs(put) &^ journal.Credentials(*put.Unchanged)
+	passkeys := len(whole.Customer.Passkeys)
+	if !e.OtherPerson {
+		return e, append(warnings, fmt.Errorf(`customer %d: the line has another name and other accounts, and "samePerson":true keeps `+
+			`the passkeys (%d) and mandates for them; if that is wrong, run netbank customers recover`, id, passkeys)), nil
 	}
-	if e.OtherPerson = e.Old.ReplacedBy(put); e.OtherPerson {
-		if e.Mandates, err = p.countMandates(e.Old.ID); err != nil {
-			return e, nil, fmt.Errorf("customer %d: %w", put.Id, err)
-		}
-		e.Passkeys, e.Replaced = len(e.Old.Passkeys), differs
-		warnings = append(warnings, fmt.Errorf(`customer %d: "samePerson":false gives the id to another person `+
-			`(mandates revoked: %d, passkeys removed: %d); a line that only corrects the record must not have it`, put.Id, e.Mandates, e.Passkeys))
-	} else {
-		e.Replaced = differs & e.Old.Replaces(put)
-		warnings = withheld(&e.Old, differs&^e.Replaced)
-		unstated := &command.PutCustomer{Username: put.Username, Name: put.Name, Accounts: put.Accounts, Person: command.Person_PERSON_UNSTATED}
-		if e.Old.NeedsPerson(unstated) {
-			warnings = append(warnings, fmt.Errorf(`customer %d: the line has another name and other accounts, and "samePerson":true keeps `+
-				`the passkeys (%d) and mandates for them; if the field was left in the file, run netbank customers recover`, put.Id, len(e.Old.Passkeys)))
-		}
+	if e.Mandates, err = p.countMandates(e.Old.ID); err != nil {
+		return e, nil, fmt.Errorf("customer %d: %w", id, err)
 	}
-	return e, warnings, nil
+	e.Passkeys = passkeys
+	return e, []error{fmt.Errorf(`customer %d: "samePerson":false gives the id to another person `+
+		`(mandates revoked: %d, passkeys removed: %d); a line that only corrects the record must not have it`, id, e.Mandates, e.Passkeys)}, nil
 }
 
-// withheld explains why credentials of a line are not taken. That of a chosen password is no news.
-func withheld(old *journal.Customer, kept journal.Credentials) (warnings []error) {
-	for _, c := range []struct {
+// withheld explains why credentials of a line are not taken. That of a chosen password is no news, unless the line resets it.
+func withheld(old *journal.Customer, put *command.PutCustomer, plan *journal.ImportPlan) (warnings []error) {
+	for _, c := range [...]struct {
 		credential journal.Credentials
 		field      string
-	}{{journal.CredentialPassword, "resetPassword"}, {journal.CredentialTOTP, "resetTotp"}, {journal.CredentialPhone, "resetPhone"}} {
+		resets     bool
+	}{
+		{journal.CredentialPassword, "resetPassword", put.ResetPassword},
+		{journal.CredentialTOTP, "resetTotp", put.ResetTotp},
+		{journal.CredentialPhone, "resetPhone", put.ResetPhone},
+	} {
+		var why string
 		switch {
-		case kept&c.credential == 0:
-		case old.Stale&c.credential != 0:
-			warnings = append(warnings, fmt.Errorf("customer %d: the %v is not replaced, because a line had %s before the customer was recovered; "+
-				"only netbank customers recover can replace it", old.ID, c.credential, c.field))
-		case c.credential != journal.CredentialPassword || old.PasswordChanged == 0:
-			warnings = append(warnings, fmt.Errorf(`customer %d: the %v is not replaced, because a reset or a recovery has set another; `+
-				`correct the line, or add "%s":true once`, old.ID, c.credential, c.field))
+		case plan.Withheld&c.credential == 0, c.credential == journal.CredentialPassword && old.PasswordChanged != 0 && !c.resets:
+			continue
+		case plan.Revoked&c.credential != 0:
+			why = "the line has a revoked one, which never returns; correct the line, or run netbank customers recover"
+		case c.resets && old.Stale&c.credential != 0:
+			why = c.field + " is left over from before a recovery; remove the field"
+		case c.credential == journal.CredentialPassword:
+			why = `a reset or a recovery has set another; only a new password with "resetPassword":true replaces that`
+		default:
+			why = "the line has none, and the customer needs it since a reset or a recovery; put the present factors into the line"
 		}
+		warnings = append(warnings, fmt.Errorf("customer %d: the %v is not replaced, because %s", old.ID, c.credential, why))
 	}
 	return warnings
 }

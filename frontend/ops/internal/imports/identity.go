@@ -50,18 +50,19 @@ func personOf(c *api.Customer) command.Person {
 //
 // Known devices are bound to the sealed password. So checkPerson seals another person's anew: banks may give the same
 // first password to everybody.
-func (p *Importer) checkPerson(put *command.PutCustomer, old *journal.Customer, dry bool) (err error) {
-	if old.ID == 0 {
-		return nil
-	}
-	if old.NeedsPerson(put) && put.Person == command.Person_PERSON_OTHER {
+func (i *Job) checkPerson(put *command.PutCustomer, l *Line) (err error) {
+	old := &l.base.Customer
+	switch unclear := l.plan.Verdict == journal.Exists; {
+	case unclear && !old.NeedsPerson(put):
+		return fmt.Errorf(`customer %d: the line changes who has the id, but its samePerson is left over from the last line, and does not count; `+
+			`remove the field, or if you mean it, first import the last line without it`, put.Id)
+	case unclear && put.Person == command.Person_PERSON_OTHER:
 		return fmt.Errorf(`customer %d: "samePerson":false would undo a reset or a recovery, but the line keeps the name or an account; `+
 			`remove that field, or give the other person a new id`, put.Id)
+	case l.plan.Verdict != journal.Done:
+		return refused(l.command, l.plan.Verdict)
 	}
-	if old.NeedsPerson(put) {
-		return personNeeded(put.Id)
-	}
-	if resealer, ok := p.Credentials.(PasswordResealer); ok && !dry && old.ReplacedBy(put) {
+	if resealer, ok := i.Credentials.(PasswordResealer); ok && !i.DryRun && l.plan.OtherPerson {
 		if put.PasswordSealed, err = resealer.ResealPassword(old.ID, put.PasswordSealed); err != nil {
 			return fmt.Errorf("customer %d: %w", old.ID, err)
 		}
@@ -70,19 +71,18 @@ func (p *Importer) checkPerson(put *command.PutCustomer, old *journal.Customer, 
 }
 
 // present returns the record that has an id now. Its ID is 0 if there is none, or the Bank cannot tell.
-func (p *Importer) present(id uint64) (journal.Customer, error) {
-	finder, ok := p.Bank.(CustomerFinder)
-	if !ok {
-		return journal.Customer{}, nil
+func (p *Importer) present(id uint64) (*journal.ImportBase, error) {
+	base := new(journal.ImportBase)
+	if finder, ok := p.Bank.(CustomerFinder); ok {
+		old, known, err := finder.CustomerByID(journal.CustomerID(id))
+		if err != nil {
+			return nil, fmt.Errorf("customer %d: %w", id, err)
+		}
+		if known {
+			base.Customer = old
+		}
 	}
-	old, known, err := finder.CustomerByID(journal.CustomerID(id))
-	if err != nil {
-		return journal.Customer{}, fmt.Errorf("customer %d: %w", id, err)
-	}
-	if !known {
-		return journal.Customer{}, nil
-	}
-	return old, nil
+	return base, nil
 }
 
 func personNeeded(id uint64) error {

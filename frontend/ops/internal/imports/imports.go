@@ -20,6 +20,8 @@ const (
 	WarningsMax = 100
 	// ErrorRunesMax bounds the text of one of them.
 	ErrorRunesMax = 400
+	// ActsMax is how many records of one import get an event of their own in the audit log.
+	ActsMax = 100
 	// errorsShown is how many errors an answer lists, unless all are asked for.
 	errorsShown = 10
 )
@@ -55,5 +57,5 @@ type Importer struct {
 	Mandates    MandateLister                             // nil: there are none
 }
 
-// Parser converts a line to its command. For a dry run it leaves out what takes long.
-type Parser func(line []byte, dry bool) (*journal.Command, error)
+// Parser reads a line, and compares it with the stored record. For a dry run it hashes no new password.
+type Parser func(job *Job, line []byte) (*Line, error)

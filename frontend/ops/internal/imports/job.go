@@ -8,6 +8,7 @@ import (
 	"io"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"netbank/cluster/journal"
@@ -16,24 +17,55 @@ import (
 	"netbank/frontend/record"
 )
 
+// Options describe one import.
+type Options struct {
+	Operator, Reason string
+	PhoneRegion      string // the country of telephone numbers that name none
+	DryRun           bool   // lines are only checked
+	Strict           bool   // a line is rejected if it widens access by a missing field
+	AllErrors        bool
+
+	// Committed is called, by several goroutines, after each line that was committed.
+	Committed func(*Effect)
+	// Approve reports whether lines are approved, or else the number of their request, if there is one.
+	Approve func(*command.AllowWidening) (approved bool, request uint64, err error)
+}
+
 // Job is an import under way.
 type Job struct {
 	*Importer
-	// Committed is called, by several goroutines, after a line has replaced a credential or a person. It may be nil.
-	Committed func(*Effect)
+	Options
 
-	parse Parser
-	dry   bool
+	parse    Parser
+	limits   journal.Limits
+	guarded  bool // lines that widen access need approval
+	accounts func() []uint64
+	approval []byte       // the digest of the waiting lines, once the file has ended
+	widened  atomic.Int64 // lines that were proposed with a widening
 
-	lock             sync.Mutex
-	counts           api.Imported
-	errors, warnings record.Faults
+	lock                        sync.Mutex
+	counts                      api.Imported
+	errors, warnings, widenings record.Faults
+	waiting                     map[uint64]*waitingLine // by id
+	waitingBytes                int
+	overflow, partners          bool // of the waiting lines
 }
 
-// NewJob prepares an import, which with dry only checks its lines.
-func (p *Importer) NewJob(parse Parser, dry, allErrors bool) *Job {
-	i := &Job{Importer: p, parse: parse, dry: dry, errors: record.Faults{Keep: errorsShown}, warnings: record.Faults{Keep: errorsShown}}
-	if allErrors {
+// source is a line as the file has it.
+type source struct {
+	line int
+	id   uint64
+	text []byte
+}
+
+// NewJob prepares an import. The Bank must have caught up with the leader.
+func (p *Importer) NewJob(parse Parser, o Options) *Job {
+	i := &Job{
+		Importer: p, Options: o, parse: parse, limits: journal.DefaultLimits(), guarded: p.needsApproval(),
+		accounts: sync.OnceValue(p.allAccounts), waiting: map[uint64]*waitingLine{},
+	}
+	i.errors.Keep, i.warnings.Keep, i.widenings.Keep = errorsShown, errorsShown, ErrorsMax
+	if o.AllErrors {
 		i.errors.Keep, i.warnings.Keep = ErrorsMax, WarningsMax
 	}
 	return i
@@ -54,19 +86,27 @@ func (i *Job) reject(line int, err error) {
 }
 
 // accept counts a line that is imported.
-func (i *Job) accept(line int, cmd *journal.Command, effect *Effect, warnings []error) {
+func (i *Job) accept(line int, l *Line, effect *Effect, warnings []error) {
 	i.lock.Lock()
 	defer i.lock.Unlock()
-	if i.counts.Imported++; cmd.GetPutCustomer().GetOldHash() {
+	if i.counts.Imported++; l.command.GetPutCustomer().GetOldHash() {
 		i.counts.OldHashes++
 	}
+	if l.unchanged() {
+		i.counts.Unchanged++
+	}
+	if len(effect.Widens) > 0 {
+		i.counts.Widened++
+		i.widenings.Add(record.Place{Line: line}, fmt.Errorf("%s: %v", l.name, effect.Widens))
+	}
+	delete(i.waiting, effect.ID) // the last line of an id counts
 	effect.addTo(&i.counts)
 	for _, warning := range warnings {
 		i.warnings.Add(record.Place{Line: line}, warning)
 	}
 }
 
-// Run commits one command per line, many concurrently. A bad line is reported and does not affect the others. Lines with
+// Run commits one command per changed line, many concurrently. A bad line is reported and does not affect the others. Lines with
 // the same id are committed in the order of the file, so that the last one counts. When ctx ends, no further line is begun.
 // interrupted says that the lines ended too early, because the client has gone.
 func (i *Job) Run(ctx context.Context, from io.Reader) (_ api.Imported, interrupted bool) {
@@ -76,17 +116,12 @@ func (i *Job) Run(ctx context.Context, from io.Reader) (_ api.Imported, interrup
 		busy = map[uint64]bool{} // the ids of the lines under way
 		free = sync.NewCond(&lock)
 	)
-	type job struct {
-		line int
-		id   uint64
-		text []byte
-	}
-	jobs := make(chan job, Parallel)
+	jobs := make(chan source, Parallel)
 	for range Parallel {
 		wait.Go(func() {
 			for j := range jobs {
 				if ctx.Err() == nil {
-					i.line(j.line, j.text)
+					i.line(j, nil)
 				}
 				lock.Lock()
 				delete(busy, j.id)
@@ -111,7 +146,7 @@ func (i *Job) Run(ctx context.Context, from io.Reader) (_ api.Imported, interrup
 			text = strings.TrimPrefix(text, "\ufeff") // the byte order mark with which some programs begin UTF-8 files
 		}
 		if text = strings.TrimSpace(text); text != "" {
-			j := job{line: n, text: []byte(text)}
+			j := source{line: n, text: []byte(text)}
 			j.id = idOf(j.text)
 			lock.Lock()
 			for busy[j.id] {
@@ -132,8 +167,12 @@ func (i *Job) Run(ctx context.Context, from io.Reader) (_ api.Imported, interrup
 		i.reject(n+1, err)
 	case tooMany:
 		i.reject(n+1, fmt.Errorf("ops: the file has more lines than one import may have, %d; put the remaining lines into another file", LinesMax))
+	default:
+		i.decideWaiting(ctx)
+		interrupted = ctx.Err() != nil
 	}
 	out := i.counts
+	out.Widenings = i.widenings.Texts()
 	out.Failed, out.Errors, out.Warned, out.Warnings = i.errors.Count, i.errors.Texts(), i.warnings.Count, i.warnings.Texts()
 	return out, interrupted
 }
@@ -149,35 +188,63 @@ func idOf(line []byte) uint64 {
 	return in.ID
 }
 
-func (i *Job) line(n int, text []byte) {
-	cmd, err := i.parse(text, i.dry)
-	var effect Effect
-	var warnings []error
-	if err == nil { // while the old record is there
-		effect, warnings, err = i.effectOf(cmd.GetPutCustomer())
-	}
-	if err == nil {
-		warnings = append(warnings, i.warningsOf(cmd)...)
-		err = i.commit(cmd)
+// comparisonsMax is how often a line is compared with a record that changes meanwhile, for example by a sign-in.
+const comparisonsMax = 3
+
+// line imports or rejects a line, or puts it aside. approved is what the second operator has agreed to, or nil.
+func (i *Job) line(from source, approved *waitingLine) {
+	err := errOutdated
+	for n := 0; n < comparisonsMax && errors.Is(err, errOutdated); n++ {
+		err = i.try(from, approved)
 	}
 	if err != nil {
-		i.reject(n, err)
-		return
-	}
-	i.accept(n, cmd, &effect, warnings)
-	if !i.dry && i.Committed != nil && (effect.OtherPerson || effect.Replaced != 0) {
-		i.Committed(&effect)
+		i.reject(from.line, err)
 	}
 }
 
-func (i *Job) commit(cmd *journal.Command) error {
-	limits := journal.DefaultLimits()
-	if err := limits.Importable(cmd); err != nil {
+func (i *Job) try(from source, approved *waitingLine) error {
+	l, err := i.parse(i, from.text)
+	if err != nil {
 		return err
 	}
-	if i.dry {
-		return i.checkUnique(cmd)
+	widens := len(l.plan.Widens) > 0
+	if widens && i.Strict {
+		err = checkStated(from.text, l)
 	}
+	waits := widens && i.guarded && approved == nil
+	if err == nil && (i.DryRun || waits) && !l.unchanged() {
+		err = i.checkUnique(l.command)
+	}
+	switch {
+	case err != nil:
+		return err
+	case waits:
+		return i.wait(from, l)
+	case approved != nil && (approved.revision != l.base.History.GetRevision() || approved.widens != l.plan.Widens.String()):
+		return errOutdated
+	}
+	effect, warnings, err := i.effectOf(from.id, l) // while the old record is there
+	if err != nil {
+		return err
+	}
+	warnings = append(warnings, i.warningsOf(l.command)...)
+	if !i.DryRun && !l.unchanged() {
+		if c := l.compared; c != nil {
+			effect.Audited = widens && i.widened.Add(1) <= ActsMax
+			if c.Base = l.base.Digest(); widens || l.base.History != nil {
+				c.Operator, c.Reason, c.Approval, c.FeedOnly = i.Operator, i.Reason, i.approval, widens && !effect.Audited
+			}
+		}
+		if err := i.commit(l.command); err != nil {
+			return err
+		}
+		i.Committed(&effect)
+	}
+	i.accept(from.line, l, &effect, warnings)
+	return nil
+}
+
+func (i *Job) commit(cmd *journal.Command) error {
 	result, err := i.Bank.Submit(cmd, time.Now().Add(30*time.Second))
 	if err != nil {
 		return err
@@ -191,6 +258,15 @@ func (i *Job) commit(cmd *journal.Command) error {
 // refused explains why the journal does not take a line.
 func refused(cmd *journal.Command, verdict journal.Verdict) error {
 	switch put := cmd.GetPutCustomer(); {
+	case verdict == journal.ConsentDiffers:
+		return errOutdated
+	case verdict == journal.NoSession:
+		return errors.New("the line widens access, and no second operator has approved it; import it again")
+	case verdict == journal.FactorRefused && put != nil:
+		return fmt.Errorf("customer %d: the line gives the id to another person, with a credential that was revoked; give that person new credentials, or a new id", put.Id)
+	case verdict == journal.FactorRefused:
+		return fmt.Errorf("partner %d: the line has a fingerprint or a webhookSecret that a lock has revoked, and which never returns; "+
+			"put the present or a new one into the line (`netbank partners show %[1]d`)", cmd.GetPutPartner().GetId())
 	case verdict == journal.Exists && put != nil:
 		return personNeeded(put.Id)
 	case verdict == journal.Locked && put != nil:

@@ -15,7 +15,7 @@ import (
 )
 
 // ParsePartner is the Parser of partners.
-func (p *Importer) ParsePartner(line []byte, _ bool) (*journal.Command, error) {
+func ParsePartner(i *Job, line []byte) (*Line, error) {
 	var in api.Partner
 	if err := record.Read(line, &in); err != nil {
 		return nil, err
@@ -61,14 +61,31 @@ func (p *Importer) ParsePartner(line []byte, _ bool) (*journal.Command, error) {
 		}
 		put.Fingerprints = append(put.Fingerprints, sum)
 	}
-	if err := p.sealWebhookSecret(put, in.WebhookSecret); err != nil {
-		return nil, fmt.Errorf("partner %d: webhookSecret: %w", in.ID, err)
-	}
-	return &journal.Command{Body: &command.Command_PutPartner{PutPartner: put}}, nil
+	return i.comparePartner(put, in.WebhookSecret)
 }
 
-// ParseCustomer is the Parser of customers, with the country of telephone numbers that name none.
-func (p *Importer) ParseCustomer(line []byte, dry bool, region string) (*journal.Command, error) {
+func (i *Job) comparePartner(put *command.PutPartner, webhookSecret string) (*Line, error) {
+	id := journal.PartnerID(put.Id)
+	l := &Line{command: &journal.Command{Body: &command.Command_PutPartner{PutPartner: put}}, name: fmt.Sprint("partner ", id), base: new(journal.ImportBase)}
+	if i.view(func(m *journal.Machine) { l.base = m.PartnerBase(id) }) {
+		put.Line = new(command.ImportLine)
+	} else if old, known := i.Bank.Partner(id); known {
+		l.base.Partner = old
+	}
+	if err := i.sealWebhookSecret(l, put, webhookSecret); err != nil {
+		return nil, fmt.Errorf("partner %d: webhookSecret: %w", id, err)
+	}
+	if err := i.limits.Importable(l.command); err != nil {
+		return nil, err
+	}
+	if l.compared, l.plan = put.Line, l.base.PlanPartner(put); l.plan.Verdict != journal.Done {
+		return nil, refused(l.command, l.plan.Verdict)
+	}
+	return l, nil
+}
+
+// ParseCustomer is the Parser of customers.
+func ParseCustomer(i *Job, line []byte) (*Line, error) {
 	var in api.Customer
 	if err := record.Read(line, &in); err != nil {
 		return nil, err
@@ -82,35 +99,19 @@ func (p *Importer) ParseCustomer(line []byte, dry bool, region string) (*journal
 		Id: in.ID, Username: username, Name: in.Name, ReservedMessage: in.ReservedMessage, Tier: in.Tier, Locale: localeOf(in.Locale),
 		ResetPassword: in.ResetPassword, ResetTotp: in.ResetTOTP, ResetPhone: in.ResetPhone, Person: personOf(&in),
 	}
-	if removed, _ := p.Removed(journal.CustomerID(in.ID)); removed { // after an error, the journal still refuses it
+	l := &Line{command: &journal.Command{Body: &command.Command_PutCustomer{PutCustomer: put}}, name: fmt.Sprint("customer ", in.ID)}
+	if removed, _ := i.Removed(journal.CustomerID(in.ID)); removed { // after an error, the journal still refuses it
 		return nil, wasRemoved(in.ID)
 	}
-	old, err := p.present(in.ID)
-	if err != nil {
+	if i.view(func(m *journal.Machine) { l.base = m.CustomerBase(journal.CustomerID(in.ID)) }) {
+		put.Line = &command.ImportLine{Hashed: in.PasswordHash != ""}
+	} else if l.base, err = i.present(in.ID); err != nil {
 		return nil, err
 	}
-	switch {
-	case in.Password == "" && in.PasswordHash == "":
-		return nil, fmt.Errorf("customer %d: give either password or passwordHash; both are missing", in.ID)
-	case in.Password != "" && in.PasswordHash != "":
-		return nil, fmt.Errorf("customer %d: give either password or passwordHash, not both", in.ID)
-	case strings.Contains(in.Password, "$") && session.CheckPHC(in.Password, true) == nil:
-		return nil, fmt.Errorf("customer %d: password is a hash, with which the customer could not sign in; give it as passwordHash", in.ID)
-	case in.Password != "" && dry:
-		// Whether it can be a password does not depend on the cost of its hash.
-		_, err = session.HashPassword(in.Password, session.Cheap)
-	case in.Password != "":
-		put.PasswordSealed, err = p.Credentials.Password(journal.CustomerID(in.ID), in.Password)
-	default:
-		put.PasswordSealed, err = p.Credentials.PasswordHash(journal.CustomerID(in.ID), in.PasswordHash)
-	}
-	if errors.Is(err, session.ErrMalformed) && in.Password != "" {
-		err = fmt.Errorf("password must have at least %d bytes, at most %d characters, and no control characters", session.PasswordMin, session.PasswordMax)
+	if put.PasswordSealed, err = i.passwordOf(l, &in); err == nil {
+		put.PhoneSealed, put.TotpSealed, err = i.factorsOf(l, &in)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("customer %d: %w", in.ID, err)
-	}
-	if put.PhoneSealed, put.TotpSealed, err = p.factorsOf(&in, region); err != nil {
 		return nil, fmt.Errorf("customer %d: %w", in.ID, err)
 	}
 	for _, a := range in.Accounts {
@@ -119,34 +120,81 @@ func (p *Importer) ParseCustomer(line []byte, dry bool, region string) (*journal
 		}
 		put.Accounts = append(put.Accounts, &command.Account{Number: a.Number, Currency: a.Currency, Label: a.Label, Iban: a.IBAN})
 	}
-	p.markOldHash(put)
-	p.markUnchanged(put, &old)
-	if err := p.checkPerson(put, &old, dry); err != nil {
+	if err := i.limits.Importable(l.command); err != nil {
 		return nil, err
 	}
-	return &journal.Command{Body: &command.Command_PutCustomer{PutCustomer: put}}, nil
+	if i.guarded && l.base.Customer.ID == 0 {
+		put.Line.KnownAccount = i.knownAccount(put.Accounts)
+	}
+	i.markOldHash(put)
+	l.compared, l.plan = put.Line, l.base.PlanCustomer(put)
+	i.markUnchanged(put, l)
+	return l, i.checkPerson(put, l)
+}
+
+// passwordOf seals the password of an imported customer.
+func (i *Job) passwordOf(l *Line, in *api.Customer) ([]byte, error) {
+	switch {
+	case in.Password == "" && in.PasswordHash == "":
+		return nil, errors.New("give either password or passwordHash; both are missing")
+	case in.Password != "" && in.PasswordHash != "":
+		return nil, errors.New("give either password or passwordHash, not both")
+	case strings.Contains(in.Password, "$") && session.CheckPHC(in.Password, true) == nil:
+		return nil, errors.New("password is a hash, with which the customer could not sign in; give it as passwordHash")
+	}
+	id, present := journal.CustomerID(in.ID), l.base.Customer.PasswordSealed
+	sealed, err := i.recognise(l, in.ID, present, secret{command.Secret_SECRET_PASSWORD, in.Password + in.PasswordHash, in.Password != ""})
+	switch _, compares := i.Credentials.(Comparer); {
+	case sealed != nil:
+	case in.PasswordHash != "":
+		return i.Credentials.PasswordHash(id, in.PasswordHash)
+	case !i.DryRun:
+		sealed, err = i.Credentials.Password(id, in.Password)
+	default:
+		// Whether it can be a password does not depend on the cost of its hash.
+		if _, err = session.HashPassword(in.Password, session.Cheap); !compares {
+			sealed = present
+		}
+	}
+	if errors.Is(err, session.ErrMalformed) {
+		err = fmt.Errorf("password must have at least %d bytes, at most %d characters, and no control characters", session.PasswordMin, session.PasswordMax)
+	}
+	return sealed, err
 }
 
 // factorsOf seals the second factors of an imported customer. Passkeys are not imported: customers register them
 // themselves.
-func (p *Importer) factorsOf(in *api.Customer, region string) (phone, totp []byte, err error) {
-	id := journal.CustomerID(in.ID)
-	if in.Phone != "" {
-		number, err := PhoneOf(in.Phone, region)
-		if err != nil {
-			return nil, nil, err
-		}
-		phone = p.Credentials.Phone(id, number)
-	}
-	if in.TOTP != "" {
-		seed, err := seedOf(in.TOTP)
-		if err != nil {
-			return nil, nil, err
-		}
-		totp = p.Credentials.TOTP(id, seed)
-	}
-	if phone == nil && totp == nil {
+func (i *Job) factorsOf(l *Line, in *api.Customer) (phone, totp []byte, err error) {
+	if in.Phone == "" && in.TOTP == "" {
 		return nil, nil, errors.New("totp and phone are missing; give at least one: without a second factor the customer cannot confirm payments")
 	}
-	return phone, totp, nil
+	if in.Phone != "" {
+		phone, err = i.phoneOf(l, in)
+	}
+	if err != nil || in.TOTP == "" {
+		return phone, nil, err
+	}
+	seed, err := seedOf(in.TOTP)
+	if err != nil {
+		return nil, nil, err
+	}
+	if totp, err = i.recognise(l, in.ID, l.base.Customer.TOTPSealed, secret{kind: command.Secret_SECRET_TOTP, value: string(seed)}); totp == nil {
+		totp = i.Credentials.TOTP(journal.CustomerID(in.ID), seed)
+	}
+	return phone, totp, err
+}
+
+func (i *Job) phoneOf(l *Line, in *api.Customer) (sealed []byte, err error) {
+	known := func(number string) bool {
+		sealed, err = i.recognise(l, in.ID, l.base.Customer.PhoneSealed, secret{kind: command.Secret_SECRET_PHONE, value: number})
+		return sealed != nil
+	}
+	if known(in.Phone) { // parsing it would take longer than all the rest of an unchanged line
+		return sealed, err
+	}
+	number, err := PhoneOf(in.Phone, i.PhoneRegion)
+	if err != nil || known(number) {
+		return sealed, err
+	}
+	return i.Credentials.Phone(journal.CustomerID(in.ID), number), nil
 }

@@ -15,11 +15,11 @@ type WebhookSealer interface {
 }
 
 // sealWebhookSecret adds the secret in a partner's record to its command, if there is one.
-func (p *Importer) sealWebhookSecret(put *command.PutPartner, text string) error {
+func (p *Importer) sealWebhookSecret(l *Line, put *command.PutPartner, text string) error {
 	if text == "" {
 		return nil
 	}
-	secret, err := webhook.ParseSecret(text)
+	key, err := webhook.ParseSecret(text)
 	if err != nil {
 		return err
 	}
@@ -27,6 +27,9 @@ func (p *Importer) sealWebhookSecret(put *command.PutPartner, text string) error
 	if !ok {
 		return errors.New("this node cannot seal it; leave the field out")
 	}
-	put.WebhookSecretSealed = sealer.WebhookSecret(journal.PartnerID(put.Id), secret)
-	return nil
+	put.WebhookSecretSealed, err = p.recognise(l, uint64(put.Id), l.base.Partner.WebhookSecretSealed, secret{kind: command.Secret_SECRET_WEBHOOK, value: string(key)})
+	if put.WebhookSecretSealed == nil {
+		put.WebhookSecretSealed = sealer.WebhookSecret(journal.PartnerID(put.Id), key)
+	}
+	return err
 }
