@@ -146,3 +146,22 @@ func (b *bank) beforeDecisions(c *Command) {
 		b.t.Fatalf("%T: %v, %v", c.Body, results, err)
 	}
 }
+
+// As with TestRecordedJournalsReplay: if this fails, do not record again.
+func TestRecordedRequestsOfVersion22(t *testing.T) {
+	const fixtureRequests = "testdata/journal-v22-requests"
+	if *record {
+		recordOn(t, fixtureOperators, fixtureRequests, func(b *bank, apply func(body any)) {
+			apply(b.askingForLevel(0))
+			apply(b.askingForLevel(0))
+			apply(approving(4, "bob"))
+			apply(limiting(AllTiers, LimitDay, 100))
+			apply(limiting(1, LimitDay, 500))
+			apply(limiting(AllTiers, LimitDay, 50))
+		})
+	}
+	m := replayed(t, fixtureRequests)
+	if _, dropped := m.Dropped(5); !dropped || m.Wishes().Level.Now.Approver != "bob" {
+		t.Errorf("the audit log has %+v", m.Acts(10))
+	}
+}

@@ -430,11 +430,11 @@ func (t *terminal) printScale(s *ops.Scale, asked *operator) {
 				asks = ops.LevelName(w.Value)
 			}
 			t.say("  ! %s asks for %s, because: %s. A second operator can approve it:", w.Operator, asks, w.Reason)
-			approve := fmt.Sprint("netbank approvals approve ", w.Request)
+			approve := fmt.Sprintf(`netbank approvals approve %d --reason "it is needed"`, w.Request)
 			if w.Request == 0 { // the node runs an earlier version
-				approve = "netbank scale approve " + name
+				approve = fmt.Sprintf(`netbank scale approve %s --reason "it is needed"`, name)
 			}
-			asked.command(t, approve+` --reason "it is needed"`)
+			asked.command(t, approve)
 		}
 	}
 	wish("workers", fmt.Sprint(s.Workers.Value), &s.Workers, fmt.Sprint(s.Workers.Base))
