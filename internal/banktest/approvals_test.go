@@ -57,6 +57,19 @@ func TestApprovals_ListRejectAndApproveAllFourKinds(t *testing.T) {
 	})
 }
 
+func TestApprovals_OnlyAnImportThatChangesTheCustomerDropsARecovery(t *testing.T) {
+	Run(t, func(b *Bank) {
+		const file = "id,username,password,phone\n77,lin,six-herons-by-the-lake,+8613800001234\n"
+		b.Import("customers", file)
+		ann, bob := twoOperators(b)
+		ann(0, "customers recover lin")
+		b.Import("customers", file)
+		bob(0, "approvals approve 1 --dry-run")
+		b.Import("customers", strings.Replace(file, "1234", "5678", 1))
+		bob(1, "approvals approve 1", "an import has changed the customer")
+	})
+}
+
 func TestApprovals_ALateApproverIsToldWhatHasChanged(t *testing.T) {
 	Run(t, func(b *Bank) {
 		ann, bob := twoOperators(b)
