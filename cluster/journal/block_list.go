@@ -47,13 +47,15 @@ func (all Blocks) Freeze() *command.ListedBlock { return all.only((*command.List
 func (all Blocks) Full() bool { return len(all)-int(bit(all.Freeze() != nil)) >= BlocksMax }
 
 // Meant returns the block that an operator's command ends, or nil if it names none. Without a number that is the only block,
-// or the operator's only one. It is never one that an earlier command has spared, or repeating that command would end it.
+// or the newest if it is the operator's only one. It is never one that an earlier command has spared, or
+// repeating that command would end it.
 func (all Blocks) Meant(number uint64, operator string) *command.ListedBlock {
+	own := all.only(func(b *command.ListedBlock) bool { return b.Operator == operator && !b.Spared })
 	return all.only(func(b *command.ListedBlock) bool {
 		if number != 0 {
 			return b.Number == number
 		}
-		return !b.Spared && (len(all) == 1 || b.Operator == operator)
+		return !b.Spared && (len(all) == 1 || b == own && b == all[len(all)-1])
 	})
 }
 
@@ -104,7 +106,6 @@ func addBlock(list *command.BlockList, b Block) *command.ListedBlock {
 	case freezes && freeze != nil:
 		return freeze
 	case same != nil:
-		same.Spared = false
 		return same
 	case !freezes && all.Full():
 		return nil

@@ -51,7 +51,10 @@ func TestBlocks_AFreezeOutlastsAnOperatorsBlockInEitherOrder(t *testing.T) {
 		b, frozen := newBank(t, DefaultLimits()), fmt.Sprint(freeze, " customer")
 		b.must(Done, first)
 		b.must(Done, second)
-		b.leaves(Done, unblockBy("ann", 0), frozen)
+		if freeze == 2 { // a plain unblock may be meant for the freeze
+			b.leaves(NotAllowed, unblockBy("ann", 0), "1 ann, 2 customer")
+		}
+		b.leaves(Done, unblockBy("ann", freeze-1), frozen)
 		b.leaves(NotAllowed, unblockBy("ann", 0), frozen)
 		b.leaves(Done, unblockBy("ann", freeze), "")
 	}
@@ -67,6 +70,8 @@ func TestBlocks_EndOnlyByTheCommandThatNamesThem(t *testing.T) {
 	b.leaves(NotAllowed, unblockBy("ann", 0), "1 ann, 2 ann")
 	b.leaves(NotAllowed, unblockBy("bob", 0), "1 ann, 2 ann")
 	b.emits(unblockBy("bob", 2), "operator.acted 1")
+	b.leaves(Done, blockBy("ann", "court order"), "1 ann")
+	b.leaves(NotAllowed, unblockBy("ann", 0), "1 ann")
 	b.leaves(Done, unblockBy("bob", 1), "")
 	b.leaves(Done, blockBy("ann", "court order"), "3 ann")
 	b.leaves(NotAllowed, unblockBy("bob", 1), "3 ann")
@@ -88,7 +93,7 @@ func TestBlocks_AFreezeThatAnEarlierVersionAddedToABlockIsOneOfItsOwn(t *testing
 	b := newBank(t, DefaultLimits())
 	b.beforeUpgrade(blockBy("ann", "court order"))
 	b.beforeUpgrade(freezing("sealed", "", 0))
-	b.leaves(Done, unblockBy("ann", 0), "2 customer")
+	b.leaves(Done, unblockBy("ann", 1), "2 customer")
 }
 
 func TestSecurityNotice_KeepsWhatTheChangeRemoves(t *testing.T) {
@@ -132,7 +137,7 @@ func TestRecordedJournalOfSeveralBlocks(t *testing.T) {
 				apply(&command.BlockCustomer{Customer: 191, On: true, Reason: "check", Operator: operator})
 				apply(&command.LockPartner{Partner: 1, On: true, Reason: "check", Operator: operator})
 			}
-			apply(blocking(191, false))
+			apply(&command.BlockCustomer{Customer: 191, Number: 2, Reason: "over", Operator: "ann"})
 			apply(&command.LockPartner{Partner: 1, Number: 2, Reason: "over", Operator: "ann"})
 		})
 	}

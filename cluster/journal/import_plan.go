@@ -19,6 +19,7 @@ type ImportPlan struct {
 	Replaced    Credentials
 	Withheld    Credentials // they differ from the record's, and are not taken
 	Revoked     Credentials // those of Withheld that no line can set
+	ResetFails  bool        // it asks in vain to replace a credential, and not by a field that was there before the customer's change
 
 	record      Customer
 	history     importHistory
@@ -70,8 +71,9 @@ func (p *ImportPlan) revokedInLine() (revoked Credentials) {
 
 // reassign gives the id to another person. The history stays, because an old file may give the id back.
 func (p *ImportPlan) reassign(old *Customer, differs Credentials) {
-	// Banks may give everybody the same first password. Only a second reassignment can bring its first holder back.
-	if p.Revoked = differs & p.revokedInLine() &^ CredentialPassword.only(!p.history.Reassigned); p.Revoked != 0 {
+	// Banks may give everybody the same first password. It is taken unless it was stolen, or may bring its first holder back.
+	shared := CredentialPassword.only(!p.history.Reassigned) &^ old.Protected
+	if p.Revoked = differs & p.revokedInLine() &^ shared; p.Revoked != 0 {
 		p.Verdict = FactorRefused
 	}
 	p.OtherPerson, p.Replaced, p.history.Reassigned = true, differs, true
@@ -91,17 +93,18 @@ func (p *ImportPlan) chooseCredentials(old *Customer, put *command.PutCustomer) 
 	untracked := old.guarded() &^ Credentials(p.history.Tracked)
 	leftover := old.Resets & CredentialPassword.only(old.PasswordChanged != 0)
 	p.Revoked = differs & (p.revokedInLine() | untracked&(old.withholds(put)|leftover)&^missing)
+	p.history.Incomplete |= uint32(untracked)
 
-	// Neither a hash, which may have a new salt, nor a missing factor can be looked up in the history.
-	incomparable := missing | CredentialPassword.only(put.Line.GetHashed())
-	needsReset := old.guarded() & (CredentialPassword | missing)
-	p.Withheld = p.Revoked | differs&needsReset&^resets | differs&incomparable&old.Stale
+	// The marks also decide where the history cannot. A hash may have a new salt.
+	undecided := missing | Credentials(p.history.Incomplete) | CredentialPassword.only(put.Line.GetHashed())
+	needsReset := old.guarded() & (CredentialPassword | undecided)
+	p.Withheld = p.Revoked | differs&needsReset&^resets | differs&undecided&old.Stale
 
 	keepsNone := CredentialTOTP.only(len(old.TOTPSealed) == 0) | CredentialPhone.only(len(old.PhoneSealed) == 0)
 	if p.Withheld&keepsNone != 0 { // the line's other factor is not taken, so this one is the last
 		p.Withheld |= differs & missing
 	}
-	p.Replaced = differs &^ p.Withheld
+	p.Replaced, p.ResetFails = differs&^p.Withheld, p.Withheld&resets&^(leftover|old.Stale) != 0
 }
 
 // mergeCredentials completes the record and the history after chooseCredentials.
@@ -111,16 +114,18 @@ func (p *ImportPlan) mergeCredentials(old *Customer, blocked bool) {
 	for i, c := range record.credentials() {
 		stored := *old.credentials()[i].sealed
 		revokes := reset&c.kind != 0
-		if p.Replaced&c.kind != 0 {
+		assumed := func(f *command.FormerCredential) bool { return f.Assumed && f.Secret == c.secret }
+		switch {
+		case p.Replaced&c.kind != 0:
 			p.history.replace(c.secret, stored, *c.sealed)
-			revokes = revokes || blocked
-		} else {
-			if p.Revoked&c.kind != 0 && !p.history.isRevoked(*c.sealed) {
-				p.history.replace(c.secret, *c.sealed, nil)
-				revokes = true
-			}
-			*c.sealed = stored
+			revokes, stored = revokes || blocked, *c.sealed
+		case p.Revoked&c.kind != 0 && !p.history.isRevoked(*c.sealed):
+			p.history.Former = append(p.history.Former, &command.FormerCredential{Secret: c.secret, Value: *c.sealed, Revoked: true, Assumed: true})
 		}
+		if p.Withheld&c.kind == 0 && slices.ContainsFunc(p.history.Former, assumed) { // the file has been corrected
+			p.history.Incomplete &^= uint32(c.kind)
+		}
+		*c.sealed = stored
 		if revokes {
 			p.history.revoke(c.secret)
 		}
@@ -131,11 +136,10 @@ func (p *ImportPlan) mergeCredentials(old *Customer, blocked bool) {
 		record.PasswordChanged, record.OldHash, record.RehashedFrom = old.PasswordChanged, old.OldHash, old.RehashedFrom
 	}
 	// A factor follows the file again once a line agrees with it.
-	record.Protected = old.Protected&(CredentialPassword|p.Withheld|record.Resets) | reset
-	// A stolen password that the history lacks may still be in some file, with its reset field. Its marks stay for good.
-	unknown := CredentialPassword & old.Stale &^ Credentials(p.history.Tracked)
-	record.Stale = old.Stale & (record.Resets | unknown)
-	p.history.Tracked |= uint32((old.guarded() | reset) &^ unknown)
+	incomplete := Credentials(p.history.Incomplete)
+	record.Protected = old.Protected&(CredentialPassword|p.Withheld|record.Resets|incomplete) | reset
+	record.Stale = old.Stale & (record.Resets | incomplete)
+	p.history.Tracked |= uint32(old.guarded() | reset)
 	p.endsSession = p.Replaced|reset != 0
 }
 

@@ -84,7 +84,15 @@ func TestImportPlan_HonoursTheMarksOfAnUpgradedBank(t *testing.T) {
 	b := upgraded(Protection{Protected: both}, 1)
 	b.importsLine(imported("p", "s", "a"), "own, s, b")
 	b.importsLine(resetting(imported("p", "s", "a"), both), "own, s, b")
+	b.importsLine(imported("p", "s", "b"), "own, s, b")
 	b.importsLine(resetting(imported("q", "s", "c"), CredentialPassword), "q, s, c")
+
+	for _, first := range []string{"b", "c"} { // the stolen phone comes only in a later file
+		b = upgraded(Protection{Protected: both}, 1)
+		b.importsLine(imported("p", "s", first), "own, s, b")
+		b.importsLine(imported("p", "s", "a"), "own, s, b")
+		b.importsLine(resetting(imported("p", "s", "d"), CredentialPhone), "own, s, d")
+	}
 
 	upgraded(Protection{Protected: both}, 1).importsLine(resetting(imported("q", "s", "c"), both), "q, s, c")
 	upgraded(Protection{Resets: CredentialPassword}, 1).importsLine(resetting(imported("p", "s", "b"), CredentialPassword), "own, s, b")
@@ -108,6 +116,10 @@ func TestImportPlan_ALeftoverSamePersonIsNotBelieved(t *testing.T) {
 	f(Exists, "q", "Zhào", "2", command.Person_PERSON_OTHER)
 	f(FactorRefused, "p", "Lin", "1", command.Person_PERSON_OTHER)
 	f(Done, "r", "Sun", "3", command.Person_PERSON_OTHER)
+
+	b = importedBank(t, 0)
+	b.must(Done, recovery())
+	f(FactorRefused, "p", "Zhao", "2", command.Person_PERSON_OTHER)
 }
 
 func TestImportPlan_ALineComparedBeforeARecoveryIsRefused(t *testing.T) {
@@ -127,6 +139,9 @@ func TestImportHistory_IsBoundedAndErasedWithTheCustomer(t *testing.T) {
 	}
 	if b.must(Done, &command.RemoveCustomer{Customer: 1, Reason: "closed", Operator: "ann"}); b.m.has(customerHistoryKey(1)) {
 		t.Error("a removed customer's phone numbers are kept")
+	}
+	if !b.m.FormerAccount(customer(1, "alice").Accounts[0].Number) {
+		t.Error("one operator could give the account to a new customer")
 	}
 }
 

@@ -124,8 +124,8 @@ func formerAccountKey(number string) []byte {
 	return binary.BigEndian.AppendUint64([]byte{keyFormerAccount}, AccountDigest(number))
 }
 
-// FormerAccount reports whether an import has taken the account from a customer. Otherwise one operator could do that, and then
-// give the account to a new customer.
+// FormerAccount reports whether an import or a removal has taken the account from a customer. Otherwise one operator could
+// give it to a new customer afterwards.
 func (m *Machine) FormerAccount(number string) bool { return m.has(formerAccountKey(number)) }
 
 func (m *Machine) noteFormerAccounts(old, next *Customer) {

@@ -127,7 +127,12 @@ func (m *Machine) isNewEvidence(file *Act, id PaymentID) bool {
 // code change none of them, and a thief can ask the hotline for both.
 func (m *Machine) customerChangedBy(a *Act) CustomerID {
 	switch a.Verb {
-	case VerbBlock, VerbUnblock, VerbReset, VerbRecover:
+	case VerbBlock:
+		id := m.eventOf(a).Customer
+		if added := m.Blocks(id).Same(a.Operator, a.Reason).GetAtMs() == int64(a.At); added {
+			return id
+		}
+	case VerbUnblock, VerbReset, VerbRecover:
 		return m.eventOf(a).Customer
 	case VerbRevoke:
 		mandate, _ := m.Mandate(m.eventOf(a).Mandate)

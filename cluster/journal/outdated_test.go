@@ -41,6 +41,11 @@ func TestOutdated_RequestsAboutACustomer(t *testing.T) {
 	f("", recovery(), customer(7, "other"), block(7, true, "bob"), removal, &command.Unlock{Customer: 1})
 	f("", recovery(), enrolment("the thief's", 0, 2), &command.Freeze{Customer: 1, SessionEpoch: 1})
 
+	b := newGuardedBank(t)
+	b.must(Done, block(1, true, "sue"))
+	b.now += minute
+	b.approvesAfter("", recovery(), block(1, true, "sue")) // it adds none
+
 	b, mandate := withMandate(t)
 	b.must(Done, ruling(true, "ann"))
 	b.approvesAfter("", recovery(mandate), b.debiting(mandate, 1))

@@ -61,7 +61,10 @@ func (m *Machine) removeCustomer(c *command.RemoveCustomer, out *Result) {
 	m.dropRequests("the customer was removed", func(c *Command) bool { return c.GetRecoverCustomer().GetCustomer() == uint64(id) })
 	m.countOldHash(old.OldHash, false)
 	m.indexIBANs(nil, old.Accounts)
-	m.delete(customerHistoryKey(id))
+	if m.keepsImportHistory() {
+		m.delete(customerHistoryKey(id))
+		m.noteFormerAccounts(&old, new(Customer))
+	}
 	m.delete(appendUsernameKey(nil, old.Username))
 	m.putRecord(&Customer{ID: id}) // every id in the access table has a record
 	m.set(appendRemovedKey(nil, id), nil)

@@ -39,6 +39,8 @@ const (
 	NotUpgraded            // the cluster has nodes that do not know the command yet; see VerdictBeforeUpgrade
 	PartnerLocked          // operators have locked the partner, or taken away its last certificate
 	FactorNeeded           // ResetPassword: the code is right, and needs a second factor
+
+	verdicts // how many there are
 )
 
 func (v Verdict) String() string {

@@ -328,7 +328,7 @@ func (t *tables) readPartner(p *parser) bool {
 
 func (t *tables) readDedup(p *parser) bool {
 	id, verdict := p.bytes(len(CommandID{})), Verdict(p.byte())
-	if p.bad || verdict > PartnerLocked || verdict == Full || verdict == NotUpgraded {
+	if p.bad || verdict >= verdicts || verdict == Full || verdict == NotUpgraded {
 		return false
 	}
 	if _, twice := t.dedup.find(CommandID(id)); twice {

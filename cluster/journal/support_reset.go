@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"netbank/cluster/journal/command"
@@ -47,8 +48,8 @@ func (m *Machine) issueSupportCode(c *command.IssueResetCode, out *Result) {
 }
 
 // ResetCodeVerdict returns Done if a reset code from support can help the customer now. Otherwise it returns NotFound, Locked
-// (a block), FactorRefused (no second factor), NotAllowed (a change within FactorAgeMin), Held (changes have not been recorded
-// for that long), or OverLimit (no attempt is left).
+// (a block), FactorRefused (no second factor), NotAllowed (a change within FactorAgeMin, or a recovery that waits), Held
+// (changes have not been recorded for that long), or OverLimit (no attempt is left).
 func (m *Machine) ResetCodeVerdict(id CustomerID) Verdict {
 	c, known := m.customer(id)
 	access, _ := m.Access(id)
@@ -57,6 +58,7 @@ func (m *Machine) ResetCodeVerdict(id CustomerID) Verdict {
 	for _, k := range c.Passkeys {
 		changed = max(changed, k.Added)
 	}
+	recovers := func(r Request) bool { return r.Command.GetRecoverCustomer().GetCustomer() == uint64(id) }
 	switch {
 	case !known:
 		return NotFound
@@ -64,7 +66,7 @@ func (m *Machine) ResetCodeVerdict(id CustomerID) Verdict {
 		return Locked
 	case len(c.Passkeys)+len(c.PhoneSealed)+len(c.TOTPSealed) == 0:
 		return FactorRefused
-	case m.now < changed+FactorAgeMin:
+	case m.now < changed+FactorAgeMin, slices.ContainsFunc(m.Requests(m.now), recovers):
 		return NotAllowed
 	case m.newest < VersionDecisions, m.now < Millis(m.resetGuard(allCustomers).ChangedMs)+FactorAgeMin:
 		return Held

@@ -74,6 +74,15 @@ func TestSupportCode_IsRefusedAfterAChangeOfFactors_AlsoOnceIssued(t *testing.T)
 	f(passkey, NotAllowed)
 	f(recoveryOfAll(), FactorRefused)
 	f(other, FactorRefused)
+	f(&command.ResetFactors{Customer: 1, Reason: "lost the phone", Operator: "ann"}, FactorRefused)
+}
+
+func TestSupportCode_IsRefusedWhileARecoveryWaits(t *testing.T) {
+	b := newBankWithSupportCode(t)
+	b.must(Done, ruling(true, "ann"))
+	b.must(Done, recoveryOfAll())
+	b.must(NotAllowed, resetWith(TOTP(9)))
+	b.must(NotAllowed, supportCode())
 }
 
 func TestSupportCode_AfterOtherActs(t *testing.T) {

@@ -326,6 +326,18 @@ func TestSnapshotUsesTheOldestVersionThatCanHoldIt(t *testing.T) {
 	f(1)
 	b.must(Done, founder(1))
 	f(2)
-	b.must(Done, wishFor(workers, 0, 5, 0))
+	b.beforeUpgrade(wishFor(workers, 0, 5, 0))
 	f(3)
+}
+
+func TestSnapshotKeepsEveryVerdictThatIsRemembered(t *testing.T) {
+	b := newBank(t, DefaultLimits())
+	for v := Done; v.String() != "unknown"; v++ {
+		if v != Full && v != NotUpgraded {
+			b.m.dedup.add(CommandID(named("verdict", v.String())), v)
+		}
+	}
+	if m, _ := restored(t, b.m, b.store, DefaultLimits()); digestLines(t, m) != digestLines(t, b.m) {
+		t.Error("the snapshot gives another state")
+	}
 }

@@ -235,10 +235,7 @@ func resealNeeds(c *command.Reseal) versions {
 
 func putCustomerNeeds(c *command.PutCustomer) versions {
 	v := putCustomerFieldsNeed(c)
-	if c != nil && c.Unchanged != nil { // until then nothing is protected, so reset_totp and reset_phone may be ignored
-		v.batch = VersionDecisions
-	}
-	if c.GetLine() != nil {
+	if c != nil && (c.Unchanged != nil || c.Line != nil) { // earlier batches apply the line by their own rules
 		v.batch = VersionDecisions
 	}
 	return v

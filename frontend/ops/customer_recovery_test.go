@@ -168,7 +168,7 @@ func TestImport_LogsEveryReplacedPhoneAndLeavesRoomInTheAuditLog(t *testing.T) {
 			t.Errorf("new or unchanged customers: %s", said)
 		}
 	}
-	counted := fmt.Sprintf(`{"imported":%d,"failed":0,"replacedPhones":%[1]d}`, customers)
+	counted := fmt.Sprintf(`{"imported":%d,"failed":0,"replacedPhones":%[1]d,"widened":%[1]d,`, customers)
 	if b.posts("?dryRun=1", file("+8613900005678"), 200, counted); len(b.told) > 0 {
 		t.Errorf("a dry run has told %q", b.told)
 	}

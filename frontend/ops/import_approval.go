@@ -23,8 +23,10 @@ func (p *port) requestWidening(r *http.Request, allow *command.AllowWidening, dr
 	now := p.Bank.Now()
 	err = p.view(func(m *journal.Machine) {
 		approved = m.WideningApprover(allow.Digest, now) != ""
+		// Another person asks anew, because nobody may be able to approve the first one's request.
+		asks := !dry && m.Operators().Counts(allow.Operator, now)
 		for _, q := range m.Requests(now) {
-			if bytes.Equal(q.Command.GetAllowWidening().GetDigest(), allow.Digest) {
+			if bytes.Equal(q.Command.GetAllowWidening().GetDigest(), allow.Digest) && (q.Operator == allow.Operator || !asks) {
 				request = q.Number
 			}
 		}

@@ -87,6 +87,7 @@ func TestImport_ARevokedCredentialNeverReturns_AlsoUnderAnotherKey(t *testing.T)
 		b.Restart()
 
 		stolen := customerLine(101, `"tier"`, `"resetPassword":true,"resetPhone":true,"tier"`)
+		b.imports(1, "customers", stolen, "--strict", "a revoked one")
 		b.Import("customers", stolen, "the password is not replaced", "the phone is not replaced")
 		b.signsIn("u101", firstPassword, false)
 		b.Import("customers", customerLine(101, phoneA, phoneB))
@@ -181,6 +182,7 @@ func TestImport_WideningLinesWaitForASecondOperator(t *testing.T) {
 
 		// An approval is used up.
 		raise := "customers import " + b.File("raise", customerLine(105, `"tier":1`, `"tier":0`))
+		as("bob", 75, raise)
 		as("bob", 0, approval(as("ann", 75, raise))+" --yes")
 		as("ann", 0, raise)
 		b.Import("customers", customerLine(105))

@@ -186,7 +186,7 @@ func (c *partnersLock) Run(t *terminal) error {
 type partnersUnlock struct {
 	changeCommand
 	Partner uint32  `arg:"" help:"Number of the partner."`
-	Lock    *uint64 `help:"Number of the lock to end, from \"netbank partners show\". Default: the only lock, or your own only one." placeholder:"NUMBER"`
+	Lock    *uint64 `help:"Number of the lock to end, from \"netbank partners show\". Default: the only lock, or the newest if it is your only one." placeholder:"NUMBER"`
 }
 
 // Run ends the lock.

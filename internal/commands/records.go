@@ -127,7 +127,7 @@ func (*unblock) Help() string {
   netbank customers unblock wang --reason "identity verified, ticket 4711"
   netbank customers unblock wang --block 2 --reason "order lifted, ticket 4712"
 
-Without --block it ends the only block, or among several your own only one. The blocks that stay are listed, and need --block from then on.
+Without --block it ends the only block, or the newest if it is your only one. The blocks that stay are listed, and need --block from then on.
 With --dry-run the command says who blocked the customer, when and why, and lists the passkeys and mandates that work again afterwards. If
 somebody else has had the account, use "netbank customers recover".`
 }

@@ -2909,6 +2909,7 @@ type ImportHistory struct {
 	Tracked       uint32                 `protobuf:"varint,3,opt,name=tracked,proto3" json:"tracked,omitempty"`                           // journal.Credentials for which former has what the file had, although they are protected
 	Person        Person                 `protobuf:"varint,4,opt,name=person,proto3,enum=netbank.journal.Person" json:"person,omitempty"` // as in the last line that was applied
 	Reassigned    bool                   `protobuf:"varint,5,opt,name=reassigned,proto3" json:"reassigned,omitempty"`                     // the id has gone to another person before
+	Incomplete    uint32                 `protobuf:"varint,6,opt,name=incomplete,proto3" json:"incomplete,omitempty"`                     // those of tracked that were protected before there was a history
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2978,11 +2979,19 @@ func (x *ImportHistory) GetReassigned() bool {
 	return false
 }
 
+func (x *ImportHistory) GetIncomplete() uint32 {
+	if x != nil {
+		return x.Incomplete
+	}
+	return 0
+}
+
 type FormerCredential struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Secret        Secret                 `protobuf:"varint,1,opt,name=secret,proto3,enum=netbank.journal.Secret" json:"secret,omitempty"` // unspecified: a partner's fingerprint, which is not sealed
 	Value         []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
 	Revoked       bool                   `protobuf:"varint,3,opt,name=revoked,proto3" json:"revoked,omitempty"`
+	Assumed       bool                   `protobuf:"varint,4,opt,name=assumed,proto3" json:"assumed,omitempty"` // it is from the first line after an upgrade, and may never have been the customer's
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3034,6 +3043,13 @@ func (x *FormerCredential) GetValue() []byte {
 func (x *FormerCredential) GetRevoked() bool {
 	if x != nil {
 		return x.Revoked
+	}
+	return false
+}
+
+func (x *FormerCredential) GetAssumed() bool {
+	if x != nil {
+		return x.Assumed
 	}
 	return false
 }
@@ -11738,7 +11754,7 @@ const file_journal_proto_rawDesc = "" +
 	"\bapproval\x18\x05 \x01(\fR\bapproval\x12\x1a\n" +
 	"\boperator\x18\x06 \x01(\tR\boperator\x12\x16\n" +
 	"\x06reason\x18\a \x01(\tR\x06reason\x12\x1b\n" +
-	"\tfeed_only\x18\b \x01(\bR\bfeedOnly\"\xd1\x01\n" +
+	"\tfeed_only\x18\b \x01(\bR\bfeedOnly\"\xf1\x01\n" +
 	"\rImportHistory\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x129\n" +
 	"\x06former\x18\x02 \x03(\v2!.netbank.journal.FormerCredentialR\x06former\x12\x18\n" +
@@ -11746,11 +11762,15 @@ const file_journal_proto_rawDesc = "" +
 	"\x06person\x18\x04 \x01(\x0e2\x17.netbank.journal.PersonR\x06person\x12\x1e\n" +
 	"\n" +
 	"reassigned\x18\x05 \x01(\bR\n" +
-	"reassigned\"s\n" +
+	"reassigned\x12\x1e\n" +
+	"\n" +
+	"incomplete\x18\x06 \x01(\rR\n" +
+	"incomplete\"\x8d\x01\n" +
 	"\x10FormerCredential\x12/\n" +
 	"\x06secret\x18\x01 \x01(\x0e2\x17.netbank.journal.SecretR\x06secret\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x18\n" +
-	"\arevoked\x18\x03 \x01(\bR\arevoked\"\xc3\x01\n" +
+	"\arevoked\x18\x03 \x01(\bR\arevoked\x12\x18\n" +
+	"\aassumed\x18\x04 \x01(\bR\aassumed\"\xc3\x01\n" +
 	"\rAllowWidening\x12\x16\n" +
 	"\x06digest\x18\x01 \x01(\fR\x06digest\x12\x1a\n" +
 	"\bpartners\x18\x02 \x01(\bR\bpartners\x12\x14\n" +

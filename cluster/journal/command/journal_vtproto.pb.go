@@ -2888,6 +2888,11 @@ func (m *ImportHistory) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Incomplete != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Incomplete))
+		i--
+		dAtA[i] = 0x30
+	}
 	if m.Reassigned {
 		i--
 		if m.Reassigned {
@@ -2957,6 +2962,16 @@ func (m *FormerCredential) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.Assumed {
+		i--
+		if m.Assumed {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x20
 	}
 	if m.Revoked {
 		i--
@@ -11865,6 +11880,9 @@ func (m *ImportHistory) SizeVT() (n int) {
 	if m.Reassigned {
 		n += 2
 	}
+	if m.Incomplete != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.Incomplete))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -11883,6 +11901,9 @@ func (m *FormerCredential) SizeVT() (n int) {
 		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
 	if m.Revoked {
+		n += 2
+	}
+	if m.Assumed {
 		n += 2
 	}
 	n += len(m.unknownFields)
@@ -21053,6 +21074,25 @@ func (m *ImportHistory) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.Reassigned = bool(v != 0)
+		case 6:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Incomplete", wireType)
+			}
+			m.Incomplete = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Incomplete |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -21177,6 +21217,26 @@ func (m *FormerCredential) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.Revoked = bool(v != 0)
+		case 4:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Assumed", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Assumed = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -88,11 +88,11 @@ func withheld(old *journal.Customer, put *command.PutCustomer, plan *journal.Imp
 		case plan.Revoked&c.credential != 0:
 			why = "the line has a revoked one, which never returns; correct the line, or run netbank customers recover"
 		case c.resets && old.Stale&c.credential != 0:
-			why = c.field + " is left over from before a recovery; remove the field"
+			why = c.field + " may be left over from before a recovery; remove the field, or run netbank customers recover"
 		case c.credential == journal.CredentialPassword:
 			why = `a reset or a recovery has set another; only a new password with "resetPassword":true replaces that`
 		default:
-			why = "the line has none, and the customer needs it since a reset or a recovery; put the present factors into the line"
+			why = "a reset or a recovery has set the factors; put the present ones into the line. Only a change that the customer has asked for since needs " + c.field
 		}
 		warnings = append(warnings, fmt.Errorf("customer %d: the %v is not replaced, because %s", old.ID, c.credential, why))
 	}

@@ -22,7 +22,7 @@ type Options struct {
 	Operator, Reason string
 	PhoneRegion      string // the country of telephone numbers that name none
 	DryRun           bool   // lines are only checked
-	Strict           bool   // a line is rejected if it widens access by a missing field
+	Strict           bool   // see checkStrictly
 	AllErrors        bool
 
 	// Committed is called, by several goroutines, after each line that was committed.
@@ -208,8 +208,8 @@ func (i *Job) try(from source, approved *waitingLine) error {
 		return err
 	}
 	widens := len(l.plan.Widens) > 0
-	if widens && i.Strict {
-		err = checkStated(from.text, l)
+	if i.Strict {
+		err = checkStrictly(from.text, l)
 	}
 	waits := widens && i.guarded && approved == nil
 	if err == nil && (i.DryRun || waits) && !l.unchanged() {
@@ -266,7 +266,7 @@ func refused(cmd *journal.Command, verdict journal.Verdict) error {
 		return fmt.Errorf("customer %d: the line gives the id to another person, with a credential that was revoked; give that person new credentials, or a new id", put.Id)
 	case verdict == journal.FactorRefused:
 		return fmt.Errorf("partner %d: the line has a fingerprint or a webhookSecret that a lock has revoked, and which never returns; "+
-			"put the present or a new one into the line (`netbank partners show %[1]d`)", cmd.GetPutPartner().GetId())
+			"put the present or a new one into the line", cmd.GetPutPartner().GetId())
 	case verdict == journal.Exists && put != nil:
 		return personNeeded(put.Id)
 	case verdict == journal.Locked && put != nil:

@@ -95,8 +95,14 @@ func (i *Job) decideWaiting(ctx context.Context) {
 	_ = group.Wait() // faults are counted by line
 }
 
-// checkStated refuses a line that widens access by leaving a field out.
-func checkStated(text []byte, l *Line) error {
+// checkStrictly refuses a line that asks in vain for a reset, or widens access by leaving a field out.
+func checkStrictly(text []byte, l *Line) error {
+	if l.plan.ResetFails && l.compared != nil {
+		return errors.Join(withheld(&l.base.Customer, l.command.GetPutCustomer(), l.plan)...)
+	}
+	if len(l.plan.Widens) == 0 {
+		return nil
+	}
 	var fields map[string]json.RawMessage
 	_ = json.Unmarshal(text, &fields) // it has been read before
 	for _, w := range l.plan.Widens {
