@@ -303,6 +303,7 @@ func TestRule5_TheTailIsListedAndOnlyTakesRightsAway(t *testing.T) {
 		}}}),
 		customer(7), block(2, true), block(2, false), block(5, false), old,
 		of(&command.Command{Body: &command.Command_Freeze{Freeze: &command.Freeze{Customer: 3, SessionEpoch: 9}}}),
+		of(&command.Command{Body: &command.Command_Freeze{Freeze: &command.Freeze{Customer: 5, SessionEpoch: 9}}}),
 		of(&command.Command{Body: &command.Command_RecoverCustomer{RecoverCustomer: &command.RecoverCustomer{Customer: 4}}}),
 	)), inTerm(2, batchAt(t, 2,
 		revoke(&command.RevokeMandate{MandateId: paymentID(1), Partner: 1}),
@@ -320,6 +321,9 @@ func TestRule5_TheTailIsListedAndOnlyTakesRightsAway(t *testing.T) {
 		if !slices.Equal(blocked, []journal.CustomerID{2, 3, 4, 5}) || !m.LockedOut(1) || len(left) != 1 || left[0].ID != journal.MandateID(paymentID(3)) {
 			t.Errorf("blocked are %v, locked is %v, in force are %+v", blocked, m.LockedOut(1), left)
 		}
+		if both := m.Blocks(5); len(both) != 2 || both.Freeze() == nil {
+			t.Errorf("a blocked customer who freezes has %v", both)
+		}
 		if c.Customers != 6 || c.References != 0 || c.Unresolved != 0 || m.Now() != epoch {
 			t.Errorf("the tail was applied: %+v at %d", c, m.Now())
 		}
@@ -327,7 +331,7 @@ func TestRule5_TheTailIsListedAndOnlyTakesRightsAway(t *testing.T) {
 	if got.err != nil {
 		t.Fatal(got.err)
 	}
-	if want := []TailGrant{{debit.String(), "debit", 500, "CNY"}}; !slices.Equal(got.Tail.Grants, want) || len(got.Tail.Repeated) != 6 {
+	if want := []TailGrant{{debit.String(), "debit", 500, "CNY"}}; !slices.Equal(got.Tail.Grants, want) || len(got.Tail.Repeated) != 7 {
 		t.Errorf("the tail is %+v", got.Tail)
 	}
 }

@@ -152,3 +152,26 @@ func TestNotifier_TellsNobodyWhoHasNoTelephoneOrIsAnotherPerson(t *testing.T) {
 		}
 	})
 }
+
+func TestNotifier_HasATextForEachSecurityNotice(t *testing.T) {
+	withMandates(t, func(t *testing.T, h *fixture, _ *browser) {
+		n, _ := h.notifier()
+		anna, _, _ := h.bank.Customer("anna")
+		f := func(subject, action, factor, reason, want string) {
+			t.Helper()
+			e := journal.Event{Subject: subject, Action: action, Factor: factor, Reason: reason, Customer: anna.ID, Amount: journal.Money{Minor: 500, Currency: "CNY"}}
+			m, err := n.composeSecurity(&e, &journal.SecurityNotice{PhoneSealed: anna.PhoneSealed, Passkey: "Tablet"})
+			if err != nil || m.To != "+8613800001234" || !strings.Contains(m.Text, want) {
+				t.Errorf("%s.%s: %+v, %v; want %q", subject, action, m, err, want)
+			}
+		}
+		f("credential", "added", "passkey", "customer", "A passkey was added")
+		f("credential", "removed", "passkey", "customer", `"Tablet" was removed`)
+		f("credential", "changed", "password", "customer", "was changed")
+		f("credential", "changed", "password", "import", "has replaced your password")
+		f("credential", "changed", "authenticator", "recovery", "your authenticator")
+		f("customer", "reset-code-issued", "", "", "code")
+		f("limit", "set", "", "", "5.00")
+		f("limit", "removed", "", "", "in CNY")
+	})
+}

@@ -306,12 +306,13 @@ func TestFreeze_WorksWhileTheGateIsClosed_AndSaysSoIfItCannot(t *testing.T) {
 func TestFrozen_IsShownOnlyToTheBrowserThatFroze_WhileTheFreezeHolds(t *testing.T) {
 	withOwner(t, func(t *testing.T, h *fixture, o owner) {
 		unseen := h.says("alert-freeze-unseen")
-		o.get("/frozen").want(t, 200, unseen)
+		o.follow(o.get("/frozen")).want(t, 200, unseen)
 		o.freezes("username", "anna", "password", password).want(t, 200, h.says("frozen-title"))
-		o.get("/frozen?lang=en").want(t, 200, h.says("frozen-title"))
-		h.browser().get("/frozen").want(t, 200, unseen)
+		o.get("/frozen").want(t, 200, h.says("frozen-title"))
+		stranger := h.browser()
+		stranger.follow(stranger.get("/frozen")).want(t, 200, unseen)
 		h.block(false)
-		o.get("/frozen").want(t, 200, unseen)
+		o.follow(o.get("/frozen")).want(t, 200, unseen)
 	})
 }
 
