@@ -16,7 +16,7 @@ import (
 type blockList struct {
 	journal.Blocks
 	describe func(*journal.Block) *phrase.Phrase
-	end      string // the command that ends one, without the number
+	end      func(number string) *phrase.Phrase // the command that ends one
 }
 
 // listed reads a list. A node without a journal knows only its summary, which has no number.
@@ -31,7 +31,7 @@ func (p *port) blocksOf(id journal.CustomerID, summary journal.Block) blockList 
 	return blockList{
 		Blocks:   p.listed(summary, func(m *journal.Machine) journal.Blocks { return m.Blocks(id) }),
 		describe: func(b *journal.Block) *phrase.Phrase { return blocked(id, b) },
-		end:      fmt.Sprintf("customers unblock --id %d --block", id),
+		end:      func(n string) *phrase.Phrase { return phrase.New("item.end-block", "number", id, "n", n) },
 	}
 }
 
@@ -47,7 +47,7 @@ func (l blockList) text(b *command.ListedBlock) *phrase.Phrase {
 func (l blockList) staying(except *command.ListedBlock) (effect sentences) {
 	for _, b := range l.Blocks {
 		if b != except {
-			effect = append(effect, l.text(b), phrase.New("effect.block-stays", "command", fmt.Sprint(l.end, " ", b.Number)))
+			effect = append(effect, l.text(b), phrase.New("effect.block-stays", "command", l.end(fmt.Sprint(b.Number))))
 		}
 	}
 	return effect
@@ -82,7 +82,7 @@ func (l blockList) choose(r *http.Request) (number uint64, effect sentences, err
 		for _, b := range l.Blocks {
 			all = append(all, phrase.New("item.block", "number", b.Number, "operator", b.Operator, "reason", b.Reason))
 		}
-		return 0, nil, api.Refuse("problem.which-block", "blocks", phrase.Join("join.clauses", all...), "command", l.end)
+		return 0, nil, api.Refuse("problem.which-block", "blocks", phrase.Join("join.clauses", all...), "command", l.end("NUMBER"))
 	}
 	if number, effect = 0, (sentences{l.text(meant)}); l.needNumbers() {
 		number = meant.Number

@@ -1,7 +1,6 @@
 package ops
 
 import (
-	"fmt"
 	"net/http"
 	"strconv"
 	"strings"
@@ -97,7 +96,7 @@ func (p *port) locksOf(partner *journal.Partner) blockList {
 		describe: func(lock *journal.Block) *phrase.Phrase {
 			return phrase.New("effect.locked-since", "partner", partner.ID, "time", timeOf(lock.At), "operator", lock.Operator, "reason", lock.Reason)
 		},
-		end: fmt.Sprintf("partners unlock %d --lock", partner.ID),
+		end: func(n string) *phrase.Phrase { return phrase.New("item.end-lock", "number", partner.ID, "n", n) },
 	}
 }
 
