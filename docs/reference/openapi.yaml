@@ -1053,7 +1053,7 @@ components:
     Order:
       type: object
       description: >
-        Fields that are not listed are ignored, but for other spellings of listed ones, and those that ask for a later day, a schedule, a conversion,
+        Fields that are not listed are ignored, but for other spellings of listed ones, and those that ask for a schedule, a conversion,
         several payments or the terms of a mandate, which are refused. partner-api.md names them.
       required: [instructedAmount, creditorAccount, creditorName]
       properties:

@@ -40,7 +40,7 @@ var (
 func readExpress(body []byte, route *expressRoute, now journal.Millis, offset journal.UTCOffset) (order, error) {
 	today := journal.DayOf(now, offset)
 	var o order
-	unknown, err := readBody(body, orderFields, func(s *scanner, name []byte) error {
+	unknown, err := readBody(body, expressFields, func(s *scanner, name []byte) error {
 		switch string(name) {
 		case "endToEndIdentification":
 			if route == debits {

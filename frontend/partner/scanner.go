@@ -130,7 +130,10 @@ func (s *scanner) raw() ([]byte, error) {
 
 // skip reads a value of any type and ignores it, apart from the fields in it that the rules name, and what may be a time.
 func (s *scanner) skip() (err error) {
-	from := s.json.InputOffset()
+	from, whole := s.json.InputOffset(), s.topic
+	if whole == topicPayDay {
+		s.topic = topicExecution // a part of a date need not be a date
+	}
 	switch s.peek() {
 	case '{':
 		err = s.object((*scanner).unknown)
@@ -139,7 +142,7 @@ func (s *scanner) skip() (err error) {
 	default:
 		err = s.token()
 	}
-	if err == nil && s.topic != topicNone && s.topic < topicUnknown {
+	if s.topic = whole; err == nil && whole != topicNone && whole < topicUnknown {
 		s.noteTime(bytes.TrimLeft(s.in[from:s.json.InputOffset()], ":, \t\r\n"))
 	}
 	return err

@@ -43,7 +43,7 @@ func readMandate(body []byte, currencies []string, now journal.Millis, offset jo
 	r := &termsReader{terms: terms{offset: offset}}
 	unknown, err := readBody(body, mandateFields, r.member)
 	if err == nil {
-		err = cmp.Or(r.checkUnknownTerms(unknown, now), r.check(currencies, now))
+		err = cmp.Or(checkUnknownTerms(unknown), r.check(currencies, now))
 	}
 	return creation{order: r.order, mandate: &r.terms}, err
 }

@@ -2,6 +2,7 @@ package partner
 
 import (
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -37,6 +38,7 @@ var (
 const (
 	anyTime  = "executionDate"
 	anyLimit = "maximumAmount"
+	laterDay = "*" // no folded name: any field that asks for a later day
 )
 
 var (
@@ -65,6 +67,8 @@ var (
 			refuse("is a term of a mandate, and no payment has it; leave this field out", slices.Concat(termsFields, otherTermsFields)...).
 			spell(usedFields...)
 
+	expressFields = orderFields.with(laterDay, "every payment is executed at once; leave this field out, or write today as YYYY-MM-DD if it is a day")
+
 	mandateFields = fieldRules{}.
 			refuse("a mandate pays nothing by itself; leave this field out, and request each debit when it is due",
 			slices.Concat(scheduleFields, amountFields, []string{"instructedAmount", "requestedExecutionDate"})...).
@@ -81,6 +85,13 @@ func (r fieldRules) refuse(why string, names ...string) fieldRules {
 	for _, name := range names {
 		r[foldName(name)] = why
 	}
+	return r
+}
+
+// with returns a copy that has one more rule.
+func (r fieldRules) with(key, why string) fieldRules {
+	r = maps.Clone(r)
+	r[key] = why
 	return r
 }
 
@@ -150,10 +161,10 @@ func (s *scanner) unknown(name []byte) error {
 	return err
 }
 
-// noteTime notes the value that was just read, if the rules refuse times and it may be one.
+// noteTime notes the value that was just read, if the rules refuse a later day and it may be one.
 func (s *scanner) noteTime(value []byte) {
-	why := s.rules[foldName(anyTime)]
-	if why == "" || len(value) > timeValueMax || len(value) < len(`"T+1"`) && s.topic != topicDelay {
+	why := s.rules[laterDay]
+	if why == "" || len(value) > timeValueMax && s.topic != topicPayDay || len(value) < len(`"T+1"`) && s.topic == topicExecution {
 		return
 	}
 	if text, err := jsontext.AppendUnquote(nil, value); err == nil {
@@ -163,14 +174,8 @@ func (s *scanner) noteTime(value []byte) {
 }
 
 // checkUnknownTerms refuses the unknown fields of a mandate, except those that ask for what every mandate allows.
-func (t *terms) checkUnknownTerms(unknown []refusedField, now journal.Millis) error {
+func checkUnknownTerms(unknown []refusedField) error {
 	for _, f := range unknown {
-		if f.name == "" {
-			if !f.movesTime(max(journal.DayOf(now, t.offset), t.validFrom), t.validTo, now, t.offset) {
-				continue
-			}
-			f.why = mandateFields.why(foldName(anyLimit))
-		}
 		text := strings.Trim(f.value, `"`)
 		if repeats := f.name == "recurringindicator" && text == "true" || f.name == "sequencetype" && (text == "RCUR" || text == "FRST"); !repeats {
 			return f.refusal()
@@ -182,7 +187,7 @@ func (t *terms) checkUnknownTerms(unknown []refusedField, now journal.Millis) er
 // checkUnknown refuses the unknown fields of an order, except those that ask for what happens anyway.
 func (o *order) checkUnknown(unknown []refusedField, body []byte, now journal.Millis, offset journal.UTCOffset) error {
 	today := journal.DayOf(now, offset)
-	unknown = slices.DeleteFunc(unknown, func(f refusedField) bool { return f.name == "" && !f.movesTime(today, today, now, offset) })
+	unknown = slices.DeleteFunc(unknown, func(f refusedField) bool { return f.name == "" && !f.asksForLaterDay(now, offset) })
 	if len(unknown) == 0 {
 		return nil
 	}
