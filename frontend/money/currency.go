@@ -1,8 +1,11 @@
 package money
 
 import (
+	"cmp"
 	"fmt"
+	"regexp"
 	"strings"
+	"unicode"
 
 	"golang.org/x/text/width"
 )
@@ -48,4 +51,19 @@ func Currency(text string) (string, error) {
 		return "", fmt.Errorf("%w: %q is not a code of ISO 4217; write %s", ErrCurrency, text, meant)
 	}
 	return "", fmt.Errorf("%w: %.24q is not the code of a currency in ISO 4217, such as CNY or HKD", ErrCurrency, text)
+}
+
+var currencyWord = regexp.MustCompile(`人民[币幣]|[美港欧日澳加韩台新外][元币金]|英镑|法郎|卢布|[A-Z]*\$|[€£]|[A-Z]+`)
+
+// NamesOther reports whether a remark names another currency than code. A name or a sign that may be another's counts.
+func NamesOther(remark, code string) bool {
+	for _, word := range currencyWord.FindAllString(strings.ToUpper(remark), -1) {
+		meant := cmp.Or(meantCodes[word], word)
+		_, known := Exponent(meant)
+		plainWord := strings.TrimFunc(word, unicode.IsUpper) == "" && !strings.HasPrefix(word, "DOLLAR")
+		if (known || !plainWord) && !strings.EqualFold(meant, code) {
+			return true
+		}
+	}
+	return false
 }

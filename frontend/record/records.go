@@ -136,6 +136,9 @@ func (r *Records) recordOf(row *row, at Place) Record {
 			continue
 		}
 		value, err := f.value(row.cell(i), kind)
+		if err == nil && r.layout.consents && f.name == "currency" {
+			err = r.table.checkCurrency(row, clean(row.cell(i)))
+		}
 		if err != nil {
 			out.Err = cmp.Or(out.Err, fmt.Errorf("%s %w", f.Column[0], err))
 		}

@@ -49,6 +49,7 @@ type Table struct {
 	unknown    []otherColumn // by column of the file
 	amounts    []int         // the wanted columns that a unit would apply to
 	unit       *LineError    // see noteUnit
+	currency   string        // the word by which a title may name that of all amounts
 
 	cells []string
 	line  int

@@ -80,14 +80,24 @@ func TestMandates_AColumnThatMayRestrictRefusesTheFile(t *testing.T) {
 		}
 	}
 	refused := record.ErrUnknownColumn
-	for _, name := range []string{"解约日期", "每月最高扣款额", "是否暂停", "状态码", "cancelledOn", "END_DT", "yearly cap", "isActive"} {
+	for _, name := range []string{"解约日期", "每月最高扣款额", "是否暂停", "状态码", "cancelledOn", "END_DT", "yearly cap", "isActive", "结果码", "黑名单"} {
 		f(refused, name, "", "see file")
 		f(nil, name, "", "", "NULL")
 	}
-	f(refused, "F17", "text", "2026-11-20", "20261120", "20-NOV-26", "11/20/2026", "2026年11月20日 9:30", "400", "400.00", "2万", "万元", "0", "Y", "否", "C", "正常", "Closed")
-	f(refused, "备注", "柜面签约", "客户已于上月解约", "cancelled by phone", "每月最高400元", "2026-11-20")
-	f(nil, "备注", "", "2024-03-09 柜面签约", "无", "正常", "moved from the old system")
-	for _, name := range []string{"序号", "开户网点", "客户姓名", "branchCode", "teller id", "phone"} {
+	for name, value := range map[string]string{"关闭日期": "20261120", "月封顶": "400", "启用": "0", "签约情况": "已退订", "result": "rejected", "其他": "400", "итог": "нет"} {
+		f(refused, name, "", value)
+	}
+	for member, want := range map[string]error{
+		`"meta":{"endDate":"2026-11-20"}`: refused, `"extra":{"active":false}`: refused, `"notes":[{"active":false}]`: refused, `"meta":{}`: nil,
+	} {
+		if _, err := digestOf(strings.Replace(asJSON(withColumn("x", "", "")), `"x":""`, member, 1), false); !errors.Is(err, want) {
+			t.Errorf("%s: %v", member, err)
+		}
+	}
+	f(refused, "F17", "", "2026-11-20", "20261120", "20-NOV-26", "11/20/2026", "2026年11月20日 9:30", "400", "400.00", "2万", "万元", "0", "Y", "否", "C", "正常", "Closed")
+	f(refused, "备注", "柜面签约", "客户已于上月解约", "cancelled by phone", "每月最高400元", "每月限400", "月封顶四百", "400/月", "up to 400", "已退订", "2026-11-20")
+	f(nil, "备注", "", "2024-03-09 柜面签约", "无", "第2批迁移", "青禾有限公司2部", "正常", "moved from the old system")
+	for _, name := range []string{"序号", "开户网点", "客户姓名", "branchCode", "teller id", "phone", "#", "email", "手机号码"} {
 		f(nil, name, "1", "0101", "13800001234", "万州分行", "Frozen Foods Limited")
 	}
 	if _, err := digestOf(withColumn("签约日期,解约日期", "2024-03-09,", ",2026-11-20"), false); !strings.Contains(fmt.Sprint(err), `line 3: the column "解约日期"`) {
@@ -134,6 +144,20 @@ func TestMandates_AUnitIsNeverDropped(t *testing.T) {
 	for _, cell := range []string{"2万", "2千元", "900分", "900 cents", "2k"} {
 		if _, err := digestOf(strings.Replace(plain, "900.00", cell, 1), true); err == nil {
 			t.Errorf("%s is taken", cell)
+		}
+	}
+}
+
+func TestMandates_AmountsInAnotherCurrencyAreRejected(t *testing.T) {
+	plain := withColumn("备注", "", "")
+	for name, code := range map[string]string{"美元": "USD", "usd": "USD", "港币": "HKD", "人民币元": "CNY", "RMB": "CNY", "澳元": ""} {
+		for _, currency := range []string{"CNY", "USD", "HKD"} {
+			table := strings.ReplaceAll(plain, "CNY", currency)
+			for form, text := range append(everyForm(strings.Replace(table, "日累计限额", "日累计限额("+name+")", 1)), "单位："+name+"\n"+table) {
+				if _, err := digestOf(text, true); (err == nil) != (code == currency) {
+					t.Errorf("%s above %s in form %d: %v", name, currency, form, err)
+				}
+			}
 		}
 	}
 }
