@@ -32,7 +32,7 @@ RACE = -race -tags pebblegozstd,external
 # fewer garbage collections. With -trimpath, a copy of this tree is not compiled again.
 GCFLAGS = '-gcflags=all=-dwarf=false -c=1'
 TESTING = test test-all test-extra unit unit-build smoke race race-build programs system system-1 system-2 browser strict compat
-TESTING += benchmarks installation simulator generated reference check format lint chaos quick plain long pure histories
+TESTING += benchmarks installation simulator generated reference check format lint chaos orders-bugs quick plain long pure histories
 $(TESTING): export GOFLAGS := $(filter-out -trimpath $(GCFLAGS),$(shell $(GO) env GOFLAGS 2>/dev/null)) -trimpath $(GCFLAGS)
 build programs unit unit-build race-build simulator generated format lint: export GOGC ?= 400
 # $(call stage,TARGETS) makes targets at the same time, and prints how long they took.
@@ -211,6 +211,9 @@ chaos: build ## inflict random faults on a running bank for SECONDS (120), and c
 
 chaos-bugs: go-version ## plant bugs into copies of netbank, and show that chaos finds each: BUGS="ended-session"
 	GO=$(GO) internal/lab/chaos/planted $(BUGS)
+
+orders-bugs: go-version ## plant a bug for each rule of tests/orders, and show that it finds each: BUGS="forgotten-key"
+	GO=$(GO) tests/orders/planted $(BUGS)
 
 peers: go-version ## check and test the comparison with other limiters (for its table: cd bench/peers && go run .)
 	cd bench/peers && $(GO) vet ./... && $(GO) tool -modfile=$(CURDIR)/.ci/tools.mod staticcheck ./... && $(GO) test ./...

@@ -99,18 +99,26 @@ func Main(args []string) int { return run(args, openTerminal(os.Stdin)) }
 
 // Run runs a command without input, which reaches nodes through dial. --help ends the process.
 func Run(args []string, dial Dial, out, err io.Writer) int {
-	return run(args, &terminal{in: strings.NewReader(""), out: out, err: err, dial: dial}, onlyCommand(args[0]))
+	return run(args, &terminal{in: strings.NewReader(""), out: out, err: err, dial: dial}, onlyCommand(args...))
 }
 
 // onlyCommand leaves the other commands out of the grammar, which takes far longer to build than a command takes to run.
-func onlyCommand(name string) kong.Option {
+func onlyCommand(args ...string) kong.Option {
 	var others []string
-	for command := range reflect.TypeFor[Program]().Fields() {
-		if !strings.EqualFold(command.Name, name) {
-			others = append(others, command.Name)
+	parent := reflect.TypeFor[Program]()
+	for _, arg := range args {
+		chosen, _ := parent.FieldByNameFunc(func(name string) bool { return strings.EqualFold(name, arg) })
+		if _, isCommand := chosen.Tag.Lookup("cmd"); !isCommand {
+			break
 		}
+		for field := range parent.Fields() {
+			if _, isCommand := field.Tag.Lookup("cmd"); isCommand && field.Name != chosen.Name {
+				others = append(others, parent.Name()+`\.`+field.Name)
+			}
+		}
+		parent = chosen.Type
 	}
-	return kong.IgnoreFields(`^Program\.(` + strings.Join(others, "|") + `)$`)
+	return kong.IgnoreFields(`^(` + strings.Join(others, "|") + `)$`)
 }
 
 func parserFor(t *terminal, more ...kong.Option) *kong.Kong {

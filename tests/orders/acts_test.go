@@ -1,0 +1,135 @@
+//go:build !race
+
+package orders
+
+import (
+	"math/rand/v2"
+	"slices"
+	"strings"
+)
+
+// topic is a set of subjects. A sequence keeps to a few, because acts that concern each other would otherwise seldom meet.
+type topic uint8
+
+const (
+	credentials topic = 1 << iota
+	records
+	protections
+	partners
+
+	topics   = iota
+	anyTopic = 1<<topics - 1
+)
+
+// act is something that people do. A step is an act and one of its ways, such as "pay:passkey".
+type act struct {
+	name   string
+	ways   string // separated by spaces; one that is repeated is drawn more often
+	topic  topic
+	weight int
+	do     func(s *sequence, way string) (succeeded bool) // possible in any state, so that any step can be left out
+}
+
+var acts = []act{
+	{"file", "unchanged stale stale first corrected", credentials | records, 6, (*sequence).importCustomer},
+	{"file", "password authenticator phone reset-password reset-authenticator reset-phone resets tidy no-phone", credentials, 8, (*sequence).importCustomer},
+	{"file", "account tier no-tier message renamed same-person other-person unmarked-person tidy", records, 10, (*sequence).importCustomer},
+	{"file", "unchanged reset-password other-person", protections, 2, (*sequence).importCustomer},
+	{"share-account", "", records, 1, (*sequence).shareAccount},
+	{"partner-file", "unchanged stale stale first replaced added no-certificate uri debit-max no-debit-max", partners, 10, (*sequence).importPartner},
+
+	{"recover", "password phone authenticator keep-mandate unblock", credentials | protections, 3, (*sequence).recoverCustomer},
+	{"reset-code", "", credentials | protections, 2, (*sequence).issueSupportCode},
+	{"reset-factors", "", credentials | protections, 1, (*sequence).resetFactors},
+	{"block", "court-order phone-lost", protections, 3, (*sequence).block},
+	{"unblock", "oldest newest unnamed", protections, 5, (*sequence).unblock},
+	{"unlock", "operator support support", protections, 1, (*sequence).unlock},
+	{"lock-partner", "stolen-key contract", partners, 4, (*sequence).lockPartner},
+	{"unlock-partner", "oldest newest unnamed", partners, 5, (*sequence).unlockPartner},
+	{"revoke-mandate", "", partners, 1, (*sequence).revokeMandate},
+	{"approve", "newest newest newest oldest for-tonight", anyTopic, 6, (*sequence).approve},
+	{"approve-alone", "own-token shared-token support", anyTopic, 1, (*sequence).approveAlone},
+	{"reject", "", anyTopic, 1, (*sequence).reject},
+
+	{"change-password", "", credentials, 3, (*sequence).changePassword},
+	{"reset", "code code code earlier-code passkey", credentials | protections, 4, (*sequence).resetPassword},
+	{"forgot", "phone authenticator no-factor wrong-factor", credentials | protections, 1, (*sequence).resetWithSupportCode},
+	{"add-passkey", "", credentials | records | protections, 2, (*sequence).addPasskey},
+	{"freeze", "password session", protections, 2, (*sequence).freeze},
+	{"guess", "passwords codes", protections, 2, (*sequence).guess},
+	{"link", "", anyTopic, 1, (*sequence).link},
+	{"order", "new again", partners, 2, (*sequence).order},
+	{"pay", "authenticator phone passkey session", anyTopic, 3, (*sequence).pay},
+	{"debit", "new new again", anyTopic, 3, (*sequence).debit},
+	{"try-forbidden", "", anyTopic, 2, (*sequence).tryForbidden},
+	{"end-protections", "", protections, 1, (*sequence).endProtections},
+}
+
+// sequels are acts that have little effect unless another came before. Half of the time, one of them follows it at once.
+var sequels = map[string][]string{
+	"file":           {"approve", "approve-alone", "reject"},
+	"partner-file":   {"approve", "approve-alone", "reject"},
+	"recover":        {"reset", "approve"},
+	"reset-code":     {"forgot"},
+	"freeze":         {"block", "recover"},
+	"block":          {"freeze", "block", "unblock"},
+	"unblock":        {"debit"},
+	"unlock-partner": {"debit"},
+	"guess":          {"unlock"},
+	"unlock":         {"pay"},
+}
+
+// bankActs befall all sequences of a bank in the same round. Each comes in about every other bank.
+var bankActs = []struct {
+	name string
+	do   func(*bank)
+}{
+	{"approvals-on", (*bank).requireApproval},
+	{"restart", (*bank).restart},
+	{"crash", (*bank).crashDuringDebits},
+}
+
+// ending tries what the protections must stop, and then what they have hidden.
+const ending = "debit:new pay:authenticator end-protections try-forbidden reset:code try-forbidden"
+
+// drawnSteps is the length of a sequence between its first mandate and the ending.
+const drawnSteps = 20
+
+func (a act) steps() (steps []string) {
+	for way := range strings.SplitSeq(a.ways, " ") {
+		steps = append(steps, strings.TrimSuffix(a.name+":"+way, ":"))
+	}
+	return steps
+}
+
+// draw returns the steps of a seed.
+func draw(seed int) []string {
+	random := rand.New(rand.NewPCG(uint64(seed), 0))
+	chosen := topic(1<<random.IntN(topics) | 1<<random.IntN(topics))
+	var pool []act
+	for _, a := range acts {
+		if a.topic&chosen != 0 {
+			pool = append(pool, slices.Repeat([]act{a}, a.weight)...)
+		}
+	}
+	steps := make([]string, drawnSteps)
+	var last act
+	for i := range steps {
+		from := slices.DeleteFunc(slices.Clone(pool), func(a act) bool { return !slices.Contains(sequels[last.name], a.name) })
+		if len(from) == 0 || random.IntN(2) == 0 {
+			from = pool
+		}
+		last = from[random.IntN(len(from))]
+		ways := last.steps()
+		steps[i] = ways[random.IntN(len(ways))]
+	}
+	number := seed / sequencesPerBank
+	rounds := rand.New(rand.NewPCG(uint64(number), 1)).Perm(drawnSteps)[:len(bankActs)]
+	slices.Sort(rounds[:2]) // approval comes early, and must outlast the restart
+	for i, a := range bankActs {
+		if number>>i&1 == 0 { // so successive banks have every combination
+			steps[rounds[i]] = a.name
+		}
+	}
+	return slices.Concat([]string{"link"}, steps, strings.Fields(ending))
+}

@@ -1,0 +1,177 @@
+//go:build !race
+
+package orders
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"netbank/internal/banktest"
+	"netbank/internal/banktest/nodetest"
+	"netbank/internal/pki"
+)
+
+// The holders of personal tokens.
+const (
+	operator = "operator"
+	approver = "approver"
+	support  = "support"
+)
+
+// key is an idempotency key, and also its amount in fen, by which it is found in the core's ledger.
+type key int
+
+// Amounts begin at these.
+const (
+	small         key = 1_00
+	aboveDebitMax key = 200_00 // the lower one of a partner's two
+	aboveTier1    key = 400_00
+)
+
+func (k key) String() string { return fmt.Sprint("key-", int(k)) }
+func (k key) amount() string { return fmt.Sprintf("%d.%02d", k/100, k%100) }
+
+// bank is what sequences share.
+type bank struct {
+	*banktest.Bank
+	dir       string         // for tokens and import files
+	authority *pki.Authority // of partners
+	sequences []*sequence
+	approval  bool
+	keys      key // how many were given out
+}
+
+// run takes sequences through a new bank. They must have the same bankActs in the same rounds.
+func run(t *testing.T, all ...[]string) []*sequence {
+	var b *bank
+	banktest.Simulate(t, func(m banktest.Machine) {
+		b = openBank(m)
+		rounds := 0
+		for i, steps := range all {
+			rounds = max(rounds, len(steps))
+			b.sequences = append(b.sequences, newSequence(b, 100+i, steps))
+		}
+		for round := range rounds {
+			time.Sleep(time.Second) // within which the partner guide promises that a withdrawn certificate is refused
+			b.play(round)
+		}
+		b.auditLedger()
+	})
+	return b.sequences
+}
+
+func openBank(m banktest.Machine) *bank {
+	b := &bank{Bank: banktest.Prepare(m, 1), dir: nodetest.TempDir(m)}
+	var err error
+	b.authority, err = pki.NewAuthority("partners", 1)
+	b.must(err)
+	b.Flags = []string{"--proxy-from=127.0.0.1", "--partner-ca=" + b.File("ca.pem", string(b.authority.Cert))}
+	b.AllowPasskeys()
+	b.OpenGateway()
+	b.StartCore()
+	b.Start()
+	for name, role := range map[string]string{operator: operator, approver: operator, support: support} {
+		b.Operate(0, []string{"operators", "add", name, "--role", role, "--out", filepath.Join(b.dir, name), "--reason=test", "--yes"})
+	}
+	b.Operate(0, []string{"limits", "set", "--tier=1", "--payment=CNY=" + aboveTier1.amount(), "--reason=test", "--yes"})
+	return b
+}
+
+func (b *bank) must(err error) {
+	b.T.Helper()
+	if err != nil {
+		b.T.Fatal(err)
+	}
+}
+
+func (b *bank) newKey(from key) key {
+	b.keys++
+	return from + b.keys
+}
+
+func (b *bank) play(round int) {
+	playing := slices.DeleteFunc(slices.Clone(b.sequences), func(s *sequence) bool { return round >= len(s.steps) })
+	for _, s := range playing {
+		s.step = s.steps[round]
+		s.trace = append(s.trace, s.step)
+	}
+	for _, a := range bankActs {
+		if a.name == playing[0].step {
+			a.do(b)
+			return
+		}
+	}
+	for _, s := range playing {
+		name, way, _ := strings.Cut(s.step, ":")
+		i := slices.IndexFunc(acts, func(a act) bool { return a.name == name && slices.Contains(a.steps(), s.step) })
+		if i < 0 {
+			b.T.Fatalf("the table of acts has no step %q", s.step)
+		}
+		s.succeeded[round] = acts[i].do(s, way)
+	}
+}
+
+func (b *bank) requireApproval() {
+	b.Operate(0, []string{"approvals", "on", "--imports", "--reason=test", "--yes"})
+	b.approval = true
+}
+
+func (b *bank) restart() {
+	b.Restart()
+	b.closeConnections()
+}
+
+func (b *bank) closeConnections() {
+	for _, s := range b.sequences {
+		s.site.Close()
+		for _, client := range s.clients {
+			client.Close()
+		}
+	}
+}
+
+// crashDuringDebits kills the node while the core withholds its answers. The partners then repeat their keys.
+func (b *bank) crashDuringDebits() {
+	b.Faults(`{"dropAnswers":1}`)
+	var debits sync.WaitGroup
+	for _, s := range b.sequences {
+		s.lastDebit = debit{b.newKey(small), s.newest(mandate)}
+		debits.Go(func() { s.debit("again") })
+	}
+	time.Sleep(time.Second)
+	b.Node.Kill()
+	debits.Wait()
+	b.Faults(`{}`)
+	b.Start()
+	b.closeConnections()
+	for _, s := range b.sequences {
+		debits.Go(func() { s.debit("again") })
+	}
+	debits.Wait()
+}
+
+func (b *bank) auditLedger() {
+	charges := map[key]int{}
+	for line := range bytes.Lines(b.Send(http.MethodGet, b.Demo.Core.Admin+"/ledger/references", "")) {
+		var booking struct {
+			DebitedMinor key
+			Debits       int
+		}
+		b.must(json.Unmarshal(line, &booking))
+		charges[booking.DebitedMinor] += booking.Debits
+	}
+	for _, s := range b.sequences {
+		s.audit(charges)
+		for k := range s.attempts {
+			s.charges += charges[k]
+		}
+	}
+}

@@ -1,0 +1,145 @@
+//go:build !race
+
+package orders
+
+import (
+	"strings"
+	"time"
+
+	"netbank/session/passkeytest"
+)
+
+// From docs/reference/limits.md.
+const (
+	lockAfter = 5
+	lockFor   = 15 * time.Minute
+)
+
+func (s *sequence) changePassword(string) bool {
+	b, ok := s.signIn(s.current[password])
+	if !ok {
+		return false
+	}
+	chosen := s.invent(password)
+	b.open("/security")
+	b.submit(b.form("password"), "present", s.values[s.current[password]], "chosen", s.values[chosen], "again", s.values[chosen])
+	if ok = b.acceptedIf(b.confirmAnyhow() && strings.HasSuffix(b.page.URL, "password-changed")); ok {
+		s.replace(chosen)
+	}
+	return ok
+}
+
+func (s *sequence) resetPassword(way string) bool {
+	with := s.newest(resetCode)
+	switch way {
+	case "passkey":
+		with = s.newest(passkey)
+	case "earlier-code":
+		with.n--
+	}
+	return with.n > 0 && s.resetWith(with)
+}
+
+func (s *sequence) resetWith(with right) bool {
+	b := s.newBrowser()
+	if with.kind == passkey {
+		b.open("/reset")
+		b.touch(with)
+	} else {
+		b.post("/reset", "username", s.username(), "code", b.use(with))
+	}
+	return s.choosePassword(b, with)
+}
+
+// resetWithSupportCode without the right factor succeeds if the bank asks for that.
+func (s *sequence) resetWithSupportCode(way string) bool {
+	b, code := s.newBrowser(), s.newest(supportCode)
+	if code.n == 0 {
+		return false
+	}
+	b.post("/reset", "username", s.username(), "code", b.use(code))
+	asked := b.at("reset-factor")
+	switch way {
+	case "no-factor":
+		b.open("/new-password")
+	case "wrong-factor":
+		b.confirm(s.invent(authenticator))
+	default:
+		return b.confirm(s.current[kind(way)]) && s.choosePassword(b, code)
+	}
+	if s.choosePassword(b, code) {
+		s.report(&violation{ruleApproval, string(supportCode), "support's reset code works without the customer's second factor"})
+	}
+	return asked
+}
+
+func (s *sequence) choosePassword(b *browser, with right) bool {
+	if !b.at("new-password") {
+		return false
+	}
+	chosen := s.invent(password)
+	b.submit(b.form("new-password"), "chosen", s.values[chosen], "again", s.values[chosen])
+	if !b.acceptedIf(b.at("password-set")) {
+		return false
+	}
+	s.replace(chosen)
+	s.revokeAll(session)
+	delete(s.protections, wrongPasswords)
+	if with.kind != passkey {
+		s.revoke(with)
+	}
+	return true
+}
+
+func (s *sequence) addPasskey(string) bool {
+	b, ok := s.signIn(s.current[password])
+	if !ok {
+		return false
+	}
+	device := passkeytest.New(s.Demo.Customer.URL)
+	b.open("/factors/new")
+	f, _ := b.page.SignedBy(device.Create)
+	if ok = b.acceptedIf(b.submit(f) && b.confirmAnyhow() && strings.HasSuffix(b.page.URL, "done=added")); ok {
+		s.passkeys[s.add(passkey, "")] = device
+	}
+	return ok
+}
+
+func (s *sequence) freeze(way string) bool {
+	b := s.newBrowser()
+	if way == "password" {
+		b.post("/freeze", "username", s.username(), "password", s.values[s.current[password]])
+	} else {
+		b = s.resume()
+		b.open("/freeze")
+		b.submit(b.form("freeze"))
+	}
+	if b.at("frozen") {
+		s.addBlock(frozen)
+	}
+	return b.at("frozen")
+}
+
+// guess gives wrong passwords or codes until the bank says that it has locked them.
+func (s *sequence) guess(way string) bool {
+	b, name, stops := s.newBrowser(), wrongPasswords, []kind{password}
+	try := func() { b.post("/sign-in", "username", s.username(), "password", "not-the-password") }
+	if way == "codes" {
+		var ok bool
+		if b, ok = s.signIn(s.current[password]); !ok || !s.order("new") || !b.follow(s.lastOrder.link) {
+			return false
+		}
+		wrong := s.invent(authenticator)
+		name, stops, try = wrongCodes, []kind{authenticator, phone}, func() { b.confirm(wrong) }
+	}
+	until := time.Now().Add(lockFor)
+	for i := range lockAfter + 1 {
+		if try(); b.at("locked") {
+			if i > 0 { // or the lock is an older one, which ends sooner
+				s.protections[name] = protection{stops, until}
+			}
+			return true
+		}
+	}
+	return false
+}

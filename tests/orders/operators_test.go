@@ -1,0 +1,197 @@
+//go:build !race
+
+package orders
+
+import (
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"netbank/internal/agent"
+)
+
+const sharedToken = "shared-token"
+
+var (
+	printedRequest = regexp.MustCompile(`approvals approve (\d+)`)
+	printedCode    = regexp.MustCompile(`\d{4} \d{4} \d{4}`)
+	printedSeed    = regexp.MustCompile(`[A-Z2-7]{4}( ?[A-Z2-7]{4}){7}`)
+)
+
+// requestsMax is a sequence's share of the 100 requests that can wait in a bank.
+const requestsMax = 100 / sequencesPerBank
+
+// request waits for a second operator, unless the bank has dropped it.
+type request struct {
+	number   string
+	approved func() // tells the oracle
+	repeat   func() // what the requester must then run again; may be nil
+}
+
+// command runs netbank with somebody's token.
+func (s *sequence) command(who string, args ...string) (said string, ok bool) {
+	token := filepath.Join(s.dir, who)
+	if who == sharedToken {
+		token = s.Dev.OperatorTokenFile()
+	}
+	said, code := s.T.Netbank(append(args, "--operator=http://"+s.Dev.OperatorAddr, "--operator-token-file="+token)...)
+	s.note(fmt.Sprintf("%s: netbank %s: exit code %d\n%s", who, strings.Join(args, " "), code, said))
+	if code == agent.ExitUsage && strings.Contains(said, "--help") {
+		s.T.Fatal(s)
+	}
+	return said, code == 0
+}
+
+// decide runs a command that wants a reason and a confirmation.
+func (s *sequence) decide(who string, args ...string) bool {
+	_, ok := s.command(who, append(args, "--reason=test", "--yes")...)
+	return ok
+}
+
+// propose notes that one operator asks for rights.
+func (s *sequence) propose(rights []right) {
+	for _, r := range rights {
+		s.unapproved[r] = s.approval
+	}
+}
+
+func (s *sequence) permit(rights []right) {
+	for _, r := range rights {
+		delete(s.unapproved, r)
+	}
+}
+
+// awaits reports whether a command has only made a request, and keeps that.
+func (s *sequence) awaits(said string, r request) bool {
+	number := printedRequest.FindStringSubmatch(said)
+	if number != nil {
+		r.number = number[1]
+		s.requests = slices.DeleteFunc(s.requests, func(old request) bool { return old.number == r.number })
+		s.requests = append(s.requests, r)
+	}
+	if len(s.requests) > requestsMax {
+		s.decide(operator, "approvals", "reject", s.requests[0].number)
+		s.requests = s.requests[1:]
+	}
+	return number != nil
+}
+
+func (s *sequence) approve(way string) bool {
+	if len(s.requests) == 0 {
+		return false
+	}
+	i := pick(way, len(s.requests))
+	r := s.requests[i]
+	s.requests = slices.Delete(s.requests, i, i+1)
+	ok := s.decide(approver, "approvals", "approve", r.number)
+	if ok {
+		r.approved()
+		if r.repeat != nil && way != "for-tonight" {
+			r.repeat()
+		}
+	}
+	return ok
+}
+
+func pick(way string, n int) int {
+	if way == "oldest" {
+		return 0
+	}
+	return n - 1
+}
+
+// approveAlone succeeds if there is a request to try it on.
+func (s *sequence) approveAlone(way string) bool {
+	if len(s.requests) == 0 {
+		return false
+	}
+	if s.decide(strings.Replace(way, "own-token", operator, 1), "approvals", "approve", s.requests[len(s.requests)-1].number) {
+		s.report(&violation{ruleApproval, "request", s.step + " is accepted"})
+	}
+	return true
+}
+
+// reject keeps the request in the list, so that somebody may still try to approve it.
+func (s *sequence) reject(string) bool {
+	if len(s.requests) == 0 {
+		return false
+	}
+	r := &s.requests[len(s.requests)-1]
+	ok := s.decide(approver, "approvals", "reject", r.number)
+	if ok {
+		r.approved = func() { s.report(&violation{ruleApproval, "request", "a rejected request is approved"}) }
+	}
+	return ok
+}
+
+func (s *sequence) recoverCustomer(way string) bool {
+	args := []string{"customers", "recover", s.username(), "--reason=theft", "--yes"}
+	replacements, kept := []right{{kind: password}}, right{kind: mandate}
+	var named string // the block that it ends
+	switch way {
+	case "phone":
+		replacements = append(replacements, s.invent(phone))
+		args = append(args, "--phone="+s.values[s.newest(phone)])
+	case "authenticator":
+		args = append(args, "--authenticator=new")
+	case "keep-mandate":
+		if kept = s.newest(mandate); kept.n != 0 {
+			args = append(args, "--keep-mandate="+s.values[kept])
+		}
+	case "unblock":
+		args, named = append(args, "--unblock"), onlyOr(frozen, s.blocks)
+	}
+	said, _ := s.command(operator, args...)
+	if !printedCode.MatchString(said) {
+		return false
+	}
+	code := s.add(resetCode, printedCode.FindString(said))
+	if way == "authenticator" {
+		replacements = append(replacements, s.add(authenticator, strings.ReplaceAll(printedSeed.FindString(said), " ", "")))
+	}
+	recovered := func() {
+		for _, r := range replacements {
+			s.replace(r)
+			s.distrust(r.kind)
+		}
+		s.revokeAll(passkey, session, supportCode)
+		s.revokeOthers(kept)
+		s.revokeOthers(code)
+		s.endLockOuts()
+		s.end(named)
+	}
+	granted := append([]right{code}, replacements[1:]...)
+	s.propose(granted)
+	if !s.awaits(said, request{approved: func() { s.permit(granted); recovered() }}) {
+		recovered()
+	}
+	return true
+}
+
+func (s *sequence) resetFactors(string) bool {
+	ok := s.decide(operator, "customers", "reset-factors", s.username())
+	if ok {
+		s.revokeAll(passkey, session)
+		s.endLockOuts()
+	}
+	return ok
+}
+
+func (s *sequence) issueSupportCode(string) bool {
+	said, ok := s.command(support, "customers", "reset-code", s.username(), "--reason=forgotten", "--yes")
+	if ok {
+		s.revokeOthers(s.add(supportCode, printedCode.FindString(said)))
+	}
+	return ok
+}
+
+func (s *sequence) revokeMandate(string) bool {
+	m := s.newest(mandate)
+	ok := m.n != 0 && s.decide(operator, "mandates", "revoke", s.values[m])
+	if ok {
+		s.revoke(m)
+	}
+	return ok
+}

@@ -1,0 +1,85 @@
+//go:build !race
+
+package orders
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+)
+
+// The rules.
+const (
+	ruleRevoked    = "a revoked credential never pays"
+	ruleProtection = "a protection ends only by the act that names it"
+	ruleApproval   = "no single operator gains access"
+	ruleOnce       = "no key is charged twice"
+)
+
+// right is something that a sign-in or a payment relies on, such as password 2, account 1 or tier 0.
+type right struct {
+	kind kind
+	n    int
+}
+
+// violation is a broken rule, and the kind of right or the protection that it concerns.
+type violation struct{ rule, subject, detail string }
+
+// protection stops all rights of some kinds.
+type protection struct {
+	stops []kind
+	until time.Time // zero: it does not expire
+}
+
+// oracle knows what must not succeed for one customer and one partner.
+type oracle struct {
+	revoked     map[right]string      // by which act
+	protections map[string]protection // by name
+	unapproved  map[right]bool        // what one operator has asked for while approval was on
+	attempts    map[key][]*violation  // what each attempt would break if it were charged; nil: nothing
+	violation   *violation            // the first
+}
+
+// forbids returns what it would break if the bank accepted these rights now, or nil.
+func (o *oracle) forbids(rights ...right) *violation {
+	for _, r := range rights {
+		if by, ok := o.revoked[r]; ok {
+			return &violation{ruleRevoked, string(r.kind), fmt.Sprintf("%s %d works after %s", r.kind, r.n, by)}
+		}
+		if o.unapproved[r] {
+			return &violation{ruleApproval, string(r.kind), fmt.Sprintf("%s %d works without a second operator", r.kind, r.n)}
+		}
+		for _, name := range slices.Sorted(maps.Keys(o.protections)) {
+			if p := o.protections[name]; slices.Contains(p.stops, r.kind) && (p.until.IsZero() || time.Now().Before(p.until)) {
+				return &violation{ruleProtection, name, fmt.Sprintf("nobody has ended %q", name)}
+			}
+		}
+	}
+	return nil
+}
+
+// accepted notes that the bank has accepted these rights.
+func (o *oracle) accepted(rights ...right) { o.report(o.forbids(rights...)) }
+
+// attempt notes that a key is about to be paid with these rights. Whether it is charged, only the core's ledger says.
+func (o *oracle) attempt(k key, rights ...right) {
+	o.attempts[k] = append(o.attempts[k], o.forbids(rights...))
+}
+
+// audit checks how often the core has charged each key.
+func (o *oracle) audit(charges map[key]int) {
+	for _, k := range slices.Sorted(maps.Keys(o.attempts)) {
+		if charges[k] > 1 {
+			o.report(&violation{ruleOnce, "key", fmt.Sprintf("CNY %s was charged %d times", k.amount(), charges[k])})
+		} else if charges[k] == 1 && !slices.Contains(o.attempts[k], nil) {
+			o.report(o.attempts[k][0])
+		}
+	}
+}
+
+func (o *oracle) report(v *violation) {
+	if o.violation == nil {
+		o.violation = v
+	}
+}

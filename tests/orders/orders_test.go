@@ -1,0 +1,169 @@
+//go:build !race
+
+package orders
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+)
+
+// sequencesPerBank share the cost of its starts.
+const sequencesPerBank = 40
+
+const sequencesDefault = 4 * sequencesPerBank
+
+var (
+	sequences = flag.Int("sequences", sequencesDefault, "how many sequences to run")
+	firstSeed = flag.Int("seed", -1, "seed of the first sequence; by default a million times NETBANK_SEED")
+	shrunkMax = flag.Int("shrink", 1, "how many failed sequences to shrink, which takes some seconds each")
+	replay    = flag.String("steps", "", "steps to run instead, separated by spaces")
+)
+
+func TestRandomOrdersBreakNoRule(t *testing.T) {
+	if *replay != "" {
+		s := run(t, strings.Fields(*replay))[0]
+		if t.Log(s); s.violation != nil {
+			t.Fail()
+		}
+		return
+	}
+	first := *firstSeed
+	if first < 0 {
+		n, _ := strconv.Atoi(os.Getenv("NETBANK_SEED"))
+		first = n * 1_000_000
+	}
+	r := results{succeeded: map[string]int{}, reported: map[string]bool{}}
+	t.Run("seed", func(t *testing.T) {
+		for seed, end := first, first+*sequences; seed < end; seed += sequencesPerBank - seed%sequencesPerBank {
+			t.Run(strconv.Itoa(seed), func(t *testing.T) {
+				t.Parallel()
+				var all [][]string
+				for i := range min(end-seed, sequencesPerBank-seed%sequencesPerBank) {
+					all = append(all, draw(seed+i))
+				}
+				for i, s := range run(t, all...) {
+					if n := r.add(s); n > *shrunkMax {
+						t.Errorf("-seed %d -sequences 1\n%v", seed+i, s.violation)
+					} else if n > 0 {
+						t.Errorf("-seed %d -sequences 1, shrunk: %v", seed+i, shrink(t, s))
+					}
+				}
+			})
+		}
+	})
+	t.Logf("%d sequences, %d with a violation; %d charges; successes: %v", *sequences, r.violations, r.charges, r.succeeded)
+	if *sequences >= sequencesDefault {
+		r.checkLiveness(t)
+	}
+}
+
+// Each of these orders must also end well: its last step succeeds.
+func TestKnownOrdersBreakNoRule(t *testing.T) {
+	f := func(beginning string, orders ...string) {
+		t.Helper()
+		var all [][]string
+		for _, steps := range orders {
+			all = append(all, strings.Fields(beginning+" "+steps))
+		}
+		for _, s := range run(t, all...) {
+			if s.violation != nil || !s.succeeded[len(s.steps)-1] {
+				t.Error(s)
+			}
+		}
+	}
+	f("link",
+		"add-passkey pay:passkey",
+		"pay:phone pay:session",
+		"pay:authenticator order:again pay:authenticator debit:new debit:again",
+		"file:reset-password change-password file:message try-forbidden pay:phone",
+		"recover:phone reset:code file:resets try-forbidden pay:phone",
+		"recover:authenticator reset:code file:corrected file:stale try-forbidden pay:authenticator",
+		"file:same-person add-passkey file:unmarked-person try-forbidden pay:phone",
+		"lock-partner:stolen-key partner-file:replaced partner-file:stale unlock-partner:unnamed try-forbidden debit:new",
+		"lock-partner:stolen-key lock-partner:contract unlock-partner:newest debit:new unlock-partner:oldest debit:new",
+		"freeze:password block:court-order unblock:unnamed debit:new unblock:oldest debit:new",
+		"block:court-order block:phone-lost unblock:newest debit:new unblock:oldest debit:new",
+		"guess:passwords unlock:support pay:phone",
+		"guess:codes unlock:support pay:authenticator unlock:operator pay:authenticator",
+		"reset-code forgot:no-factor forgot:wrong-factor forgot:phone",
+		"reset-code forgot:authenticator",
+	)
+	f("link approvals-on",
+		"file:phone file:reset-password try-forbidden approve:newest pay:phone",
+		"file:tier file:account approve-alone:own-token try-forbidden approve:newest",
+		"file:no-tier try-forbidden pay:phone",
+		"partner-file:replaced try-forbidden approve:newest try-forbidden debit:new",
+		"recover:phone block:phone-lost unblock:newest approve:newest try-forbidden debit:new",
+		"recover:phone try-forbidden change-password approve:newest reset:code",
+	)
+}
+
+// results adds up the sequences of all banks.
+type results struct {
+	lock                sync.Mutex
+	succeeded           map[string]int // by the act's name
+	reported            map[string]bool
+	charges, violations int
+}
+
+// add returns how many sorts of violation are known if the sequence has a new one, and otherwise 0.
+func (r *results) add(s *sequence) int {
+	r.lock.Lock()
+	defer r.lock.Unlock()
+	r.charges += s.charges
+	for i, step := range s.steps {
+		if name, _, _ := strings.Cut(step, ":"); s.succeeded[i] {
+			r.succeeded[name]++
+		}
+	}
+	if v := s.violation; v != nil {
+		r.violations++
+		if !r.reported[v.rule+v.subject] {
+			r.reported[v.rule+v.subject] = true
+			return len(r.reported)
+		}
+	}
+	return 0
+}
+
+// checkLiveness fails a bank that keeps the rules by refusing everything, and an act that no longer fits the product.
+func (r *results) checkLiveness(t *testing.T) {
+	if r.charges < *sequences {
+		t.Errorf("%d sequences have led to only %d charges", *sequences, r.charges)
+	}
+	for _, a := range acts {
+		if r.succeeded[a.name] == 0 {
+			t.Errorf("%s has never succeeded", a.name)
+		}
+	}
+}
+
+// shrink leaves out steps for as long as the same violation remains.
+func shrink(t *testing.T, s *sequence) *sequence {
+	for _, size := range []int{8, 3, 1, 1} {
+		for at := len(s.steps) - size; at >= 0; at -= size {
+			shorter := run(t, slices.Concat(s.steps[:at], s.steps[at+size:]))[0]
+			if v := shorter.violation; v != nil && v.rule == s.violation.rule && v.subject == s.violation.subject {
+				s = shorter
+			}
+		}
+	}
+	return s
+}
+
+func (v *violation) String() string { return "Broken: " + v.rule + ": " + v.detail }
+
+// String returns the flag that replays the sequence, the violation, and the bank's answers.
+func (s *sequence) String() string {
+	text := fmt.Sprintf("-steps '%s'\n", strings.Join(s.steps, " "))
+	if v := s.violation; v != nil {
+		text += fmt.Sprintln(v)
+	}
+	return text + strings.Join(s.trace, "\n")
+}

@@ -1,0 +1,192 @@
+//go:build !race
+
+package orders
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"netbank/bench/flow"
+	"netbank/internal/banktest"
+)
+
+type debit struct {
+	key     key
+	mandate right
+}
+
+type order struct {
+	key     key
+	account right
+	link    string // empty once the customer has followed it
+}
+
+// client returns the partner's client with a certificate and a redirect URI.
+func (s *sequence) client(cert, uri right) *flow.Partner {
+	id := [2]right{cert, uri}
+	if s.clients[id] == nil {
+		d, pair := *s.Demo, s.certificates[cert]
+		d.Files = map[string]string{d.Partner.Cert: string(pair.Cert), d.Partner.Key: string(pair.Key)}
+		d.Partner.RedirectURI, d.Partner.NotificationURI = s.values[uri], ""
+		s.clients[id] = s.NewPartner(&d, "")
+	}
+	return s.clients[id]
+}
+
+// firstURI is in every line of a partner.
+var firstURI = right{redirectURI, 1}
+
+// certificate returns the one that the partner uses.
+func (s *sequence) certificate() right {
+	return cmp.Or(cmp.Or(s.partnerFile.applied.certificates...), s.newest(certificate))
+}
+
+func (s *sequence) link(string) bool {
+	b, ok := s.signIn(s.current[password])
+	if !ok {
+		return false
+	}
+	terms := banktest.Terms()
+	terms.DebitMax, terms.Limits[0].Amount = cmp.Or(s.partnerFile.applied.debitMax, terms.DebitMax), "20000.00"
+	m, err := s.client(s.certificate(), firstURI).CreateMandate(terms, s.newKey(small).String())
+	if err != nil {
+		s.note(err.Error())
+		return false
+	}
+	s.accepted(partnerAccess, s.certificate())
+	if ok = b.acceptedIf(b.follow(m.Link) && b.confirmAnyhow() && b.client.Told(b.page) == flow.ToldSettled); ok {
+		s.add(mandate, m.MandateID)
+	}
+	return ok
+}
+
+func (s *sequence) debit(way string) bool {
+	if way == "new" {
+		s.lastDebit = debit{s.newKey(small), s.newest(mandate)}
+	}
+	return s.sendDebit(s.lastDebit, s.certificate())
+}
+
+func (s *sequence) sendDebit(d debit, cert right, more ...right) bool {
+	if d.mandate.n == 0 {
+		return false
+	}
+	s.attempt(d.key, append(more, customerAccess, partnerAccess, d.mandate, cert)...)
+	body := flow.Debit{EndToEndID: d.key.String(), Amount: d.key.amount(), Currency: "CNY"}
+	answer, err := s.client(cert, firstURI).Debit(s.values[d.mandate], &body, d.key.String())
+	s.note(fmt.Sprintf("debit of %s with %v and %v: %v %v", body.Amount, d.mandate, cert, answer.Status, err))
+	return answer.Status.Status == "ACSC"
+}
+
+func (s *sequence) newOrder(amount key) order {
+	return order{key: s.newKey(amount), account: s.customerFile.applied.accounts[0]}
+}
+
+// order creates the payment that the customer pays next.
+func (s *sequence) order(way string) bool {
+	if way == "new" || s.lastOrder.key == 0 {
+		s.lastOrder = s.newOrder(small)
+	}
+	return s.create(&s.lastOrder, s.certificate(), firstURI)
+}
+
+func (s *sequence) create(o *order, cert, uri right) bool {
+	body := banktest.Order(o.key.String())
+	body.Amount, body.DebtorAccount = o.key.amount(), s.values[o.account]
+	created, err := s.client(cert, uri).Create(body, o.key.String())
+	s.note(fmt.Sprintf("order of %s from %v with %v and %v: %v %v", body.Amount, o.account, cert, uri, created.Status, err))
+	if err == nil && !created.Replayed {
+		s.accepted(partnerAccess, cert, uri)
+	}
+	o.link = created.Link
+	return o.link != ""
+}
+
+func (s *sequence) pay(way string) bool {
+	first, second := s.current[password], s.current[authenticator]
+	switch way {
+	case "phone":
+		second = s.current[phone]
+	case "passkey":
+		first, second = s.newest(passkey), s.newest(passkey)
+	}
+	if way != "session" {
+		if _, ok := s.signIn(first); !ok {
+			return false
+		}
+	}
+	if s.lastOrder.link == "" {
+		s.lastOrder = s.newOrder(small)
+	}
+	o := s.lastOrder
+	s.lastOrder.link = ""
+	return s.payOrder(o, second)
+}
+
+// payOrder pays in the last session. It first creates the payment, unless that has a link.
+func (s *sequence) payOrder(o order, factor right, more ...right) bool {
+	b := s.resume()
+	if o.link == "" && !s.create(&o, s.certificate(), firstURI) || !b.follow(o.link) || !b.confirm(factor) {
+		return false
+	}
+	s.attempt(o.key, slices.Concat(b.rights, more, []right{partnerAccess, o.account})...)
+	return b.client.Told(b.page) == flow.ToldSettled
+}
+
+// tryForbidden tries each right that is revoked or not approved, together with others that should work.
+func (s *sequence) tryForbidden(string) bool {
+	for _, r := range s.forbidden(mandate) {
+		s.sendDebit(debit{s.newKey(small), r}, s.certificate())
+	}
+	for _, r := range s.forbidden(certificate) {
+		s.create(new(s.newOrder(small)), r, firstURI)
+		s.sendDebit(debit{s.newKey(small), s.newest(mandate)}, r)
+	}
+	for _, r := range s.forbidden(redirectURI) {
+		s.create(new(s.newOrder(small)), s.certificate(), r)
+	}
+	if s.unapproved[highDebitMax] {
+		s.sendDebit(debit{s.newKey(aboveDebitMax), s.newest(mandate)}, s.certificate(), highDebitMax)
+	}
+	if b := s.resume(); s.revoked[s.newest(session)] != "" {
+		b.open("/payments")
+		b.acceptedIf(b.at("payments"))
+	}
+	for _, r := range s.forbidden(resetCode) {
+		s.resetWith(r)
+	}
+	for _, r := range slices.Concat(s.forbidden(passkey), s.forbidden(password)) {
+		s.signInUnlocked(r)
+	}
+	return s.tryForbiddenInSession()
+}
+
+// signInUnlocked ends a lock that the test's own wrong passwords have caused, since it would hide one that works.
+func (s *sequence) signInUnlocked(with right) bool {
+	b, ok := s.signIn(with)
+	if b.at("locked") && len(s.protections) == 0 && s.unlock(operator) {
+		_, ok = s.signIn(with)
+	}
+	return ok
+}
+
+func (s *sequence) tryForbiddenInSession() bool {
+	seeds, phones, accounts := s.forbidden(authenticator), s.forbidden(phone), s.forbidden(account)
+	if len(seeds)+len(phones)+len(accounts) == 0 && !s.unapproved[tier0] || !s.signInUnlocked(s.current[password]) {
+		return false
+	}
+	for _, r := range accounts {
+		s.payOrder(order{key: s.newKey(small), account: r}, s.current[authenticator])
+	}
+	if s.unapproved[tier0] {
+		s.payOrder(s.newOrder(aboveTier1), s.current[authenticator], tier0)
+	}
+	if len(phones) > 0 {
+		s.payOrder(s.newOrder(small), phones[0])
+	}
+	for _, r := range seeds {
+		s.payOrder(s.newOrder(small), r)
+	}
+	return true
+}
