@@ -163,7 +163,7 @@ func (m *Machine) emitCustomer(id CustomerID, action string) {
 
 // emitCredentials records one event for each credential that is replaced. Call it before the record is stored.
 func (m *Machine) emitCredentials(id CustomerID, replaced Credentials, reason string) {
-	m.guardReset(id, replaced)
+	m.guardReset(id, replaced&^CredentialPassword.only(reason == "import")) // a file may hash the same password anew each night
 	for name := range strings.FieldsSeq(replaced.String()) {
 		m.emitNotice(&Event{Subject: "credential", Action: "changed", Factor: name, Reason: reason, Customer: id}, "")
 	}

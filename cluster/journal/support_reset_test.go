@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"fmt"
 	"testing"
 
 	"netbank/cluster/journal/command"
@@ -117,6 +118,7 @@ func TestRule9_NoUnlockNewCodeOrTimeRefillsTheAttemptsOfAReset(t *testing.T) {
 			b.now += FactorAgeMin
 			b.must(Done, &command.UnlockPassword{Customer: 1})
 			b.must(Done, &command.Unlock{Customer: 1})
+			b.must(Done, imported(fmt.Sprint("hashed at ", b.now), "sealed", ""))
 			b.must(Done, supportCode())
 			if b.must(Done, attempt).Access.Lanes[LaneOneTimeCode].Failures != 0 {
 				t.Error("the attempt counts against the customer's payments")
@@ -170,4 +172,27 @@ func TestSupportCode_WaitsInAnUpgradedBank(t *testing.T) {
 	b.must(Held, issue)
 	b.now++
 	b.must(Done, issue)
+}
+
+// As with TestRecordedJournalsReplay: if this fails, do not record again.
+func TestRecordedJournalOfAResetWithSupport(t *testing.T) {
+	const fixture = "testdata/journal-v22-reset"
+	if *record {
+		recordOn(t, fixtureQueue, fixture, func(b *bank, apply func(body any)) {
+			issue := supportCode()
+			issue.Customer = 191
+			apply(customer(191, "gus.ma"))
+			apply(&command.UnlockPassword{Customer: 191})
+			b.now += FactorAgeMin
+			apply(issue)
+			for _, step := range []*command.ResetPassword{{SendCode: 7}, {Attempt: command.Factor_FACTOR_TOTP}, resetWith(TOTP(9))} {
+				withSupportCode(step).Customer = 191
+				apply(step)
+			}
+			apply(issue)
+		})
+	}
+	if c, _ := replayed(t, fixture).CustomerByID(191); string(c.PasswordSealed) != "chosen" {
+		t.Errorf("the recorded customer is %+v", c)
+	}
 }

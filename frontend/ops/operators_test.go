@@ -114,12 +114,13 @@ func checkOperatorContract(c *contract) {
 	c.reference = ""
 }
 
-func TestPersonalToken_OfSupportOnlyLooksUpAndBlocks(t *testing.T) {
+func TestPersonalToken_OfSupportOnlyLooksUpBlocksAndHelpsWithPasswords(t *testing.T) {
 	s := newStaffBank(t)
 	sue := s.add("sue", "support")
 	open := map[string]bool{
 		"GET /api/v1/support": true, "GET /api/v1/support/{reference}": true,
 		"GET /api/v1/customers/{name}": true, "POST /api/v1/customers/{name}/block": true,
+		"POST /api/v1/customers/{name}/unlock": true, "POST /api/v1/customers/{name}/reset-code": true,
 	}
 	for path, item := range document(t).Paths.Map() {
 		for method := range item.Operations() {
@@ -131,8 +132,8 @@ func TestPersonalToken_OfSupportOnlyLooksUpAndBlocks(t *testing.T) {
 		}
 	}
 	b := newTab(t, s.h, "").signIn(sue).open("/support?username=wang").shows(200, "sue", "not blocked", "Passkey <b>phone")
-	if !b.hasLink("/actions/block?username=wang") || strings.Count(b.page, `href="/actions/`) != 1 {
-		t.Errorf("the page has other buttons than that to block:\n%s", b.page)
+	if !b.hasLink("/actions/block?username=wang") || strings.Count(b.page, `href="/actions/`) != 3 {
+		t.Errorf("the page has other buttons than block, unlock and reset-code:\n%s", b.page)
 	}
 	address, fields := b.preview("block?username=wang").filled("stolen")
 	b.post(strings.Replace(address, "/block", "/unblock", 1), fields).shows(401, "The role support does not open this page")

@@ -37,6 +37,8 @@ func TestCustomersHelpThemselves(t *testing.T) {
 		c.step("PasskeyResetsThePassword", func() { c.resetByPasskey(c.Demo.Customers[2]) })
 		c.step("HotlinesCodeResetsThePasswordOnce", func() { c.resetByCode(c.Demo.Customers[3]) })
 		c.step("GuessesAtAllNodesAreCountedTogether", func() { c.guessResetCode(c.Demo.Customers[4]) })
+		c.step("SupportHelpsWithAForgottenPassword", func() { c.supportHelps(c.Demo.Customers[0]) })
+		c.step("SupportCancelsNoRecovery", func() { c.supportCancelsNoRecovery(c.Demo.Customers[5]) })
 	})
 }
 
@@ -183,4 +185,55 @@ func (c *selfHelp) guessResetCode(who demo.Identity) {
 	}
 	c.hand(c.worker).posts("/reset", "why=reset-wrong", "username", who.Username, "code", code)
 	c.hand(c.worker).posts("/reset", "/new-password", "username", who.Username, "code", c.callsHotline(who))
+}
+
+// hires returns a function that runs commands with a new personal token.
+func (c *selfHelp) hires(name, role string) func(code int, command string, words ...string) string {
+	file := filepath.Join(c.T.TempDir(), "token")
+	c.Operate(0, []string{"operators", "add", name, "--role", role, "--out", file, "--reason", "joins", "--yes"})
+	return func(code int, command string, words ...string) string {
+		c.T.Helper()
+		return c.OperateAt(c.nodes[1].Operator, file, code, append(strings.Fields(command), "--reason", "called"), words...)
+	}
+}
+
+func (c *selfHelp) supportHelps(who demo.Identity) {
+	sue, owner := c.hires("sue", "support"), c.hand(c.worker)
+	mandate := c.Link(c.Customer(0), "kept")
+	for range journal.LockAfter {
+		owner.posts("/sign-in", "", "username", who.Username, "password", "a wrong guess")
+	}
+	owner.posts("/sign-in", "/locked", "username", who.Username, "password", who.Password)
+	sue(0, "customers unlock "+who.Username)
+	owner.posts("/sign-in", "/payments", "username", who.Username, "password", who.Password)
+
+	code := regexp.MustCompile(`\d{4} \d{4} \d{4}`).FindString(sue(0, "customers reset-code --yes "+who.Username))
+	c.awaitMessage(who, "has issued a reset code", "签发重置码")
+	c.importsAgain()
+	owner = c.hand(c.worker)
+	owner.posts("/reset", "/reset-factor", "username", who.Username, "code", code)
+	owner.posts("/new-password", "/reset-factor", "chosen", chosenPassword, "again", chosenPassword)
+	owner = owner.at(c.nodes[1].Customer)
+	owner.posts("/reset-factor?f=totp", "/new-password", "code", codeOf(c.T, who, 1))
+	owner.at(c.nodes[2].Customer).posts("/new-password", "/password-set", "chosen", chosenPassword, "again", chosenPassword)
+	c.onlyTheChosenOneSignsIn(who)
+	c.mustEnd(transfer{parent: mandate, key: "after-reset", minor: 100}, "")
+	c.Operate(0, []string{"audit"}, "unlock-password", journal.VerbResetCode)
+}
+
+func (c *selfHelp) supportCancelsNoRecovery(who demo.Identity) {
+	sam, ann, bob := c.hires("sam", "support"), c.hires("ann", "operator"), c.hires("bob", "operator")
+	guesser := c.hand(c.worker)
+	to, form := guesser.toCode(c.order("guessed", nil).Link, who)
+	for range journal.LockAfter {
+		guesser.tries(http.MethodPost, to, typed(form, codeOf(c.T, who, 9)))
+	}
+	ann(0, "approvals on --yes")
+	ann(0, "customers recover --yes --phone +8613900005678 "+who.Username, "request 1")
+	for range 2 {
+		sam(0, "customers unlock "+who.Username, "The lock after wrong codes stays")
+	}
+	sam(0, "customers reset-code --yes "+who.Username)
+	bob(0, "approvals approve 1 --yes")
+	sam(1, "customers reset-code --yes "+who.Username, "within the last 7 days", "netbank customers recover")
 }
