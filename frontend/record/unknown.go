@@ -39,7 +39,8 @@ var (
 		`\b(cancel|rejected|revoked|terminated|suspended|expired|withdrawn|do not (debit|charge|collect))`, // states
 		`\b(closed|stopped|paused|frozen|blocked|locked|ended|lapsed|inactive|invalid|void|disabled|deleted|dormant|pending|on hold)($| (on|by|since)\b)`,
 		`解[约約除绑]|[撤注][销銷]|取消|[终終中停]止|暂停|停[用扣]|禁用|冻结|止付|挂失|销户|[失无]效|[未待](生效|签约|激活)|过期|已到期|作废|关闭|删除|退订|拒绝`)
-	// labelName is what may be left out. No list has all words for a restriction, so any other name is doubtful.
+	// bareValue may be an amount, a date, a flag or a state, unless its column has a labelName.
+	bareValue = anyOf(`\d|^.$|^[^\p{Han}]{2,4}$|^[已未不非待]|^\pL+ed$|^(active|valid|normal|正常|[有生]效|启用)$`)
 	labelName = anyOf(`^[^\pL\d]*$|name|branch|phone|mobile|mail|remark|comment|\b(id|no|nr|sn|(row)?num(ber)?|code|ref(erence)?|seq(uence)?|serial|index|row|^line|batch)\d*\b`,
 		`\b(notes?|memo|description|tel|contact|holder|zip|postcode|address|city|province|region|country|bank|department|teller|operator|manager|channel|source|gender|sex)\d*\b`,
 		`[号號码碼名]|[分支户银]行|网点|机构|部门|柜员|经[办理]|(操作|录入|复核|持卡|签约)[员人]|渠道|来源|批次|电话|手机|联系|邮[编箱件]|[地住]址|省份|城市|地区|证件|身份证|性别|备注|说明|摘要|附言`)
@@ -49,6 +50,7 @@ var (
 type otherColumn struct {
 	settled bool // it is a field, or further values would change nothing
 	seen    bool // it has had a value, so its name has been judged
+	label   bool // its name is a labelName
 }
 
 // checkUnknown looks for values in columns that are no field.
@@ -71,10 +73,10 @@ func (r *Records) checkUnknown(row *row) {
 			what = fmt.Sprintf("column %d", i+1)
 		}
 		if !c.seen {
-			doubt = r.layout.judgeName(name, i)
+			doubt, c.label = r.layout.judgeName(name, i), labelName.MatchString(wordsOf(name))
 			t.warn("%s is left out, because it is none of %s", what, strings.Join(r.layout.usual, ", "))
 		}
-		if doubt == "" && r.layout.consents && (row.kind(i) == dateCell || restrictingValue.MatchString(clean(cell))) {
+		if doubt == "" && r.layout.consents && (row.kind(i) == dateCell || restrictingValue.MatchString(clean(cell)) || !c.label && bareValue.MatchString(clean(cell))) {
 			doubt = "is not known, and has a date, an amount, a flag or a state, which may restrict a consent"
 		}
 		c.seen, c.settled = true, doubt != "" || r.options.IgnoreUnknown || !r.layout.consents
@@ -87,15 +89,16 @@ func (r *Records) checkUnknown(row *row) {
 	}
 }
 
+func wordsOf(name string) string { return wordBreak.ReplaceAllString(clean(name), "$1 $2") }
+
 // judgeName returns why the name of column i forbids to leave it out, or "".
 func (l *Layout) judgeName(name string, i int) string {
-	words := wordBreak.ReplaceAllString(clean(name), "$1 $2")
 	switch meant := l.resembling(name); {
 	case name == "" && i > 0: // the first often numbers the rows
 		return "has a value, but no name"
 	case meant != "":
 		return "is not known, and may be meant as " + meant
-	case l.consents && (restrictingName.MatchString(words) || !labelName.MatchString(words)):
+	case l.consents && restrictingName.MatchString(wordsOf(name)):
 		return "is not known, and by its name may restrict a consent"
 	}
 	return ""

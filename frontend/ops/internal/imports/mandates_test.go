@@ -96,6 +96,7 @@ func TestMandates_AColumnThatMayRestrictRefusesTheFile(t *testing.T) {
 	}
 	f(refused, "F17", "", "2026-11-20", "20261120", "20-NOV-26", "11/20/2026", "2026年11月20日 9:30", "400", "400.00", "2万", "万元", "0", "Y", "否", "C", "正常", "Closed")
 	f(refused, "备注", "柜面签约", "客户已于上月解约", "cancelled by phone", "每月最高400元", "每月限400", "月封顶四百", "400/月", "up to 400", "已退订", "2026-11-20")
+	f(nil, "客户类型", "", "个人", "private customer")
 	f(nil, "备注", "", "2024-03-09 柜面签约", "无", "第2批迁移", "青禾有限公司2部", "正常", "moved from the old system")
 	for _, name := range []string{"序号", "开户网点", "客户姓名", "branchCode", "teller id", "phone", "#", "email", "手机号码"} {
 		f(nil, name, "1", "0101", "13800001234", "万州分行", "Frozen Foods Limited")
