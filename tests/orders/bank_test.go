@@ -124,7 +124,9 @@ func (b *bank) requireApproval() {
 	b.approval = true
 }
 
+// restart begins from the snapshot that a backup makes. After a crash, the node replays its log.
 func (b *bank) restart() {
+	b.Backup()
 	b.Restart()
 	b.closeConnections()
 }

@@ -94,6 +94,7 @@ func TestKnownOrdersBreakNoRule(t *testing.T) {
 		"reset-code forgot:no-factor forgot:wrong-factor forgot:phone",
 		"reset-code forgot:authenticator",
 	)
+	f("link reset-code forgot:no-factor restart", "forgot:phone")
 	f("link approvals-on",
 		"file:phone file:reset-password try-forbidden approve:newest pay:phone",
 		"file:tier file:account approve-alone:own-token try-forbidden approve:newest",
