@@ -233,7 +233,7 @@ func (c *selfHelp) supportCancelsNoRecovery(who demo.Identity) {
 	for range 2 {
 		sam(0, "customers unlock "+who.Username, "The lock after wrong codes stays")
 	}
-	sam(0, "customers reset-code --yes "+who.Username)
+	sam(1, "customers reset-code --yes "+who.Username)
 	bob(0, "approvals approve 1 --yes")
 	sam(1, "customers reset-code --yes "+who.Username, "within the last 7 days", "netbank customers recover")
 }
