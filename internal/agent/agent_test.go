@@ -239,11 +239,11 @@ func TestCredentialsAreSealedForTheirCustomerAndWeakHashesRefused(t *testing.T) 
 	if err != nil {
 		t.Fatal(err)
 	}
-	product := credentials{key: key, params: session.Standard, customers: records{}}
+	product := credentials{key: key, params: session.Standard, checked: newCheckedPasswords()}
 	if _, err := product.PasswordHash(7, weak); err == nil {
 		t.Error("the product took a weak hash")
 	}
-	sealed, err := credentials{key: key, params: session.Cheap, allowCheap: true, customers: records{}}.PasswordHash(7, weak)
+	sealed, err := credentials{key: key, params: session.Cheap, allowCheap: true, checked: newCheckedPasswords()}.PasswordHash(7, weak)
 	if err != nil {
 		t.Fatal(err)
 	}
