@@ -98,10 +98,19 @@ func (l *fencedTransport) receive() {
 			select {
 			case l.rpcs <- rpc:
 			case <-l.stop:
-				rpc.Respond(nil, raft.ErrTransportShutdown)
+				respondWithError(rpc, raft.ErrTransportShutdown)
 				return
 			}
 		}
+	}
+}
+
+// respondWithError fails a call. The pipeline of Raft's in-memory transport reads the response even then.
+func respondWithError(rpc raft.RPC, err error) {
+	if _, appends := rpc.Command.(*raft.AppendEntriesRequest); appends {
+		rpc.Respond(new(raft.AppendEntriesResponse), err)
+	} else {
+		rpc.Respond(nil, err)
 	}
 }
 
@@ -168,13 +177,13 @@ func (l *fencedTransport) refuse(rpc raft.RPC, err error) {
 		l.logger.Warn("a message from another node was refused", "error", err)
 	}
 	if rpc.Reader == nil {
-		rpc.Respond(nil, err)
+		respondWithError(rpc, err)
 		return
 	}
 	// The transport expects its next message after the snapshot, so the snapshot must be read completely.
 	go func() {
 		_, _ = io.Copy(io.Discard, rpc.Reader)
-		rpc.Respond(nil, err)
+		respondWithError(rpc, err)
 	}()
 }
 
