@@ -202,11 +202,12 @@ func (m *Machine) checkLine(line *command.ImportLine, base *ImportBase, plan *Im
 
 // inheritByPlan is inherit for a line that checkLine has accepted.
 func (m *Machine) inheritByPlan(plan *ImportPlan, old *Customer, slot uint32) Verdict {
-	if !plan.OtherPerson {
-		m.emitCredentials(old.ID, plan.Replaced, "import")
-	} else if verdict := m.forgetPerson(slot, "replaced"); verdict != Done {
-		return verdict
+	if plan.OtherPerson {
+		if verdict := m.forgetPerson(slot, "replaced"); verdict != Done {
+			return verdict
+		}
 	}
+	m.emitCredentials(old.ID, plan.Replaced, "import")
 	m.noteFormerAccounts(old, &plan.record)
 	if plan.endsSession {
 		m.editAccessAt(slot).flags |= flagEnded

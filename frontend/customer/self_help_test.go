@@ -323,7 +323,8 @@ func TestFreeze_InASessionThatAnOperatorHasBlocked_AsksForAFactor(t *testing.T) 
 		h.block(true)
 		o.follow(o.submit(form, "freeze")).want(t, 200, h.says("alert-freeze-unseen"))
 		o.freezes("username", "anna", "password", password).want(t, 200, h.says("frozen-title"))
-		if h.block(false); !h.frozen() {
+		unblock := &command.BlockCustomer{Customer: anna, Number: 1, Reason: "over", Operator: "li"}
+		if h.bank.Must(&journal.Command{Body: &command.Command_BlockCustomer{BlockCustomer: unblock}}); !h.frozen() {
 			t.Error("the freeze has ended with the operator's block")
 		}
 	})

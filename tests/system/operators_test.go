@@ -182,18 +182,18 @@ func (o *namedOperators) supportBlocks() {
 
 func (o *namedOperators) removedIsOut() {
 	session := o.signIn("cat")
-	o.says(0, "request 2", o.by("cat", o.plain[3], agreed("approvals", "off")...)...)
+	o.says(0, "request 5", o.by("cat", o.plain[3], agreed("approvals", "off")...)...)
 	o.says(0, "Done", o.by("annika", o.plain[1], agreed("operators", "remove", "cat")...)...)
 	o.opens(session, http.StatusUnauthorized)
 	for _, n := range o.plain {
 		o.says(77, "token", o.by("cat", n, "status")...)
 	}
-	o.says(1, "its operator was removed", o.by("annika", o.plain[1], agreed("approvals", "approve", "2")...)...)
+	o.says(1, "its operator was removed", o.by("annika", o.plain[1], agreed("approvals", "approve", "5")...)...)
 }
 
 func (o *namedOperators) restart() {
-	o.says(0, "request 3", o.by("annika", o.plain[0], agreed("approvals", "off")...)...)
-	o.says(0, "Done", o.by("boris", o.plain[0], agreed("approvals", "approve", "3")...)...)
+	o.says(0, "request 6", o.by("annika", o.plain[0], agreed("approvals", "off")...)...)
+	o.says(0, "Done", o.by("boris", o.plain[0], agreed("approvals", "approve", "6")...)...)
 	other, ended := o.signIn("shared"), []string{o.signIn("shared"), o.signIn("boris")}
 	for i, session := range ended {
 		_, page := o.browse(o.plain[2+i], "/support", session, nil)
