@@ -70,8 +70,12 @@ func resetsOf(put *command.PutCustomer) Credentials {
 
 // Differs returns the credentials for which put has other sealed bytes than the record.
 func (c *Customer) Differs(put *command.PutCustomer) Credentials {
-	sum := sha256.Sum256(put.PasswordSealed)
-	return CredentialPassword.only(!c.hasPassword(sum[:])) | CredentialTOTP.only(!bytes.Equal(c.TOTPSealed, put.TotpSealed)) |
+	samePassword := bytes.Equal(c.PasswordSealed, put.PasswordSealed)
+	if !samePassword {
+		sum := sha256.Sum256(put.PasswordSealed)
+		samePassword = c.hasPassword(sum[:])
+	}
+	return CredentialPassword.only(!samePassword) | CredentialTOTP.only(!bytes.Equal(c.TOTPSealed, put.TotpSealed)) |
 		CredentialPhone.only(!bytes.Equal(c.PhoneSealed, put.PhoneSealed))
 }
 

@@ -139,7 +139,7 @@ var (
 var ErrRounded = errors.New("is a number that a spreadsheet has rounded or abbreviated; format the column as text, and enter or export the values again")
 
 // Rounded reports whether a text is a number as spreadsheets show one that is too long, such as 6.222E+18.
-func Rounded(text string) bool { return rounded.MatchString(text) }
+func Rounded(text string) bool { return strings.ContainsAny(text, "eE") && rounded.MatchString(text) }
 
 // value returns a cell in JSON, or nil if it is empty. An error continues a sentence that begins with the column's name.
 func (f *field) value(cell string, kind cellKind) ([]byte, error) {
@@ -160,7 +160,7 @@ func (f *field) value(cell string, kind cellKind) ([]byte, error) {
 		return nil, fmt.Errorf("has a number format that %w", ErrUnit)
 	case Rounded(text):
 		return nil, ErrRounded
-	case errorValue.MatchString(text):
+	case text[0] == '#' && errorValue.MatchString(text):
 		return nil, fmt.Errorf("is %.12s: a spreadsheet has failed to calculate or show it; enter the value itself", text)
 	case len(text) > 1 && strings.Trim(text, "? ") == "", strings.Contains(text, "\ufffd"):
 		return nil, errors.New("has lost its characters in an encoding that lacks them; export the file again, in UTF-8")
@@ -168,7 +168,7 @@ func (f *field) value(cell string, kind cellKind) ([]byte, error) {
 		return nil, errors.New("is masked; export the value itself")
 	case f.secret && (text != cell || text[0] == '\''):
 		return nil, errors.New(`has a space at one end, or begins with an apostrophe; remove it, or write ="…" if it belongs to the value`)
-	case !f.secret && marked.MatchString(text):
+	case !f.secret && (text[0] == '\'' || text[0] == '`') && marked.MatchString(text):
 		text = text[1:]
 	}
 	switch zero := reflect.Zero(f.of); {

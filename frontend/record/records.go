@@ -130,6 +130,9 @@ func (r *Records) recordOf(row *row, at Place) Record {
 	list := "" // whose object is open
 	for n := range r.layout.fields {
 		f, i := &r.layout.fields[n], r.table.at[n]
+		if row.cell(i) == "" && f.name != "currency" {
+			continue
+		}
 		kind := row.kind(i)
 		if cell := trimmed(row.cell(i)); isNull(cell) {
 			r.table.warn(`%s is read as an empty cell, as databases mean it; write ="%[1]s" for that text`, cell)

@@ -66,7 +66,7 @@ func (i *importCommand) sendRecords(ctx context.Context, path string, batch *rec
 	defer func() { body.Close(); <-written }()
 	go func() {
 		defer close(written)
-		lines := bufio.NewWriter(to)
+		lines := bufio.NewWriterSize(to, 256<<10)
 		err := batch.Each(func(_ record.Place, json []byte) error {
 			_, err := lines.Write(append(json, '\n'))
 			return err

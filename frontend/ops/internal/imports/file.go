@@ -59,8 +59,7 @@ func PartnersTemplate() []byte {
 func ReadCustomers(r io.Reader, options record.Options) (*record.Batch, error) {
 	var rounding roundingEvidence
 	batch, err := readImport(r, customerLayout(), options, record.Comparison{Holder: "user name or name", Unique: "user name", Alias: "IBAN", Meaning: "account number", Identify: func(text []byte, row bool) (record.Identity, error) {
-		var in api.Customer
-		_ = json.Unmarshal(text, &in) // the node names what is wrong
+		in, _ := readCustomer(text) // the node names what is wrong
 		identity := record.Identity{ID: in.ID, Aliases: numbersByIBAN(in.Accounts)}
 		if username := session.MeantUsername(in.Username); username != "" {
 			identity.Holder, identity.Unique = username+"\n"+norm.NFC.String(in.Name), []string{username}

@@ -1,11 +1,14 @@
 package imports
 
 import (
+	"bufio"
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -130,7 +133,7 @@ func (i *Job) Run(ctx context.Context, from io.Reader) (_ api.Imported, interrup
 			}
 		})
 	}
-	lines := record.Lines(from, api.LineBytesMax)
+	lines := record.Lines(bufio.NewReaderSize(from, 256<<10), api.LineBytesMax)
 	n, tooMany := 0, false
 	for ctx.Err() == nil && lines.Scan() {
 		if tooMany = n == LinesMax; tooMany {
@@ -179,6 +182,11 @@ func (i *Job) Run(ctx context.Context, from io.Reader) (_ api.Imported, interrup
 
 // idOf returns the id in a line, or 0 if the line has none, and will be rejected.
 func idOf(line []byte) uint64 {
+	if first, _, _ := bytes.Cut(line, []byte(",")); bytes.HasPrefix(first, []byte(`{"id":`)) { // nearly all, and much faster
+		if id, err := strconv.ParseUint(string(bytes.TrimSpace(first[len(`{"id":`):])), 10, 64); err == nil {
+			return id
+		}
+	}
 	var in struct {
 		ID uint64 `json:"id"`
 	}
@@ -207,6 +215,7 @@ func (i *Job) try(from source, approved *waitingLine) error {
 	if err != nil {
 		return err
 	}
+	from.id = max(l.command.GetPutCustomer().GetId(), uint64(l.command.GetPutPartner().GetId())) // the line may have the field twice
 	widens := len(l.plan.Widens) > 0
 	if i.Strict {
 		err = checkStrictly(from.text, l)

@@ -2,9 +2,12 @@ package imports
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
+
+	jsonv2 "github.com/go-json-experiment/json"
 
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
@@ -84,10 +87,21 @@ func (i *Job) comparePartner(put *command.PutPartner, webhookSecret string) (*Li
 	return l, nil
 }
 
+// readCustomer decodes a line, as far as it can. That is a quarter of what an unchanged line costs, so the quicker and
+// stricter decoder goes first.
+func readCustomer(line []byte) (in api.Customer, err error) {
+	if jsonv2.Unmarshal(line, &in, jsonv2.RejectUnknownMembers(true)) != nil {
+		in = api.Customer{}
+		_ = json.Unmarshal(line, &in) // Read names what is wrong, but may fill in nothing
+		err = record.Read(line, new(api.Customer))
+	}
+	return in, err
+}
+
 // ParseCustomer is the Parser of customers.
 func ParseCustomer(i *Job, line []byte) (*Line, error) {
-	var in api.Customer
-	if err := record.Read(line, &in); err != nil {
+	in, err := readCustomer(line)
+	if err != nil {
 		return nil, err
 	}
 	// Signing in looks up names in this normal form.
