@@ -84,8 +84,14 @@ func TestReleasedDataDirectoryGivesABackup(t *testing.T) {
 	})
 }
 
-// corrected mends a wrong answer of the released versions: a payment that a restore has cancelled may have been paid.
+// corrected mends two wrong results of the released versions. A restore removes the workers also while approval is on, instead
+// of making a request that nobody can approve. And a payment that it has cancelled may have been paid.
 func corrected(released []string) []string {
+	for i, line := range released {
+		if act, ok := strings.CutSuffix(line, `.verb = "workers-proposed"`); ok && slices.Contains(released, act+`.operator = "netbank restore"`) {
+			released[i] = act + `.verb = "workers"`
+		}
+	}
 	for i, line := range released {
 		if subject, ok := strings.CutSuffix(line, `.transactionStatus = "CANC"`); ok && slices.Contains(released, subject+`.reason = "restored"`) {
 			released[i] = subject + `.transactionStatus = "PDNG"`
