@@ -105,7 +105,8 @@ func (a act) steps() (steps []string) {
 // draw returns the steps of a seed.
 func draw(seed int) []string {
 	random := rand.New(rand.NewPCG(uint64(seed), 0))
-	chosen := topic(1<<random.IntN(topics) | 1<<random.IntN(topics))
+	first, second := random.IntN(topics), random.IntN(topics)
+	chosen := topic(1<<first | 1<<second)
 	var pool []act
 	for _, a := range acts {
 		if a.topic&chosen != 0 {
