@@ -242,6 +242,9 @@ func (s *sequence) sendPartner(l partnerLine) bool {
 	if _, ok := s.importLine("partners", s.id, text, granted, func() { s.sendPartner(l) }); !ok {
 		return false
 	}
+	if len(s.locks) > 0 && len(last.certificates) == 0 { // such a partner gets none, as the output says
+		l.certificates = nil
+	}
 	s.partnerFile.applied = l
 	for _, r := range l.certificates {
 		s.reinstate(r)
