@@ -24,8 +24,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"netbank/cluster"
-	"netbank/cluster/journal"
 	"netbank/cluster/gate"
+	"netbank/cluster/journal"
 )
 
 func document(t *testing.T) *openapi3.T {
