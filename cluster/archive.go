@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"time"
+
 	"netbank/cluster/journal"
 	"netbank/cluster/replica"
 )
@@ -29,4 +31,18 @@ func (n *Node) Committed(after uint64, bytesMax int) ([]replica.LogEntry, error)
 		return nil, ErrWorker
 	}
 	return log.Committed(after, bytesMax)
+}
+
+// Barrier commits an empty entry. If that succeeds, this node has applied all that any leader had committed before the call.
+func (n *Node) Barrier(timeout time.Duration) (term uint64, err error) { return n.log.Barrier(timeout) }
+
+// Resign makes the node give up its work for good: it does not act as the leader, and new calls fail with ErrClosed. Reads still
+// work, and the node must still be closed.
+func (n *Node) Resign() {
+	n.inbox.do(func(l *leader) {
+		if l.phase != following {
+			l.stepDown()
+		}
+		l.beginShutdown()
+	})
 }

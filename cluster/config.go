@@ -144,6 +144,7 @@ const (
 	IdempotencyKeysKept = 48 * time.Hour
 	NoticesKept         = 72 * time.Hour
 	pruneEvery          = time.Hour
+	pruneShortEvery     = time.Minute // while disk space is short
 	expireEvery         = 500 * time.Millisecond
 )
 
@@ -178,6 +179,8 @@ type Config struct {
 	// ReferenceRange, 0 to journal.ReferenceRanges-1, keeps this cluster's references apart from those of others on the same
 	// core. When this node leads, it moves a journal from a lower range to this one.
 	ReferenceRange int
+	// HoldPayments makes this node, while it leads, answer journal.Held to creates that may repeat what a restore has lost.
+	HoldPayments bool
 	// AcceptClock says that an operator has checked the machine's clock and accepts it, although it is far from the
 	// journal's last stamp.
 	AcceptClock bool
@@ -215,6 +218,9 @@ type Config struct {
 	// LeaderSays. It is called for every heartbeat of every stream, so it must not block, and the caller must not
 	// modify the result. Texts over AboutBytesMax are not sent. nil means that nothing is sent.
 	About func() []byte
+	// BeforeLeading is called when this node has been elected and has applied all earlier entries, before it grants or resolves
+	// anything. The cluster has no leader meanwhile, so it must bound its time. It may call Node.Resign, and may be nil.
+	BeforeLeading func(*Node)
 	// Line turns the waiting room on: new flows wait in a line when more arrive than can be served. Without it they are
 	// let in, and refused where capacity is exhausted. The setting of the leading node counts.
 	Line bool

@@ -66,7 +66,10 @@ func (n *Node) checkedExpress(c *call, x *ExpressRequest) (ExpressResult, error)
 		}
 		return result, err
 	}
-	if p, ok, _, _ := n.reader.expressPayment(x.Parent, c.payment); ok {
+	if p, ok, _, _ := n.reader.expressPayment(x.Parent, c.payment); p.Lost() {
+		c.cmd.GetExpress().Denied = true // only the journal can settle it, and no new debit may pass unchecked
+		return n.awaitExpress(c)
+	} else if ok {
 		return n.followExpress(c, p)
 	}
 	decision, err := n.decideRisk(c.payment, x)

@@ -136,3 +136,23 @@ func TestCore_IsToldPartnerChannelAndFactor(t *testing.T) {
 		}
 	})
 }
+
+func TestAtMostOneDebit_ARepeatAtAWorkerSettlesALostDebitWithoutARiskCheck(t *testing.T) {
+	withMandate(t, 100, func(t *testing.T, r *testCluster, mandate journal.MandateID) {
+		var e fakeEngine
+		x := debit(mandate, "lost")
+		id := journal.NewExpressID(r.nodes[0].Now(), x.Partner, mandate, x.Key)
+		line := &command.Difference{PaymentId: id[:], Said: journal.SaidDebited, DebitedMinor: x.Amount.Minor, Currency: x.Amount.Currency}
+		file := &command.ListDifferences{Differences: []*command.Difference{line}, Conclusive: true}
+		r.submit(0, &journal.Command{Body: &command.Command_BumpEpoch{BumpEpoch: &command.BumpEpoch{Restored: true}}})
+		r.submit(0, &journal.Command{Body: &command.Command_ListDifferences{ListDifferences: file}})
+		time.Sleep(time.Second)
+		for _, i := range []int{3, 4, 1, 0} {
+			expect(t, r.nodes[i], e.decides(x, riskSilent), journal.Exists, journal.StateSettled)
+			time.Sleep(time.Second)
+		}
+		if e.asked.Load() != 0 || r.core.movedInAll() != 0 {
+			t.Errorf("%d checks and %d debits", e.asked.Load(), r.core.movedInAll())
+		}
+	})
+}

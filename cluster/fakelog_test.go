@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"netbank/cluster/journal"
@@ -43,6 +44,8 @@ const (
 
 // fakeLog is the Log of one process over a disk. The test controls its leadership.
 type fakeLog struct {
+	diskWarn atomic.Int64
+
 	disk    *disk
 	latency time.Duration
 	told    func(replica.Applied)
@@ -179,7 +182,7 @@ func (l *fakeLog) Verify() (uint64, error) {
 
 func (l *fakeLog) Stats() replica.Stats {
 	term, leading := l.Leadership()
-	return replica.Stats{Term: term, Leading: leading, DiskFree: 5 << 30, DiskLow: 1 << 30}
+	return replica.Stats{Term: term, Leading: leading, DiskFree: 5 << 30, DiskLow: 1 << 30, DiskWarn: l.diskWarn.Load()}
 }
 
 func (l *fakeLog) Close() error {

@@ -63,6 +63,7 @@ type leader struct {
 	pruning         bool
 	sincePrune      int    // commands committed since the last Prune was queued
 	rangedIn        uint64 // the last term in which it was made sure that the journal has reached Config.ReferenceRange
+	holdOver        bool   // the journal was seen without a hold, so creates need not wait for its lock
 	startingIn      uint64 // the term in which a StartStatistics is under way
 	limit           storedLimit
 	latency         unloadedLatency
@@ -197,6 +198,11 @@ func (l *leader) dispatch(c *call) {
 	case kindCommand:
 		if l.takesWaitingCode(c.cmd) && c.stage.CompareAndSwap(waiting, offered) {
 			c.result.Verdict = journal.FactorUsed
+			c.finish()
+			return
+		}
+		if l.holdsCreate(c.cmd) && c.stage.CompareAndSwap(waiting, offered) {
+			c.result.Verdict = journal.Held
 			c.finish()
 			return
 		}

@@ -12,6 +12,10 @@ import (
 func (l *leader) housekeeping() {
 	if l.now-l.expired >= expireEvery && !l.expiring {
 		l.expire()
+		// On a disk that is running out, a shorter retention must not wait for the hour, which every election begins anew.
+		if s := l.n.log.Stats(); s.DiskFree < s.DiskWarn && l.now-l.pruned >= pruneShortEvery {
+			l.pruned = l.now - pruneEvery
+		}
 	}
 	l.pruneIfDue()
 }

@@ -55,11 +55,15 @@ func (l *leader) negotiateVersion() {
 	if l.version = max(version, l.n.versionInUse()); l.version >= journal.VersionMandates {
 		old = nil
 	}
+	l.n.commonVersion.Store(l.version)
 	l.n.oldNodes.await(old...)
 	l.n.log.View(func(m *journal.Machine) {
 		l.manyCustomers = m.Counts().Customers > l.n.cfg.Replica.Limits.CustomersV5-customersV5Margin
 	})
 }
+
+// Upgraded reports whether all coordinators understand a version of the journal. Only the leader knows.
+func (n *Node) Upgraded(version uint32) bool { return n.commonVersion.Load() >= version }
 
 // versionInUse returns the newest version of a batch that this node's copy of the journal has seen the effects of.
 func (n *Node) versionInUse() (version uint32) {

@@ -299,6 +299,7 @@ var (
 	storedDesc    = prometheus.NewDesc("netbank_journal_stored", "Payments, receipts and ended mandates in the journal.", nil, nil)
 	storedMaxDesc = prometheus.NewDesc("netbank_journal_stored_max", "When netbank_journal_stored reaches this, new payments are refused; see `netbank retention show`.", nil, nil)
 	diskFreeDesc  = prometheus.NewDesc("netbank_journal_disk_free_bytes", "Free space under the data directory of this coordinator.", nil, nil)
+	diskWarnDesc  = prometheus.NewDesc("netbank_journal_disk_warn_bytes", "A tenth of the disk of this coordinator. With less free space, the status warns.", nil, nil)
 	diskLowDesc   = prometheus.NewDesc("netbank_journal_disk_low_bytes", "With less free space than this, this coordinator may soon stop.", nil, nil)
 )
 
@@ -314,6 +315,7 @@ func (c *countsCollector) Describe(to chan<- *prometheus.Desc) {
 	to <- storedMaxDesc
 	to <- diskFreeDesc
 	to <- diskLowDesc
+	to <- diskWarnDesc
 }
 
 // Collect implements prometheus.Collector.
@@ -337,5 +339,6 @@ func (c *countsCollector) Collect(to chan<- prometheus.Metric) {
 	if s := c.n.log.Stats(); s.DiskLow > 0 { // a worker has no such disk
 		to <- prometheus.MustNewConstMetric(diskFreeDesc, prometheus.GaugeValue, float64(s.DiskFree))
 		to <- prometheus.MustNewConstMetric(diskLowDesc, prometheus.GaugeValue, float64(s.DiskLow))
+		to <- prometheus.MustNewConstMetric(diskWarnDesc, prometheus.GaugeValue, float64(s.DiskWarn))
 	}
 }

@@ -47,6 +47,7 @@ type Node struct {
 	sessionCount   atomic.Int64  // number of nodes with a stream to this one
 	highestTerm    atomic.Uint64 // the highest term seen anywhere
 	appliedVersion atomic.Uint64 // the newest version of a batch that this node has applied since its start
+	commonVersion  atomic.Uint32 // leader.version, for other goroutines
 	oldNodes       oldNodes
 	lostAt         atomic.Int64 // when this node last lost its leader, by its monotonic clock; 0: never
 	shedding       [gate.Classes]atomic.Uint64
@@ -83,6 +84,8 @@ type Node struct {
 	halted     bool           // guarded by starting; no more goroutines are started
 	running    sync.WaitGroup // executors, barriers, pings
 	loops      sync.WaitGroup // leader, commit, resolver
+
+	countingTiers sync.Mutex // see journal.Machine.TierCounts
 }
 
 // pinger is implemented by cores that can be asked whether they can be reached.
@@ -163,6 +166,7 @@ func open(cfg Config, openLog func(replica.Config) (Log, error)) (*Node, error) 
 	}
 	n.loops.Go(func() { newLeader(n).run(n.stop) })
 	n.loops.Go(n.commitLoop)
+	n.loops.Go(n.countTiersAtStart)
 	n.loops.Go(n.resolver.run)
 	n.loops.Go(n.resolver.runRechecks)
 	if cfg.Statistics {
@@ -239,6 +243,9 @@ func (n *Node) goBarrier(term uint64) {
 		for {
 			got, err := n.log.Barrier(time.Second)
 			if err == nil && got == term {
+				if n.cfg.BeforeLeading != nil {
+					n.cfg.BeforeLeading(n)
+				}
 				n.inbox.do(func(l *leader) { l.establishLeadership(term) })
 				return
 			}
@@ -306,7 +313,11 @@ func (n *Node) close() {
 	close(n.stop)
 	n.coreCancel()
 	n.readServer.close()
-	n.closeErr = n.log.Close()
+	if r, ok := n.log.(*replica.Replica); ok {
+		n.closeErr = r.CloseAfter(n.loops.Wait)
+	} else {
+		n.closeErr = n.log.Close()
+	}
 	n.loops.Wait()
 	if n.cache != nil {
 		n.cache.close()

@@ -305,6 +305,22 @@ func TestRefused_AllocatesNothing(t *testing.T) {
 	}
 }
 
+func TestPrune_DoesNotWaitAnHourOnADiskThatRunsOut(t *testing.T) {
+	withNode(t, func(t *testing.T, r *testNode) {
+		r.boot()
+		old := r.create()
+		r.put(&journal.Command{Body: &command.Command_CancelPayment{CancelPayment: &command.CancelPayment{PaymentId: old.Payment[:]}}})
+		r.restartAfter(PaymentsKept + time.Hour)
+		for _, tenth := range []int64{0, 6 << 30} {
+			r.log.diskWarn.Store(tenth)
+			time.Sleep(2 * pruneShortEvery)
+			if pruned := r.state(old) == journal.StateNone; pruned != (tenth > 0) {
+				t.Errorf("with a tenth of %d bytes, pruned: %v", tenth, pruned)
+			}
+		}
+	})
+}
+
 func TestPrune_KeepsUpWithABusyBankBetweenTicks(t *testing.T) {
 	withNode(t, func(t *testing.T, r *testNode) {
 		r.cfg.Replica.Limits = journal.DefaultLimits()

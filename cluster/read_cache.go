@@ -111,7 +111,7 @@ func (n *Node) CachedPayment(id journal.PaymentID) (journal.Payment, bool, error
 	worker := n.Worker()
 	var seen journal.Payment
 	if worker {
-		if seen, _ = n.payment(id); seen.State.Final() && !seen.Contradicted {
+		if seen, _ = n.payment(id); seen.Immutable() && !seen.Contradicted {
 			n.metrics.cachedPayments.hits.Inc()
 			return seen, true, nil
 		}

@@ -38,6 +38,12 @@ func (n *Node) LostIDs() (lost journal.Span) {
 	return lost
 }
 
+// LostPayment returns how a payment stands that the journal lacks, if reconciliation has found it.
+func (n *Node) LostPayment(id journal.PaymentID) (journal.Standing, bool) {
+	p, _, _, _ := n.reader.expressPayment(journal.PaymentID{}, id)
+	return p.Standing(), p.ID == id && p.Lost()
+}
+
 // restored returns journal.Counts.Restored, also on a worker.
 func (n *Node) restored() (at journal.Millis) {
 	if r, worker := n.reader.(*remoteReader); worker {

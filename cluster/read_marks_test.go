@@ -34,3 +34,22 @@ func TestMarks_ReachNodesThatHaveCachedThePayment(t *testing.T) {
 		f(&journal.Command{Body: &command.Command_ReleaseHold{ReleaseHold: &command.ReleaseHold{Reason: "checked", Operator: "ann"}}}, false, false, false)
 	})
 }
+
+func TestAWorkerLearnsTheOutcomeOfAPaymentThatWasOpenAtARestore(t *testing.T) {
+	withWorkers(t, func(t *testing.T, r *testCluster) {
+		id := r.order().Payment
+		f := func(cmd *journal.Command, want journal.State) {
+			t.Helper()
+			r.submit(1, cmd)
+			time.Sleep(2 * marksEvery)
+			for i, n := range r.nodes {
+				if p, _, err := n.CachedPayment(id); p.State != want {
+					t.Errorf("node %d has %v (%v), want %v", i+1, p.State, err, want)
+				}
+			}
+		}
+		f(&journal.Command{Body: &command.Command_CancelPayment{CancelPayment: &command.CancelPayment{PaymentId: id[:], Restored: true}}}, journal.StateCancelled)
+		paid := &command.ResolveLost{PaymentIds: [][]byte{id[:]}, Paid: true, Reason: "booked", Operator: "ann"}
+		f(&journal.Command{Body: &command.Command_ResolveLost{ResolveLost: paid}}, journal.StateSettled)
+	})
+}

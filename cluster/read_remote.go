@@ -75,7 +75,7 @@ func newRemoteReader(coordinators func() []journal.NodeID) *remoteReader {
 // payment looks a payment up at another node. If that fails, it returns the payment as last seen, with ErrStale. A payment
 // that this node has seen may still be unknown to the other one, or not be kept any more.
 func (r *remoteReader) payment(id journal.PaymentID) (journal.Payment, bool, error) {
-	if seen, ok := r.cache.get(id); ok && seen.State.Final() && !seen.Contradicted {
+	if seen, ok := r.cache.get(id); ok && seen.Immutable() && !seen.Contradicted {
 		return seen, true, nil
 	}
 	t, err := r.request(&wire.Ask{What: wire.What_WHAT_PAYMENT, Key: id[:]})
@@ -118,7 +118,7 @@ func (r *remoteReader) paymentsOf(customer journal.CustomerID, before journal.Pa
 }
 
 func (r *remoteReader) expressPayment(parent, id journal.PaymentID) (journal.Payment, bool, journal.Millis, error) {
-	if seen, ok := r.cache.get(id); ok && seen.State.Final() && seen.Kind.Express() && seen.Parent == parent {
+	if seen, ok := r.cache.get(id); ok && seen.Immutable() && seen.Kind.Express() && seen.Parent == parent {
 		return seen, true, 0, nil
 	}
 	t, err := r.requestSince(journal.VersionMandates, &wire.Ask{What: wire.What_WHAT_EXPRESS, Key: id[:], Parent: parent[:]})

@@ -2,7 +2,9 @@ package cluster
 
 import (
 	"context"
+	"time"
 
+	"netbank/cluster/internal/periodic"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 )
@@ -171,18 +173,35 @@ func (n *Node) BankLimits() (all journal.BankLimits) {
 	return all
 }
 
-// tiersPage is how many customers CountTiers reads while the journal waits.
-const tiersPage = 256
+// After a start, the customers are counted in pages, during each of which the journal waits.
+const (
+	tiersPage  = 256
+	tiersPause = 2 * time.Millisecond
+)
 
-// CountTiers counts the customers of each tier. If ctx ends first, whole is false.
+// CountTiers returns how many customers each tier has. If ctx ends before a node that has just started knows that, whole is false.
 func (n *Node) CountTiers(ctx context.Context) (counts [journal.Tiers]int, whole bool) {
-	next := journal.CustomerID(1)
-	for next != 0 && ctx.Err() == nil {
-		from := next
-		next = 0
-		_ = n.View(func(m *journal.Machine) { next = m.CountTiers(&counts, from, tiersPage) })
+	for !whole && ctx.Err() == nil {
+		counts, whole = n.countTiersPage()
 	}
-	return counts, next == 0
+	return counts, whole
+}
+
+func (n *Node) countTiersPage() (counts [journal.Tiers]int, whole bool) {
+	n.countingTiers.Lock()
+	defer n.countingTiers.Unlock()
+	whole = true // on a worker, and once the node is closed
+	_ = n.View(func(m *journal.Machine) { counts, whole = m.TierCounts(tiersPage) })
+	return counts, whole
+}
+
+// countTiersAtStart spares the first caller of CountTiers the wait.
+func (n *Node) countTiersAtStart() {
+	for range periodic.Ticks(n.stop, tiersPause) {
+		if _, whole := n.countTiersPage(); whole {
+			return
+		}
+	}
 }
 
 // NoticesSent returns up to where a queue of customers' notices has been sent, or false if that was never recorded.

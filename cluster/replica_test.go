@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"netbank/cluster/gate"
@@ -198,4 +199,22 @@ func TestAuditDoesNotDelayEntries(t *testing.T) {
 	if len(seen) != 2 || seen[first.Payment] != 1 || seen[other.Payment] != 1 {
 		t.Errorf("the audit saw %v", seen)
 	}
+}
+
+// Pebble panics if it is read after its close.
+func TestClose_KeepsTheStoreOpenUntilTheLoopsHaveEnded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := durable(t, t.TempDir(), newFakeCore(), 1)
+		populate(t, n, 1)
+		n.loops.Go(func() {
+			<-n.stop
+			time.Sleep(time.Minute)
+			if page, err := n.Customers(0); len(page) != 1 {
+				t.Errorf("got %v, %v", page, err)
+			}
+		})
+		if err := n.Close(); err != nil {
+			t.Error(err)
+		}
+	})
 }

@@ -147,10 +147,15 @@ func (r *resolver) inquire(t task, p *journal.Payment) bool {
 			r.contradict(p, command.Outcome_OUTCOME_REVERSED, &a)
 		}
 		return r.beginReversal(t)
-	case a.Word == Unknown, a.Word == Inconclusive && !differs:
+	case a.Word == Unknown, a.Word == Inconclusive && !differs && !r.inFlightAtRestore(p.ID):
 		return overdue && r.beginReversal(t)
 	}
 	return false // running, in doubt or not sent: try later
+}
+
+func (r *resolver) inFlightAtRestore(id journal.PaymentID) (is bool) {
+	err := r.n.View(func(m *journal.Machine) { is = m.InFlightAtRestore(id) })
+	return is || err != nil
 }
 
 // stillInDoubt reports whether it is certain that no leader has begun to reverse the payment. Another one may have while this

@@ -387,6 +387,11 @@ func (r *Report) payment(p *payment, in *Input) {
 	case "received":
 		r.Received++
 	case "rejected", "expired", "cancelled":
+		if p.Reason == "restored" && p.debits > 0 {
+			r.Unresolved++
+			r.find(Unresolved, p.ID, "open at a restore and debited at the core, but not settled")
+			break
+		}
 		r.NotCharged++
 		if p.Reason == "reversed" {
 			r.Reversed++

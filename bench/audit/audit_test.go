@@ -104,6 +104,14 @@ func TestAnOperatorsDecision_IsCountedAndHeldToTheCoresBook(t *testing.T) {
 	}
 }
 
+func TestADebitedPaymentThatARestoreHasLeftInDoubt_IsUnresolved(t *testing.T) {
+	a := sound()
+	a.payments[0], a.told = strings.Replace(settledLine, `"settled","transactionStatus":"ACSC"`, `"cancelled","transactionStatus":"PDNG","reason":"restored"`, 1), nil
+	if r := a.check(t); r.FindingsByRule[Unresolved] != 1 || r.NotCharged != 2 {
+		t.Error(r)
+	}
+}
+
 // found spoils a consistent set and checks which rule the audit reports, and for which payment.
 func found(t *testing.T, rule, payment string, spoil func(*account)) {
 	t.Helper()

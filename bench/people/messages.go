@@ -30,7 +30,7 @@ func (c *customer) requestCode(p *sheet) (sheet, *load.Verdict) {
 	if bad != nil || next.step != "code" {
 		return next, bad
 	}
-	if next.kind == oneTime && next.why != "message-down" {
+	if next.kind == oneTime && next.why != "message-down" && next.why != "message-unsent" {
 		select {
 		case c.texted = <-sent:
 			c.step(toPhone, load.Completed)

@@ -50,7 +50,7 @@ func (m *Machine) awaitApproval(act *Act, out *Result) bool {
 		return false
 	}
 	o := m.Operators()
-	if o.Rule != ApprovalOn {
+	if asked := m.command.GetResolveLost().GetApproval(); o.Rule != ApprovalOn && !asked {
 		m.supersede(subjectOfRequest(m.command))
 		return false
 	}
@@ -68,7 +68,7 @@ func (m *Machine) awaitApproval(act *Act, out *Result) bool {
 			m.needs(VersionDecisions)
 		}
 		m.supersede(subjectOfRequest(m.command))
-		o.requests++
+		o.requests = m.numberAfter(o.requests)
 		m.putOperators(o)
 		oldest := o.requests
 		if len(waiting) > 0 {
@@ -116,6 +116,8 @@ func subjectOfRequest(c *Command) string {
 		return "rule"
 	case *command.Command_ReleaseHold:
 		return "hold"
+	case *command.Command_ResolveLost:
+		return fmt.Sprintf("lost %x", body.ResolveLost.PaymentIds[0])
 	case *command.Command_ApproveWish:
 		return Lever(body.ApproveWish.Lever).String()
 	case *command.Command_ApprovePlan:

@@ -63,9 +63,9 @@ func auditEventOf(lever Lever, verb string, from uint32, wish *Wish) Act {
 // audit adds an event to the audit log. Readers may hold a part of the slice, so existing entries are never modified: the
 // slice only grows at its end and is cut at its beginning.
 func (m *Machine) audit(a Act) {
-	a.Number, a.At = 1, m.now
+	a.Number, a.At = max(a.Number, m.lastRestore().floor*floorFast+1), m.now
 	if n := len(m.auditLog); n > 0 {
-		a.Number = m.auditLog[n-1].Number + 1
+		a.Number = max(a.Number, m.auditLog[n-1].Number+1)
 	}
 	m.emitAct(&a)
 	m.auditLog = append(m.auditLog, a)

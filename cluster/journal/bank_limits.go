@@ -210,26 +210,6 @@ func (m *Machine) limitsOf(customer CustomerID, currency string) TierLimits {
 	return m.bankLimits.For(int(m.tiers[slot])-1, currency)
 }
 
-// CountTiers adds at most max customers to the counts, from an id on. It returns the id to go on with, or 0 after the last.
-func (m *Machine) CountTiers(counts *[Tiers]int, from CustomerID, max int) (next CustomerID) {
-	err := m.store.Scan(appendCustomerKey(nil, from), []byte{keyCustomer + 1}, func(_, value []byte) bool {
-		c, ok := readCustomer(value)
-		switch max--; {
-		case !ok:
-			m.fail(errCustomer)
-		case max < 0:
-			next = c.ID
-		case c.Username != "": // a removed customer's record is empty
-			counts[tierOf(&c)]++
-		}
-		return ok && next == 0
-	})
-	if err != nil {
-		m.fail(err)
-	}
-	return next
-}
-
 func (all BankLimits) write(w *snapshotWriter) {
 	for _, l := range all {
 		w.record(kindBankLimit, binary.AppendUvarint(append([]byte(l.Currency), byte(l.Kind), byte(l.Tier-AllTiers)), uint64(l.Minor)))

@@ -139,6 +139,7 @@ func (m *Machine) changeBlocks(key []byte, before Block, c blockCommand) (after 
 	list := m.blockList(key, before)
 	var changed *command.ListedBlock
 	if c.GetOn() {
+		list.LastNumber = max(list.LastNumber, m.lastRestore().floor)
 		if changed = addBlock(list, after); changed == nil {
 			return before, "", TooMany
 		}

@@ -45,7 +45,8 @@ var commandTable = indexByBody(
 	row((*Command).GetCloseManyContradictions, (*Machine).closeManyContradictions, VersionArchive, needsNothing, noSubject),
 	row((*Command).GetListDifferences, (*Machine).listDifferences, VersionCores, differencesNeed, noSubject),
 	row((*Command).GetReconciled, (*Machine).reconciled, VersionCores, reconciledNeeds, noSubject),
-	row((*Command).GetReleaseHold, (*Machine).releaseHold, VersionArchive, requestNeeds, noSubject),
+	row((*Command).GetReleaseHold, (*Machine).releaseHold, VersionArchive, releaseHoldNeeds, noSubject),
+	row((*Command).GetResolveLost, (*Machine).resolveLost, VersionRestore, needsNothing, noSubject),
 
 	// Customers, their sessions and their factors.
 	row((*Command).GetPutCustomer, (*Machine).putCustomer, Version, putCustomerNeeds, ofImportedCustomer),
@@ -86,7 +87,7 @@ var commandTable = indexByBody(
 	row((*Command).GetPrune, (*Machine).prune, Version, pruneNeeds, noSubject),
 	row((*Command).GetPutRetention, (*Machine).putRetention, VersionMandates, needsNothing, noSubject),
 	row((*Command).GetBumpEpoch, (*Machine).bumpEpoch, Version, bumpEpochNeeds, noSubject),
-	row((*Command).GetRaiseReferenceRange, (*Machine).raiseReferenceRange, VersionArchive, needsNothing, noSubject),
+	row((*Command).GetRaiseReferenceRange, (*Machine).raiseReferenceRange, VersionArchive, referenceRangeNeeds, noSubject),
 
 	// Admission: the waiting room's line and the concurrency limit.
 	row((*Command).GetArrive, (*Machine).arrive, Version, needsNothing, ofPayment),

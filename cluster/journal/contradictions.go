@@ -33,7 +33,7 @@ func (m *Machine) closeContradictions(c *command.CloseContradictions, out *Resul
 		}
 		about := func(d *Contradiction) bool { return d.About(payment, reference) }
 		if len(c.RefundOf) > 0 {
-			if out.Verdict = m.countLostRefund(about, c.RefundOf); out.Verdict != Done {
+			if out.Verdict = m.countLostRefund(about, c.RefundOf, &act); out.Verdict != Done {
 				return
 			}
 			act.Detail += ", a refund of " + PaymentID(c.RefundOf).String()
@@ -48,6 +48,7 @@ func (m *Machine) closeContradictions(c *command.CloseContradictions, out *Resul
 		if some {
 			m.enterDispute(payment)
 		}
+		some = some || len(c.RefundOf) > 0 // settling the refund may have closed its entry
 	}
 	if !some {
 		out.Verdict = NotFound
@@ -72,6 +73,51 @@ func (m *Machine) closeWhere(match func(*Contradiction) bool, by *Act) (closed [
 	}
 	m.closed += len(closed)
 	return closed
+}
+
+// byFile closes what the core's own file has settled.
+var byFile = Act{Operator: "netbank reconcile", Reason: "the core's file agrees with the payment"}
+
+// closeAbout is closeWhere for the entries about one payment.
+func (m *Machine) closeAbout(id PaymentID, by *Act, match func(*Contradiction) bool) {
+	for _, i := range m.contradictionsOf[id] {
+		if d := &m.contradictions[i]; d.Closed == 0 && match(d) {
+			d.Closed, d.Reason, d.Operator = max(m.now, 1), by.Reason, by.Operator
+			m.closed++
+		}
+	}
+}
+
+// closeFound undoes what a file without a settled payment has caused, because another has its booking. Anything else that the
+// core has said stands: this file may be older than that.
+func (m *Machine) closeFound(booking *Contradiction) {
+	id := booking.Payment
+	if p, _ := m.Payment(id); p.State != StateSettled || p.Amount != booking.Debited || !isPosting(booking.Said) {
+		return
+	}
+	m.closeAbout(id, &byFile, func(d *Contradiction) bool { return d.Said == SaidMissing })
+	closedByHand, other := false, false
+	for _, i := range m.contradictionsOf[id] {
+		d := &m.contradictions[i]
+		closedByHand = closedByHand || d.Said == SaidMissing && d.Operator != byFile.Operator
+		other = other || d.Said != SaidMissing && d.Said != booking.Said
+	}
+	if closedByHand && !other {
+		m.markContradicted(id, false)
+	}
+	m.enterDispute(id)
+}
+
+// Missing returns the payments that a file has lacked, and that are still disputed or contradicted. One may be named several times.
+func (m *Machine) Missing() (all []PaymentID) {
+	for i := range m.contradictions {
+		if d := &m.contradictions[i]; d.Said == SaidMissing {
+			if p, _ := m.Payment(d.Payment); d.Closed == 0 || p.Contradicted {
+				all = append(all, d.Payment)
+			}
+		}
+	}
+	return all
 }
 
 // markContradicted sets or clears the mark of a finished payment, and reports whether that changed it. The mark is in the payment's
@@ -112,7 +158,7 @@ func (m *Machine) closeReversed(id PaymentID, undone bool) {
 }
 
 // countLostRefund counts the open lost refund that matches against its original, so that the amount cannot be refunded again.
-func (m *Machine) countLostRefund(match func(*Contradiction) bool, of []byte) Verdict {
+func (m *Machine) countLostRefund(match func(*Contradiction) bool, of []byte, by *Act) Verdict {
 	if len(of) != len(PaymentID{}) {
 		return BadCommand
 	}
@@ -125,9 +171,11 @@ func (m *Machine) countLostRefund(match func(*Contradiction) bool, of []byte) Ve
 	if !ok || original.state != StateSettled || original.kind > KindDebit || string(original.currency[:]) != amount.Currency {
 		return NotAllowed
 	}
-	original.refunded += min(amount.Minor, original.minor-original.refunded)
-	m.putFinished(&original, m.text)
-	m.touch(Touch{Part: PartFinished, Payment: original.id})
+	if d := m.Doubt(m.contradictions[i].Payment); m.awaitsRequest(d, amount, true) {
+		m.recoverExpress(d, &command.Express{Partner: uint32(original.partner), Parent: of, Refund: true}, by)
+	} else {
+		m.countRefund(&original, amount.Minor)
+	}
 	return Done
 }
 

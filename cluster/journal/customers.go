@@ -277,10 +277,9 @@ func (m *Machine) putCustomer(c *command.PutCustomer, out *Result) {
 		m.countOldHash(false, record.OldHash)
 	}
 	m.indexIBANs(record.Accounts, old.Accounts)
+	m.tierCounts.replace(&old, &record)
 	m.putRecord(&record)
-	m.key = appendUsernameKey(m.key[:0], c.Username)
-	m.value = binary.BigEndian.AppendUint64(m.value[:0], c.Id)
-	m.set(m.key, m.value)
+	m.putUsername(&record)
 	m.recordLine(c.Line, plan, customerHistoryKey(id), known)
 }
 
@@ -358,6 +357,12 @@ func (m *Machine) newPassword(r *accessRecord, record *Customer, knownDevice boo
 	r.flags |= flagEnded // unlike a sign-in, it stops confirmations that wait
 	m.beginSession(r, knownDevice)
 	out.Access = r.access()
+}
+
+func (m *Machine) putUsername(c *Customer) {
+	m.key = appendUsernameKey(m.key[:0], c.Username)
+	m.value = binary.BigEndian.AppendUint64(m.value[:0], uint64(c.ID))
+	m.set(m.key, m.value)
 }
 
 func (m *Machine) usernameHolder(name string) (CustomerID, bool) {

@@ -2,7 +2,6 @@ package journal
 
 import (
 	"encoding/binary"
-	"strings"
 
 	"netbank/cluster/journal/command"
 )
@@ -33,13 +32,8 @@ func (m *Machine) express(c *command.Express, out *Result) {
 		return
 	}
 	id, partner := PaymentID(c.PaymentId), m.partnerIndex[PartnerID(c.Partner)]
-	if p, lost := m.lostPayment(id); lost {
-		// Workers of earlier versions compare these with the request, and would advise a new key if they differed.
-		p.Partner, p.Parent, p.Amount = PartnerID(c.Partner), PaymentID(c.Parent), Money{c.AmountMinor, strings.Clone(c.Currency)}
-		if p.Kind, p.Remittance, p.EndToEndID = KindDebit, strings.Clone(c.Remittance), strings.Clone(c.EndToEndId); c.Refund {
-			p.Kind = KindRefund
-		}
-		out.Verdict, out.Payment = Exists, p
+	if d := m.lostUnder(id); d != nil {
+		m.repeatLostExpress(d, c, partner, out)
 		return
 	}
 	switch {
@@ -88,9 +82,12 @@ func (m *Machine) wellFormedExpress(c *command.Express) bool {
 		readable(c.EndToEndId, 0, l.EndToEndRunes) && readable(c.Remittance, 0, l.TextRunes) && visible(c.NotificationUri, 0, l.URIBytes)
 }
 
-// RequestedBy reports whether the command asks for this very payment, apart from its id. Of a lost payment, only the key is known.
+// RequestedBy reports whether the command asks for this very payment, apart from its id. Of a lost payment, only key and amount are known.
 func (p *Payment) RequestedBy(c *command.Express) bool {
-	return p.Lost() || p.Kind.Express() && (p.Kind == KindRefund) == c.Refund && p.Partner == PartnerID(c.Partner) && string(p.Parent[:]) == string(c.Parent) &&
+	if p.Lost() || p.Executor == lostExecutor {
+		return !p.settledOtherThan(Money{c.AmountMinor, c.Currency})
+	}
+	return p.Kind.Express() && (p.Kind == KindRefund) == c.Refund && p.Partner == PartnerID(c.Partner) && string(p.Parent[:]) == string(c.Parent) &&
 		p.Amount == Money{c.AmountMinor, c.Currency} && p.Remittance == c.Remittance && (c.Refund || p.EndToEndID == c.EndToEndId)
 }
 
@@ -220,20 +217,20 @@ func (m *Machine) uncountDebit(r *paymentRecord) {
 
 // prepareRefund is prepareDebit for a refund, whose limit is what is left of the original.
 func (m *Machine) prepareRefund(c *command.Express) (Verdict, Reason) {
-	f := &m.found
-	r := &f.rec
+	r := &m.found.rec
 	original, ok := m.original(r.parent)
 	switch {
 	case !ok || original.partner != r.partner || original.kind > KindDebit:
 		return NotFound, ReasonNone
 	case original.reason == ReasonRestored && m.version >= VersionArchive: // like a lost one, it may have been paid
 		return NotFound, ReasonNone
+	case original.state == StateSettled && original.executor() == lostExecutor &&
+		(original.customer == 0 || original.reference == 0 || len(splitTexts(m.text)[textCreditorAccount]) == 0):
+		return NotFound, ReasonNone // not final, because what the core needs may still be found
 	case original.currency != r.currency:
 		return ConsentDiffers, ReasonNone
 	}
-	texts := splitTexts(m.text)
-	m.setExpressTexts(c, texts[textCreditorAccount], texts[textCreditorName], texts[textEndToEndID], texts[textNotificationURI])
-	r.kind, r.customer, r.sessionEpoch, r.debtor = KindRefund, original.customer, original.sessionEpoch, original.debtor
+	m.copyOriginal(c, &original)
 	switch {
 	case original.state != StateSettled || m.now >= original.granted+RefundFor:
 		return Done, ReasonNotRefundable
@@ -243,11 +240,28 @@ func (m *Machine) prepareRefund(c *command.Express) (Verdict, Reason) {
 	case r.minor > original.minor-original.refunded:
 		return Done, ReasonRefundLimit
 	}
-	f.text = binary.BigEndian.AppendUint32(original.appendWire(f.text), original.stan)
-	original.refunded += r.minor
-	m.putFinished(&original, m.text)
-	m.touch(Touch{Part: PartFinished, Payment: original.id})
+	m.appendParentWire(&original)
+	m.countRefund(&original, r.minor)
 	return Done, ReasonNone
+}
+
+// copyOriginal makes the found payment a refund of the original, whose texts are in m.text.
+func (m *Machine) copyOriginal(c *command.Express, original *paymentRecord) {
+	r := &m.found.rec
+	texts := splitTexts(m.text)
+	m.setExpressTexts(c, texts[textCreditorAccount], texts[textCreditorName], texts[textEndToEndID], texts[textNotificationURI])
+	r.kind, r.customer, r.sessionEpoch, r.debtor = KindRefund, original.customer, original.sessionEpoch, original.debtor
+}
+
+func (m *Machine) appendParentWire(original *paymentRecord) {
+	m.found.text = binary.BigEndian.AppendUint32(original.appendWire(m.found.text), original.stan)
+}
+
+// countRefund reduces what is left of the original, whose texts are in m.text.
+func (m *Machine) countRefund(original *paymentRecord, minor int64) {
+	original.refunded += min(minor, original.minor-original.refunded)
+	m.putFinished(original, m.text)
+	m.touch(Touch{Part: PartFinished, Payment: original.id})
 }
 
 // original returns a payment other than the found one, with its texts in m.text.

@@ -76,7 +76,7 @@ func (m *Machine) rememberExpressKey(r *paymentRecord) {
 }
 
 func (m *Machine) dropExpressKey(r *paymentRecord) {
-	if r.kind.Express() && !r.receipt {
+	if r.kind.Express() && !r.receipt && r.executor() != lostExecutor { // that one has its key under keyLost
 		m.key = appendExpressKey(m.key[:0], r.parent[:], r.id[:])
 		m.delete(m.key)
 	}

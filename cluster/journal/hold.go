@@ -1,7 +1,6 @@
 package journal
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/binary"
 	"fmt"
@@ -38,7 +37,7 @@ type holdState struct {
 	covered      []Span // sorted and apart; replaced as a whole
 	unidentified bool   // see Hold
 
-	// These outlast the hold for as long as idempotency keys are kept.
+	// These outlast the hold: see pruneLost.
 	lostFrom Millis // see LostIDs
 	ended    Millis
 	lostKeys uint64 // in the Store
@@ -152,9 +151,24 @@ func (m *Machine) releaseHold(c *command.ReleaseHold, out *Result) {
 		out.Verdict = BadCommand
 	case !held:
 		out.Verdict = NotFound
+	case c.Alone && m.version >= VersionRestore:
+		if !m.Operators().Alone(act.Operator) {
+			out.Verdict = NotAllowed
+			return
+		}
+		act.Detail = strings.Join(append([]string{"without a second operator"}, h.risks()...), "; ")
+		m.supersede(subjectOfRequest(m.command))
+		m.endHold(act)
 	case !m.awaitApproval(&act, out):
 		m.endHold(act)
 	}
+}
+
+func releaseHoldNeeds(c *command.ReleaseHold) versions {
+	if c.GetAlone() {
+		return knownFrom(VersionRestore)
+	}
+	return requestNeeds(c)
 }
 
 func (m *Machine) endHold(act Act) {
@@ -173,91 +187,6 @@ func (m *Machine) LostIDs() Span {
 		return Span{r.lostFrom, r.ended}
 	}
 	return Span{cmp.Or(r.lostFrom, max(r.restored-createdWithin, 1)), stampMax}
-}
-
-// The last bytes of a payment's id are a hash of its idempotency key: see NewExpressID and NewPaymentID.
-func appendLostKey(to []byte, id PaymentID) []byte { return append(append(to, keyLost), id[8:]...) }
-
-// noteLost blocks the idempotency key of a payment that the core has booked and the journal lacks. listed says that the
-// difference is on the list already.
-func (m *Machine) noteLost(d *Contradiction, listed bool) {
-	r := &m.reconciliation
-	if m.version < VersionArchive || m.LostIDs().To == 0 || d.Debited == (Money{}) {
-		return
-	}
-	switch {
-	case d.Payment == PaymentID{} && listed: // from before the restore, or noted before
-	case d.Payment == PaymentID{} || r.lostKeys >= uint64(m.limits.Stored):
-		m.needs(VersionArchive)
-		r.unidentified = r.restored != 0
-	case !m.idTaken(d.Payment) && !m.get(appendLostKey(nil, d.Payment)):
-		m.needs(VersionArchive)
-		m.set(appendLostKey(nil, d.Payment), d.Payment[:])
-		r.lostKeys++
-		if !d.Payment.MayBeExpress() {
-			m.cancelRepeat(d.Payment)
-		}
-	}
-}
-
-// lostPayment returns what is known of the lost payment that has the same idempotency key as the request with this id.
-func (m *Machine) lostPayment(id PaymentID) (p Payment, ok bool) {
-	if m.reconciliation.lostKeys == 0 {
-		return p, false
-	}
-	ok, err := m.store.Get(appendLostKey(nil, id), func(value []byte) {
-		p = Payment{State: StateInDoubt, Reason: ReasonRestored}
-		copy(p.ID[:], value)
-	})
-	if err != nil {
-		m.fail(err)
-	}
-	return p, ok && err == nil
-}
-
-// cancelRepeat ends the unconfirmed payment that a repeated request has created before the key of a lost one was blocked.
-// The id has the beginning of the key, apart from two bits.
-func (m *Machine) cancelRepeat(lost PaymentID) {
-	var repeats []PaymentID
-	for bits := range byte(4) {
-		from := append([]byte{keyIdempotency, lost[8]&0x3f | bits<<6}, lost[9:]...)
-		err := m.store.Scan(from, append(slices.Clone(from), bytes.Repeat([]byte{0xff}, len(Key16{}))...), func(_, value []byte) bool {
-			var id PaymentID
-			copy(id[:], value)
-			repeats = append(repeats, id)
-			return false
-		})
-		if err != nil {
-			m.fail(err)
-		}
-	}
-	for _, id := range repeats {
-		if m.find(id[:], &Result{}) && m.found.rec.kind == KindRedirect && m.found.rec.state == StateReceived {
-			m.move(StateCancelled, ReasonRestored)
-		}
-	}
-}
-
-// Lost reports whether the payment stands for one that a restore has lost, and that the core has booked. Only its id is
-// known. It is in doubt, with version 0, and stays so.
-func (p *Payment) Lost() bool { return p.State == StateInDoubt && p.Reason == ReasonRestored }
-
-// Shown returns the state that partners are told. A payment that a restore has cancelled may have been paid before.
-func (s State) Shown(r Reason) State {
-	if r == ReasonRestored {
-		return StateInDoubt
-	}
-	return s
-}
-
-// pruneLost forgets a restore whose hold ended before the given time.
-func (m *Machine) pruneLost(before Millis) {
-	if r := &m.reconciliation; r.restored == 0 && r.ended != 0 && r.ended < before {
-		r.holdState = holdState{}
-		if err := m.store.DeleteRange([]byte{keyLost}, []byte{keyLost + 1}); err != nil {
-			m.fail(err)
-		}
-	}
 }
 
 // append appends nothing if the state is empty.

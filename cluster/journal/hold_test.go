@@ -137,7 +137,7 @@ func TestHold_AReferenceAloneKeepsItUntilTwoOperatorsReleaseIt(t *testing.T) {
 	}
 }
 
-func TestAtMostOneDebit_TheKeyOfALostPaymentStaysBlockedAsLongAsKeysAreKept(t *testing.T) {
+func TestAtMostOneDebit_TheKeyOfALostPaymentOutlastsTheRestore(t *testing.T) {
 	b, mandate := withMandate(t)
 	debit, unlisted, order := b.expressWith("lost", mandate, 5), b.expressWith("unlisted", mandate, 5), b.creation(1)
 	ordered := NewPaymentID(b.now, Key16(order.IdempotencyKey), 1)
@@ -178,8 +178,8 @@ func TestAtMostOneDebit_TheKeyOfALostPaymentStaysBlockedAsLongAsKeysAreKept(t *t
 	blocked()
 	b.now++
 	b.must(Done, &command.Prune{ByRetention: true})
-	if _, ok := b.m.ExpressPayment(mandate, PaymentID(debit.PaymentId)); ok || b.m.LostIDs() != (Span{}) || b.m.get(appendLostKey(nil, ordered)) {
-		t.Error("the restore is never forgotten")
+	if _, ok := b.m.ExpressPayment(mandate, PaymentID(debit.PaymentId)); !ok || b.m.LostIDs() != (Span{}) {
+		t.Errorf("the key is kept: %v; the lost ids are %v", ok, b.m.LostIDs())
 	}
 }
 

@@ -68,6 +68,7 @@ type tables struct {
 	bankLimits BankLimits // immutable; each change replaces it
 	spending   spendingTable
 	tiers      []uint8 // a cache by slot of access: 1 + the customer's tier, or 0 if it has not been read since the start
+	tierCounts tierCounts
 
 	partners     []*partnerRecord // by id
 	partnerIndex map[PartnerID]*partnerRecord
@@ -392,13 +393,16 @@ const (
 	keyHostNumber  = 'F' // + a host's reference + id, newest first: empty value
 	keyIdempotency = 'i' // + key: the payment created under it
 	keyExpress     = 'k' // + parent + end of an id: the beginning of the id of the express payment with that key
-	keyLost        = 'K' // + end of an id: the id of a payment that a restore has lost
+	keyLost        = 'K' // + end of an id: a payment that a restore has lost
+	keyDoubt       = 'N' // what else a restore has left in doubt; see lost.go
 	keyMandate     = 'm' // + id: a mandate that has ended
 	keyAgreement   = 'G' // + id: empty value; a mandate that was imported, for good
 	keyImport      = 'R' // + link: a file of mandates that may be imported
 	keyLastBackup  = 'B' // when the last backup was sent
+	keyRestore     = 'T' // a restoreMark
 	keySeats       = 'Z' // the core's unloaded latency, and the configured seats
 	keyArchive     = 'A' // the journal's id, and where its archive is
+	keyDrill       = 'q' // empty value; the journal is that of a drill
 	keyMinute      = 'n' // + time: statistics of the whole bank
 	keyNotice      = 'o' // + partner + sequence: a notice
 	keyOperators   = 'O' // the holders of personal tokens, and the approval rule
@@ -496,6 +500,9 @@ func (m *Machine) bumpEpoch(c *command.BumpEpoch, out *Result) {
 	}
 	m.epoch++
 	m.references = max(m.references, c.GetReferencesAbove())
+	if m.version >= VersionRestore && c.GetRestoredAtMs() != 0 {
+		m.skipNumbers(Millis(c.RestoredAtMs))
+	}
 	m.dropRequests("the journal was restored, so it may have been decided already", func(*Command) bool { return true })
 	if m.version >= VersionTokens && len(m.members.Tokens) > 0 {
 		m.editMembership().Tokens = nil

@@ -15,6 +15,7 @@ type mandateTable struct {
 	index      map[MandateID]uint32
 	byCustomer map[CustomerID]uint32 // the first of a chain of the mandates that the customer has consented to, in no order
 	toActivate int                   // mandates that await activation
+	ending     map[Day]int           // the number of chained mandates, by their last day
 }
 
 // mandateState is the part of the table that a snapshot holds.
@@ -50,7 +51,7 @@ type mandateRecord struct {
 }
 
 func newMandateTable() mandateTable {
-	return mandateTable{index: make(map[MandateID]uint32), byCustomer: make(map[CustomerID]uint32)}
+	return mandateTable{index: make(map[MandateID]uint32), byCustomer: make(map[CustomerID]uint32), ending: make(map[Day]int)}
 }
 
 func (t *mandateTable) insert(r *mandateRecord, text []byte) uint32 {
@@ -69,6 +70,7 @@ func (t *mandateState) text(to []byte, r *mandateRecord) []byte {
 func (t *mandateTable) chain(slot uint32) {
 	r := t.cells.edit(slot)
 	r.next, t.byCustomer[r.customer] = t.byCustomer[r.customer], slot
+	t.ending[r.ValidTo]++
 	if r.awaitsActivation() {
 		t.toActivate++
 	}
@@ -87,10 +89,18 @@ func (t *mandateTable) remove(slot uint32) {
 		}
 		t.cells.edit(at).next = r.next
 	}
+	if r.customer != 0 {
+		if t.ending[r.ValidTo]--; t.ending[r.ValidTo] == 0 {
+			delete(t.ending, r.ValidTo)
+		}
+	}
 	delete(t.index, r.id)
 	t.texts.drop(r.text)
 	t.cells.drop(slot)
 }
+
+// MandatesEnding returns how many of the mandates that are in force or await activation have this last day.
+func (m *Machine) MandatesEnding(last Day) int { return m.mandates.ending[last] }
 
 // of returns the slots of a customer's mandates that are in force or await activation, ordered by id.
 func (t *mandateTable) of(customer CustomerID) (slots []uint32) {

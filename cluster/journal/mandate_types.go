@@ -104,7 +104,7 @@ func (t *Terms) Allowance(p Period, at Millis) (a Allowance, ok bool) {
 	}
 	a.Start = max(a.Start, first)
 	if a.Left = a.Limit; limit.Start == a.Start {
-		a.Left -= limit.Used
+		a.Left -= min(limit.Used, a.Limit) // a debit that a restore had lost is counted even above the limit
 	}
 	return a, true
 }

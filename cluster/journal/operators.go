@@ -3,7 +3,7 @@ package journal
 import (
 	"encoding/binary"
 	"encoding/hex"
-	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"unicode"
@@ -76,6 +76,11 @@ func (o *Operators) Approvers() (n int) {
 // Guarded reports whether adding an operator and ending the rule need approval.
 func (o *Operators) Guarded(now Millis) bool {
 	return o.Rule == ApprovalOn && (o.Approvers() >= 2 || now < o.GuardedUntil)
+}
+
+// Alone reports whether a name stands for one person, and nobody else has a personal token with the role operator.
+func (o *Operators) Alone(name string) bool {
+	return o.Counts(name, stampMax) && o.find(func(one *Operator) bool { return !one.Support && one.Name != name }) == nil
 }
 
 // isService reports whether a name is that of a certificate which `netbank init` writes for a program.
@@ -192,8 +197,6 @@ func (m *Machine) Operators() *Operators {
 	return o
 }
 
-var errOperators = errors.New("a record about operators is damaged")
-
 // parseStored calls read if the key has a value. Unlike get, it may be used by reads.
 func (m *Machine) parseStored(key []byte, read func(*parser)) {
 	var p parser
@@ -202,7 +205,7 @@ func (m *Machine) parseStored(key []byte, read func(*parser)) {
 		read(&p)
 	})
 	if err == nil && p.bad {
-		err = errOperators
+		err = fmt.Errorf("a record of the kind %q is damaged", key[0])
 	}
 	if err != nil {
 		m.fail(err)

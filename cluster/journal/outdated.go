@@ -77,7 +77,7 @@ func (m *Machine) dropOutdated(before *baseline) {
 	after := m.baseline()
 	for _, a := range m.Acts(int(after.lastAct - before.lastAct)) {
 		for _, r := range m.waiting() {
-			if m.outdates(&a, &r, before) {
+			if a.Number > before.lastAct && m.outdates(&a, &r, before) { // a restore skips numbers
 				m.drop(&r, fmt.Sprintf("outdated by a later act of %s: %s", cmp.Or(a.Operator, "a node"), a.Verb))
 			}
 		}
@@ -108,6 +108,8 @@ func (m *Machine) outdates(a *Act, r *Request, before *baseline) bool {
 		asked := &m.schedule.Pending.Plan
 		redefined := a.Verb == VerbPlanDelete || a.Verb == VerbPlanPut && !slices.ContainsFunc(m.schedule.Plans, asked.equal)
 		return redefined && a.Detail == asked.Name || a.Verb == VerbPolicy // a plan inherits from the policy
+	case *command.Command_ResolveLost:
+		return a.Verb == VerbReconcile && m.isNewEvidence(a, PaymentID(body.ResolveLost.PaymentIds[0]))
 	case *command.Command_ApproveResolution:
 		id := PaymentID(body.ApproveResolution.PaymentId)
 		return a.Verb == VerbClose && m.eventOf(a).Payment == id || a.Verb == VerbReconcile && m.isNewEvidence(a, id)

@@ -96,10 +96,11 @@ func (m *Machine) createdUnder(key Key16) (Payment, bool) {
 	if err != nil {
 		m.fail(err)
 	}
-	if !found || err != nil {
-		return m.lostPayment(NewPaymentID(0, key, 0))
+	p, ok := m.Payment(id)
+	if lost, is := m.lostPayment(NewPaymentID(0, key, 0)); is && (!found || p.Reason == ReasonRestored) { // see cancelRepeat
+		return lost, true
 	}
-	return m.Payment(id)
+	return p, ok
 }
 
 // Scanner is the part of a Store that a PartnerList reads.

@@ -31,11 +31,12 @@ func (m *Machine) checkCreate(c *command.CreatePayment, kind Kind, r *paymentRec
 		return nil
 	}
 	// The key is checked first: a repeat of a request that has expired in the meantime is still that request.
-	if m.createdBefore(c, kind, out) {
+	known := m.createdBefore(c, kind, out)
+	if kind == KindRedirect && m.lostUnder(PaymentID(c.PaymentId)) != nil && (!known || m.newest >= VersionRestore && out.Payment.Reason == ReasonRestored) {
+		m.repeatLostCreate(c, partner, out) // also if cancelRepeat has ended a repeat that has the key
 		return nil
 	}
-	if p, lost := m.lostPayment(PaymentID(c.PaymentId)); lost && kind == KindRedirect {
-		out.Verdict, out.Payment = Exists, p
+	if known {
 		return nil
 	}
 	if partner.locked() {
@@ -217,6 +218,9 @@ func (m *Machine) cancel(c *command.CancelPayment, out *Result) {
 			*from = min(*from, r.id.Made())
 		}
 		m.move(StateCancelled, reason)
+		if m.version >= VersionRestore && r.awaitsOutcome() {
+			m.putDoubtRecord(&Doubt{ID: r.id, Open: true})
+		}
 		m.answer(Done, out)
 	case r.state == StateCancelled && r.reason == reason:
 		m.answer(Done, out)

@@ -87,7 +87,7 @@ func (m *Machine) forgetPerson(slot uint32, event string) Verdict {
 	m.needs(VersionCores) // earlier versions would show the payments to the next person
 	m.dropTOTP(slot, func(*totpRecord) bool { return true })
 	r := m.editAccessAt(slot)
-	*r = accessRecord{id: r.id, epoch: last + 1, flags: r.flags&flagBlocked | flagEnded}
+	*r = accessRecord{id: r.id, epoch: last + 1 + m.firstEpoch(), flags: r.flags&flagBlocked | flagEnded}
 	m.delete(appendFactorsKey(nil, r.id))
 	m.keepOtherCodes(r.id, nil)
 	m.guardReset(r.id, credentialsAll)

@@ -186,7 +186,7 @@ func (m *Machine) putPlan(c *command.PutPlan, out *Result) {
 		out.Verdict = TooMany
 	default:
 		s, verb := m.editSchedule(), VerbPlanPut
-		s.Fence++
+		s.Fence = m.numberAfter(s.Fence)
 		switch s.Plans = slices.Clone(s.Plans); {
 		case c.Drop:
 			s.Plans, verb = slices.Delete(s.Plans, at, at+1), VerbPlanDelete
@@ -217,7 +217,7 @@ func (m *Machine) activatePlan(c *command.ActivatePlan, out *Result) {
 	}
 	m.supersede(VerbPlan)
 	s := m.editSchedule()
-	s.Fence++
+	s.Fence = m.numberAfter(s.Fence)
 	a := Activation{Number: s.Fence, Plan: plan, Start: start, End: end, At: m.now, Reason: strings.Clone(c.Reason), Operator: strings.Clone(c.Operator)}
 	if m.needsApproval(c.Approval) {
 		s.Pending = a
@@ -269,7 +269,7 @@ func (m *Machine) approvePlan(c *command.ApprovePlan, out *Result) {
 		out.Verdict = NotAllowed
 	default:
 		s := m.editSchedule()
-		s.Fence++
+		s.Fence = m.numberAfter(s.Fence)
 		a.Start, a.Approver = max(a.Start, m.now), strings.Clone(c.Operator)
 		m.addActivation(s, a)
 		m.advance(s)
@@ -288,7 +288,7 @@ func (m *Machine) deactivatePlan(c *command.DeactivatePlan, out *Result) {
 		return
 	}
 	s := m.editSchedule()
-	s.Fence++
+	s.Fence = m.numberAfter(s.Fence)
 	a := s.Pending
 	if at < 0 {
 		s.Pending = Activation{}
@@ -310,7 +310,7 @@ func (a *Activation) event(verb string) Act {
 func (m *Machine) advancePlans(s *Schedule) {
 	if p := &s.Pending; p.Number > 0 && s.pendingEnds(&m.limits) <= m.now {
 		m.audit(p.event(VerbPlan + VerbDropped))
-		s.Fence, s.Pending = s.Fence+1, Activation{}
+		s.Fence, s.Pending = m.numberAfter(s.Fence), Activation{}
 	}
 	for len(s.Activations) > 0 && s.Activations[0].Start <= m.now {
 		a := &s.Activations[0]

@@ -67,7 +67,7 @@ func (m *Machine) putPolicy(c *command.PutPolicy, out *Result) {
 	case c.Fence != m.policy.Version:
 		out.Verdict = NotAllowed
 	default:
-		next.Version, next.At = c.Fence+1, m.now
+		next.Version, next.At = m.numberAfter(c.Fence), m.now
 		next.Reason, next.Operator = string([]byte(c.Reason)), string([]byte(c.Operator))
 		if c.RedirectShare != 0 && m.version >= VersionMandates {
 			next.RedirectShare = uint16(c.RedirectShare)

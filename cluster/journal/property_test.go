@@ -464,6 +464,9 @@ func TestStatusNeverGoesBack_InRandomHistories(t *testing.T) {
 				if s.cmd.GetRecordAnswer() != nil || s.cmd.GetSettle() != nil && !p.State.Final() {
 					p.Answers = after.Answers // they are for operators, and no part of how the payment stands
 				}
+				if s.cmd.GetBumpEpoch().GetRestoredAtMs() != 0 && !p.State.Final() {
+					p.Version = max(p.Version, after.Version) // a restore skips versions
+				}
 				if kept && !changed[id] && after != p {
 					t.Fatalf("a payment changed, but no change was reported:\n%+v became\n%+v", p, after)
 				}

@@ -22,7 +22,7 @@ func (m *Machine) prune(c *command.Prune, out *Result) {
 		more = m.prunePayments(finished)
 	}
 	more = m.pruneContradictions(finished) || more
-	m.pruneLost(finished)
+	more = m.pruneLost(finished) || more
 	m.pruneDenials(finished)
 	more = m.pruneKeys(min(Millis(c.GetIdempotencyBeforeMs()), latest)) || more
 	more = m.pruneOutbox(Millis(c.GetOutboxBeforeMs())) || more
@@ -43,6 +43,10 @@ func (m *Machine) prunePayments(before Millis) (more bool) {
 	m.scanFinished([]byte{keyPayment}, func(r *paymentRecord, _ []byte) bool {
 		if r.id.Made() >= before+m.limits.ClockSlack {
 			return false
+		}
+		if m.keepsDoubts() && r.awaitsOutcome() {
+			follows = false
+			return true
 		}
 		if visited++; visited > m.limits.PruneRecords {
 			more = len(doomed) > 0 // if nothing can be dropped, another Prune would not help
@@ -126,14 +130,18 @@ func (m *Machine) pruneKeys(before Millis) (more bool) {
 // renewKey begins a new retention period for the idempotency key of a payment that has not ended, and reports whether it
 // did. Without the key, a partner's repeat would create a second payment while the first may have been debited.
 func (m *Machine) renewKey(key []byte) bool {
-	if m.version < VersionCores || m.open.granted == 0 {
+	if m.version < VersionCores || m.open.granted == 0 && m.reconciliation.generation == 0 {
 		return false
 	}
 	m.key = append(append(m.key[:0], keyIdempotency), key...)
 	if !m.get(m.key) || len(m.value) != idempotencyValue {
 		return false
 	}
-	if _, open := m.open.index[PaymentID(m.value)]; !open {
+	_, pending := m.open.index[PaymentID(m.value)]
+	if !pending && m.keepsDoubts() && PaymentID(m.value).Made() <= m.reconciliation.generation {
+		m.takeFinished(PaymentID(m.value), func(r *paymentRecord, _ []byte) { pending = r.awaitsOutcome() })
+	}
+	if !pending {
 		return false
 	}
 	binary.BigEndian.PutUint64(m.value[32:], uint64(m.now))

@@ -3,6 +3,7 @@ package journal
 import (
 	"encoding/binary"
 	"math"
+	"slices"
 	"strings"
 
 	"netbank/cluster/journal/command"
@@ -105,7 +106,7 @@ func (l Listing) Find(difference *Contradiction) *Contradiction {
 // listDifferences adds what is not on the list yet, as far as there is room. Unlike an answer of the core, a difference
 // reopens a closed entry only if the command says so: a file that is read again says nothing new.
 func (m *Machine) listDifferences(c *command.ListDifferences, out *Result) {
-	if len(c.GetDifferences()) > m.limits.Differences {
+	if len(c.GetDifferences()) > m.limits.Differences || m.version >= VersionRestore && !m.wellFormedLines(c.GetAgreed()) {
 		out.Verdict = BadCommand
 		return
 	}
@@ -146,6 +147,25 @@ func (m *Machine) listDifferences(c *command.ListDifferences, out *Result) {
 		m.addContradiction(entry)
 		m.enterDispute(entry.Payment)
 	}
+	if m.version < VersionRestore {
+		return
+	}
+	for _, line := range slices.Concat(c.GetDifferences(), c.GetAgreed()) {
+		m.noteBooking(line, c.Conclusive)
+	}
+	for _, line := range c.GetAgreed() {
+		if entry, _ := DifferenceOf(line); c.Conclusive {
+			m.endInFlight(&entry)
+			m.closeFound(&entry)
+		}
+	}
+}
+
+func (m *Machine) wellFormedLines(all []*command.Difference) bool {
+	return len(all) <= m.limits.Differences && !slices.ContainsFunc(all, func(d *command.Difference) bool {
+		_, ok := DifferenceOf(d)
+		return !ok
+	})
 }
 
 // reconciled ends a reconciliation, and with it the hold after a restore if that is safe.

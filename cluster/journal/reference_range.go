@@ -29,4 +29,18 @@ func (m *Machine) raiseReferenceRange(c *command.RaiseReferenceRange, out *Resul
 		m.epoch, m.references = uint16(c.Range*EpochsPerRange), max(m.references, c.ReferencesAbove)
 		m.audit(Act{Verb: VerbReferenceRange, From: from, To: c.Range})
 	}
+	if m.version >= VersionRestore && c.GetDrill() {
+		m.needs(VersionRestore)
+		m.set([]byte{keyDrill}, nil)
+	}
+}
+
+// Drill reports whether the journal was restored for practice. The range does not tell: a bank may have been restored from a drill
+// of version 0.3.0, or have used up the epochs of range 9.
+func (m *Machine) Drill() bool {
+	found, err := m.store.Get([]byte{keyDrill}, func([]byte) {})
+	if err != nil {
+		m.fail(err)
+	}
+	return found
 }

@@ -17,6 +17,7 @@ import (
 type facts struct {
 	live, store [32]byte
 	keys        uint64
+	recovered   int // payments that have ended although their grant is lost
 }
 
 func factsOf(t interface{ Fatal(...any) }, m *Machine) facts {
@@ -28,11 +29,19 @@ func factsOf(t interface{ Fatal(...any) }, m *Machine) facts {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return facts{[32]byte(w.sum.Sum(nil)), store, m.idempotency}
+	recovered := 0
+	m.scanFinished([]byte{keyPayment}, func(r *paymentRecord, _ []byte) bool {
+		recovered += int(bit(r.executor() == lostExecutor))
+		return true
+	})
+	return facts{[32]byte(w.sum.Sum(nil)), store, m.idempotency, recovered}
 }
 
 // kept reports whether a command with this verdict has changed no more than it may.
 func (was facts) kept(c *Command, v Verdict, is facts) bool {
+	if v == Exists && is.recovered > was.recovered {
+		return true // a repeat has settled a lost payment
+	}
 	switch c.Body.(type) {
 	case *command.Command_Attempt, *command.Command_SignIn:
 		if v == Locked {

@@ -66,6 +66,7 @@ func (m *Machine) removeCustomer(c *command.RemoveCustomer, out *Result) {
 		m.noteFormerAccounts(&old, new(Customer))
 	}
 	m.delete(appendUsernameKey(nil, old.Username))
+	m.tierCounts.replace(&old, &Customer{ID: id})
 	m.putRecord(&Customer{ID: id}) // every id in the access table has a record
 	m.set(appendRemovedKey(nil, id), nil)
 	m.audit(act)
@@ -89,7 +90,7 @@ func (m *Machine) addAccess(id CustomerID) {
 	if slot, was := m.access.index[id]; was {
 		m.access.cells.edit(slot).flags, m.removed = flagEnded, m.removed-1
 	} else {
-		m.access.add(&accessRecord{id: id})
+		m.access.add(&accessRecord{id: id, epoch: m.firstEpoch()})
 	}
 	m.touchCustomer(PartAccess, id)
 }

@@ -81,7 +81,7 @@ func (m *Machine) assignNumber(subject string) {
 	if m.tracksRequests() {
 		m.needs(VersionDecisions)
 		o := m.Operators()
-		o.requests++
+		o.requests = m.numberAfter(o.requests)
 		m.putOperators(o)
 		m.set(numberKey(subject), binary.AppendUvarint(nil, o.requests))
 	}

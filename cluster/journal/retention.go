@@ -88,7 +88,7 @@ func (m *Machine) putRetention(c *command.PutRetention, out *Result) {
 
 // reduceToReceipts looks once at each finished payment that was created before the given time. It drops those that were
 // never granted, and cuts the others down to receipts. A payment that ended more than a day after that time, or has not
-// ended, stays whole until its receipt would be dropped: its key and its notices are still needed.
+// ended, stays whole until its receipt would be dropped: its key and its notices are still needed. So does one whose grant a restore may have lost.
 func (m *Machine) reduceToReceipts(before Millis) (more bool) {
 	var due []found
 	visited := 0
@@ -102,7 +102,8 @@ func (m *Machine) reduceToReceipts(before Millis) (more bool) {
 		}
 		visited++
 		m.needs(VersionMandates)
-		if m.retention.reduced = r.id; r.changed < before+day+m.limits.ClockSlack {
+		restored := m.keepsDoubts() && r.awaitsOutcome() || r.executor() == lostExecutor
+		if m.retention.reduced = r.id; !restored && r.changed < before+day+m.limits.ClockSlack {
 			due = append(due, found{rec: *r, text: m.receiptTexts(r, text)})
 		}
 		return true

@@ -94,7 +94,7 @@ func (m *Machine) advance(s *Schedule) {
 	workers, level := s.floors(m.now)
 	if was := m.targets.Workers.Floor; workers != was {
 		w := &m.editTargets().Workers
-		w.Fence, w.Floor = w.Fence+1, workers // providers order changes by their fences
+		w.Fence, w.Floor = m.numberAfter(w.Fence), workers // providers order changes by their fences
 		m.audit(Act{Verb: VerbWorkersFloor, From: was, To: workers})
 	}
 	if level != m.targets.Level.Floor {

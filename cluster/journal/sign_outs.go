@@ -14,6 +14,8 @@ const (
 	// SignOutsMax is how many sign-outs from the console are remembered for each token. With more, its oldest sessions end.
 	SignOutsMax         = 1024
 	consoleSessionBytes = 32 // the id of a session in the console
+	// ConsoleSessionFor is how long a session in the console lasts.
+	ConsoleSessionFor = 8 * hour
 )
 
 // ConsoleSession is a browser's sign-in to the operators' console.
@@ -56,6 +58,7 @@ func (m *Machine) SignOuts(token string) *SignOuts {
 			s.ended = append(s.ended, ConsoleSession{token, p.string(), int64(p.atMost(math.MaxInt64))})
 		}
 	})
+	s.through = max(s.through, m.consoleEndedThrough())
 	return s
 }
 

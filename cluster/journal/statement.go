@@ -7,7 +7,7 @@ import (
 )
 
 // A statement is not computed from the payments, which change and are pruned. Each line is written to the Store when the journal
-// learns of its cause, under the day that is open then. Nothing is ever written under a day that has been closed.
+// learns of its cause, under the day that is open then. Nothing is ever written under a day that is final; see daysAgo.
 //
 //	keyStatementLine + day + partner + currency + sectionEvents + number   what has happened, in order
 //	keyStatementLine + day + partner + currency + sectionDoubts + id       what was sent on that day and has no outcome
@@ -92,7 +92,7 @@ func (m *Machine) listDoubts(in func(State) bool) {
 	for slot := m.open.first; slot != 0; slot = m.open.links[slot].after {
 		if r := m.open.cells.at(slot); r.granted >= m.book.opened && in(r.state) {
 			m.text = m.open.text(m.text[:0], r)
-			m.putDoubt(r, m.text, 0)
+			m.putDoubt(r, m.text, 0, 0)
 		}
 	}
 }
@@ -104,19 +104,45 @@ func (m *Machine) enterChange(from State) {
 		return
 	}
 	listed := r.reference != 0 && r.granted < b.opened
+	ago := m.daysAgo(r)
+	if ago != 0 && listed {
+		listed = DayOf(r.granted, m.statistics.offset) < b.today.Day-ago
+	}
 	switch {
 	case r.state == StateSettled:
-		m.addLine(r, text, lineHead{status: StatementSettled, reason: r.reason, correction: listed, effect: 1})
+		m.addLine(r, text, lineHead{status: StatementSettled, reason: r.reason, correction: listed, effect: 1, daysAgo: ago})
 	case r.state == StateRejected && listed:
-		m.addLine(r, text, lineHead{status: StatementNotCharged, reason: r.reason, correction: true})
+		m.addLine(r, text, lineHead{status: StatementNotCharged, reason: r.reason, correction: true, daysAgo: ago})
+	case r.reason == ReasonRestored && m.version >= VersionRestore:
+		m.putDoubt(r, text, 0, 0)
 	case r.reason == ReasonRestored: // it may have been paid after the backup
 		m.addLine(r, text, lineHead{status: StatementInDoubt, reason: r.reason})
 	case r.state == StateInDoubt && !listed:
-		m.putDoubt(r, text, 0)
+		m.putDoubt(r, text, 0, ago)
 	}
 	if r.state.Final() && from.Resolvable() && !listed {
 		b.number++
-		m.putDoubt(r, text, b.number)
+		m.putDoubt(r, text, b.number, ago)
+	}
+}
+
+// enterRecovered is enterChange for a payment that has ended although its grant is lost.
+func (m *Machine) enterRecovered(r *paymentRecord, text []byte) {
+	b, ago := &m.book, m.daysAgo(r)
+	if b.since == 0 {
+		return
+	}
+	listedThatDay := m.get(append(m.lineKey(r, sectionDoubts, ago), r.id[:]...))
+	switch {
+	case r.state == StateSettled:
+		late := DayOf(r.granted, m.statistics.offset) < b.today.Day-ago
+		m.addLine(r, text, lineHead{status: StatementSettled, reason: r.reason, correction: late, effect: 1, daysAgo: ago})
+	case !listedThatDay:
+		m.addLine(r, text, lineHead{status: StatementNotCharged, reason: r.reason, correction: true, daysAgo: ago})
+	}
+	if listedThatDay {
+		b.number++
+		m.putDoubt(r, text, b.number, ago)
 	}
 }
 
@@ -127,7 +153,7 @@ func (m *Machine) enterDispute(id PaymentID) {
 		return
 	}
 	r, ok := m.original(id)
-	if !ok || !r.state.Final() || r.kind >= Channels || r.reason == ReasonRestored { // the last kind is in doubt for good
+	if !ok || !r.state.Final() || r.kind >= Channels || r.reason == ReasonRestored { // the last kind is in doubt
 		return
 	}
 	key, disputed := disputeKey(id), r.contradicted || m.Disputed(id)
@@ -154,15 +180,23 @@ func (m *Machine) forgetDispute(r *paymentRecord) {
 	}
 }
 
-// addLine adds an event to the open day, and counts it.
+// addLine adds an event to its day, and counts it.
 func (m *Machine) addLine(r *paymentRecord, text []byte, line lineHead) {
 	b := &m.book
 	b.number++
 	line.at = m.now
-	m.key = binary.BigEndian.AppendUint64(m.lineKey(r, sectionEvents), b.number)
+	m.key = binary.BigEndian.AppendUint64(m.lineKey(r, sectionEvents, line.daysAgo), b.number)
 	m.value = appendLine(m.value[:0], line, r, text)
 	m.set(m.key, m.value)
 	if line.effect == 0 {
+		return
+	}
+	if line.daysAgo != 0 {
+		t := StatementTotal{Partner: r.partner, Currency: string(r.currency[:])}
+		key := append(statementKey(aboutTotal, b.today.Day-line.daysAgo, t.Partner), t.Currency...)
+		m.parseStored(key, func(p *parser) { t = p.statementTotal() })
+		t.count(r.kind, line.correction, netOf(r.kind, r.minor, line.effect))
+		m.set(key, t.append(nil))
 		return
 	}
 	i, found := slices.BinarySearchFunc(b.totals, totalKey{r.partner, r.currency}, compareTotal)
@@ -174,14 +208,18 @@ func (m *Machine) addLine(r *paymentRecord, text []byte, line lineHead) {
 
 // putDoubt lists a payment as in doubt. If it ends on the same day, the line gets the number of that event and is not deleted,
 // so that a reader who began earlier, and leaves later events out, does not miss the payment.
-func (m *Machine) putDoubt(r *paymentRecord, text []byte, ended uint64) {
-	m.key = append(m.lineKey(r, sectionDoubts), r.id[:]...)
-	m.value = appendLine(m.value[:0], lineHead{status: StatementInDoubt, at: r.granted, ended: ended}, r, text)
+func (m *Machine) putDoubt(r *paymentRecord, text []byte, ended uint64, daysAgo Day) {
+	m.key = append(m.lineKey(r, sectionDoubts, daysAgo), r.id[:]...)
+	line := lineHead{status: StatementInDoubt, at: r.granted, ended: ended}
+	if r.reference == 0 { // it was open at a restore
+		line.at, line.reason = r.changed, ReasonRestored
+	}
+	m.value = appendLine(m.value[:0], line, r, text)
 	m.set(m.key, m.value)
 }
 
-func (m *Machine) lineKey(r *paymentRecord, section byte) []byte {
-	return append(append(appendLinePrefix(m.key[:0], m.book.today.Day, r.partner), r.currency[:]...), section)
+func (m *Machine) lineKey(r *paymentRecord, section byte, daysAgo Day) []byte {
+	return append(append(appendLinePrefix(m.key[:0], m.book.today.Day-daysAgo, r.partner), r.currency[:]...), section)
 }
 
 func appendLinePrefix(to []byte, d Day, p PartnerID) []byte {

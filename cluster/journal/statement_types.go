@@ -120,6 +120,7 @@ type lineHead struct {
 	effect     int64 // 1: the payment begins to count; -1: it ceases to; otherwise 0
 	at         Millis
 	ended      uint64 // see putDoubt
+	daysAgo    Day    // 0: it is listed on the open day; not stored
 }
 
 func netOf(kind Kind, minor, effect int64) int64 {

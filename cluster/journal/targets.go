@@ -149,7 +149,7 @@ func (m *Machine) putWish(c *command.PutWish, out *Result) {
 	}
 	m.supersede(lever.String())
 	next := m.editTargets().Of(lever)
-	next.Fence++
+	next.Fence = m.numberAfter(next.Fence)
 	if next.Now.Number == 0 {
 		next.Base = c.Base
 	}
@@ -195,7 +195,7 @@ func (m *Machine) approveWish(c *command.ApproveWish, out *Result) {
 		out.Verdict = NotAllowed
 	default:
 		next := m.editTargets().Of(lever)
-		next.Fence++
+		next.Fence = m.numberAfter(next.Fence)
 		wish := next.Pending
 		wish.Approver = string([]byte(c.Operator))
 		m.enforce(lever, next, wish)
@@ -211,12 +211,12 @@ func (m *Machine) lapseWishes(*command.LapseWishes, *Result) {
 	for _, lever := range [...]Lever{LeverWorkers, LeverLevel} {
 		next := all.Of(lever)
 		if next.Pending.Number > 0 && next.Pending.ends(m.limits) <= m.now {
-			next.Fence++
+			next.Fence = m.numberAfter(next.Fence)
 			m.audit(auditEventOf(lever, VerbDropped, next.standing(), &next.Pending))
 			next.Pending = Wish{}
 		}
 		if next.Now.Until > 0 && next.Now.Until <= m.now {
-			next.Fence++
+			next.Fence = m.numberAfter(next.Fence)
 			back := Wish{Number: next.Fence, Value: next.Base, At: m.now}
 			m.audit(auditEventOf(lever, VerbLapsed, next.standing(), &back))
 			next.Now = back

@@ -65,7 +65,7 @@ func (t *tables) readAuditEvent(p *parser) bool {
 	for _, text := range [...]*string{&a.Verb, &a.Operator, &a.Approver, &a.Reason, &a.Detail} {
 		*text = p.string()
 	}
-	if n := len(t.auditLog); a.Number == 0 || n > 0 && t.auditLog[n-1].Number+1 != a.Number {
+	if n := len(t.auditLog); a.Number == 0 || n > 0 && t.auditLog[n-1].Number >= a.Number { // a restore skips numbers
 		return false
 	}
 	t.auditLog = append(t.auditLog, a)

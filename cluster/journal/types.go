@@ -117,7 +117,7 @@ const (
 	StateReversing        // PDNG: the decision to reverse is committed; its outcome is awaited
 )
 
-// Final reports whether the state can never change again.
+// Final reports whether the state can never change again. After a restore, ask it of Shown.
 func (s State) Final() bool {
 	return s == StateSettled || s == StateRejected || s == StateCancelled || s == StateExpired
 }

@@ -31,7 +31,8 @@ const (
 	VersionArchive    = 20 // the archive, the hold after a restore, the cursor of notices, marks of disagreements
 	VersionRush       = 21 // a waiting confirmation outlives a newer sign-in and a later use of its factor; RecordSeats
 	VersionDecisions  = 22 // imports apply what has changed; blocks are a list; outdated requests are dropped; reset codes from support
-	VersionNewest     = VersionDecisions
+	VersionRestore    = 23 // drills are marked; a restore ends sessions and moves counters; lost payments are in doubt
+	VersionNewest     = VersionRestore
 )
 
 // VersionOf returns the lowest batch version in which the command takes full effect.
@@ -121,20 +122,20 @@ func reconciledNeeds(c *command.Reconciled) versions {
 
 func differencesNeed(c *command.ListDifferences) versions {
 	if c.GetKeysOnly() {
-		return knownFrom(VersionArchive)
+		return effectiveFrom(VersionRestore).atLeast(VersionArchive)
 	}
 	for _, d := range c.GetDifferences() {
 		switch d.GetSaid() {
 		case SaidRefunded, SaidOtherRefund, SaidRefundedTwice, SaidRefundDebited:
-			return effectiveFrom(VersionArchive).atLeast(VersionMandates)
+			return effectiveFrom(VersionRestore).atLeast(VersionMandates)
 		}
 	}
-	return effectiveFrom(VersionArchive)
+	return effectiveFrom(VersionRestore)
 }
 
 func cancelNeeds(c *command.CancelPayment) versions {
 	if c.GetRestored() {
-		return effectiveFrom(VersionRestored)
+		return effectiveFrom(VersionRestore)
 	}
 	return firstVersion
 }
@@ -388,16 +389,23 @@ func putPartnerNeeds(c *command.PutPartner) versions {
 // grantNeeds is for the commands that compute the grants of a campaign.
 func grantNeeds[B proto.Message](B) versions { return effectiveFrom(VersionArchive) }
 
+func referenceRangeNeeds(c *command.RaiseReferenceRange) versions {
+	if c.GetDrill() {
+		return knownFrom(VersionRestore)
+	}
+	return firstVersion
+}
+
 func pruneNeeds(c *command.Prune) versions {
 	if c.GetByRetention() {
-		return effectiveFrom(VersionArchive)
+		return effectiveFrom(VersionRestore)
 	}
 	return effectiveFrom(VersionCores)
 }
 
 func bumpEpochNeeds(c *command.BumpEpoch) versions {
 	if c.GetRestoredAtMs() != 0 {
-		return effectiveFrom(VersionArchive)
+		return effectiveFrom(VersionRestore)
 	}
 	if c.GetRestored() {
 		return effectiveFrom(VersionCores)

@@ -16,6 +16,7 @@ import (
 
 	"netbank/cluster"
 	"netbank/cluster/capacity"
+	"netbank/cluster/expiry"
 	"netbank/cluster/journal"
 	"netbank/cluster/peer"
 	"netbank/cluster/phrase"
@@ -74,6 +75,10 @@ type report struct {
 	Pressure *expansion.Pressure `json:"pressure,omitempty"`
 	// Activity is what has come to its listeners.
 	Activity *verdict.NodeReport `json:"activity,omitempty"`
+	// Expiring is what ends soon. The leader reports that of the whole cluster.
+	Expiring []expiry.Item `json:"expiring,omitempty"`
+	// DiskFull says that the node has no room for imports.
+	DiskFull bool `json:"diskFull,omitempty"`
 
 	Led *leaderState `json:"led,omitempty"` // nil unless it leads
 }
@@ -107,12 +112,13 @@ type leaderState struct {
 	Journal uint32 `json:"journal,omitempty"`
 }
 
-// encode leaves the phrases out if they make the report too large to be sent.
+// encode leaves out the phrases and most of Expiring if they make the report too large to be sent.
 func (a report) encode() ([]byte, error) {
 	if text, err := json.Marshal(a); len(text) <= cluster.AboutBytesMax {
 		return text, err
 	}
 	a.NotReadyPhrases, a.WarningPhrases = nil, nil
+	a.Expiring = a.Expiring[:min(len(a.Expiring), reportReasonsMax)]
 	return json.Marshal(a)
 }
 
@@ -173,6 +179,11 @@ func decodeReport(text []byte) (a report, err error) {
 	a.Warnings = a.Warnings[:min(len(a.Warnings), reportReasonsMax)]
 	for i, what := range a.Warnings {
 		a.Warnings[i] = sanitize(what)
+	}
+	a.Expiring = a.Expiring[:min(len(a.Expiring), expiry.ItemsMax)]
+	for i := range a.Expiring {
+		e := &a.Expiring[i]
+		e.Kind, e.Name, e.File = expiry.Kind(sanitize(string(e.Kind))), sanitize(e.Name), sanitize(e.File)
 	}
 	if len(a.Trusts) > peer.AuthoritiesMax {
 		return report{}, fmt.Errorf("bank: a node's status report names %d certificate authorities; at most %d are possible", len(a.Trusts), peer.AuthoritiesMax)

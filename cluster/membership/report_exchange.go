@@ -2,9 +2,11 @@ package membership
 
 import (
 	"slices"
+	"time"
 
 	"netbank/cluster"
 	"netbank/cluster/capacity"
+	"netbank/cluster/expiry"
 	"netbank/cluster/journal"
 	"netbank/cluster/peer"
 	"netbank/cluster/phrase"
@@ -28,6 +30,7 @@ type LocalStatus struct {
 
 	Pressure *expansion.Pressure // its load; nil: not known yet
 	Activity *verdict.NodeReport // what has come to its listeners
+	Expiring []expiry.Item       // what ends soon; while the node leads, in the whole cluster
 
 	// The following are reported only while the node leads.
 	CoreSilent bool                    // the core does not answer the calls that it gets
@@ -69,6 +72,7 @@ func (mb *Member) updateReport(localStatus func(*cluster.Status) LocalStatus) {
 		Authority: stored.Authority().String(), Keys: mb.key.IDs(), Memory: mb.config.DataDir == "", Stopping: mb.stopping.Load(),
 		Pressure: local.Pressure, Serving: local.Serving && !local.Idle, Customers: reachableAddr(local.Customers), Partners: reachableAddr(local.Partners),
 		Ready: len(local.NotReady) == 0 && !local.Idle, Standby: local.Standby, Idle: local.Idle,
+		Expiring: local.Expiring, DiskFull: status.Replica.DiskNearlyFull(),
 		Left: local.Left, Warnings: local.Warnings, Activity: local.Activity,
 		NotReadyPhrases: encodePhrases(local.NotReadyPhrases), WarningPhrases: encodePhrases(local.WarningPhrases),
 	}
@@ -167,6 +171,42 @@ func (mb *Member) FollowerReports() map[journal.NodeID]FollowerReport {
 	}
 	return all
 }
+
+// liveReports returns the reports of this leader's followers that are members and up. The others' would never change.
+func (mb *Member) liveReports() map[journal.NodeID]report {
+	m, reports := mb.node.Load().Membership(), mb.followerReports()
+	for id := range reports {
+		if h, known := mb.liveness.of(id); known && !h.up || m.Node(id) == nil || !m.Node(id).Member() {
+			delete(reports, id)
+		}
+	}
+	return reports
+}
+
+// Expiring returns what ends soon according to this node's leader, or to its followers if it leads.
+func (mb *Member) Expiring() (all []expiry.Item) {
+	if !mb.node.Load().Leading() {
+		leader, _ := mb.leaderReport()
+		return leader.Expiring
+	}
+	for _, a := range mb.liveReports() {
+		all = append(all, a.Expiring...)
+	}
+	return expiry.Merge(all)
+}
+
+// FullDisks lists this leader's followers that have no room for imports.
+func (mb *Member) FullDisks() (nodes []journal.NodeID) {
+	for id, a := range mb.liveReports() {
+		if a.DiskFull {
+			nodes = append(nodes, id)
+		}
+	}
+	return nodes
+}
+
+// CertificateEnd returns when the certificate expires that this node shows to the others.
+func (mb *Member) CertificateEnd() time.Time { return mb.port.Identity().NotAfter() }
 
 // MissingKey lists the members that have not reported to this leader that they have a key-encryption key.
 func (mb *Member) MissingKey(id string) []journal.NodeID {

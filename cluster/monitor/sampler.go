@@ -117,7 +117,11 @@ func (s *sampler) sample(c *Config, now time.Time, previous verdict.Verdict) (ve
 	if status.Gate.Stalled && status.Gate.Taken > 0 {
 		facts.CoreSilent = status.Gate.Silent
 	}
+	facts.Reports = make(map[uint32]*verdict.NodeReport, len(members))
 	for _, m := range members {
+		if m.Activity != nil && !m.Down {
+			facts.Reports[m.ID] = m.Activity
+		}
 		switch {
 		case m.Excused:
 		case m.Down && !m.Worker:

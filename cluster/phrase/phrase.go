@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"netbank/internal/timetext"
 )
 
 // Phrase is a text that can be translated. It is never changed once it is made; nil is no text.
@@ -46,7 +48,7 @@ func Arguments(args ...any) (all map[string]*Phrase) {
 		case error:
 			all[name] = Of(value)
 		case time.Time:
-			all[name] = Time(value, time.DateTime+" UTC")
+			all[name] = Time(value, timetext.Layout)
 		default: // the only values that are translated are netbank's own names for operators, such as "token"
 			all[name] = &Phrase{Text: fmt.Sprint(value)}
 			if name == "operator" {

@@ -20,7 +20,7 @@ func TestTheEnglishTextHasTheArguments(t *testing.T) {
 	f(New("workers", "n", 1), "1 worker")
 	f(New("workers", "n", 11), "11 workers")
 	f(New("node", "n", "{n} {N}"), "node {n} {N}")
-	f(New("node", "n", time.Date(2026, 11, 11, 0, 0, 0, 0, time.FixedZone("", 8*3600))), "node 2026-11-10 16:00:00 UTC")
+	f(New("node", "n", time.Date(2026, 11, 11, 0, 0, 0, 0, time.FixedZone("", 8*3600))), "node 2026-11-10T16:00:00Z")
 	f(Warning(Sentence(Join("join.items", two, nil, two))), "Warning: Node 2, node 2.")
 	f(Join("join.items", nil), "")
 	f(Word("join", "other"), "other")

@@ -201,8 +201,8 @@ func (r *restore) entries() ([]*raft.Log, error) {
 	rest := append(r.removals(), &journal.Command{Body: &command.Command_PutWish{PutWish: &command.PutWish{
 		Lever: command.Lever_LEVER_WORKERS, Fence: r.machine.Wishes().Workers.Fence, Reason: "restored from a backup", Operator: journal.NameRestore,
 	}}})
-	if r.cfg.Drill && r.RangeBefore < journal.ReferenceRanges {
-		raise := &command.RaiseReferenceRange{Range: uint32(r.Range)}
+	if r.cfg.Drill {
+		raise := &command.RaiseReferenceRange{Range: uint32(r.Range), Drill: true}
 		rest = append(rest, &journal.Command{Body: &command.Command_RaiseReferenceRange{RaiseReferenceRange: raise}})
 	}
 	for i := range r.open {
@@ -217,7 +217,7 @@ func (r *restore) entries() ([]*raft.Log, error) {
 	}, slices.Chunk(rest, restoredCommandsMax))
 	entries := make([]*raft.Log, 0, len(all))
 	for i, commands := range all {
-		batch := &journal.Batch{Version: journal.Version, Term: r.Header.Term, Commands: commands}
+		batch := &journal.Batch{Version: journal.VersionRestore, Term: r.Header.Term, Commands: commands}
 		for _, c := range commands {
 			c.Id = make([]byte, len(journal.CommandID{}))
 			rand.Read(c.Id) // never fails

@@ -58,7 +58,17 @@ func ReplayDirectory(ctx context.Context, cfg ReplayConfig, dir string, out io.W
 		} else if log.broken == nil {
 			defer log.Close()
 		}
-		if err := r.follow(log.committed); err != nil || r.Cut {
+		again := *log
+		err = r.follow(log.committed)
+		if err == nil && (r.Cut || len(log.uncertain) > 0) {
+			err = r.keepProtections(func(later *replay) error {
+				if err := later.load(from); err != nil {
+					return err
+				}
+				return later.follow(again.all)
+			})
+		}
+		if err != nil || r.Cut {
 			return err
 		}
 		return r.readTail(log.uncertain)
@@ -157,6 +167,12 @@ func (l *stoppedLog) committed(yield func(LogEntry, error) bool) {
 		l.proved = last
 	}
 	release()
+}
+
+// all yields the entries after the snapshot, whether they are committed or not.
+func (l *stoppedLog) all(yield func(LogEntry, error) bool) {
+	l.proved, _ = l.last() // committed reports its error
+	l.committed(yield)
 }
 
 // last returns the last entry that the log has or should have.

@@ -39,6 +39,12 @@ type LogEntry struct {
 	Data        []byte // an encoded journal.Batch; empty for Raft's own entries
 }
 
+// History is a backup, and the committed entries after it.
+type History interface {
+	Snapshot(context.Context) io.ReadCloser
+	Entries(context.Context) iter.Seq2[LogEntry, error]
+}
+
 // ReplayConfig says how a log is replayed.
 type ReplayConfig struct {
 	// Scratch is the directory in which a temporary one is made and removed again. That needs about as much room as the
@@ -46,6 +52,9 @@ type ReplayConfig struct {
 	Scratch string
 	Until   journal.Millis // entries with a later stamp are left out; 0: none
 	Writer  string         // the name of the program, for the backup's header
+	// Later lead to later states of the same bank, whose protections Replay keeps. ReplayDirectory reads on in its own log.
+	Later []History
+	Undo  []journal.ProtectionKind // protections that are only listed
 	// Inspect is called with the final state. It must only read, and keep no references. It may be nil.
 	Inspect func(*journal.Machine)
 	// Events is called for each entry, like EventLog.Append. It may be nil.
@@ -60,6 +69,8 @@ type Replayed struct {
 	// Cut says that the replay has ended at ReplayConfig.Until, before the end of the log.
 	Cut  bool  `json:"cut"`
 	Tail *Tail `json:"tail,omitempty"` // only from ReplayDirectory
+	// Protections is nil if nothing was left out.
+	Protections *Protections `json:"protections,omitempty"`
 }
 
 // Replay applies committed entries to a backup, and writes the result to out as another backup. The entries must follow
@@ -69,27 +80,42 @@ type Replayed struct {
 // yielded, and those of the reader, the writer and the context.
 func Replay(ctx context.Context, cfg ReplayConfig, backup io.Reader, entries iter.Seq2[LogEntry, error], out io.Writer) (Replayed, error) {
 	return runReplay(ctx, cfg, out, func(r *replay) error {
-		dir := filepath.Join(r.dir, "snapshot")
-		if err := os.MkdirAll(filepath.Join(dir, pebbleName), 0o700); err != nil {
-			return r.unwritable(err)
+		err := r.read(backup, entries)
+		for _, h := range cfg.Later {
+			if err == nil {
+				err = r.keepProtections(func(later *replay) error {
+					snapshot := h.Snapshot(ctx)
+					defer snapshot.Close()
+					return later.read(snapshot, h.Entries(ctx))
+				})
+			}
 		}
-		var err error
-		r.Header, _, err = readBackup(untilStopped{backup, ctx.Done()}, func(f file) (target, error) {
-			return newTargetFile(dir, f, func(*os.File) error { return nil })
-		})
-		if errors.Is(err, errReceive) {
-			return r.unwritable(err)
-		} else if err != nil {
-			return err
-		}
-		if err := r.load(dir); err != nil {
-			return err
-		}
-		if err := os.RemoveAll(dir); err != nil { // or it would keep the tables that compactions replace
-			return r.unwritable(err)
-		}
-		return r.follow(entries)
+		return err
 	})
+}
+
+// read makes the state from a backup and the entries after it.
+func (r *replay) read(backup io.Reader, entries iter.Seq2[LogEntry, error]) error {
+	dir := filepath.Join(r.dir, "snapshot")
+	if err := os.MkdirAll(filepath.Join(dir, pebbleName), 0o700); err != nil {
+		return r.unwritable(err)
+	}
+	var err error
+	r.Header, _, err = readBackup(untilStopped{backup, r.ctx.Done()}, func(f file) (target, error) {
+		return newTargetFile(dir, f, func(*os.File) error { return nil })
+	})
+	if errors.Is(err, errReceive) {
+		return r.unwritable(err)
+	} else if err != nil {
+		return err
+	}
+	if err := r.load(dir); err != nil {
+		return err
+	}
+	if err := os.RemoveAll(dir); err != nil { // or it would keep the tables that compactions replace
+		return r.unwritable(err)
+	}
+	return r.follow(entries)
 }
 
 // replay is a journal in a temporary directory.
@@ -101,6 +127,7 @@ type replay struct {
 	fatal   *fatalOnce
 	store   *store
 	machine *journal.Machine
+	loaded  bool // the machine has a whole state
 	results []journal.Result
 	changes []journal.Change
 }
@@ -182,6 +209,7 @@ func newerOr(err error) error {
 
 // follow applies the entries that the state lacks.
 func (r *replay) follow(entries iter.Seq2[LogEntry, error]) error {
+	r.loaded = true
 	for entry, err := range entries {
 		if err := r.ctx.Err(); err != nil {
 			return err

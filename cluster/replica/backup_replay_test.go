@@ -248,7 +248,7 @@ func TestReplayDirectory_AppliesOnlyWhatTheLogProvesToBeCommitted(t *testing.T) 
 	err := f(3, "22222x222", 0).err
 	wantError(t, err, ErrDamaged, "entry 7")
 	broken, _ := errors.AsType[*BrokenLogError](err)
-	if got := f(3, "22222x222", broken.Reached); got.err != nil || got.customers != 3 || !got.Cut {
+	if got := f(3, "22222x222", broken.Reached); got.err != nil || got.customers != 3 || !got.Cut || len(got.Protections.Unread) != 1 {
 		t.Errorf("until the damage: %d customers, %v", got.customers, got.err)
 	}
 }
@@ -301,10 +301,13 @@ func TestRule5_TheTailIsListedAndOnlyTakesRightsAway(t *testing.T) {
 		of(&command.Command{Body: &command.Command_Express{Express: &command.Express{
 			PaymentId: debit[:], Node: 1, Incarnation: 1, Partner: 1, Parent: paymentID(3), AmountMinor: 500, Currency: "CNY",
 		}}}),
-		customer(7), block(2, true), block(2, false), block(5, false), old,
-		of(&command.Command{Body: &command.Command_Freeze{Freeze: &command.Freeze{Customer: 3, SessionEpoch: 9}}}),
-		of(&command.Command{Body: &command.Command_Freeze{Freeze: &command.Freeze{Customer: 5, SessionEpoch: 9}}}),
-		of(&command.Command{Body: &command.Command_RecoverCustomer{RecoverCustomer: &command.RecoverCustomer{Customer: 4}}}),
+		customer(7), block(2, true), block(5, false), old,
+		of(&command.Command{Body: &command.Command_SignIn{SignIn: &command.SignIn{Customer: 1}}}),
+		of(&command.Command{Body: &command.Command_Freeze{Freeze: &command.Freeze{Customer: 3, Checked: password[:]}}}),
+		of(&command.Command{Body: &command.Command_Freeze{Freeze: &command.Freeze{Customer: 5, Checked: password[:]}}}),
+		of(&command.Command{Body: &command.Command_RecoverCustomer{RecoverCustomer: &command.RecoverCustomer{
+			Customer: 4, PasswordSealed: []byte("new"), CodeDigest: make([]byte, journal.ResetDigestSize), Reason: "theft", Operator: "ann",
+		}}}),
 	)), inTerm(2, batchAt(t, 2,
 		revoke(&command.RevokeMandate{MandateId: paymentID(1), Partner: 1}),
 		revoke(&command.RevokeMandate{MandateId: paymentID(2), Customer: 1, SessionEpoch: uint64(access.Epoch) + 1}), // it began in the tail

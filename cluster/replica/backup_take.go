@@ -85,7 +85,7 @@ func (r *Replica) roomForSnapshot() error {
 		return nil
 	}
 	need := r.snapshotNeeds()
-	free, err := r.diskFree()
+	free, _, err := r.diskSpace()
 	if err != nil {
 		return fmt.Errorf("replica: find out how much space is free for a backup: %w", err)
 	}

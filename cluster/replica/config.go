@@ -72,6 +72,8 @@ type Config struct {
 	Limits journal.Limits
 	// SegmentBytes is the size of a new file of the log; a start reads the whole last one. Zero means the constant SegmentBytes.
 	SegmentBytes int
+	// DiskSpace returns the free bytes and the size of the disk; nil: the file system is asked.
+	DiskSpace func() (free, size int64, err error)
 	// Logger also receives the messages of Raft and Pebble. nil means slog.Default().
 	Logger *slog.Logger
 	// OnApplied is called after each entry, in the order of the log, on the state machine's goroutine, with no lock

@@ -27,12 +27,13 @@ func (r *Replica) watchDisk() {
 
 // measureDisk updates what Stats says about the disk, and whether the log may grow for members that are behind.
 func (r *Replica) measureDisk() {
-	free, err := r.diskFree()
+	free, size, err := r.diskSpace()
 	if err != nil {
 		return
 	}
 	low := r.snapshotNeeds() + diskReserve
 	r.free.Store(free)
+	r.warn.Store(size / 10)
 	r.low.Store(low)
 	r.logFull.Store(free < 2*low || r.logBytes() > logBehindMax+2*r.snapshots.bytes())
 }
@@ -48,11 +49,19 @@ func (r *Replica) logBytes() (size int64) {
 	return size
 }
 
-// diskFree returns how many bytes this process may still write under the data directory.
-func (r *Replica) diskFree() (int64, error) {
+// DiskNearlyFull reports whether the remaining space must be kept for payments. A small disk is always below DiskLow.
+func (s Stats) DiskNearlyFull() bool { return s.DiskFree < min(s.DiskLow, s.DiskWarn) }
+
+// diskSpace returns how many bytes this process may still write under the data directory, and the size of the disk. As in
+// the percentage of df, reserved blocks are no part of the size.
+func (r *Replica) diskSpace() (free, size int64, err error) {
+	if r.cfg.DiskSpace != nil {
+		return r.cfg.DiskSpace()
+	}
 	var disk syscall.Statfs_t
-	err := syscall.Statfs(r.directory.path, &disk)
-	return int64(disk.Bavail) * int64(disk.Bsize), err
+	err = syscall.Statfs(r.directory.path, &disk)
+	free = int64(disk.Bavail) * int64(disk.Bsize)
+	return free, free + int64(disk.Blocks-disk.Bfree)*int64(disk.Bsize), err
 }
 
 // snapshotNeeds returns how many bytes the next snapshot may take, together with the next file of the log. A snapshot

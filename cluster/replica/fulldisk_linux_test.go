@@ -46,7 +46,7 @@ func TestStatsWarnBeforeTheDiskIsFull(t *testing.T) {
 		cfg, _ := testConfig(t, filepath.Join(dir, "data"))
 		r := start(t, cfg)
 		await(t, "a measurement", func() bool { return r.Stats().DiskLow > 0 })
-		if s := r.Stats(); s.DiskFree <= 0 || (s.DiskFree < s.DiskLow) != low {
+		if s := r.Stats(); s.DiskFree <= 0 || (s.DiskFree < s.DiskLow) != low || s.DiskNearlyFull() || s.DiskWarn < s.DiskFree/10 || s.DiskWarn > s.DiskFree/8 {
 			t.Errorf("%d MB are free of %s, and %d are little", s.DiskFree>>20, size, s.DiskLow>>20)
 		}
 	}

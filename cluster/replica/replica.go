@@ -48,8 +48,8 @@ type Replica struct {
 	snapshotsTaken atomic.Uint64
 	snapshotFailed atomic.Pointer[error] // nil: the last one succeeded
 
-	free, low atomic.Int64 // as in Stats
-	logFull   atomic.Bool  // the log must not grow any more for members that are behind
+	free, low, warn atomic.Int64 // as in Stats
+	logFull         atomic.Bool  // the log must not grow any more for members that are behind
 }
 
 // Open opens the data directory and starts Raft. An empty directory becomes what Config.Beginning says. Open does not
@@ -81,7 +81,7 @@ func open(cfg Config, hooks testHooks) (*Replica, error) {
 		return nil, err
 	}
 	if err := r.openParts(hooks); err != nil {
-		r.release()
+		r.release(nil)
 		if cannotWrite(err) && !errors.Is(err, ErrUnwritable) {
 			err = unwritable(r.directory.path, err)
 		}
@@ -302,6 +302,7 @@ type Stats struct {
 	// DiskLow, the node may soon end for want of space. DiskLow is 0 before the first measurement.
 	DiskFree int64
 	DiskLow  int64
+	DiskWarn int64 // a tenth of the disk
 }
 
 // Stats returns the replica's figures. Unlike Raft's own Stats, it takes no lock that is held during input or output.
@@ -316,19 +317,23 @@ func (r *Replica) Stats() Stats {
 		LastIndex: r.raft.LastIndex(), CommitIndex: r.raft.CommitIndex(), AppliedIndex: r.machine.applied.Load(),
 		SnapshotIndex: r.snapshots.newest(), LogBytes: r.machine.bytes.Load(),
 		Snapshots: r.snapshotsTaken.Load(), SnapshotPause: time.Duration(r.machine.paused.Load()), SnapshotError: failed,
-		DiskFree: r.free.Load(), DiskLow: r.low.Load(),
+		DiskFree: r.free.Load(), DiskLow: r.low.Load(), DiskWarn: r.warn.Load(),
 	}
 }
 
-// Close refuses new proposals, waits up to 5 s for those in progress, and stops the replica. It takes no snapshot: a
-// closed and a killed process leave the same state on disk.
-func (r *Replica) Close() error {
-	r.closing.Do(func() { r.closeErr = r.release() })
+// Close refuses new proposals, waits up to 5 s for those in progress, and stops the replica. If the next start would
+// replay much of the log, it first spends up to 15 s on a snapshot.
+func (r *Replica) Close() error { return r.CloseAfter(nil) }
+
+// CloseAfter is Close for a caller whose goroutines both wait for proposals and call View. It calls waitForReaders when
+// every proposal has been answered and the store is still open.
+func (r *Replica) CloseAfter(waitForReaders func()) error {
+	r.closing.Do(func() { r.closeErr = r.release(waitForReaders) })
 	return r.closeErr
 }
 
 // release closes all open parts, each before the parts that it uses.
-func (r *Replica) release() error {
+func (r *Replica) release(waitForReaders func()) error {
 	var errs []error
 	if r.proposer != nil {
 		select {
@@ -336,6 +341,7 @@ func (r *Replica) release() error {
 			r.proposer.drain(0)
 		default:
 			r.proposer.drain(closeTimeout)
+			r.snapshotAtClose()
 		}
 	}
 	close(r.stop)
@@ -354,6 +360,9 @@ func (r *Replica) release() error {
 	r.stopped.Wait()
 	if r.proposer != nil {
 		r.proposer.abandon()
+	}
+	if waitForReaders != nil {
+		waitForReaders()
 	}
 	if r.failStop != nil {
 		r.failStop.enter(closing)

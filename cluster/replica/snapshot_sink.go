@@ -2,6 +2,7 @@ package replica
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -55,7 +56,7 @@ func (s *sink) Write(p []byte) (int, error) {
 
 // adopt writes the copy of the state machine and takes over the checkpoint directory by renaming it.
 func (s *sink) adopt(live *journal.Live, checkpoint string) error {
-	if err := writeLive(filepath.Join(s.dir, liveName), live); err != nil {
+	if err := writeLive(filepath.Join(s.dir, liveName), live, s.to.stop); err != nil {
 		return fmt.Errorf("replica: write the live set: %w", err)
 	}
 	if err := os.Rename(checkpoint, filepath.Join(s.dir, pebbleName)); err != nil {
@@ -69,12 +70,34 @@ func (s *sink) adopt(live *journal.Live, checkpoint string) error {
 	return nil
 }
 
-func writeLive(path string, live *journal.Live) error {
+// stoppableWriter is untilStopped for writing.
+type stoppableWriter struct {
+	to   io.Writer
+	stop <-chan struct{}
+}
+
+func (w stoppableWriter) Write(p []byte) (int, error) {
+	if err := stopError(w.stop); err != nil {
+		return 0, err
+	}
+	return w.to.Write(p)
+}
+
+func stopError(stop <-chan struct{}) error {
+	select {
+	case <-stop:
+		return ErrClosed
+	default:
+		return nil
+	}
+}
+
+func writeLive(path string, live *journal.Live, stop <-chan struct{}) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
-	w := bufio.NewWriterSize(f, 1<<20)
+	w := bufio.NewWriterSize(stoppableWriter{f, stop}, 1<<20)
 	_, err = live.WriteTo(w)
 	if err == nil {
 		err = w.Flush()
@@ -102,7 +125,7 @@ func (s *sink) listFiles() ([]file, error) {
 	files := make([]file, 0, len(names))
 	for _, name := range names {
 		f, err := s.listFile(name)
-		if err != nil {
+		if err = cmp.Or(err, stopError(s.to.stop)); err != nil {
 			return nil, err
 		}
 		files = append(files, f)

@@ -36,6 +36,8 @@ type snapshots struct {
 	// failed is called when the disk could not store a snapshot from another node. Without this, Raft would have it
 	// sent again and again.
 	failed func(error)
+	// stop abandons a snapshot that is being written. Raft's shutdown would wait for it.
+	stop <-chan struct{}
 	// backingUp is true while a backup holds links to a snapshot's files.
 	backingUp atomic.Bool
 

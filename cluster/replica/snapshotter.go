@@ -3,6 +3,8 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"os"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -11,6 +13,12 @@ import (
 // snapshotRetry is the pause after a failed snapshot. The log keeps all entries in the meantime.
 const snapshotRetry = 30 * time.Second
 
+// Bounds of the snapshot at a clean stop.
+const (
+	closeSnapshotBytes = 4 << 20          // less log is replayed in half a second
+	closeSnapshotWait  = 15 * time.Second // what a drain leaves of the shortest stop timeout in deploy/
+)
+
 // openSnapshots chooses the snapshot to start from, and checks that no entries are missing between it and the log.
 func (r *Replica) openSnapshots() error {
 	path := r.directory.path
@@ -18,7 +26,7 @@ func (r *Replica) openSnapshots() error {
 	if err != nil {
 		return err
 	}
-	r.snapshots = s
+	r.snapshots, s.stop = s, r.stop
 	s.failed = func(err error) {
 		r.fatal.report(fmt.Errorf("replica: a snapshot from another node could not be stored under %s: %w; free or replace the disk, then start this node again: it continues from its newest complete state", s.path, err))
 	}
@@ -139,6 +147,33 @@ func (r *Replica) runSnapshotter() {
 			case <-time.After(snapshotRetry):
 			}
 		}
+	}
+}
+
+// snapshotAtClose spares the next start a long replay. The log has everything, so the node stops all the same if it fails.
+func (r *Replica) snapshotAtClose() {
+	if r.machine.bytes.Load() < max(closeSnapshotBytes, r.snapshots.liveBytes()/16) {
+		return
+	}
+	if _, leads := r.Leadership(); leads && slices.ContainsFunc(r.Members(), func(m Member) bool { return m.Voter && !m.Self }) {
+		return // its heartbeats would keep the others from electing a leader that works
+	}
+	done := make(chan error, 1)
+	r.stopped.Go(func() {
+		err := r.roomForSnapshot()
+		if err == nil {
+			err = r.Snapshot()
+		}
+		done <- err
+	})
+	err := os.ErrDeadlineExceeded
+	select {
+	case err = <-done:
+	case <-r.fatal.failed:
+	case <-time.After(closeSnapshotWait):
+	}
+	if err != nil {
+		r.cfg.Logger.Warn("no snapshot was taken at the stop, so the next start replays the log", "error", err)
 	}
 }
 

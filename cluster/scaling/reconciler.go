@@ -141,7 +141,7 @@ func (r *Reconciler) step(ctx context.Context, s *Seen) bool {
 	defer cancel()
 	since := time.Now()
 	slow := time.AfterFunc(CallPatience, func() {
-		r.recordProblem(phrase.New("scaling.slow", "time", phrase.Time(since, "15:04:05 UTC")),
+		r.recordProblem(phrase.New("scaling.slow", "time", since),
 			phrase.New("scaling.do.wait-for-provider", "timeout", CallTimeout))
 	})
 	defer slow.Stop()

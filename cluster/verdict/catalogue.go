@@ -33,6 +33,11 @@ var (
 	notMoreNodes = translated{"More nodes, or restarting netbank.", "增加节点或重启 netbank。"}
 	notCore      = translated{"More nodes, or a higher level: the core is not the cause.", "增加节点或提高档位：原因不在核心系统。"}
 
+	checkGateway = translated{
+		"The log of {nodes} has the gateway's answers. Check the gateway, and the account's balance and templates at the provider.",
+		"{nodes} 的日志记录了网关的应答。请检查短信网关，以及服务商处的账户余额和模板。",
+	}
+
 	unknownCause = entry{
 		summary: translated{"{cause}", "{cause}"},
 		cause:   translated{"The leader runs a newer version and names the cause {cause}.", "主节点运行较新的版本，给出的原因是 {cause}。"},
@@ -195,6 +200,25 @@ var catalogue = map[Cause]entry{
 		translated{"The line moves as fast as the gateway takes one-time codes. Customers in line: {count}.", "排队速度取决于短信网关接收验证码的速度。当前有 {count} 位客户在排队。"},
 		translated{"Ask the provider for a higher rate limit or faster answers. The line follows by itself.", "请联系短信服务商提高发送速率上限或加快响应。排队速度会自动跟上。"},
 		translated{"A higher level or more workers: all nodes share the provider's limit.", "提高档位或增加工作节点：所有节点共用服务商的限额。"},
+	},
+	CodesFailing: {
+		translated{"the message gateway does not take one-time codes", "短信网关未接受验证码"},
+		translated{"{count} of {total} customers got no code in the last {seconds} s. Those without another factor cannot pay.", "最近 {seconds} 秒内，{total} 位客户中有 {count} 位的验证码未能发出。没有其他验证方式的客户无法付款。"},
+		checkGateway, notMoreNodes,
+	},
+	NoticesFailing: {
+		translated{"the message gateway does not take notices", "短信网关未接受通知短信"},
+		translated{"{count} of {total} notices to customers failed in the last {seconds} s. Rejected ones are not sent again.", "最近 {seconds} 秒内，{total} 条客户通知中有 {count} 条发送失败。被拒绝的通知不会重发。"},
+		checkGateway, notMoreNodes,
+	},
+	RiskFailing: {
+		translated{"the risk engine leaves checks undecided", "风控引擎未能给出决策"},
+		translated{
+			"{count} of {total} checks in the last {seconds} s got no decision. Such payments and debits pass unchecked up to `--risk-silent-max`; all else is refused.",
+			"最近 {seconds} 秒内，{total} 次检查中有 {count} 次未获得决策。其中不超过 `--risk-silent-max` 的付款和扣款未经检查即放行，其余均被拒绝。",
+		},
+		translated{"Check the risk engine and its rules. The log of {nodes} says what is wrong.", "请检查风控引擎及其规则。{nodes} 的日志说明了原因。"},
+		notMoreNodes,
 	},
 	SignInsStarved: {
 		translated{"other programs slow down sign-ins on {nodes}", "{nodes} 上的其他程序拖慢了登录"},

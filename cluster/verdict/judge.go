@@ -42,7 +42,11 @@ func Judge(now time.Time, seconds []Second, facts Facts, previous Verdict) Verdi
 	j.inWindows(partnerFlood)
 	j.add(j.trafficStopped(previous))
 	sortFindings(j.found)
-	if d := j.diagnose(&t); d.Cause != "" && !j.explains(d) {
+	d := j.diagnose(&t)
+	if i := slices.IndexFunc(j.found, func(f Finding) bool { return f.Cause == RiskFailing }); i >= 0 && d.Cause == Unexplained {
+		j.found[i].Level = d.Level // what is too large to pass unchecked is refused
+		sortFindings(j.found)
+	} else if d.Cause != "" && !j.explains(d) {
 		j.found = slices.Insert(j.found, 0, d)
 	}
 	v, minute := verdictOf(now, j.found, previous), j.all.last(60, now).flow()
@@ -153,6 +157,9 @@ func (j *judge) judgeFacts(latency time.Duration) {
 	if f.Full {
 		j.add(Finding{Level: Failing, Cause: BankFull})
 	}
+	j.judgeCalls(CodesFailing, func(r *NodeReport) Calls { return r.Codes })
+	j.judgeCalls(RiskFailing, func(r *NodeReport) Calls { return r.Risk })
+	j.judgeCalls(NoticesFailing, func(r *NodeReport) Calls { return r.Notices })
 	if len(f.CutOff) > 0 && !f.CoreUnreachable {
 		j.add(Finding{Level: Degraded, Cause: NodeCutOff, Nodes: named(f.CutOff)})
 	}

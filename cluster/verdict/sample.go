@@ -150,6 +150,8 @@ type Facts struct {
 	Down            []uint32      // nodes that are lost, and were not meant to be
 	CutOff          []uint32      // nodes that cannot reach the core
 
+	Reports map[uint32]*NodeReport // of the nodes that are not down
+
 	Ceiling int    // the most seats at the level in force
 	RaiseBy string // what would raise it, such as ByReserve
 	Stated  int    // the core's payments a second according to an operator; 0 if none says
@@ -176,4 +178,8 @@ type NodeReport struct {
 	Shedding    bool `json:"shedding,omitempty"`    // it refuses new payments to spare its processors
 	// SignInsStarved says that other programs leave too little processor time for checking passwords.
 	SignInsStarved bool `json:"signInsStarved,omitempty"`
+	// Codes and Notices go to the message gateway. They count apart, because the notices of debits would hide rejected codes.
+	Codes   Calls `json:"codes,omitzero"`
+	Notices Calls `json:"notices,omitzero"`
+	Risk    Calls `json:"risk,omitzero"`
 }

@@ -15,7 +15,7 @@ func (v Verdict) Service() Service {
 	service := Open
 	for _, f := range v.Findings() {
 		switch {
-		case f.Cause == NodeDown, f.Cause == NodeCutOff, f.Cause == PartnerFlood: // the others are served as ever
+		case f.Cause == NodeDown, f.Cause == NodeCutOff, f.Cause == PartnerFlood, f.Cause == NoticesFailing: // the others are served as ever
 		case f.Cause == TrafficStopped && f.Name != ByBalancer: // perhaps nobody wanted to come
 		case f.Level == Failing:
 			return Unavailable

@@ -87,7 +87,7 @@ func (t *tries) lost() int { return t.failed + t.stuck + t.declined }
 
 // losing reports whether a tenth of the payments are lost, or more than are paid.
 func (t *tries) losing() bool {
-	return t.lost() >= few && 9*t.lost() >= t.paid+t.own || t.lost() >= many && t.lost() > t.paid
+	return unhealthy(t.lost(), t.lost()+t.paid+t.own) || t.lost() >= many && t.lost() > t.paid
 }
 
 // missing reports whether all kinds of trouble together keep a quarter from paying, though each alone may be too rare to notice.

@@ -42,6 +42,9 @@ const (
 	SignInStorm     Cause = "sign-in-storm"    // at Nodes; Count refusals in Seconds
 	SignInsStarved  Cause = "sign-ins-starved" // at Nodes, by other programs
 	MessagesLimited Cause = "messages-limited" // Count wait in line
+	CodesFailing    Cause = "codes-failing"    // Count of Total requests in Seconds; Nodes had failures
+	NoticesFailing  Cause = "notices-failing"  // the same
+	RiskFailing     Cause = "risk-failing"     // the same
 	NodeCutOff      Cause = "node-cut-off"     // Nodes cannot reach the core
 	NodeDown        Cause = "node-down"        // Nodes
 	NodesOverloaded Cause = "nodes-overloaded"
@@ -67,8 +70,8 @@ const (
 func Causes() []Cause {
 	return []Cause{
 		NoQuorum, NoLeader, ClockWrong, Maintenance, CoreUnreachable, CoreStopped, CoreSilent, ClassClosed, BankFull, CoreErrors, InDoubt, CoreDeclines,
-		CoreSlow, ProxyUntrusted, ProxyMissing, TrafficStopped, PartnerFlood, SignInsStarved, SignInStorm, NodeCutOff, NodeDown, NodesOverloaded,
-		MessagesLimited, QueueLong, AtCeiling, AtCapacity, Held, Unexplained, Refusals, Stale, None,
+		CoreSlow, CodesFailing, RiskFailing, ProxyUntrusted, ProxyMissing, TrafficStopped, PartnerFlood, SignInsStarved, SignInStorm, NodeCutOff, NodeDown, NodesOverloaded,
+		MessagesLimited, QueueLong, AtCeiling, AtCapacity, Held, Unexplained, Refusals, NoticesFailing, Stale, None,
 	}
 }
 

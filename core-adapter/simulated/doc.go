@@ -47,7 +47,7 @@
 //	                     the connection is aborted, so that a part is not mistaken for the whole
 //	                     a refund has a line of its own: {..,"debitedMinor":0,"status":"refunded","debits":0,"refundOf":RRN,
 //	                      "refundedMinor":..,"refunds":1}, or declined, reversed or voided; its original stays debited
-//	GET /end-of-day?ids=1 the file below, with payment IDs in the place of references
+//	GET /end-of-day?ids=1 the file below, with payment IDs in the place of references; with ids=both, beside them
 //	GET /end-of-day      CSV reference,amount,currency,state for `netbank reconcile`, such as 01000000001A,12.34,CNY,debited;
 //	                     state is debited, refunded (under the refund's own reference), declined or reversed, which includes voided
 package simulated

@@ -5,6 +5,8 @@ core-addr: core.bank.example:8583
 core-pin: /core/core.pem
 # The number of calls at once follows the core's capacity: netbank policy set --core-capacity.
 core-seats-auto: true
+# After a restore, take no new payment before the bank is reconciled: it may have been paid already.
+hold-payments: true
 # Without a gateway that sends codes to customers' phones, remove both lines.
 message-gateway: https://sms.bank.example/v1/messages
 message-gateway-token-file: /gateway/token

@@ -16,7 +16,7 @@ groups:
           action: netbank status says why, what to do, and what would not help
       - alert: NetbankPaymentsDegraded
         expr: >-
-          max by (cause) (netbank_verdict_cause{cause!~"traffic-stopped|core-declines"} == 1 and on (instance) netbank_verdict{level="degraded"} == 1
+          max by (cause) (netbank_verdict_cause{cause!~"traffic-stopped|core-declines|codes-failing|risk-failing"} == 1 and on (instance) netbank_verdict{level="degraded"} == 1
           and on (instance) (netbank_journal_leading == 1 or on () netbank_journal_leading))
         for: 2m
         labels: {severity: ticket}
@@ -151,15 +151,22 @@ groups:
         annotations:
           summary: 'The disk of {{ $labels.instance }} has {{ $value | humanize1024 }}B left'
           action: Enlarge the disk, or delete other files on it. The node stops when it is full
+      - alert: NetbankDiskFilling
+        expr: netbank_journal_disk_free_bytes < netbank_journal_disk_warn_bytes
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: 'Less than a tenth of the disk of {{ $labels.instance }} is free'
+          action: 'Enlarge the disks of all coordinators, or keep less: netbank retention set'
       - alert: NetbankMessagesNotSent
-        expr: netbank_message_gateway_down == 1
+        expr: netbank_message_gateway_down == 1 or on () max(netbank_verdict_finding{cause="codes-failing"}) == 1
         for: 1m
         labels: {severity: page}
         annotations:
           summary: Customers do not get codes by message
           action: Check the message gateway. The log says what is wrong
       - alert: NetbankRiskEngineSilent
-        expr: netbank_risk_engine_silent == 1
+        expr: netbank_risk_engine_silent == 1 or on () max(netbank_verdict_finding{cause="risk-failing"}) == 1
         for: 1m
         labels: {severity: page}
         annotations:
@@ -251,6 +258,16 @@ groups:
         annotations:
           summary: '{{ $value }} workers are refused, because their version does not know mandates'
           action: netbank status names them. Upgrade netbank there, and on standby machines
+      - alert: NetbankExpiresSoon
+        # NetbankCertificateExpires has the nodes' own certificates. No join token lasts more than a week.
+        expr: >-
+          min by (kind, name) (netbank_expiry_remaining_seconds{kind!~"certificate|node-certificate|join-token"}
+          or netbank_expiry_remaining_seconds{kind="join-token"} < 86400)
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: '{{ $labels.kind }} {{ $labels.name }} expires in {{ $value | humanizeDuration }}'
+          action: netbank status says what to do. See "Something expires soon" in the runbook
       - alert: NetbankCertificateExpires
         expr: >-
           netbank_http_certificate_remaining_seconds < 30 * 86400 or netbank_core_certificate_remaining_seconds < 30 * 86400

@@ -121,6 +121,28 @@ tests:
       - {alertname: NetbankPaymentsFailing, eval_time: 5m}
       - {alertname: NetbankNoTraffic, eval_time: 8m}
 
+  - name: failed codes and risk checks page while the circuit breakers are closed
+    interval: 1m
+    input_series:
+      - {series: 'netbank_message_gateway_down{instance="a"}', values: 0x9}
+      - {series: 'netbank_verdict_finding{instance="a",cause="codes-failing"}', values: 1x4 0x4}
+      - {series: 'netbank_verdict_finding{instance="a",cause="risk-failing"}', values: 0x4 1x4}
+    alert_rule_test:
+      - alertname: NetbankMessagesNotSent
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: page}
+            exp_annotations: {summary: Customers do not get codes by message, action: Check the message gateway. The log says what is wrong}
+      - {alertname: NetbankRiskEngineSilent, eval_time: 2m}
+      - {alertname: NetbankMessagesNotSent, eval_time: 7m}
+      - alertname: NetbankRiskEngineSilent
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: page}
+            exp_annotations:
+              summary: The risk engine gives no decisions, so small payments pass unchecked and large ones are refused
+              action: Check the risk engine. The log says what is wrong
+
   - name: declines far above their usual share raise one alert
     interval: 1m
     input_series:
@@ -207,3 +229,26 @@ tests:
             exp_annotations:
               summary: b cannot use the archive
               action: netbank status says why. Every coordinator must see the same storage, and be able to write to it
+  - name: what ends is announced once, and a join token only on its last day
+    interval: 1m
+    input_series:
+      - {series: 'netbank_expiry_remaining_seconds{instance="a",kind="client",name="haproxy"}', values: 172800x10}
+      - {series: 'netbank_expiry_remaining_seconds{instance="b",kind="client",name="haproxy"}', values: 172800x10}
+      - {series: 'netbank_expiry_remaining_seconds{instance="a",kind="join-token",name="worker"}', values: 172800x10}
+      - {series: 'netbank_journal_disk_free_bytes{instance="a"}', values: 9x10}
+      - {series: 'netbank_journal_disk_warn_bytes{instance="a"}', values: 10x10}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: NetbankExpiresSoon
+        exp_alerts:
+          - exp_labels: {severity: ticket, kind: client, name: haproxy}
+            exp_annotations:
+              summary: client haproxy expires in 2d 0h 0m 0s
+              action: netbank status says what to do. See "Something expires soon" in the runbook
+      - eval_time: 6m
+        alertname: NetbankDiskFilling
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: a}
+            exp_annotations:
+              summary: Less than a tenth of the disk of a is free
+              action: 'Enlarge the disks of all coordinators, or keep less: netbank retention set'

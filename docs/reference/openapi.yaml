@@ -644,6 +644,8 @@ paths:
         kept gets 400 with PERIOD_INVALID. Until all the bank's coordinators are upgraded, the answer is 503 with the reason upgrading.
       parameters:
         - {name: date, in: path, required: true, description: "In the bank's time zone.", schema: {type: string, format: date}}
+        - {name: format, in: query, description: "camt.053 for accounting programs: the booked entries of one currency, with plain dates. It overrides Accept.", schema: {type: string, enum: [camt.053-booked]}}
+        - {name: currency, in: query, description: "Required by camt.053-booked; other formats ignore it.", schema: {type: string}}
         - $ref: '#/components/parameters/RequestID'
       responses:
         '200':
@@ -1140,13 +1142,13 @@ components:
       additionalProperties: false
     LostPayment:
       type: object
-      description: The core has booked it, and a restore has lost its details.
+      description: The core's file names it, and a restore has lost its details.
       required: [paymentId, transactionStatus, reason, version, _links]
       properties:
         paymentId: {$ref: '#/components/schemas/UUID'}
-        transactionStatus: {type: string, const: PDNG}
-        reason: {type: string, const: restored}
-        version: {type: integer, const: 0}
+        transactionStatus: {type: string, enum: [PDNG, ACSC, RJCT]}
+        reason: {type: string, enum: [restored, declined, reversed, resolved-by-operator]}
+        version: {type: integer, anyOf: [{const: 0, description: "It is PDNG."}, {minimum: 1, description: "It has ended."}]}
         _links: {anyOf: [{$ref: '#/components/schemas/Links'}, {$ref: '#/components/schemas/ExpressLinks'}]}
       additionalProperties: false
     Notification:

@@ -517,7 +517,7 @@ paths:
       summary: One page of the feed of what was committed, in order, one JSON object per line.
       description: Each line follows events.schema.json. A coordinator answers itself, and a worker asks the leader. To follow the feed, ask again with `after` set to `Netbank-Cursor`.
       parameters:
-        - {name: after, in: query, description: "A cursor. Default: the page begins with the oldest event that is kept.", schema: {type: string, pattern: '^[0-9]+-[0-9]+-[0-9]+$'}}
+        - {name: after, in: query, description: "A cursor; one that this journal never had is invalid. Default: the page begins with the oldest event that is kept.", schema: {type: string, pattern: '^[0-9]+-[0-9]+-[0-9]+$'}}
         - {name: wait, in: query, description: "How many seconds to wait if there is no event yet.", schema: {type: integer, minimum: 0, maximum: 20, default: 0}}
       responses:
         '200':
@@ -553,7 +553,7 @@ paths:
     post:
       operationId: resolvePayment
       summary: End a payment that is in doubt or being reversed, by an operator's decision. Partner and customer are told. No money is moved.
-      description: With `approval`, and always while approval is on, the decision waits for a second operator for an hour, in the place of an earlier one about the payment. Sentences of the effect that begin with "Warning" name a risk of a wrong outcome.
+      description: With `approval`, and always while approval is on, the decision waits for a second operator for an hour, in the place of an earlier one about the payment. Sentences of the effect that begin with "Warning" name a risk of a wrong outcome. After a hold, `unbooked` stands for up to 1,000 payments that were open at the restore, and that no file has booked.
       parameters: [{$ref: '#/components/parameters/DryRun'}]
       requestBody: &decision {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/ResolveRequest'}}}}
       responses: &decided
@@ -684,7 +684,8 @@ paths:
       parameters:
         - {name: date, in: path, required: true, description: "In the bank's time zone.", schema: {type: string, format: date}}
         - {name: partner, in: query, description: "Only this partner's lines.", schema: {type: integer, minimum: 1}}
-        - {name: format, in: query, schema: {type: string, enum: [json, csv, camt.053], default: json}}
+        - {name: format, in: query, description: "camt.053-booked needs partner and currency.", schema: {type: string, enum: [json, csv, camt.053-booked, camt.053], default: json}}
+        - {name: currency, in: query, description: "Required by camt.053-booked; other formats ignore it.", schema: {type: string}}
       responses:
         '200':
           description: The statement.
@@ -956,7 +957,7 @@ paths:
       description: &importing If the client closes the connection, the node begins no further line. What is done stays. Lines are not compared with each other; of those with one id, the last counts.
       parameters: [{$ref: '#/components/parameters/DryRun'}, {$ref: '#/components/parameters/Reason'}, {$ref: '#/components/parameters/Progress'}, {$ref: '#/components/parameters/AllErrors'}, {$ref: '#/components/parameters/Strict'}]
       requestBody: {required: true, content: {application/x-ndjson: {schema: {type: string}}}}
-      responses: &import
+      responses:
         '200': {description: "All lines were imported.", content: {application/json: {schema: {$ref: '#/components/schemas/Imported'}}}}
         '400': {$ref: '#/components/responses/Invalid'}
         '401': {$ref: '#/components/responses/Unauthorized'}
@@ -975,7 +976,13 @@ paths:
         - {$ref: '#/components/parameters/Strict'}
         - {name: phoneRegion, in: query, description: "The country of telephone numbers without a country code, such as CN. Without it they are rejected.", schema: {type: string}}
       requestBody: {required: true, content: {application/x-ndjson: {schema: {type: string}}}}
-      responses: *import
+      responses:
+        '200': {description: "All lines were imported.", content: {application/json: {schema: {$ref: '#/components/schemas/Imported'}}}}
+        '400': {$ref: '#/components/responses/Invalid'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '409': {description: "A coordinator's disk is nearly full.", content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
+        '422': {description: "Some lines were rejected, or wait for a second operator; all others were imported.", content: {application/json: {schema: {$ref: '#/components/schemas/Imported'}}}}
   /api/v1/support:
     get:
       operationId: search
@@ -1887,6 +1894,9 @@ components:
         outcome: {type: string, enum: [paid, not-charged]}
         reason: {type: string, minLength: 1, maxLength: 200}
         approval: {type: boolean, description: "Wait for a second operator even if that is not required."}
+        mandate: {type: string, description: "Of a debit that a restore has lost: its mandate."}
+        customer: {type: string, description: "Of another payment whose payer a restore has lost: the user name. It can also be given after the payment is settled."}
+        account: {type: string, description: "That customer's debited account, if several are possible."}
     ReconciliationBasis:
       type: object
       additionalProperties: false
@@ -1896,6 +1906,14 @@ components:
         clockAheadMs: {type: integer, description: "Add it to a time of the journal to get the time of day."}
         restored: {type: boolean, description: "The bank was restored lately, and takes covers, keysOnly and sent."}
         gapFromMs: {type: integer, description: "The journal's time at which the gap of a hold begins. Missing: there is no hold."}
+        awaited:
+          type: object
+          description: The node takes conclusive and agreed.
+          additionalProperties: false
+          properties:
+            missing: {type: array, items: {type: string}, description: "The payments that an earlier file has lacked, sorted."}
+            until: {type: string, format: date-time, description: "The end of the last part of a gap that no file has covered. A file that ends earlier is not conclusive."}
+            inFlight: {type: array, items: {type: string}, description: "The payments in doubt that were granted before a restore, sorted."}
         reopens: {type: boolean, description: "The node takes written."}
         prunedReference: {type: string, description: "The highest reference of a payment that the journal has dropped. An unknown reference up to this one is too old to be compared. Missing: none was dropped."}
         receiptsKeptMs: {type: integer, description: "How long a granted payment is kept after its end."}
@@ -1919,12 +1937,13 @@ components:
             from: {type: string, format: date-time}
             to: {type: string, format: date-time}
             marginMs: {type: integer, minimum: 0, description: "How far the core's cut-off may be from these times."}
+            counted: {type: boolean, description: "The file has as many lines as the core's operators have counted. With --hold-payments, no other file helps to end a hold."}
         keysOnly: {type: boolean, description: "List nothing; only block the keys of lost payments. For the differences beyond 10,000, before the request that has the first ones."}
         sent: {type: integer, minimum: 0, description: "How many of `further` were sent with keysOnly. If some were not, only a release ends the hold."}
         differences:
           type: array
           maxItems: 10000
-          items:
+          items: &difference
             type: object
             description: It has a payment, a reference, or both.
             additionalProperties: false
@@ -1935,6 +1954,8 @@ components:
               said: {type: string, enum: [debited, other-debit, debited-twice, refunded, other-refund, refunded-twice, refund-debited, reversed, declined, missing]}
               debitedMinor: {type: integer, minimum: 0, description: "What the core has taken, or returned as a refund; not with the last three words."}
               currency: {type: string, pattern: '^[A-Z]{3}$'}
+        conclusive: {type: boolean, description: "The file was read without warnings, so its lines can end what a restore has left in doubt, and close disagreements."}
+        agreed: {type: array, maxItems: 10000, items: *difference, description: "Lines that contradict nothing, about payments that an earlier file has lacked or a restore has left in doubt."}
         further: {type: integer, minimum: 0, description: "How many more differences there are."}
         reason: {type: string, maxLength: 200}
     Reconciled:
@@ -1949,6 +1970,7 @@ components:
         unlisted: {type: integer, description: "The list has no room for them."}
         restored: {type: string, format: date-time, description: "As in the status."}
         hold: {$ref: '#/components/schemas/Hold'}
+        cleared: {type: integer, description: "Payments that the file has ended after a restore, or has booked after another file lacked them."}
         released: {type: boolean, description: "This reconciliation has ended the hold."}
     Blocks:
       type: object
@@ -2101,7 +2123,7 @@ components:
       additionalProperties: false
       required: [tiers]
       properties:
-        partial: {type: boolean, description: "There are more customers than could be counted in 10 seconds."}
+        partial: {type: boolean, description: "The leader has just started, and has not counted all customers yet."}
         tiers:
           type: array
           items:
@@ -2175,7 +2197,22 @@ components:
       additionalProperties: false
       required: [held]
       properties:
-        held: {type: boolean, description: "If false, the other fields are missing."}
+        held: {type: boolean, description: "If false, the other fields are missing, except inDoubt."}
+        inDoubt:
+          type: array
+          maxItems: 10000
+          description: What restores have left in doubt, with what the core's files say. Only GET /api/v1/hold has it.
+          items:
+            type: object
+            additionalProperties: false
+            required: [payment, said, lost]
+            properties:
+              payment: {type: string}
+              lost: {type: boolean, description: "If false, it was open at the restore."}
+              reference: {type: string}
+              said: {type: string, description: "As in a difference; missing if no booking is recorded."}
+              debitedMinor: {type: integer}
+              currency: {type: string}
         gap: {$ref: '#/components/schemas/Period'}
         covered: {type: array, items: {$ref: '#/components/schemas/Period'}}
         missing: {type: array, items: {$ref: '#/components/schemas/Period'}, description: "The parts of the gap that no file has covered."}
@@ -2190,6 +2227,7 @@ components:
       required: [reason]
       properties:
         reason: {$ref: '#/components/schemas/Reason'}
+        alone: {type: boolean, description: "Do without a second operator. Refused while anybody else has a personal token with the role operator."}
     CloseManyRequest:
       type: object
       additionalProperties: false
@@ -2748,7 +2786,24 @@ components:
         storage: {type: object, description: "Missing on workers.", additionalProperties: false, required: [stored, storedMax], properties: {stored: *stored, storedMax: *storedMax}}
         mandates: {type: integer, description: "Mandates in force. Missing: none, or a worker."}
         oldHashes: {type: integer, description: "Customers whose password still has the hash of another system. Missing: none, or a worker."}
+        expiring:
+          type: array
+          maxItems: 64
+          description: What ends within 30 days in the whole cluster, the earliest first.
+          items:
+            type: object
+            additionalProperties: false
+            required: [kind, expires]
+            properties:
+              kind: {type: string, description: "certificate, authority, node-certificate, cluster-authority, client, partner, join-token or mandates. More may be added."}
+              name: {type: string, description: "By kind: the port, a common name, the number of a node or partner, a role, or the mandates' last day."}
+              expires: {type: string, format: date-time}
+              file: {type: string}
+              nodes: {type: array, items: {type: integer}, description: "The nodes that have the file."}
+              count: {type: integer, description: "Of mandates."}
+              lastSeen: {type: string, format: date-time, description: "The last handshake of a client or partner."}
         noImportApproval: {type: boolean, description: "One operator can widen access by an import."}
+        drill: {type: boolean, description: "The node was restored for practice, and is not the bank."}
         noLimits: {type: boolean, description: "The bank has set no limit on payments."}
         referenceRange: {type: integer, description: "The range of new references at the core. Missing: 0."}
         archive:
@@ -2810,6 +2865,7 @@ components:
           required: [freeBytes, lowBytes]
           properties:
             freeBytes: {type: integer}
+            warnBytes: {type: integer, description: "A tenth of the disk. With less free space, there is advice."}
             lowBytes: {type: integer, description: "With less free space than this, the node may soon stop."}
             snapshotError: {type: string, description: Why the last snapshot of the journal failed; missing if it succeeded.}
         classes:

@@ -51,6 +51,7 @@ var shownPages = strings.Fields(`/
 	rejected/rejected-risk no-way/no-way-step-up /alert-step-up /alert-unchecked
 	no-way/no-way-browser
 	reset-factor/ /alert-reset-factor-wrong /alert-reset-factor-old /alert-reset-soon /alert-reset-unsent /alert-reset-call
+	/alert-message-unsent
 `)
 
 // shownPositions has the position of each entry of shownPages, by heading and sentence.

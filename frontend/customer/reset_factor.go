@@ -38,14 +38,17 @@ func (c *Pages) showResetFactor(q *request) {
 		Way: string(w), Action: q.resetFactorAt(w), Phone: r.Factors.Phone, Button: c.text(q, "continue"),
 		Leave: &web.Link{Href: q.step(""), Text: c.text(q, "reset-back")},
 	}
-	c.alert(q, &view.Frame, "code-malformed", "reset-factor-wrong", "reset-factor-old", "reset-soon", "reset-unsent", "reset-later")
+	if w == byMessage {
+		c.noteRejection(q, r.Sent())
+	}
+	c.alert(q, &view.Frame, whyUnsent, "code-malformed", "reset-factor-wrong", "reset-factor-old", "reset-soon", "reset-unsent", "reset-later")
 	switch send := (&web.Form{Action: q.step("reset-message")}); {
 	case w == byDefault:
 		view.What = c.text(q, "reset-factor-none")
 	case w == byPasskey:
 		view.Button, view.Options = c.text(q, "reset-passkey"), c.Sessions.PasskeySite().AssertionOptions(r.Challenge(), r.Factors.Passkeys)
 		c.allowScript(q, &view.Frame)
-	case w == byMessage && r.Sent().Number == 0:
+	case w == byMessage && (r.Sent().Number == 0 || string(q.QueryArgs().Peek("why")) == whyUnsent):
 		view.Send = send
 	case w == byMessage:
 		view.Resend = send
@@ -94,12 +97,19 @@ func (c *Pages) sendResetMessage(q *request) {
 		c.refuseResetFactor(q, byMessage, err)
 		return
 	}
-	c.redirect(q, q.resetFactorAt(byMessage))
+	next := q.resetFactorAt(byMessage)
+	if why := c.rejection(r.Sent(), gatewayWait); why != "" {
+		next = with(next, "why", why)
+	}
+	c.redirect(q, next)
 }
 
 func (c *Pages) textResetFactor(q *request, r *session.Reset) error {
 	if c.Messages == nil || c.Messages.Ready() != nil || c.paceSelfHelp(q, r.Customer) != nil {
 		return errUnsent
+	}
+	if c.rejection(r.Sent(), 0) != "" && c.Messages.Again(messageID(r.Sent().Number)) {
+		return nil
 	}
 	token, to, err := c.Sessions.PrepareResetMessage(r, time.Now().Add(SubmitBudget))
 	if err != nil {

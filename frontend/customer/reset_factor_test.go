@@ -73,3 +73,17 @@ func TestSupportCode_RefusesAnOldMessage_AndANewPhoneUpToTheLastStep(t *testing.
 		v.chooses(p, newPassword).want(t, 200, h.says("alert-reset-call"))
 	})
 }
+
+// rejectingMessenger tells of a rejection only while the code is asked for, as if another node served the next page.
+type rejectingMessenger struct{ *fakeMessenger }
+
+func (rejectingMessenger) Rejected(_ string, limit time.Duration) bool { return limit > 0 }
+func (rejectingMessenger) Skipped(string)                              {}
+
+func TestSupportCode_SaysThatTheGatewayRejectedTheMessage(t *testing.T) {
+	withFactors(t, func(t *testing.T, h *fixture, v *browser) {
+		h.pages.Messages = rejectingMessenger{h.phone}
+		p := v.entersReset("anna", h.callsSupport())
+		v.follow(v.submit(p, "reset-message")).want(t, 200, h.says("alert-message-unsent"), h.says("message-send"))
+	})
+}

@@ -138,7 +138,7 @@ func (c *Pages) methods(a *challenge, have *session.Factors) []method {
 var factorAlerts = []string{
 	"code-wrong", "code-used", "code-malformed", "code-old", "code-spent", "message-wrong", "message-soon", "message-elsewhere", "message-down", "passkey-wrong", "passkey-gone", "way", "totp-max", "later",
 	"over-limit",
-	whyStepUp, CodeUnchecked,
+	whyUnsent, whyStepUp, CodeUnchecked,
 }
 
 // requireUnlocked reports whether the customer's second factors are accepted. If not, it leads to the page that says until when.
@@ -197,6 +197,7 @@ func (c *Pages) showChallenge(q *request, a *challenge) {
 		view.Options = c.Sessions.PasskeySite().AssertionOptions(challenge, have.Passkeys)
 	case byMessage:
 		title = "message-title"
+		c.noteRejection(q, &a.bond().Sent)
 		if q.awaitsCode(a) {
 			view.Resend = &web.Form{Action: q.at(a, "message", byMessage, ""), CSRF: csrf}
 		} else {
@@ -227,7 +228,7 @@ func (c *Pages) showChallenge(q *request, a *challenge) {
 // for it, and only until another page of the same payment has asked for a newer one.
 func (q *request) awaitsCode(a *challenge) bool {
 	why := string(q.QueryArgs().Peek("why"))
-	return a.bond().Sent.Number > 0 && why != "code-spent" && why != "message-elsewhere"
+	return a.bond().Sent.Number > 0 && why != "code-spent" && why != "message-elsewhere" && why != whyUnsent
 }
 
 // addChallengePayment adds the payment to the page, as it was sealed and as it will be authorised.
@@ -391,11 +392,12 @@ func (c *Pages) sendCode(q *request, a *challenge) {
 		return
 	}
 	if err := c.Messages.Ready(); err != nil {
+		c.countSkipped(q, err)
 		c.redirect(q, q.at(a, "code", byDefault, "message-down"))
 		return
 	}
 	if n := a.bond().Sent.Number; n > 0 && c.Messages.Again(messageID(n)) {
-		c.redirect(q, q.at(a, "code", byMessage, ""))
+		c.redirect(q, q.at(a, "code", byMessage, c.rejection(&a.bond().Sent, gatewayWait)))
 		return
 	}
 	code, to, err := c.Sessions.PrepareCode(q.session, a.bond(), a.subject(), time.Now().Add(SubmitBudget))
@@ -435,10 +437,10 @@ func (c *Pages) sendCode(q *request, a *challenge) {
 		err = c.Messages.Send(text.For(id, to))
 	}
 	if err != nil {
-		c.redirect(q, q.at(a, "code", byMessage, "message-down"))
+		c.redirect(q, q.at(a, "code", byMessage, whyUnsent))
 		return
 	}
-	c.redirect(q, q.at(a, "code", byMessage, ""))
+	c.redirect(q, q.at(a, "code", byMessage, c.rejection(&a.bond().Sent, gatewayWait)))
 }
 
 // messageID returns the id of the message with the code of that number.

@@ -22,7 +22,11 @@ func (g *Gateway) Offer(ctx context.Context, m Message) Answer {
 	case len(g.queue) > 0 || g.Ready() != nil || g.now().UnixMilli() < g.codeDue.Load():
 		return Answer{Again: true, Busy: true, Why: "one-time codes come first"}
 	}
-	return g.try(ctx, body, m.ID)
+	a := g.try(ctx, body, m.ID)
+	if g.onOffer != nil && !a.throttled && ctx.Err() == nil {
+		g.onOffer(m.ID, m.To, !a.Taken)
+	}
+	return a
 }
 
 // Notify offers a message until the gateway has accepted it, or for TryFor. At most NoticeSenders goroutines may call it

@@ -1,6 +1,8 @@
 package ops
 
 import (
+	"time"
+
 	"netbank/cluster/journal"
 	"netbank/frontend/ops/internal/api"
 	"netbank/frontend/ops/internal/console"
@@ -48,6 +50,9 @@ type (
 	CloseManyRequest      = api.CloseManyRequest
 	Coverage              = api.Coverage
 	Hold                  = api.Hold
+	LeftInDoubt           = api.LeftInDoubt
+	ReleaseRequest        = api.ReleaseRequest
+	Awaited               = api.Awaited
 	Period                = api.Period
 	DiskStatus            = api.DiskStatus
 	ArchiveStatus         = api.ArchiveStatus
@@ -186,4 +191,4 @@ var Levels = api.Levels
 func LevelName(level uint32) string { return api.LevelName(level) }
 
 // LocalTime formats milliseconds since 1970 in this machine's time zone, for people.
-func LocalTime(ms int64) string { return api.LocalTime(ms) }
+func LocalTime(ms int64) string { return time.UnixMilli(ms).Format(time.DateTime + " MST") }

@@ -27,6 +27,8 @@ func (p *port) previewApproval(r *http.Request, q *journal.Request) (effect sent
 		effect = previewWidening(body.AllowWidening)
 	case *command.Command_ReleaseHold:
 		effect, err = p.previewRelease()
+	case *command.Command_ResolveLost:
+		effect, err = p.previewLost(body.ResolveLost)
 	case *command.Command_ApprovePlan:
 		if p.Plans != nil && p.Levers != nil {
 			effect = p.effectOf(&p.Plans.Schedule().Pending.Plan)

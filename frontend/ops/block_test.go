@@ -94,7 +94,7 @@ func TestBlockingACustomer(t *testing.T) {
 	f("nobody/block", 404, "there is no customer with that user name", 0)
 	f("wang/block", 200, `"verb":"block"`, 1)
 	b.block = journal.Block{At: 1, Reason: "he called", Operator: "ann"}
-	f("wang/block?dryRun=1", 200, "Customer 7 was blocked at 1970-01-01 00:00:00 UTC by ann: he called", 1)
+	f("wang/block?dryRun=1", 200, "Customer 7 was blocked at 1970-01-01T00:00:00Z by ann: he called", 1)
 	f("wang/unblock", 200, "netbank customers recover", 2)
 	for i, on := range []bool{true, false} {
 		if c := b.commands[i].GetBlockCustomer(); c.GetCustomer() != 7 || c.On != on || c.Reason != "password stolen" || c.Operator != "token" {

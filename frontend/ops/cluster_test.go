@@ -184,13 +184,13 @@ func TestClusterIsJudgedByWhoAnswers(t *testing.T) {
 		}
 	}
 	f(three(), true, "3 of 3 coordinators answer; payments survive the loss of 1 more")
-	f(three().down(3), false, "2 of 3 coordinators answer; if one more fails, payments stop", "Node 3 has not answered since 2026-11-11 10:00:00 UTC", "netbank cluster remove 3")
+	f(three().down(3), false, "2 of 3 coordinators answer; if one more fails, payments stop", "Node 3 has not answered since 2026-11-11T10:00:00Z", "netbank cluster remove 3")
 	f(three().down(3).down(2), false, "Only 1 of 3 coordinators with a vote answer; 2 are needed", "Node 2 has not answered", "Node 3 has not answered")
 	f(three().down(4), true, "3 of 3", "Node 4 is a worker and has not answered", "all is well")
 	if text := fmt.Sprint(assess(three().down(4).nodes, since).Advice); strings.Contains(text, "remove") {
 		t.Errorf("a worker that was stopped is to be removed, and could not come back: %s", text)
 	}
-	f(three().change(4, func(n *ClusterNode) { n.Draining, n.DrainReason = since, "A new kernel." }), true, "3 of 3", "Node 4 has been drained since 2026-11-11 10:00:00 UTC: A new kernel. It gets no customers", "netbank node undrain 4")
+	f(three().change(4, func(n *ClusterNode) { n.Draining, n.DrainReason = since, "A new kernel." }), true, "3 of 3", "Node 4 has been drained since 2026-11-11T10:00:00Z: A new kernel. It gets no customers", "netbank node undrain 4")
 	f(three().change(1, func(n *ClusterNode) { n.Leader = false }), false, "This node knows no leader, so it refuses payments. 2 of 3", "disk, clock and log", "check the network between it and this node")
 	f(three().follower(), true, "Node 1 leads; ask it for the state of all nodes, with --operator https://10.0.0.1:9090")
 	local := func(n *ClusterNode) { n.Operator = "http://127.0.0.1:9090" }
@@ -258,7 +258,7 @@ func TestChangesOfTheClusterAreForeseenAndRefusedWhenTheyDoHarm(t *testing.T) {
 	drained := func(n *ClusterNode) { n.Draining, n.DrainReason = since, "a new kernel" }
 	f(three(), node(4, "drain"), why, 200, "Node 4 reports that it is not ready", "3 other nodes take its customers")
 	f(three(), node(1, "drain"), why, 200, "hands over to another node")
-	f(three().change(4, drained), node(4, "drain"), why, 200, "Nothing changes: node 4 has been drained since 2026-11-11 10:00:00 UTC")
+	f(three().change(4, drained), node(4, "drain"), why, 200, "Nothing changes: node 4 has been drained since 2026-11-11T10:00:00Z")
 	f(three().down(4).down(3).change(2, drained), node(1, "drain"), why, 409, "no other node can take the customers of node 1: payments would stop", "--force")
 	cut := func(n *ClusterNode) { n.Ready, n.NotReady = false, []string{"the core has not been reachable"} }
 	f(three().down(4).change(3, cut).change(2, drained), node(1, "drain"), why, 409, "no other node can take the customers of node 1: payments would stop")
@@ -388,7 +388,7 @@ func TestClusterPageSaysWhatToDo(t *testing.T) {
 		}
 	}
 	f(three(), "Payments are getting through", "3 of 3 coordinators answer", "Node 4", "10.0.0.2:7000", "leader", "netbank 1", "2036-11-11")
-	f(three().down(3), "if one more fails, payments stop", "<code>netbank cluster remove 3 --reason &#34;disk failed&#34;</code>", "since 2026-11-11 10:00:00 UTC")
+	f(three().down(3), "if one more fails, payments stop", "<code>netbank cluster remove 3 --reason &#34;disk failed&#34;</code>", "since 2026-11-11T10:00:00Z")
 	f(three().change(2, func(n *ClusterNode) { n.Version = "<script>" }), "&lt;script&gt;")
 	w := send(newPort(t, &fakeBank{}), "GET", "/cluster", "", "")
 	if !strings.Contains(w.Body.String(), "This node runs alone") && !strings.Contains(w.Body.String(), "With three coordinators") {

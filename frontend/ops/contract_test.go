@@ -232,6 +232,8 @@ func TestPortKeepsTheDocumentedContract(t *testing.T) {
 	c.check(h, "GET", "/api/v1/payments", "?kind=debit&kind=refund&since=2026-11-11T00:00:00Z&earlierOpen=1", "", 200)
 	c.check(h, "GET", "/api/v1/payments", "?kind=mandate", "", 400)
 
+	full := changedPort(t, io.Discard, b, well, func(c *Config) { c.FullDisks = func() []journal.NodeID { return []journal.NodeID{2} } })
+	c.check(full, "POST", "/api/v1/customers", "", "{}", 409)
 	for _, path := range []string{"/api/v1/partners", "/api/v1/customers"} {
 		c.check(h, "POST", path, "?dryRun=true", "", 200)
 		c.check(h, "POST", path, "?dryRun=maybe", "", 400)

@@ -70,7 +70,7 @@ func TestClosingADisagreement(t *testing.T) {
 	if c := b.commands[0].GetCloseContradictions(); c.GetReason() != "refunded" || c.Operator != "token" || journal.PaymentID(c.PaymentId).String() != disputed {
 		t.Errorf("%+v", c)
 	}
-	f(cleared, "", 200, "Closed already, at 1970-01-01 00:00:00 UTC by ann: refunded", 1)
+	f(cleared, "", 200, "Closed already, at 1970-01-01T00:00:00Z by ann: refunded", 1)
 	f("03000000-0000-0000-0000-000000000000", "", 404, "netbank disagreements --all", 1)
 	f("7KQ2M-X9R4T", "", 400, "give its number", 1)
 	f(Unlisted, "", 200, "7 answers of the core", 2)

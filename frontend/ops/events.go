@@ -39,6 +39,7 @@ type EventPage struct {
 	// may have them are Silent, or else because they are too old.
 	Gap, Restored bool
 	Silent        []journal.NodeID
+	Unknown       bool // the journal never had the cursor
 }
 
 // events sends one page of the feed. A page is sent whole, so that a reader who is cut off knows where it stands.
@@ -87,6 +88,8 @@ func (p *port) awaitEvents(r *http.Request) (page EventPage, err error) {
 		switch {
 		case err != nil:
 			return page, readFailed(err)
+		case page.Unknown:
+			return page, api.Invalid("problem.events-unknown", "after", after.String())
 		case page.Gap && oldest:
 			continue
 		case page.Gap:

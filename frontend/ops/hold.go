@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -60,7 +61,7 @@ func (p *port) hold() *Hold {
 	for _, s := range h.Missing {
 		out.Missing = append(out.Missing, periodOf(s))
 	}
-	out.NextPhrase = nextStep(out)
+	out.NextPhrase = p.nextStep(out)
 	out.Next = out.NextPhrase.String()
 	return out
 }
@@ -72,12 +73,15 @@ func periodOf(s journal.Span) Period {
 	return Period{From: timeOf(s.From), To: timeOf(s.To)}
 }
 
-func nextStep(h *Hold) *phrase.Phrase {
+func (p *port) nextStep(h *Hold) *phrase.Phrase {
 	switch {
 	case len(h.Missing) > 0:
 		// The start is exact, so that the last lines of a file from before the gap do not lie in the period.
 		from, to := h.Missing[0].From, h.Missing[0].To.Add(time.Second-1).Truncate(time.Second)
 		next := fmt.Sprintf("netbank reconcile FILE --from %s --to %s", from.Format(time.RFC3339Nano), to.Format(time.RFC3339))
+		if p.HoldNeedsCount {
+			return phrase.New("hold.next-counted-file", "command", next+" --count N")
+		}
 		return phrase.New("hold.next-file", "command", next)
 	case h.Open > 0:
 		return phrase.New("hold.next-close", "n", h.Open)
@@ -94,25 +98,38 @@ func (p *port) showHold(w http.ResponseWriter, _ *http.Request) {
 		failWith(w, err)
 		return
 	}
-	if h := p.hold(); h != nil {
-		answer(w, http.StatusOK, h)
-		return
-	}
-	answer(w, http.StatusOK, Hold{})
+	h := cmp.Or(p.hold(), new(Hold))
+	h.InDoubt = p.leftInDoubt()
+	answer(w, http.StatusOK, h)
 }
 
-var errNoHold = api.Refuse("problem.no-hold")
+var (
+	errNoHold   = api.Refuse("problem.no-hold")
+	errNotAlone = api.Refuse("problem.not-alone")
+)
 
 func (p *port) releaseHold(w http.ResponseWriter, r *http.Request) {
-	var in api.ReasonRequest
+	var in ReleaseRequest
 	if !body(w, r, &in) {
 		return
 	}
 	p.perform(w, r, action{
-		name: journal.VerbRelease, reason: in.Reason, selfAudited: true, concurrent: true, approval: true,
-		preview:  func(*Members) (sentences, error) { return p.previewRelease() },
-		command:  &journal.Command{Body: &command.Command_ReleaseHold{ReleaseHold: &command.ReleaseHold{Reason: in.Reason, Operator: caller(r)}}},
-		refusals: refusals{journal.NotFound: errNoHold},
+		name: journal.VerbRelease, reason: in.Reason, selfAudited: true, concurrent: true, approval: !in.Alone,
+		preview: func(*Members) (sentences, error) {
+			effect, err := p.previewRelease()
+			switch o := p.ownOperators(); {
+			case err != nil:
+			case in.Alone && !o.Alone(caller(r)):
+				err = errNotAlone
+			case in.Alone:
+				effect = append(effect, phrase.Warning(phrase.New("effect.release-alone")))
+			case o.Rule == journal.ApprovalOn:
+				effect = append(effect, phrase.New("effect.release-if-alone"))
+			}
+			return effect, err
+		},
+		command:  &journal.Command{Body: &command.Command_ReleaseHold{ReleaseHold: &command.ReleaseHold{Reason: in.Reason, Operator: caller(r), Alone: in.Alone}}},
+		refusals: refusals{journal.NotFound: errNoHold, journal.NotAllowed: errNotAlone},
 	})
 }
 
@@ -140,9 +157,9 @@ func (p *port) previewRelease() (effect sentences, err error) {
 }
 
 // coverageOf returns what a reconciliation can say about the gap of a restore.
-func coverageOf(in *ReconciliationRequest) *command.Coverage {
+func (p *port) coverageOf(in *ReconciliationRequest) *command.Coverage {
 	c := &command.Coverage{Lines: in.Lines, Unreported: in.Further > in.Sent}
-	if named := in.Covers; named != nil && !named.From.IsZero() && !named.To.IsZero() {
+	if named := in.Covers; named != nil && !named.From.IsZero() && !named.To.IsZero() && (named.Counted || !p.HoldNeedsCount) {
 		c.FromMs, c.ToMs, c.MarginMs = named.From.UnixMilli(), named.To.UnixMilli(), named.MarginMs
 	}
 	return c
@@ -206,6 +223,9 @@ func (p *port) previewCloseMany(many *command.CloseManyContradictions) (effect s
 	effect = sentences{phrase.New("effect.close-many", "n", closing)}
 	if known && !many.Lost {
 		effect = append(effect, markEffect(many.StateStands))
+	}
+	if many.Lost {
+		effect = append(effect, phrase.New("effect.lost-stay-paid"))
 	}
 	if refunds > 0 {
 		effect = append(effect, phrase.Warning(phrase.New("effect.lost-refunds-stay", "n", refunds)))

@@ -88,9 +88,9 @@ func TestHold_EachStepNamesTheNext(t *testing.T) {
 	sendAs(t, h, "ann", "POST", path+"?dryRun=1", `{"reason":"x"}`, 200, "can be refunded once more")
 	sendAs(t, h, "ann", "POST", path, `{"reason":"x","refundOf":"`+refund.Payment+`"}`, 400, "is not a settled payment")
 	sendAs(t, h, "ann", "POST", path, `{"reason":"x","refundOf":"`+paid.ID.String()+`"}`, 200, "2.34 can still be refunded")
-	sendAs(t, h, "ann", "GET", holdPath, "", 200, `"held":true`, "again, with the same period")
+	sendAs(t, h, "ann", "GET", holdPath, "", 200, `"held":true`, "again, with the same flags")
 	sendAs(t, h, "ann", "POST", reconciliationPath, file, 200, `"released":true`)
-	sendAs(t, h, "ann", "GET", holdPath, "", 200, `{"held":false}`)
+	sendAs(t, h, "ann", "GET", holdPath, "", 200, `{"held":false,"inDoubt":[`)
 }
 
 func TestHold_ReleaseWarnsOfKeysThatCannotBeBlocked(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -41,7 +42,7 @@ func ReadPartners(r io.Reader, options record.Options) (*record.Batch, error) {
 func Lines(from io.Reader) *bufio.Scanner { return record.Lines(from, api.LineBytesMax) }
 
 func (p *port) importPartners(w http.ResponseWriter, r *http.Request) {
-	p.importLines(w, r, imports.ParsePartner, "")
+	p.importLines(w, r, imports.ParsePartner, "", nil) // they are few, and one may need a new certificate
 }
 
 func (p *port) importCustomers(w http.ResponseWriter, r *http.Request) {
@@ -50,12 +51,22 @@ func (p *port) importCustomers(w http.ResponseWriter, r *http.Request) {
 		failWith(w, api.Invalid("problem.phone-region", "value", fmt.Sprintf("%.20q", region)))
 		return
 	}
-	p.importLines(w, r, imports.ParseCustomer, region)
+	p.importLines(w, r, imports.ParseCustomer, region, p.checkDisks)
+}
+
+// checkDisks refuses an import while a coordinator's disk is nearly full.
+func (p *port) checkDisks() error {
+	if p.FullDisks != nil {
+		if full := p.FullDisks(); len(full) > 0 {
+			return api.Refuse("problem.disk-full", "n", slices.Min(full))
+		}
+	}
+	return nil
 }
 
 // importLines imports the lines of a request; with ?dryRun it only checks them, and with ?progress it tells how far it
 // is. Audit and client learn how much was done, also if the client goes away in the middle.
-func (p *port) importLines(w http.ResponseWriter, r *http.Request, parse imports.Parser, region string) {
+func (p *port) importLines(w http.ResponseWriter, r *http.Request, parse imports.Parser, region string, room func() error) {
 	reason := optionalReason(r)
 	dry, err := checkRequest(r, reason)
 	var progress, allErrors, strict bool
@@ -74,13 +85,16 @@ func (p *port) importLines(w http.ResponseWriter, r *http.Request, parse imports
 			err = nil
 		}
 	}
+	if err == nil && !dry && room != nil {
+		err = room()
+	}
 	if err != nil {
 		failWith(w, err)
 		return
 	}
 	audit, tell := &importAudit{port: p, request: r, reason: reason}, func() {}
 	job := p.importer.NewJob(parse, imports.Options{
-		Operator: caller(r), Reason: reason, PhoneRegion: region, DryRun: dry, Strict: strict, AllErrors: allErrors, Committed: audit.add,
+		Operator: caller(r), Reason: reason, PhoneRegion: region, DryRun: dry, Strict: strict, AllErrors: allErrors, Committed: audit.add, Room: room,
 		Approve: func(allow *command.AllowWidening) (bool, uint64, error) { return p.requestWidening(r, allow, dry) },
 	})
 	if progress {

@@ -144,3 +144,19 @@ func TestImport_MayTakeLongerThanARequestMayTakeToArrive(t *testing.T) {
 		}
 	})
 }
+
+func TestImport_EndsWhenADiskFillsMeanwhile(t *testing.T) {
+	looks := 0
+	h := changedPort(t, io.Discard, &fakeBank{}, nil, func(c *Config) {
+		c.FullDisks = func() []journal.NodeID {
+			if looks++; looks > 2 { // those before the first line
+				return []journal.NodeID{2}
+			}
+			return nil
+		}
+	})
+	said := send(h, "POST", "/api/v1/customers", token, customerLines(1500)).Body.String()
+	if !strings.Contains(said, `"imported":1000`) || !strings.Contains(said, "all after it are left out: the disk of node 2") {
+		t.Error(said)
+	}
+}

@@ -18,8 +18,8 @@ import (
 	"netbank/frontend/ops/internal/api"
 )
 
-// countTiersMax is how long the customers are counted for a list or a preview of the bank's limits.
-const countTiersMax = 10 * time.Second
+// countTiersMax is how long a node that has just started may go on counting its customers. A node that forwards waits longer.
+const countTiersMax = 5 * time.Second
 
 // limitsReader is what a Bank has that knows the bank's limits.
 type limitsReader interface {

@@ -125,6 +125,9 @@ func (p *port) takePage(w http.ResponseWriter, r *http.Request) (out api.Importe
 	}
 	offset := journal.OffsetOf(p.Bank.Now().Time().In(cmp.Or(p.Location, time.UTC)))
 	if !dry {
+		if err := p.checkDisks(); err != nil {
+			return out, err
+		}
 		c := &command.ImportMandates{File: file.Bytes(), Page: page, Rest: rest.Bytes(), UtcOffsetS: int32(offset)}
 		if _, err := p.submit(&journal.Command{Body: &command.Command_ImportMandates{ImportMandates: c}}, importRefusals); err != nil {
 			return out, err

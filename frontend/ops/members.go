@@ -285,7 +285,8 @@ func addAuthority(m *Members, a ClusterAuthority, now time.Time) {
 	}
 }
 
-func stamp(at time.Time) string { return at.UTC().Format("2006-01-02 15:04:05") + " UTC" }
+// stamp writes a time for the audit log, whose records programs read. Flags take this form too.
+func stamp(at time.Time) string { return at.UTC().Format(time.DateTime) + " UTC" }
 
 func adviseVersions(m *Members) {
 	var (

@@ -18,6 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"netbank/cluster"
+	"netbank/cluster/expiry"
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/phrase"
@@ -120,6 +121,10 @@ type Config struct {
 	Started func() bool
 	// Checked is called for each request for /readyz; nil: they are not counted.
 	Checked func()
+	// HoldNeedsCount lets a file end the hold after a restore only if it is Coverage.Counted.
+	HoldNeedsCount bool
+	// Drill says that the node was restored for practice.
+	Drill bool
 	// ArchiveStatus returns what this node knows of the archive; it may be nil, or return nil.
 	ArchiveStatus func() *ArchiveStatus
 	// ArchiveKeep is how long the archive may keep a record that has left the journal; 0: there is no archive. EventsKeep is the
@@ -127,6 +132,10 @@ type Config struct {
 	ArchiveKeep, EventsKeep time.Duration
 	// OutboxLag returns how far webhooks have fallen behind, if this node leads; nil: it sends none.
 	OutboxLag func() time.Duration
+	// Expiring returns what ends soon in the whole cluster, and never waits; nil: nothing.
+	Expiring func() []expiry.Item
+	// FullDisks returns the coordinators that have no room for imports; nil: all have.
+	FullDisks func() []journal.NodeID
 	// Advice returns what else needs the attention of this node's operators; nil: nothing.
 	Advice func() []string
 	// LeaderAdvice is like Advice, for what the leader knows about the whole cluster. The status of every node repeats it.

@@ -192,7 +192,7 @@ func TestStatusSaysWhereTheLineStands(t *testing.T) {
 		return w.Body.String()
 	}
 	said := page()
-	for _, want := range []string{"New customers wait in line: 1,042 people", "1,042 people (830 still there)", "Admitted a second</dt><dd>2.5<", "2.75 customers a second", "9 of 10 customers waited as long as the page had said", "came before 13:20:00"} {
+	for _, want := range []string{"New customers wait in line: 1,042 people", "1,042 people (830 still there)", "Admitted a second</dt><dd>2.5<", "2.75 customers a second", "9 of 10 customers waited as long as the page had said", "came before 2010-11-17T13:20:00Z"} {
 		if !strings.Contains(said, want) {
 			t.Errorf("lacks %q:\n%s", want, said)
 		}

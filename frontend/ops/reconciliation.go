@@ -46,6 +46,7 @@ func (p *port) reconciliationBasis(w http.ResponseWriter, r *http.Request) {
 	}
 	basis := ReconciliationBasis{Now: timeOf(p.Bank.Now()), ClockAheadMs: p.Bank.Status().Clock.Deviation.Milliseconds(), PrunedReference: p.Records.PrunedReference()}
 	basis.Restored, basis.GapFromMs, basis.Reopens = p.restoredLately(), int64(p.Bank.Status().Counts.Restored), true
+	_ = p.view(func(m *journal.Machine) { basis.Awaited = awaitedBy(m) }) // a Bank without View awaits nothing
 	if p.Archive != nil {
 		basis.ReceiptsKeptMs = int64(p.Archive.Retention().Receipts)
 	}
@@ -56,14 +57,33 @@ func (p *port) reconciliationBasis(w http.ResponseWriter, r *http.Request) {
 	answer(w, http.StatusOK, basis)
 }
 
+func awaitedBy(m *journal.Machine) *Awaited {
+	a := new(Awaited)
+	if h, _ := m.Hold(); len(h.Missing) > 0 {
+		a.Until = timeOf(h.Missing[len(h.Missing)-1].To)
+	}
+	for _, id := range m.Missing() {
+		a.Missing = append(a.Missing, id.String())
+	}
+	for o := range m.Unresolved {
+		if m.InFlightAtRestore(o.ID) {
+			a.InFlight = append(a.InFlight, o.ID.String())
+		}
+	}
+	slices.Sort(a.Missing)
+	slices.Sort(a.InFlight)
+	return a
+}
+
 // reconcile lists the differences that a comparison has found. Repeating it, also after a failure, lists nothing twice.
 func (p *port) reconcile(w http.ResponseWriter, r *http.Request) {
 	var in ReconciliationRequest
-	differences, err := readReconciliation(&in, http.MaxBytesReader(w, r.Body, ReconciliationBytesMax))
+	lines, err := readReconciliation(&in, http.MaxBytesReader(w, r.Body, ReconciliationBytesMax))
 	if err != nil {
 		failWith(w, err)
 		return
 	}
+	differences, agreed := lines[:len(in.Differences)], lines[len(in.Differences):]
 	var (
 		out   Reconciled
 		fresh []*command.Difference
@@ -79,7 +99,15 @@ func (p *port) reconcile(w http.ResponseWriter, r *http.Request) {
 			}
 			return nil, err
 		},
-		do:      func(context.Context, *Change) error { return p.commitReconciliation(r, &in, differences, fresh, &out) },
+		do: func(context.Context, *Change) error {
+			before := p.uncleared(lines)
+			err := p.submitLines(agreed, &in, true)
+			if err == nil {
+				err = p.commitReconciliation(r, &in, differences, fresh, &out)
+			}
+			out.Cleared = len(before) - len(p.uncleared(before))
+			return err
+		},
 		results: func() []any { return []any{"new", out.New} },
 		response: func(dry bool) any {
 			out.DryRun, out.Restored = dry, timeOrNil(p.Bank.Status().Counts.Restored)
@@ -90,6 +118,34 @@ func (p *port) reconcile(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
+// uncleared returns the lines about payments that a restore has left in doubt, or that are disputed or contradicted.
+func (p *port) uncleared(lines []*command.Difference) (some []*command.Difference) {
+	for _, line := range lines {
+		entry, _ := journal.DifferenceOf(line)
+		_ = p.view(func(m *journal.Machine) {
+			if q, _ := m.Payment(entry.Payment); q.Reason == journal.ReasonRestored || m.InFlightAtRestore(q.ID) || q.Contradicted || m.Disputed(entry.Payment) {
+				some = append(some, line)
+			}
+		})
+	}
+	return some
+}
+
+// submitLines commits a file's differences, or its agreed lines.
+func (p *port) submitLines(lines []*command.Difference, in *ReconciliationRequest, agreed bool) error {
+	for some := range slices.Chunk(lines, journal.DefaultLimits().Differences) {
+		list := &command.ListDifferences{Differences: some, KeysOnly: in.KeysOnly, Conclusive: in.Conclusive}
+		if agreed {
+			list.Differences, list.Agreed = nil, some
+		}
+		if _, err := p.submit(&journal.Command{Body: &command.Command_ListDifferences{ListDifferences: list}}, nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readReconciliation returns the differences, followed by the agreed lines.
 func readReconciliation(in *ReconciliationRequest, body io.Reader) (differences []*command.Difference, err error) {
 	text, err := io.ReadAll(body)
 	if err == nil {
@@ -100,10 +156,10 @@ func readReconciliation(in *ReconciliationRequest, body io.Reader) (differences 
 		return nil, badBody(phrase.Of(err), ReconciliationBytesMax)
 	case in.Until.IsZero():
 		return nil, badBody(phrase.New("error.no-until"), ReconciliationBytesMax)
-	case len(in.Differences) > DifferencesMax:
-		return nil, api.Invalid("problem.differences", "n", len(in.Differences), "max", DifferencesMax)
+	case max(len(in.Differences), len(in.Agreed)) > DifferencesMax:
+		return nil, api.Invalid("problem.differences", "n", max(len(in.Differences), len(in.Agreed)), "max", DifferencesMax)
 	}
-	for i, d := range in.Differences {
+	for i, d := range slices.Concat(in.Differences, in.Agreed) {
 		c := &command.Difference{Reference: d.Reference, Said: d.Said, DebitedMinor: d.DebitedMinor, Currency: d.Currency}
 		if d.Payment != "" {
 			id, _ := journal.ParsePaymentID(d.Payment) // the zero ID is refused below
@@ -151,18 +207,21 @@ func (p *port) refutes(in *ReconciliationRequest, c *journal.Contradiction) bool
 		return false
 	}
 	payment, found, _ := p.Records.Payment(c.Payment)
+	if !found {
+		_ = p.view(func(m *journal.Machine) {
+			d := m.Doubt(c.Payment)
+			found = d != nil && journal.State(d.State) == journal.StateRejected
+		})
+	}
 	return found && !payment.Contradicted && payment.Reason != journal.ReasonRestored
 }
 
 func (p *port) commitReconciliation(r *http.Request, in *ReconciliationRequest, all, fresh []*command.Difference, out *Reconciled) error {
-	if !p.restoredLately() { // otherwise those that are listed already, or do not fit, still block their keys
+	if !p.restoredLately() && !in.Conclusive { // otherwise those that are listed already, or do not fit, still block keys and end payments
 		all = fresh[:out.New]
 	}
-	for some := range slices.Chunk(all, journal.DefaultLimits().Differences) {
-		list := &command.ListDifferences{Differences: some, KeysOnly: in.KeysOnly}
-		if _, err := p.submit(&journal.Command{Body: &command.Command_ListDifferences{ListDifferences: list}}, nil); err != nil {
-			return err
-		}
+	if err := p.submitLines(all, in, false); err != nil {
+		return err
 	}
 	if in.KeysOnly {
 		*out = Reconciled{}
@@ -182,7 +241,7 @@ func (p *port) commitReconciliation(r *http.Request, in *ReconciliationRequest, 
 	name := []rune(fmt.Sprintf("%q", in.File))
 	_, err := p.submit(&journal.Command{Body: &command.Command_Reconciled{Reconciled: &command.Reconciled{
 		UntilMs: in.Until.Add(-p.Bank.Status().Clock.Deviation).UnixMilli(), Unlisted: uint64(out.Unlisted), Digest: binary.BigEndian.Uint64(digest[:]),
-		Reason: in.Reason, Operator: caller(r), Coverage: coverageOf(in),
+		Reason: in.Reason, Operator: caller(r), Coverage: p.coverageOf(in),
 		Detail: fmt.Sprintf("%s until %s: lines %d, differences %d, new %d", string(name[:min(len(name), 80)]), stamp(in.Until), in.Lines, len(in.Differences)+int(in.Further), out.New),
 	}}}, nil)
 	if err == nil {

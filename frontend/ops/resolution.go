@@ -59,6 +59,9 @@ func (p *port) decisionOf(w http.ResponseWriter, r *http.Request) (d decision, o
 	case err != nil:
 		failWith(w, api.Invalid("problem.payment-id", "value", api.Quote(r.PathValue("payment"))))
 		return d, false
+	case d.Mandate+d.Customer+d.Account != "":
+		failWith(w, lostRefusals[journal.ConsentDiffers])
+		return d, false
 	case d.Outcome != OutcomePaid && d.Outcome != OutcomeNotCharged:
 		failWith(w, api.Invalid("problem.outcome", "value", api.Quote(d.Outcome)))
 		return d, false
@@ -79,6 +82,10 @@ func (p *port) decisionOf(w http.ResponseWriter, r *http.Request) (d decision, o
 
 // resolve ends a payment in doubt by an operator's decision, or proposes that to a second operator.
 func (p *port) resolve(w http.ResponseWriter, r *http.Request) {
+	if p.isLeftInDoubt(r.PathValue("payment")) {
+		p.resolveLost(w, r)
+		return
+	}
 	d, ok := p.decisionOf(w, r)
 	if !ok {
 		return

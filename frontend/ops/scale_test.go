@@ -229,7 +229,7 @@ func TestWhoApprovesSeesWhyAndForHowLong(t *testing.T) {
 	pending := &d.m.Wishes().Workers.Pending
 	pending.Operator = `certificate "ann"`
 	sendAs(t, h, "bob", "POST", "/api/v1/scale/workers/approve?dryRun=1", `{"number":1,"reason":"x"}`, 200,
-		`The request of certificate \"ann\" takes effect: 5 workers, until `+stamp(timeOf(pending.Until))+" (the 11th).")
+		`The request of certificate \"ann\" takes effect: 5 workers, until `+timeOf(pending.Until).UTC().Format(time.RFC3339)+" (the 11th).")
 }
 
 // The nightly rehearsal runs also during the sale. When its ten minutes are over, the workers of the sale must still be there.

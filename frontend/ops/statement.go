@@ -54,12 +54,12 @@ func (p *port) openStatement(r *http.Request, format statement.Format) (*stateme
 			return nil, api.NotFound("problem.statement-partner", "n", id)
 		}
 	}
-	return p.statements.Open(partner, r.PathValue("date"), format)
+	return p.statements.Open(partner, r.PathValue("date"), format, r.URL.Query().Get("currency"))
 }
 
 func (p *port) statementProblem(err error) error {
 	switch said := phrase.Of(err).Args; {
-	case errors.Is(err, statement.ErrDate):
+	case errors.Is(err, statement.ErrDate), errors.Is(err, statement.ErrAccount):
 		return api.ProblemOf(http.StatusBadRequest, "invalid", said["error"], said["remedy"])
 	case errors.Is(err, statement.ErrPeriod):
 		return api.ProblemOf(http.StatusNotFound, "not-found", said["error"], said["remedy"])

@@ -30,6 +30,9 @@ func checkStatementContract(c *contract) {
 	for query, status := range map[string]int{"?format=pdf": 400, "?partner=shop": 400, "?partner=": 400, "?partner=0": 404, "?partner=99": 404} {
 		c.check(h, "GET", path, query, "", status)
 	}
+	for query, status := range map[string]int{"partner=1&currency=CNY": 200, "partner=1": 400, "currency=CNY": 400, "partner=1&currency=RMB": 400} {
+		c.check(h, "GET", path, "?format=camt.053-booked&"+query, "", status)
+	}
 	c.check(h, "GET", path, "", "", 401, "Authorization", "Bearer x")
 	c.check(h, "GET", path, "", "", 403, "Sec-Fetch-Site", "cross-site")
 	c.check(newPort(c.t, &fakeBank{}), "GET", path, "", "", 503)

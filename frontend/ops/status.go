@@ -60,7 +60,7 @@ func DiskStatusOf(r *replica.Stats) *DiskStatus {
 	if r.DiskLow == 0 {
 		return nil
 	}
-	d := &DiskStatus{FreeBytes: r.DiskFree, LowBytes: r.DiskLow}
+	d := &DiskStatus{FreeBytes: r.DiskFree, LowBytes: r.DiskLow, WarnBytes: r.DiskWarn}
 	if r.SnapshotError != nil {
 		d.SnapshotError = r.SnapshotError.Error()
 	}
@@ -80,7 +80,7 @@ func (p *port) statusWith(leader *Status) (Status, bool) {
 		_, found := p.Levers.Watch()
 		now.Bottleneck = limitOf(found)
 	}
-	now.Health = p.health()
+	now.Health, now.Drill = p.health(), p.Drill
 	if p.ArchiveStatus != nil {
 		now.Archive = p.ArchiveStatus()
 	}
@@ -94,6 +94,10 @@ func (p *port) statusWith(leader *Status) (Status, bool) {
 		now.LeaderAdvice = phrase.Texts(now.LeaderAdvicePhrases)
 	}
 	now.advise(slices.Concat(phrase.Or(now.LeaderAdvicePhrases, now.LeaderAdvice), now.scheduleAdvice, adviceFrom(p.AdvicePhrases, p.Advice))...)
+	if p.Expiring != nil {
+		now.Expiring = p.Expiring()
+		now.advise(expiryAdvice(now.Expiring)...)
+	}
 	return now.Status, ok
 }
 
@@ -120,6 +124,9 @@ func (s *nodeStatus) advise(advice ...*phrase.Phrase) {
 func (s *nodeStatus) judge() {
 	s.setVerdict(verdict.Good, phrase.New("verdict.well"))
 	s.Advice, s.AdvicePhrases = []string{}, nil
+	if s.Drill {
+		s.advise(phrase.New("node.drill"))
+	}
 	last := false // no other node can take this one's customers
 	if s.Cluster != nil {
 		others, _ := api.Without(s.Cluster, s.Cluster.Self)

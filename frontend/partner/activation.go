@@ -58,7 +58,7 @@ func (a *API) activate(ctx *fasthttp.RequestCtx, p *partner) {
 	case err != nil:
 		a.capacity(ctx, capacityWait)
 	case res.Verdict == journal.Done, res.Verdict == journal.Repeated:
-		a.writeActivated(ctx, m.ID)
+		a.writeActivated(ctx, &m)
 	case res.Verdict == journal.ConsentDiffers:
 		a.problem(ctx, problemWrongCode)
 	case res.Verdict == journal.NotAllowed && !m.Activation:
@@ -79,9 +79,12 @@ func (a *API) activate(ctx *fasthttp.RequestCtx, p *partner) {
 }
 
 // writeActivated answers with the present status, which is at least that of the activation.
-func (a *API) writeActivated(ctx *fasthttp.RequestCtx, id journal.MandateID) {
-	m := journal.Mandate{ID: id, Status: journal.MandateInForce, Version: 2}
-	present, _, err := a.mandates.CurrentMandate(id)
+func (a *API) writeActivated(ctx *fasthttp.RequestCtx, before *journal.Mandate) {
+	m := journal.Mandate{ID: before.ID, Status: journal.MandateInForce, Version: 2}
+	if before.Status == journal.MandateAwaiting { // a restore may have raised its version
+		m.Version = before.Version + 1
+	}
+	present, _, err := a.mandates.CurrentMandate(m.ID)
 	if present.Activated != 0 {
 		m = a.presentMandate(present)
 	}

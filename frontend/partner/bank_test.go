@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"io"
 	"log/slog"
 	"net"
@@ -262,7 +263,10 @@ func newFixture(t testing.TB, b *fakeBank, change func(*Config), limits edge.Lim
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(ln) }()
 	h.dial = ln.Dial
-	transport := &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return ln.Dial() }}
+	transport := &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) {
+		conn, err := ln.Dial()
+		return lingeringConn{conn}, err
+	}}
 	h.client = &http.Client{Transport: transport}
 	t.Cleanup(func() {
 		transport.CloseIdleConnections()
@@ -271,6 +275,18 @@ func newFixture(t testing.TB, b *fakeBank, change func(*Config), limits edge.Lim
 		api.Close()
 	})
 	return h
+}
+
+// lingeringConn drops what is written after the server has closed. A server answers a request that is too large before
+// its end, and net/http would report the failed write in place of that answer.
+type lingeringConn struct{ net.Conn }
+
+func (c lingeringConn) Write(p []byte) (int, error) {
+	n, err := c.Conn.Write(p)
+	if errors.Is(err, fasthttputil.ErrConnectionClosed) {
+		return len(p), nil
+	}
+	return n, err
 }
 
 // reply is an answer whose body has been read.
@@ -318,11 +334,6 @@ func request(t testing.TB, method, path, body string, header ...string) *http.Re
 func (h *fixture) do(r *http.Request) reply {
 	h.t.Helper()
 	answer, err := h.client.Do(r)
-	// A server that refuses a long body closes the connection, and a client that still writes may not see the answer.
-	for tries := 0; err != nil && r.ContentLength > 16<<10 && tries < 10; tries++ {
-		r.Body, _ = r.GetBody()
-		answer, err = h.client.Do(r)
-	}
 	if err != nil {
 		h.t.Fatal(err)
 	}

@@ -61,7 +61,7 @@ func (c *contract) check(h *fixture, method, template, path, body string, status
 	input.PathParams = map[string]string{}
 	for i, part := range strings.Split(template, "/") {
 		if strings.HasPrefix(part, "{") {
-			input.PathParams[strings.Trim(part, "{}")] = strings.Split(path, "/")[i]
+			input.PathParams[strings.Trim(part, "{}")] = strings.Split(input.Request.URL.Path, "/")[i]
 		}
 	}
 	invalid := openapi3filter.ValidateRequest(c.t.Context(), input)

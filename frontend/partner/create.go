@@ -171,6 +171,8 @@ func (a *API) answerOf(id journal.PaymentID, o *order, res journal.Result, err e
 		return answer{problem: problemOpenPayment}
 	case journal.PartnerLocked:
 		return answer{problem: problemLocked}
+	case journal.Held:
+		return answer{problem: problemHeld}
 	case journal.Full:
 		return answer{problem: problemBankFull}
 	case journal.NotFound:
@@ -254,8 +256,8 @@ func (a *API) writeCreated(ctx *fasthttp.RequestCtx, p *partner, result answer, 
 	case result.capacity:
 		a.capacity(ctx, capacityWait)
 		return
-	case result.problem == problemUpgrading:
-		a.refuseBusy(ctx, problemUpgrading, operatorWait)
+	case result.problem == problemUpgrading, result.problem == problemHeld:
+		a.refuseBusy(ctx, result.problem, operatorWait)
 		return
 	case result.problem == problemOpenPayment:
 		a.refuse(ctx, problemOpenPayment, p.openPolicy, CodeOpenPayments, edge.Spread(p.quotas.open.wait(time.Now())))
@@ -289,9 +291,9 @@ func (a *API) writeCreated(ctx *fasthttp.RequestCtx, p *partner, result answer, 
 		a.writeMandateCreated(ctx, result)
 		return
 	case result.lost:
-		b = a.appendDoubtful(b, result.payment, journal.ReasonRestored)
+		b = a.appendDoubtful(b, result.payment, lost)
 	case result.doubt:
-		b = a.appendDoubtful(b, result.payment, journal.ReasonNone)
+		b = a.appendDoubtful(b, result.payment, journal.Standing{State: journal.StateInDoubt})
 	default:
 		b = a.appendCreated(b, result.payment)
 	}

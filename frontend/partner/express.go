@@ -91,8 +91,8 @@ func (a *API) express(route *expressRoute) partnerHandler {
 			writeExpressCreated(ctx, route, x.Parent, res.Payment.ID, res.Payment.Standing())
 		case res.Verdict == journal.NotAllowed && x.Expires != 0 && x.Expires <= a.timeOfDay():
 			a.problemDetail(ctx, problemFormat, fmt.Sprintf(expiredDetail, appendTime(nil, a.timeOfDay())))
-		case res.Verdict == journal.NotFound && x.Refund && a.mayBeLost(x.Parent):
-			a.problemDetail(ctx, problemState, "the bank has gone back to a backup, and may have lost the original payment; nothing was refunded: ask the bank")
+		case res.Verdict == journal.NotFound && x.Refund && a.lacksGrant(p, x.Parent):
+			a.problemDetail(ctx, problemState, "the bank has gone back to a backup, and may have lost the original payment; nothing was refunded: repeat that payment's request, or ask the bank")
 		default:
 			a.refuseByVerdict(ctx, p, route, x.Amount.Currency, res.Verdict)
 		}
@@ -194,7 +194,7 @@ func (a *API) expressDetails(route *expressRoute) partnerHandler {
 		}
 		switch payment, ok, err := a.mandates.ExpressPayment(parent, id); {
 		case ok && payment.Lost():
-			writeExpressStatus(ctx, route, parent, payment.ID, lost)
+			writeExpressStatus(ctx, route, parent, payment.ID, payment.Standing())
 		case !ok && a.mayBeLost(id) && (err == nil || errors.Is(err, cluster.ErrUnknown)):
 			writeExpressStatus(ctx, route, parent, id, lost)
 		case ok && payment.Partner == p.id && payment.Kind == route.kind:

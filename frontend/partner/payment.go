@@ -72,7 +72,8 @@ func (a *API) payment(ctx *fasthttp.RequestCtx, p *partner) (payment journal.Pay
 	case claimedInDoubt:
 		return journal.Payment{ID: id, Partner: p.id, State: journal.StateInDoubt}, true
 	case claimedLost:
-		return journal.Payment{ID: id, Partner: p.id, State: lost.State, Reason: lost.Reason}, true
+		s, _ := a.lostStanding(id)
+		return journal.Payment{ID: id, Partner: p.id, State: s.State, Reason: s.Reason, Version: s.Version}, true
 	}
 	return journal.Payment{}, false
 }
@@ -89,7 +90,8 @@ func (a *API) standing(ctx *fasthttp.RequestCtx, p *partner) (id journal.Payment
 	case claimedInDoubt:
 		return id, journal.Standing{Partner: p.id, State: journal.StateInDoubt}, true
 	case claimedLost:
-		return id, lost, true
+		s, _ = a.lostStanding(id)
+		return id, s, true
 	}
 	return id, s, false
 }
@@ -130,7 +132,34 @@ var _ restoreReader = (*cluster.Node)(nil)
 // mayBeLost reports whether a restore may have lost a payment with this id.
 func (a *API) mayBeLost(id journal.PaymentID) bool {
 	bank, ok := a.bank.(restoreReader)
-	return ok && bank.LostIDs().Has(id)
+	if ok && bank.LostIDs().Has(id) {
+		return true
+	}
+	_, ok = a.lostStanding(id)
+	return ok
+}
+
+// lostReader is what a Bank has that can end lost payments.
+type lostReader interface {
+	LostPayment(id journal.PaymentID) (journal.Standing, bool)
+}
+
+var _ lostReader = (*cluster.Node)(nil)
+
+// lostStanding returns the status of a payment that may be lost, and whether reconciliation has found it.
+func (a *API) lostStanding(id journal.PaymentID) (journal.Standing, bool) {
+	if bank, ok := a.bank.(lostReader); ok {
+		if s, found := bank.LostPayment(id); found {
+			return s, true
+		}
+	}
+	return lost, false
+}
+
+// lacksGrant reports whether a restore may have lost what a refund needs of the partner's payment.
+func (a *API) lacksGrant(p *partner, id journal.PaymentID) bool {
+	original, _, _ := a.bank.Payment(id)
+	return a.mayBeLost(id) || p.owns(original.Standing()) && original.Kind != journal.KindRefund && original.State.Final() && !original.Immutable()
 }
 
 // claim judges the result of a lookup: own says that what was found is the partner's. It adds a warning to the answer if
@@ -205,7 +234,7 @@ func (a *API) details(ctx *fasthttp.RequestCtx, p *partner) {
 	}
 	setRetryHint(ctx, payment.State.Shown(payment.Reason))
 	if payment.Created == 0 {
-		writeJSON(ctx, a.appendDoubtful(make([]byte, 0, 512), payment.ID, payment.Reason))
+		writeJSON(ctx, a.appendDoubtful(make([]byte, 0, 512), payment.ID, payment.Standing()))
 		return
 	}
 	writeJSON(ctx, a.appendDetails(make([]byte, 0, 1536), &payment))
@@ -369,11 +398,11 @@ func (a *API) appendCreated(b []byte, id journal.PaymentID) []byte {
 	return append(a.appendLinks(b, id, true), '}')
 }
 
-// appendDoubtful appends the answer for a payment whose creation is in doubt: version 0, and no link for the customer.
-func (a *API) appendDoubtful(b []byte, id journal.PaymentID, why journal.Reason) []byte {
+// appendDoubtful appends the answer for a payment that is lost, or whose creation is in doubt. It has no link for the customer.
+func (a *API) appendDoubtful(b []byte, id journal.PaymentID, s journal.Standing) []byte {
 	b = append(b, `{"paymentId":"`...)
 	b = appendID(b, id)
-	b = appendStatus(append(b, `",`...), journal.Standing{State: journal.StateInDoubt, Reason: why})
+	b = appendStatus(append(b, `",`...), s)
 	return append(a.appendLinks(append(b, ','), id, false), '}')
 }
 

@@ -97,9 +97,9 @@ func otherSpelling(key string) []byte {
 func (a *API) appendMatch(b []byte, p *journal.Payment, s *searchRequest) []byte {
 	switch {
 	case p.Lost() && s.route != nil:
-		return s.route.appendStatus(b, s.query.Parent, p.ID, lost)
+		return s.route.appendStatus(b, s.query.Parent, p.ID, p.Standing())
 	case p.Lost():
-		return a.appendDoubtful(b, p.ID, p.Reason)
+		return a.appendDoubtful(b, p.ID, p.Standing())
 	case p.Kind == journal.KindDebit:
 		return debits.appendLinks(a.appendPayment(b, p), p.Parent, p.ID)
 	case p.Kind == journal.KindRefund:

@@ -35,13 +35,16 @@ var (
 func (a *API) statement(ctx *fasthttp.RequestCtx, p *partner) {
 	date, _ := ctx.UserValue("date").(string)
 	format, ok := preferred(acceptOf(ctx), statement.JSON, statement.CSV, statement.Camt)
+	if string(ctx.QueryArgs().Peek("format")) == string(statement.Booked) { // Accept cannot tell the two forms of camt.053 apart
+		format, ok = statement.Booked, true
+	}
 	if !ok {
 		a.problem(ctx, problemStatementFormat)
 		return
 	}
-	s, err := a.statements.Open(p.id, date, format)
+	s, err := a.statements.Open(p.id, date, format, string(ctx.QueryArgs().Peek("currency")))
 	switch {
-	case errors.Is(err, statement.ErrDate):
+	case errors.Is(err, statement.ErrDate), errors.Is(err, statement.ErrAccount):
 		a.problemDetail(ctx, problemFormat, err.Error())
 	case errors.Is(err, statement.ErrPeriod):
 		a.problemDetail(ctx, problemPeriod, err.Error())

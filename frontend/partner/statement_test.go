@@ -37,6 +37,8 @@ func (c *contract) statements() {
 	for _, accept := range []string{"", "text/csv", "application/xml"} {
 		c.check(h, "GET", pathStatement, statementOfTheDay, "", 200, "Accept", accept)
 	}
+	c.check(h, "GET", pathStatement, statementOfTheDay+"?format=camt.053-booked&currency=CNY", "", 200)
+	c.check(h, "GET", pathStatement, statementOfTheDay+"?format=camt.053-booked", "", 400)
 	c.check(h, "GET", pathStatement, "/v1/statements/2026-11-12", "", 200)
 	c.check(h, "GET", pathStatement, "/v1/statements/2026-11-13", "", 400)
 	c.check(h, "GET", pathStatement, "/v1/statements/yesterday", "", 400)

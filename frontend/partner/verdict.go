@@ -8,11 +8,15 @@ func statusBy(v verdict.Verdict, express bool) string {
 	for _, f := range v.Findings() {
 		switch f.Cause {
 		case verdict.CoreErrors, verdict.CoreSilent, verdict.CoreUnreachable, verdict.BankFull, verdict.CoreSlow, verdict.ProxyUntrusted,
-			verdict.ProxyMissing, verdict.Refusals, verdict.CoreStopped, verdict.InDoubt, verdict.CoreDeclines, verdict.Held, verdict.Unexplained:
+			verdict.ProxyMissing, verdict.Refusals, verdict.CoreStopped, verdict.InDoubt, verdict.CoreDeclines, verdict.Held, verdict.RiskFailing, verdict.Unexplained:
 			if f.Level == verdict.Failing {
 				return "UNAVAILABLE"
 			}
 			return "PARTIAL_FAILURE"
+		case verdict.CodesFailing:
+			if !express {
+				return "PARTIAL_FAILURE"
+			}
 		case verdict.SignInStorm, verdict.SignInsStarved, verdict.MessagesLimited, verdict.AtCeiling, verdict.AtCapacity, verdict.QueueLong, verdict.NodesOverloaded:
 			if !express {
 				status = "BUSY"

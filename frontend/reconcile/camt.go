@@ -26,7 +26,7 @@ const (
 	entryElementsMax = 1 << 22
 )
 
-// The types below have what is read of ISO 20022's BankToCustomerStatement, whose versions 02 to 08 differ as noted.
+// The types below have what is read of ISO 20022's BankToCustomerStatement, whose versions from 02 on differ as noted.
 
 type camtAmount struct {
 	Value    string `xml:",chardata"`
@@ -80,6 +80,7 @@ type camtReader struct {
 	start    int64 // the offset at which the current entry begins
 
 	statements bool
+	undated    int            // statements without a period
 	used       []string       // the elements from which references were taken
 	pages      map[string]int // by the kind of pagination: the last page so far, unless it was the very last
 }
@@ -141,6 +142,9 @@ func (c *camtReader) end() error {
 	case c.pages["MsgPgntn"]+c.pages["StmtPgntn"] > 0:
 		return errPages
 	}
+	if c.stated = merged(c.stated); c.undated > 0 {
+		c.stated = nil
+	}
 	if c.unread+c.unbooked > 0 {
 		c.warnings = append(c.warnings, "the skipped entries were not compared; check that none of them is about a payment")
 	}
@@ -157,8 +161,8 @@ var (
 func (c *camtReader) readElement(d *xml.Decoder, start *xml.StartElement, line int) error {
 	switch name := start.Name.Local; name {
 	case "BkToCstmrStmt", "BkToCstmrStmtV01":
-		if v := camtVersion.FindStringSubmatch(start.Name.Space); v != nil && (v[1] < "02" || v[1] > "08") {
-			return fmt.Errorf("the statement is camt.053 of version %s; export one of the versions 02 to 08, or a table", v[1])
+		if v := camtVersion.FindStringSubmatch(start.Name.Space); v != nil && v[1] < "02" {
+			return fmt.Errorf("the statement is camt.053 of version %s; export version 02 or later, or a table", v[1])
 		}
 		c.statements = true
 	case "BkToCstmrAcctRpt", "BkToCstmrDbtCdtNtfctn":
@@ -176,6 +180,21 @@ func (c *camtReader) readElement(d *xml.Decoder, start *xml.StartElement, line i
 		}
 		if c.pages[name]++; page.Last {
 			c.pages[name] = 0
+		}
+	case "Stmt":
+		c.inPart = false
+		c.undated++
+	case "Intrst": // it has a period of its own
+		return d.Skip()
+	case "FrToDt":
+		var period struct{ FrDtTm, ToDtTm string }
+		if err := d.DecodeElement(&period, start); err != nil {
+			return err
+		}
+		from, to := strings.TrimSpace(period.FrDtTm), strings.TrimSpace(period.ToDtTm)
+		if s, ok := statedSpan(from, to); ok && len(c.stated) < partsMax {
+			c.stated, c.statedText = append(c.stated, s), cmp.Or(c.statedText, fmt.Sprintf("%.40s to %.40s", from, to))
+			c.undated--
 		}
 	case "Ntry":
 		var e camtEntry
@@ -273,7 +292,7 @@ func (c *camtReader) lineOf(amount *camtAmount, side string, reversal bool) (l l
 // addTransaction finds out which of a transaction's references is the payment's.
 func (c *camtReader) addTransaction(e entry, references []camtReference, line int) error {
 	var id key
-	best, from := 0, ""
+	best, from, idFrom := 0, "", ""
 	for _, r := range references {
 		name, text := r.XMLName.Local, strings.TrimSpace(r.Text+r.Proprietary)
 		rank := len(referenceElements) - slices.Index(referenceElements, name)
@@ -283,7 +302,7 @@ func (c *camtReader) addTransaction(e entry, references []camtReference, line in
 		case k.reference() == "":
 			// EndToEndId is usually the shop's order number, which may look like an ID too.
 			if isPaymentID(text) && (id == key{} || name != "EndToEndId") {
-				id, from = k, cmp.Or(from, name)
+				id, idFrom = k, name
 			}
 		default:
 			if text[0] == '0' && strings.Trim(text, "0123456789") != "" { // more like netbank's own than a serial number
@@ -295,7 +314,7 @@ func (c *camtReader) addTransaction(e entry, references []camtReference, line in
 		}
 	}
 	if id != (key{}) {
-		e.key, e.reference = id, e.key.reference()
+		e.key, e.reference, from = id, e.key.reference(), idFrom
 	}
 	switch {
 	case e.key != key{}:

@@ -42,7 +42,7 @@ var (
 )
 
 func TestStatementsOfEveryVersion(t *testing.T) {
-	for version := 2; version <= 8; version++ {
+	for version := 2; version <= 13; version++ {
 		f := func(want string, statements ...string) {
 			t.Helper()
 			check(t, told(document(version, statements...), Options{}, firstDay, three()), want)
@@ -123,7 +123,7 @@ func TestABadStatementIsRefused(t *testing.T) {
 	f(document(2, booked("1", "DBIT", refs("<A>"), refs("<B>"))), `line 2: in a transaction of the batch: the amount ""…`)
 	f(document(2, entries+booked("12.34", "CRDT reversal")), "line 5: the reversal has no reference…")
 	f(document(2, booked("12.34", "DBIT")), "no entry has a reference…")
-	f(document(9, entries), "line 1: the statement is camt.053 of version 09…")
+	f(document(1, entries), "line 1: the statement is camt.053 of version 01…")
 	f(strings.ReplaceAll(whole, "BkToCstmrStmt", "BkToCstmrDbtCdtNtfctn"), "…camt.054…")
 	f(`<?xml version="1.0"?><Workbook/>`, "the file is HTML or XML, but no camt.053…")
 	f(changed("<BkTxCd/>", strings.Repeat("<a>", xmlDepthMax)), "line 2: the elements are nested more than 64 deep…")

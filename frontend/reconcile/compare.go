@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"netbank/cluster"
 	"netbank/cluster/journal"
 	"netbank/frontend/ops"
 )
@@ -30,7 +29,7 @@ type Finding struct {
 	// Undecided says why the file does not show how a payment in doubt has ended, such as UndecidedCutOff.
 	Undecided string `json:"undecided,omitempty"`
 
-	// Of a payment in doubt.
+	// Of a payment that is in doubt or missing.
 	booked span
 	state  state // in the file
 }
@@ -63,12 +62,18 @@ type Report struct {
 	IgnoredColumns []string `json:"ignoredColumns,omitempty"`
 	Skipped        []string `json:"skipped,omitempty"`  // titles, footers and entries that were not compared
 	Warnings       []string `json:"warnings,omitempty"` // why there may be differences that are not listed, or wrong ones
+	// Distrusted says why the file is probably the wrong one, so that its findings should not be acted on. It is also a warning.
+	Distrusted string `json:"distrusted,omitempty"`
 
 	Differences Findings `json:"differences"`
 	// InDoubt are the payments without an outcome that have a line, or that are in doubt and were granted in the period.
 	InDoubt Findings `json:"inDoubt"`
 	// AtCutOff are the payments whose debit or reversal may be in the file before or after this one.
 	AtCutOff Findings `json:"atCutOff"`
+	// Agreed is for ops.ReconciliationRequest.
+	Agreed []ops.Difference `json:"-"`
+	// EndsInGap says that the file can end no payment yet, because the rest of a restore's gap may have its reversal.
+	EndsInGap bool `json:"endsInGap,omitzero"`
 }
 
 type comparison struct {
@@ -92,6 +97,8 @@ type comparison struct {
 	covered span           // from the first to the last settled payment that the file has booked
 	agreed  [declined]bool // a line with this state agrees with the journal
 
+	evidence                     evidence
+	lineless                     map[string]bool // the references of the period's payments without a line, if the file has ids
 	fitness                      fitness
 	strays                       map[journal.Money]bool // the amounts of postings that no payment has
 	unordered, unplaced, guessed named[int]             // lines; see warn
@@ -104,6 +111,7 @@ func Compare(file *File, period Period, basis *ops.ReconciliationBasis, payments
 		return &comparison{
 			Report: Report{Lines: file.lines}, file: file, basis: basis, payments: payments, totals: totals{}, oldest: math.MaxInt64, given: period,
 			claimed: make([]bool, file.last+1), strays: map[journal.Money]bool{}, covered: span{math.MaxInt64, math.MinInt64},
+			lineless: map[string]bool{},
 		}
 	}
 	report, err := begin().run()
@@ -129,7 +137,7 @@ func (c *comparison) run() (*Report, error) {
 		granted.from = min(c.sure.from, c.widest.to)
 	}
 	granted.from -= bookedWithin.Milliseconds()
-	if err := c.read(granted, func() bool { return inferred && !c.head.foreign }, c.payment); err != nil {
+	if err := c.read(granted, func() bool { return inferred && !c.head.foreign }, c.weigh); err != nil {
 		return nil, err
 	}
 	if err := c.misread(); err != nil {
@@ -148,6 +156,7 @@ func (c *comparison) run() (*Report, error) {
 		c.InDoubt.List[i].Undecided = c.undecided(&c.InDoubt.List[i])
 	}
 	c.warn()
+	c.conclude()
 	for _, all := range []*Findings{&c.Differences, &c.InDoubt, &c.AtCutOff} {
 		slices.SortFunc(all.List, func(a, b Finding) int {
 			return cmp.Or(cmp.Compare(a.Reference, b.Reference), cmp.Compare(a.Payment, b.Payment))
@@ -197,6 +206,7 @@ func (c *comparison) payment(p *ops.Payment, lines []line) {
 	b := bookingOf(lines, direction)
 	c.totals.addLines(lines)
 	c.fitness.add(p, b)
+	c.noteAgreed(p, lines, b)
 	if len(lines) > 0 && (p.RRN == "" && p.Changed >= c.basis.GapFromMs || p.Granted+c.basis.ClockAheadMs > c.widest.from && p.Granted > c.basis.GapFromMs) {
 		c.InPeriod++
 	}
@@ -211,7 +221,9 @@ func (c *comparison) payment(p *ops.Payment, lines []line) {
 	switch p.State {
 	case journal.StateSettled.String():
 		if b.state == absent {
-			c.withoutLine(p)
+			if p.RRN != "" || c.file.byID { // a restore may have lost the only name by which this file knows it
+				c.withoutLine(p)
+			}
 			return
 		}
 		c.totals.addSettled(p.Kind, amount)
@@ -260,13 +272,11 @@ const grantedWithin = time.Second
 // withoutPayment handles the lines about a reference or id that no payment has.
 func (c *comparison) withoutPayment(lines []line) {
 	p := ops.Payment{State: journal.StateNone.String(), RRN: c.file.referenceOf(lines[0])}
-	// A host's references say nothing of their age.
-	old := p.RRN <= c.basis.PrunedReference && (c.owners == nil || c.basis.Now.Sub(cmp.Or(c.given.From, c.given.End())) > c.kept())
 	earlier := false // lost by an earlier restore
 	if id := journal.PaymentID(lines[0].key); lines[0].key.reference() == "" {
-		p.ID, old, earlier = id.String(), c.dropped(id), int64(id.Made())+grantedWithin.Milliseconds() < c.basis.GapFromMs
+		p.ID, earlier = id.String(), int64(id.Made())+grantedWithin.Milliseconds() < c.basis.GapFromMs
 	}
-	if old {
+	if c.tooOld(lines) {
 		c.TooOld += len(lines)
 		return
 	}
@@ -274,28 +284,21 @@ func (c *comparison) withoutPayment(lines []line) {
 		c.InPeriod++
 	}
 	c.totals.addLines(lines)
+	c.noteUncharged(p.ID, lines)
 	for _, direction := range [...]state{debited, refunded} {
 		if b := sumOf(lines, direction); b.postings > 0 {
 			c.Differences.add(findingOf(&p, b))
+			if !c.mayBeLost() {
+				c.evidence.differing++
+			}
 			if len(c.strays) < FindingsMax {
 				c.strays[b.amount] = true
 			}
 		}
 	}
-	if !hasPosting(lines) && hasReversal(lines) {
+	if lost := p.ID != "" && c.mayBeLost(); !lost && !hasPosting(lines) && hasReversal(lines) {
 		c.unplaced.add(int(lines[0].number))
 	}
-}
-
-func (c *comparison) kept() time.Duration {
-	return cmp.Or(time.Duration(c.basis.ReceiptsKeptMs)*time.Millisecond, cluster.PaymentsKept)
-}
-
-// dropped reports whether the journal may have dropped a granted payment with this id. It may have kept receipts for a
-// shorter time than it does now, or not at all.
-func (c *comparison) dropped(id journal.PaymentID) bool {
-	age := c.basis.Now.Sub(id.Made().Time())
-	return c.basis.PrunedReference != "" && (age > c.kept() || age > cluster.PaymentsKept && int64(id.Made()) < c.oldest)
 }
 
 func findingOf(p *ops.Payment, b booking) Finding {

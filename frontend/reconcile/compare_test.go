@@ -115,19 +115,21 @@ func TestEveryPairOfStates(t *testing.T) {
 }
 
 func TestReferencesThatNoPaymentHas(t *testing.T) {
-	f := func(pruned, lines, want string) {
+	f := func(pruned string, age time.Duration, lines, want string) {
 		t.Helper()
 		basis := ops.ReconciliationBasis{Now: midnight, PrunedReference: pruned}
-		if got := summary(compare(t, lines, Period{Written: midnight}, basis)); got != want {
+		if got := summary(compare(t, lines, Period{Written: midnight.Add(-age)}, basis)); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}
+	const old = 97 * time.Hour
 	lines := "010000000001,1,CNY,debited\n010000000002,2,CNY,debited\n010000000003,3,CNY,reversed\n010000000004,4,CNY,declined\n"
-	f("", lines, "1 debited CNY 100, 2 debited CNY 200")
-	f(reference(1), lines, "2 debited CNY 200, too old 1")
-	f(reference(4), lines, ErrTooOld.Error())
-	byID := payment(1, "", -97*time.Hour).ID + ",1,CNY,debited\n" + payment(2, "", -95*time.Hour).ID + ",2,CNY,debited\n"
-	f(reference(1), byID, " debited CNY 200, too old 1")
+	f("", old, lines, "1 debited CNY 100, 2 debited CNY 200")
+	f(reference(4), 0, lines, "1 debited CNY 100, 2 debited CNY 200")
+	f(reference(1), old, lines, "2 debited CNY 200, too old 1")
+	f(reference(4), old, lines, ErrTooOld.Error())
+	byID := payment(1, "", -old).ID + ",1,CNY,debited\n" + payment(2, "", -95*time.Hour).ID + ",2,CNY,debited\n"
+	f(reference(1), 0, byID, " debited CNY 200, too old 1")
 }
 
 // series returns settled payments 1 to n, one every step from the given time on.

@@ -9,5 +9,6 @@
 // Only the payments around the period are read, unless a line may be about an earlier or later one.
 //
 // A file never agrees with the journal by an oversight. What may change the meaning of a line is read, or the file is
-// refused; what is left out is named; and of two readings, the one that gives a difference counts.
+// refused; what is left out is named; and of two readings, the one that gives a difference counts. Nor does a wrong
+// file dispute good payments: see Report.Distrusted.
 package reconcile

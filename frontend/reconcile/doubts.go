@@ -77,6 +77,19 @@ func (c *comparison) misread() error {
 			"give --view payee if it is about the account that receives the payments, "+
 			"or --view customer if the core has really booked them so", ErrAmbiguous, f.opposite, f.compared)
 	}
+	// A shop's order number, or the core's own number of a booking, may look like a payment's ID.
+	for lines := range c.file.all {
+		for _, l := range lines {
+			if len(c.lineless) == 0 || l.key.reference() != "" {
+				break
+			}
+			if reference := c.file.referenceOf(l); reference != "" && c.lineless[reference] {
+				return fmt.Errorf("%w: line %d has the reference %s, and beside it an ID that is not that payment's; "+
+					"in camt.053, name the element that counts, such as --reference TxId; in a table, give --ignore-column for the IDs",
+					ErrAmbiguous, l.number, reference)
+			}
+		}
+	}
 	return nil
 }
 
@@ -86,6 +99,11 @@ func (c *comparison) warn() {
 	c.Form, c.IgnoredColumns, c.Skipped, c.Warnings = f.form, f.ignored, slices.Clone(f.skipped.first), slices.Concat(f.warnings, f.doubts)
 	if more := f.skipped.count - len(c.Skipped); more > 0 {
 		c.Skipped = append(c.Skipped, money.Grouped(int64(more))+" more")
+	}
+	if c.Distrusted = c.distrust(); c.Distrusted != "" {
+		c.Warnings = append(c.Warnings, "the file is probably the wrong one: "+c.Distrusted)
+	} else if c.basis.GapFromMs != 0 && !c.given.From.IsZero() && !f.claims(c.named()) { // the rest may have lost payments
+		c.Warnings = append(c.Warnings, fmt.Sprintf("the file's own period (FrToDt: %s) is only a part of the named one; correct --from and --to", f.statedText))
 	}
 	about := func(lines named[int], text string) {
 		if lines.count == 0 {
@@ -130,7 +148,7 @@ func (c *comparison) encloses(f *Finding) bool {
 	if !c.given.To.IsZero() && (c.given.Written.IsZero() || !c.given.To.After(c.given.Written)) {
 		to = max(to, c.sure.to)
 	}
-	return (f.state != absent || from <= f.booked.from) && f.booked.from+bookedWithin.Milliseconds() <= to
+	return c.file.claims(f.booked) && (f.state != absent || from <= f.booked.from) && f.booked.from+bookedWithin.Milliseconds() <= to
 }
 
 // undecided says why the file does not show how a payment in doubt has ended, or returns "". The period must be closed.

@@ -24,6 +24,9 @@ import (
 // LinesMax bounds the lines of one file. Each takes about 40 bytes of memory.
 const LinesMax = 1 << 25
 
+// partsMax bounds the statements or tables of a file that are checked for overlaps and for their periods.
+const partsMax = 1000
+
 // state is what the core did.
 type state uint8
 
@@ -135,6 +138,11 @@ type File struct {
 	last    int  // the number of the last line
 	byID    bool // some lines have a payment's ID
 
+	parts      []line // the first posting of each statement or table that the file joins, up to partsMax
+	inPart     bool   // the current part has had its first posting
+	stated     []span // the periods that its statements name, sorted and apart; none unless each names one
+	statedText string // the first of them, as it is written
+
 	previous     entry
 	untimed      bool // a line has no time
 	rises, falls bool // of the time, from a line to the next
@@ -227,6 +235,9 @@ func (f *File) add(e *entry, number int) error {
 		return fmt.Errorf("a file may have %d lines; split it by time, and give each part its --from and --to", LinesMax)
 	}
 	e.number = uint32(number)
+	if !f.inPart && e.state.posted() && len(f.parts) < partsMax {
+		f.parts, f.inPart = append(f.parts, e.line), true
+	}
 	b := &f.buckets[f.bucket(e.key)]
 	*b = append(*b, e.line)
 	f.byID, f.untimed = f.byID || e.key.reference() == "", f.untimed || e.at == 0
@@ -234,7 +245,7 @@ func (f *File) add(e *entry, number int) error {
 		f.rises, f.falls = f.rises || e.at > f.previous.at, f.falls || e.at < f.previous.at
 		f.trend += bytes.Compare(e.key[:], f.previous.key[:])
 	}
-	if f.previous = *e; !f.untimed || e.reference != "" {
+	if f.previous = *e; e.at != 0 || e.reference != "" {
 		if f.details[e.number/detailsPerPage] == nil {
 			f.details[e.number/detailsPerPage] = new([detailsPerPage]detail)
 		}

@@ -109,6 +109,7 @@ func (c *comparison) withoutLine(p *ops.Payment) {
 		return
 	}
 	f := findingOf(p, booking{})
+	f.booked = at
 	early, late := at.from < c.sure.from, at.to > c.sure.to
 	switch {
 	case !early && !late:
@@ -127,6 +128,9 @@ func (c *comparison) withoutLine(p *ops.Payment) {
 // missing lists a settled payment that must have a line.
 func (c *comparison) missing(f Finding) {
 	c.Differences.add(f)
+	if c.evidence.missing++; !c.file.claims(f.booked) {
+		c.evidence.unstated++
+	}
 	c.totals.addSettled(f.Kind, journal.Money{Minor: f.Minor, Currency: f.PaymentCurrency})
 }
 

@@ -85,7 +85,7 @@ func TestAnIDFromBeforeTheOldestReceiptIsTooOld(t *testing.T) {
 	const day = 24 * time.Hour
 	basis := ops.ReconciliationBasis{Now: midnight, PrunedReference: reference(1), ReceiptsKeptMs: (120 * day).Milliseconds()}
 	lines := payment(1, "", -30*day).ID + ",1,CNY,debited\n" + payment(3, "", -10*day).ID + ",2,CNY,debited\n"
-	if got := summary(compare(t, lines, Period{From: midnight, To: midnight.Add(day)}, basis, payment(2, "rejected", -20*day))); got != " debited CNY 200, too old 1" {
+	if got := summary(compare(t, lines, Period{From: midnight.Add(-31 * day), To: midnight.Add(day)}, basis, payment(2, "rejected", -20*day))); got != " debited CNY 200, too old 1" {
 		t.Error(got)
 	}
 }

@@ -35,6 +35,7 @@ type scan struct {
 	// References sort in the order of their grants. So those above low belong to no payment before since, and those below
 	// high to none from until on. Each is "" while it is not known.
 	low, high string
+	overdue   bool // an unclaimed line sorts among the dropped payments
 }
 
 // read visits each payment that was granted in a period of the time of day, and each that has a line. It goes on to earlier
@@ -62,6 +63,12 @@ func (c *comparison) read(period span, more func() bool, visit func(p *ops.Payme
 			}
 			err = s.part(before, s.until)
 		}
+	}
+	// The few payments that outlive their retention, because they ended late or not at all, are read without those after them.
+	if err == nil && s.overdue && s.since != math.MinInt64 {
+		oldest := c.oldest // they do not show how far back the journal is complete
+		err = s.part(math.MinInt64, min(s.since, c.keptFrom()+grantedBefore))
+		c.oldest = oldest
 	}
 	return err
 }
@@ -95,12 +102,15 @@ func (s *scan) part(since, until int64) error {
 	return err
 }
 
-// wanted reports on which sides of what has been read the payments of unclaimed lines may lie. For a line with an id, the
-// scan also finds out whether the journal reaches back that far.
+// wanted reports on which sides of what has been read the payments of unclaimed lines may lie. For a line that may be too old,
+// the scan also finds out whether the journal reaches back that far.
 func (s *scan) wanted() (earlier, later bool) {
 	for lines := range s.unclaimed {
 		if s.ownerOf(lines[0]) != 0 {
 			earlier = true
+		} else if s.amongPruned(lines[0].key) {
+			at := s.bookedFrom(lines)
+			s.overdue, earlier = true, earlier || at >= s.keptFrom() && s.dropped(at)
 		} else if reference := lines[0].key.reference(); reference != "" {
 			earlier, later = earlier || s.low == "" || reference < s.low, later || reference > s.high
 		} else {

@@ -72,10 +72,14 @@ func (f *File) readTable(r io.Reader) error {
 	}
 	t := tableReader{File: f, table: table}
 	for {
+		header := t.row.Header
 		if t.row, err = table.NextRow(); err == io.EOF {
 			break
 		} else if err != nil {
 			return err
+		}
+		if header != nil && &header[0] != &t.row.Header[0] { // each header of a joined file is a new slice
+			f.inPart = false
 		}
 		if err := t.readRow(); err != nil {
 			return atLine(table.Line(), err)

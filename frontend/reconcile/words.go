@@ -184,7 +184,7 @@ var timeLayouts = [...]string{
 
 var timeSeparators = strings.NewReplacer("/", "-", "T", " ")
 
-// timeOf returns a time in ms that serves only to compare lines, or 0.
+// timeOf returns a time in ms since 1970, or 0. One without a zone is read as UTC.
 func timeOf(text string) int64 {
 	if text = timeSeparators.Replace(strings.TrimSpace(text)); text == "" {
 		return 0

@@ -73,6 +73,8 @@ type Config struct {
 	Registerer prometheus.Registerer
 	Logger     *slog.Logger
 	Transport  http.RoundTripper // nil means TLS 1.2 or newer, and http to loopback only
+	// OnCheck, unless it is nil, is told of each check. One has failed if it got no decision, for whatever reason.
+	OnCheck func(id journal.PaymentID, customer journal.CustomerID, failed bool)
 }
 
 // Engine is the client of a risk engine. It is safe for concurrent use.
@@ -135,6 +137,9 @@ func (e *Engine) Silent() bool { return e.breaker.silent() }
 // Check asks the engine, and returns within the time limit. The rule comes with Deny, and fits into a journal.Denial.
 func (e *Engine) Check(q *Question) (o Outcome, rule string) {
 	result, rule := e.decide(q)
+	if e.config.OnCheck != nil {
+		e.config.OnCheck(q.ID, q.Customer, result == "")
+	}
 	switch pays := q.Kind == journal.CheckedPayment || q.Kind == journal.CheckedDebit; {
 	case result == "deny":
 		o = Deny

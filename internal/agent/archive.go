@@ -28,11 +28,20 @@ const (
 
 // ArchiveFlags are the flags of the archive.
 type ArchiveFlags struct {
-	Archive              string        `help:"Where the leader copies the journal, twice a second: s3://BUCKET/PREFIX, or a directory that all coordinators share and that is not on their own disks. See docs/reference/archive.md. Default: none." path:"local" group:"Archive:"`
-	ArchiveSnapshotEvery time.Duration `help:"Time between two snapshots in the archive. A restore replays the log since the last one." default:"6h" group:"Archive:"`
-	ArchiveKeep          time.Duration `help:"How far 'netbank restore --until' can go back. Older parts are removed." default:"72h" group:"Archive:"`
-	ArchiveEventsKeep    time.Duration `help:"How long the archive keeps events." default:"720h" group:"Archive:"`
+	Archive               string        `help:"Where the leader copies the journal, twice a second: s3://BUCKET/PREFIX, or a directory that all coordinators share and that is not on their own disks. See docs/reference/archive.md. Default: none." path:"local" group:"Archive:"`
+	ArchiveSnapshotEvery  time.Duration `help:"Least time between two snapshots in the archive. A restore replays the log since the last one." default:"6h" group:"Archive:"`
+	ArchiveSnapshotChange int           `help:"Put off a snapshot until the log since the last one has this percentage of its size, at most for --archive-keep. 'netbank init' sets 10. Default: 0, which puts off none." group:"Archive:"`
+	ArchiveKeep           time.Duration `help:"How far 'netbank restore --until' can go back. Older parts are removed." default:"72h" group:"Archive:"`
+	ArchiveEventsKeep     time.Duration `help:"How long the archive keeps events." default:"720h" group:"Archive:"`
 	archive.S3
+}
+
+// snapshotIntervalMax is the longest time between two snapshots of a journal that changes.
+func (f *ArchiveFlags) snapshotIntervalMax() time.Duration {
+	if f.ArchiveSnapshotChange == 0 {
+		return f.ArchiveSnapshotEvery
+	}
+	return max(f.ArchiveSnapshotEvery, f.ArchiveKeep)
 }
 
 // locateArchive returns the archive without calling its storage, which may be away; nil: this node has none.
@@ -46,6 +55,9 @@ func (c *Config) locateArchive(key *kek.Key) (*archive.Archive, error) {
 		if d < ArchiveTimeMin {
 			return nil, Usage("%s is %v; it must be %v or more", flag, d, ArchiveTimeMin)
 		}
+	}
+	if c.ArchiveSnapshotChange < 0 || c.ArchiveSnapshotChange > 100 {
+		return nil, Usage("--archive-snapshot-change is %d; it must be a percentage from 0 to 100", c.ArchiveSnapshotChange)
 	}
 	opened, err := archive.Open(c.Archive, c.S3, key)
 	if err == nil && opened.Within(c.DataDir) {
@@ -70,15 +82,18 @@ func (k *checker) checkArchive() {
 
 // openArchive makes a coordinator's writer, if there is an archive.
 func (a *Agent) openArchive() error {
-	c := &a.config
-	opened, err := c.locateArchive(a.key)
-	if opened == nil || err != nil || a.node.Worker() {
-		return err
+	c, opened := &a.config, a.fence.archive
+	if opened == nil || a.node.Worker() {
+		return nil
 	}
 	a.archivePlace = opened.String()
+	var node archive.Node = a.node
+	if c.Lab.Archived != nil {
+		node = c.Lab.Archived(node)
+	}
 	a.archive = archive.NewWriter(opened, archive.Config{
-		Node: a.node, Feed: a.feed, DataDir: c.DataDir, Program: c.Version,
-		SnapshotEvery: c.ArchiveSnapshotEvery, Keep: c.ArchiveKeep, KeepEvents: c.ArchiveEventsKeep,
+		Node: node, Feed: a.feed, DataDir: c.DataDir, Program: c.Version,
+		SnapshotEvery: c.ArchiveSnapshotEvery, SnapshotChange: c.ArchiveSnapshotChange, Keep: c.ArchiveKeep, KeepEvents: c.ArchiveEventsKeep,
 		SealedUnder: a.sealedUnder, Logger: a.logger,
 	})
 	lag := prometheus.NewGaugeFunc(prometheus.GaugeOpts{

@@ -22,3 +22,17 @@ func TestArchiveFlagsAreChecked(t *testing.T) {
 	f("/mnt/archive", 0, "--archive-keep is 0s")
 	f("nfs://filer/archive", time.Hour, "must be a directory")
 }
+
+func TestSnapshotChangeIsAPercentageAndLengthensRetention(t *testing.T) {
+	var c Config
+	c.ArchiveFlags = ArchiveFlags{Archive: "/mnt/archive", ArchiveSnapshotEvery: time.Hour, ArchiveKeep: 72 * time.Hour, ArchiveEventsKeep: time.Hour}
+	for change, want := range map[int]time.Duration{0: time.Hour, 10: 72 * time.Hour} {
+		if c.ArchiveSnapshotChange = change; c.snapshotIntervalMax() != want {
+			t.Errorf("at %d%%, snapshots are up to %v apart, want %v", change, c.snapshotIntervalMax(), want)
+		}
+	}
+	c.ArchiveSnapshotChange = 101
+	if err := c.checkArchive(); err == nil || !strings.Contains(err.Error(), "is 101") {
+		t.Errorf("the error is %v", err)
+	}
+}

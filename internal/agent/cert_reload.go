@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"netbank/cluster"
+	"netbank/cluster/expiry"
 	"netbank/cluster/phrase"
 	"netbank/frontend/ops"
 	"netbank/frontend/partner"
@@ -75,13 +76,12 @@ func loadFiles[T any](a *Agent, r *reloadable[T], read func() (*T, error)) error
 type certificate struct {
 	name string // of its flags: --NAME-cert
 	file string
-	loss *phrase.Phrase // what happens when it has expired
 	now  func() *x509.Certificate
 	last *x509.Certificate
 }
 
-func (a *Agent) trackCertificate(name, file string, loss *phrase.Phrase, now func() *x509.Certificate) {
-	a.certificates = append(a.certificates, &certificate{name, file, loss, now, now()})
+func (a *Agent) trackCertificate(name, file string, now func() *x509.Certificate) {
+	a.certificates = append(a.certificates, &certificate{name, file, now, now()})
 }
 
 // readFiles reads all files with certificates, keys, authorities and tokens.
@@ -95,30 +95,30 @@ func (a *Agent) readFiles() error {
 			return fmt.Errorf("%s: %w", flag, err)
 		}
 	}
-	if err := errors.Join(loadFiles(a, &a.tokens, c.tokens), loadFiles(a, &a.partnerTLS, c.partnerTLS)); err != nil {
+	if err := errors.Join(loadFiles(a, &a.tokens, c.tokens), loadFiles(a, &a.partnerTLS, a.partners.watch(expiry.Partner, c.partnerTLS))); err != nil {
 		return err
 	}
 	leaf := func(r *reloadable[tls.Config]) func() *x509.Certificate {
 		return func() *x509.Certificate { return r.Load().Certificates[0].Leaf }
 	}
-	a.trackCertificate("partner", c.PartnerCert, phrase.New("node.certificate.partner"), leaf(&a.partnerTLS))
+	a.trackCertificate("partner", c.PartnerCert, leaf(&a.partnerTLS))
 	if c.CustomerCert != "" {
 		if err := loadFiles(a, &a.customerTLS, c.customerTLS); err != nil {
 			return err
 		}
-		a.trackCertificate("customer", c.CustomerCert, phrase.New("node.certificate.customer"), leaf(&a.customerTLS))
+		a.trackCertificate("customer", c.CustomerCert, leaf(&a.customerTLS))
 	}
 	if c.OperatorCert != "" {
-		if err := loadFiles(a, &a.operatorTLS, c.operatorTLS); err != nil {
+		if err := loadFiles(a, &a.operatorTLS, a.clients.watch(expiry.Client, c.operatorTLS)); err != nil {
 			return err
 		}
-		a.trackCertificate("operator", c.OperatorCert, phrase.New("node.certificate.operator"), leaf(&a.operatorTLS))
+		a.trackCertificate("operator", c.OperatorCert, leaf(&a.operatorTLS))
 	}
 	if err := loadFiles(a, &a.core, c.Credentials); err != nil {
 		return err
 	}
 	if c.CoreCert != "" {
-		a.trackCertificate("core", c.CoreCert, phrase.New("node.certificate.core"), func() *x509.Certificate { return a.core.Load().Certificate.Leaf })
+		a.trackCertificate("core", c.CoreCert, func() *x509.Certificate { return a.core.Load().Certificate.Leaf })
 	}
 	return nil
 }
@@ -266,11 +266,12 @@ func (a *Agent) warnings(s *cluster.Status) []*phrase.Phrase {
 // certificateAdvice says which certificates must be replaced soon, and what happens otherwise.
 func (a *Agent) certificateAdvice() (all []*phrase.Phrase) {
 	for _, c := range a.certificates {
-		end := c.now().NotAfter
-		if left := time.Until(end); left <= 0 {
-			all = append(all, phrase.New("node.certificate.expired", "name", c.name, "file", c.file, "day", day(end), "loss", c.loss))
-		} else if left < CertificateWarnFor {
-			all = append(all, phrase.New("node.certificate.expires", "name", c.name, "file", c.file, "day", day(end), "loss", c.loss))
+		key, end := "node.certificate.expires", c.now().NotAfter
+		if time.Until(end) <= 0 {
+			key = "node.certificate.expired"
+		}
+		if endsSoon(end) {
+			all = append(all, phrase.New(key, "name", c.name, "file", c.file, "day", day(end), "loss", phrase.Word("node.certificate", c.name)))
 		}
 	}
 	return all

@@ -122,9 +122,8 @@ func TestOperatorsAreToldOfCertificatesThatExpireAndHaveExpired(t *testing.T) {
 	f := func(left time.Duration, want ...string) {
 		t.Helper()
 		a := new(Agent)
-		a.trackCertificate("operator", "operator.pem", phrase.New("node.certificate.operator"),
-			func() *x509.Certificate { return &x509.Certificate{NotAfter: time.Now().Add(left)} })
-		all := strings.Join(phrase.Texts(a.certificateAdvice()), "\n")
+		a.trackCertificate("operator", "operator.pem", func() *x509.Certificate { return &x509.Certificate{NotAfter: time.Now().Add(left)} })
+		all := strings.Join(phrase.Texts(a.warnings(new(cluster.Status))), "\n")
 		for _, part := range want {
 			if !strings.Contains(all, part) {
 				t.Errorf("%q is missing in %q", part, all)

@@ -47,7 +47,7 @@ type checker struct {
 
 // Check tests a configuration and the files and addresses that it names. It changes nothing and connects to nothing.
 func Check(ctx context.Context, c Config) []Finding {
-	wrong := errors.Join(c.mistakes()...) // before c is copied: it completes the flags
+	wrong := errors.Join(c.isolateDrill(), c.checkSuperseded(), errors.Join(c.mistakes()...)) // before c is copied: it completes the flags
 	k := &checker{Agent: &Agent{config: c, logger: slog.New(slog.DiscardHandler)}}
 	k.failed(wrong)
 	k.checkBrand()

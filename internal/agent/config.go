@@ -27,6 +27,7 @@ import (
 	"netbank/frontend/customer"
 	"netbank/frontend/edge"
 	"netbank/frontend/partner"
+	"netbank/internal/archive"
 	"netbank/session"
 	"netbank/session/derive"
 )
@@ -35,7 +36,7 @@ import (
 const (
 	ExitUsage     = 64                // EX_USAGE: a flag or a file named by one is wrong
 	ExitAddress   = 69                // EX_UNAVAILABLE: an address cannot be listened on
-	ExitDirectory = 73                // EX_CANTCREAT: the data directory cannot be used: not writable, or another process has it
+	ExitDirectory = 73                // EX_CANTCREAT: the data directory cannot be used: not writable, in use, or not the newest journal
 	ExitRejoin    = 75                // EX_TEMPFAIL: a worker is no longer a member, and joins by key at its next start
 	ExitNewer     = replica.ExitNewer // the data directory was written by a newer version
 	ExitFatal     = replica.ExitFatal // the disk failed, hung or is full, or an entry of the journal cannot be applied
@@ -101,7 +102,9 @@ type Config struct {
 	CoreReserve    int           `name:"core-seats-reserve" help:"Maximum concurrent calls to the core while the level is 'reserve' (see 'netbank scale level'). Default: --core-seats." group:"Core banking system:"`
 	CoreEmergency  int           `name:"core-seats-emergency" help:"Maximum concurrent calls to the core while the level is 'emergency'. Default: --core-seats-reserve." group:"Core banking system:"`
 	CoreFixed      bool          `help:"Use --core-seats as a fixed concurrency limit. By default netbank measures at which concurrency the core works best, and allows no more." group:"Core banking system:"`
+	HoldPayments   bool          `help:"After a restore, also refuse new payments that customers confirm, until the hold ends, and let only files with 'netbank reconcile --count' end it. Otherwise an order that a partner repeats can be paid twice." group:"Core banking system:"`
 	ReferenceRange int           `help:"First character of this cluster's references at the core, 0 to 9. If several clusters use the same core, give each a different one. It can be raised, but never lowered." group:"Core banking system:"`
+	DrillCore      string        `help:"For a node that was restored with --drill, which ignores the bank's core: host:port of 'netbank-lab core' on this machine. Default: a drill has no core." group:"Core banking system:"`
 	NoLine         bool          `help:"Refuse new customers when too many come, instead of holding them in the waiting room. The same on every node." group:"Customer pages:"`
 	ConfirmWait    time.Duration `help:"How long a confirmed payment may wait in the queue for the core, 5s to 2m; 0 turns the queue off. A node that is being stopped serves its queue first. No effect with --no-line." default:"60s" group:"Customer pages:"`
 	SessionCache   int           `help:"For how many signed-in customers the node caches what their pages show, at about 2 kB each. 0 turns the cache off." default:"100000" group:"Customer pages:"`
@@ -129,6 +132,8 @@ type Config struct {
 	Lab Lab `kong:"-"`
 	// CoreSeatsDefault says that CoreSeats is the default, and no operator's choice.
 	CoreSeatsDefault bool `kong:"-"`
+
+	drill bool `kong:"-"` // set by isolateDrill
 }
 
 // Lab has options that are not available in the product.
@@ -150,8 +155,12 @@ type Lab struct {
 	Partner func(*partner.Config, *cluster.Node)
 	// Network, if set, takes the place of TCP for a node that runs inside a test's process.
 	Network peer.Network
+	// Archived, if set, wraps the node whose log is archived.
+	Archived func(archive.Node) archive.Node
 	// SegmentBytes is replica.Config.SegmentBytes.
 	SegmentBytes int
+	// DiskSpace is replica.Config.DiskSpace.
+	DiskSpace func() (free, size int64, err error)
 }
 
 // ownsProcess reports whether the node may tune Go's runtime, and take the load of the process for its own.

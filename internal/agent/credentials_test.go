@@ -2,7 +2,6 @@ package agent
 
 import (
 	"path/filepath"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -13,6 +12,7 @@ import (
 	"netbank/cluster/journal/command"
 	"netbank/cluster/kek"
 	"netbank/session"
+	"netbank/session/derive"
 )
 
 func never() bool { return false }
@@ -87,23 +87,33 @@ func TestPasswordsOfAnImportAreHashedAFewAtATime(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := newCredentials(key, session.Standard, false, nil, never)
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	var wait sync.WaitGroup
-	const lines = 48
-	for i := range journal.CustomerID(lines) {
-		wait.Go(func() {
-			if _, err := c.Password(i+1, "lotus-river-42"); err != nil {
-				t.Error(err)
-			}
-		})
-	}
-	wait.Wait()
-	runtime.ReadMemStats(&after)
-	// With a place for each core, and as much again until the collector has come by.
-	most := uint64(8*processors.Load()) * uint64(session.Standard.MemoryKiB) << 10
-	if grown := after.HeapSys - min(before.HeapSys, after.HeapSys); grown > most {
-		t.Errorf("%d hashes with %d places took %d MiB, want at most %d", lines, processors.Load(), grown>>20, most>>20)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		d := &blockedDeriver{release: make(chan struct{})}
+		c := newCredentials(key, session.Standard, false, d, never)
+		var wait sync.WaitGroup
+		for i := range journal.CustomerID(processors.Load() + 48) {
+			wait.Go(func() {
+				if _, err := c.Password(i+1, "lotus-river-42"); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		if synctest.Wait(); d.calls.Load() != processors.Load() {
+			t.Errorf("%d hashes at once on %d processors", d.calls.Load(), processors.Load())
+		}
+		close(d.release)
+		wait.Wait()
+	})
+}
+
+// blockedDeriver counts its calls, and answers none until release is closed.
+type blockedDeriver struct {
+	calls   atomic.Int64
+	release chan struct{}
+}
+
+func (d *blockedDeriver) Key(*derive.Request) ([]byte, error) {
+	d.calls.Add(1)
+	<-d.release
+	return make([]byte, 32), nil
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"netbank/cluster"
 	"netbank/cluster/journal"
 	"netbank/cluster/journal/command"
 	"netbank/frontend/ops"
@@ -65,10 +66,16 @@ func (a *Agent) eventPages() func(context.Context, journal.Cursor) (ops.EventPag
 	}
 	turn := make(chan struct{}, 1)
 	return func(ctx context.Context, after journal.Cursor) (ops.EventPage, error) {
+		if beyondJournal(a.node, after) {
+			return ops.EventPage{Unknown: true}, nil
+		}
 		began, end := time.Now(), a.feed.End()
 		page, err := a.feed.Read(ctx, after)
 		if gap := (*feed.GapError)(nil); errors.As(err, &gap) {
 			return ops.EventPage{Next: gap.Next, Gap: true, Restored: gap.Restored, Silent: gap.Silent}, nil
+		}
+		if a.feed.Lacks(ctx, after) {
+			return ops.EventPage{Unknown: true}, nil
 		}
 		out := ops.EventPage{Lines: page.AppendJSON(nil), Next: page.Next, More: page.Next.Compare(end) < 0}
 		if took := time.Since(began); len(out.Lines) > 0 {
@@ -78,6 +85,29 @@ func (a *Agent) eventPages() func(context.Context, journal.Cursor) (ops.EventPag
 		}
 		return out, err
 	}
+}
+
+// coordinator is what beyondJournal needs of a *cluster.Node.
+type coordinator interface {
+	LogPosition() cluster.LogPosition
+	Led() bool
+	Current() error
+	Submit(*journal.Command, time.Time) (journal.Result, error)
+}
+
+// beyondJournal reports whether a cursor is certainly later than all that the cluster has committed.
+func beyondJournal(n coordinator, cursor journal.Cursor) bool {
+	ahead := func() bool {
+		p := n.LogPosition()
+		return cursor.Compare(journal.Cursor{Generation: p.Generation, Index: p.Applied + 1}) > 0
+	}
+	if !ahead() || !n.Led() || n.Current() != nil || !ahead() {
+		return false
+	}
+	// The cursor may be from a follower that has applied more than the leader. A command without effect serves as a barrier.
+	barrier := &journal.Command{Body: &command.Command_NoteFailures{NoteFailures: &command.NoteFailures{}}}
+	result, err := n.Submit(barrier, time.Now().Add(commitTimeout))
+	return err == nil && result.Verdict == journal.Done && n.Current() == nil && ahead()
 }
 
 // reportFailures returns session.Config.Failed. The failures are committed in the background, so that the time of an answer

@@ -92,6 +92,7 @@ func (a *Agent) localStatus(s *cluster.Status) membership.LocalStatus {
 		WarningPhrases: a.warnings(s), Serving: a.activity.served.Load(), Left: a.left(), Pressure: a.pressure.Load(),
 		CoreSilent: silent(s), Checksums: c.settingChecksums(), Activity: a.ownActivity(), Verdict: a.monitor.Report(), Capacity: a.capacity.Report(),
 	}
+	local.Expiring = a.expiring().report
 	local.Standby, local.Idle = c.Standby, a.drainState.idle.Load()
 	if a.standbys != nil {
 		local.Standbys = a.standbys.assign()

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"bytes"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -60,6 +61,11 @@ func (a *Agent) openMonitor(levers ops.Levers) (err error) {
 	return nil
 }
 
+// verdictNames reports whether the present verdict has a finding with a cause.
+func (a *Agent) verdictNames(cause verdict.Cause) bool {
+	return slices.ContainsFunc(a.monitor.Verdict().Findings(), func(f verdict.Finding) bool { return f.Cause == cause })
+}
+
 func bottleneckOf(found *expansion.Finding) verdict.Bottleneck {
 	switch {
 	case found == nil:
@@ -98,6 +104,7 @@ func (a *Agent) ownActivity() *verdict.NodeReport {
 		Counters:       verdict.Counters{Visits: int(a.arrivals.visits.Load()), Checks: int(a.arrivals.checks.Load())},
 		Shedding:       a.shedder.Part() > 0,
 		SignInsStarved: a.contention().Starved,
+		Codes:          a.codeCalls.sum(), Notices: a.noticeCalls.sum(), Risk: a.riskCalls.sum(),
 	}
 	if pages := a.pages.Load(); pages != nil {
 		r.SignInsRefused = int(pages.SignInsRefused())

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"netbank/cluster"
+	"netbank/cluster/expiry"
 	"netbank/cluster/journal"
 	"netbank/cluster/phrase"
 	"netbank/frontend/edge"
@@ -42,14 +43,15 @@ func (a *Agent) openOperator(ctx context.Context) error {
 	}
 	archiveKeep, eventsKeep := time.Duration(0), c.eventsKept()
 	if c.Archive != "" { // it keeps the newest snapshot that is older than ArchiveKeep
-		archiveKeep, eventsKeep = c.ArchiveKeep+c.ArchiveSnapshotEvery, max(eventsKeep, c.ArchiveEventsKeep)
+		archiveKeep, eventsKeep = c.ArchiveKeep+c.snapshotIntervalMax(), max(eventsKeep, c.ArchiveEventsKeep)
 	}
 	handler, err := ops.New(ops.Config{
 		Node: a.node, Cluster: members, Peers: peers, JoinByKey: c.JoinByKey, Levers: scaleSettings, Monitor: a.monitor, Reports: a.reports(), Webhooks: &a.hookHistory,
 		ArchiveKeep: archiveKeep, EventsKeep: eventsKeep, ArchiveStatus: a.archiveStatus, Events: a.eventPages(), OutboxLag: a.outboxLag,
+		Expiring: func() []expiry.Item { return a.expiring().listed }, FullDisks: a.fullDisks, HoldNeedsCount: c.HoldPayments,
 		Credentials: newCredentials(a.key, params, c.Lab.AllowCheapHash, deriver, a.signingIn), Gatherer: a.registry, Registerer: a.registry,
 		Tokens: func() ops.Tokens { return *a.tokens.Load() }, ClientCertificates: c.OperatorCert != "", Why: a.why, Waits: a.waits,
-		Version: c.Version, BankName: c.BankName, ChineseBankName: c.BankNameZH, Location: time.Local, Logger: a.logger,
+		Version: c.Version, BankName: c.BankName, ChineseBankName: c.BankNameZH, Location: time.Local, Logger: a.logger, Drill: c.drill,
 		ResetCode: a.resetCode, ResetPage: strings.TrimSuffix(c.CustomerURL, "/") + "/reset", Notify: a.notifyOfCredentials(),
 		Checks: a.checks(), Checked: func() { a.arrivals.checks.Add(1) }, Started: func() bool { return a.pages.Load() != nil },
 		Extra: c.Lab.Operator, Backup: a.backup, LeaderAdvicePhrases: a.leaderAdvice, AdvicePhrases: func() []*phrase.Phrase {
@@ -66,6 +68,16 @@ func (a *Agent) openOperator(ctx context.Context) error {
 
 func (a *Agent) leaderAdvice() []*phrase.Phrase {
 	return slices.Concat(a.rekeyAdvice(), a.noticesAdvice(), a.standbyAdvice())
+}
+
+func (a *Agent) fullDisks() (nodes []journal.NodeID) {
+	if a.member != nil {
+		nodes = a.member.FullDisks()
+	}
+	if s := a.node.Status(); s.Replica.DiskNearlyFull() {
+		nodes = append(nodes, s.Node)
+	}
+	return nodes
 }
 
 // resetCode makes the code of a recovery, once the sessions' keys are there.

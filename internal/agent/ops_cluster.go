@@ -10,6 +10,7 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/membership"
 	"netbank/cluster/peer"
+	"netbank/cluster/phrase"
 	"netbank/frontend/edge"
 	"netbank/frontend/ops"
 )
@@ -107,6 +108,9 @@ func (o opsCluster) NewToken(_ context.Context, terms ops.TokenTerms) (string, e
 	role, err := peer.ParseRole(terms.Role)
 	if err != nil {
 		return "", err
+	}
+	if role == peer.Worker && o.config.drill {
+		return "", fmt.Errorf("%w: %w", ops.ErrNotAllowed, phrase.Error("node.drill-workers"))
 	}
 	token, err := o.member.NewToken(role, terms.Uses, terms.Lifetime)
 	return token, o.opsError(err)

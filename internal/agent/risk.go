@@ -2,9 +2,12 @@ package agent
 
 import (
 	"cmp"
+	"strconv"
 	"time"
 
+	"netbank/cluster/journal"
 	"netbank/cluster/phrase"
+	"netbank/cluster/verdict"
 	"netbank/frontend/risk"
 )
 
@@ -53,14 +56,17 @@ func (a *Agent) openRisk() error {
 	engine, err := risk.New(risk.Config{
 		URL: c.RiskURL, Token: token, Timeout: c.RiskTimeout, SilentMax: c.riskSilentMax(), Registerer: a.registry, Logger: a.logger,
 		Transport: c.Lab.transport(),
+		OnCheck: func(id journal.PaymentID, customer journal.CustomerID, failed bool) {
+			a.riskCalls.record(id, strconv.FormatUint(uint64(customer), 10), failed)
+		},
 	})
 	a.risk.Store(engine)
 	return err
 }
 
-// riskAdvice says that the risk engine is silent.
+// riskAdvice says that the risk engine is silent at this node, if too few customers have met that for the verdict.
 func (a *Agent) riskAdvice() []*phrase.Phrase {
-	if e := a.risk.Load(); e == nil || !e.Silent() {
+	if e := a.risk.Load(); e == nil || !e.Silent() || a.verdictNames(verdict.RiskFailing) {
 		return nil
 	}
 	return []*phrase.Phrase{phrase.New("node.risk-silent")}

@@ -6,6 +6,7 @@ import (
 
 	"netbank/cluster/journal"
 	"netbank/cluster/phrase"
+	"netbank/cluster/verdict"
 	"netbank/frontend/customer"
 	"netbank/frontend/message"
 	"netbank/frontend/money"
@@ -81,6 +82,7 @@ func (a *Agent) openMessages() (customer.Messenger, func(), error) {
 	g, err := message.New(message.Config{
 		URL: c.MessageGateway, Token: token, Proxy: proxy, Transport: c.Lab.transport(), Registerer: a.registry, Logger: a.logger,
 		Senders: messageSenders, QueueMax: messagesWaitingMax,
+		OnSend: func(to string, failed bool) { a.codeCalls.record(to, to, failed) }, OnOffer: a.noticeCalls.record,
 	})
 	if err != nil {
 		return nil, nil, fmt.Errorf("bank: %w", err)
@@ -101,9 +103,9 @@ func (a *Agent) notifyOfCredentials() func(phone, locale string, replaced journa
 	}
 }
 
-// gatewayAdvice says that customers get no codes by message.
+// gatewayAdvice says that this node's circuit breaker has opened, if too few customers have met that for the verdict.
 func (a *Agent) gatewayAdvice() []*phrase.Phrase {
-	if g := a.gateway.Load(); g == nil || !g.Failing() {
+	if g := a.gateway.Load(); g == nil || !g.Failing() || a.verdictNames(verdict.CodesFailing) {
 		return nil
 	}
 	return []*phrase.Phrase{phrase.New("node.gateway")}

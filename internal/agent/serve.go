@@ -92,7 +92,11 @@ func (a *Agent) serve(ctx context.Context, d *listeners, ready func()) error {
 	group.Go(func() error { a.rotateKeys(ctx); return nil })
 	group.Go(func() error { a.rekey(ctx); return nil })
 	group.Go(func() error { a.watchDrain(ctx); return nil })
-	group.Go(func() error { a.hooks.Load().Run(ctx); return nil })
+	if c.drill {
+		a.logger.Warn("bank: this is a drill; it ignores the bank's core and archive, and sends no webhooks or messages")
+	} else {
+		group.Go(func() error { a.hooks.Load().Run(ctx); return nil })
+	}
 	if c.Lab.ownsProcess() {
 		group.Go(func() error { boundMemory(ctx); return nil })
 		group.Go(func() error { a.watchProcessors(ctx, d); return nil })
@@ -116,7 +120,7 @@ func (a *Agent) awaitQueue(pages *customer.Pages, limit time.Duration) {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	for range nowAndTicks(ctx, DrainPollEvery) {
-		if g := a.gateway.Load(); pages.Queued() == 0 && (g == nil || g.Failing() || !g.Sending()) {
+		if g := a.gateway.Load(); a.fence.err.Load() != nil || pages.Queued() == 0 && (g == nil || g.Failing() || !g.Sending()) {
 			return
 		}
 	}

@@ -79,9 +79,11 @@ func (a *Agent) listenerContext(ctx context.Context) (listeners context.Context,
 	}
 	listeners, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, func() {
-		a.localWorkerLoop.Wait()
-		a.drainState.stop()
-		a.member.PrepareStop()
+		if a.fence.err.Load() == nil { // or webhooks must end at once
+			a.localWorkerLoop.Wait()
+			a.drainState.stop()
+			a.member.PrepareStop()
+		}
 		cancel()
 	})
 	return listeners, func() {

@@ -1,34 +1,24 @@
 package archive
 
 import (
-	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"netbank/cluster/kek"
 )
 
-// Bounds of calls to the storage.
-const (
-	// CallTimeout is how long a call to the storage may make no progress.
-	CallTimeout = 10 * time.Second
-	// SnapshotTimeout is the same for a snapshot, of which S3 gets large pieces at once.
-	SnapshotTimeout = 2 * time.Minute
-	// CallsMax is the number of calls under way. A call to a directory that hangs cannot be ended, and keeps its place.
-	CallsMax = 64
-)
-
 // S3 says how to reach an archive in S3. The struct tags define the flags.
 type S3 struct {
-	Endpoint    string `name:"archive-endpoint" help:"URL of the S3 service, such as https://s3.eu-central-1.amazonaws.com. Default: AWS_ENDPOINT_URL." group:"Archive:"`
-	Region      string `name:"archive-region" help:"Region of the bucket. Default: AWS_REGION, or what the service says." group:"Archive:"`
-	Credentials string `name:"archive-credentials" help:"File with the keys for S3, in the format of ~/.aws/credentials. Default: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY." type:"path" group:"Archive:"`
+	Endpoint      string `name:"archive-endpoint" help:"URL of the S3 service, such as https://s3.eu-central-1.amazonaws.com. Default: AWS_ENDPOINT_URL." group:"Archive:"`
+	Region        string `name:"archive-region" help:"Region of the bucket. Default: AWS_REGION, or what the service says." group:"Archive:"`
+	Credentials   string `name:"archive-credentials" help:"File with the keys for S3, in the format of ~/.aws/credentials. Default: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY." type:"path" group:"Archive:"`
+	VirtualHosted bool   `name:"archive-virtual-hosted" help:"Put the bucket's name into the host name, not into the path. Some services, such as Tencent COS, require it." group:"Archive:"`
 }
 
 // storage holds files under names with slashes. Its errors for a missing file match fs.ErrNotExist.
@@ -36,11 +26,28 @@ type storage interface {
 	// prepare checks that files can be written. With create, it may begin a new archive.
 	prepare(create bool) error
 	// put stores a file durably. Readers see all of it or nothing.
-	put(ctx context.Context, name string, body io.Reader, size int64) error
-	get(ctx context.Context, name string) (io.ReadCloser, error)
-	// list passes the names of the files and folders directly in a folder. A missing folder has none.
-	list(ctx context.Context, folder string, found func(name string)) error
+	put(ctx context.Context, name string, body io.Reader, size int64, progress func()) error
+	// stat returns nil if a file exists.
+	stat(ctx context.Context, name string) error
+	// get reads a file from an offset within it.
+	get(ctx context.Context, name string, offset int64) (io.ReadCloser, error)
+	// list returns the files and folders directly in a folder, by name. A missing folder has none.
+	list(ctx context.Context, folder string, only listRange, progress func()) ([]object, error)
 	remove(ctx context.Context, name string) error
+	// transient reports whether a call that has failed may succeed when it is repeated.
+	transient(err error) bool
+}
+
+// object is a file or a folder in a list.
+type object struct {
+	name  string
+	bytes int64
+}
+
+// listRange limits a list to the first names after a given one. Its zero value lists all.
+type listRange struct {
+	after string
+	count int
 }
 
 // Archive is the archive at one location. It is safe for concurrent use.
@@ -50,6 +57,8 @@ type Archive struct {
 	key      *kek.Key
 	calls    chan struct{}
 	timeout  time.Duration // CallTimeout, except in tests
+	// A failed transfer is tried for RetryFor only if the storage has answered before, and no Writer waits to report the failure.
+	answered, hasWriter atomic.Bool
 }
 
 // IsLocation reports whether a name is that of a directory or of a place in S3, and so not of a backup file.
@@ -92,88 +101,3 @@ func (a *Archive) Within(dir string) bool {
 
 // path returns the name of a file as operators find it.
 func (a *Archive) path(name string) string { return a.location + "/" + name }
-
-// limited runs f, and gives up when it has not called progress for the time limit. f may then still be running, so it must
-// hand over what it finds only by its result.
-func limited[T any](ctx context.Context, a *Archive, limit time.Duration, f func(ctx context.Context, progress func()) (T, error)) (none T, err error) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	timer := time.AfterFunc(limit, func() { cancel(fmt.Errorf("%s has not answered for %v", a, limit)) })
-	defer timer.Stop()
-	select {
-	case a.calls <- struct{}{}:
-	case <-ctx.Done():
-		return none, context.Cause(ctx)
-	}
-	var result T
-	done := make(chan error, 1)
-	go func() {
-		defer func() { <-a.calls }()
-		var err error
-		result, err = f(ctx, func() { timer.Reset(limit) })
-		done <- err
-	}()
-	select {
-	case err := <-done:
-		if err != nil && ctx.Err() != nil {
-			return none, context.Cause(ctx)
-		}
-		return result, err
-	case <-ctx.Done():
-		return none, context.Cause(ctx)
-	}
-}
-
-// do is limited for a call without a result.
-func (a *Archive) do(ctx context.Context, limit time.Duration, f func(ctx context.Context, progress func()) error) error {
-	_, err := limited(ctx, a, limit, func(ctx context.Context, progress func()) (struct{}, error) { return struct{}{}, f(ctx, progress) })
-	return err
-}
-
-// watched reports the progress of a reader, and remembers its failure, which is not damage of what it reads.
-type watched struct {
-	from     io.Reader
-	progress func()
-	err      error
-}
-
-func (w *watched) Read(p []byte) (int, error) {
-	n, err := w.from.Read(p)
-	w.progress()
-	if err != nil && err != io.EOF {
-		w.err = err
-	}
-	return n, err
-}
-
-func (a *Archive) put(ctx context.Context, name string, text []byte) error {
-	return a.do(ctx, a.timeout, func(ctx context.Context, _ func()) error {
-		return a.store.put(ctx, name, bytes.NewReader(text), int64(len(text)))
-	})
-}
-
-// get reads a small file. Of a longer one, it returns the beginning.
-func (a *Archive) get(ctx context.Context, name string, bytesMax int64) ([]byte, error) {
-	return limited(ctx, a, a.timeout, func(ctx context.Context, progress func()) ([]byte, error) {
-		file, err := a.store.get(ctx, name)
-		if err != nil {
-			return nil, err
-		}
-		defer file.Close()
-		return io.ReadAll(io.LimitReader(&watched{from: file, progress: progress}, bytesMax))
-	})
-}
-
-func (a *Archive) list(ctx context.Context, folder string) ([]string, error) {
-	return limited(ctx, a, a.timeout, func(ctx context.Context, progress func()) (names []string, err error) {
-		err = a.store.list(ctx, folder, func(name string) {
-			names = append(names, name)
-			progress()
-		})
-		return names, err
-	})
-}
-
-func (a *Archive) remove(ctx context.Context, name string) error {
-	return a.do(ctx, a.timeout, func(ctx context.Context, _ func()) error { return a.store.remove(ctx, name) })
-}

@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"io"
 	"log/slog"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,9 +13,6 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/johannesboyne/gofakes3"
-	"github.com/johannesboyne/gofakes3/backend/s3mem"
 
 	"netbank/cluster"
 	"netbank/cluster/journal"
@@ -62,6 +58,7 @@ type bank struct {
 	compacted atomic.Uint64 // the last entry that has left the log
 	forgotten atomic.Uint64 // the last entry whose events the feed has lost
 	old       atomic.Bool   // a coordinator has not been upgraded
+	mixed     atomic.Bool   // one has version 0.3.0
 }
 
 func openBank(t *testing.T, dir string) *bank {
@@ -77,6 +74,8 @@ func newBank(t *testing.T) *bank { return openBank(t, t.TempDir()) }
 func (b *bank) Now() journal.Millis {
 	return journal.MillisOf(time.Now()) + journal.Millis(b.ahead.Load())
 }
+
+func (b *bank) Upgraded(uint32) bool { return !b.mixed.Load() }
 
 func (b *bank) pass(d time.Duration) { b.ahead.Add(d.Milliseconds()) }
 
@@ -138,28 +137,12 @@ type coordinator struct {
 	writer *Writer
 	leads  atomic.Bool
 	stop   func()
-	pauses chan struct{}
 }
 
-// Leading is asked before each round of the writer.
-func (c *coordinator) Leading() bool {
-	select {
-	case <-c.pauses:
-		<-c.pauses
-	default:
-	}
-	return c.leads.Load()
-}
-
-// betweenRounds calls f while the writer is not between its check of the head and its write.
-func (c *coordinator) betweenRounds(f func()) {
-	c.pauses <- struct{}{}
-	defer func() { c.pauses <- struct{}{} }()
-	f()
-}
+func (c *coordinator) Leading() bool { return c.leads.Load() }
 
 func (b *bank) start(t *testing.T, a *Archive, leads bool, adjust ...func(*Config)) *coordinator {
-	c := &coordinator{bank: b, pauses: make(chan struct{})}
+	c := &coordinator{bank: b}
 	c.leads.Store(leads)
 	config := Config{
 		Node: c, Feed: b, DataDir: b.dir, Program: "test", SnapshotEvery: 6 * time.Hour, Keep: 72 * time.Hour, KeepEvents: 720 * time.Hour,
@@ -237,26 +220,27 @@ func (b *bank) holds(t *testing.T, a *Archive, generation string) {
 }
 
 func inDirectory(t *testing.T) *Archive {
-	return must(Open(filepath.Join(t.TempDir(), "archive"), S3{}, testKey()))
+	a := must(Open(filepath.Join(t.TempDir(), "archive"), S3{}, testKey()))
+	// A call that was given up may still be writing when the directory is to be removed.
+	t.Cleanup(func() { eventually(t, "the last calls", func() bool { return len(a.calls) == 0 }) })
+	return a
 }
 
 // inS3 uses a server in this process, or the one that NETBANK_TEST_S3 names. That must have the bucket "bank", and take the keys below.
 func inS3(t *testing.T) *Archive {
 	endpoint := os.Getenv("NETBANK_TEST_S3")
 	if endpoint == "" {
-		buckets := s3mem.New()
-		if err := buckets.CreateBucket("bank"); err != nil {
-			t.Fatal(err)
-		}
-		server := httptest.NewServer(gofakes3.New(buckets).Server())
-		t.Cleanup(server.Close)
-		endpoint = server.URL
+		endpoint = startS3(t).URL
 	}
+	return must(Open("s3://bank/a b/"+rand.Text()+"/", S3{Endpoint: endpoint, Credentials: testCredentials(t)}, testKey()))
+}
+
+func testCredentials(t *testing.T) string {
 	keys := filepath.Join(t.TempDir(), "credentials")
 	if err := os.WriteFile(keys, []byte("[default]\naws_access_key_id = test\naws_secret_access_key = test-secret\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return must(Open("s3://bank/a b/"+rand.Text()+"/", S3{Endpoint: endpoint, Credentials: keys}, testKey()))
+	return keys
 }
 
 func inBoth(t *testing.T, test func(t *testing.T, a *Archive)) {
@@ -268,14 +252,46 @@ func inBoth(t *testing.T, test func(t *testing.T, a *Archive)) {
 // faulty is a storage whose writes fail or hang.
 type faulty struct {
 	storage
-	fault atomic.Pointer[func() error]
+	fault     atomic.Pointer[func() error]
+	beforePut atomic.Pointer[func(name string)]
+	afterList func(folder string, all []object) []object
 }
 
-func (f *faulty) put(ctx context.Context, name string, body io.Reader, size int64) error {
+func (f *faulty) put(ctx context.Context, name string, body io.Reader, size int64, progress func()) error {
 	if fault := f.fault.Load(); fault != nil {
 		return (*fault)()
 	}
-	return f.storage.put(ctx, name, body, size)
+	if hook := f.beforePut.Load(); hook != nil {
+		(*hook)(name)
+	}
+	return f.storage.put(ctx, name, body, size, progress)
+}
+
+func (f *faulty) list(ctx context.Context, folder string, only listRange, progress func()) ([]object, error) {
+	all, err := f.storage.list(ctx, folder, only, progress)
+	if f.afterList != nil {
+		all = f.afterList(folder, all)
+	}
+	return all, err
+}
+
+// duringWrite commits entries, and calls do between the writer's checks and its next write to a folder of the generation.
+func (f *faulty) duringWrite(t *testing.T, b *bank, folder string, do func()) {
+	var once sync.Once
+	var done atomic.Bool
+	f.beforePut.Store(new(func(name string) {
+		if strings.Contains(name, "/"+folder+"/") {
+			once.Do(func() { do(); done.Store(true) })
+		}
+	}))
+	b.commit(3)
+	eventually(t, "a write", done.Load)
+}
+
+func withFaults(a *Archive) *faulty {
+	f := &faulty{storage: a.store}
+	a.store = f
+	return f
 }
 
 // files returns the paths of the files of a directory's archive that match a pattern below the generations.

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net"
+	"net/http"
 	"net/url"
 	"os"
 	"path"
@@ -19,9 +21,13 @@ import (
 	"netbank/cluster/kek"
 )
 
+// singlePutBytesMax is the size above which minio-go uploads in pieces.
+const singlePutBytesMax = 16 << 20
+
 // bucket is the storage in S3.
 type bucket struct {
-	client       *minio.Client
+	client       *minio.Client // makes one attempt, because a second one may write a name twice
+	multipart    *minio.Client // repeats a piece of an upload, which writes no name
 	keys         *credentials.Credentials
 	name, prefix string
 }
@@ -40,9 +46,19 @@ func openBucket(location string, s3 S3) (*bucket, error) {
 	if b.keys, err = s3.keys(); err != nil {
 		return nil, err
 	}
-	b.client, err = minio.New(endpoint.Host, &minio.Options{
-		Creds: b.keys, Secure: endpoint.Scheme == "https", MaxRetries: 3, Region: cmp.Or(s3.Region, os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")),
-	})
+	options := minio.Options{
+		Creds: b.keys, Secure: endpoint.Scheme == "https", Region: cmp.Or(s3.Region, os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")),
+	}
+	if s3.VirtualHosted {
+		if net.ParseIP(endpoint.Hostname()) != nil {
+			return nil, fmt.Errorf("--archive-virtual-hosted needs a host name in --archive-endpoint, not the address %s", endpoint.Hostname())
+		}
+		options.BucketLookup = minio.BucketLookupDNS
+	}
+	if b.multipart, err = minio.New(endpoint.Host, &options); err == nil {
+		options.MaxRetries = 1
+		b.client, err = minio.New(endpoint.Host, &options)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("--archive-endpoint: %w", err)
 	}
@@ -70,41 +86,86 @@ func (s3 S3) keys() (*credentials.Credentials, error) {
 }
 
 // failed translates an error of the client.
-func (b *bucket) failed(name string, err error) error {
-	switch {
+func (b *bucket) failed(err error) error {
+	switch code := minio.ToErrorResponse(err).Code; {
 	case err == nil:
 		return nil
-	case minio.ToErrorResponse(err).Code == minio.NoSuchKey:
-		err = fs.ErrNotExist
-	default:
-		b.keys.Expire() // the file may have new ones
+	case code == minio.NoSuchKey:
+		return fs.ErrNotExist
+	case code == "PathStyleDomainForbidden":
+		return fmt.Errorf("%w; set --archive-virtual-hosted", err)
 	}
-	return fmt.Errorf("s3://%s: %w", path.Join(b.name, b.prefix, name), err)
+	b.keys.Expire() // the file may have new ones
+	return err
+}
+
+// transient is true unless the service has said that the request is wrong or forbidden.
+func (b *bucket) transient(err error) bool {
+	answer, _ := errors.AsType[minio.ErrorResponse](err)
+	switch answer.Code {
+	case "RequestTimeout", "IncompleteBody", "BadDigest", "ExpiredToken", "OperationAborted":
+		return true
+	}
+	return answer.StatusCode/100 != 4 || answer.StatusCode == http.StatusRequestTimeout || answer.StatusCode == http.StatusTooManyRequests
 }
 
 func (b *bucket) prepare(bool) error { return nil }
 
-func (b *bucket) put(ctx context.Context, name string, body io.Reader, size int64) error {
-	_, err := b.client.PutObject(ctx, b.name, path.Join(b.prefix, name), body, size, minio.PutObjectOptions{SendContentMd5: true})
-	return b.failed(name, err)
+// progressHook is read by minio-go as it sends. The body tells nothing, because it is read ahead for its checksum.
+type progressHook func()
+
+func (h progressHook) Read(sent []byte) (int, error) {
+	h()
+	return len(sent), nil
 }
 
-func (b *bucket) get(ctx context.Context, name string) (io.ReadCloser, error) {
-	body, _, _, err := minio.Core{Client: b.client}.GetObject(ctx, b.name, path.Join(b.prefix, name), minio.GetObjectOptions{})
-	return body, b.failed(name, err)
-}
-
-func (b *bucket) list(ctx context.Context, folder string, found func(string)) error {
-	prefix := strings.TrimPrefix(path.Join(b.prefix, folder)+"/", "/")
-	for object := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: prefix}) {
-		if object.Err != nil {
-			return b.failed(folder, object.Err)
-		}
-		found(strings.Trim(strings.TrimPrefix(object.Key, prefix), "/"))
+func (b *bucket) put(ctx context.Context, name string, body io.Reader, size int64, progress func()) error {
+	client := b.client
+	if size > singlePutBytesMax {
+		client = b.multipart
 	}
-	return ctx.Err() // which ends the list early
+	_, err := client.PutObject(ctx, b.name, path.Join(b.prefix, name), body, size, minio.PutObjectOptions{SendContentMd5: true, Progress: progressHook(progress)})
+	return b.failed(err)
+}
+
+func (b *bucket) stat(ctx context.Context, name string) error {
+	_, err := b.client.StatObject(ctx, b.name, path.Join(b.prefix, name), minio.StatObjectOptions{})
+	return b.failed(err)
+}
+
+func (b *bucket) get(ctx context.Context, name string, offset int64) (io.ReadCloser, error) {
+	var options minio.GetObjectOptions
+	if offset > 0 {
+		options.Set("Range", fmt.Sprintf("bytes=%d-", offset))
+	}
+	body, _, header, err := minio.Core{Client: b.client}.GetObject(ctx, b.name, path.Join(b.prefix, name), options)
+	if err == nil && offset > 0 && header.Get("Content-Range") == "" {
+		body.Close()
+		return nil, errors.New("the answer ignores the Range header; let the proxy pass it on")
+	}
+	return body, b.failed(err)
+}
+
+func (b *bucket) list(ctx context.Context, folder string, only listRange, progress func()) (all []object, _ error) {
+	options := minio.ListObjectsOptions{Prefix: strings.TrimPrefix(path.Join(b.prefix, folder)+"/", "/"), MaxKeys: only.count}
+	if only.after != "" {
+		options.StartAfter = options.Prefix + only.after
+	}
+	for found := range b.client.ListObjectsIter(ctx, b.name, options) {
+		if found.Err != nil {
+			return nil, b.failed(found.Err)
+		}
+		progress()
+		if all = append(all, object{strings.Trim(strings.TrimPrefix(found.Key, options.Prefix), "/"), found.Size}); len(all) == only.count {
+			break
+		}
+	}
+	return all, ctx.Err() // which ends the list early
 }
 
 func (b *bucket) remove(ctx context.Context, name string) error {
-	return b.failed(name, b.client.RemoveObject(ctx, b.name, path.Join(b.prefix, name), minio.RemoveObjectOptions{}))
+	if err := b.failed(b.client.RemoveObject(ctx, b.name, path.Join(b.prefix, name), minio.RemoveObjectOptions{})); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
 }

@@ -73,7 +73,7 @@ func (d directory) prepare(create bool) error {
 	return nil
 }
 
-func (d directory) put(ctx context.Context, name string, body io.Reader, size int64) error {
+func (d directory) put(ctx context.Context, name string, body io.Reader, size int64, progress func()) error {
 	root, err := d.open()
 	if err != nil {
 		return err
@@ -87,7 +87,7 @@ func (d directory) put(ctx context.Context, name string, body io.Reader, size in
 	if err != nil {
 		return err
 	}
-	_, err = io.CopyN(file, body, size) // a source that ends early must not leave a part
+	_, err = io.CopyN(file, &watched{from: body, progress: progress}, size) // a source that ends early must not leave a part
 	if err = errors.Join(err, file.Sync(), file.Close(), ctx.Err()); err == nil {
 		err = makeFolder(root, path.Dir(name))
 	}
@@ -98,7 +98,10 @@ func (d directory) put(ctx context.Context, name string, body io.Reader, size in
 		_ = root.Remove(unfinished) // or prepare does
 		return err
 	}
-	return syncFolder(root, path.Dir(name))
+	if err = syncFolder(root, path.Dir(name)); err != nil {
+		_ = root.Remove(name) // or the next attempt would take it to be durable
+	}
+	return err
 }
 
 // makeFolder creates a folder and those above it, durably.
@@ -126,19 +129,45 @@ func syncFolder(root *os.Root, name string) error {
 	return errors.Join(err, folder.Close())
 }
 
-func (d directory) get(_ context.Context, name string) (io.ReadCloser, error) {
-	return os.Open(d.path(name))
+func (d directory) transient(err error) bool {
+	return errors.Is(err, syscall.EIO) || errors.Is(err, syscall.ESTALE) || errors.Is(err, syscall.ETIMEDOUT) // as NFS fails
 }
 
-func (d directory) list(_ context.Context, folder string, found func(string)) error {
+func (d directory) stat(_ context.Context, name string) error {
+	_, err := os.Stat(d.path(name))
+	return err
+}
+
+func (d directory) get(_ context.Context, name string, offset int64) (io.ReadCloser, error) {
+	file, err := os.Open(d.path(name))
+	if err != nil {
+		return nil, err
+	}
+	if _, err := file.Seek(offset, io.SeekStart); err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	return file, nil
+}
+
+func (d directory) list(_ context.Context, folder string, only listRange, progress func()) (all []object, _ error) {
 	entries, err := os.ReadDir(d.path(folder))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil
+		return nil, nil
 	}
 	for _, entry := range entries {
-		found(entry.Name())
+		found := object{name: entry.Name()}
+		if found.name <= only.after {
+			continue
+		}
+		if info, err := entry.Info(); err == nil { // it may just have been removed
+			found.bytes = info.Size()
+		}
+		progress()
+		if all = append(all, found); len(all) == only.count {
+			break
+		}
 	}
-	return err
+	return all, err
 }
 
 func (d directory) remove(_ context.Context, name string) error {

@@ -62,7 +62,12 @@ func (c *eventsCopy) resume(ctx context.Context) (open []eventsOf, err error) {
 		return nil, err
 	}
 	all = slices.DeleteFunc(all, func(g generation) bool { return g.journal != c.generation.journal || g.began >= c.generation.began })
-	for _, g := range slices.Insert(all, 0, c.generation) {
+	next, err := c.firstLacking(ctx)
+	if err != nil {
+		return nil, err
+	}
+	open = []eventsOf{{c.generation, next}}
+	for _, g := range all {
 		last, err := c.archive.lastPart(ctx, g.file(eventsName))
 		if err != nil {
 			return nil, err
@@ -70,6 +75,23 @@ func (c *eventsCopy) resume(ctx context.Context) (open []eventsOf, err error) {
 		open = append(open, eventsOf{g, last.last + 1})
 	}
 	return open, nil
+}
+
+// firstLacking returns the first entry that the two newest folders lack. They have a gap if an older copy of the storage was
+// mounted during a write.
+func (c *eventsCopy) firstLacking(ctx context.Context) (uint64, error) {
+	folders, err := c.archive.folders(ctx, c.generation.file(eventsName))
+	if err != nil {
+		return 0, err
+	}
+	parts, err := c.archive.parts(ctx, folders[max(len(folders)-2, 0):]...)
+	next := uint64(1)
+	for i, p := range outermost(parts) {
+		if i == 0 || p.first <= next {
+			next = p.last + 1
+		}
+	}
+	return next, err
 }
 
 // flush writes the events that the archive lacks.
@@ -146,6 +168,9 @@ func (p *Plan) FirstEvent() journal.Cursor {
 // as it may after a disaster, it goes on with the next, and returns that error at the end.
 func (a *Archive) WriteEvents(ctx context.Context, to io.Writer, name string, after journal.Cursor) error {
 	all, err := a.generationsFrom(ctx, name, after)
+	if err == nil && len(all) == 1 { // an earlier generation may have had entries that a disaster took
+		err = a.awaitCursor(ctx, all[0], after)
+	}
 	if err != nil {
 		return err
 	}
@@ -160,13 +185,15 @@ func (a *Archive) WriteEvents(ctx context.Context, to io.Writer, name string, af
 			return errors.Join(lacking, err)
 		}
 		due := max(after.Index, 1)
-		for f := range a.fetch(ctx, slices.DeleteFunc(parts, func(p part) bool { return p.last < due })) {
+		for f := range a.fetch(ctx, slices.DeleteFunc(outermost(parts), func(p part) bool { return p.last < due })) {
 			if fromOldest {
 				due, fromOldest, lacking = f.first, false, nil
 			}
 			lines, err := linesAfter(f.body, after)
 			if err != nil {
 				err = a.damaged(f.name(), err)
+			} else if after.Position > 0 && !bytes.Contains(f.body, fmt.Appendf(nil, `{"cursor":"%v"`, after)) {
+				err = fmt.Errorf("this journal never had the cursor %v; check that it is from this bank, or leave out --after", after)
 			}
 			if err = cmp.Or(a.eventsMissing(g, due, f.first), f.err, err); err == nil {
 				_, err = to.Write(lines)
@@ -184,6 +211,22 @@ func (a *Archive) WriteEvents(ctx context.Context, to io.Writer, name string, af
 		}
 	}
 	return lacking
+}
+
+// awaitCursor returns an error unless a generation reaches a cursor. One that a node has just given out gets some time to arrive.
+func (a *Archive) awaitCursor(ctx context.Context, g generation, cursor journal.Cursor) error {
+	for began := time.Now(); ; time.Sleep(a.timeout / 30) {
+		log, logErr := a.lastPart(ctx, g.file(logName))
+		events, eventsErr := a.lastPart(ctx, g.file(eventsName))
+		end := journal.Cursor{Generation: g.began, Index: max(log.last, events.last) + 1}
+		if err := cmp.Or(logErr, eventsErr); err != nil || cursor.Compare(end) <= 0 {
+			return err
+		}
+		if time.Since(began) > a.timeout/3 {
+			return fmt.Errorf("this archive never had the cursor %v, and ends at %v; check that the cursor is from this bank, "+
+				"and with `netbank archive status` that the archive is up to date", cursor, end)
+		}
+	}
 }
 
 // generationsFrom returns the named generation or, without a name, those of the journal from the cursor's on.

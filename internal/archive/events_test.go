@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -124,7 +125,7 @@ func TestEventsOutliveTheLog(t *testing.T) {
 	a, b := inDirectory(t), newBank(t)
 	c := b.start(t, a, true, func(c *Config) { c.Keep, c.KeepEvents = time.Hour, 60*time.Hour })
 	c.eventParts(t, a, 1)
-	oldest := files(a, "events/*/*")[0]
+	oldest := filepath.Dir(files(a, "events/*/*")[0])
 	c.age(t, a)
 	c.age(t, a)
 	eventually(t, "the log is pruned", func() bool { return len(files(a, "snapshots/*")) == 2 })

@@ -4,11 +4,8 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
-	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"slices"
 
@@ -162,47 +159,4 @@ func stampOf(entry []byte) journal.Millis {
 		entry = entry[n:]
 	}
 	return 0
-}
-
-// head says how far a generation's log has been written. Without it, nobody could tell that the last parts are missing. It is
-// the only file that is replaced, and holds nothing secret: a line of JSON, after its CRC-32.
-type head struct {
-	Index uint64         `json:"index"`             // the last entry in the archive
-	Sum   uint32         `json:"sum,omitempty"`     // sumOf that entry; 0: unknown
-	Stamp journal.Millis `json:"stampMs"`           // the journal's time after it
-	Needs uint64         `json:"needs,omitempty"`   // a restore does not get there before a snapshot has this entry
-	Reach journal.Millis `json:"reachMs,omitempty"` // a restore has all that was committed until then, which is later than Stamp in an idle bank
-	At    journal.Millis `json:"atMs"`              // when it was written
-	Keys  []string       `json:"keys,omitempty"`    // presentKeys at that time
-}
-
-const headBytesMax = 4096
-
-func sumOf(e replica.LogEntry) uint32 {
-	return crc32.Update(crc32.ChecksumIEEE(e.Data), crc32.IEEETable, binary.BigEndian.AppendUint64(nil, e.Term))
-}
-
-func headLine(text []byte) []byte {
-	return fmt.Appendf(nil, "%08x %s\n", crc32.ChecksumIEEE(text), text)
-}
-
-func (a *Archive) putHead(ctx context.Context, g generation, h head) error {
-	text, err := json.Marshal(h)
-	if err != nil {
-		return err
-	}
-	return a.put(ctx, g.file(headName), headLine(text))
-}
-
-func (a *Archive) getHead(ctx context.Context, g generation) (h head, err error) {
-	line, err := a.get(ctx, g.file(headName), headBytesMax)
-	if err != nil {
-		return h, err
-	}
-	_, text, _ := bytes.Cut(bytes.TrimSuffix(line, []byte("\n")), []byte(" "))
-	if !bytes.Equal(line, headLine(text)) || json.Unmarshal(text, &h) != nil {
-		return head{}, a.damaged(g.file(headName),
-			errors.New("its checksum does not match; it only tells whether the last parts are missing, so remove it to go on"))
-	}
-	return h, nil
 }

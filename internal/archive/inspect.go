@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"time"
 
 	"netbank/cluster/journal"
@@ -158,13 +159,14 @@ func (a *Archive) verify(ctx context.Context, p *Plan, snapshots []snapshot, r *
 	return cmp.Or(err, ctx.Err())
 }
 
-// stream lists all parts of the log or of the events.
+// stream lists all parts of the log or of the events. It lists twice: a list that a merge overtakes may have neither the merged
+// part nor its sources, but then the next one has the merged part.
 func (a *Archive) stream(ctx context.Context, name string) ([]part, error) {
 	folders, err := a.folders(ctx, name)
 	if err != nil {
 		return nil, err
 	}
-	return a.parts(ctx, folders...)
+	return a.parts(ctx, slices.Concat(folders, folders)...)
 }
 
 func (a *Archive) verifySnapshot(ctx context.Context, s snapshot) error {

@@ -15,10 +15,11 @@ import (
 
 // The files and folders of a generation.
 const (
-	headName      = "head"
-	snapshotsName = "snapshots"
-	logName       = "log"
-	eventsName    = "events"
+	headsName      = "heads"
+	legacyHeadName = "head" // the only head of version 0.3.0, which replaced it
+	snapshotsName  = "snapshots"
+	logName        = "log"
+	eventsName     = "events"
 )
 
 // Each kind of name is parsed loosely and then written again. A name that comes out differently is somebody else's file.
@@ -91,6 +92,7 @@ type snapshot struct {
 	index      uint64
 	from, to   journal.Millis // the journal's time in it is between them
 	keys       []string       // the first encrypts it; secrets in it may be sealed under the others
+	bytes      int64
 }
 
 func (s snapshot) name() string {
@@ -99,11 +101,11 @@ func (s snapshot) name() string {
 
 // snapshots lists the snapshots of a generation, oldest first.
 func (a *Archive) snapshots(ctx context.Context, g generation) (all []snapshot, err error) {
-	names, err := a.list(ctx, g.file(snapshotsName))
-	for _, name := range names {
-		s, keys := snapshot{generation: g}, ""
-		_, err := fmt.Sscanf(name, "%d-%d-%d-%s", &s.index, &s.from, &s.to, &keys)
-		if s.keys = strings.Split(keys, "-"); err == nil && areKeyIDs(s.keys...) && s.name() == g.file(snapshotsName+"/"+name) {
+	objects, err := a.objects(ctx, g.file(snapshotsName), listRange{})
+	for _, o := range objects {
+		s, keys := snapshot{generation: g, bytes: o.bytes}, ""
+		_, err := fmt.Sscanf(o.name, "%d-%d-%d-%s", &s.index, &s.from, &s.to, &keys)
+		if s.keys = strings.Split(keys, "-"); err == nil && areKeyIDs(s.keys...) && s.name() == g.file(snapshotsName+"/"+o.name) {
 			all = append(all, s)
 		}
 	}
@@ -160,10 +162,11 @@ type part struct {
 	folder
 	first, last uint64
 	stamp       journal.Millis
+	bytes       int64 // as listed
 }
 
 func (a *Archive) newPart(stream string, first, last uint64, stamp journal.Millis) part {
-	return part{folder{stream, stamp - stamp%hour, a.key.Seals()}, first, last, stamp}
+	return part{folder: folder{stream, stamp - stamp%hour, a.key.Seals()}, first: first, last: last, stamp: stamp}
 }
 
 func (p part) name() string {
@@ -173,19 +176,33 @@ func (p part) name() string {
 // parts lists the parts in folders, by their first entry.
 func (a *Archive) parts(ctx context.Context, folders ...folder) (all []part, err error) {
 	for _, f := range folders {
-		names, err := a.list(ctx, f.name())
+		objects, err := a.objects(ctx, f.name(), listRange{})
 		if err != nil {
 			return nil, err
 		}
-		for _, name := range names {
-			p := part{folder: f}
-			if _, err := fmt.Sscanf(name, "%d-%d-%d", &p.first, &p.last, &p.stamp); err == nil && p.name() == f.name()+"/"+name {
+		for _, o := range objects {
+			p := part{folder: f, bytes: o.bytes}
+			if _, err := fmt.Sscanf(o.name, "%d-%d-%d", &p.first, &p.last, &p.stamp); err == nil && p.name() == f.name()+"/"+o.name {
 				all = append(all, p)
 			}
 		}
 	}
-	slices.SortFunc(all, func(a, b part) int { return cmp.Or(cmp.Compare(a.first, b.first), cmp.Compare(b.last, a.last)) })
-	return all, nil
+	slices.SortFunc(all, func(a, b part) int {
+		return cmp.Or(cmp.Compare(a.first, b.first), cmp.Compare(b.last, a.last), cmp.Compare(a.stamp, b.stamp), cmp.Compare(a.key, b.key))
+	})
+	return slices.CompactFunc(all, func(a, b part) bool { return a.last == b.last && a.name() == b.name() }), nil
+}
+
+func (p part) contains(other part) bool { return p.first <= other.first && other.last <= p.last }
+
+// outermost returns those of the listed parts that no other one contains.
+func outermost(parts []part) (outer []part) {
+	for _, p := range parts {
+		if len(outer) == 0 || !outer[len(outer)-1].contains(p) {
+			outer = append(outer, p)
+		}
+	}
+	return outer
 }
 
 // keys returns the ids of the key-encryption keys that a generation needs, in order.

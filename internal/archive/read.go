@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -95,6 +96,15 @@ func (p *Plan) Keys() (parts, secrets []string) {
 	return union(parts), union(p.base.keys, p.head.Keys)
 }
 
+// logBytes returns the stored size of the log after the snapshot. Of a part that begins before it, a share counts.
+func (p *Plan) logBytes() (sum int64) {
+	for i, one := range p.log {
+		end, _ := p.base.end(p.log[:i])
+		sum += int64(float64(one.bytes) * float64(one.last-end) / float64(one.last-one.first+1))
+	}
+	return sum
+}
+
 // history lists the generations of the plan's journal.
 func (p *Plan) history(ctx context.Context) ([]generation, error) {
 	all, err := p.archive.generations(ctx)
@@ -103,7 +113,7 @@ func (p *Plan) history(ctx context.Context) ([]generation, error) {
 
 // Running returns a generation of the plan's journal that is written within a time; empty: there is none. It trusts no clock.
 func (p *Plan) Running(ctx context.Context, within time.Duration) (string, error) {
-	first := make(map[generation]journal.Millis)
+	first, firstEntry := make(map[generation]journal.Millis), make(map[generation]uint64)
 	for again := false; ; again = true {
 		all, err := p.history(ctx)
 		if err != nil {
@@ -114,7 +124,11 @@ func (p *Plan) Running(ctx context.Context, within time.Duration) (string, error
 			if err != nil || again && at != first[g] {
 				return g.String(), err
 			}
-			first[g] = at
+			last, err := p.archive.lastPart(ctx, g.file(logName)) // version 0.3.0 writes no head where it cannot overwrite
+			if err != nil || again && last.last != firstEntry[g] {
+				return g.String(), err
+			}
+			first[g], firstEntry[g] = at, last.last
 		}
 		if again {
 			return "", nil
@@ -147,7 +161,7 @@ func (a *Archive) planFrom(ctx context.Context, snapshots []snapshot, h head, un
 	at := len(snapshots) - 1
 	g := snapshots[at].generation
 	p := &Plan{Generation: g.String(), archive: a, head: h, base: snapshots[at], earlier: snapshots[:at], until: until}
-	log, next, err := a.logAfter(ctx, p.base, until)
+	log, next, err := a.logAfter(ctx, p.base, h, until)
 	if err != nil {
 		return nil, err
 	}
@@ -157,8 +171,6 @@ func (a *Archive) planFrom(ctx context.Context, snapshots []snapshot, h head, un
 	case before >= until:
 	case next != 0:
 		p.Missing = a.missing(g, end, next-1, before)
-	case end < h.Index:
-		p.Missing = a.missing(g, end, h.Index, before)
 	default:
 		reach = max(reach, h.Reach)
 	}
@@ -180,8 +192,8 @@ func (a *Archive) missing(g generation, after, last uint64, reach journal.Millis
 }
 
 // logAfter returns the parts that continue a snapshot without a gap, up to the first that reaches until. next is the first
-// entry after a gap; 0: there is none.
-func (a *Archive) logAfter(ctx context.Context, s snapshot, until journal.Millis) (log []part, next uint64, err error) {
+// entry after a gap, which may end with the head; 0: there is none.
+func (a *Archive) logAfter(ctx context.Context, s snapshot, h head, until journal.Millis) (log []part, next uint64, err error) {
 	for listed := uint64(0); ; listed = next {
 		folders, err := a.folders(ctx, s.generation.file(logName))
 		if err != nil {
@@ -204,7 +216,10 @@ func (a *Archive) logAfter(ctx context.Context, s snapshot, until journal.Millis
 				log = append(log, p)
 			}
 		}
-		if next == 0 || next == listed { // a list may skip a file that is written meanwhile, so a gap must be seen twice
+		if end, reach := s.end(log); next == 0 && end < h.Index && reach < until {
+			next = h.Index + 1
+		}
+		if next == 0 || next == listed { // a list may skip a file that is written or merged meanwhile, so a gap must be seen twice
 			return log, next, nil
 		}
 	}
@@ -302,18 +317,11 @@ func (p *Plan) Snapshot(ctx context.Context) io.ReadCloser {
 func (a *Archive) openSnapshot(ctx context.Context, s snapshot) io.ReadCloser {
 	from, to := io.Pipe()
 	go func() {
-		err := a.do(ctx, a.timeout*(SnapshotTimeout/CallTimeout), func(ctx context.Context, progress func()) error {
-			file, err := a.store.get(ctx, s.name())
-			if err != nil {
-				return err
-			}
-			defer file.Close()
-			source := &watched{from: file, progress: progress}
-			if err = a.decrypt(s.name(), to, source); source.err != nil {
-				return fmt.Errorf("read %s: %w", a.path(s.name()), source.err)
-			}
-			return err
-		})
+		source := &watched{from: &download{ctx: ctx, archive: a, name: s.name(), chunkBytes: chunkBytesMax}, progress: func() {}}
+		err := a.decrypt(s.name(), to, source)
+		if source.err != nil {
+			err = source.err
+		}
 		if errors.Is(err, ErrDamaged) {
 			err = fmt.Errorf("%w; put a good copy there, or restore from an earlier snapshot with --skip-snapshots 1, or more", err)
 		}
@@ -370,12 +378,13 @@ type fetched struct {
 	err  error
 }
 
-// fetch yields the parts in order, and reads ahead.
+// fetch yields the parts in order, and reads ahead. In place of parts that were merged since they were listed, it yields the merged one.
 func (a *Archive) fetch(ctx context.Context, parts []part) iter.Seq[fetched] {
 	return func(yield func(fetched) bool) {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		var ahead []chan fetched
+		var merged part
 		for rest := parts; len(rest)+len(ahead) > 0; ahead = ahead[1:] {
 			for ; len(rest) > 0 && len(ahead) < ReadParallel; rest = rest[1:] {
 				p, done := rest[0], make(chan fetched, 1)
@@ -385,9 +394,35 @@ func (a *Archive) fetch(ctx context.Context, parts []part) iter.Seq[fetched] {
 					done <- fetched{p, body, err}
 				}()
 			}
-			if !yield(<-ahead[0]) {
+			f := <-ahead[0]
+			if merged.contains(f.part) {
+				continue
+			}
+			if errors.Is(f.err, fs.ErrNotExist) {
+				if f = a.fetchMerged(ctx, f); f.err == nil {
+					merged = f.part
+					rest = slices.DeleteFunc(slices.Clone(rest), merged.contains)
+				}
+			}
+			if !yield(f) {
 				return
 			}
 		}
 	}
+}
+
+// fetchMerged returns the part that contains one that is gone, or else that one.
+func (a *Archive) fetchMerged(ctx context.Context, gone fetched) fetched {
+	all, err := a.parts(ctx, gone.folder)
+	at := slices.IndexFunc(all, func(p part) bool { return p.contains(gone.part) })
+	if at < 0 {
+		return fetched{part: gone.part, err: cmp.Or(err, gone.err)}
+	}
+	body, err := a.getPart(ctx, all[at])
+	return fetched{all[at], body, err}
+}
+
+// SameJournal reports whether two plans are of one bank.
+func (p *Plan) SameJournal(other *Plan) bool {
+	return p.base.generation.journal == other.base.generation.journal
 }

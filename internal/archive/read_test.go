@@ -20,9 +20,12 @@ import (
 
 var record = flag.Bool("record", false, "write the fixture of the format, if it does not exist")
 
-// The fixture was written by the first version that had an archive. Every later one must read it.
-func TestFormat1StillOpens(t *testing.T) {
-	a := must(Open("testdata/format-1", S3{}, testKey()))
+// The first fixture is from version 0.3.0; the second has heads that are written once. Every later version must read both.
+func TestFormat1StillOpens(t *testing.T) { fixtureOpens(t, "testdata/format-1") }
+func TestFormat2StillOpens(t *testing.T) { fixtureOpens(t, "testdata/format-2") }
+
+func fixtureOpens(t *testing.T, dir string) {
+	a := must(Open(dir, S3{}, testKey()))
 	if _, err := os.Stat(a.location); *record && err != nil {
 		os.MkdirAll("testdata", 0o755)
 		c := newBank(t).start(t, a, true)
@@ -32,6 +35,9 @@ func TestFormat1StillOpens(t *testing.T) {
 	_, entries, err := replay(a, "", time.Time{})
 	if err != nil || len(entries) != 6 {
 		t.Fatalf("%d entries: %v", len(entries), err)
+	}
+	if h := must(a.Plan(t.Context(), "", time.Time{})).head; h.Index != entries[5].Index || h.Sum != sumOf(entries[5]) {
+		t.Errorf("the head is %+v", h)
 	}
 	for _, e := range entries {
 		var batch journal.Batch
@@ -143,9 +149,9 @@ func TestLargeSnapshotComesBack(t *testing.T) {
 	inBoth(t, func(t *testing.T, a *Archive) {
 		want := make([]byte, 17<<20)
 		rand.Read(want)
-		s := snapshot{generation{0, 1}, 1, 1, 1, a.key.IDs()}
+		s := snapshot{generation{0, 1}, 1, 1, 1, a.key.IDs(), 0}
 		body, size, err := a.encrypt(s.name(), s.keys[0], bytes.NewReader(want), int64(len(want)))
-		if err = errors.Join(err, a.store.prepare(true), a.store.put(t.Context(), s.name(), body, size)); err != nil {
+		if err = errors.Join(err, a.store.prepare(true), a.store.put(t.Context(), s.name(), body, size, func() {})); err != nil {
 			t.Fatal(err)
 		}
 		if got, err := io.ReadAll(a.openSnapshot(t.Context(), s)); err != nil || !bytes.Equal(got, want) {
@@ -170,7 +176,7 @@ func TestSourceThatEndsEarlyLeavesNoPart(t *testing.T) {
 	if err := a.store.prepare(true); err != nil {
 		t.Fatal(err)
 	}
-	err := a.store.put(t.Context(), "part", strings.NewReader("short"), 6)
+	err := a.store.put(t.Context(), "part", strings.NewReader("short"), 6, func() {})
 	if left := append(must(a.list(t.Context(), "")), must(a.list(t.Context(), unfinishedName))...); err == nil || len(left) != 2 {
 		t.Errorf("the archive has %v: %v", left, err)
 	}

@@ -8,9 +8,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"netbank/cluster/journal"
 )
@@ -20,8 +19,8 @@ const (
 	SurveyEvery = time.Minute
 	// SnapshotBackoffMax is the longest pause after a failed snapshot. The pause doubles, because each attempt loads the node.
 	SnapshotBackoffMax = time.Minute
-	// RemoveParallel is how many parts are removed at once.
-	RemoveParallel = 16
+	// surveyRest is how many times its own duration a survey waits. Lists get long where merged parts cannot be deleted.
+	surveyRest = 10
 )
 
 func millis(d time.Duration) journal.Millis { return journal.Millis(d.Milliseconds()) }
@@ -35,7 +34,7 @@ func (t *term) askForSurvey() {
 
 // upkeep does the slow work beside the log: surveys, pruning and snapshots.
 func (t *term) upkeep(ctx context.Context) {
-	var newest snapshot
+	var newest snapshotAge
 	var nextSurvey, nextSnapshot time.Time
 	var under string
 	backoff := t.every
@@ -48,20 +47,22 @@ func (t *term) upkeep(ctx context.Context) {
 		if time.Now().After(nextSurvey) || under != t.archive.key.Seals() {
 			under = t.archive.key.Seals()
 			pause := min(SurveyEvery, t.Keep/2, t.KeepEvents/2)
-			if !t.report(ctx, taskSurvey, t.survey(ctx, &newest)) {
+			began := time.Now()
+			if err := t.survey(ctx, &newest); t.report(ctx, taskSurvey, err) || errors.Is(err, errKept) {
+				pause = max(pause, min(surveyRest*time.Since(began), time.Hour))
+			} else {
 				pause = min(pause, 4*t.every)
 			}
 			nextSurvey = time.Now().Add(pause)
 		}
 		var needed, writable bool
 		t.locked(func() { needed, writable = t.needs != 0, t.failures[taskLog] == nil })
-		due := newest.index != 0 && t.Node.Now()-newest.to >= millis(t.SnapshotEvery) && t.Node.LogPosition().Applied > newest.index
-		if !needed && !due || !writable || time.Now().Before(nextSnapshot) {
+		if !needed && !t.snapshotDue(newest) || !writable || time.Now().Before(nextSnapshot) {
 			return true
 		}
 		s, err := t.putSnapshot(ctx)
 		if t.report(ctx, taskSnapshot, err) {
-			newest, nextSurvey, backoff = s, time.Time{}, t.every
+			newest, nextSurvey, backoff = snapshotAge{snapshot: s}, time.Time{}, t.every
 		} else {
 			backoff = min(2*backoff, SnapshotBackoffMax)
 		}
@@ -70,11 +71,21 @@ func (t *term) upkeep(ctx context.Context) {
 	})
 }
 
+// snapshotAge is a snapshot, and how much log follows it.
+type snapshotAge struct {
+	snapshot
+	logBytes int64
+}
+
+// snapshotDue is true after Keep however little has changed, or a removed customer's record would never be pruned.
+func (t *term) snapshotDue(newest snapshotAge) bool {
+	age := t.Node.Now() - newest.to
+	changed := newest.logBytes*100 >= newest.bytes*int64(t.SnapshotChange)
+	return newest.index != 0 && t.Node.LogPosition().Applied > newest.index && age >= millis(t.SnapshotEvery) && (changed || age >= millis(t.Keep))
+}
+
 func (t *term) putSnapshot(ctx context.Context) (snapshot, error) {
 	used, err := t.SealedUnder(ctx)
-	if err == nil {
-		_, err = t.archive.admit(ctx, t.generation.journal)
-	}
 	if err != nil {
 		return snapshot{}, err
 	}
@@ -84,25 +95,8 @@ func (t *term) putSnapshot(ctx context.Context) (snapshot, error) {
 	if err != nil {
 		return snapshot{}, fmt.Errorf("take a snapshot: %w", err)
 	}
-	s := snapshot{t.generation, backup.Header().Index, backup.Header().Stamp, t.Node.LogPosition().Stamp, keys}
-	// The pipe frees the backup from a call that hangs.
-	from, to := io.Pipe()
-	closed := make(chan error)
-	go func() {
-		_, err := backup.WriteTo(to)
-		to.CloseWithError(err)
-		closed <- backup.Close()
-	}()
-	size := backup.Size()
-	err = t.archive.do(ctx, t.archive.timeout*(SnapshotTimeout/CallTimeout), func(ctx context.Context, progress func()) error {
-		body, size, err := t.archive.encrypt(s.name(), keys[0], &watched{from: from, progress: progress}, size)
-		if err != nil {
-			return err
-		}
-		return t.archive.store.put(ctx, s.name(), body, size)
-	})
-	from.Close()
-	if err = cmp.Or(err, <-closed); err != nil {
+	s := snapshot{t.generation, backup.Header().Index, backup.Header().Stamp, t.Node.LogPosition().Stamp, keys, backup.Size()}
+	if err = cmp.Or(t.archive.putBackup(ctx, s, backup), backup.Close()); err != nil {
 		return s, fmt.Errorf("write a snapshot: %w", err)
 	}
 	t.locked(func() {
@@ -110,12 +104,42 @@ func (t *term) putSnapshot(ctx context.Context) (snapshot, error) {
 			t.needs = 0
 		}
 	})
-	t.Logger.Info("archive: a snapshot was written", "archive", t.archive.location, "generation", t.generation.String(), "entry", s.index, "bytes", size)
+	t.Logger.Info("archive: a snapshot was written", "archive", t.archive.location, "generation", t.generation.String(), "entry", s.index, "bytes", s.bytes)
 	return s, nil
 }
 
+// putBackup writes a backup as a snapshot. When it returns, no attempt reads the backup any more, even one that hangs.
+func (a *Archive) putBackup(ctx context.Context, s snapshot, backup io.WriterTo) error {
+	var reading sync.Mutex
+	defer func() {
+		reading.Lock()
+		defer reading.Unlock()
+		backup = nil
+	}()
+	return a.create(ctx, s.name(), s.bytes, func(ctx context.Context, progress func()) error {
+		if _, err := a.admit(ctx, s.generation.journal); err != nil {
+			return err
+		}
+		from, to := io.Pipe()
+		context.AfterFunc(ctx, func() { from.Close() }) // ctx ends with the attempt
+		go func() {
+			reading.Lock()
+			defer reading.Unlock()
+			if backup != nil {
+				_, err := backup.WriteTo(to)
+				to.CloseWithError(err)
+			}
+		}()
+		body, size, err := a.encrypt(s.name(), s.keys[0], from, s.bytes)
+		if err != nil {
+			return err
+		}
+		return a.store.put(ctx, s.name(), body, size, progress)
+	})
+}
+
 // survey asks for a snapshot unless a restore would reach the head, prunes, and finds the newest snapshot and the keys in use.
-func (t *term) survey(ctx context.Context, newest *snapshot) error {
+func (t *term) survey(ctx context.Context, newest *snapshotAge) error {
 	under := t.archive.key.Seals()
 	if err := t.prepare(ctx, false); err != nil { // or a mount point would seem to have lost everything
 		return err
@@ -128,11 +152,11 @@ func (t *term) survey(ctx context.Context, newest *snapshot) error {
 	case err != nil:
 		return err
 	case p.Missing != nil:
-		*newest = p.base
+		*newest = snapshotAge{p.base, p.logBytes()}
 		t.Logger.Warn("archive: it has a gap; a new snapshot is written", "error", p.Missing)
 		t.locked(func() { t.needs, t.reach = applied, journal.MillisOf(p.Reaches) })
 	default:
-		*newest = p.base
+		*newest = snapshotAge{p.base, p.logBytes()}
 	}
 	all, err := t.archive.admit(ctx, t.generation.journal)
 	if err != nil {
@@ -193,6 +217,9 @@ func (t *term) prune(ctx context.Context, g generation) error {
 		if err := a.removeParts(ctx, g.file(logName), base.to, func(p part) bool { return p.last <= base.index }); err != nil {
 			return err
 		}
+		if err := a.removeHeads(ctx, g, base.index); err != nil { // those that were locked when removeOldHeads came by
+			return fmt.Errorf("prune: %w", err)
+		}
 	}
 	before := now - millis(t.KeepEvents)
 	return a.removeParts(ctx, g.file(eventsName), before, func(p part) bool { return p.stamp < before })
@@ -212,14 +239,16 @@ func (a *Archive) removeParts(ctx context.Context, stream string, until journal.
 		if err != nil {
 			return err
 		}
-		group, ctx := errgroup.WithContext(ctx)
-		group.SetLimit(RemoveParallel)
+		var names []string
 		for _, p := range parts {
 			if old(p) {
-				group.Go(func() error { return a.remove(ctx, p.name()) })
+				names = append(names, p.name())
 			}
 		}
-		if err := group.Wait(); err != nil {
+		if len(names) == len(parts) {
+			names = append(names, f.mergedMark())
+		}
+		if err := a.remove(ctx, names...); err != nil {
 			return fmt.Errorf("prune: %w", err)
 		}
 	}

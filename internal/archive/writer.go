@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -38,6 +39,7 @@ const (
 // Node is the coordinator whose journal is archived. *cluster.Node implements it.
 type Node interface {
 	Leading() bool
+	Upgraded(version uint32) bool
 	Now() journal.Millis
 	LogPosition() cluster.LogPosition
 	Committed(after uint64, bytesMax int) ([]replica.LogEntry, error)
@@ -51,9 +53,11 @@ type Config struct {
 	Feed          Feed
 	DataDir       string        // the node's
 	Program       string        // for the headers of backups
-	SnapshotEvery time.Duration // between two snapshots
+	SnapshotEvery time.Duration // the least time between two snapshots
 	Keep          time.Duration // how far a restore can go back
 	KeepEvents    time.Duration
+	// SnapshotChange puts off a snapshot until the log since the last one has this percentage of its size, or for Keep.
+	SnapshotChange int
 	// SealedUnder returns the keys under which the secrets in the journal are sealed.
 	SealedUnder func(context.Context) ([]string, error)
 	Logger      *slog.Logger
@@ -83,6 +87,8 @@ const (
 	taskSnapshot
 	taskSurvey
 	taskEvents
+	taskMerge
+	taskHeads
 	taskLook
 	tasks
 )
@@ -108,6 +114,7 @@ type Writer struct {
 
 // NewWriter returns the writer of a coordinator.
 func NewWriter(a *Archive, c Config) *Writer {
+	a.hasWriter.Store(true)
 	digest := sha256.Sum256([]byte(a.location))
 	return &Writer{Config: c, archive: a, location: binary.BigEndian.Uint64(digest[:]) | 1, every: PartEvery}
 }
@@ -198,7 +205,9 @@ func (w *Writer) look(ctx context.Context) error {
 	}
 	g := generation{at.Generation, at.Journal}
 	h, err := w.archive.getHead(ctx, g)
-	if err != nil {
+	if errors.Is(err, fs.ErrNotExist) { // which names the head of version 0.3.0
+		return fmt.Errorf("it sees nothing in %s", w.archive.path(g.file(headsName)))
+	} else if err != nil {
 		return err
 	}
 	w.locked(func() { w.generation, w.reach = g, h.Reach })
@@ -210,7 +219,7 @@ func (w *Writer) look(ctx context.Context) error {
 
 // prepare checks that the storage can be written, and notes whether it would be lost with the node's disk.
 func (w *Writer) prepare(ctx context.Context, create bool) error {
-	shares, err := limited(ctx, w.archive, w.archive.timeout, func(context.Context, func()) (bool, error) {
+	shares, err := transfer(ctx, w.archive, "", w.archive.timeout, func(context.Context, func()) (bool, error) {
 		err := w.archive.store.prepare(create)
 		d, ok := w.archive.store.(directory)
 		return ok && d.sharesDisk(w.DataDir), err
@@ -224,7 +233,7 @@ type term struct {
 	*Writer
 	generation generation
 	head       head          // as last written, or about to be; owned by lead
-	written    uint64        // the Index of the head in the storage; 0: there is none
+	written    []head        // the last two heads that were seen in the storage or written to it
 	resurvey   chan struct{} // asks upkeep for a survey
 	body       []byte        // of the last part of the log, kept for its memory; owned by lead
 }
@@ -259,6 +268,8 @@ func (w *Writer) lead(ctx context.Context) {
 			if t, err = w.resume(ctx); err == nil {
 				background.Go(func() { t.upkeep(ctx) })
 				background.Go(func() { t.copyEvents(ctx) })
+				background.Go(func() { t.mergeClosedHours(ctx) })
+				background.Go(func() { t.removeOldHeads(ctx) })
 			}
 		}
 		if err == nil {
@@ -312,15 +323,19 @@ func (w *Writer) claim(ctx context.Context) error {
 func (w *Writer) resume(ctx context.Context) (*term, error) {
 	at := w.Node.LogPosition()
 	t := &term{Writer: w, generation: generation{at.Generation, at.Journal}, resurvey: make(chan struct{}, 1)}
+	listed, err := w.archive.heads(ctx, t.generation, listRange{count: 1})
+	if err != nil {
+		return nil, err
+	}
 	h, err := w.archive.getHead(ctx, t.generation)
-	if err == nil {
-		err = w.continues(h)
+	if err == nil || errors.Is(err, ErrDamaged) && h.Index != 0 {
+		err = cmp.Or(w.continues(h), err)
 	}
 	fresh := errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrDamaged) || errors.Is(err, replica.ErrCompacted)
 	if err != nil && !fresh {
 		return nil, err
 	}
-	t.head, t.written = h, h.Index
+	t.head, t.written = h, listed
 	w.locked(func() { w.generation, w.reach, w.needs = t.generation, h.Reach, h.Needs })
 	if fresh {
 		t.skip()
@@ -331,16 +346,25 @@ func (w *Writer) resume(ctx context.Context) (*term, error) {
 var errSwapped = errors.New("the archive's head is not the one that was written")
 
 // checkHead notices that the storage was emptied, or swapped for another archive or another copy of this one.
+// If that happened during a write, it has the last head, but not the one before.
 func (t *term) checkHead(ctx context.Context) error {
-	h, err := t.archive.getHead(ctx, t.generation)
-	switch {
-	case errors.Is(err, ErrDamaged): // the next one replaces it
-	case err != nil && !errors.Is(err, fs.ErrNotExist):
+	listed, err := t.archive.heads(ctx, t.generation, listRange{count: headsListed})
+	if err != nil {
 		return err
-	case h.Index < t.written || h.Index > t.written && t.continues(h) != nil:
+	}
+	for _, written := range t.written {
+		if !slices.ContainsFunc(listed, func(h head) bool { return h.name() == written.name() }) {
+			return errSwapped
+		}
+	}
+	if len(listed) == 0 || listed[0].Index <= t.head.Index {
+		return nil
+	}
+	h, err := t.archive.getHead(ctx, t.generation) // another leader's
+	if errors.Is(err, ErrDamaged) || err == nil && t.continues(h) != nil {
 		return errSwapped
 	}
-	return nil
+	return err
 }
 
 // continues checks that the log has the archive's last entry. It has not if the disks were set back to an earlier state.
@@ -407,11 +431,11 @@ func (t *term) advance(ctx context.Context, until journal.Millis) error {
 		}
 	})
 	if time.Duration(now-h.At)*time.Millisecond >= t.every*(IdleHeadEvery/PartEvery) || h.Needs != t.head.Needs { // At is 0 after new entries
-		h.At, h.Keys = now, t.archive.presentKeys()
-		if err := t.archive.putHead(ctx, t.generation, h); err != nil {
+		h.At, h.Keys = max(now, h.At+1), t.archive.presentKeys()
+		if err := t.archive.putHead(ctx, t.generation, h, !t.Node.Upgraded(journal.VersionRestore)); err != nil {
 			return err
 		}
-		t.head, t.written = h, h.Index
+		t.head, t.written = h, append(t.written[max(len(t.written)-1, 0):], h)
 	}
 	t.locked(func() {
 		if t.needs == 0 && h.Needs == 0 {

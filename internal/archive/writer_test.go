@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"netbank/cluster/journal"
 	"netbank/cluster/kek"
 	"netbank/cluster/replica"
 )
@@ -110,32 +111,46 @@ func mount(t *testing.T, at *Archive, storage string) {
 	}
 }
 
-func TestArchiveMountedUnderAnEmptyBankIsLeftAlone(t *testing.T) {
+func duringEachWrite(t *testing.T, test func(t *testing.T, folder string)) {
 	t.Parallel()
+	for _, folder := range []string{logName, headsName, eventsName} {
+		t.Run(folder, func(t *testing.T) { test(t, folder) })
+	}
+}
+
+func TestArchiveMountedUnderAnEmptyBankIsLeftAlone(t *testing.T) {
+	duringEachWrite(t, mountUnderEmptyBank)
+}
+
+func mountUnderEmptyBank(t *testing.T, folder string) {
 	a, b := inDirectory(t), newBank(t)
 	real := b.start(t, a, true)
 	real.parts(t, 1)
 	real.stop()
 	point := inDirectory(t)
+	store := withFaults(point)
 	mount(t, point, t.TempDir())
 	empty := newBank(t).start(t, point, true)
 	empty.parts(t, 1)
-	empty.betweenRounds(func() { mount(t, point, a.location) })
+	store.duringWrite(t, empty.bank, folder, func() { mount(t, point, a.location) })
 	empty.commit(3)
 	empty.fails(t, "belongs to another journal")
 	eventually(t, "the status promises nothing", func() bool { return empty.writer.Status().Reaches.IsZero() })
 	g := empty.writer.Status().Generation
 	wantError(t, point.putPart(t.Context(), point.newPart(g+"/"+eventsName, 1, 1, 1), nil), "belongs to another journal")
 	empty.stop()
-	if written := must(filepath.Glob(a.path(g + "/*/*"))); len(written) > 0 {
+	if written := must(filepath.Glob(a.path(g + "/*/*"))); len(written) > 3 { // a head and two parts were under way
 		t.Errorf("the empty bank has written %v", written)
 	}
+	b.start(t, a, true).parts(t, 1)
 	b.holds(t, a, "")
 }
 
-func TestOlderCopyOfTheArchiveIsNoticedAtOnce(t *testing.T) {
-	t.Parallel()
+func TestOlderCopyOfTheArchiveIsNoticedAtOnce(t *testing.T) { duringEachWrite(t, mountOlderCopy) }
+
+func mountOlderCopy(t *testing.T, folder string) {
 	a, b, older := inDirectory(t), newBank(t), t.TempDir()
+	store := withFaults(a)
 	mount(t, a, t.TempDir())
 	c := b.start(t, a, true)
 	c.parts(t, 1)
@@ -145,8 +160,13 @@ func TestOlderCopyOfTheArchiveIsNoticedAtOnce(t *testing.T) {
 	}
 	c = b.start(t, a, true)
 	c.parts(t, 2)
-	c.betweenRounds(func() { mount(t, a, older) })
+	c.eventParts(t, a, 2)
+	store.duringWrite(t, b, folder, func() { mount(t, a, older) })
 	c.parts(t, 1)
+	eventually(t, "all events", func() bool {
+		got, err := archivedEvents(a, journal.Cursor{})
+		return err == nil && got == b.feedFrom(1)
+	})
 	eventually(t, "it is whole", func() bool { _, _, err := replay(a, "", time.Time{}); return err == nil })
 	b.holds(t, a, "")
 }
@@ -162,7 +182,7 @@ func TestStrayGenerationStopsNobodyButItself(t *testing.T) {
 		if !snapshot {
 			os.Remove(files(elsewhere, "snapshots/*")[0])
 		}
-		stray := filepath.Dir(files(elsewhere, headName)[0])
+		stray := filepath.Dir(files(elsewhere, headsName)[0])
 		if err := os.CopyFS(a.path(filepath.Base(stray)), os.DirFS(stray)); err != nil {
 			t.Fatal(err)
 		}
@@ -255,7 +275,7 @@ func TestFollowerSaysThatItDoesNotSeeTheArchive(t *testing.T) {
 	leader := b.start(t, a, true)
 	leader.caughtUp(t)
 	shares, own := b.start(t, a, false), b.start(t, inDirectory(t), false)
-	own.fails(t, "no such file")
+	own.fails(t, "it sees nothing in")
 	eventually(t, "the follower sees it", func() bool { s := shares.writer.Status(); return s.Err == nil && !s.Reaches.IsZero() })
 	leader.stop()
 	b.pass(2 * SeenAgeMax)
@@ -278,12 +298,13 @@ func TestIdleBankWritesNoPartsAndReachesThePresent(t *testing.T) {
 	a, b := inDirectory(t), newBank(t)
 	c := b.start(t, a, true)
 	c.parts(t, 1)
-	before := files(a, "log/*/*")
+	last := func() uint64 { return must(a.lastPart(t.Context(), c.writer.generation.file(logName))).last }
+	before := last()
 	b.pass(time.Hour)
 	now := b.Now().Time()
 	eventually(t, "the head follows", func() bool { return !must(a.Plan(t.Context(), "", time.Time{})).Reaches.Before(now) })
-	if after := files(a, "log/*/*"); !slices.Equal(before, after) {
-		t.Errorf("the parts were %v, and are %v", before, after)
+	if after := last(); after != before {
+		t.Errorf("the parts ended at entry %d, and now at %d", before, after)
 	}
 }
 

@@ -2,6 +2,7 @@ package banktest
 
 import (
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -81,6 +82,8 @@ func TestApprovals_ALateApproverIsToldWhatHasChanged(t *testing.T) {
 		b.Restore(b.Backup())
 		b.Operate(0, []string{"approvals"}, "No request waits") // the restore removes the workers by itself
 		ann(0, "hold release")
-		bob(0, "approvals approve 2", "Warning: ")
+		bob(1, "approvals approve 2") // that number may have been used after the backup
+		number := regexp.MustCompile(`\b1\d{3}\b`).FindString(b.Operate(0, []string{"approvals"}))
+		bob(0, "approvals approve "+number, "Warning: ")
 	})
 }

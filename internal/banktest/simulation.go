@@ -20,6 +20,7 @@ import (
 
 	"netbank/core-adapter/simulated"
 	"netbank/internal/agent"
+	"netbank/internal/archive"
 	"netbank/internal/cli"
 	"netbank/internal/commands"
 	"netbank/internal/lab"
@@ -117,16 +118,33 @@ type nodeProgram struct {
 	agent.Config
 	PasswordHash string `enum:"cheap" required:""`
 	ClockFile    string
+	DiskFile     string // has the free megabytes of a disk of 100,000; without it, half is free
 }
 
 func (n *nodeProgram) Run(ctx context.Context, network sockets, logger *slog.Logger) error {
 	n.Version, n.Lab = cli.Version(), agent.Lab{Network: network, Params: session.Cheap, AllowCheapHash: true}
 	n.Lab.SegmentBytes, n.SessionCache = 1<<20, min(n.SessionCache, 5000) // the full sizes would take most of the time of a start
+	n.Lab.DiskSpace = func() (free, size int64, err error) {
+		free = 50_000
+		if text, absent := os.ReadFile(n.DiskFile); absent == nil {
+			_, err = fmt.Sscan(string(text), &free)
+		}
+		return free << 20, 100_000 << 20, err
+	}
+	n.Lab.Archived = func(node archive.Node) archive.Node { return killable{node, network.alive} }
 	if n.ClockFile != "" {
 		n.Lab.Wall = lab.WrongClock(n.ClockFile)
 	}
 	return agent.Run(ctx, n.Config, logger, func() {})
 }
+
+// killable keeps a killed node from archiving the entries that undoWrites takes off its disk.
+type killable struct {
+	archive.Node
+	alive context.Context
+}
+
+func (k killable) Leading() bool { return k.alive.Err() == nil && k.Node.Leading() }
 
 // coreProgram is `netbank-lab core`.
 type coreProgram struct{ Addr, Admin, Dir, Model string }

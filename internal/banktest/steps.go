@@ -70,11 +70,11 @@ func (b *Bank) Backup() string {
 
 // Restore kills the node, and starts it on a new directory that is restored from a backup or an archive. It returns what
 // `netbank restore` has printed.
-func (b *Bank) Restore(from string) string {
+func (b *Bank) Restore(from string, flags ...string) string {
 	b.T.Helper()
 	b.Node.Kill()
 	dir := filepath.Join(b.T.TempDir(), "restored")
-	said := b.Command(0, "restore", "--from", from, "--data-dir", dir, "--kek-file", b.Demo.Path("kek"), "--yes")
+	said := b.Command(0, append([]string{"restore", "--from", from, "--data-dir", dir, "--kek-file", b.Demo.Path("kek"), "--yes"}, flags...)...)
 	b.Flags = append(b.Flags, "--data-dir="+dir)
 	b.Start()
 	return said

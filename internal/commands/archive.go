@@ -11,6 +11,7 @@ import (
 	"netbank/cluster/kek"
 	"netbank/frontend/ops"
 	"netbank/internal/archive"
+	"netbank/internal/timetext"
 )
 
 type archiveCommand struct {
@@ -70,9 +71,9 @@ func (t *terminal) printArchive(a *ops.ArchiveStatus) {
 	case a.Reaches.IsZero():
 		t.say("archive   %s: nothing that a restore could use yet", a.Location)
 	case a.LagMillis == 0:
-		t.say("archive   %s: a restore would reach %s", a.Location, a.Reaches.Format(time.RFC3339))
+		t.say("archive   %s: a restore would reach %s", a.Location, local(a.Reaches))
 	default:
-		t.say("archive   %s: a restore would reach %s, %.1f s ago", a.Location, a.Reaches.Format(time.RFC3339), float64(a.LagMillis)/1000)
+		t.say("archive   %s: a restore would reach %s, %.1f s ago", a.Location, local(a.Reaches), float64(a.LagMillis)/1000)
 	}
 	if len(a.Keys) > 0 {
 		t.say("          generation %s; keys needed: %s", a.Generation, strings.Join(a.Keys, ", "))
@@ -131,15 +132,14 @@ func (c *archiveChoice) inspect(t *terminal, location string, key *kek.Key) erro
 }
 
 func (t *terminal) printGenerations(report *archive.Report) {
-	const layout = "2006-01-02T15:04:05.000Z07:00"
 	conclusion := ""
 	for _, g := range report.Generations {
 		t.say("generation %s", g.Name)
 		if !g.Restored.IsZero() {
-			t.say("  restored   at %s", g.Restored.Format(layout))
+			t.say("  restored   at %s", timetext.Exact(g.Restored.Local()))
 		}
 		if !g.Reaches.IsZero() {
-			t.say("  reaches    from %s to %s", g.From.Format(layout), g.Reaches.Format(layout))
+			t.say("  reaches    from %s to %s", timetext.Exact(g.From.Local()), timetext.Exact(g.Reaches.Local()))
 		}
 		t.say("  snapshots  %d", g.Snapshots)
 		t.say("  keys       %s", strings.Join(g.Keys, ", "))
@@ -153,7 +153,7 @@ func (t *terminal) printGenerations(report *archive.Report) {
 			t.say("             and %d more", g.MoreProblems)
 		}
 		if g.Name == report.Chosen && !g.Reaches.IsZero() {
-			conclusion = fmt.Sprintf("A restore would reach %s, %v ago.", g.Reaches.Format(layout), max(time.Since(g.Reaches), 0).Round(100*time.Millisecond))
+			conclusion = fmt.Sprintf("A restore would reach %s, %v ago.", timetext.Exact(g.Reaches.Local()), max(time.Since(g.Reaches), 0).Round(100*time.Millisecond))
 		}
 	}
 	if conclusion != "" {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/http"
 	"text/tabwriter"
-	"time"
 
 	"netbank/frontend/ops"
 )
@@ -38,7 +37,7 @@ func (c *auditCommand) Run(t *terminal) error {
 		table := tabwriter.NewWriter(t.out, 0, 0, 2, ' ', 0)
 		fmt.Fprintln(table, "TIME\tWHAT\tWHO\tWHY")
 		for _, a := range all.Acts {
-			fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", a.At.Format(time.DateTime), auditEventText(a), operatorText(a), a.Reason)
+			fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", local(a.At), auditEventText(a), operatorText(a), a.Reason)
 		}
 		_ = table.Flush()
 	})
@@ -58,7 +57,7 @@ func auditEventText(a ops.Act) string {
 		text = fmt.Sprintf("%s %s → %s", a.Verb, ops.LevelName(a.From), ops.LevelName(a.To))
 	}
 	if a.Until != nil {
-		text += " until " + a.Until.Format(time.DateTime)
+		text += " until " + local(*a.Until)
 	}
 	return text
 }

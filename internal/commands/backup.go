@@ -68,7 +68,7 @@ func (b *backup) Run(t *terminal) error {
 	switch {
 	case b.Out == "-" && b.JSON:
 		return usage("--out - and --json both write to standard output; name a file for the backup")
-	case b.FromDataDir == "" && b.replayFlags != (replayFlags{}):
+	case b.FromDataDir == "" && (b.Until != "" || b.TempDir != ""):
 		return usage("--until and --temp-dir are for --from-data-dir; a running node is backed up as it is now")
 	case b.Out == "-":
 		messages.out = t.err
@@ -111,7 +111,7 @@ func inCluster(id string) string {
 	return " of cluster " + id
 }
 
-func clock(at journal.Millis) string { return at.Time().UTC().Format(time.RFC3339) }
+func clock(at journal.Millis) string { return local(at.Time()) }
 
 // save has the backup written to a partial file, and renames that once it is on disk. Instead it can use standard output.
 func (b *backup) save(stdout io.Writer, write func(io.Writer) (replica.BackupHeader, error)) (replica.BackupHeader, error) {

@@ -9,24 +9,33 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"time"
 
 	"netbank/cluster/journal"
 	"netbank/cluster/replica"
 	"netbank/frontend/money"
 	"netbank/internal/agent"
 	"netbank/internal/cli"
+	"netbank/internal/timetext"
 )
 
 // replayFlags are those of the commands that replay a log.
 type replayFlags struct {
-	Until   string `help:"Leave out what happened after this time, such as 2026-11-11T14:30:00+08:00; without an offset, in this machine's time zone (TZ)." group:"Replaying a log:" placeholder:"TIME"`
-	TempDir string `help:"Directory for temporary files. Default: the one that contains the result." group:"Replaying a log:" type:"path" placeholder:"DIR"`
+	Until   string                   `help:"Leave out what happened after this time, such as 2026-11-11T14:30:00+08:00; without an offset, in this machine's time zone (TZ)." group:"Replaying a log:" placeholder:"TIME"`
+	Undo    []journal.ProtectionKind `help:"With --until: do not keep later protections of these kinds, because they were the mistake: ${enum}." enum:"block,freeze,password,recovery,removal,passkey,account,new-customer,daily-limit,lock,certificate,bank-revocation,customer-revocation,partner-revocation,operator,approvals,bank-limits" group:"Replaying a log:" placeholder:"KIND"`
+	TempDir string                   `help:"Directory for temporary files. Default: the one that contains the result." group:"Replaying a log:" type:"path" placeholder:"DIR"`
+}
+
+// Validate is called by kong.
+func (f *replayFlags) Validate() error {
+	if len(f.Undo) > 0 && f.Until == "" {
+		return errors.New("--undo is about what happened after --until; add that, or leave --undo out")
+	}
+	return nil
 }
 
 // config returns the settings of a replay whose result will be at the path.
 func (f *replayFlags) config(result string, verbose bool) (cfg replica.ReplayConfig, err error) {
-	cfg = replica.ReplayConfig{Scratch: f.scratch(result), Writer: cli.Version(), Logger: cli.Logger(verbose)}
+	cfg = replica.ReplayConfig{Scratch: f.scratch(result), Undo: f.Undo, Writer: cli.Version(), Logger: cli.Logger(verbose)}
 	if f.Until == "" {
 		return cfg, nil
 	}
@@ -53,7 +62,7 @@ func (f *replayFlags) scratch(result string) string {
 }
 
 // exactly prints a time so that --until and --from take it back unchanged.
-func exactly(at journal.Millis) string { return at.Time().UTC().Format(time.RFC3339Nano) }
+func exactly(at journal.Millis) string { return timetext.Exact(at.Time().Local()) }
 
 // explainReplay adds the remedy and the exit code to an error of a replay.
 func explainReplay(err error) error {
@@ -63,7 +72,7 @@ func explainReplay(err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, replica.ErrScratch):
-		code, err = agent.ExitDirectory, fmt.Errorf("%w; name a directory with room for twice the size of the journal with --temp-dir", err)
+		code, err = agent.ExitDirectory, fmt.Errorf("%w; name a directory with room for three times the size of the journal with --temp-dir", err)
 	case errors.Is(err, replica.ErrBackupNewer), errors.Is(err, replica.ErrNewer):
 		code = agent.ExitNewer
 	case isBroken && broken.Reached != 0:
@@ -100,10 +109,32 @@ func describeDirectory(t *terminal, r *replica.Replayed) {
 		for _, g := range tail.Grants {
 			t.say("  look for it in the core's file: %s %s, %s", g.Kind, g.Payment, money.Show(g.Minor, g.Currency))
 		}
-		for _, one := range tail.Repeated {
-			t.say("  repeated all the same: %s, %s", one.Verb, one.Subject)
-		}
 	}
+	describeProtections(t.out, r.Protections)
 	t.say("a node that was behind or cut off lacks all that the others committed meanwhile: check that %s is when the bank stopped", clock(r.Header.Stamp))
 	t.say("if other disks or an archive are left, restore from the one with the highest journal entry")
+}
+
+// describeProtections names everybody whom the entries that were left out have protected.
+func describeProtections(out io.Writer, p *replica.Protections) {
+	if p == nil {
+		return
+	}
+	fmt.Fprintf(out, "later protections in force at %s: %d\n", exactly(p.ReadTo), len(p.Found))
+	for _, one := range p.Found {
+		outcome := "NOT KEPT"
+		if one.Kept {
+			outcome = "kept"
+		}
+		if one.Customer != 0 {
+			one.Subject += fmt.Sprint(" of customer ", one.Customer)
+		}
+		fmt.Fprintf(out, "  %s: %s, %s\n", outcome, one.Kind, one.Subject)
+	}
+	if len(p.Found) > 0 {
+		fmt.Fprintln(out, "a kept recovery or removal blocks the customer; if one kind was the mistake, add --undo KIND to --until")
+	}
+	for _, why := range p.Unread {
+		fmt.Fprintf(out, "WARNING: further protections may be lost, and must be repeated by hand: %s\n", why)
+	}
 }

@@ -6,7 +6,6 @@ import (
 	"net/url"
 	"strings"
 	"text/tabwriter"
-	"time"
 
 	"netbank/frontend/ops"
 )
@@ -34,8 +33,6 @@ func campaignPath(id string) string {
 	return "/api/v1/campaigns/" + url.PathEscape(strings.TrimSpace(id))
 }
 
-func campaignTime(at time.Time) string { return at.Local().Format(time.RFC3339) }
-
 type campaignList struct {
 	operator
 	Partner uint32 `help:"Only the campaigns of the partner with this number." placeholder:"ID"`
@@ -61,7 +58,7 @@ func (c *campaignList) Run(t *terminal) error {
 			fmt.Fprintln(table, "CAMPAIGN\tPARTNER\tSTATUS\tPHASE\tSTART\tEND\tASKED\tGRANTED\tNAME")
 			for _, c := range all.Campaigns {
 				peak := c.Peak()
-				fmt.Fprintf(table, "%s\t%d\t%s\t%s\t%s\t%s\t%d\t%d\t%s\n", c.ID, c.Partner, c.Status, c.Phase, campaignTime(c.Start), campaignTime(c.End), peak.Asked, peak.Granted, c.Name)
+				fmt.Fprintf(table, "%s\t%d\t%s\t%s\t%s\t%s\t%d\t%d\t%s\n", c.ID, c.Partner, c.Status, c.Phase, local(c.Start), local(c.End), peak.Asked, peak.Granted, c.Name)
 			}
 			_ = table.Flush()
 			t.say("\nRates are payments a second, at a campaign's peak. If one is granted less, 'netbank campaign show ID' says what is lacking.")
@@ -98,9 +95,9 @@ func (c *campaignShow) Run(t *terminal) error {
 	}
 	return t.print(c.JSON, text, func() {
 		t.say("name       %s\npartner    %d (%s)\nstatus     %s, %s", v.Name, v.Partner, v.PartnerName, v.Status, v.Phase)
-		t.say("time       %s to %s\nnoticed    %s\nmandates   %.4g %% of the payments", campaignTime(v.Start), campaignTime(v.End), campaignTime(v.Noticed), 100*v.MandateShare)
+		t.say("time       %s to %s\nnoticed    %s\nmandates   %.4g %% of the payments", local(v.Start), local(v.End), local(v.Noticed), 100*v.MandateShare)
 		if v.Cancelled != nil {
-			t.say("cancelled  %s", campaignTime(*v.Cancelled))
+			t.say("cancelled  %s", local(*v.Cancelled))
 		}
 		if v.Operator != "" {
 			t.say("operator   %s: %s", v.Operator, v.Reason)
@@ -112,12 +109,12 @@ func (c *campaignShow) Run(t *terminal) error {
 			if s.Room != nil {
 				room = fmt.Sprint(*s.Room)
 			}
-			fmt.Fprintf(table, "%s\t%d\t%d\t%s\t%d\t%d\t%d\n", campaignTime(s.From), s.Asked, s.Granted, room, s.Workers, s.Offered, s.Settled)
+			fmt.Fprintf(table, "%s\t%d\t%d\t%s\t%d\t%d\t%d\n", local(s.From), s.Asked, s.Granted, room, s.Workers, s.Offered, s.Settled)
 		}
 		_ = table.Flush()
 		for _, s := range v.Steps {
 			if s.Outage {
-				t.say("The step from %s meets a planned outage, in which nobody can pay.", campaignTime(s.From))
+				t.say("The step from %s meets a planned outage, in which nobody can pay.", local(s.From))
 			}
 		}
 		if len(v.Shortfalls) > 0 {

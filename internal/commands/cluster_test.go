@@ -414,7 +414,7 @@ func TestStatusPrintsTheDiskAndWhereTheLineStands(t *testing.T) {
 	at := time.Date(2010, 11, 11, 2, 0, 0, 0, time.UTC)
 	v := ops.Status{Ready: true, Verdict: "Payments are getting through", Role: "leader", Disk: &ops.DiskStatus{FreeBytes: 5 << 30}, Line: &ops.LineStatus{Closed: true, Waiting: 1042, There: &there, Watermark: &at, PerSecond: 2.5, Carried: &carried, Waits: ops.Waits{Inside: 9, Later: 1}}}
 	code, out, _ := newNode(t, 200, v).try(t, "", false, "status")
-	for _, want := range []string{"disk      5,120 MB free", "archive   none", "line      1042 waiting (830 still there), 2.5 admitted a second; everybody who came before 2010-11-11T02:00:00Z has been called; capacity 2.75 customers a second", "9 of 10 customers waited as long as the page had said (0 shorter, 1 longer)"} {
+	for _, want := range []string{"disk      5,120 MB free", "archive   none", "line      1042 waiting (830 still there), 2.5 admitted a second; everybody who came before 2010-11-11T10:00:00+08:00 has been called; capacity 2.75 customers a second", "9 of 10 customers waited as long as the page had said (0 shorter, 1 longer)"} {
 		if code != 0 || !strings.Contains(out, want) {
 			t.Errorf("%d, lacks %q:\n%s", code, want, out)
 		}
@@ -440,7 +440,7 @@ func TestDisagreementsSaysWhoClosedThemAndHowManyAreNotListed(t *testing.T) {
 	at := time.Date(2010, 11, 12, 9, 0, 0, 0, time.UTC)
 	n := newNode(t, 200, ops.Disagreements{Disagreements: []ops.Disagreement{{Payment: "019ab0c4-5b7e-7c3a-9d2f-0123456789ab", Closed: &at, Operator: "ann", Reason: "refunded"}}, Unlisted: 7})
 	code, out, _ := n.try(t, "", false, "disagreements", "--all")
-	for _, want := range []string{"2010-11-12 09:00:00 by ann: refunded", "no room for 7 more answers", "netbank disagreements close unlisted --reason"} {
+	for _, want := range []string{"2010-11-12T17:00:00+08:00 by ann: refunded", "no room for 7 more answers", "netbank disagreements close unlisted --reason"} {
 		if code != 0 || !strings.Contains(out, want) {
 			t.Errorf("%d, lacks %q:\n%s", code, want, out)
 		}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"text/tabwriter"
-	"time"
 
 	"netbank/cluster/journal"
 	"netbank/frontend/ops"
@@ -46,7 +45,7 @@ func (c *customerBlocked) Run(t *terminal) error {
 		table := tabwriter.NewWriter(t.out, 0, 0, 2, ' ', 0)
 		fmt.Fprintln(table, "CUSTOMER\tUSER NAME\tSINCE\tBY\tWHY")
 		for _, b := range v.Blocks {
-			fmt.Fprintf(table, "%d\t%s\t%s\t%s\t%s\n", b.Customer, b.Username, b.Since.Format(time.DateTime), b.Operator, b.Reason+numbered("block", b.Number))
+			fmt.Fprintf(table, "%d\t%s\t%s\t%s\t%s\n", b.Customer, b.Username, local(b.Since), b.Operator, b.Reason+numbered("block", b.Number))
 		}
 		_ = table.Flush()
 		if v.Next > 0 {
@@ -72,9 +71,6 @@ Shows whether operators have blocked the customer, what is locked after too many
 daily limits, the passkeys and the mandates. Any node can be asked, and logs the look-up.`
 }
 
-// withZone is for times that a customer may be told.
-const withZone = time.DateTime + " MST"
-
 // lockText says in words what is locked after wrong attempts.
 var lockText = map[string]string{
 	"password-new-device":   "signing in on a device that the customer has not used before",
@@ -95,7 +91,7 @@ func (c *customerShow) Run(t *terminal) error {
 	return t.print(c.JSON, text, func() {
 		t.say("%-9s %d", "customer", v.Customer)
 		for _, b := range v.EachBlock() {
-			t.say("%-9s since %s by %s: %s%s", "blocked", b.Since.Format(withZone), b.Operator, b.Reason, numbered("block", b.Number))
+			t.say("%-9s since %s by %s: %s%s", "blocked", local(b.Since), b.Operator, b.Reason, numbered("block", b.Number))
 		}
 		if v.Block == nil {
 			t.say("%-9s no", "blocked")
@@ -104,15 +100,15 @@ func (c *customerShow) Run(t *terminal) error {
 			t.say("%-9s no", "locked")
 		}
 		for _, l := range v.Locks {
-			t.say("%-9s until %s, after too many wrong attempts: %s", "locked", l.Until.Format(withZone), lockText[l.What])
+			t.say("%-9s until %s, after too many wrong attempts: %s", "locked", local(l.Until), lockText[l.What])
 		}
 		switch {
 		case v.SignedIn.IsZero():
 			t.say("%-9s never", "signed in")
 		case v.Session:
-			t.say("%-9s %s", "signed in", v.SignedIn.Format(withZone))
+			t.say("%-9s %s", "signed in", local(v.SignedIn))
 		default:
-			t.say("%-9s %s; the session has ended", "signed in", v.SignedIn.Format(withZone))
+			t.say("%-9s %s; the session has ended", "signed in", local(v.SignedIn))
 		}
 		if v.OldHash {
 			t.say("%-9s has the hash of another system, which the next sign-in replaces", "password")
@@ -139,9 +135,9 @@ func (t *terminal) printRemaining(v *ops.CustomerState) {
 	for _, k := range v.Passkeys {
 		used := "never used"
 		if k.Used != nil {
-			used = "last used " + k.Used.Format(withZone)
+			used = "last used " + local(*k.Used)
 		}
-		t.say("%-9s %q, added %s, %s", "passkey", k.Name, k.Added.Format(withZone), used)
+		t.say("%-9s %q, added %s, %s", "passkey", k.Name, local(k.Added), used)
 	}
 	if len(v.Mandates) == 0 {
 		return

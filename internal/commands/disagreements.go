@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"text/tabwriter"
-	"time"
 
 	"netbank/cluster/journal"
 	"netbank/frontend/ops"
@@ -63,9 +62,9 @@ func (c *disagreementsList) Run(t *terminal) error {
 			if d.FromFile {
 				said = withAmount(d.Said, d.DebitedMinor, d.Currency) + " (end-of-day file)"
 			}
-			line := fmt.Sprintf("%s\t%s\t%s\t%s\t%d", d.Payment, stateText(d.State), said, d.First.Format(time.DateTime), d.Times)
+			line := fmt.Sprintf("%s\t%s\t%s\t%s\t%d", d.Payment, stateText(d.State), said, local(d.First), d.Times)
 			if d.Closed != nil {
-				line += fmt.Sprintf("\t%s by %s: %s", d.Closed.Format(time.DateTime), d.Operator, d.Reason)
+				line += fmt.Sprintf("\t%s by %s: %s", local(*d.Closed), d.Operator, d.Reason)
 			}
 			fmt.Fprintln(table, line)
 		}
@@ -120,7 +119,11 @@ func (c *disagreementsClose) Run(t *terminal) error {
 		return err
 	}
 	if len(open.Disagreements) == 0 {
-		return t.printChange(c.JSON, &ops.Change{Verb: journal.VerbClose, DryRun: c.DryRun, Effect: []string{}}, "No disagreement on the list is open.")
+		text := "No disagreement on the list is open."
+		if c.StateStands {
+			text += " For closed ones, reconcile a file that has their bookings, or name each payment with --state-stands."
+		}
+		return t.printChange(c.JSON, &ops.Change{Verb: journal.VerbClose, DryRun: c.DryRun, Effect: []string{}}, text)
 	}
 	// What the core says while the operator reads the question stays open.
 	latest := slices.MaxFunc(open.Disagreements, func(a, b ops.Disagreement) int { return a.Last.Compare(b.Last) })

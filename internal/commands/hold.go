@@ -9,6 +9,7 @@ import (
 
 	"netbank/frontend/ops"
 	"netbank/frontend/reconcile"
+	"netbank/internal/timetext"
 )
 
 type holdCommand struct {
@@ -48,7 +49,20 @@ func (c *holdShow) Run(t *terminal) error {
 		} else {
 			t.say("Debits and refunds are not held.")
 		}
+		t.printLeftInDoubt(h.InDoubt)
 	})
+}
+
+func (t *terminal) printLeftInDoubt(all []ops.LeftInDoubt) {
+	found := reconcile.Findings{Count: len(all)}
+	for _, d := range all {
+		f := reconcile.Finding{Difference: d.Difference, State: "open"}
+		if d.Lost {
+			f.State = "lost"
+		}
+		found.List = append(found.List, f)
+	}
+	t.findings(&found, `Left in doubt by a restore (see "netbank payments resolve --help")`)
 }
 
 func (t *terminal) printHold(h *ops.Hold) {
@@ -67,26 +81,28 @@ func (t *terminal) printHold(h *ops.Hold) {
 }
 
 func periodsText(all ...ops.Period) string {
-	const layout = "2006-01-02T15:04:05.000Z07:00"
 	var texts []string
 	for _, p := range all {
 		to := "a time that is not known"
 		if !p.To.IsZero() {
-			to = p.To.UTC().Format(layout)
+			to = timetext.Exact(p.To.Local())
 		}
-		texts = append(texts, p.From.UTC().Format(layout)+" to "+to)
+		texts = append(texts, timetext.Exact(p.From.Local())+" to "+to)
 	}
 	return strings.Join(texts, ", ")
 }
 
-type holdRelease struct{ changeCommand }
+type holdRelease struct {
+	changeCommand
+	Alone bool `help:"Do without a second operator, because nobody else has a personal token with the role operator. It is audited."`
+}
 
 // Run ends the hold.
 func (c *holdRelease) Run(t *terminal) error {
-	return c.change(t, "/api/v1/hold/release", ops.ReasonRequest{Reason: c.Reason}, nil)
+	return c.change(t, "/api/v1/hold/release", ops.ReleaseRequest{Reason: c.Reason, Alone: c.Alone}, nil)
 }
 
-// afterRestore adds to a reconciliation what a restored bank needs. It sends the differences beyond those in body ahead of
+// afterRestore adds to a reconciliation what a restored bank needs. It sends the lines beyond those in body ahead of
 // it, so that their keys are blocked although the list has no room for them.
 func (c *reconcileCommand) afterRestore(body *ops.ReconciliationRequest, period reconcile.Period, found *reconcile.Report) error {
 	if !period.From.IsZero() && !period.To.IsZero() && found.InPeriod > 0 && comparedInFull(found) {
@@ -97,7 +113,7 @@ func (c *reconcileCommand) afterRestore(body *ops.ReconciliationRequest, period 
 		return nil
 	}
 	for some := range slices.Chunk(found.Differences.List[len(body.Differences):], ops.DifferencesMax) {
-		part := ops.ReconciliationRequest{Until: body.Until, KeysOnly: true, Reason: body.Reason}
+		part := ops.ReconciliationRequest{Until: body.Until, KeysOnly: true, Conclusive: body.Conclusive, Reason: body.Reason}
 		for i := range some {
 			part.Differences = append(part.Differences, some[i].Difference)
 		}
@@ -105,6 +121,15 @@ func (c *reconcileCommand) afterRestore(body *ops.ReconciliationRequest, period 
 			return outcomeUnknown(err)
 		}
 		body.Sent += uint32(len(some))
+	}
+	if len(body.Agreed) == 0 { // the node may not know of agreed lines
+		return nil
+	}
+	for some := range slices.Chunk(found.Agreed[len(body.Agreed):], ops.DifferencesMax) {
+		part := ops.ReconciliationRequest{Until: body.Until, KeysOnly: true, Conclusive: body.Conclusive, Reason: body.Reason, Differences: []ops.Difference{}, Agreed: some}
+		if err := c.post("/api/v1/reconciliation", part, new(ops.Reconciled)); err != nil {
+			return outcomeUnknown(err)
+		}
 	}
 	return nil
 }
@@ -114,6 +139,15 @@ func comparedInFull(r *reconcile.Report) bool { return r.TooOld == 0 && len(r.Wa
 
 // printHoldAfter says what a reconciliation has done to the hold.
 func (t *terminal) printHoldAfter(r *reconciliation) {
+	if n := r.Listed.Cleared; n > 0 {
+		t.say("This file has cleared up %s, which a restore had left in doubt or an earlier file had lacked.", plural(n, "payment"))
+	}
+	if r.EndsInGap {
+		t.say("This file ends before the gap does, so it settles no payment. Reconcile the later files, then this one again, before you close anything.")
+	}
+	if (r.Listed.Hold != nil || r.Listed.Released) && slices.ContainsFunc(r.Differences.List, func(f reconcile.Finding) bool { return f.Reference == "" }) {
+		t.say("Payments from the gap can be refunded only after a file that has both their payment IDs and their references.")
+	}
 	switch l := &r.Listed; {
 	case l.Released:
 		t.say("The hold has ended: debits and refunds are taken again.")

@@ -15,6 +15,7 @@ func (*initCommand) Help() string {
   netbank init --standby 10.0.0.21,10.0.0.22  # reserve machines for that bank
   netbank init --replace 10.0.0.3=10.0.0.4    # a new machine for a coordinator
   netbank init --add 10.0.0.5                 # one more coordinator
+  netbank init --renew                        # before its certificates expire
 
 It writes a folder for each node, with configuration, keys, certificates from a private authority and a systemd unit; the
 configurations of HAProxy and Prometheus; and credentials for an operator and for a test payment. Then it prints the next steps.

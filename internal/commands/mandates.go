@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"strings"
 	"text/tabwriter"
+	"time"
 
 	"netbank/frontend/ops"
 )
@@ -65,7 +66,7 @@ func (t *terminal) printMandates(all []ops.Mandate) {
 	for _, m := range all {
 		used := "never"
 		if m.LastUsed != 0 {
-			used = ops.LocalTime(m.LastUsed)
+			used = local(time.UnixMilli(m.LastUsed))
 		}
 		if m.Activation && m.Activated == 0 {
 			used = "awaits activation"

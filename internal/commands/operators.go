@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"net/url"
 	"text/tabwriter"
-	"time"
 
 	"github.com/alecthomas/kong"
 
@@ -48,7 +47,7 @@ func (c *operatorsList) Run(t *terminal) error {
 		table := tabwriter.NewWriter(t.out, 0, 0, 2, ' ', 0)
 		fmt.Fprintln(table, "NAME\tROLE\tADDED\tBY")
 		for _, o := range all.Operators {
-			fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", o.Name, o.Role, o.Added.Format(time.DateTime), o.AddedBy)
+			fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", o.Name, o.Role, local(o.Added), o.AddedBy)
 		}
 		_ = table.Flush()
 	})
@@ -128,7 +127,7 @@ func (c *approvalsList) Run(t *terminal) error {
 		fmt.Fprintln(table, "REQUEST\tWHAT\tWHO\tEXPIRES\tWHY")
 		for _, r := range all.Requests {
 			what := auditEventText(ops.Act{Verb: r.Verb, Detail: r.Detail})
-			fmt.Fprintf(table, "%d\t%s\t%s\t%s\t%s\n", r.Number, what, r.Operator, r.Expires.Format(time.DateTime), r.Reason)
+			fmt.Fprintf(table, "%d\t%s\t%s\t%s\t%s\n", r.Number, what, r.Operator, local(r.Expires), r.Reason)
 		}
 		_ = table.Flush()
 	})

@@ -86,7 +86,7 @@ func (c *planList) Run(t *terminal) error {
 		}
 		fmt.Fprintln(table, "NUMBER\tPLAN\tSTATE\tSTART\tEND\tOPERATOR\tREASON")
 		for _, a := range all.Activations() {
-			fmt.Fprintf(table, "%d\t%s\t%s\t%s\t%s\t%s\t%s\n", a.Number, a.Plan.Name, all.StateOf(&a), a.Start.Local().Format(time.RFC3339), a.End.Local().Format(time.RFC3339), a.Operator, a.Reason)
+			fmt.Fprintf(table, "%d\t%s\t%s\t%s\t%s\t%s\t%s\n", a.Number, a.Plan.Name, all.StateOf(&a), local(a.Start), local(a.End), a.Operator, a.Reason)
 		}
 		_ = table.Flush()
 	})
@@ -154,7 +154,7 @@ type planActivate struct {
 	changeCommand
 	Name     string        `arg:"" help:"Name of the plan."`
 	For      time.Duration `help:"How long it is in force, up to 24h." required:""`
-	At       string        `help:"When it starts, such as 2027-01-10T02:00:00+08:00, up to 120 days ahead. Default: at once."`
+	At       string        `help:"When it starts, such as 2027-01-10T02:00:00+08:00, up to 120 days ahead. Default: at once." placeholder:"TIME"`
 	Approval bool          `help:"Wait until a second operator approves."`
 }
 
@@ -165,8 +165,8 @@ func (c *planActivate) Run(t *terminal) error {
 	}
 	request := ops.ActivateRequest{ForSeconds: int64(c.For / time.Second), Reason: c.Reason, Approval: c.Approval}
 	if c.At != "" {
-		at, err := time.Parse(time.RFC3339, c.At)
-		if err != nil {
+		at, err := timeFlag("--at", c.At)
+		if err != nil || !hasOffset(c.At) { // a guessed zone could close the bank by day
 			return usage("--at is %.40q; write a time with its offset from UTC, such as 2027-01-10T02:00:00+08:00", c.At)
 		}
 		request.Start = &at

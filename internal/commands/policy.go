@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"netbank/frontend/ops"
 )
@@ -64,7 +63,7 @@ func (t *terminal) printPolicy(p *ops.Policy) {
 	if p.At == nil {
 		t.say("policy    never changed: the values that the coordinators were started with")
 	} else {
-		t.say("policy    version %d, set at %s by %s: %s", p.Version, p.At.Format(time.RFC3339), p.Operator, p.Reason)
+		t.say("policy    version %d, set at %s by %s: %s", p.Version, local(*p.At), p.Operator, p.Reason)
 	}
 	t.say("seats     at most %d calls inside the core at level normal; can be set to 1 to %d", max(p.Seats, p.SeatsDerived), p.SeatsMax)
 	if p.SeatsDerived > 0 {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 	"runtime/debug"
@@ -20,6 +21,7 @@ import (
 	"netbank/frontend/reconcile"
 	"netbank/internal/agent"
 	"netbank/internal/cli"
+	"netbank/internal/timetext"
 )
 
 type reconcileCommand struct {
@@ -29,9 +31,11 @@ type reconcileCommand struct {
 	From   string         `help:"Start of the period that the file covers, such as 2026-11-10T23:00+08:00; without an offset, in the time zone of --date." placeholder:"TIME"`
 	To     string         `help:"End of the period: the core's cut-off." placeholder:"TIME"`
 	Margin *time.Duration `help:"How far the core's real cut-off may be from those times. Default: 5s with --date, otherwise 0s." placeholder:"DURATION"`
+	Count  *int           `help:"How many bookings the core's operators have counted for the period. A file with another number of lines is refused." placeholder:"N"`
 	fileFlags
 	Reason string `help:"Reason, for the audit log. Do not include customer data."`
 	DryRun bool   `help:"Compare and show the result; change nothing."`
+	Force  bool   `help:"List the differences although the file seems to be the wrong one. Such a file never ends a hold."`
 	JSON   bool   `name:"json" help:"Print JSON."`
 
 	zone *time.Location // in which the period is printed
@@ -46,11 +50,13 @@ func (*reconcileCommand) Help() string {
 
 The file has the columns reference (field 37, or the payment's ID), amount (such as 12.34), currency and state (debited, refunded, reversed or declined).
 Columns with a kind, a direction or a reversal flag are read too. The output names the columns and lines that were left out.
-Differences go to "netbank disagreements", each once. No payment is changed. Ask a coordinator; workers have no journal.
+Differences go to "netbank disagreements", each once. Only payments that a restore has left in doubt can change. Ask a coordinator; workers have no journal.
 
 Every line is compared. The period says which settled payments must have a line. By default it reaches from the journal's first payment to the file's
 modification time. If more than 20 settled payments without a line come before the file's first debit, or one comes more than 12 hours before it, the
 period begins at that debit; likewise at its end. The output names the period. For daily files, give --date, or --from and --to.
+
+A file is refused if it is about another period, has a part twice, or if the period has at least 10 payments and most of them differ. --force overrides that.
 
 Exit codes: 0 no differences; 1 differences, also if they were closed before; 64 the file or a flag is wrong, and nothing was changed.`
 }
@@ -85,7 +91,10 @@ func (c *reconcileCommand) Run(t *terminal) error {
 	if errors.Is(err, reconcile.ErrPeriod) || errors.Is(err, reconcile.ErrTooOld) || errors.Is(err, reconcile.ErrAmbiguous) {
 		return usage("%s: %w. Nothing was changed", c.name(), err)
 	}
-	if err == nil {
+	if err == nil && c.Count != nil && *c.Count != done.Lines {
+		return usage("%s has %s with bookings, but --count is %d; have the whole file exported again. Nothing was changed", c.name(), plural(done.Lines, "line"), *c.Count)
+	}
+	if err == nil && !c.refuses(done.Report) {
 		err = c.list(&done, period, basis)
 	}
 	if err != nil {
@@ -96,11 +105,16 @@ func (c *reconcileCommand) Run(t *terminal) error {
 	} else if err := json.NewEncoder(t.out).Encode(done); err != nil {
 		return err
 	}
+	if c.refuses(done.Report) {
+		return usage("%s: %s. Nothing was changed. If the core's operators confirm the file, give --force", c.name(), done.Distrusted)
+	}
 	if n := done.Differences.Count; n > 0 {
 		return fmt.Errorf("%s between the file and the journal", plural(n, "difference"))
 	}
 	return nil
 }
+
+func (c *reconcileCommand) refuses(r *reconcile.Report) bool { return r.Distrusted != "" && !c.Force }
 
 func (c *reconcileCommand) name() string {
 	if c.File == "-" {
@@ -136,17 +150,6 @@ func (c *reconcileCommand) period() (p reconcile.Period, err error) {
 		return p, usage("--margin is %v; choose 0s to 1h", p.Margin)
 	}
 	return p, nil
-}
-
-// timeFlag reads a time, or returns the zero time for an empty text.
-func timeFlag(flag, text string) (time.Time, error) {
-	if text == "" {
-		return time.Time{}, nil
-	}
-	if at := parseTime(text, time.Local); !at.IsZero() {
-		return at, nil
-	}
-	return time.Time{}, usage("%s is %.40q; write a time such as 2026-11-11T23:00+08:00 or \"2026-11-11 23:00\"", flag, text)
 }
 
 // read reads the file, and notes when it was written. A pipe is being written now.
@@ -202,12 +205,21 @@ func (c *reconcileCommand) list(done *reconciliation, period reconcile.Period, b
 		body.Differences = append(body.Differences, f.Difference)
 	}
 	body.Further = uint32(all.Count - len(body.Differences))
+	if done.Distrusted != "" {
+		body.File = "--force " + body.File // for the audit log
+	}
 	if basis.Reopens {
 		body.Written = period.Written
+	}
+	if basis.Awaited != nil {
+		body.Conclusive, body.Agreed = len(done.Warnings) == 0 && !done.EndsInGap, done.Agreed[:min(len(done.Agreed), ops.DifferencesMax)]
 	}
 	if basis.Restored {
 		if err := c.afterRestore(&body, period, done.Report); err != nil {
 			return err
+		}
+		if body.Covers != nil && basis.Awaited != nil { // earlier versions refuse the field
+			body.Covers.Counted = c.Count != nil
 		}
 	}
 	if c.DryRun {
@@ -222,11 +234,11 @@ const findingsShown = 50
 func (c *reconcileCommand) print(t *terminal, r *reconciliation) {
 	from := "the journal's first payment"
 	if !r.From.IsZero() {
-		from = r.From.In(c.zone).Format(time.RFC3339)
+		from = timetext.Format(r.From.In(c.zone))
 	}
 	t.say("file      %s: %s; the journal agrees on %s", c.name(), plural(r.Lines, "line"), plural(r.Matched, "payment"))
 	t.printReading(r.Report)
-	t.say("period    from %s to %s", from, r.To.In(c.zone).Format(time.RFC3339))
+	t.say("period    from %s to %s", from, timetext.Format(r.To.In(c.zone)))
 	if r.Outside > 0 {
 		t.say("          Outside it, and without a line: at least %s.", plural(r.Outside, "settled payment"))
 	}
@@ -245,6 +257,10 @@ func (c *reconcileCommand) print(t *terminal, r *reconciliation) {
 		}
 		t.say("%-9s %s for %s in the file, %s for %s in the journal", what, money.Grouped(int64(total.File.Count)), amountText(total.File.Minor, total.Currency),
 			money.Grouped(int64(total.Journal.Count)), amountText(total.Journal.Minor, total.Currency))
+	}
+	if c.refuses(r.Report) {
+		t.findings(&r.Differences, "Differences, which were not listed")
+		return
 	}
 	t.findings(&r.AtCutOff, "At the cut-off, to be looked for in the file before or after this one")
 	t.findings(&r.InDoubt, "Still without an outcome, and not changed")
@@ -267,6 +283,25 @@ func (c *reconcileCommand) print(t *terminal, r *reconciliation) {
 		t.say("Nothing was changed.")
 	} else {
 		t.printHoldAfter(r)
+	}
+	if r.Differences.Count == 0 {
+		c.printStillOpen(t)
+	}
+}
+
+// printStillOpen keeps "No differences" from suggesting that this file has undone all that a wrong one had listed.
+func (c *reconcileCommand) printStillOpen(t *terminal) {
+	var open ops.Disagreements
+	text, err := c.call(http.MethodGet, "/api/v1/disagreements", nil)
+	if err == nil {
+		err = json.Unmarshal(text, &open)
+	}
+	switch n := len(open.Disagreements); {
+	case err != nil:
+		t.say("Whether earlier disagreements are open is unknown: %v", err)
+	case n > 0:
+		t.say("Still open: %s. Partners' statements may count less until each is closed, with --state-stands if this file is right about it:", plural(n, "earlier disagreement"))
+		c.command(t, "netbank disagreements")
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"netbank/core-adapter/iso8583"
 	"netbank/frontend/ops"
 	"netbank/frontend/reconcile"
+	"netbank/internal/timetext"
 )
 
 // fileFlags say how an end-of-day file is to be read.
@@ -36,25 +37,10 @@ func (f *fileFlags) options() reconcile.Options {
 	return o
 }
 
-// parseTime returns the zero time for a text that is no time.
-func parseTime(text string, zone *time.Location) time.Time {
-	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04Z07:00", "2006-01-02T15:04:05", "2006-01-02T15:04", time.DateTime, "2006-01-02 15:04", time.DateOnly} {
-		if at, err := time.ParseInLocation(layout, text, zone); err == nil {
-			return at
-		}
-	}
-	return time.Time{}
-}
-
-// hasOffset reports whether a flag means the same in every time zone. An empty one does.
-func hasOffset(text string) bool {
-	return parseTime(text, time.UTC).Equal(parseTime(text, time.FixedZone("", 3600)))
-}
-
 func checkPeriod(p *reconcile.Period) error {
 	if !p.From.Before(p.End()) {
 		return usage("the period begins at %s, but ends at %s; give a --from before --to, which by default is the file's modification time",
-			p.From.Format(time.RFC3339), p.End().Format(time.RFC3339))
+			timetext.Format(p.From), timetext.Format(p.End()))
 	}
 	return nil
 }
@@ -71,9 +57,9 @@ func (c *reconcileCommand) basis(t *terminal, period *reconcile.Period) (*ops.Re
 	path, query := "/api/v1/reconciliation", url.Values{}
 	for _, end := range ends {
 		if c.Date != "" {
-			query.Set(end.name, parseTime(c.Date, time.UTC).AddDate(0, 0, end.days).Format(time.DateTime))
+			query.Set(end.name, timetext.Parse(c.Date, time.UTC).AddDate(0, 0, end.days).Format(time.DateTime))
 		} else if !hasOffset(end.flag) {
-			query.Set(end.name, parseTime(end.flag, time.UTC).Format(time.DateTime))
+			query.Set(end.name, timetext.Parse(end.flag, time.UTC).Format(time.DateTime))
 		}
 	}
 	if len(query) > 0 {

@@ -47,7 +47,7 @@ func TestBlockedCustomersAreListed(t *testing.T) {
 	}
 	at := time.Date(2010, 11, 11, 0, 0, 0, 0, time.UTC)
 	b := ops.Block{Customer: 7, Username: "wang", Since: at, Operator: "token", Reason: "password stolen"}
-	const table = "CUSTOMER  USER NAME  SINCE                BY     WHY\n7         wang       2010-11-11 00:00:00  token  password stolen\n"
+	const table = "CUSTOMER  USER NAME  SINCE                      BY     WHY\n7         wang       2010-11-11T08:00:00+08:00  token  password stolen\n"
 	f(ops.Blocks{}, "No customer is blocked.\n")
 	f(ops.Blocks{All: 1, Blocks: []ops.Block{b}}, table)
 	f(ops.Blocks{All: 2, Blocks: []ops.Block{b}, Next: 7}, table+"2 customers are blocked. To see the next:\n    netbank customers blocked --after 7")
@@ -66,10 +66,10 @@ func TestCustomerIsShownToWhoAnswersTheTelephone(t *testing.T) {
 	at := time.Date(2010, 11, 11, 0, 0, 0, 0, time.UTC)
 	f(ops.CustomerState{Customer: 7}, "customer  7\nblocked   no\nlocked    no\nsigned in never\n")
 	f(ops.CustomerState{Customer: 7, Block: &ops.Block{Since: at, Operator: "token", Reason: "password stolen"}, SignedIn: at},
-		"customer  7\nblocked   since 2010-11-11 00:00:00 UTC by token: password stolen\nlocked    no\nsigned in 2010-11-11 00:00:00 UTC; the session has ended\n")
+		"customer  7\nblocked   since 2010-11-11T08:00:00+08:00 by token: password stolen\nlocked    no\nsigned in 2010-11-11T08:00:00+08:00; the session has ended\n")
 	for _, what := range ops.Lockable {
 		f(ops.CustomerState{Customer: 7, Locks: []ops.Lock{{What: what, Until: at}}, SignedIn: at, Session: true},
-			"customer  7\nblocked   no\nlocked    until 2010-11-11 00:00:00 UTC, after too many wrong attempts: "+lockText[what]+"\nsigned in 2010-11-11 00:00:00 UTC\n"+
+			"customer  7\nblocked   no\nlocked    until 2010-11-11T08:00:00+08:00, after too many wrong attempts: "+lockText[what]+"\nsigned in 2010-11-11T08:00:00+08:00\n"+
 				"To unlock the customer, once the identity is verified:\n    netbank customers unlock 'wang li' --reason \"identity verified by call-back\"")
 		if lockText[what] == "" {
 			t.Errorf("%s has no words", what)

@@ -16,11 +16,11 @@ type resolveFlags struct {
 	NotCharged bool   `help:"The core has not debited the payment, or has reversed the debit."`
 }
 
-func (d *resolveFlags) decide(t *terminal, node operator, verb string, approval bool) error {
+func (d *resolveFlags) decide(t *terminal, node operator, verb string, body ops.ResolveRequest) error {
 	if d.Paid == d.NotCharged {
 		return usage("give either --paid or --not-charged, as the core's records say")
 	}
-	body := ops.ResolveRequest{Outcome: ops.OutcomeNotCharged, Reason: d.Reason, Approval: approval}
+	body.Outcome, body.Reason = ops.OutcomeNotCharged, d.Reason
 	if d.Paid {
 		body.Outcome = ops.OutcomePaid
 	}
@@ -38,7 +38,10 @@ func (d *resolveFlags) decide(t *terminal, node operator, verb string, approval 
 
 type paymentsResolve struct {
 	resolveFlags
-	Approval bool `help:"Wait until a second operator approves."`
+	Approval bool   `help:"Wait until a second operator approves."`
+	Mandate  string `help:"Of a debit that a restore has lost: its mandate." placeholder:"ID"`
+	Customer string `help:"Of another payment whose payer a restore has lost: the customer. Can also be given after it is settled." placeholder:"USERNAME"`
+	Account  string `help:"The account that the core has debited, if that customer has several in the currency." placeholder:"NUMBER"`
 }
 
 // Help is what `netbank payments resolve --help` says first.
@@ -50,12 +53,15 @@ func (*paymentsResolve) Help() string {
 Ends a payment that is in doubt or being reversed. This cannot be undone: partner and customer are told the outcome. No money is moved, but a reversal
 that is under way may still reach the core. If the core says otherwise later, "netbank disagreements" lists it. Any coordinator can be asked.
 
+"netbank hold show" lists what a restore has left in doubt. Such a payment can be refunded once its payer is known. After the hold, "unbooked" in the
+place of an ID ends up to 1,000 payments that were open at the restore, and that no reconciled file has booked.
+
 With --approval, and always if the node requires approval, nothing happens until another operator runs "netbank approvals approve" within an hour.`
 }
 
 // Run ends the payment, or proposes that.
 func (c *paymentsResolve) Run(t *terminal, p *payments) error {
-	return c.decide(t, p.operator, "resolve", c.Approval)
+	return c.decide(t, p.operator, "resolve", ops.ResolveRequest{Approval: c.Approval, Mandate: c.Mandate, Customer: c.Customer, Account: c.Account})
 }
 
 type paymentsApprove struct {
@@ -73,5 +79,5 @@ the token count as one operator.`
 
 // Run approves the decision.
 func (c *paymentsApprove) Run(t *terminal, p *payments) error {
-	return c.decide(t, p.operator, "approve", false)
+	return c.decide(t, p.operator, "approve", ops.ResolveRequest{})
 }

@@ -19,6 +19,7 @@ import (
 	"netbank/internal/agent"
 	"netbank/internal/archive"
 	"netbank/internal/cli"
+	"netbank/internal/timetext"
 	"netbank/session"
 )
 
@@ -27,7 +28,7 @@ type restore struct {
 	DataDir string `help:"Data directory to create; it must not exist or must be empty." required:"" type:"path" placeholder:"NEW"`
 	KEKFile string `name:"kek-file" help:"The key-encryption key. An archive needs it; for a backup it is checked." type:"path"`
 	DryRun  bool   `help:"Read and check everything, and show what would happen; write only temporary files."`
-	Drill   bool   `help:"Restore for practice, although the bank may be running. The node must then be cut off from the core, the archive, customers and partners."`
+	Drill   bool   `help:"Restore for practice, although the bank may be running. The node then uses neither the bank's core nor its archive, and sends no webhooks or messages."`
 	Accept  bool   `name:"accept-clock" help:"Restore although this machine's clock is behind the journal's time. First check that the clock is right."`
 	Yes     bool   `help:"Do not ask for confirmation."`
 	JSON    bool   `name:"json" help:"Print JSON."`
@@ -40,12 +41,13 @@ type restore struct {
 	source    *archiveSource // nil: a backup is restored
 	sealing   *agent.Sealing // nil: the secrets were not looked at
 	heldSince journal.Millis // the start of the gap of an earlier restore whose hold has not ended; 0: none
+	ofDrill   bool           // the source has the mark of a drill, which only a replay shows
 	events    string         // a temporary directory with the events of the replay
 }
 
 const drillWarning = `THIS IS A DRILL.
-With the bank's configuration, this node would reverse payments at the real core, and write to real partners and customers.
-Start it only with a simulated core, another --archive or none, no --message-gateway, and no way out to partners. Then delete it. See docs/backup.md.`
+Whatever its settings, this node uses neither the bank's core nor its archive, and sends no webhooks or messages. It cannot become the bank.
+To pay there, name a simulated core in --drill-core. Then delete the node. See docs/reference/archive.md.`
 
 // Help is shown by `netbank restore --help`.
 func (restore) Help() string {
@@ -58,12 +60,14 @@ func (restore) Help() string {
 First stop every old node, and never start one again. Then restore, and start the new node with "netbank serve --data-dir NEW" and the same
 key-encryption key. All other nodes, also workers, join it with new tokens and empty data directories.
 
+--until keeps later blocks, revocations and other protections, and lists them. Read that list with --dry-run first.
+
 An archive that is still being written is refused, except with --dry-run or --drill.
 
 An archive is replayed up to its last second or two; a backup lacks everything after it. The core may have debited what is missing, so debits and
 refunds are held until "netbank reconcile" has found it in the core's file. "netbank hold show" names the next step; docs/backup.md has them all.
 
-An archive is replayed beside --data-dir, or in --temp-dir. That needs room for twice the size of the journal, and for the events since the snapshot.
+An archive is replayed beside --data-dir, or in --temp-dir. That needs room for twice the journal (with --until, three times), and for the events since the snapshot.
 
 Exit codes: 0 done; 1 the source cannot be read; 64 it is damaged, incomplete or still being written, or a flag is wrong; 73 the directory is not
 empty or cannot be written; 78 a newer version of netbank wrote the source.`
@@ -93,7 +97,7 @@ func (r *restore) Run(t *terminal) error {
 	}
 	check := func(m *journal.Machine) error {
 		r.heldSince = m.Counts().Restored
-		return checkRoot(m)
+		return cmp.Or(checkRoot(m), r.refuseDrill(m, backup))
 	}
 	cfg := replica.RestoreConfig{From: backup, Name: r.name(), Dir: r.DataDir, DryRun: true, AcceptClock: r.Accept, Check: check, Logger: cli.Logger(r.Verbose)}
 	cfg.Drill = r.Drill
@@ -104,6 +108,9 @@ func (r *restore) Run(t *terminal) error {
 	}
 	cfg.DryRun, cfg.Events = r.DryRun, r.events
 	restored, err := replica.Restore(cfg)
+	if err == nil && r.Drill && !r.DryRun {
+		err = agent.MarkDrill(r.DataDir)
+	}
 	if err != nil {
 		return withExitCode(err)
 	}
@@ -126,9 +133,14 @@ func (r *restore) Run(t *terminal) error {
 		}
 		t.say("restored into %s; debits and refunds are held until the bank is reconciled. Next steps (docs/backup.md):", r.DataDir)
 		t.say("  1. make sure that no old node runs or will be started again; then start this one, where only you can reach it")
+		since := r.lostAfter(&restored)
+		if r.source != nil && r.source.Protections != nil && r.heldSince == 0 && len(r.source.Protections.Unread) == 0 {
+			since = r.source.Protections.ReadTo
+		}
 		t.say("  2. repeat the blocks, locks and revocations made since %s, such as `netbank mandates revoke ID --reason restored`",
-			clock(r.lostAfter(&restored)))
+			clock(since))
 		t.say("  3. run `netbank hold show`: it says which of the core's files to reconcile, and what else keeps the hold")
+		t.say("if you do not use this directory, delete it: whenever its node starts, the running bank stops")
 	})
 }
 
@@ -145,6 +157,7 @@ func (r *restore) open(t *terminal) (*os.File, error) {
 	if r.From != "-" && !strings.Contains(r.From, ":/") {
 		r.From = kong.ExpandPath(r.From)
 	}
+	var in io.Reader = t.in
 	switch {
 	case r.From != "-" && archive.IsLocation(r.From):
 		if err := replica.CheckEmpty(r.DataDir); err != nil {
@@ -158,14 +171,18 @@ func (r *restore) open(t *terminal) (*os.File, error) {
 		if err != nil {
 			return nil, usage("--from: %w", err)
 		}
-		return file, nil
+		if _, err := file.Seek(0, io.SeekStart); err == nil {
+			return file, nil
+		}
+		defer file.Close()
+		in = file // a pipe
 	case t.person:
 		return nil, usage("--from - reads the backup from standard input, which is a terminal; name a file, or add < FILE")
 	case !r.DryRun && !r.Yes:
 		return nil, usage("--from - reads the backup from standard input, so nobody can be asked; add --yes to restore, or --dry-run to see what would happen")
 	}
 	return r.keep(func(to io.Writer) error {
-		_, err := io.Copy(to, t.in)
+		_, err := io.Copy(to, in)
 		return err
 	})
 }
@@ -277,7 +294,7 @@ func (r *restore) describe(out io.Writer, done *replica.Restored) {
 	h := &done.Header
 	if a := r.source; a != nil {
 		if !a.Until.IsZero() {
-			fmt.Fprintf(out, "--until is %s, which is %s\n", a.Until.Format("2006-01-02T15:04:05.999-07:00"), exactly(journal.MillisOf(a.Until)))
+			fmt.Fprintf(out, "--until is %s, which is %s\n", timetext.Exact(a.Until), timetext.Exact(a.Until.UTC()))
 		}
 		fmt.Fprintf(out, "archive %s, generation %s\n", a.Location, a.Generation)
 		fmt.Fprintf(out, "snapshot at journal entry %d, and the log up to entry %d at %s\n", a.Snapshot, h.Index, clock(done.Stamp))
@@ -304,12 +321,17 @@ func (r *restore) describe(out io.Writer, done *replica.Restored) {
 		fmt.Fprintf(out, "range %d has no epoch left; if another cluster on the same core has range %d, start this one with a higher --reference-range\n",
 			done.RangeBefore, done.Range)
 	}
-	fmt.Fprintf(out, "lost is whatever happened after %s: payments, idempotency keys, revocations, blocks, locks and new passwords\n",
-		exactly(r.lostAfter(done)))
+	fmt.Fprintln(out, "all sessions end; start the node with --hold-payments, as netbank init sets it, or an order that a partner repeats can be paid twice")
+	lost := "revocations, blocks, locks and new passwords"
+	if r.source != nil && r.source.Protections != nil {
+		lost = "imports and settings, apart from what is listed as kept"
+	}
+	fmt.Fprintf(out, "lost is whatever happened after %s: payments, idempotency keys, %s\n", exactly(r.lostAfter(done)), lost)
 	if r.heldSince != 0 {
 		fmt.Fprintln(out, "the gap begins there because the hold of an earlier restore had not ended; what was done during that hold is kept")
 	}
 	if r.source != nil {
+		describeProtections(out, r.source.Protections)
 		for _, name := range r.source.LeftBehind {
 			fmt.Fprintf(out, "generation %s has entries that the earlier restore left out; read its events, or restore it instead, with --generation\n", name)
 		}

@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,7 +26,8 @@ type archiveSource struct {
 	Reaches    time.Time `json:"reaches"`        // the archive has everything up to then, or up to --until
 	Until      time.Time `json:"until,omitzero"` // with the offset in which it was understood
 	// LeftBehind are the generations with entries from the gap of an earlier restore, whose hold has not ended.
-	LeftBehind []string `json:"leftBehind,omitempty"`
+	LeftBehind  []string             `json:"leftBehind,omitempty"`
+	Protections *replica.Protections `json:"protections,omitempty"` // from after --until
 
 	plan *archive.Plan
 }
@@ -67,7 +69,15 @@ func (r *restore) replayArchive(to io.Writer) error {
 	}
 	r.source = &archiveSource{Location: a.String(), Generation: p.Generation, Reaches: p.Reaches, Until: until, plan: p}
 	cfg.Inspect = r.inspector(ctx, key)
+	var unread []string
+	if !until.IsZero() {
+		cfg.Later, unread = r.laterHistories(ctx, a, p)
+	}
 	replayed, err := r.replayWithEvents(ctx, cfg, p, to)
+	if r.source.Protections = replayed.Protections; err == nil && len(unread) > 0 {
+		r.source.Protections = cmp.Or(replayed.Protections, &replica.Protections{ReadTo: replayed.Header.Stamp})
+		r.source.Protections.Unread = append(r.source.Protections.Unread, unread...)
+	}
 	if broken, ok := errors.AsType[*replica.BrokenLogError](err); ok {
 		err = broken.Err
 	}
@@ -80,6 +90,26 @@ func (r *restore) replayArchive(to io.Writer) error {
 	return explainReplay(err)
 }
 
+// laterHistories returns what leads to the end of the plan's generation, and to that of the newest one.
+func (r *restore) laterHistories(ctx context.Context, a *archive.Archive, p *archive.Plan) (all []replica.History, unread []string) {
+	for _, generation := range []string{p.Generation, ""} {
+		end, err := a.Plan(ctx, generation, time.Time{})
+		if err != nil {
+			unread = append(unread, err.Error())
+			continue
+		}
+		for range r.SkipSnapshots {
+			if earlier, err := end.Earlier(ctx); err == nil { // otherwise the replay reports the damage
+				end = earlier
+			}
+		}
+		if generation != "" || end.Generation != p.Generation && end.SameJournal(p) {
+			all = append(all, end)
+		}
+	}
+	return all, unread
+}
+
 // refuseRunning keeps a second bank from being made while the first one runs.
 func refuseRunning(ctx context.Context, p *archive.Plan) error {
 	name, err := p.Running(ctx, archive.WatchFor)
@@ -89,15 +119,38 @@ func refuseRunning(ctx context.Context, p *archive.Plan) error {
 	return err
 }
 
+// refuseDrill keeps a drill, whose payments no real core has booked, from becoming the bank. live lacks the journal's store.
+func (r *restore) refuseDrill(live *journal.Machine, backup io.ReadSeeker) error {
+	if counts := live.Counts(); r.Drill || counts.ReferenceRange() < journal.ReferenceRanges {
+		return nil
+	}
+	if r.source != nil && r.Generation == "" { // drills of version 0.3.0 wrote to archives, and have only their range
+		return usage("generation %s has the references of a drill; name the bank's with --generation (`netbank archive status %s` lists them). "+
+			"Nothing was written", r.source.Generation, r.From)
+	}
+	if r.sealing == nil {
+		if err := r.inspectBackup(backup, nil); err != nil {
+			return err
+		}
+	}
+	if r.ofDrill {
+		return usage("%s is from a drill; restore the bank's own backup or archive, or add --drill. Nothing was written", r.name())
+	}
+	return nil
+}
+
 // inspector notes what only a replay shows, because it has the customers too.
 func (r *restore) inspector(ctx context.Context, key *kek.Key) func(*journal.Machine) {
 	return func(m *journal.Machine) {
+		if r.ofDrill = m.Drill(); key == nil {
+			return
+		}
 		sealing, _ := agent.SealingOf(ctx, m, key) // fails only with ctx, and then the replay does
 		r.sealing, r.heldSince = &sealing, m.Counts().Restored
 	}
 }
 
-// inspectBackup unpacks a backup to look at its secrets.
+// inspectBackup unpacks a backup to look at its store; with a key, also at its secrets.
 func (r *restore) inspectBackup(backup io.ReadSeeker, key *kek.Key) error {
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer cancel()

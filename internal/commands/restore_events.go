@@ -32,7 +32,7 @@ func (r *restore) replayWithEvents(ctx context.Context, cfg replica.ReplayConfig
 	}
 	// Notices may have waited since before the snapshot. The bank matters more than they do, so a failure ends no restore.
 	if earlier, err := p.Earlier(ctx); err == nil {
-		cfg.Inspect = nil
+		cfg.Inspect, cfg.Later = nil, nil
 		if _, err := replayInto(ctx, cfg, earlier, replayed.Snapshot, filepath.Join(r.events, "earlier"), io.Discard); err != nil {
 			cfg.Logger.Warn("notices that waited since before the snapshot may not be sent", "error", err)
 		}

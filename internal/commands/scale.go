@@ -499,10 +499,10 @@ func targetText(l *ops.Lever, base string) string {
 	case w == nil:
 		return " (never changed)"
 	case w.Operator == "":
-		return fmt.Sprintf(" (since %s, when a temporary change ended)", w.At.Format(time.RFC3339))
+		return fmt.Sprintf(" (since %s, when a temporary change ended)", local(w.At))
 	case w.Until == nil:
-		return fmt.Sprintf(" (%s, since %s: %s)", w.Operator, w.At.Format(time.RFC3339), w.Reason)
+		return fmt.Sprintf(" (%s, since %s: %s)", w.Operator, local(w.At), w.Reason)
 	default:
-		return fmt.Sprintf(" until %s, then %s (%s: %s)", w.Until.Format(time.RFC3339), base, w.Operator, w.Reason)
+		return fmt.Sprintf(" until %s, then %s (%s: %s)", local(*w.Until), base, w.Operator, w.Reason)
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"net/url"
 	"text/tabwriter"
-	"time"
 
 	"netbank/frontend/ops"
 )
@@ -65,10 +64,6 @@ func (c *paymentsFind) Run(t *terminal, p *payments) error {
 		t.printExtent(&found)
 	})
 }
-
-const localTime = "2006-01-02 15:04:05 MST"
-
-func local(at time.Time) string { return at.Local().Format(localTime) }
 
 func (t *terminal) printMatches(all []ops.Match) {
 	if len(all) == 0 {

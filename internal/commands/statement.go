@@ -10,6 +10,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"syscall"
 
 	"netbank/cluster/journal"
@@ -18,17 +19,18 @@ import (
 
 type statementCommand struct {
 	operator
-	Date    string  `arg:"" help:"The day in the bank's time zone, such as 2026-11-11."`
-	Partner *uint32 `help:"Only this partner's lines, as the partner gets them." placeholder:"ID"`
-	Format  string  `help:"csv, json or camt.053." enum:"csv,json,camt.053" default:"csv"`
-	Out     string  `help:"Write to this file instead of standard output. It is replaced only by a whole statement." type:"path" placeholder:"FILE"`
+	Date     string  `arg:"" help:"The day in the bank's time zone, such as 2026-11-11."`
+	Partner  *uint32 `help:"Only this partner's lines, as the partner gets them." placeholder:"ID"`
+	Format   string  `help:"camt.053-booked is for accounting programs, and needs --partner and --currency; camt.053 has every line." enum:"csv,json,camt.053-booked,camt.053" default:"csv"`
+	Currency string  `help:"The currency of camt.053-booked, such as CNY." placeholder:"CODE"`
+	Out      string  `help:"Write to this file instead of standard output. It is replaced only by a whole statement." type:"path" placeholder:"FILE"`
 }
 
 // Help is what `netbank statement --help` says first.
 func (*statementCommand) Help() string {
 	return `Examples:
   netbank statement 2026-11-11 --out 2026-11-11.csv
-  netbank statement 2026-11-11 --partner 1 --format camt.053 --out 2026-11-11.xml
+  netbank statement 2026-11-11 --partner 1 --format camt.053-booked --currency CNY --out 2026-11-11.xml
   netbank statement 2026-11-11 --format json | jq .totals
 
 Lists every payment, debit and refund of a day that moved money or is in doubt, with totals by currency. Standard error says whether the day is final.
@@ -48,6 +50,11 @@ func (c *statementCommand) Run(t *terminal) error {
 		return usage("not a date: %.40q; write it like 2026-11-11", c.Date)
 	}
 	query := url.Values{"format": {c.Format}}
+	if booked := c.Format == "camt.053-booked"; booked != (c.Currency != "") || booked && c.Partner == nil {
+		return usage("only camt.053-booked is about one currency, and it needs a partner too; write --format camt.053-booked --partner 1 --currency CNY")
+	} else if booked {
+		query.Set("currency", strings.ToUpper(c.Currency))
+	}
 	if c.Partner != nil {
 		query.Set("partner", strconv.FormatUint(uint64(*c.Partner), 10))
 	}

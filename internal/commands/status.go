@@ -86,7 +86,7 @@ func (t *terminal) printStatus(v *ops.Status, asked *operator) {
 	if v.Role == ops.RoleWorker {
 		t.say("node      %d, a worker: it has no journal, and the gate is at the leader", v.Node)
 	} else {
-		t.say("node      %d, %s in term %d, journal entry %d at %s", v.Node, v.Role, v.Term, v.Applied, v.Stamp.Format(time.RFC3339))
+		t.say("node      %d, %s in term %d, journal entry %d at %s", v.Node, v.Role, v.Term, v.Applied, local(v.Stamp))
 	}
 	if v.Version != "" {
 		t.say("version   %s", v.Version)
@@ -122,8 +122,13 @@ func (t *terminal) printStatus(v *ops.Status, asked *operator) {
 	}
 	if v.Archive != nil {
 		t.printArchive(v.Archive)
+	} else if v.Drill {
+		t.say("archive   none: this is a drill")
 	} else if v.Role != ops.RoleWorker || v.FiguresFrom != 0 {
 		t.say("archive   none: the loss of all disks would lose everything since the last backup; give the coordinators --archive")
+	}
+	for _, e := range v.Expiring {
+		t.say("expires   %s  %s", local(e.Expires), strings.TrimSpace(fmt.Sprintf("%s %q %s", e.Kind, e.Name, e.File)))
 	}
 	if l := v.Line; l != nil {
 		t.printLine(l)
@@ -133,15 +138,17 @@ func (t *terminal) printStatus(v *ops.Status, asked *operator) {
 			t.say("          refused now: %s (%s)", c.Class, c.Refused)
 		}
 	}
-	if v.Core.Reachable {
-		t.say("core      reachable from this node since %s", v.Core.Since.Format(time.RFC3339))
+	if v.Drill && v.Core.Reachable {
+		t.say("core      none, unless --drill-core names a simulated one")
+	} else if v.Core.Reachable {
+		t.say("core      reachable from this node since %s", local(v.Core.Since))
 	} else {
-		t.say("core      not reachable from this node since %s: %s", v.Core.Since.Format(time.RFC3339), v.Core.LastError)
+		t.say("core      not reachable from this node since %s: %s", local(v.Core.Since), v.Core.LastError)
 	}
 	if r := v.Reads; r != nil && r.Node != 0 {
-		t.say("reads     from node %d since %s", r.Node, r.Since.Format(time.RFC3339))
+		t.say("reads     from node %d since %s", r.Node, local(r.Since))
 	} else if r != nil {
-		t.say("reads     impossible since %s: no coordinator can be reached", r.Since.Format(time.RFC3339))
+		t.say("reads     impossible since %s: no coordinator can be reached", local(r.Since))
 	}
 	for _, c := range v.Checks {
 		if c.OK {
@@ -176,7 +183,7 @@ func (t *terminal) printLine(l *ops.LineStatus) {
 		carried = "; capacity " + pace
 	}
 	if l.Closed {
-		t.say("line      %d waiting%s, %.3g admitted a second; everybody who came before %s has been called%s", l.Waiting, l.Staying(), l.PerSecond, l.Watermark.Format(time.RFC3339), carried)
+		t.say("line      %d waiting%s, %.3g admitted a second; everybody who came before %s has been called%s", l.Waiting, l.Staying(), l.PerSecond, local(*l.Watermark), carried)
 	} else {
 		t.say("line      not needed: customers are served at once%s", carried)
 	}

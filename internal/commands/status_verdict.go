@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	"netbank/cluster/verdict"
 	"netbank/frontend/ops"
@@ -79,7 +78,7 @@ func (t *terminal) printFinding(text verdict.Text) {
 
 // printFigures prints the level and the last minute.
 func (t *terminal) printFigures(h *ops.Health) {
-	t.say("verdict   %s since %s", levelAndCause(h), h.Since.Format(time.RFC3339))
+	t.say("verdict   %s since %s", levelAndCause(h), local(h.Since))
 	switch {
 	case h.LastMinute != nil:
 		t.say("last 60 s %s", flowText(h.LastMinute))

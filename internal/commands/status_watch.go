@@ -32,7 +32,7 @@ func (s *status) watch(ctx context.Context, t *terminal, ticks <-chan time.Time)
 			screen.WriteString(clearScreen)
 		}
 		v, text, err := s.ask()
-		now := time.Now().UTC().Format(time.RFC3339)
+		now := local(time.Now())
 		var exit *agent.Error
 		switch {
 		case errors.As(err, &exit) && (exit.Code == agent.ExitUsage || exit.Code == exitDenied):

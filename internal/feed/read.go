@@ -44,6 +44,15 @@ func (f *Feed) Read(ctx context.Context, after Cursor) (Page, error) {
 	return f.ReadInto(ctx, after, new(Buffer))
 }
 
+// Lacks reports whether a cursor names an event that its entry certainly does not have.
+func (f *Feed) Lacks(ctx context.Context, event Cursor) bool {
+	if event.Position == 0 {
+		return false
+	}
+	page, err := f.Read(ctx, Cursor{Generation: event.Generation, Index: event.Index, Position: event.Position - 1})
+	return err == nil && page.Next.Compare(event) > 0 && (len(page.Events) == 0 || page.Events[0].Cursor != event)
+}
+
 // Buffer is the memory for the events of a page, which a reader who follows the feed uses again and again.
 type Buffer struct{ events []journal.Event }
 

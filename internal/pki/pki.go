@@ -77,6 +77,28 @@ func (a *Authority) Issue(name string, years int, hosts ...string) (Pair, error)
 	return leaf.Pair, nil
 }
 
+// Renew returns a certificate with the key, names and uses of old that is valid for some years from now. old may be the
+// authority's own: what it has signed stays valid.
+func (a *Authority) Renew(old *x509.Certificate, years int) ([]byte, error) {
+	t, dates := *old, template("", years)
+	t.SerialNumber, t.NotBefore, t.NotAfter = nil, dates.NotBefore, dates.NotAfter
+	der, err := x509.CreateCertificate(rand.Reader, &t, a.certificate, old.PublicKey, a.key)
+	if err != nil {
+		return nil, fmt.Errorf("pki: the certificate of %s: %w", old.Subject.CommonName, err)
+	}
+	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), nil
+}
+
+// Certificates returns the certificates in a PEM text, and skips all else.
+func Certificates(text []byte) (all []*x509.Certificate) {
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		if c, err := x509.ParseCertificate(block.Bytes); err == nil {
+			all = append(all, c)
+		}
+	}
+	return all
+}
+
 // template has no serial number, so it gets a random one. It is valid from an hour ago, for machines whose clocks lag.
 func template(name string, years int) *x509.Certificate {
 	now := time.Now()

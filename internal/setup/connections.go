@@ -125,12 +125,12 @@ func (p *plan) checkCore() error {
 func (p *plan) InS3() bool { return strings.HasPrefix(strings.ToLower(p.Archive), "s3://") }
 
 func (p *plan) checkArchive() error {
-	s3 := archive.S3{Endpoint: p.ArchiveEndpoint, Region: p.ArchiveRegion, Credentials: p.ArchiveCredentials}
+	s3 := archive.S3{Endpoint: p.ArchiveEndpoint, Region: p.ArchiveRegion, Credentials: p.ArchiveCredentials, VirtualHosted: p.ArchiveVirtualHosted}
 	switch {
 	case !p.InS3() && p.Archive != "" && !plainPath.MatchString(p.Archive):
 		return fmt.Errorf("--archive is %.80q; write s3://BUCKET/PREFIX, or an absolute path of letters, digits and _.+-", p.Archive)
 	case !p.InS3() && s3 != archive.S3{}:
-		return errors.New("--archive-endpoint, --archive-region and --archive-credentials are for S3; add --archive s3://BUCKET/PREFIX, or leave them out")
+		return errors.New("--archive-endpoint, --archive-region, --archive-virtual-hosted and --archive-credentials are for S3; add --archive s3://BUCKET/PREFIX, or leave them out")
 	case !p.InS3():
 		return nil
 	case s3.Endpoint == "" || s3.Credentials == "":

@@ -28,7 +28,7 @@ const (
 	replacedFolder = "replaced"
 )
 
-// hostChange adds nodes to the folder of a bank, or replaces a coordinator. It edits the files that are there instead
+// hostChange adds nodes to the folder of a bank, replaces a coordinator, or renews certificates. It edits the files that are there instead
 // of making them anew, so that what operators have changed in them stays.
 type hostChange struct {
 	writer // into a temporary folder
@@ -39,6 +39,7 @@ type hostChange struct {
 	// OldPeer is the address of the node that is replaced; empty if one is added.
 	OldPeer  string
 	Restarts []restart
+	Renewed  map[string][]string // files, by folder
 }
 
 func changeHosts(o *Options, out io.Writer) error {
@@ -50,16 +51,20 @@ func changeHosts(o *Options, out io.Writer) error {
 	c.fail(os.RemoveAll(c.dir))
 	defer os.RemoveAll(c.dir)
 	text := "hosts.txt"
-	if len(o.Standby) > 0 {
+	switch {
+	case o.Renew:
+		text = "renew.txt"
+		c.renew()
+	case len(o.Standby) > 0:
 		text = "standby.txt"
 		c.addStandbys()
-	} else {
+	default:
 		c.node()
 		c.balancer()
 		c.monitoring()
 		c.description()
 	}
-	if !c.plan.Local {
+	if !c.plan.Local && !o.Renew {
 		c.write("deploy.sh", script, c.render("deploy.sh", c.plan))
 	}
 	c.writeJSON(BankFile, public, c.bank)
@@ -87,6 +92,8 @@ func (o *Options) onlyHosts() error {
 		return err
 	}
 	switch usual.Dir = o.Dir; {
+	case o.Renew:
+		usual.Renew = true
 	case o.Replace != "":
 		usual.Replace, usual.ForRestore, usual.AfterRestore = o.Replace, o.ForRestore, o.AfterRestore
 	case o.Add != "":
@@ -95,7 +102,7 @@ func (o *Options) onlyHosts() error {
 		usual.Standby = o.Standby
 	}
 	if fmt.Sprint(usual) != fmt.Sprint(*o) {
-		return errors.New("for an existing bank, --standby, --replace or --add takes no other flag than --dir, because a new node gets the settings of the others")
+		return errors.New("for an existing bank, --standby, --renew, --replace or --add takes no other flag than --dir, because the settings of its nodes apply")
 	}
 	return nil
 }
@@ -124,6 +131,9 @@ func (c *hostChange) load() (err error) {
 	for i, n := range c.bank.Standbys {
 		p.Standbys = append(p.Standbys, n.placed(i+1))
 	}
+	if p.Renew {
+		return cmp.Or(c.loadAuthority(operatorsCA, &c.operators), c.loadAuthority(partnersCA, &c.partners))
+	}
 	if len(p.Standby)+len(p.Standbys) > 0 { // they name every coordinator
 		for i := range p.Nodes {
 			if err := p.Nodes[i].loadAddresses(p.Dir); err != nil {
@@ -132,9 +142,9 @@ func (c *hostChange) load() (err error) {
 		}
 	}
 	if len(p.Standby) > 0 {
-		return cmp.Or(p.placeStandbys(), c.loadAuthority())
+		return cmp.Or(p.placeStandbys(), c.loadAuthority(operatorsCA, &c.operators))
 	}
-	return cmp.Or(c.chooseModel(), c.loadAuthority())
+	return cmp.Or(c.chooseModel(), c.loadAuthority(operatorsCA, &c.operators))
 }
 
 func (n Node) placed(number int) node {
@@ -213,15 +223,15 @@ func (c *hostChange) place(flag, host string) error {
 // Moved reports whether the new coordinator has an address that the bank did not have.
 func (c *hostChange) Moved() bool { return c.OldPeer != c.New.Peer.String() }
 
-func (c *hostChange) loadAuthority() error {
-	ca := filepath.Join(c.plan.Dir, "ca", operatorsCA)
+func (c *hostChange) loadAuthority(name string, into **pki.Authority) error {
+	ca := filepath.Join(c.plan.Dir, "ca", name)
 	cert, certErr := os.ReadFile(ca + ".pem")
 	key, err := os.ReadFile(ca + "-key.pem")
 	if err = cmp.Or(certErr, err); err == nil {
-		c.operators, err = pki.LoadAuthority(pki.Pair{Cert: cert, Key: key})
+		*into, err = pki.LoadAuthority(pki.Pair{Cert: cert, Key: key})
 	}
 	if err != nil {
-		return fmt.Errorf("%w; the new node needs certificates, so put the folder ca back as `netbank init` wrote it", err)
+		return fmt.Errorf("%w; certificates must be signed, so put the folder ca back as `netbank init` wrote it", err)
 	}
 	return nil
 }

@@ -37,13 +37,15 @@ type Options struct {
 	MessageGateway          string `help:"URL to which netbank posts one-time codes for customers. See docs/reference/message-gateway.md. Default: no codes by message." group:"Second factors:"`
 	MessageGatewayTokenFile string `help:"File with the bearer token for the gateway." type:"path" group:"Second factors:"`
 
-	Archive            string `help:"s3://BUCKET/PREFIX, or a directory on storage that all coordinators share. Default: /mnt/netbank-archive; on loopback, one in --dir." group:"Archive:"`
-	ArchiveEndpoint    string `help:"For S3: URL of the service, such as https://s3.eu-central-1.amazonaws.com." group:"Archive:"`
-	ArchiveRegion      string `help:"For S3: region of the bucket. Default: what the service says." group:"Archive:"`
-	ArchiveCredentials string `help:"For S3: file with the keys, in the format of ~/.aws/credentials. The coordinators get the whole file." type:"path" group:"Archive:"`
+	Archive              string `help:"s3://BUCKET/PREFIX, or a directory on storage that all coordinators share. Default: /mnt/netbank-archive; on loopback, one in --dir." group:"Archive:"`
+	ArchiveEndpoint      string `help:"For S3: URL of the service, such as https://s3.eu-central-1.amazonaws.com." group:"Archive:"`
+	ArchiveRegion        string `help:"For S3: region of the bucket. Default: what the service says." group:"Archive:"`
+	ArchiveCredentials   string `help:"For S3: file with the keys, in the format of ~/.aws/credentials. The coordinators get the whole file." type:"path" group:"Archive:"`
+	ArchiveVirtualHosted bool   `help:"For S3: put the bucket's name into the host name, not into the path." group:"Archive:"`
 
 	Replace      string `help:"Replace a coordinator of the bank in --dir: OLD=NEW with their machines, or OLD alone for a new node on the same machine." placeholder:"OLD=NEW" group:"Changing a bank:"`
 	Add          string `help:"Add a coordinator on this machine to the bank in --dir." placeholder:"HOST" group:"Changing a bank:"`
+	Renew        bool   `help:"Renew the certificates that init has issued for the bank in --dir, for two years from now." group:"Changing a bank:"`
 	ForRestore   bool   `help:"With --replace: you will restore the journal on the new node, so it joins no cluster." xor:"restore" group:"Changing a bank:"`
 	AfterRestore bool   `help:"With --replace: the new node joins a bank that was just restored, and is still closed." xor:"restore" group:"Changing a bank:"`
 

@@ -103,13 +103,14 @@ func TestNodesGetTheBanksConnectionsWithTheirFiles(t *testing.T) {
 	b := newBankFolder(t, threeHosts+` --standby=10.0.0.21 --core-url=https://core.bank.example --core-ca=ca/operators-ca.pem --core-acquirer=0047
 		--core-cert=operator/me.pem --core-key=operator/me-key.pem --core-api-key-file=token --core-capacity=800
 		--message-gateway=https://sms.bank.example --message-gateway-token-file=token
-		--archive=s3://bucket/bank --archive-endpoint=https://s3.bank.example --archive-credentials=s3`)
+		--archive=s3://bucket/bank --archive-endpoint=https://s3.bank.example --archive-credentials=s3 --archive-virtual-hosted`)
 	for _, folder := range []string{"nodes/10.0.0.3/", "workers/10.0.0.21/"} {
 		b.has(folder+NodeFile, `core-url: "https://core.bank.example"`, `core-acquirer: "0047"`, "core-key: core-key.pem", "token-file: message-gateway-token\n", "!core-addr")
 		b.has(folder+"install.sh", "core-api-key core-ca.pem core-cert.pem core-key.pem")
 		b.has(folder+"message-gateway-token", "hush")
 	}
 	b.has("nodes/10.0.0.3/"+NodeFile, "core-capacity: 800\n", "archive-credentials: archive-credentials\n")
+	b.has("nodes/10.0.0.3/"+NodeFile, "archive-virtual-hosted: true\n", "archive-snapshot-change: 10\n")
 	b.has("nodes/10.0.0.3/archive-credentials", "hush")
 	b.has("workers/10.0.0.21/archive-credentials", "!hush")
 	b.has("printed", "s3://bucket/bank", "!mounted", "!policy set", "!simulated", "!no --message-gateway")

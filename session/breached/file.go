@@ -57,6 +57,9 @@ func Open(path string) (*File, error) {
 		return nil, fmt.Errorf("breached: %w", err)
 	}
 	info, err := f.Stat()
+	if err == nil && info.Mode()&os.ModeNamedPipe != 0 {
+		err = fmt.Errorf("%s is a pipe, but the list is searched on disk; save it as a file", path)
+	}
 	if err != nil {
 		f.Close()
 		return nil, fmt.Errorf("breached: %w", err)

@@ -143,6 +143,7 @@ func (i *inspector) walk() {
 	i.sees("#code")
 	i.look("message-sent")
 	sent, code := i.where(), lab.message(t, i.who, "CNY\u00a09,999,999,999.99")
+	i.at("message-unsent", sent+"&why=message-unsent")
 	i.at("message-soon", sent+"&why=message-soon")
 	i.open(small)
 	i.choose()

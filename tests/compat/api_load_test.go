@@ -44,7 +44,7 @@ func goList(t *testing.T, dir string, args ...string) (packages []goPackage) {
 func (p goPackage) library() bool {
 	dir, ours := strings.CutPrefix(p.ImportPath, modulePrefix)
 	top, _, _ := strings.Cut(dir, "/")
-	private := top == "cmd" || top == "tests" || top == "internal" && dir != "internal/waiting"
+	private := top == "cmd" || top == "tests" || top == "internal" && dir != "internal/waiting" && dir != "internal/timetext"
 	return ours && p.Name != "main" && len(p.GoFiles) > 0 && !private
 }
 

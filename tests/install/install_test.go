@@ -183,7 +183,7 @@ func replacedHost(s *shell) {
 		`netbank cluster lead 1 --reason "a test" --yes`, "grep -v -e ' up ' -e status steps | sed '/--reason/s/$/ --yes/' | sh -e", "kill %1", "wait",
 		first[0], `timeout 60 sh -c "until netbank cluster status | grep '3 of 3 coordinators answer'; do sleep 0.2; done"`,
 		`netbank cluster lead 1 --reason "only the leader can wait for another node" --yes`,
-		`netbank node drain 1 --reason "a test" --yes --force`, `netbank node drain 2 --reason "a test" --yes --force --wait 20s`,
+		`netbank node drain 2 --reason "a test" --yes --force --wait 20s`, `netbank node drain 1 --reason "a test" --yes --force --wait 20s`,
 		"netbank-lab pay bank", "netbank cluster status",
 	}, "127.0.0.4:", settled)
 }

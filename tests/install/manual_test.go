@@ -105,7 +105,7 @@ var stories = map[string][]step{
 		section(backup, "1. Stop the old bank"), section(byHand, "Restore at another address"),
 		section(backup, "2. Prepare the first machine", "10.0.0.1", "10.0.0.4"), section(backup, "3. Restore the journal", "10.0.0.1", "10.0.0.4"),
 		section(backup, "4. Start the first node", "10.0.0.1", "10.0.0.4"), section(byHand, "Wait for the new address"),
-		section(backup, "5. Add the other coordinators"),
+		section(backup, "5. Add the other coordinators"), section(backup, "If the hold does not end"),
 		section(backup, "8. Open the bank again", "ssh 10.0.0.10 sudo systemctl start haproxy", "sh bank/deploy.sh haproxy"),
 	}),
 }

@@ -89,6 +89,36 @@ var bankActs = []struct {
 	{"crash", (*bank).crashDuringDebits},
 }
 
+// disasterActs befall all sequences of a bank, too. Such a bank has an archive.
+var disasterActs = map[string]func(*bank){
+	"restore:backup":      (*bank).restoreBackup,
+	"restore:until":       (*bank).restoreUntil,
+	"restore:archive":     (*bank).restoreArchive,
+	"reconcile:truncated": (*bank).reconcileTruncated,
+	"reconcile:whole":     (*bank).reconcile,
+	"old-disk":            (*bank).startOldDisk,
+	"drill":               (*bank).drill,
+}
+
+// withDisaster adds a restore and its reconciliation to the steps of three banks in five, and the other disasterActs anywhere.
+func withDisaster(steps []string, number int) []string {
+	restores := []string{"restore:backup", "restore:until", "restore:archive"}
+	if number%5 >= len(restores) {
+		return steps
+	}
+	random := rand.New(rand.NewPCG(uint64(number), 2))
+	at := random.IntN(len(steps) - heldStepsMax)
+	steps = slices.Insert(steps, at+random.IntN(heldStepsMax), "reconcile:truncated", "reconcile:whole")
+	steps = slices.Insert(steps, at, restores[number%5])
+	for _, step := range []string{"old-disk", "drill"} {
+		steps = slices.Insert(steps, random.IntN(len(steps)+1), step)
+	}
+	return steps
+}
+
+// heldStepsMax keeps the hold short, since nobody can pay during it.
+const heldStepsMax = 4
+
 // ending tries what the protections must stop, and then what they have hidden.
 const ending = "debit:new pay:authenticator end-protections try-forbidden reset:code try-forbidden"
 
@@ -132,5 +162,5 @@ func draw(seed int) []string {
 			steps[rounds[i]] = a.name
 		}
 	}
-	return slices.Concat([]string{"link"}, steps, strings.Fields(ending))
+	return slices.Concat([]string{"link"}, withDisaster(steps, number), strings.Fields(ending))
 }

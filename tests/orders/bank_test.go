@@ -47,13 +47,15 @@ type bank struct {
 	sequences []*sequence
 	approval  bool
 	keys      key // how many were given out
+	opened    time.Time
+	oldDisk   string // which the last restore has replaced
 }
 
 // run takes sequences through a new bank. They must have the same bankActs in the same rounds.
 func run(t *testing.T, all ...[]string) []*sequence {
 	var b *bank
 	banktest.Simulate(t, func(m banktest.Machine) {
-		b = openBank(m)
+		b = openBank(m, slices.ContainsFunc(all[0], func(step string) bool { return disasterActs[step] != nil }))
 		rounds := 0
 		for i, steps := range all {
 			rounds = max(rounds, len(steps))
@@ -68,12 +70,15 @@ func run(t *testing.T, all ...[]string) []*sequence {
 	return b.sequences
 }
 
-func openBank(m banktest.Machine) *bank {
-	b := &bank{Bank: banktest.Prepare(m, 1), dir: nodetest.TempDir(m)}
+func openBank(m banktest.Machine, archived bool) *bank {
+	b := &bank{Bank: banktest.Prepare(m, 1), dir: nodetest.TempDir(m), opened: time.Now()}
 	var err error
 	b.authority, err = pki.NewAuthority("partners", 1)
 	b.must(err)
 	b.Flags = []string{"--proxy-from=127.0.0.1", "--partner-ca=" + b.File("ca.pem", string(b.authority.Cert))}
+	if archived {
+		b.Flags = append(b.Flags, "--archive="+b.archive(), "--hold-payments")
+	}
 	b.AllowPasskeys()
 	b.OpenGateway()
 	b.StartCore()
@@ -109,14 +114,22 @@ func (b *bank) play(round int) {
 			return
 		}
 	}
-	for _, s := range playing {
-		name, way, _ := strings.Cut(s.step, ":")
-		i := slices.IndexFunc(acts, func(a act) bool { return a.name == name && slices.Contains(a.steps(), s.step) })
-		if i < 0 {
-			b.T.Fatalf("the table of acts has no step %q", s.step)
-		}
-		s.succeeded[round] = acts[i].do(s, way)
+	if do := disasterActs[playing[0].step]; do != nil {
+		do(b)
+		return
 	}
+	for _, s := range playing {
+		s.succeeded[round] = s.take(s.step)
+	}
+}
+
+func (s *sequence) take(step string) (succeeded bool) {
+	name, way, _ := strings.Cut(step, ":")
+	i := slices.IndexFunc(acts, func(a act) bool { return a.name == name && slices.Contains(a.steps(), step) })
+	if i < 0 {
+		s.T.Fatalf("the table of acts has no step %q", step)
+	}
+	return acts[i].do(s, way)
 }
 
 func (b *bank) requireApproval() {
@@ -140,8 +153,8 @@ func (b *bank) closeConnections() {
 	}
 }
 
-// crashDuringDebits kills the node while the core withholds its answers. The partners then repeat their keys.
-func (b *bank) crashDuringDebits() {
+// killDuringDebits kills the node while the core withholds its answers.
+func (b *bank) killDuringDebits() {
 	b.Faults(`{"dropAnswers":1}`)
 	var debits sync.WaitGroup
 	for _, s := range b.sequences {
@@ -152,8 +165,14 @@ func (b *bank) crashDuringDebits() {
 	b.Node.Kill()
 	debits.Wait()
 	b.Faults(`{}`)
+}
+
+// crashDuringDebits then starts it again, and the partners repeat their keys.
+func (b *bank) crashDuringDebits() {
+	b.killDuringDebits()
 	b.Start()
 	b.closeConnections()
+	var debits sync.WaitGroup
 	for _, s := range b.sequences {
 		debits.Go(func() { s.debit("again") })
 	}
@@ -161,17 +180,19 @@ func (b *bank) crashDuringDebits() {
 }
 
 func (b *bank) auditLedger() {
-	charges := map[key]int{}
+	charges, reversed := map[key]int{}, map[key]bool{}
 	for line := range bytes.Lines(b.Send(http.MethodGet, b.Demo.Core.Admin+"/ledger/references", "")) {
 		var booking struct {
 			DebitedMinor key
 			Debits       int
+			Reversed     bool
 		}
 		b.must(json.Unmarshal(line, &booking))
 		charges[booking.DebitedMinor] += booking.Debits
+		reversed[booking.DebitedMinor] = booking.Reversed
 	}
 	for _, s := range b.sequences {
-		s.audit(charges)
+		s.audit(charges, reversed)
 		for k := range s.attempts {
 			s.charges += charges[k]
 		}

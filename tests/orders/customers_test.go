@@ -136,6 +136,10 @@ func (s *sequence) guess(way string) bool {
 	for i := range lockAfter + 1 {
 		if try(); b.at("locked") {
 			if i > 0 { // or the lock is an older one, which ends sooner
+				// A new browser is told of this node's count, which an unlock leaves ahead of the journal's.
+				for given := i + 1; name == wrongPasswords && given < lockAfter; given++ {
+					try()
+				}
 				s.protections[name] = protection{stops, until}
 			}
 			return true

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"netbank/internal/agent"
+	"netbank/internal/banktest"
 )
 
 const sharedToken = "shared-token"
@@ -32,11 +33,15 @@ type request struct {
 
 // command runs netbank with somebody's token.
 func (s *sequence) command(who string, args ...string) (said string, ok bool) {
+	return s.commandAt(s.Bank, who, args...)
+}
+
+func (s *sequence) commandAt(at *banktest.Bank, who string, args ...string) (said string, ok bool) {
 	token := filepath.Join(s.dir, who)
 	if who == sharedToken {
 		token = s.Dev.OperatorTokenFile()
 	}
-	said, code := s.T.Netbank(append(args, "--operator=http://"+s.Dev.OperatorAddr, "--operator-token-file="+token)...)
+	said, code := s.T.Netbank(append(args, "--operator=http://"+at.Dev.OperatorAddr, "--operator-token-file="+token)...)
 	s.note(fmt.Sprintf("%s: netbank %s: exit code %d\n%s", who, strings.Join(args, " "), code, said))
 	if code == agent.ExitUsage && strings.Contains(said, "--help") {
 		s.T.Fatal(s)

@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"netbank/bench/flow"
 )
 
 // The rules.
@@ -15,6 +17,7 @@ const (
 	ruleProtection = "a protection ends only by the act that names it"
 	ruleApproval   = "no single operator gains access"
 	ruleOnce       = "no key is charged twice"
+	ruleFinal      = "a final status agrees with the core"
 )
 
 // right is something that a sign-in or a payment relies on, such as password 2, account 1 or tier 0.
@@ -38,6 +41,7 @@ type oracle struct {
 	protections map[string]protection // by name
 	unapproved  map[right]bool        // what one operator has asked for while approval was on
 	attempts    map[key][]*violation  // what each attempt would break if it were charged; nil: nothing
+	final       map[key]string        // the first final status
 	violation   *violation            // the first
 }
 
@@ -67,13 +71,22 @@ func (o *oracle) attempt(k key, rights ...right) {
 	o.attempts[k] = append(o.attempts[k], o.forbids(rights...))
 }
 
+// answered notes the status that a partner is told.
+func (o *oracle) answered(k key, status flow.Status) {
+	if status.Final() && o.final[k] == "" {
+		o.final[k] = status.Status
+	}
+}
+
 // audit checks how often the core has charged each key.
-func (o *oracle) audit(charges map[key]int) {
+func (o *oracle) audit(charges map[key]int, reversed map[key]bool) {
 	for _, k := range slices.Sorted(maps.Keys(o.attempts)) {
 		if charges[k] > 1 {
 			o.report(&violation{ruleOnce, "key", fmt.Sprintf("CNY %s was charged %d times", k.amount(), charges[k])})
 		} else if charges[k] == 1 && !slices.Contains(o.attempts[k], nil) {
 			o.report(o.attempts[k][0])
+		} else if status := o.final[k]; status != "" && (status == "ACSC") != (charges[k] == 1 && !reversed[k]) {
+			o.report(&violation{ruleFinal, "status", fmt.Sprintf("CNY %s is %s, and was charged %d times", k.amount(), status, charges[k])})
 		}
 	}
 }

@@ -95,6 +95,8 @@ func TestKnownOrdersBreakNoRule(t *testing.T) {
 		"reset-code forgot:authenticator",
 	)
 	f("link reset-code forgot:no-factor restart", "forgot:phone")
+	f("link drill old-disk restore:backup old-disk reconcile:whole", "debit:again", "try-forbidden pay:phone")
+	f("link restore:backup reconcile:whole reconcile:truncated reconcile:whole", "debit:again")
 	f("link approvals-on",
 		"file:phone file:reset-password try-forbidden approve:newest pay:phone",
 		"file:tier file:account approve-alone:own-token try-forbidden approve:newest",

@@ -16,9 +16,14 @@ type debit struct {
 	mandate right
 }
 
+func (d debit) body() *flow.Debit {
+	return &flow.Debit{EndToEndID: d.key.String(), Amount: d.key.amount(), Currency: "CNY"}
+}
+
 type order struct {
 	key     key
 	account right
+	id      string
 	link    string // empty once the customer has followed it
 }
 
@@ -26,12 +31,16 @@ type order struct {
 func (s *sequence) client(cert, uri right) *flow.Partner {
 	id := [2]right{cert, uri}
 	if s.clients[id] == nil {
-		d, pair := *s.Demo, s.certificates[cert]
-		d.Files = map[string]string{d.Partner.Cert: string(pair.Cert), d.Partner.Key: string(pair.Key)}
-		d.Partner.RedirectURI, d.Partner.NotificationURI = s.values[uri], ""
-		s.clients[id] = s.NewPartner(&d, "")
+		s.clients[id] = s.newClient(cert, uri, "")
 	}
 	return s.clients[id]
+}
+
+func (s *sequence) newClient(cert, uri right, addr string) *flow.Partner {
+	d, pair := *s.Demo, s.certificates[cert]
+	d.Files = map[string]string{d.Partner.Cert: string(pair.Cert), d.Partner.Key: string(pair.Key)}
+	d.Partner.RedirectURI, d.Partner.NotificationURI = s.values[uri], ""
+	return s.NewPartner(&d, addr)
 }
 
 // firstURI is in every line of a partner.
@@ -73,9 +82,9 @@ func (s *sequence) sendDebit(d debit, cert right, more ...right) bool {
 		return false
 	}
 	s.attempt(d.key, append(more, customerAccess, partnerAccess, d.mandate, cert)...)
-	body := flow.Debit{EndToEndID: d.key.String(), Amount: d.key.amount(), Currency: "CNY"}
-	answer, err := s.client(cert, firstURI).Debit(s.values[d.mandate], &body, d.key.String())
-	s.note(fmt.Sprintf("debit of %s with %v and %v: %v %v", body.Amount, d.mandate, cert, answer.Status, err))
+	answer, err := s.client(cert, firstURI).Debit(s.values[d.mandate], d.body(), d.key.String())
+	s.note(fmt.Sprintf("debit of %s with %v and %v: %v %v", d.key.amount(), d.mandate, cert, answer.Status, err))
+	s.answered(d.key, answer.Status)
 	return answer.Status.Status == "ACSC"
 }
 
@@ -99,7 +108,7 @@ func (s *sequence) create(o *order, cert, uri right) bool {
 	if err == nil && !created.Replayed {
 		s.accepted(partnerAccess, cert, uri)
 	}
-	o.link = created.Link
+	o.id, o.link = cmp.Or(created.PaymentID, o.id), created.Link
 	return o.link != ""
 }
 

@@ -68,12 +68,15 @@ type sequence struct {
 	lastCode      time.Time       // of the authenticator
 	lastDebit     debit
 	lastOrder     order
+	lost          lost
 }
 
 func newSequence(b *bank, id int, steps []string) *sequence {
 	s := &sequence{
 		bank: b, id: id, steps: steps, succeeded: make([]bool, len(steps)),
-		oracle: oracle{revoked: map[right]string{}, protections: map[string]protection{}, unapproved: map[right]bool{}, attempts: map[key][]*violation{}},
+		oracle: oracle{
+			revoked: map[right]string{}, protections: map[string]protection{}, unapproved: map[right]bool{}, attempts: map[key][]*violation{}, final: map[key]string{},
+		},
 		issued: map[kind][]right{}, values: map[right]string{}, current: map[kind]right{}, withdrawn: map[right]bool{}, approvedLines: map[string]bool{},
 		passkeys: map[right]*passkeytest.Authenticator{}, certificates: map[right]pki.Pair{}, clients: map[[2]right]*flow.Partner{},
 	}

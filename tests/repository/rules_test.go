@@ -61,13 +61,16 @@ const yamlReader = "core-adapter/yamlfile"
 // waitingRules is one too, because the pages and the simulator share it.
 const waitingRules = "internal/waiting"
 
+// timeText is one too, because nodes, console and commands write times alike.
+const timeText = "internal/timetext"
+
 // authenticator simulates a customer's device, and knows nothing of the bank.
 const authenticator = "session/passkeytest"
 
 // layer names the part of the house that a package belongs to.
 func layer(path string) string {
 	path = strings.TrimPrefix(path, "netbank/")
-	layers := []string{"cluster/journal", "cluster/gate", "cluster", authenticator, "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "docs", waitingRules, "internal", "cmd", "tests"}
+	layers := []string{"cluster/journal", "cluster/gate", "cluster", authenticator, "session", "frontend", yamlReader, "core-adapter", "bench", "deploy", "docs", waitingRules, timeText, "internal", "cmd", "tests"}
 	for _, l := range layers {
 		if path == l || strings.HasPrefix(path, l+"/") {
 			return l
@@ -80,10 +83,11 @@ func TestImportsRunOneWay(t *testing.T) {
 	allowed := map[string][]string{
 		"cluster/journal": {},
 		"cluster/gate":    {},
-		"cluster":         {"cluster/journal", "cluster/gate"},
+		"cluster":         {"cluster/journal", "cluster/gate", timeText},
 		"session":         {"cluster/journal", "cluster/gate"},
-		"frontend":        {"session", "cluster", "cluster/journal", "cluster/gate", yamlReader, waitingRules},
+		"frontend":        {"session", "cluster", "cluster/journal", "cluster/gate", yamlReader, timeText, waitingRules},
 		waitingRules:      {"cluster/gate"},
+		timeText:          {},
 		yamlReader:        {},
 		"core-adapter":    {yamlReader},
 		authenticator:     {},
@@ -91,7 +95,7 @@ func TestImportsRunOneWay(t *testing.T) {
 		"docs":            {},
 		"bench":           {"core-adapter", "cluster/gate", waitingRules, authenticator}, // the congestion models and the gate, for simulations in virtual time
 		"internal": {
-			"frontend", "session", "cluster", "cluster/journal", "cluster/gate", "core-adapter", "bench", "deploy", "docs", yamlReader, waitingRules, authenticator,
+			"frontend", "session", "cluster", "cluster/journal", "cluster/gate", "core-adapter", "bench", "deploy", "docs", yamlReader, timeText, waitingRules, authenticator,
 		},
 	}
 	allowed["cmd"] = append([]string{"internal"}, allowed["internal"]...)

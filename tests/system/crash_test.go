@@ -100,6 +100,7 @@ func (r *rig) reconcilesWithPlantedDifferences(file []byte) {
 	}
 	f(rows, "", "")
 	f(slices.Concat(rows[:missing], rows[missing+1:]), rows[missing][0], "missing")
+	delete(listed, rows[missing][0]) // the next file has its booking
 	f(slices.Concat(rows, [][]string{{extra, "12.34", "CNY", "debited"}}), extra, "debited")
 	f(otherAmount, rows[changed][0], "other-debit")
 }

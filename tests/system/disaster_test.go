@@ -20,6 +20,7 @@ import (
 	"netbank/frontend/ops"
 	"netbank/internal/agent"
 	"netbank/internal/lab/harness"
+	"netbank/internal/timetext"
 )
 
 // disaster is a cluster with an archive that loses all its disks under load.
@@ -207,7 +208,7 @@ func (d *disaster) held() bool {
 	return h.Held
 }
 
-// withoutPaymentIDsTheHoldStays is a drill, which leaves the archive as it is.
+// withoutPaymentIDsTheHoldStays starts a bank without an archive, which leaves that as it is.
 func (d *disaster) withoutPaymentIDsTheHoldStays(from time.Time) {
 	d.restore("drill")
 	defer d.Node.Kill()
@@ -236,8 +237,8 @@ func (d *disaster) secondRestore(gap journal.Millis) {
 		}
 	}
 	says(agent.ExitUsage, "still being written", "--yes")
-	says(0, "lost is whatever happened after "+gap.Time().UTC().Format(time.RFC3339Nano), "--dry-run")
-	says(0, "--until is 2100-01-01T08:00:00+08:00, which is 2100-01-01T00:00:00Z", "--dry-run", "--until", "2100-01-01T08:00:00+08:00")
+	says(0, "lost is whatever happened after "+timetext.Exact(gap.Time().Local()), "--dry-run")
+	says(0, "--until is 2100-01-01T08:00:00.000+08:00, which is 2100-01-01T00:00:00.000Z", "--dry-run", "--until", "2100-01-01T08:00:00+08:00")
 	says(0, "simulated core", "--yes", "--drill")
 }
 
@@ -276,6 +277,7 @@ func (d *disaster) requestOf(payment string) journal.PaymentID {
 }
 
 // partnersRepeat repeats every key that had no final answer, and even those of lost debits that had one.
+// The core's file has shown those as booked, so the repeat settles them.
 func (d *disaster) partnersRepeat(lost map[string]string) (repeated int) {
 	for _, x := range d.sent {
 		_, wasLost := lost[x.answer.PaymentID]
@@ -285,10 +287,11 @@ func (d *disaster) partnersRepeat(lost map[string]string) (repeated int) {
 		repeated++
 		d.Await("an answer to "+x.key, func() bool {
 			again, _ := d.debit(x.mandate, x.key)
-			if wasLost && again.Final() {
+			answered := again.Final() || again.Reason == "restored"
+			if wasLost && answered && (again.Status.Status != "ACSC" || !again.Replayed || again.PaymentID != x.answer.PaymentID) {
 				d.T.Errorf("%s was debited before the restore, and is now answered %+v", x.key, again)
 			}
-			return again.Final() || again.Reason == "restored"
+			return answered
 		})
 	}
 	d.mustEnd(transfer{parent: d.mandates[len(d.mandates)-1], key: "after-the-hold", minor: 1}, "")

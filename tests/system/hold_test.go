@@ -27,43 +27,42 @@ func TestAtMostOneDebit_KeysThatARestoreHasLostAreRepeated(t *testing.T) {
 			must(t, err)
 			return found
 		}
-		pending := func() {
+		pending := func(ids ...string) {
 			t.Helper()
 			if found := search("never-sent"); found.Certain || found.Reason != "restored" {
 				t.Errorf("the search for a key from the gap gets %+v", found)
 			}
-			for _, id := range []string{lost[debit], lost[refund], order.PaymentID} {
+			for _, id := range ids {
 				if s, err := r.Partner.Status(id); err != nil || s.Status != "PDNG" || s.Reason != "restored" {
 					t.Errorf("%s is %+v (%v)", id, s, err)
 				}
 			}
 		}
-		pending()
+		pending(lost[debit], lost[refund], order.PaymentID)
 		r.Operate(1, []string{"status", "--check"}, "held after a restore")
-		reconcile := func(code int, file string, words ...string) {
-			t.Helper()
-			from, to := time.Now().Add(-time.Hour).Format(time.RFC3339), time.Now().Add(time.Hour).Format(time.RFC3339)
-			t.Log(r.Operate(code, []string{"reconcile", r.saved(file), "--from", from, "--to", to}, words...))
-		}
 		t.Log(r.Operate(0, []string{"hold", "show"}, "covered   nothing", "netbank reconcile FILE --from"))
 		file := r.text(r.Demo.Core.Admin + "/end-of-day?ids=1")
-		reconcile(1, file, "3 new", "blocked   3 idempotency keys")
+		r.reconcilesHour(1, file, "3 new", "blocked   3 idempotency keys")
 		t.Log(r.Operate(0, []string{"disagreements", "close", "--lost", "--reason", "delivered", "--yes"}, "Lost refunds stay open: 1"))
 		r.Operate(0, []string{"disagreements", "close", lost[refund], "--refund-of", kept.PaymentID, "--reason", "found", "--yes"}, "CNY 3.00")
-		reconcile(1, file, "The hold has ended")
+		r.reconcilesHour(1, file, "The hold has ended")
 
-		pending()
+		pending(lost[debit], order.PaymentID)
 		for x, id := range lost {
-			if a, err := r.request(r.Partner, x); err != nil || a.PaymentID != id || a.Status.Status != "PDNG" || a.Reason != "restored" {
+			if a, err := r.request(r.Partner, x); err != nil || a.PaymentID != id || a.Status.Status != "ACSC" {
 				t.Errorf("the repeat of %s gets %+v (%v)", x.key, a, err)
 			}
 		}
-		if found := search(debit.key).Payments; len(found) != 1 || found[0].PaymentID != lost[debit] || found[0].Reason != "restored" {
+		if found := search(debit.key).Payments; len(found) != 1 || found[0].PaymentID != lost[debit] || found[0].Reason != "" {
 			t.Errorf("the search for the lost debit gets %+v", found)
 		}
 		again, err := r.Partner.Create(banktest.Order("order-1"), "order-1")
-		if again.PaymentID != order.PaymentID || again.Link != "" {
+		if again.PaymentID != order.PaymentID {
 			t.Errorf("the repeated order gets %+v (%v)", again, err)
+		}
+		r.hasStatus(order.PaymentID, "ACSC")
+		if told, err := r.Customer(3).Pay(again.Link, false); told != flow.ToldSettled {
+			t.Errorf("its page says %v (%v)", told, err)
 		}
 		if now := r.text(r.Demo.Core.Admin + "/end-of-day?ids=1"); strings.Count(now, "\n") != strings.Count(file, "\n") {
 			t.Errorf("the core has booked more:\n%s", now)
@@ -71,7 +70,7 @@ func TestAtMostOneDebit_KeysThatARestoreHasLostAreRepeated(t *testing.T) {
 		r.mustEnd(transfer{parent: kept.PaymentID, key: "more", minor: 301, refund: true}, "refund-limit")
 		paid := r.mustEnd(transfer{parent: mandate, key: "new", minor: 100}, "")
 		found, err := r.Partner.Search("transactionStatus=ACSC&mandateId=" + mandate)
-		if err != nil || len(found.Payments) != 2 || found.Payments[1].PaymentID != paid.PaymentID || found.Reason != "restored" {
+		if err != nil || len(found.Payments) != 3 || found.Payments[2].PaymentID != paid.PaymentID || found.Reason != "restored" {
 			t.Errorf("the list is %+v (%v)", found, err)
 		}
 

@@ -61,6 +61,7 @@ func TestReconcile_FindsPlantedDifferencesAndWhatARestoreHasLost(t *testing.T) {
 		if open, want := r.openDisagreements(), []string{lines[2][:12] + " other-debit", lines[3][:12] + " debited-twice", lines[4][:12] + " missing"}; !slices.Equal(open, want) {
 			t.Errorf("open are %q, want %q", open, want)
 		}
+		r.Operate(0, []string{"reconcile", r.saved(whole)}, "No differences.", "Still open: 2 earlier disagreements")
 
 		r.paysFor(4, flow.ToldSettled)
 		r.Restore(backup)

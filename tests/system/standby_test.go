@@ -58,7 +58,7 @@ func (b standbyBank) ready(after time.Duration, want ...*testNode) {
 func TestStandby_ReadyOnlyWhileWanted(t *testing.T) {
 	withStandbys(t, func(b standbyBank) {
 		b.ready(0)
-		if out := b.says(0, "cluster status", "standby"); strings.Contains(out, "!") {
+		if out := b.says(0, "cluster status", "standby"); strings.Count(out, "!") > strings.Count(out, "Less than a tenth") { // the host's disk may be that full
 			b.T.Errorf("a warning about idle workers:\n%s", out)
 		}
 		b.says(64, "scale out 3 --reason sale --yes", "available standby workers is 2", "init --standby")

@@ -669,6 +669,7 @@ type Command struct {
 	//	*Command_ListDifferences
 	//	*Command_Reconciled
 	//	*Command_ReleaseHold
+	//	*Command_ResolveLost
 	//	*Command_Deny
 	//	*Command_CloseManyContradictions
 	//	*Command_Resolve
@@ -1390,6 +1391,15 @@ func (x *Command) GetReleaseHold() *ReleaseHold {
 	return nil
 }
 
+func (x *Command) GetResolveLost() *ResolveLost {
+	if x != nil {
+		if x, ok := x.Body.(*Command_ResolveLost); ok {
+			return x.ResolveLost
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetDeny() *Deny {
 	if x != nil {
 		if x, ok := x.Body.(*Command_Deny); ok {
@@ -1975,6 +1985,10 @@ type Command_ReleaseHold struct {
 	ReleaseHold *ReleaseHold `protobuf:"bytes,177,opt,name=release_hold,json=releaseHold,proto3,oneof"`
 }
 
+type Command_ResolveLost struct {
+	ResolveLost *ResolveLost `protobuf:"bytes,265,opt,name=resolve_lost,json=resolveLost,proto3,oneof"`
+}
+
 type Command_Deny struct {
 	Deny *Deny `protobuf:"bytes,204,opt,name=deny,proto3,oneof"`
 }
@@ -2248,6 +2262,8 @@ func (*Command_ListDifferences) isCommand_Body() {}
 func (*Command_Reconciled) isCommand_Body() {}
 
 func (*Command_ReleaseHold) isCommand_Body() {}
+
+func (*Command_ResolveLost) isCommand_Body() {}
 
 func (*Command_Deny) isCommand_Body() {}
 
@@ -5862,6 +5878,7 @@ type RaiseReferenceRange struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	Range           uint32                 `protobuf:"varint,1,opt,name=range,proto3" json:"range,omitempty"`
 	ReferencesAbove uint64                 `protobuf:"varint,2,opt,name=references_above,json=referencesAbove,proto3" json:"references_above,omitempty"` // as in BumpEpoch: an earlier cluster may have used the range
+	Drill           bool                   `protobuf:"varint,3,opt,name=drill,proto3" json:"drill,omitempty"`                                            // marks the journal as that of a drill, for good. Ignored before Batch.version 23.
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -5908,6 +5925,13 @@ func (x *RaiseReferenceRange) GetReferencesAbove() uint64 {
 		return x.ReferencesAbove
 	}
 	return 0
+}
+
+func (x *RaiseReferenceRange) GetDrill() bool {
+	if x != nil {
+		return x.Drill
+	}
+	return false
 }
 
 // PutAuthority adds a certificate authority of the cluster. The first one issues certificates at once. Further ones are
@@ -8278,6 +8302,7 @@ type ReleaseHold struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Reason        string                 `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
 	Operator      string                 `protobuf:"bytes,2,opt,name=operator,proto3" json:"operator,omitempty"`
+	Alone         bool                   `protobuf:"varint,3,opt,name=alone,proto3" json:"alone,omitempty"` // the bank has no second operator who could approve it. From Batch.version 23 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8326,6 +8351,183 @@ func (x *ReleaseHold) GetOperator() string {
 	return ""
 }
 
+func (x *ReleaseHold) GetAlone() bool {
+	if x != nil {
+		return x.Alone
+	}
+	return false
+}
+
+// ResolveLost is an operator's decision about payments that a restore has left in doubt. It also names the payer of one that is paid.
+type ResolveLost struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	PaymentIds    [][]byte               `protobuf:"bytes,1,rep,name=payment_ids,json=paymentIds,proto3" json:"payment_ids,omitempty"` // several only if they were not charged
+	Paid          bool                   `protobuf:"varint,2,opt,name=paid,proto3" json:"paid,omitempty"`
+	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	Operator      string                 `protobuf:"bytes,4,opt,name=operator,proto3" json:"operator,omitempty"`
+	Approval      bool                   `protobuf:"varint,5,opt,name=approval,proto3" json:"approval,omitempty"` // it waits for a second operator even if that rule is off
+	Mandate       []byte                 `protobuf:"bytes,6,opt,name=mandate,proto3" json:"mandate,omitempty"`    // of a debit; may be empty
+	Customer      uint64                 `protobuf:"varint,7,opt,name=customer,proto3" json:"customer,omitempty"` // who has confirmed the payment; may be 0
+	Account       string                 `protobuf:"bytes,8,opt,name=account,proto3" json:"account,omitempty"`    // from which that customer has paid
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResolveLost) Reset() {
+	*x = ResolveLost{}
+	mi := &file_journal_proto_msgTypes[84]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResolveLost) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResolveLost) ProtoMessage() {}
+
+func (x *ResolveLost) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[84]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResolveLost.ProtoReflect.Descriptor instead.
+func (*ResolveLost) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{84}
+}
+
+func (x *ResolveLost) GetPaymentIds() [][]byte {
+	if x != nil {
+		return x.PaymentIds
+	}
+	return nil
+}
+
+func (x *ResolveLost) GetPaid() bool {
+	if x != nil {
+		return x.Paid
+	}
+	return false
+}
+
+func (x *ResolveLost) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *ResolveLost) GetOperator() string {
+	if x != nil {
+		return x.Operator
+	}
+	return ""
+}
+
+func (x *ResolveLost) GetApproval() bool {
+	if x != nil {
+		return x.Approval
+	}
+	return false
+}
+
+func (x *ResolveLost) GetMandate() []byte {
+	if x != nil {
+		return x.Mandate
+	}
+	return nil
+}
+
+func (x *ResolveLost) GetCustomer() uint64 {
+	if x != nil {
+		return x.Customer
+	}
+	return 0
+}
+
+func (x *ResolveLost) GetAccount() string {
+	if x != nil {
+		return x.Account
+	}
+	return ""
+}
+
+// LostPayment is what the journal has learnt about a payment whose grant a restore may have lost. It is stored, and is no command.
+type LostPayment struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Booking       *Difference            `protobuf:"bytes,1,opt,name=booking,proto3" json:"booking,omitempty"`  // what the core's file says; missing if none has had a line
+	State         uint32                 `protobuf:"varint,2,opt,name=state,proto3" json:"state,omitempty"`     // the journal.State in which it ends; 0 while that is not known
+	Reason        uint32                 `protobuf:"varint,3,opt,name=reason,proto3" json:"reason,omitempty"`   // the journal.Reason of that state
+	Version       uint32                 `protobuf:"varint,4,opt,name=version,proto3" json:"version,omitempty"` // with which partners are told the state; 0 while they are told PDNG
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LostPayment) Reset() {
+	*x = LostPayment{}
+	mi := &file_journal_proto_msgTypes[85]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LostPayment) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LostPayment) ProtoMessage() {}
+
+func (x *LostPayment) ProtoReflect() protoreflect.Message {
+	mi := &file_journal_proto_msgTypes[85]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LostPayment.ProtoReflect.Descriptor instead.
+func (*LostPayment) Descriptor() ([]byte, []int) {
+	return file_journal_proto_rawDescGZIP(), []int{85}
+}
+
+func (x *LostPayment) GetBooking() *Difference {
+	if x != nil {
+		return x.Booking
+	}
+	return nil
+}
+
+func (x *LostPayment) GetState() uint32 {
+	if x != nil {
+		return x.State
+	}
+	return 0
+}
+
+func (x *LostPayment) GetReason() uint32 {
+	if x != nil {
+		return x.Reason
+	}
+	return 0
+}
+
+func (x *LostPayment) GetVersion() uint32 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
 // Coverage is what a reconciled file can say about the gap of a restore. Its times are times of day.
 type Coverage struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8340,7 +8542,7 @@ type Coverage struct {
 
 func (x *Coverage) Reset() {
 	*x = Coverage{}
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8352,7 +8554,7 @@ func (x *Coverage) String() string {
 func (*Coverage) ProtoMessage() {}
 
 func (x *Coverage) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[84]
+	mi := &file_journal_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8365,7 +8567,7 @@ func (x *Coverage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Coverage.ProtoReflect.Descriptor instead.
 func (*Coverage) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{84}
+	return file_journal_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Coverage) GetFromMs() int64 {
@@ -8409,14 +8611,18 @@ type ListDifferences struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Differences []*Difference          `protobuf:"bytes,1,rep,name=differences,proto3" json:"differences,omitempty"`
 	// Nothing is listed; only the keys of lost payments are blocked. From Batch.version 20 on.
-	KeysOnly      bool `protobuf:"varint,30,opt,name=keys_only,json=keysOnly,proto3" json:"keys_only,omitempty"`
+	KeysOnly bool `protobuf:"varint,30,opt,name=keys_only,json=keysOnly,proto3" json:"keys_only,omitempty"`
+	// The file was read without warnings, so its lines can end what a restore has left in doubt. From Batch.version 23 on.
+	Conclusive bool `protobuf:"varint,31,opt,name=conclusive,proto3" json:"conclusive,omitempty"`
+	// Lines of a conclusive file that contradict nothing, about payments that a restore has left in doubt or another file lacked.
+	Agreed        []*Difference `protobuf:"bytes,32,rep,name=agreed,proto3" json:"agreed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListDifferences) Reset() {
 	*x = ListDifferences{}
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8428,7 +8634,7 @@ func (x *ListDifferences) String() string {
 func (*ListDifferences) ProtoMessage() {}
 
 func (x *ListDifferences) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[85]
+	mi := &file_journal_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8441,7 +8647,7 @@ func (x *ListDifferences) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDifferences.ProtoReflect.Descriptor instead.
 func (*ListDifferences) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{85}
+	return file_journal_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *ListDifferences) GetDifferences() []*Difference {
@@ -8456,6 +8662,20 @@ func (x *ListDifferences) GetKeysOnly() bool {
 		return x.KeysOnly
 	}
 	return false
+}
+
+func (x *ListDifferences) GetConclusive() bool {
+	if x != nil {
+		return x.Conclusive
+	}
+	return false
+}
+
+func (x *ListDifferences) GetAgreed() []*Difference {
+	if x != nil {
+		return x.Agreed
+	}
+	return nil
 }
 
 type Difference struct {
@@ -8474,7 +8694,7 @@ type Difference struct {
 
 func (x *Difference) Reset() {
 	*x = Difference{}
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8486,7 +8706,7 @@ func (x *Difference) String() string {
 func (*Difference) ProtoMessage() {}
 
 func (x *Difference) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[86]
+	mi := &file_journal_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8499,7 +8719,7 @@ func (x *Difference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Difference.ProtoReflect.Descriptor instead.
 func (*Difference) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{86}
+	return file_journal_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *Difference) GetPaymentId() []byte {
@@ -8560,7 +8780,7 @@ type Reconciled struct {
 
 func (x *Reconciled) Reset() {
 	*x = Reconciled{}
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8572,7 +8792,7 @@ func (x *Reconciled) String() string {
 func (*Reconciled) ProtoMessage() {}
 
 func (x *Reconciled) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[87]
+	mi := &file_journal_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8585,7 +8805,7 @@ func (x *Reconciled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reconciled.ProtoReflect.Descriptor instead.
 func (*Reconciled) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{87}
+	return file_journal_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Reconciled) GetUntilMs() int64 {
@@ -8652,7 +8872,7 @@ type Resolve struct {
 
 func (x *Resolve) Reset() {
 	*x = Resolve{}
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8664,7 +8884,7 @@ func (x *Resolve) String() string {
 func (*Resolve) ProtoMessage() {}
 
 func (x *Resolve) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[88]
+	mi := &file_journal_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8677,7 +8897,7 @@ func (x *Resolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resolve.ProtoReflect.Descriptor instead.
 func (*Resolve) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{88}
+	return file_journal_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Resolve) GetPaymentId() []byte {
@@ -8735,7 +8955,7 @@ type ApproveResolution struct {
 
 func (x *ApproveResolution) Reset() {
 	*x = ApproveResolution{}
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8747,7 +8967,7 @@ func (x *ApproveResolution) String() string {
 func (*ApproveResolution) ProtoMessage() {}
 
 func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[89]
+	mi := &file_journal_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8760,7 +8980,7 @@ func (x *ApproveResolution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApproveResolution.ProtoReflect.Descriptor instead.
 func (*ApproveResolution) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{89}
+	return file_journal_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *ApproveResolution) GetPaymentId() []byte {
@@ -8807,7 +9027,7 @@ type BlockCustomer struct {
 
 func (x *BlockCustomer) Reset() {
 	*x = BlockCustomer{}
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8819,7 +9039,7 @@ func (x *BlockCustomer) String() string {
 func (*BlockCustomer) ProtoMessage() {}
 
 func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[90]
+	mi := &file_journal_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8832,7 +9052,7 @@ func (x *BlockCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockCustomer.ProtoReflect.Descriptor instead.
 func (*BlockCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{90}
+	return file_journal_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *BlockCustomer) GetCustomer() uint64 {
@@ -8888,7 +9108,7 @@ type BlockList struct {
 
 func (x *BlockList) Reset() {
 	*x = BlockList{}
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8900,7 +9120,7 @@ func (x *BlockList) String() string {
 func (*BlockList) ProtoMessage() {}
 
 func (x *BlockList) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[91]
+	mi := &file_journal_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8913,7 +9133,7 @@ func (x *BlockList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockList.ProtoReflect.Descriptor instead.
 func (*BlockList) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{91}
+	return file_journal_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *BlockList) GetBlocks() []*ListedBlock {
@@ -8945,7 +9165,7 @@ type ListedBlock struct {
 
 func (x *ListedBlock) Reset() {
 	*x = ListedBlock{}
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8957,7 +9177,7 @@ func (x *ListedBlock) String() string {
 func (*ListedBlock) ProtoMessage() {}
 
 func (x *ListedBlock) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[92]
+	mi := &file_journal_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8970,7 +9190,7 @@ func (x *ListedBlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListedBlock.ProtoReflect.Descriptor instead.
 func (*ListedBlock) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{92}
+	return file_journal_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *ListedBlock) GetNumber() uint64 {
@@ -9028,7 +9248,7 @@ type RemoveCustomer struct {
 
 func (x *RemoveCustomer) Reset() {
 	*x = RemoveCustomer{}
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9040,7 +9260,7 @@ func (x *RemoveCustomer) String() string {
 func (*RemoveCustomer) ProtoMessage() {}
 
 func (x *RemoveCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[93]
+	mi := &file_journal_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9053,7 +9273,7 @@ func (x *RemoveCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveCustomer.ProtoReflect.Descriptor instead.
 func (*RemoveCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{93}
+	return file_journal_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *RemoveCustomer) GetCustomer() uint64 {
@@ -9096,7 +9316,7 @@ type ReadmitCustomer struct {
 
 func (x *ReadmitCustomer) Reset() {
 	*x = ReadmitCustomer{}
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9108,7 +9328,7 @@ func (x *ReadmitCustomer) String() string {
 func (*ReadmitCustomer) ProtoMessage() {}
 
 func (x *ReadmitCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[94]
+	mi := &file_journal_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9121,7 +9341,7 @@ func (x *ReadmitCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadmitCustomer.ProtoReflect.Descriptor instead.
 func (*ReadmitCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{94}
+	return file_journal_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *ReadmitCustomer) GetCustomer() uint64 {
@@ -9166,7 +9386,7 @@ type RecoverCustomer struct {
 
 func (x *RecoverCustomer) Reset() {
 	*x = RecoverCustomer{}
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9178,7 +9398,7 @@ func (x *RecoverCustomer) String() string {
 func (*RecoverCustomer) ProtoMessage() {}
 
 func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[95]
+	mi := &file_journal_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9191,7 +9411,7 @@ func (x *RecoverCustomer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverCustomer.ProtoReflect.Descriptor instead.
 func (*RecoverCustomer) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{95}
+	return file_journal_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *RecoverCustomer) GetCustomer() uint64 {
@@ -9291,7 +9511,7 @@ type Reseal struct {
 
 func (x *Reseal) Reset() {
 	*x = Reseal{}
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9303,7 +9523,7 @@ func (x *Reseal) String() string {
 func (*Reseal) ProtoMessage() {}
 
 func (x *Reseal) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[96]
+	mi := &file_journal_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9316,7 +9536,7 @@ func (x *Reseal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reseal.ProtoReflect.Descriptor instead.
 func (*Reseal) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{96}
+	return file_journal_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Reseal) GetSecret() Secret {
@@ -9364,7 +9584,7 @@ type CreateMandate struct {
 
 func (x *CreateMandate) Reset() {
 	*x = CreateMandate{}
-	mi := &file_journal_proto_msgTypes[97]
+	mi := &file_journal_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9376,7 +9596,7 @@ func (x *CreateMandate) String() string {
 func (*CreateMandate) ProtoMessage() {}
 
 func (x *CreateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[97]
+	mi := &file_journal_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9389,7 +9609,7 @@ func (x *CreateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateMandate.ProtoReflect.Descriptor instead.
 func (*CreateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{97}
+	return file_journal_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *CreateMandate) GetRequest() *CreatePayment {
@@ -9445,7 +9665,7 @@ type PeriodicLimit struct {
 
 func (x *PeriodicLimit) Reset() {
 	*x = PeriodicLimit{}
-	mi := &file_journal_proto_msgTypes[98]
+	mi := &file_journal_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9457,7 +9677,7 @@ func (x *PeriodicLimit) String() string {
 func (*PeriodicLimit) ProtoMessage() {}
 
 func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[98]
+	mi := &file_journal_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9470,7 +9690,7 @@ func (x *PeriodicLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeriodicLimit.ProtoReflect.Descriptor instead.
 func (*PeriodicLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{98}
+	return file_journal_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *PeriodicLimit) GetPeriod() uint32 {
@@ -9512,7 +9732,7 @@ type ConsentMandate struct {
 
 func (x *ConsentMandate) Reset() {
 	*x = ConsentMandate{}
-	mi := &file_journal_proto_msgTypes[99]
+	mi := &file_journal_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9524,7 +9744,7 @@ func (x *ConsentMandate) String() string {
 func (*ConsentMandate) ProtoMessage() {}
 
 func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[99]
+	mi := &file_journal_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9537,7 +9757,7 @@ func (x *ConsentMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConsentMandate.ProtoReflect.Descriptor instead.
 func (*ConsentMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{99}
+	return file_journal_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *ConsentMandate) GetMandateId() []byte {
@@ -9615,7 +9835,7 @@ type AllowImport struct {
 
 func (x *AllowImport) Reset() {
 	*x = AllowImport{}
-	mi := &file_journal_proto_msgTypes[100]
+	mi := &file_journal_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9627,7 +9847,7 @@ func (x *AllowImport) String() string {
 func (*AllowImport) ProtoMessage() {}
 
 func (x *AllowImport) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[100]
+	mi := &file_journal_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9640,7 +9860,7 @@ func (x *AllowImport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AllowImport.ProtoReflect.Descriptor instead.
 func (*AllowImport) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{100}
+	return file_journal_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *AllowImport) GetFile() []byte {
@@ -9677,7 +9897,7 @@ type ImportMandates struct {
 
 func (x *ImportMandates) Reset() {
 	*x = ImportMandates{}
-	mi := &file_journal_proto_msgTypes[101]
+	mi := &file_journal_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9689,7 +9909,7 @@ func (x *ImportMandates) String() string {
 func (*ImportMandates) ProtoMessage() {}
 
 func (x *ImportMandates) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[101]
+	mi := &file_journal_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9702,7 +9922,7 @@ func (x *ImportMandates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMandates.ProtoReflect.Descriptor instead.
 func (*ImportMandates) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{101}
+	return file_journal_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *ImportMandates) GetFile() []byte {
@@ -9757,7 +9977,7 @@ type Agreement struct {
 
 func (x *Agreement) Reset() {
 	*x = Agreement{}
-	mi := &file_journal_proto_msgTypes[102]
+	mi := &file_journal_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9769,7 +9989,7 @@ func (x *Agreement) String() string {
 func (*Agreement) ProtoMessage() {}
 
 func (x *Agreement) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[102]
+	mi := &file_journal_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9782,7 +10002,7 @@ func (x *Agreement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreement.ProtoReflect.Descriptor instead.
 func (*Agreement) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{102}
+	return file_journal_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Agreement) GetNumber() string {
@@ -9895,7 +10115,7 @@ type ActivateMandate struct {
 
 func (x *ActivateMandate) Reset() {
 	*x = ActivateMandate{}
-	mi := &file_journal_proto_msgTypes[103]
+	mi := &file_journal_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9907,7 +10127,7 @@ func (x *ActivateMandate) String() string {
 func (*ActivateMandate) ProtoMessage() {}
 
 func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[103]
+	mi := &file_journal_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9920,7 +10140,7 @@ func (x *ActivateMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivateMandate.ProtoReflect.Descriptor instead.
 func (*ActivateMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{103}
+	return file_journal_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *ActivateMandate) GetMandateId() []byte {
@@ -9959,7 +10179,7 @@ type RevokeMandate struct {
 
 func (x *RevokeMandate) Reset() {
 	*x = RevokeMandate{}
-	mi := &file_journal_proto_msgTypes[104]
+	mi := &file_journal_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9971,7 +10191,7 @@ func (x *RevokeMandate) String() string {
 func (*RevokeMandate) ProtoMessage() {}
 
 func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[104]
+	mi := &file_journal_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9984,7 +10204,7 @@ func (x *RevokeMandate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeMandate.ProtoReflect.Descriptor instead.
 func (*RevokeMandate) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{104}
+	return file_journal_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *RevokeMandate) GetMandateId() []byte {
@@ -10038,7 +10258,7 @@ type ExpireMandates struct {
 
 func (x *ExpireMandates) Reset() {
 	*x = ExpireMandates{}
-	mi := &file_journal_proto_msgTypes[105]
+	mi := &file_journal_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10050,7 +10270,7 @@ func (x *ExpireMandates) String() string {
 func (*ExpireMandates) ProtoMessage() {}
 
 func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[105]
+	mi := &file_journal_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10063,7 +10283,7 @@ func (x *ExpireMandates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireMandates.ProtoReflect.Descriptor instead.
 func (*ExpireMandates) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{105}
+	return file_journal_proto_rawDescGZIP(), []int{107}
 }
 
 // Express creates and grants a payment in one step: a debit under a mandate, or a refund. Like Authorise, it needs a seat.
@@ -10090,7 +10310,7 @@ type Express struct {
 
 func (x *Express) Reset() {
 	*x = Express{}
-	mi := &file_journal_proto_msgTypes[106]
+	mi := &file_journal_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10102,7 +10322,7 @@ func (x *Express) String() string {
 func (*Express) ProtoMessage() {}
 
 func (x *Express) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[106]
+	mi := &file_journal_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10115,7 +10335,7 @@ func (x *Express) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Express.ProtoReflect.Descriptor instead.
 func (*Express) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{106}
+	return file_journal_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Express) GetPaymentId() []byte {
@@ -10234,7 +10454,7 @@ type SetDailyLimit struct {
 
 func (x *SetDailyLimit) Reset() {
 	*x = SetDailyLimit{}
-	mi := &file_journal_proto_msgTypes[107]
+	mi := &file_journal_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10246,7 +10466,7 @@ func (x *SetDailyLimit) String() string {
 func (*SetDailyLimit) ProtoMessage() {}
 
 func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[107]
+	mi := &file_journal_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10259,7 +10479,7 @@ func (x *SetDailyLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDailyLimit.ProtoReflect.Descriptor instead.
 func (*SetDailyLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{107}
+	return file_journal_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *SetDailyLimit) GetCustomer() uint64 {
@@ -10332,7 +10552,7 @@ type SetBankLimits struct {
 
 func (x *SetBankLimits) Reset() {
 	*x = SetBankLimits{}
-	mi := &file_journal_proto_msgTypes[108]
+	mi := &file_journal_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10344,7 +10564,7 @@ func (x *SetBankLimits) String() string {
 func (*SetBankLimits) ProtoMessage() {}
 
 func (x *SetBankLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[108]
+	mi := &file_journal_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10357,7 +10577,7 @@ func (x *SetBankLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBankLimits.ProtoReflect.Descriptor instead.
 func (*SetBankLimits) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{108}
+	return file_journal_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *SetBankLimits) GetChanges() []*BankLimit {
@@ -10407,7 +10627,7 @@ type BankLimit struct {
 
 func (x *BankLimit) Reset() {
 	*x = BankLimit{}
-	mi := &file_journal_proto_msgTypes[109]
+	mi := &file_journal_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10419,7 +10639,7 @@ func (x *BankLimit) String() string {
 func (*BankLimit) ProtoMessage() {}
 
 func (x *BankLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[109]
+	mi := &file_journal_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10432,7 +10652,7 @@ func (x *BankLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BankLimit.ProtoReflect.Descriptor instead.
 func (*BankLimit) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{109}
+	return file_journal_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *BankLimit) GetKind() uint32 {
@@ -10477,7 +10697,7 @@ type PutRetention struct {
 
 func (x *PutRetention) Reset() {
 	*x = PutRetention{}
-	mi := &file_journal_proto_msgTypes[110]
+	mi := &file_journal_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10489,7 +10709,7 @@ func (x *PutRetention) String() string {
 func (*PutRetention) ProtoMessage() {}
 
 func (x *PutRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[110]
+	mi := &file_journal_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10502,7 +10722,7 @@ func (x *PutRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRetention.ProtoReflect.Descriptor instead.
 func (*PutRetention) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{110}
+	return file_journal_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *PutRetention) GetPaymentsMs() int64 {
@@ -10559,7 +10779,7 @@ type Plan struct {
 
 func (x *Plan) Reset() {
 	*x = Plan{}
-	mi := &file_journal_proto_msgTypes[111]
+	mi := &file_journal_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10571,7 +10791,7 @@ func (x *Plan) String() string {
 func (*Plan) ProtoMessage() {}
 
 func (x *Plan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[111]
+	mi := &file_journal_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10584,7 +10804,7 @@ func (x *Plan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Plan.ProtoReflect.Descriptor instead.
 func (*Plan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{111}
+	return file_journal_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Plan) GetName() string {
@@ -10670,7 +10890,7 @@ type PutPlan struct {
 
 func (x *PutPlan) Reset() {
 	*x = PutPlan{}
-	mi := &file_journal_proto_msgTypes[112]
+	mi := &file_journal_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10682,7 +10902,7 @@ func (x *PutPlan) String() string {
 func (*PutPlan) ProtoMessage() {}
 
 func (x *PutPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[112]
+	mi := &file_journal_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10695,7 +10915,7 @@ func (x *PutPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutPlan.ProtoReflect.Descriptor instead.
 func (*PutPlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{112}
+	return file_journal_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *PutPlan) GetPlan() *Plan {
@@ -10742,7 +10962,7 @@ type ActivatePlan struct {
 
 func (x *ActivatePlan) Reset() {
 	*x = ActivatePlan{}
-	mi := &file_journal_proto_msgTypes[113]
+	mi := &file_journal_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10754,7 +10974,7 @@ func (x *ActivatePlan) String() string {
 func (*ActivatePlan) ProtoMessage() {}
 
 func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[113]
+	mi := &file_journal_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10767,7 +10987,7 @@ func (x *ActivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActivatePlan.ProtoReflect.Descriptor instead.
 func (*ActivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{113}
+	return file_journal_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *ActivatePlan) GetPlan() *Plan {
@@ -10830,7 +11050,7 @@ type ApprovePlan struct {
 
 func (x *ApprovePlan) Reset() {
 	*x = ApprovePlan{}
-	mi := &file_journal_proto_msgTypes[114]
+	mi := &file_journal_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10842,7 +11062,7 @@ func (x *ApprovePlan) String() string {
 func (*ApprovePlan) ProtoMessage() {}
 
 func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[114]
+	mi := &file_journal_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10855,7 +11075,7 @@ func (x *ApprovePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApprovePlan.ProtoReflect.Descriptor instead.
 func (*ApprovePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{114}
+	return file_journal_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *ApprovePlan) GetNumber() uint64 {
@@ -10884,7 +11104,7 @@ type DeactivatePlan struct {
 
 func (x *DeactivatePlan) Reset() {
 	*x = DeactivatePlan{}
-	mi := &file_journal_proto_msgTypes[115]
+	mi := &file_journal_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10896,7 +11116,7 @@ func (x *DeactivatePlan) String() string {
 func (*DeactivatePlan) ProtoMessage() {}
 
 func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[115]
+	mi := &file_journal_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10909,7 +11129,7 @@ func (x *DeactivatePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeactivatePlan.ProtoReflect.Descriptor instead.
 func (*DeactivatePlan) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{115}
+	return file_journal_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *DeactivatePlan) GetNumber() uint64 {
@@ -10949,7 +11169,7 @@ type NoticeCampaign struct {
 
 func (x *NoticeCampaign) Reset() {
 	*x = NoticeCampaign{}
-	mi := &file_journal_proto_msgTypes[116]
+	mi := &file_journal_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10961,7 +11181,7 @@ func (x *NoticeCampaign) String() string {
 func (*NoticeCampaign) ProtoMessage() {}
 
 func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[116]
+	mi := &file_journal_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10974,7 +11194,7 @@ func (x *NoticeCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoticeCampaign.ProtoReflect.Descriptor instead.
 func (*NoticeCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{116}
+	return file_journal_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *NoticeCampaign) GetCampaignId() []byte {
@@ -11036,7 +11256,7 @@ type CampaignStep struct {
 
 func (x *CampaignStep) Reset() {
 	*x = CampaignStep{}
-	mi := &file_journal_proto_msgTypes[117]
+	mi := &file_journal_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11048,7 +11268,7 @@ func (x *CampaignStep) String() string {
 func (*CampaignStep) ProtoMessage() {}
 
 func (x *CampaignStep) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[117]
+	mi := &file_journal_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11061,7 +11281,7 @@ func (x *CampaignStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CampaignStep.ProtoReflect.Descriptor instead.
 func (*CampaignStep) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{117}
+	return file_journal_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *CampaignStep) GetFromMs() int64 {
@@ -11091,7 +11311,7 @@ type DecideCampaign struct {
 
 func (x *DecideCampaign) Reset() {
 	*x = DecideCampaign{}
-	mi := &file_journal_proto_msgTypes[118]
+	mi := &file_journal_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11103,7 +11323,7 @@ func (x *DecideCampaign) String() string {
 func (*DecideCampaign) ProtoMessage() {}
 
 func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[118]
+	mi := &file_journal_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11116,7 +11336,7 @@ func (x *DecideCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideCampaign.ProtoReflect.Descriptor instead.
 func (*DecideCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{118}
+	return file_journal_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *DecideCampaign) GetCampaignId() []byte {
@@ -11160,7 +11380,7 @@ type CancelCampaign struct {
 
 func (x *CancelCampaign) Reset() {
 	*x = CancelCampaign{}
-	mi := &file_journal_proto_msgTypes[119]
+	mi := &file_journal_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11172,7 +11392,7 @@ func (x *CancelCampaign) String() string {
 func (*CancelCampaign) ProtoMessage() {}
 
 func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[119]
+	mi := &file_journal_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11185,7 +11405,7 @@ func (x *CancelCampaign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelCampaign.ProtoReflect.Descriptor instead.
 func (*CancelCampaign) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{119}
+	return file_journal_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *CancelCampaign) GetCampaignId() []byte {
@@ -11229,7 +11449,7 @@ type RecordNodeCapacity struct {
 
 func (x *RecordNodeCapacity) Reset() {
 	*x = RecordNodeCapacity{}
-	mi := &file_journal_proto_msgTypes[120]
+	mi := &file_journal_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11241,7 +11461,7 @@ func (x *RecordNodeCapacity) String() string {
 func (*RecordNodeCapacity) ProtoMessage() {}
 
 func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[120]
+	mi := &file_journal_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11254,7 +11474,7 @@ func (x *RecordNodeCapacity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordNodeCapacity.ProtoReflect.Descriptor instead.
 func (*RecordNodeCapacity) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{120}
+	return file_journal_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *RecordNodeCapacity) GetSignIns() uint32 {
@@ -11296,7 +11516,7 @@ type StartStatistics struct {
 
 func (x *StartStatistics) Reset() {
 	*x = StartStatistics{}
-	mi := &file_journal_proto_msgTypes[121]
+	mi := &file_journal_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11308,7 +11528,7 @@ func (x *StartStatistics) String() string {
 func (*StartStatistics) ProtoMessage() {}
 
 func (x *StartStatistics) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[121]
+	mi := &file_journal_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11321,7 +11541,7 @@ func (x *StartStatistics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartStatistics.ProtoReflect.Descriptor instead.
 func (*StartStatistics) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{121}
+	return file_journal_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *StartStatistics) GetUtcOffset() int32 {
@@ -11349,7 +11569,7 @@ type CountRefusals struct {
 
 func (x *CountRefusals) Reset() {
 	*x = CountRefusals{}
-	mi := &file_journal_proto_msgTypes[122]
+	mi := &file_journal_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11361,7 +11581,7 @@ func (x *CountRefusals) String() string {
 func (*CountRefusals) ProtoMessage() {}
 
 func (x *CountRefusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[122]
+	mi := &file_journal_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11374,7 +11594,7 @@ func (x *CountRefusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRefusals.ProtoReflect.Descriptor instead.
 func (*CountRefusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{122}
+	return file_journal_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *CountRefusals) GetCounts() []*Refusals {
@@ -11404,7 +11624,7 @@ type Refusals struct {
 
 func (x *Refusals) Reset() {
 	*x = Refusals{}
-	mi := &file_journal_proto_msgTypes[123]
+	mi := &file_journal_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11416,7 +11636,7 @@ func (x *Refusals) String() string {
 func (*Refusals) ProtoMessage() {}
 
 func (x *Refusals) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[123]
+	mi := &file_journal_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11429,7 +11649,7 @@ func (x *Refusals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusals.ProtoReflect.Descriptor instead.
 func (*Refusals) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{123}
+	return file_journal_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Refusals) GetPartner() uint32 {
@@ -11483,7 +11703,7 @@ type RecordMinute struct {
 
 func (x *RecordMinute) Reset() {
 	*x = RecordMinute{}
-	mi := &file_journal_proto_msgTypes[124]
+	mi := &file_journal_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11495,7 +11715,7 @@ func (x *RecordMinute) String() string {
 func (*RecordMinute) ProtoMessage() {}
 
 func (x *RecordMinute) ProtoReflect() protoreflect.Message {
-	mi := &file_journal_proto_msgTypes[124]
+	mi := &file_journal_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11508,7 +11728,7 @@ func (x *RecordMinute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordMinute.ProtoReflect.Descriptor instead.
 func (*RecordMinute) Descriptor() ([]byte, []int) {
-	return file_journal_proto_rawDescGZIP(), []int{124}
+	return file_journal_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *RecordMinute) GetStartMs() int64 {
@@ -11570,7 +11790,7 @@ const file_journal_proto_rawDesc = "" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x19\n" +
 	"\bstamp_ms\x18\x03 \x01(\x03R\astampMs\x124\n" +
 	"\bcommands\x18\x04 \x03(\v2\x18.netbank.journal.CommandR\bcommands\x12&\n" +
-	"\x0fclock_offset_ms\x18F \x01(\x03R\rclockOffsetMs\"\xb87\n" +
+	"\x0fclock_offset_ms\x18F \x01(\x03R\rclockOffsetMs\"\xfc7\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12>\n" +
 	"\vput_partner\x18\x02 \x01(\v2\x1b.netbank.journal.PutPartnerH\x00R\n" +
@@ -11656,7 +11876,8 @@ const file_journal_proto_rawDesc = "" +
 	"\n" +
 	"reconciled\x18] \x01(\v2\x1b.netbank.journal.ReconciledH\x00R\n" +
 	"reconciled\x12B\n" +
-	"\frelease_hold\x18\xb1\x01 \x01(\v2\x1c.netbank.journal.ReleaseHoldH\x00R\vreleaseHold\x12,\n" +
+	"\frelease_hold\x18\xb1\x01 \x01(\v2\x1c.netbank.journal.ReleaseHoldH\x00R\vreleaseHold\x12B\n" +
+	"\fresolve_lost\x18\x89\x02 \x01(\v2\x1c.netbank.journal.ResolveLostH\x00R\vresolveLost\x12,\n" +
 	"\x04deny\x18\xcc\x01 \x01(\v2\x15.netbank.journal.DenyH\x00R\x04deny\x12g\n" +
 	"\x19close_many_contradictions\x18\xb2\x01 \x01(\v2(.netbank.journal.CloseManyContradictionsH\x00R\x17closeManyContradictions\x124\n" +
 	"\aresolve\x18^ \x01(\v2\x18.netbank.journal.ResolveH\x00R\aresolve\x12S\n" +
@@ -12016,10 +12237,11 @@ const file_journal_proto_rawDesc = "" +
 	"\tBumpEpoch\x12)\n" +
 	"\x10references_above\x18\x01 \x01(\x04R\x0freferencesAbove\x12\x1a\n" +
 	"\brestored\x18\x02 \x01(\bR\brestored\x12$\n" +
-	"\x0erestored_at_ms\x18\x03 \x01(\x03R\frestoredAtMs\"V\n" +
+	"\x0erestored_at_ms\x18\x03 \x01(\x03R\frestoredAtMs\"l\n" +
 	"\x13RaiseReferenceRange\x12\x14\n" +
 	"\x05range\x18\x01 \x01(\rR\x05range\x12)\n" +
-	"\x10references_above\x18\x02 \x01(\x04R\x0freferencesAbove\"X\n" +
+	"\x10references_above\x18\x02 \x01(\x04R\x0freferencesAbove\x12\x14\n" +
+	"\x05drill\x18\x03 \x01(\bR\x05drill\"X\n" +
 	"\fPutAuthority\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12 \n" +
 	"\vfingerprint\x18\x02 \x01(\fR\vfingerprint\x12\x16\n" +
@@ -12208,10 +12430,26 @@ const file_journal_proto_rawDesc = "" +
 	"\x04lost\x18\x02 \x01(\bR\x04lost\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1a\n" +
 	"\boperator\x18\x04 \x01(\tR\boperator\x12!\n" +
-	"\fstate_stands\x18\x05 \x01(\bR\vstateStands\"A\n" +
+	"\fstate_stands\x18\x05 \x01(\bR\vstateStands\"W\n" +
 	"\vReleaseHold\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x1a\n" +
-	"\boperator\x18\x02 \x01(\tR\boperator\"\x8b\x01\n" +
+	"\boperator\x18\x02 \x01(\tR\boperator\x12\x14\n" +
+	"\x05alone\x18\x03 \x01(\bR\x05alone\"\xe2\x01\n" +
+	"\vResolveLost\x12\x1f\n" +
+	"\vpayment_ids\x18\x01 \x03(\fR\n" +
+	"paymentIds\x12\x12\n" +
+	"\x04paid\x18\x02 \x01(\bR\x04paid\x12\x16\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1a\n" +
+	"\boperator\x18\x04 \x01(\tR\boperator\x12\x1a\n" +
+	"\bapproval\x18\x05 \x01(\bR\bapproval\x12\x18\n" +
+	"\amandate\x18\x06 \x01(\fR\amandate\x12\x1a\n" +
+	"\bcustomer\x18\a \x01(\x04R\bcustomer\x12\x18\n" +
+	"\aaccount\x18\b \x01(\tR\aaccount\"\x8c\x01\n" +
+	"\vLostPayment\x125\n" +
+	"\abooking\x18\x01 \x01(\v2\x1b.netbank.journal.DifferenceR\abooking\x12\x14\n" +
+	"\x05state\x18\x02 \x01(\rR\x05state\x12\x16\n" +
+	"\x06reason\x18\x03 \x01(\rR\x06reason\x12\x18\n" +
+	"\aversion\x18\x04 \x01(\rR\aversion\"\x8b\x01\n" +
 	"\bCoverage\x12\x17\n" +
 	"\afrom_ms\x18\x01 \x01(\x03R\x06fromMs\x12\x13\n" +
 	"\x05to_ms\x18\x02 \x01(\x03R\x04toMs\x12\x1b\n" +
@@ -12219,10 +12457,14 @@ const file_journal_proto_rawDesc = "" +
 	"\x05lines\x18\x04 \x01(\rR\x05lines\x12\x1e\n" +
 	"\n" +
 	"unreported\x18\x05 \x01(\bR\n" +
-	"unreported\"m\n" +
+	"unreported\"\xc2\x01\n" +
 	"\x0fListDifferences\x12=\n" +
 	"\vdifferences\x18\x01 \x03(\v2\x1b.netbank.journal.DifferenceR\vdifferences\x12\x1b\n" +
-	"\tkeys_only\x18\x1e \x01(\bR\bkeysOnly\"\xb8\x01\n" +
+	"\tkeys_only\x18\x1e \x01(\bR\bkeysOnly\x12\x1e\n" +
+	"\n" +
+	"conclusive\x18\x1f \x01(\bR\n" +
+	"conclusive\x123\n" +
+	"\x06agreed\x18  \x03(\v2\x1b.netbank.journal.DifferenceR\x06agreed\"\xb8\x01\n" +
 	"\n" +
 	"Difference\x12\x1d\n" +
 	"\n" +
@@ -12578,7 +12820,7 @@ func file_journal_proto_rawDescGZIP() []byte {
 }
 
 var file_journal_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 125)
+var file_journal_proto_msgTypes = make([]protoimpl.MessageInfo, 127)
 var file_journal_proto_goTypes = []any{
 	(WebhookEvents)(0),              // 0: netbank.journal.WebhookEvents
 	(Person)(0),                     // 1: netbank.journal.Person
@@ -12673,47 +12915,49 @@ var file_journal_proto_goTypes = []any{
 	(*CloseContradictions)(nil),     // 90: netbank.journal.CloseContradictions
 	(*CloseManyContradictions)(nil), // 91: netbank.journal.CloseManyContradictions
 	(*ReleaseHold)(nil),             // 92: netbank.journal.ReleaseHold
-	(*Coverage)(nil),                // 93: netbank.journal.Coverage
-	(*ListDifferences)(nil),         // 94: netbank.journal.ListDifferences
-	(*Difference)(nil),              // 95: netbank.journal.Difference
-	(*Reconciled)(nil),              // 96: netbank.journal.Reconciled
-	(*Resolve)(nil),                 // 97: netbank.journal.Resolve
-	(*ApproveResolution)(nil),       // 98: netbank.journal.ApproveResolution
-	(*BlockCustomer)(nil),           // 99: netbank.journal.BlockCustomer
-	(*BlockList)(nil),               // 100: netbank.journal.BlockList
-	(*ListedBlock)(nil),             // 101: netbank.journal.ListedBlock
-	(*RemoveCustomer)(nil),          // 102: netbank.journal.RemoveCustomer
-	(*ReadmitCustomer)(nil),         // 103: netbank.journal.ReadmitCustomer
-	(*RecoverCustomer)(nil),         // 104: netbank.journal.RecoverCustomer
-	(*Reseal)(nil),                  // 105: netbank.journal.Reseal
-	(*CreateMandate)(nil),           // 106: netbank.journal.CreateMandate
-	(*PeriodicLimit)(nil),           // 107: netbank.journal.PeriodicLimit
-	(*ConsentMandate)(nil),          // 108: netbank.journal.ConsentMandate
-	(*AllowImport)(nil),             // 109: netbank.journal.AllowImport
-	(*ImportMandates)(nil),          // 110: netbank.journal.ImportMandates
-	(*Agreement)(nil),               // 111: netbank.journal.Agreement
-	(*ActivateMandate)(nil),         // 112: netbank.journal.ActivateMandate
-	(*RevokeMandate)(nil),           // 113: netbank.journal.RevokeMandate
-	(*ExpireMandates)(nil),          // 114: netbank.journal.ExpireMandates
-	(*Express)(nil),                 // 115: netbank.journal.Express
-	(*SetDailyLimit)(nil),           // 116: netbank.journal.SetDailyLimit
-	(*SetBankLimits)(nil),           // 117: netbank.journal.SetBankLimits
-	(*BankLimit)(nil),               // 118: netbank.journal.BankLimit
-	(*PutRetention)(nil),            // 119: netbank.journal.PutRetention
-	(*Plan)(nil),                    // 120: netbank.journal.Plan
-	(*PutPlan)(nil),                 // 121: netbank.journal.PutPlan
-	(*ActivatePlan)(nil),            // 122: netbank.journal.ActivatePlan
-	(*ApprovePlan)(nil),             // 123: netbank.journal.ApprovePlan
-	(*DeactivatePlan)(nil),          // 124: netbank.journal.DeactivatePlan
-	(*NoticeCampaign)(nil),          // 125: netbank.journal.NoticeCampaign
-	(*CampaignStep)(nil),            // 126: netbank.journal.CampaignStep
-	(*DecideCampaign)(nil),          // 127: netbank.journal.DecideCampaign
-	(*CancelCampaign)(nil),          // 128: netbank.journal.CancelCampaign
-	(*RecordNodeCapacity)(nil),      // 129: netbank.journal.RecordNodeCapacity
-	(*StartStatistics)(nil),         // 130: netbank.journal.StartStatistics
-	(*CountRefusals)(nil),           // 131: netbank.journal.CountRefusals
-	(*Refusals)(nil),                // 132: netbank.journal.Refusals
-	(*RecordMinute)(nil),            // 133: netbank.journal.RecordMinute
+	(*ResolveLost)(nil),             // 93: netbank.journal.ResolveLost
+	(*LostPayment)(nil),             // 94: netbank.journal.LostPayment
+	(*Coverage)(nil),                // 95: netbank.journal.Coverage
+	(*ListDifferences)(nil),         // 96: netbank.journal.ListDifferences
+	(*Difference)(nil),              // 97: netbank.journal.Difference
+	(*Reconciled)(nil),              // 98: netbank.journal.Reconciled
+	(*Resolve)(nil),                 // 99: netbank.journal.Resolve
+	(*ApproveResolution)(nil),       // 100: netbank.journal.ApproveResolution
+	(*BlockCustomer)(nil),           // 101: netbank.journal.BlockCustomer
+	(*BlockList)(nil),               // 102: netbank.journal.BlockList
+	(*ListedBlock)(nil),             // 103: netbank.journal.ListedBlock
+	(*RemoveCustomer)(nil),          // 104: netbank.journal.RemoveCustomer
+	(*ReadmitCustomer)(nil),         // 105: netbank.journal.ReadmitCustomer
+	(*RecoverCustomer)(nil),         // 106: netbank.journal.RecoverCustomer
+	(*Reseal)(nil),                  // 107: netbank.journal.Reseal
+	(*CreateMandate)(nil),           // 108: netbank.journal.CreateMandate
+	(*PeriodicLimit)(nil),           // 109: netbank.journal.PeriodicLimit
+	(*ConsentMandate)(nil),          // 110: netbank.journal.ConsentMandate
+	(*AllowImport)(nil),             // 111: netbank.journal.AllowImport
+	(*ImportMandates)(nil),          // 112: netbank.journal.ImportMandates
+	(*Agreement)(nil),               // 113: netbank.journal.Agreement
+	(*ActivateMandate)(nil),         // 114: netbank.journal.ActivateMandate
+	(*RevokeMandate)(nil),           // 115: netbank.journal.RevokeMandate
+	(*ExpireMandates)(nil),          // 116: netbank.journal.ExpireMandates
+	(*Express)(nil),                 // 117: netbank.journal.Express
+	(*SetDailyLimit)(nil),           // 118: netbank.journal.SetDailyLimit
+	(*SetBankLimits)(nil),           // 119: netbank.journal.SetBankLimits
+	(*BankLimit)(nil),               // 120: netbank.journal.BankLimit
+	(*PutRetention)(nil),            // 121: netbank.journal.PutRetention
+	(*Plan)(nil),                    // 122: netbank.journal.Plan
+	(*PutPlan)(nil),                 // 123: netbank.journal.PutPlan
+	(*ActivatePlan)(nil),            // 124: netbank.journal.ActivatePlan
+	(*ApprovePlan)(nil),             // 125: netbank.journal.ApprovePlan
+	(*DeactivatePlan)(nil),          // 126: netbank.journal.DeactivatePlan
+	(*NoticeCampaign)(nil),          // 127: netbank.journal.NoticeCampaign
+	(*CampaignStep)(nil),            // 128: netbank.journal.CampaignStep
+	(*DecideCampaign)(nil),          // 129: netbank.journal.DecideCampaign
+	(*CancelCampaign)(nil),          // 130: netbank.journal.CancelCampaign
+	(*RecordNodeCapacity)(nil),      // 131: netbank.journal.RecordNodeCapacity
+	(*StartStatistics)(nil),         // 132: netbank.journal.StartStatistics
+	(*CountRefusals)(nil),           // 133: netbank.journal.CountRefusals
+	(*Refusals)(nil),                // 134: netbank.journal.Refusals
+	(*RecordMinute)(nil),            // 135: netbank.journal.RecordMinute
 }
 var file_journal_proto_depIdxs = []int32{
 	10,  // 0: netbank.journal.Batch.commands:type_name -> netbank.journal.Command
@@ -12778,101 +13022,104 @@ var file_journal_proto_depIdxs = []int32{
 	41,  // 59: netbank.journal.Command.change_password:type_name -> netbank.journal.ChangePassword
 	82,  // 60: netbank.journal.Command.put_policy:type_name -> netbank.journal.PutPolicy
 	90,  // 61: netbank.journal.Command.close_contradictions:type_name -> netbank.journal.CloseContradictions
-	99,  // 62: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
-	104, // 63: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
-	102, // 64: netbank.journal.Command.remove_customer:type_name -> netbank.journal.RemoveCustomer
-	103, // 65: netbank.journal.Command.readmit_customer:type_name -> netbank.journal.ReadmitCustomer
-	105, // 66: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
+	101, // 62: netbank.journal.Command.block_customer:type_name -> netbank.journal.BlockCustomer
+	106, // 63: netbank.journal.Command.recover_customer:type_name -> netbank.journal.RecoverCustomer
+	104, // 64: netbank.journal.Command.remove_customer:type_name -> netbank.journal.RemoveCustomer
+	105, // 65: netbank.journal.Command.readmit_customer:type_name -> netbank.journal.ReadmitCustomer
+	107, // 66: netbank.journal.Command.reseal:type_name -> netbank.journal.Reseal
 	30,  // 67: netbank.journal.Command.record_answer:type_name -> netbank.journal.RecordAnswer
 	31,  // 68: netbank.journal.Command.recheck:type_name -> netbank.journal.Recheck
-	94,  // 69: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
-	96,  // 70: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
+	96,  // 69: netbank.journal.Command.list_differences:type_name -> netbank.journal.ListDifferences
+	98,  // 70: netbank.journal.Command.reconciled:type_name -> netbank.journal.Reconciled
 	92,  // 71: netbank.journal.Command.release_hold:type_name -> netbank.journal.ReleaseHold
-	25,  // 72: netbank.journal.Command.deny:type_name -> netbank.journal.Deny
-	91,  // 73: netbank.journal.Command.close_many_contradictions:type_name -> netbank.journal.CloseManyContradictions
-	97,  // 74: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
-	98,  // 75: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
-	106, // 76: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
-	108, // 77: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
-	112, // 78: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
-	109, // 79: netbank.journal.Command.allow_import:type_name -> netbank.journal.AllowImport
-	18,  // 80: netbank.journal.Command.allow_widening:type_name -> netbank.journal.AllowWidening
-	110, // 81: netbank.journal.Command.import_mandates:type_name -> netbank.journal.ImportMandates
-	113, // 82: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
-	114, // 83: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
-	115, // 84: netbank.journal.Command.express:type_name -> netbank.journal.Express
-	116, // 85: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
-	117, // 86: netbank.journal.Command.set_bank_limits:type_name -> netbank.journal.SetBankLimits
-	119, // 87: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
-	130, // 88: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
-	131, // 89: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
-	133, // 90: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
-	121, // 91: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
-	122, // 92: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
-	123, // 93: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
-	124, // 94: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
-	125, // 95: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
-	127, // 96: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
-	128, // 97: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
-	129, // 98: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
-	74,  // 99: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
-	75,  // 100: netbank.journal.Command.note_archive:type_name -> netbank.journal.NoteArchive
-	51,  // 101: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
-	52,  // 102: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
-	47,  // 103: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
-	86,  // 104: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
-	13,  // 105: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
-	0,   // 106: netbank.journal.PutPartner.webhook_events:type_name -> netbank.journal.WebhookEvents
-	15,  // 107: netbank.journal.PutPartner.line:type_name -> netbank.journal.ImportLine
-	20,  // 108: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
-	1,   // 109: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
-	15,  // 110: netbank.journal.PutCustomer.line:type_name -> netbank.journal.ImportLine
-	17,  // 111: netbank.journal.ImportHistory.former:type_name -> netbank.journal.FormerCredential
-	1,   // 112: netbank.journal.ImportHistory.person:type_name -> netbank.journal.Person
-	8,   // 113: netbank.journal.FormerCredential.secret:type_name -> netbank.journal.Secret
-	19,  // 114: netbank.journal.AllowWidening.shown:type_name -> netbank.journal.WidenedRecord
-	2,   // 115: netbank.journal.Deny.factor:type_name -> netbank.journal.Factor
-	2,   // 116: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
-	2,   // 117: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
-	3,   // 118: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
-	4,   // 119: netbank.journal.Settle.source:type_name -> netbank.journal.Source
-	4,   // 120: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
-	2,   // 121: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
-	36,  // 122: netbank.journal.NoteFailures.failures:type_name -> netbank.journal.Attempt
-	2,   // 123: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
-	86,  // 124: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
-	2,   // 125: netbank.journal.ResetPassword.attempt:type_name -> netbank.journal.Factor
-	27,  // 126: netbank.journal.ResetPassword.proof:type_name -> netbank.journal.Proof
-	5,   // 127: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
-	3,   // 128: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
-	6,   // 129: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
-	6,   // 130: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
-	7,   // 131: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
-	7,   // 132: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
-	83,  // 133: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
-	27,  // 134: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
-	27,  // 135: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
-	27,  // 136: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
-	95,  // 137: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
-	93,  // 138: netbank.journal.Reconciled.coverage:type_name -> netbank.journal.Coverage
-	101, // 139: netbank.journal.BlockList.blocks:type_name -> netbank.journal.ListedBlock
-	8,   // 140: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
-	23,  // 141: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
-	107, // 142: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
-	27,  // 143: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
-	111, // 144: netbank.journal.ImportMandates.page:type_name -> netbank.journal.Agreement
-	27,  // 145: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
-	118, // 146: netbank.journal.SetBankLimits.changes:type_name -> netbank.journal.BankLimit
-	83,  // 147: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
-	120, // 148: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
-	120, // 149: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
-	126, // 150: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
-	132, // 151: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
-	152, // [152:152] is the sub-list for method output_type
-	152, // [152:152] is the sub-list for method input_type
-	152, // [152:152] is the sub-list for extension type_name
-	152, // [152:152] is the sub-list for extension extendee
-	0,   // [0:152] is the sub-list for field type_name
+	93,  // 72: netbank.journal.Command.resolve_lost:type_name -> netbank.journal.ResolveLost
+	25,  // 73: netbank.journal.Command.deny:type_name -> netbank.journal.Deny
+	91,  // 74: netbank.journal.Command.close_many_contradictions:type_name -> netbank.journal.CloseManyContradictions
+	99,  // 75: netbank.journal.Command.resolve:type_name -> netbank.journal.Resolve
+	100, // 76: netbank.journal.Command.approve_resolution:type_name -> netbank.journal.ApproveResolution
+	108, // 77: netbank.journal.Command.create_mandate:type_name -> netbank.journal.CreateMandate
+	110, // 78: netbank.journal.Command.consent_mandate:type_name -> netbank.journal.ConsentMandate
+	114, // 79: netbank.journal.Command.activate_mandate:type_name -> netbank.journal.ActivateMandate
+	111, // 80: netbank.journal.Command.allow_import:type_name -> netbank.journal.AllowImport
+	18,  // 81: netbank.journal.Command.allow_widening:type_name -> netbank.journal.AllowWidening
+	112, // 82: netbank.journal.Command.import_mandates:type_name -> netbank.journal.ImportMandates
+	115, // 83: netbank.journal.Command.revoke_mandate:type_name -> netbank.journal.RevokeMandate
+	116, // 84: netbank.journal.Command.expire_mandates:type_name -> netbank.journal.ExpireMandates
+	117, // 85: netbank.journal.Command.express:type_name -> netbank.journal.Express
+	118, // 86: netbank.journal.Command.set_daily_limit:type_name -> netbank.journal.SetDailyLimit
+	119, // 87: netbank.journal.Command.set_bank_limits:type_name -> netbank.journal.SetBankLimits
+	121, // 88: netbank.journal.Command.put_retention:type_name -> netbank.journal.PutRetention
+	132, // 89: netbank.journal.Command.start_statistics:type_name -> netbank.journal.StartStatistics
+	133, // 90: netbank.journal.Command.count_refusals:type_name -> netbank.journal.CountRefusals
+	135, // 91: netbank.journal.Command.record_minute:type_name -> netbank.journal.RecordMinute
+	123, // 92: netbank.journal.Command.put_plan:type_name -> netbank.journal.PutPlan
+	124, // 93: netbank.journal.Command.activate_plan:type_name -> netbank.journal.ActivatePlan
+	125, // 94: netbank.journal.Command.approve_plan:type_name -> netbank.journal.ApprovePlan
+	126, // 95: netbank.journal.Command.deactivate_plan:type_name -> netbank.journal.DeactivatePlan
+	127, // 96: netbank.journal.Command.notice_campaign:type_name -> netbank.journal.NoticeCampaign
+	129, // 97: netbank.journal.Command.decide_campaign:type_name -> netbank.journal.DecideCampaign
+	130, // 98: netbank.journal.Command.cancel_campaign:type_name -> netbank.journal.CancelCampaign
+	131, // 99: netbank.journal.Command.record_node_capacity:type_name -> netbank.journal.RecordNodeCapacity
+	74,  // 100: netbank.journal.Command.note_backup:type_name -> netbank.journal.NoteBackup
+	75,  // 101: netbank.journal.Command.note_archive:type_name -> netbank.journal.NoteArchive
+	51,  // 102: netbank.journal.Command.resend_notice:type_name -> netbank.journal.ResendNotice
+	52,  // 103: netbank.journal.Command.resume_webhooks:type_name -> netbank.journal.ResumeWebhooks
+	47,  // 104: netbank.journal.Command.rehash_password:type_name -> netbank.journal.RehashPassword
+	86,  // 105: netbank.journal.Command.sign_in_by_passkey:type_name -> netbank.journal.SignInByPasskey
+	13,  // 106: netbank.journal.PutPartner.debit_max:type_name -> netbank.journal.Money
+	0,   // 107: netbank.journal.PutPartner.webhook_events:type_name -> netbank.journal.WebhookEvents
+	15,  // 108: netbank.journal.PutPartner.line:type_name -> netbank.journal.ImportLine
+	20,  // 109: netbank.journal.PutCustomer.accounts:type_name -> netbank.journal.Account
+	1,   // 110: netbank.journal.PutCustomer.person:type_name -> netbank.journal.Person
+	15,  // 111: netbank.journal.PutCustomer.line:type_name -> netbank.journal.ImportLine
+	17,  // 112: netbank.journal.ImportHistory.former:type_name -> netbank.journal.FormerCredential
+	1,   // 113: netbank.journal.ImportHistory.person:type_name -> netbank.journal.Person
+	8,   // 114: netbank.journal.FormerCredential.secret:type_name -> netbank.journal.Secret
+	19,  // 115: netbank.journal.AllowWidening.shown:type_name -> netbank.journal.WidenedRecord
+	2,   // 116: netbank.journal.Deny.factor:type_name -> netbank.journal.Factor
+	2,   // 117: netbank.journal.Authorise.factor:type_name -> netbank.journal.Factor
+	2,   // 118: netbank.journal.Proof.factor:type_name -> netbank.journal.Factor
+	3,   // 119: netbank.journal.Settle.outcome:type_name -> netbank.journal.Outcome
+	4,   // 120: netbank.journal.Settle.source:type_name -> netbank.journal.Source
+	4,   // 121: netbank.journal.RecordAnswer.source:type_name -> netbank.journal.Source
+	2,   // 122: netbank.journal.Attempt.factor:type_name -> netbank.journal.Factor
+	36,  // 123: netbank.journal.NoteFailures.failures:type_name -> netbank.journal.Attempt
+	2,   // 124: netbank.journal.FactorPassed.factor:type_name -> netbank.journal.Factor
+	86,  // 125: netbank.journal.ResetPassword.passkey:type_name -> netbank.journal.SignInByPasskey
+	2,   // 126: netbank.journal.ResetPassword.attempt:type_name -> netbank.journal.Factor
+	27,  // 127: netbank.journal.ResetPassword.proof:type_name -> netbank.journal.Proof
+	5,   // 128: netbank.journal.OutboxDone.delivery:type_name -> netbank.journal.Delivery
+	3,   // 129: netbank.journal.Contradiction.outcome:type_name -> netbank.journal.Outcome
+	6,   // 130: netbank.journal.PutToken.role:type_name -> netbank.journal.Role
+	6,   // 131: netbank.journal.PutNode.role:type_name -> netbank.journal.Role
+	7,   // 132: netbank.journal.PutWish.lever:type_name -> netbank.journal.Lever
+	7,   // 133: netbank.journal.ApproveWish.lever:type_name -> netbank.journal.Lever
+	83,  // 134: netbank.journal.PutPolicy.weights:type_name -> netbank.journal.Weight
+	27,  // 135: netbank.journal.PutPasskey.proof:type_name -> netbank.journal.Proof
+	27,  // 136: netbank.journal.DropPasskey.proof:type_name -> netbank.journal.Proof
+	27,  // 137: netbank.journal.ReplacePassword.proof:type_name -> netbank.journal.Proof
+	97,  // 138: netbank.journal.LostPayment.booking:type_name -> netbank.journal.Difference
+	97,  // 139: netbank.journal.ListDifferences.differences:type_name -> netbank.journal.Difference
+	97,  // 140: netbank.journal.ListDifferences.agreed:type_name -> netbank.journal.Difference
+	95,  // 141: netbank.journal.Reconciled.coverage:type_name -> netbank.journal.Coverage
+	103, // 142: netbank.journal.BlockList.blocks:type_name -> netbank.journal.ListedBlock
+	8,   // 143: netbank.journal.Reseal.secret:type_name -> netbank.journal.Secret
+	23,  // 144: netbank.journal.CreateMandate.request:type_name -> netbank.journal.CreatePayment
+	109, // 145: netbank.journal.CreateMandate.limits:type_name -> netbank.journal.PeriodicLimit
+	27,  // 146: netbank.journal.ConsentMandate.proof:type_name -> netbank.journal.Proof
+	113, // 147: netbank.journal.ImportMandates.page:type_name -> netbank.journal.Agreement
+	27,  // 148: netbank.journal.SetDailyLimit.proof:type_name -> netbank.journal.Proof
+	120, // 149: netbank.journal.SetBankLimits.changes:type_name -> netbank.journal.BankLimit
+	83,  // 150: netbank.journal.Plan.weights:type_name -> netbank.journal.Weight
+	122, // 151: netbank.journal.PutPlan.plan:type_name -> netbank.journal.Plan
+	122, // 152: netbank.journal.ActivatePlan.plan:type_name -> netbank.journal.Plan
+	128, // 153: netbank.journal.NoticeCampaign.steps:type_name -> netbank.journal.CampaignStep
+	134, // 154: netbank.journal.CountRefusals.counts:type_name -> netbank.journal.Refusals
+	155, // [155:155] is the sub-list for method output_type
+	155, // [155:155] is the sub-list for method input_type
+	155, // [155:155] is the sub-list for extension type_name
+	155, // [155:155] is the sub-list for extension extendee
+	0,   // [0:155] is the sub-list for field type_name
 }
 
 func init() { file_journal_proto_init() }
@@ -12952,6 +13199,7 @@ func file_journal_proto_init() {
 		(*Command_ListDifferences)(nil),
 		(*Command_Reconciled)(nil),
 		(*Command_ReleaseHold)(nil),
+		(*Command_ResolveLost)(nil),
 		(*Command_Deny)(nil),
 		(*Command_CloseManyContradictions)(nil),
 		(*Command_Resolve)(nil),
@@ -12988,14 +13236,14 @@ func file_journal_proto_init() {
 	}
 	file_journal_proto_msgTypes[5].OneofWrappers = []any{}
 	file_journal_proto_msgTypes[73].OneofWrappers = []any{}
-	file_journal_proto_msgTypes[108].OneofWrappers = []any{}
+	file_journal_proto_msgTypes[110].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_journal_proto_rawDesc), len(file_journal_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   125,
+			NumMessages:   127,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -76,11 +76,11 @@ func HandleReferences(mux *http.ServeMux, all References) {
 	})
 	mux.HandleFunc("GET /end-of-day", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/csv")
-		lines := all
-		if r.URL.Query().Has("ids") {
+		lines, both := all, r.URL.Query().Get("ids") == "both"
+		if r.URL.Query().Has("ids") && !both {
 			lines = all.byPaymentID
 		}
-		abortOn(WriteEndOfDay(w, lines))
+		abortOn(writeEndOfDay(w, lines, both))
 	})
 }
 

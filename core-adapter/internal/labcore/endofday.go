@@ -10,9 +10,15 @@ import (
 
 // WriteEndOfDay writes the file that `netbank reconcile` reads: CSV with one line for each reference. The state is
 // debited, refunded, reversed or declined. A refund has its own reference and a positive amount; its original stays debited.
-func WriteEndOfDay(w io.Writer, all References) error {
+func WriteEndOfDay(w io.Writer, all References) error { return writeEndOfDay(w, all, false) }
+
+func writeEndOfDay(w io.Writer, all References, withIDs bool) error {
+	columns := 4
+	if withIDs {
+		columns++
+	}
 	out := csv.NewWriter(w)
-	if err := out.Write([]string{"reference", "amount", "currency", "state"}); err != nil {
+	if err := out.Write([]string{"reference", "amount", "currency", "state", "payment id"}[:columns]); err != nil {
 		return err
 	}
 	err := all(func(r *Reference) error {
@@ -20,7 +26,7 @@ func WriteEndOfDay(w io.Writer, all References) error {
 		if r.Reversed { // also before any debit
 			state = "reversed"
 		}
-		return out.Write([]string{r.Reference, majorUnits(r.Minor, r.Currency), r.Currency, state})
+		return out.Write([]string{r.Reference, majorUnits(r.Minor, r.Currency), r.Currency, state, r.PaymentID}[:columns])
 	})
 	if err != nil {
 		return err

@@ -18,6 +18,7 @@ type camtWriter struct {
 	totals   map[account]*journal.StatementTotal
 	open     account // whose element Stmt is open; zero: none
 	standing string
+	booked   int // entries so far, in Booked
 }
 
 type account struct {
@@ -37,6 +38,7 @@ type camtEntry struct {
 	Reversal    bool            `xml:"RvslInd,omitempty"`
 	Status      string          `xml:"Sts>Cd"`
 	Booked      *camtTime       `xml:"BookgDt"`
+	Value       *camtTime       `xml:"ValDt"`
 	Reference   string          `xml:"AcctSvcrRef,omitempty"`
 	Kind        string          `xml:"BkTxCd>Prtry>Cd"`
 	Transaction camtTransaction `xml:"NtryDtls>TxDtls"`
@@ -49,7 +51,8 @@ type camtAmount struct {
 }
 
 type camtTime struct {
-	At string `xml:"DtTm"`
+	Day string `xml:"Dt,omitempty"`
+	At  string `xml:"DtTm,omitempty"`
 }
 
 type camtTransaction struct {
@@ -77,8 +80,15 @@ func newCamt(s *Statement) writer {
 		w.totals[account{t.Partner, t.Currency}] = t
 	}
 	w.standing = strings.TrimSpace(s.Status() + " " + s.head.Gap.String())
+	id := w.id(s.partner)
+	if s.format == Booked {
+		id += "-" + s.currency
+	}
 	fmt.Fprintf(&s.out, xml.Header+`<Document xmlns="urn:iso:std:iso:20022:tech:xsd:camt.053.001.08"><BkToCstmrStmt>`+"\n"+
-		"<GrpHdr><MsgId>%s</MsgId><CreDtTm>%s</CreDtTm><AddtlInf>%s</AddtlInf></GrpHdr>\n", w.id(s.partner), s.time(s.until()), w.standing)
+		"<GrpHdr><MsgId>%s</MsgId><CreDtTm>%s</CreDtTm><AddtlInf>%s</AddtlInf></GrpHdr>\n", id, s.time(s.until()), w.standing)
+	if s.format == Booked {
+		w.openAccount(account{s.partner, s.currency})
+	}
 	return w
 }
 
@@ -110,6 +120,8 @@ func (w *camtWriter) openAccount(a account) {
 	last, closing := w.until(), "ITBD"
 	if w.head.To != 0 {
 		last, closing = max(last-1, w.head.From), "CLBD"
+	} else if w.format == Booked { // importers need a closing balance
+		closing = "CLBD"
 	}
 	fmt.Fprintf(&w.out, "<Stmt><Id>%s-%s</Id><CreDtTm>%s</CreDtTm><FrToDt><FrDtTm>%s</FrDtTm><ToDtTm>%s</ToDtTm></FrToDt>\n",
 		w.id(a.partner), a.currency, w.time(w.until()), w.time(w.head.From), w.time(last))
@@ -133,6 +145,9 @@ func (w *camtWriter) closeAccount() {
 }
 
 func (w *camtWriter) line(l *journal.StatementLine) error {
+	if w.format == Booked && (l.Net == 0 || l.Amount.Currency != w.currency) {
+		return nil
+	}
 	if a := (account{l.Partner, l.Amount.Currency}); a != w.open {
 		w.openAccount(a)
 	}
@@ -152,12 +167,20 @@ func (w *camtWriter) line(l *journal.StatementLine) error {
 	}
 	switch {
 	case l.Net != 0:
-		e.Status, e.Side, e.Reversal, e.Booked = "BOOK", side(l.Net), l.Net != signed(l), &camtTime{w.time(l.At)}
+		e.Status, e.Side, e.Reversal, e.Booked = "BOOK", side(l.Net), l.Net != signed(l), &camtTime{At: w.time(l.At)}
 	case l.Status == journal.StatementInDoubt:
 		e.Status = "PDNG"
 	}
 	if l.Correction {
 		e.Note = "correction " + e.Note
+	}
+	if w.format == Booked {
+		day := &camtTime{Day: w.head.Day.String()}
+		e.Booked, e.Value, e.Note = day, day, strings.TrimSpace(e.Note+" "+l.EndToEndID) // importers show the note as the memo
+		// An importer may take a second entry with one reference for a duplicate.
+		if w.booked++; l.Correction {
+			e.Reference += fmt.Sprintf("-%s-%d", day.Day, w.booked)
+		}
 	}
 	err := w.entries.Encode(&e)
 	w.out.WriteByte('\n')
@@ -165,7 +188,7 @@ func (w *camtWriter) line(l *journal.StatementLine) error {
 }
 
 func (w *camtWriter) end() error {
-	if w.lines == 0 {
+	if w.open == (account{}) {
 		w.openAccount(account{w.partner, noCurrency})
 	}
 	w.closeAccount()

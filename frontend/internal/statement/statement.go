@@ -16,6 +16,7 @@ import (
 
 	"netbank/cluster/journal"
 	"netbank/cluster/phrase"
+	"netbank/frontend/money"
 )
 
 // Bounds of statements.
@@ -32,10 +33,11 @@ const (
 // HeaderStatus is the HTTP header that has a statement's Status.
 const HeaderStatus = "Netbank-Statement-Status"
 
-// The reasons why there is no statement. Errors that wrap the first two have the arguments "error" and "remedy".
+// The reasons why there is no statement. Errors that wrap the first three have the arguments "error" and "remedy".
 var (
 	ErrDate    = phrase.Error("error.statement-date")
 	ErrPeriod  = phrase.Error("error.statement-period")
+	ErrAccount = phrase.Error("error.statement-account")
 	ErrUpgrade = phrase.Error("error.statement-upgrade")
 	ErrStreams = phrase.Error("error.statement-streams", "n", StreamsMax)
 
@@ -57,11 +59,13 @@ const (
 	JSON Format = "json"
 	CSV  Format = "csv"
 	Camt Format = "camt.053"
+	// Booked is camt.053 as accounting programs import it: the booked entries of one partner in one currency, with plain dates.
+	Booked Format = "camt.053-booked"
 )
 
 // MediaType returns the value of the Content-Type header, or "" if there is no such format.
 func (f Format) MediaType() string {
-	return map[Format]string{JSON: "application/json", CSV: "text/csv; charset=utf-8", Camt: "application/xml"}[f]
+	return map[Format]string{JSON: "application/json", CSV: "text/csv; charset=utf-8", Camt: "application/xml", Booked: "application/xml"}[f]
 }
 
 // Source opens the statements of one port. It is safe for concurrent use.
@@ -79,8 +83,15 @@ func NewSource(j Journal) *Source {
 }
 
 // Open returns a partner's statement, or that of journal.WholeBank, for a date written as YYYY-MM-DD. The caller must close it. The
-// error wraps one of this package's, or is one of Journal.
-func (src *Source) Open(partner journal.PartnerID, date string, f Format) (*Statement, error) {
+// error wraps one of this package's, or is one of Journal. Only Booked looks at the currency.
+func (src *Source) Open(partner journal.PartnerID, date string, f Format, currency string) (*Statement, error) {
+	switch _, known := money.Exponent(currency); {
+	case f != Booked:
+	case partner == journal.WholeBank:
+		return nil, withRemedy("problem.statement-whole-bank", "error", ErrAccount)
+	case !known:
+		return nil, withRemedy("problem.statement-currency", "error", ErrAccount, "value", fmt.Sprintf("%.40q", currency))
+	}
 	day, err := journal.ParseDay(date)
 	if err != nil {
 		return nil, withRemedy("problem.statement-date", "error", ErrDate, "value", fmt.Sprintf("%.40q", date))
@@ -98,9 +109,12 @@ func (src *Source) Open(partner journal.PartnerID, date string, f Format) (*Stat
 	case !src.count(partner, 1):
 		return nil, ErrStreams
 	}
-	s := &Statement{source: src, partner: partner, head: h, format: f, zone: time.FixedZone("", int(h.Offset)), totals: make(map[string]*total)}
+	s := &Statement{
+		source: src, partner: partner, head: h, format: f, currency: currency,
+		zone: time.FixedZone("", int(h.Offset)), totals: make(map[string]*total),
+	}
 	s.release = sync.OnceFunc(func() { src.count(partner, -1) })
-	s.writer = map[Format]func(*Statement) writer{JSON: newJSON, CSV: newCSV, Camt: newCamt}[f](s)
+	s.writer = map[Format]func(*Statement) writer{JSON: newJSON, CSV: newCSV, Camt: newCamt, Booked: newCamt}[f](s)
 	if err := s.writePage(); err != nil { // while the answer can still be an error
 		s.release()
 		return nil, err
@@ -132,13 +146,14 @@ type writer interface {
 
 // Statement is the text of one statement. Read returns io.EOF only after the whole of it.
 type Statement struct {
-	source  *Source
-	partner journal.PartnerID
-	head    journal.StatementHead
-	format  Format
-	zone    *time.Location
-	writer  writer
-	release func()
+	source   *Source
+	partner  journal.PartnerID
+	head     journal.StatementHead
+	format   Format
+	currency string // of Booked
+	zone     *time.Location
+	writer   writer
+	release  func()
 
 	out    bytes.Buffer
 	page   []journal.StatementLine
@@ -173,8 +188,11 @@ func (s *Statement) FileName() string {
 	if s.partner != journal.WholeBank {
 		name += fmt.Sprintf("-partner-%d", s.partner)
 	}
-	if s.format == Camt {
+	switch s.format {
+	case Camt:
 		extension = "xml"
+	case Booked:
+		name, extension = name+"-"+s.currency, "xml"
 	}
 	return name + "." + extension
 }
@@ -270,6 +288,9 @@ func (s *Statement) sortedTotals() (all []*total) {
 }
 
 func (s *Statement) time(at journal.Millis) string {
+	if s.format == Booked {
+		return at.Time().In(s.zone).Format(time.RFC3339)
+	}
 	return at.Time().In(s.zone).Format("2006-01-02T15:04:05.000Z07:00")
 }
 

@@ -28,7 +28,7 @@ var (
 
 const first, second, third = statementtest.Date, "2026-11-12", "2026-11-13"
 
-var formats = []Format{JSON, CSV, Camt}
+var formats = []Format{JSON, CSV, Camt, Booked}
 
 // threeDays returns a bank with a closed day, a closed day of corrections, and an empty open day.
 func threeDays(t *testing.T) *statementtest.Bank {
@@ -49,7 +49,7 @@ func threeDays(t *testing.T) *statementtest.Bank {
 
 func read(t *testing.T, b Journal, partner journal.PartnerID, date string, f Format) []byte {
 	t.Helper()
-	s, err := NewSource(b).Open(partner, date, f)
+	s, err := NewSource(b).Open(partner, date, f, "CNY")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,7 +66,7 @@ func whole(text []byte, f Format) bool {
 	switch f {
 	case JSON:
 		return json.Valid(text)
-	case Camt:
+	case Camt, Booked:
 		return xml.Unmarshal(text, new(struct{})) == nil
 	}
 	rows, err := csv.NewReader(bytes.NewReader(text)).ReadAll()
@@ -112,6 +112,42 @@ func TestStatement_OfTheWholeBankAddsUpItsPartners(t *testing.T) {
 	f(third, Camt, "<Cd>ITBD</Cd>", "<Ccy>XXX</Ccy>", "<AddtlInf>open</AddtlInf>")
 }
 
+func TestBooked_HasOneAccountWhoseEntriesAreBookedAndDated(t *testing.T) {
+	src, references := NewSource(threeDays(t)), map[string]bool{}
+	f := func(date, currency, want string) {
+		t.Helper()
+		s, err := src.Open(1, date, Booked, currency)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.Close()
+		var file struct {
+			Currencies []string    `xml:"BkToCstmrStmt>Stmt>Acct>Ccy"`
+			Balances   []string    `xml:"BkToCstmrStmt>Stmt>Bal>Tp>CdOrPrtry>Cd"`
+			Entries    []camtEntry `xml:"BkToCstmrStmt>Stmt>Ntry"`
+		}
+		if err := xml.NewDecoder(s).Decode(&file); err != nil {
+			t.Fatal(err)
+		}
+		got := strings.Join(append(file.Currencies, file.Balances...), " ")
+		for _, e := range file.Entries {
+			if day := (camtTime{Day: date}); e.Status != "BOOK" || *e.Booked != day || *e.Value != day || references[e.Reference] {
+				t.Errorf("%+v", e)
+			}
+			references[e.Reference] = true
+			got += ", " + e.Side + " " + e.Amount.Value
+		}
+		if got != want {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+	f(first, "CNY", "CNY OPBD CLBD, CRDT 128.00, DBIT 28.50")
+	f(first, "JPY", "JPY OPBD CLBD, CRDT 900")
+	f(second, "CNY", "CNY OPBD CLBD, CRDT 66.50, DBIT 128.00")
+	f(second, "JPY", "JPY OPBD CLBD")
+	f(third, "CNY", "CNY OPBD CLBD")
+}
+
 // restored is a journal whose days all lie in the gap of a restore.
 type restored struct{ Journal }
 
@@ -139,10 +175,12 @@ func TestCamt_IsValidByISOsSchema(t *testing.T) {
 	for _, j := range []Journal{b, restored{b}} {
 		for _, date := range []string{first, second, third} {
 			for partner := range journal.PartnerID(3) {
-				lint := exec.Command("xmllint", "--noout", "--schema", *schema, "-")
-				lint.Stdin = bytes.NewReader(read(t, j, partner, date, Camt))
-				if said, err := lint.CombinedOutput(); err != nil {
-					t.Errorf("%s, partner %d: %v\n%s", date, partner, err, said)
+				for _, text := range [][]byte{read(t, j, partner, date, Camt), read(t, j, partner+1, date, Booked)} {
+					lint := exec.Command("xmllint", "--noout", "--schema", *schema, "-")
+					lint.Stdin = bytes.NewReader(text)
+					if said, err := lint.CombinedOutput(); err != nil {
+						t.Errorf("%s, partner %d: %v\n%s", date, partner, err, said)
+					}
 				}
 			}
 		}
@@ -171,7 +209,7 @@ func TestStatement_ThatBreaksOffDoesNotLookComplete(t *testing.T) {
 	b, gone := long(t, 600), errors.New("no coordinator")
 	f := func(j Journal, format Format, meanwhile func(), want error) {
 		t.Helper()
-		s, err := NewSource(j).Open(1, first, format)
+		s, err := NewSource(j).Open(1, first, format, "CNY")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -199,7 +237,7 @@ func TestStatement_TakesConstantMemory(t *testing.T) {
 		return int(m.HeapAlloc)
 	}
 	for _, f := range formats {
-		s, err := NewSource(b).Open(1, first, f)
+		s, err := NewSource(b).Open(1, first, f, "CNY")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -221,7 +259,7 @@ func TestOpen_SaysWhyThereIsNoStatement(t *testing.T) {
 	src := NewSource(b)
 	f := func(date string, want error, text string) {
 		t.Helper()
-		if _, err := src.Open(1, date, JSON); !errors.Is(err, want) || !strings.Contains(err.Error(), text) {
+		if _, err := src.Open(1, date, JSON, "CNY"); !errors.Is(err, want) || !strings.Contains(err.Error(), text) {
 			t.Errorf("%s: %v, want %s", date, err, text)
 		}
 	}
@@ -232,15 +270,15 @@ func TestOpen_SaysWhyThereIsNoStatement(t *testing.T) {
 	f("2026-11-14", ErrPeriod, "ask for 2026-11-13 or earlier")
 	var last *Statement
 	for range StreamsMax {
-		last, _ = src.Open(1, first, JSON)
+		last, _ = src.Open(1, first, JSON, "CNY")
 	}
 	f(first, ErrStreams, "4 statements")
-	if _, err := src.Open(2, first, JSON); err != nil {
+	if _, err := src.Open(2, first, JSON, "CNY"); err != nil {
 		t.Errorf("another partner: %v", err)
 	}
 	last.Close()
 	last.Close()
-	if _, err := src.Open(1, first, JSON); err != nil {
+	if _, err := src.Open(1, first, JSON, "CNY"); err != nil {
 		t.Errorf("after one was closed: %v", err)
 	}
 	f(first, ErrStreams, "")

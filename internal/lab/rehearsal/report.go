@@ -11,6 +11,7 @@ import (
 
 	"netbank/bench/audit"
 	"netbank/bench/report"
+	"netbank/internal/timetext"
 )
 
 // Report is the result of a run.
@@ -105,7 +106,7 @@ func (r *Report) Text() string {
 // Write writes the report into a folder, as text, JSON and a page.
 func (r *Report) Write(dir string) error {
 	page := report.Rehearsal{
-		Title: r.headline(), Under: r.Bank + " · " + r.Started.Format("2006-01-02 15:04 MST"), Passed: r.Err() == nil,
+		Title: r.headline(), Under: r.Bank + " · " + timetext.Format(r.Started), Passed: r.Err() == nil,
 		Verdict: "Bound by: " + string(r.Cause), Evidence: r.Evidence, Audit: r.audited(), Answers: r.answers(), Advice: r.Advice, Notes: r.Notes, Columns: Columns(),
 	}
 	table := Line(Columns())

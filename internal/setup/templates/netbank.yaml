@@ -24,6 +24,8 @@ customer-url: {{printf "%q" .URL.String}}
 # For another directory, change ReadWritePaths in the unit too. For S3, see docs/reference/archive.md.
 {{- end}}
 archive: {{printf "%q" .ArchiveDir}}{{.Given "archive-"}}
+# A new snapshot waits until the log since the last one has this percentage of its size.
+archive-snapshot-change: 10
 
 # HAProxy's addresses. Connections from them must tell the client's address.
 {{if .Balancers}}proxy-from:
@@ -39,6 +41,8 @@ core-pin: core.pem
 {{- end}}{{.Given "core-"}}
 # Each cluster on the same core needs its own range, 0 to 9. It can be raised, but never lowered.
 {{if not .ReferenceRange}}# {{end}}reference-range: {{.ReferenceRange}}
+# After a restore, take no new payment before the bank is reconciled: it may have been paid already.
+hold-payments: true
 # The calls inside the core follow from its latency and from the capacity that you state with `netbank policy set`.
 core-seats-auto: true
 

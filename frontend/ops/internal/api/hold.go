@@ -14,7 +14,7 @@ type Period struct {
 
 // Hold is the answer of GET /api/v1/hold: why debits and refunds are still refused after a restore.
 type Hold struct {
-	Held    bool     `json:"held"`         // false: the other fields are missing
+	Held    bool     `json:"held"`         // false: the other fields are missing, except InDoubt
 	Gap     Period   `json:"gap,omitzero"` // from the last entry that was kept to the restore
 	Covered []Period `json:"covered,omitempty"`
 	Missing []Period `json:"missing,omitempty"`
@@ -25,12 +25,28 @@ type Hold struct {
 	Next         string `json:"next,omitempty"`       // what to do, with the command
 
 	NextPhrase *phrase.Phrase `json:"nextPhrase,omitempty"`
+	// InDoubt outlasts the hold. Only GET /api/v1/hold has it.
+	InDoubt []LeftInDoubt `json:"inDoubt,omitempty"`
+}
+
+// LeftInDoubt is a payment that a restore has left in doubt, with what the core's files say about it.
+type LeftInDoubt struct {
+	Difference
+	Lost bool `json:"lost"` // otherwise it was open at the restore
+}
+
+// ReleaseRequest is the body of POST /api/v1/hold/release.
+type ReleaseRequest struct {
+	Reason string `json:"reason"`
+	Alone  bool   `json:"alone,omitempty"` // the bank has no second operator who could approve it
 }
 
 // Coverage is the period that the operator has named for a file, up to when the file was written.
 type Coverage struct {
 	Period
 	MarginMs uint32 `json:"marginMs,omitzero"` // how far the core's cut-off may be from those times
+	// Counted says that the file has as many lines as the core's operators have counted. Nothing else shows that it is whole.
+	Counted bool `json:"counted,omitzero"`
 }
 
 // CloseManyRequest is the body of POST /api/v1/disagreements/close.

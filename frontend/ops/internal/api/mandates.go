@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"netbank/frontend/money"
+	"netbank/internal/timetext"
 )
 
 // Mandate is the answer of GET /api/v1/mandates/{mandate}. It contains no account number.
@@ -73,9 +74,6 @@ func AmountText(minor int64, currency string) string {
 // Fact is one line of a description for people.
 type Fact struct{ What, Value string }
 
-// LocalTime formats milliseconds since 1970 in this machine's time zone, for people.
-func LocalTime(ms int64) string { return time.UnixMilli(ms).Format(time.DateTime + " MST") }
-
 // Left returns what all periodic limits of a mandate in force allow now.
 func (m *Mandate) Left() (minor int64) {
 	for i, limit := range m.Limits {
@@ -122,7 +120,7 @@ func (m *Mandate) Facts() (all []Fact) {
 		ms   int64
 	}{{"Created", m.Created}, {consented, m.Consented}, {"Activated", m.Activated}, {"Last used", m.LastUsed}, {"Ended", m.Ended}} {
 		if at.ms != 0 {
-			add(at.what, "%s", LocalTime(at.ms))
+			add(at.what, "%s", timetext.Format(time.UnixMilli(at.ms)))
 		}
 	}
 	return all

@@ -59,6 +59,10 @@ type ResolveRequest struct {
 	Reason  string `json:"reason"`
 	// Approval makes a decision wait for a second operator even if that is not required.
 	Approval bool `json:"approval,omitempty"`
+	// The payer, if a restore has lost it: the mandate of a debit, or else a customer's user name and account.
+	Mandate  string `json:"mandate,omitempty"`
+	Customer string `json:"customer,omitempty"`
+	Account  string `json:"account,omitempty"` // may be missing if only one is possible
 }
 
 // Proposal is a decision about a payment that waits for a second operator.
@@ -122,11 +126,22 @@ type ReconciliationBasis struct {
 	PrunedReference string `json:"prunedReference,omitempty"`
 	// Reopens says that the node takes ReconciliationRequest.Written.
 	Reopens bool `json:"reopens,omitempty"`
+	// Awaited is missing unless the node takes ReconciliationRequest.Conclusive and Agreed.
+	Awaited *Awaited `json:"awaited,omitempty"`
 	// ReceiptsKeptMs is how long a granted payment is kept after its end; missing: cluster.PaymentsKept.
 	ReceiptsKeptMs int64 `json:"receiptsKeptMs,omitempty"`
 	// From and To are the query's times of day in the bank's time zone; missing if the query has none.
 	From time.Time `json:"from,omitzero"`
 	To   time.Time `json:"to,omitzero"`
+}
+
+// Awaited says which lines that are no differences the journal wants to be told of.
+type Awaited struct {
+	Missing []string `json:"missing,omitempty"` // the payments that an earlier file has lacked, sorted
+	// Until is the end of the last part of a gap that no file has covered. A file that ends earlier may lack a reversal.
+	Until time.Time `json:"until,omitzero"`
+	// InFlight has the payments in doubt that were granted before a restore, sorted.
+	InFlight []string `json:"inFlight,omitempty"`
 }
 
 // Difference is what the core's file says about a payment, or about a reference that no payment has.
@@ -148,6 +163,10 @@ type ReconciliationRequest struct {
 	Reason      string       `json:"reason,omitempty"`
 	// Written is when the file was made. A file that ends and was made after a closing can refute that the state stands.
 	Written time.Time `json:"written,omitzero"`
+	// Conclusive says that the file was read without warnings, so that its lines can end payments and close disagreements.
+	Conclusive bool `json:"conclusive,omitzero"`
+	// Agreed are lines that contradict nothing, about payments that an earlier file has lacked or a restore has left in doubt.
+	Agreed []Difference `json:"agreed,omitempty"`
 	// After a restore:
 	Covers   *Coverage `json:"covers,omitempty"`  // missing: the file does not help to end the hold
 	KeysOnly bool      `json:"keysOnly,omitzero"` // only block the keys of the lost payments among Differences
@@ -161,6 +180,8 @@ type Reconciled struct {
 	Open     int  `json:"open"`     // listed before
 	Closed   int  `json:"closed"`   // listed before, and closed by an operator
 	Unlisted int  `json:"unlisted"` // the list has no room
+	// Cleared counts the payments that the file has ended after a restore, or has booked after another file lacked them.
+	Cleared int `json:"cleared,omitzero"`
 	// Restored is the time of the backup, if the bank still counts as restored and not reconciled.
 	Restored *time.Time `json:"restored,omitempty"`
 	Hold     *Hold      `json:"hold,omitempty"`    // as it is afterwards

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"netbank/cluster/expiry"
 	"netbank/cluster/phrase"
 	"netbank/cluster/verdict"
 	"netbank/frontend/money"
@@ -49,6 +50,10 @@ type Status struct {
 	Upgrade   *Upgrade   `json:"upgrade,omitempty"`   // missing: this node knows of no old one
 	// Archive is as the leader knows it, if FiguresFrom is set. Missing: there is none.
 	Archive *ArchiveStatus `json:"archive,omitempty"`
+	// Drill says that the node was restored for practice, and is not the bank.
+	Drill bool `json:"drill,omitempty"`
+	// Expiring is what ends within 30 days in the whole cluster, the earliest first.
+	Expiring []expiry.Item `json:"expiring,omitempty"`
 	// OldHashes is the number of customers whose password still has the hash of another system.
 	OldHashes int `json:"oldHashes,omitempty"`
 	// OutboxLagSeconds is how long the oldest webhook has waited at the leader for its first attempt.
@@ -156,7 +161,8 @@ type ClockStatus struct {
 // DiskStatus is the free space under the data directory.
 type DiskStatus struct {
 	FreeBytes int64 `json:"freeBytes"`
-	LowBytes  int64 `json:"lowBytes"` // with less, the node may soon stop
+	LowBytes  int64 `json:"lowBytes"`            // with less, the node may soon stop
+	WarnBytes int64 `json:"warnBytes,omitempty"` // a tenth of the disk
 	// SnapshotError is why the last snapshot of the journal failed; empty if it succeeded.
 	SnapshotError string `json:"snapshotError,omitempty"`
 }
@@ -174,6 +180,8 @@ func (d *DiskStatus) Phrases() (all []*phrase.Phrase) {
 	}
 	if d.FreeBytes < d.LowBytes {
 		all = append(all, phrase.New("advice.disk", "free", d.Free(), "needed", Megabytes(d.LowBytes)))
+	} else if d.FreeBytes < d.WarnBytes {
+		all = append(all, phrase.New("advice.disk-tenth", "free", d.Free()))
 	}
 	if d.SnapshotError != "" {
 		all = append(all, phrase.New("advice.snapshot", "error", phrase.Untranslated(d.SnapshotError)))

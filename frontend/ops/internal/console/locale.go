@@ -16,6 +16,7 @@ import (
 	"netbank/cluster/phrase"
 	"netbank/frontend/money"
 	"netbank/frontend/ops/internal/api"
+	"netbank/internal/timetext"
 )
 
 // The console's languages, as BCP 47 tags.
@@ -141,7 +142,7 @@ func (l locale) translate(p *phrase.Phrase, asHTML bool) string {
 		return escape(p.String())
 	}
 	if at, err := time.Parse(time.RFC3339, p.Args["at"].String()); err == nil && p.Key == phrase.KeyTime {
-		return l.time(at) + " " + l.zoneName(at)
+		return l.time(at)
 	}
 	text, known := l.lookup(p.Key, p.Args)
 	switch {
@@ -179,13 +180,8 @@ func sentenceHTML(text string) template.HTML {
 	return template.HTML(b.String())
 }
 
-// time formats a moment in the bank's time zone, which the foot of each page names.
-func (l locale) time(at time.Time) string { return at.In(l.zone).Format(time.DateTime) }
-
-// recent is time without the date if that is today's.
-func (l locale) recent(at time.Time) string {
-	return strings.TrimPrefix(l.time(at), time.Now().In(l.zone).Format(time.DateOnly+" "))
-}
+// time formats a moment in the bank's time zone.
+func (l locale) time(at time.Time) string { return timetext.Format(at.In(l.zone)) }
 
 func (l locale) zoneName(at time.Time) string {
 	return "UTC" + strings.TrimSuffix(at.In(l.zone).Format("Z07:00"), "Z")
@@ -194,9 +190,8 @@ func (l locale) zoneName(at time.Time) string {
 // functions are what templates may call. Templates follow pointers in arguments by themselves.
 func (l locale) functions() template.FuncMap {
 	return template.FuncMap{
-		"t": l.html, "text": l.text, "word": l.word, "phrase": l.phrase, "time": l.time, "recent": l.recent,
+		"t": l.html, "text": l.text, "word": l.word, "phrase": l.phrase, "time": l.time,
 		"language": func() string { return l.language },
-		"clock":    func(at time.Time) string { return at.In(l.zone).Format(time.TimeOnly) },
 		"date":     func(at time.Time) string { return at.In(l.zone).Format(time.DateOnly) },
 		"usage":    api.UsageOf, "pace": api.PaceOf, "accuracy": api.AccuracyOf, "limitAdvice": api.LimitAdviceOf,
 		"withoutNames": withoutNames,

@@ -70,7 +70,7 @@ func TestArgumentsOfMessagesStayText(t *testing.T) {
 
 func TestTimesAreInTheBanksZone(t *testing.T) {
 	l := locale{zone: time.FixedZone("", 8*3600)}
-	if got := l.time(time.Date(2026, 11, 10, 16, 0, 0, 0, time.UTC)); got != "2026-11-11 00:00:00" {
+	if got := l.time(time.Date(2026, 11, 10, 16, 0, 0, 0, time.UTC)); got != "2026-11-11T00:00:00+08:00" {
 		t.Error(got)
 	}
 }
@@ -84,8 +84,8 @@ func TestPhrasesAreTranslatedFromTheirKeys(t *testing.T) {
 	}
 	drained := phrase.New("advice.node-drained", "n", 2, "time", time.Date(2026, 11, 10, 16, 0, 0, 0, time.UTC), "reason", "<b>`x` {n}")
 	f(chinese, nil, "")
-	f(chinese, drained, "节点 2 自 2026-11-11 00:00:00 UTC+08:00 起已摘流：&lt;b&gt;`x` {n}。恢复流量之前它不接收客户。")
-	f(english, drained, "Node 2 has been drained since 2026-11-11 00:00:00 UTC+08:00: &lt;b&gt;`x` {n}. It gets no customers until it is undrained.")
+	f(chinese, drained, "节点 2 自 2026-11-11T00:00:00+08:00 起已摘流：&lt;b&gt;`x` {n}。恢复流量之前它不接收客户。")
+	f(english, drained, "Node 2 has been drained since 2026-11-11T00:00:00+08:00: &lt;b&gt;`x` {n}. It gets no customers until it is undrained.")
 	f(chinese, phrase.New("advice.mandates-wait", "nodes", api.NodesOf([]uint32{2, 3})), "代扣授权功能等待以下节点升级：节点 2、节点 3。")
 	f(chinese, &phrase.Phrase{Key: "verdict.well", Text: "Reworded"}, "付款正常")
 	newer := &phrase.Phrase{Key: "of-a-newer-node", Text: "<b> `<i>"}

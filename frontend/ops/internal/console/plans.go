@@ -136,7 +136,7 @@ func planActivate(in *actionInput) (*actionPlan, *api.Problem) {
 			return nil, in.cannot("plans.bad-time", "value", in.Get("at"))
 		}
 		request.Start, plan.command = &at, append(plan.command, "--at", at.Format(time.RFC3339))
-		plan.subject = localize("plans.later", "plan", name, "duration", localize("field.for."+duration), "time", at.Format(time.DateTime))
+		plan.subject = localize("plans.later", "plan", name, "duration", localize("field.for."+duration), "time", in.locale.time(at))
 	}
 	if request.Approval {
 		plan.command = append(plan.command, "--approval")

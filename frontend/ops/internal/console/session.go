@@ -20,7 +20,7 @@ import (
 )
 
 // SessionLifetime is how long a sign-in to the console lasts.
-const SessionLifetime = 8 * time.Hour
+const SessionLifetime = time.Duration(journal.ConsoleSessionFor) * time.Millisecond
 
 // browserSession is a browser's sign-in with a token. It is a cookie that is signed with that token, so it is valid at every node,
 // also after a change of leader or a restart, and ends when the token is replaced or removed.

@@ -24,6 +24,8 @@ const (
 	ActsMax = 100
 	// errorsShown is how many errors an answer lists, unless all are asked for.
 	errorsShown = 10
+	// roomEvery is the number of lines between two looks at the disks.
+	roomEvery = 1000
 )
 
 // Bank is what an import needs of a node.

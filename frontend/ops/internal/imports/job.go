@@ -22,6 +22,9 @@ import (
 
 // Options describe one import.
 type Options struct {
+	// Room is asked every roomEvery lines, unless it is nil. Its error ends the import.
+	Room func() error
+
 	Operator, Reason string
 	PhoneRegion      string // the country of telephone numbers that name none
 	DryRun           bool   // lines are only checked
@@ -134,9 +137,10 @@ func (i *Job) Run(ctx context.Context, from io.Reader) (_ api.Imported, interrup
 		})
 	}
 	lines := record.Lines(bufio.NewReaderSize(from, 256<<10), api.LineBytesMax)
-	n, tooMany := 0, false
+	n := 0
+	var refused error
 	for ctx.Err() == nil && lines.Scan() {
-		if tooMany = n == LinesMax; tooMany {
+		if refused = i.mayContinue(n); refused != nil {
 			break
 		}
 		n++
@@ -168,8 +172,8 @@ func (i *Job) Run(ctx context.Context, from io.Reader) (_ api.Imported, interrup
 	case err != nil:
 		interrupted = true
 		i.reject(n+1, err)
-	case tooMany:
-		i.reject(n+1, fmt.Errorf("ops: the file has more lines than one import may have, %d; put the remaining lines into another file", LinesMax))
+	case refused != nil:
+		i.reject(n+1, refused)
 	default:
 		i.decideWaiting(ctx)
 		interrupted = ctx.Err() != nil
@@ -178,6 +182,19 @@ func (i *Job) Run(ctx context.Context, from io.Reader) (_ api.Imported, interrup
 	out.Widenings = i.widenings.Texts()
 	out.Failed, out.Errors, out.Warned, out.Warnings = i.errors.Count, i.errors.Texts(), i.warnings.Count, i.warnings.Texts()
 	return out, interrupted
+}
+
+// mayContinue returns why the import must end after so many lines, or nil.
+func (i *Job) mayContinue(lines int) error {
+	if lines == LinesMax {
+		return fmt.Errorf("ops: the file has more lines than one import may have, %d; put the remaining lines into another file", LinesMax)
+	}
+	if i.Room != nil && !i.DryRun && lines%roomEvery == 0 {
+		if err := i.Room(); err != nil {
+			return fmt.Errorf("this line and all after it are left out: %w", err)
+		}
+	}
+	return nil
 }
 
 // idOf returns the id in a line, or 0 if the line has none, and will be rejected.

@@ -1,0 +1,172 @@
+package ops
+
+import (
+	"cmp"
+	"net/http"
+	"slices"
+
+	"netbank/cluster/journal"
+	"netbank/cluster/journal/command"
+	"netbank/cluster/phrase"
+	"netbank/frontend/ops/internal/api"
+)
+
+// unbooked stands in the place of a payment for those that were open at a restore, and that no file has booked.
+const unbooked = "unbooked"
+
+// leftInDoubt lists the first DifferencesMax payments that restores have left in doubt.
+func (p *port) leftInDoubt() (all []LeftInDoubt) {
+	_ = p.view(func(m *journal.Machine) { // a Bank without View has none
+		for d := range m.Doubts {
+			b := d.Booking
+			line := Difference{Payment: d.ID.String(), Reference: b.GetReference(), Said: cmp.Or(b.GetSaid(), journal.SaidMissing)}
+			line.DebitedMinor, line.Currency = b.GetDebitedMinor(), b.GetCurrency()
+			if all = append(all, LeftInDoubt{Difference: line, Lost: !d.Open}); len(all) == DifferencesMax {
+				break
+			}
+		}
+	})
+	return all
+}
+
+// isLeftInDoubt reports whether a decision about this name is for resolveLost.
+func (p *port) isLeftInDoubt(name string) (is bool) {
+	if id, err := journal.ParsePaymentID(name); err == nil && p.catchUp() == nil {
+		_ = p.view(func(m *journal.Machine) { is = m.Doubt(id) != nil })
+	}
+	return is || name == unbooked
+}
+
+var lostRefusals = refusals{
+	journal.NotFound:       api.Refuse("problem.lost-ended"),
+	journal.Exists:         api.Refuse("problem.lost-ended"),
+	journal.NotAllowed:     api.Refuse("problem.lost-booking"),
+	journal.ConsentDiffers: api.Invalid("problem.lost-payer"),
+}
+
+// resolveLost is resolve for what a restore has left in doubt.
+func (p *port) resolveLost(w http.ResponseWriter, r *http.Request) {
+	var in ResolveRequest
+	if !body(w, r, &in) {
+		return
+	}
+	c := &command.ResolveLost{Paid: in.Outcome == OutcomePaid, Reason: in.Reason, Operator: caller(r), Account: in.Account}
+	c.Approval = in.Approval || p.Levers != nil && p.Levers.Approval()
+	name := r.PathValue("payment")
+	if err := p.completeDecision(c, name, &in); err != nil {
+		failWith(w, err)
+		return
+	}
+	p.perform(w, r, action{
+		name: journal.VerbResolve, reason: in.Reason, attributes: []any{"payment", name, "decision", in.Outcome}, selfAudited: true, concurrent: true, approval: true,
+		preview:  func(*Members) (sentences, error) { return p.previewLost(c) },
+		command:  &journal.Command{Body: &command.Command_ResolveLost{ResolveLost: c}},
+		refusals: lostRefusals,
+	})
+}
+
+// completeDecision looks up the payments and the payer that a request names.
+func (p *port) completeDecision(c *command.ResolveLost, name string, in *ResolveRequest) error {
+	switch err := p.catchUp(); {
+	case err != nil:
+		return err
+	case in.Outcome != OutcomePaid && in.Outcome != OutcomeNotCharged:
+		return api.Invalid("problem.outcome", "value", api.Quote(in.Outcome))
+	case c.Approval && !p.ownOperators().Counts(c.Operator, p.Bank.Now()):
+		return api.Refuse("problem.not-a-person", "operator", c.Operator)
+	case in.Account != "" && in.Customer == "":
+		return lostRefusals[journal.ConsentDiffers]
+	case name == unbooked:
+		return p.selectUnbooked(c)
+	}
+	id, _ := journal.ParsePaymentID(name) // isLeftInDoubt has checked it
+	c.PaymentIds = [][]byte{id[:]}
+	if in.Mandate != "" {
+		mandate, _ := journal.ParsePaymentID(in.Mandate) // the journal refuses the zero ID
+		c.Mandate = mandate[:]
+	}
+	if in.Customer == "" {
+		return nil
+	}
+	customer, err := p.findCustomer(in.Customer)
+	payment, _, _ := p.Records.Payment(id)
+	accounts := slices.DeleteFunc(slices.Clone(customer.Accounts), func(a journal.Account) bool { return a.Currency != payment.Amount.Currency })
+	if c.Customer, c.Account = uint64(customer.ID), cmp.Or(c.Account, payment.DebtorAccount); c.Account == "" && len(accounts) == 1 {
+		c.Account = accounts[0].Number
+	}
+	return err
+}
+
+func (p *port) selectUnbooked(c *command.ResolveLost) error {
+	if c.Paid || p.hold() != nil {
+		return api.Refuse("problem.unbooked")
+	}
+	all, _, err := p.Bank.Contradictions()
+	if err != nil {
+		return err
+	} else if reference := unidentifiedDebit(all); reference != "" {
+		return api.Refuse("problem.unbooked-no-id", "reference", reference)
+	}
+	return p.view(func(m *journal.Machine) {
+		for d := range m.Doubts {
+			if !d.Open || len(c.PaymentIds) == journal.ResolveLostMax {
+				break
+			}
+			if d.Booking == nil {
+				c.PaymentIds = append(c.PaymentIds, d.ID[:])
+			}
+		}
+	})
+}
+
+// unidentifiedDebit returns the reference of a debit for which no file has named a payment, or "".
+func unidentifiedDebit(all []journal.Contradiction) string {
+	identified := map[string]bool{}
+	for _, c := range all {
+		identified[c.Reference] = identified[c.Reference] || c.Payment != journal.PaymentID{}
+	}
+	for _, c := range all {
+		if c.Said == journal.SaidDebited && !identified[c.Reference] {
+			return c.Reference
+		}
+	}
+	return ""
+}
+
+// previewLost describes the effect of the decision, or returns why it is refused.
+func (p *port) previewLost(c *command.ResolveLost) (effect sentences, err error) {
+	if len(c.PaymentIds) == 0 {
+		return nil, lostRefusals[journal.NotFound]
+	}
+	var (
+		verdict journal.Verdict
+		d       *journal.Doubt
+		payer   = journal.CustomerID(c.Customer)
+	)
+	err = p.view(func(m *journal.Machine) {
+		verdict, d = m.CheckResolveLost(c), m.Doubt(journal.PaymentID(c.PaymentIds[0]))
+		if len(c.Mandate) > 0 {
+			mandate, _ := m.Mandate(journal.MandateID(c.Mandate))
+			payer = mandate.Customer
+		}
+	})
+	if err != nil || verdict != journal.Done {
+		return nil, cmp.Or(err, lostRefusals[verdict], error(unexpectedVerdict(verdict)))
+	}
+	kind := "payment."
+	if d.Booking.GetSaid() == journal.SaidRefunded {
+		kind = "refund."
+	}
+	switch b, decision := d.Booking, phrase.Word("decision", kind+outcomeWord(c.Paid)); {
+	case d.Version != 0:
+	case b == nil:
+		effect = sentences{phrase.Warning(phrase.New("effect.lost-unbooked", "n", len(c.PaymentIds))), decision}
+	default:
+		said, amount := phrase.Word("word.said", b.Said), api.AmountText(b.DebitedMinor, b.Currency)
+		effect = sentences{phrase.New("effect.lost-booked", "payment", d.ID, "said", said, "amount", amount), decision}
+	}
+	if payer != 0 {
+		effect = append(effect, phrase.Warning(phrase.New("effect.lost-payer", "customer", payer)))
+	}
+	return effect, nil
+}

@@ -1,0 +1,142 @@
+package agent
+
+import (
+	"cmp"
+	"crypto/x509"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"netbank/cluster/expiry"
+	"netbank/cluster/journal"
+	"netbank/frontend/ops"
+	"netbank/internal/pki"
+)
+
+const (
+	// expiredListedFor is how long an authority or a caller's certificate is listed after its end. Its holder may have left for good.
+	expiredListedFor = 7 * 24 * time.Hour
+	// A wave is a day on which at least waveMandatesMin mandates end, and waveFactor times as many as on the median day ahead.
+	waveMandatesMin, waveFactor = 100, 10
+)
+
+func endsSoon(end time.Time) bool    { return time.Until(end) < CertificateWarnFor }
+func longExpired(end time.Time) bool { return time.Since(end) > expiredListedFor }
+
+// commonName returns a name of bounded length for the holder of a certificate.
+func commonName(c *x509.Certificate) string {
+	name := c.Subject.CommonName
+	if name == "" {
+		name = fmt.Sprint(c.Subject, c.DNSNames, c.EmailAddresses, c.URIs)
+	}
+	return fmt.Sprintf("%.64s", strings.ToValidUTF8(name, "?"))
+}
+
+// expiries is what reviewExpiries has last found.
+type expiries struct {
+	report []expiry.Item // for the other nodes
+	listed []expiry.Item // of the whole cluster, for status and metrics
+}
+
+func (a *Agent) expiring() *expiries { return cmp.Or(a.expiries.Load(), new(expiries)) }
+
+// watchExpiries keeps the list of what ends soon, so that status and metrics only read it.
+func (a *Agent) watchExpiries() {
+	a.reviewExpiries()
+	a.background.Go(func() {
+		for range ticks(a.backgroundCtx, FilesReadEvery) {
+			a.reviewExpiries()
+		}
+	})
+	desc := prometheus.NewDesc("netbank_expiry_remaining_seconds", "Time until something ends that the status announces.", []string{"kind", "name"}, nil)
+	a.registry.MustRegister(prometheus.CollectorFunc(func(to chan<- prometheus.Metric) {
+		listed := a.expiring().listed
+		for i, item := range listed {
+			if !slices.ContainsFunc(listed[:i], func(e expiry.Item) bool { return e.Kind == item.Kind && e.Name == item.Name }) {
+				to <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, time.Until(item.Expires).Seconds(), string(item.Kind), item.Name)
+			}
+		}
+	}))
+}
+
+func (a *Agent) reviewExpiries() {
+	var others []expiry.Item
+	own := a.fileExpiries()
+	if a.member != nil {
+		for i := range own {
+			own[i].Nodes = []uint32{uint32(a.member.ID())}
+		}
+		others = a.member.Expiring()
+		if end := a.member.CertificateEnd(); time.Until(end) < ops.CertificateWarnFor {
+			own = append(own, expiry.Item{Kind: expiry.NodeCertificate, Name: fmt.Sprint(a.member.ID()), Expires: end})
+		}
+		if end := a.member.Authority().End; !end.IsZero() {
+			own = append(own, expiry.Item{Kind: expiry.ClusterAuthority, Expires: end})
+		}
+	}
+	_ = a.node.View(func(m *journal.Machine) { // a worker has these from the leader
+		own = slices.Concat(own, mandateWaves(m.MandatesEnding), standingTokens(m.Membership(), slices.Concat(others, a.expiring().listed)))
+	})
+	far := func(item expiry.Item) bool { return !endsSoon(item.Expires) }
+	own = expiry.Merge(slices.DeleteFunc(own, far), a.partners.review(others, a.node.PartnerByFingerprint), a.clients.review(others, nil))
+	all := expiry.Merge(own, others)
+	if a.node.Leading() { // a follower must not send the leader's list back, or nothing would ever leave it
+		own = slices.Clone(all)
+	}
+	a.expiries.Store(&expiries{report: own, listed: slices.DeleteFunc(all, far)})
+}
+
+// fileExpiries lists this node's certificates, and the authorities that it trusts.
+func (a *Agent) fileExpiries() (all []expiry.Item) {
+	for _, c := range a.certificates {
+		all = append(all, expiry.Item{Kind: expiry.Certificate, Name: c.name, File: c.file, Expires: c.now().NotAfter})
+	}
+	for _, file := range []string{a.config.PartnerCA, a.config.OperatorCA, a.config.CoreCA} {
+		text, _ := os.ReadFile(file) // reloadFiles logs a bad file
+		for _, c := range pki.Certificates(text) {
+			if !longExpired(c.NotAfter) {
+				all = append(all, expiry.Item{Kind: expiry.Authority, Name: commonName(c), File: file, Expires: c.NotAfter})
+			}
+		}
+	}
+	return all
+}
+
+// mandateWaves lists the coming days on which far more mandates end than usual.
+func mandateWaves(ending func(journal.Day) int) (waves []expiry.Item) {
+	now := time.Now()
+	offset := journal.OffsetOf(now)
+	today, counts := journal.DayOf(journal.MillisOf(now), offset), make([]int, CertificateWarnFor/(24*time.Hour))
+	for i := range counts {
+		counts[i] = ending(today + journal.Day(i))
+	}
+	median := slices.Sorted(slices.Values(counts))[len(counts)/2]
+	for i, n := range counts {
+		if last := today + journal.Day(i); n >= max(waveMandatesMin, waveFactor*median) {
+			waves = append(waves, expiry.Item{Kind: expiry.Mandates, Name: day(last.Start(0).Time()), Count: n, Expires: (last + 1).Start(offset).Time().UTC()})
+		}
+	}
+	return waves
+}
+
+// standingTokens lists for each role the last join token that can admit a node, if it was made for more than a day: a shorter one
+// is meant to lapse. The journal does not say when a token was made, so on its last day it counts if it is listed already.
+func standingTokens(m *journal.Membership, listed []expiry.Item) (all []expiry.Item) {
+	for role, name := range map[journal.Role]string{journal.RoleCoordinator: ops.RoleCoordinator, journal.RoleWorker: ops.RoleWorker} {
+		var end time.Time
+		for _, t := range m.Tokens {
+			if t.Role == role && t.Used < t.Uses && t.Expires.Time().After(end) {
+				end = t.Expires.Time().UTC()
+			}
+		}
+		known := slices.ContainsFunc(listed, func(e expiry.Item) bool { return e.Kind == expiry.JoinToken && e.Expires.Equal(end) })
+		if left := time.Until(end); left > WorkerTokenWarnFor || left > 0 && known {
+			all = append(all, expiry.Item{Kind: expiry.JoinToken, Name: name, Expires: end})
+		}
+	}
+	return all
+}

@@ -1,0 +1,181 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"time"
+
+	"netbank/cluster"
+	"netbank/cluster/journal"
+	"netbank/cluster/replica"
+)
+
+// Fencing: the archive can prove that a journal is not the bank's newest. A false proof would close the bank, so only what
+// a holder of the key-encryption key has written counts.
+
+// ErrSuperseded is such a proof. Every other error of a check means that nothing is known.
+var ErrSuperseded = errors.New("this journal is not the bank's newest")
+
+const (
+	// restoresName is the folder with a record of each restored bank that has started: an empty file named GENERATION-MAC.
+	// It is outside the generations, because operators delete those that have ended.
+	restoresName = "restores"
+	macBytes     = 16
+	// proofWait replaces the deadline of a check once the head names an entry that the leader lacks. No healthy bank gets
+	// there, and the proof needs the list of an hour's parts, of which a busy bank has 7,200.
+	proofWait = 20 * time.Second
+)
+
+// Leader is a coordinator that has been elected, and has applied all earlier entries. *cluster.Node implements it.
+type Leader interface {
+	LogPosition() cluster.LogPosition
+	Committed(after uint64, bytesMax int) ([]replica.LogEntry, error)
+	Barrier(timeout time.Duration) (term uint64, err error)
+	Keys() []journal.Key
+	Epoch() uint16
+}
+
+// GenerationName returns the name of a node's generation. A follower that has not caught up may still be in an earlier one.
+func GenerationName(at cluster.LogPosition) string {
+	return generation{at.Generation, at.Journal}.String()
+}
+
+// recordNames returns the names of a generation's record, one for each key: an old node may have only one of them.
+func (a *Archive) recordNames(g generation) (names []string) {
+	macs, _ := a.key.DeriveAll("netbank archive restore "+g.String(), macBytes) // fails only for a wrong length
+	for _, mac := range macs {
+		names = append(names, fmt.Sprintf("%s-%x", g, mac))
+	}
+	return names
+}
+
+// CheckGeneration looks for a later restore of a generation's journal.
+func (a *Archive) CheckGeneration(ctx context.Context, name string) error {
+	_, err := a.checkRestores(ctx, generationOf(name))
+	return err
+}
+
+func (a *Archive) checkRestores(ctx context.Context, own generation) (records []string, err error) {
+	records, err = a.list(ctx, restoresName)
+	for _, name := range records {
+		if g := generationOf(name); g.journal == own.journal && g.began > own.began && slices.Contains(a.recordNames(g), name) {
+			return nil, fmt.Errorf("%w: the bank was restored at %s, as %s records. Leave this node stopped, and keep its data directory "+
+				"until you know that the restore was intended. It can join the restored bank with an empty one", ErrSuperseded, moment(g.began), a.path(restoresName+"/"+name))
+		}
+	}
+	return records, err
+}
+
+// CheckLeader looks for every kind of proof. If the leader's own generation began with a restore, it records that.
+func (a *Archive) CheckLeader(ctx context.Context, l Leader) error {
+	own := generationOf(GenerationName(l.LogPosition()))
+	records, err := a.checkRestores(ctx, own)
+	if err != nil {
+		return err
+	}
+	h, err := a.getHead(ctx, own)
+	switch {
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, ErrDamaged):
+		if all, err := a.admit(ctx, own.journal); errors.Is(err, errForeign) {
+			return a.checkFounding(ctx, l, all)
+		}
+		err = a.checkLog(ctx, l, own)
+	case err == nil && lacks(l, h.Index, h.Sum): // a head is quick to read, but is not authenticated
+		if _, bounded := ctx.Deadline(); bounded {
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), proofWait)
+			defer cancel()
+		}
+		err = a.checkLog(ctx, l, own)
+	}
+	drill := l.Epoch() >= journal.ReferenceRanges*journal.EpochsPerRange // version 0.3.0 gave drills no other mark
+	if err != nil || own.began == 0 || own.journal == 0 || drill {
+		return err
+	}
+	for _, name := range a.recordNames(own) {
+		if !slices.Contains(records, name) {
+			err = errors.Join(err, a.put(ctx, restoresName+"/"+name, nil))
+		}
+	}
+	return err
+}
+
+// lacks reports whether a leader's log ends before an entry, or has another in its place. A sum of 0 matches any entry.
+func lacks(l Leader, index uint64, sum uint32) bool {
+	entries, err := l.Committed(index-1, 1)
+	return err == nil && (len(entries) == 0 || sum != 0 && sumOf(entries[0]) != sum)
+}
+
+// checkLog compares the archive's last entries with the leader's. Their content counts, because a disk that was set back
+// soon has as many entries again.
+func (a *Archive) checkLog(ctx context.Context, l Leader, g generation) error {
+	snapshots, err := a.snapshots(ctx, g)
+	if n := len(snapshots) - 1; n >= 0 && lacks(l, snapshots[n].index, 0) && a.authentic(ctx, snapshots[n]) {
+		err = a.checkEntry(l, snapshots[n].index, 0)
+	}
+	if err != nil {
+		return err
+	}
+	last, err := a.lastPart(ctx, g.file(logName))
+	if err != nil || last.last == 0 {
+		return err
+	}
+	var entries []replica.LogEntry
+	for f := range a.fetch(ctx, []part{last}) {
+		entries, err = a.entriesOf(f)
+	}
+	for _, e := range slices.Backward(entries) {
+		if lacks(l, e.Index, sumOf(e)) {
+			return a.checkEntry(l, e.Index, sumOf(e))
+		}
+	}
+	return err
+}
+
+// checkEntry decides on an authentic entry that a leader seems to lack. A deposed leader lacks those of its successor,
+// but cannot commit a barrier.
+func (a *Archive) checkEntry(l Leader, index uint64, sum uint32) error {
+	if _, err := l.Barrier(time.Second); err != nil || !lacks(l, index, sum) {
+		return err
+	}
+	return fmt.Errorf("%w: %s has entry %d, which this journal has not, so the data directories are an older copy. "+
+		"Start the bank on its newest disks, or restore it from the archive", ErrSuperseded, a, index)
+}
+
+// checkFounding looks for a snapshot of another journal that is older than the leader's first root key, which a new journal
+// commits before it serves.
+func (a *Archive) checkFounding(ctx context.Context, l Leader, others []generation) error {
+	founded := never
+	if keys := l.Keys(); len(keys) > 0 && keys[0].ID != 1 {
+		return nil // it has been a bank for months
+	} else if len(keys) > 0 {
+		founded = keys[0].Created
+	}
+	for _, g := range others {
+		snapshots, err := a.snapshots(ctx, g)
+		if err != nil {
+			return err
+		}
+		if slices.ContainsFunc(snapshots, func(s snapshot) bool { return s.to < founded && a.authentic(ctx, s) }) {
+			return fmt.Errorf("%w: %s %v, which was there before this one was founded. If the bank has lost its disks, restore it from there; "+
+				"a second bank needs another --archive", ErrSuperseded, a, errForeign)
+		}
+	}
+	return nil
+}
+
+// authentic reports whether a snapshot was written under its name, with one of this node's keys. It reads only the beginning.
+func (a *Archive) authentic(ctx context.Context, s snapshot) bool {
+	if !slices.Contains(a.key.IDs(), s.keys[0]) {
+		return false
+	}
+	front, err := a.get(ctx, s.name(), int64(lineBytes+sealedKeyBytes))
+	if err != nil || len(front) < lineBytes {
+		return false
+	}
+	_, err = a.key.Open(string(front[:lineBytes])+s.name(), front[lineBytes:])
+	return err == nil
+}

@@ -1,0 +1,153 @@
+package banktest
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"netbank/bench/flow"
+	"netbank/internal/agent"
+)
+
+// coreBook returns every reference that the core knows, with what has become of it.
+func (b *Bank) coreBook() string {
+	return string(b.Send(http.MethodGet, b.Demo.Core.Admin+"/ledger/references", ""))
+}
+
+func (b *Bank) debitStatus(mandate, key string) string {
+	answer, _ := b.Partner.Debit(mandate, &flow.Debit{EndToEndID: key, Amount: "1.00", Currency: "CNY"}, key)
+	return answer.Status.Status
+}
+
+func (b *Bank) wantExit(node *Process, code int, text string) {
+	b.T.Helper()
+	if got := node.Exit(b.T, UpWait); got != code || !strings.Contains(node.Tail(), text) {
+		b.T.Fatalf("the node has ended with %d, want %d and %q\n%s", got, code, text, node.Tail())
+	}
+}
+
+func TestADiskThatWasSetBackStops_AndStaysStoppedWithoutTheArchive(t *testing.T) {
+	archive := filepath.Join(t.TempDir(), "archive")
+	Run(t, func(b *Bank) {
+		mandate := b.Link(b.Customer(0), "link")
+		time.Sleep(2 * time.Second)
+		b.Gateway.Refusal.Store(http.StatusTooManyRequests)
+		debit, err := b.Partner.Debit(mandate, &flow.Debit{EndToEndID: "1", Amount: "1.00", Currency: "CNY"}, "1")
+		must(b.T, err)
+		disk := b.CopyDisk() // with a notice that waits
+		b.debitStatus(mandate, "2")
+		b.Node.Stop(b.T)
+		b.Gateway.Refusal.Store(0)
+		if !b.StartOld(disk, func(*Bank) { t.Error("it serves") }) || b.Gateway.Has("debit-"+debit.PaymentID) {
+			t.Error("the old disk has not stopped, or has sent a notice")
+		}
+
+		b.Flags = append(b.Flags, "--data-dir="+disk)
+		must(b.T, os.Rename(archive, archive+".away"))
+		b.Start()
+		for _, key := range strings.Fields("a b c d e f") { // its log overtakes the archive's
+			if status := b.debitStatus(mandate, key); status != "ACSC" {
+				t.Errorf("without the archive, a debit is %q", status)
+			}
+		}
+		must(b.T, os.Rename(archive+".away", archive))
+		b.wantExit(b.Node, agent.ExitDirectory, "an older copy")
+		must(b.T, os.Rename(archive, archive+".away"))
+		b.wantExit(b.Launch(), agent.ExitDirectory, "an older copy")
+	}, "--archive", archive)
+}
+
+func TestAnEmptyJournalStopsAtTheBanksArchive(t *testing.T) {
+	Run(t, func(b *Bank) {
+		time.Sleep(2 * time.Second)
+		if !b.StartOld(t.TempDir(), func(*Bank) { t.Error("it serves") }) {
+			t.Error("it has not stopped")
+		}
+		b.Pay(b.Customer(0), "1", flow.ToldSettled)
+	}, "--archive", t.TempDir())
+}
+
+func TestARestoreByMistakeStopsTheBank_AndBothWaysBackWork(t *testing.T) {
+	archive := t.TempDir()
+	Run(t, func(b *Bank) {
+		mistake := func() (dir string) {
+			time.Sleep(2 * time.Second)
+			dir = filepath.Join(t.TempDir(), "mistake")
+			b.Command(0, "restore", "--from", b.Backup(), "--data-dir", dir, "--yes")
+			b.StartOld(dir, func(*Bank) { b.wantExit(b.Node, agent.ExitDirectory, "was restored at") })
+			return dir
+		}
+		mistake()
+		records, _ := filepath.Glob(filepath.Join(archive, "restores", "*"))
+		generation, _ := filepath.Glob(filepath.Join(archive, "[1-9]*"))
+		for _, path := range append(generation, records[0], filepath.Join(b.DataDir(), "superseded")) {
+			must(b.T, os.RemoveAll(path))
+		}
+		b.Start()
+		b.Pay(b.Customer(0), "1", flow.ToldSettled)
+
+		dir, backup := mistake(), filepath.Join(t.TempDir(), "backup")
+		b.Command(0, "backup", "--from-data-dir", b.DataDir(), "--out", backup)
+		b.Restore(backup)
+		b.Operate(0, []string{"payments"}, "1 payments")
+		if !b.StartOld(dir, func(*Bank) { t.Error("it serves") }) {
+			t.Error("the mistaken restore has not stopped")
+		}
+	}, "--archive", archive)
+}
+
+func TestADrillWithTheBanksSettingsReachesNothingOfTheBanks(t *testing.T) {
+	Simulate(t, func(m Machine) {
+		b, archive := Prepare(m, 2), t.TempDir()
+		var webhooks atomic.Int64
+		b.Flags, b.OnWebhook = []string{"--archive", archive}, func(flow.Notification) { webhooks.Add(1) }
+		b.OpenGateway()
+		b.Open()
+		mandate := b.Link(b.Customer(0), "link")
+		time.Sleep(10 * time.Second)
+		outside := func() string {
+			texts, _ := b.Gateway.Texts(b.Demo.Customers[0].Phone)
+			folders, _ := filepath.Glob(filepath.Join(archive, "*"))
+			return fmt.Sprint(b.coreBook(), webhooks.Load(), texts, folders)
+		}
+		before, backup := outside(), ""
+		practise := func(told flow.Told) func(*Bank) {
+			return func(drill *Bank) {
+				drill.Operate(0, []string{"status", "--json"}, `"drill"`)
+				drill.Operate(0, []string{"status"}, "This is a drill", "core      none")
+				backup = drill.Backup()
+				drill.Operate(0, []string{"hold", "release", "--reason", "practice", "--yes"})
+				if status := drill.debitStatus(mandate, "1"); (status == "ACSC") != (told == flow.ToldSettled) {
+					t.Errorf("the drill's debit is %q\n%s", status, drill.Operate(0, []string{"payments", "--json"}))
+				}
+				drill.Pay(drill.Customer(1), "2", told)
+				drill.Operate(0, []string{"mandates", "revoke", mandate, "--reason", "practice", "--yes"})
+				time.Sleep(10 * time.Second)
+			}
+		}
+		b.Drill(archive, practise(flow.ToldRejected))
+		simulated := Prepare(m, 2)
+		simulated.Open() // which gives its core the accounts
+		simulated.Node.Kill()
+		b.Drill(backup, practise(flow.ToldSettled), "--drill-core", simulated.Dev.CoreAddr)
+		if after := outside(); after != before || b.debitStatus(mandate, "1") != "ACSC" {
+			t.Errorf("the bank does not pay, or the drills have changed\n%s\nto\n%s", before, after)
+		}
+
+		dir := filepath.Join(t.TempDir(), "restored")
+		restore := []string{"restore", "--from", backup, "--data-dir", dir, "--yes"}
+		if said := b.Command(agent.ExitUsage, restore...); !strings.Contains(said, "is from a drill") {
+			t.Errorf("a real restore of a drill's backup says: %s", said)
+		}
+		b.Command(0, append(restore, "--drill")...)
+		must(m, os.Remove(filepath.Join(dir, "drill")))
+		b.wantExit(b.runBeside(dir, nil), agent.ExitUsage, "cannot become the bank")
+		b.wantExit(b.runBeside(b.CopyDisk(), nil, "--drill-core", simulated.Dev.CoreAddr), agent.ExitUsage, "this node has none")
+		b.wantExit(b.runBeside(dir, nil, "--drill-core", "8583"), agent.ExitUsage, "on this machine")
+	})
+}

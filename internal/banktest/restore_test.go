@@ -1,0 +1,157 @@
+package banktest
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"netbank/bench/flow"
+)
+
+func TestRestore_ARepeatedCreateIsNotPaidDuringTheHold(t *testing.T) {
+	Run(t, func(b *Bank) {
+		known := b.Pay(b.Customer(0), "1", flow.ToldSettled)
+		backup := b.Backup()
+		b.Pay(b.Customer(1), "2", flow.ToldSettled)
+		b.Restore(backup)
+		b.Restart()
+		if again, err := b.Partner.Create(Order("2"), "2"); err == nil || !strings.Contains(err.Error(), "gone back to a backup") {
+			b.T.Errorf("the lost order is answered with %+v (%v)", again, err)
+		}
+		if again, err := b.Partner.Create(Order("1"), "1"); err != nil || again.PaymentID != known.PaymentID {
+			b.T.Errorf("the known order is answered with %+v (%v)", again, err)
+		}
+		b.Operate(0, []string{"hold", "release", "--reason=checked", "--yes"})
+		b.Pay(b.Customer(1), "3", flow.ToldSettled)
+	}, "--hold-payments")
+}
+
+func TestRestore_OnlyACountedFileEndsTheHold(t *testing.T) {
+	Run(t, func(b *Bank) {
+		from := "--from=" + time.Now().Add(-time.Hour).Format(time.RFC3339)
+		backup := b.Backup()
+		b.Pay(b.Customer(0), "1", flow.ToldSettled)
+		b.Pay(b.Customer(1), "2", flow.ToldSettled)
+		b.Restore(backup)
+		time.Sleep(time.Minute)
+		lines := strings.SplitAfter(string(b.Send(http.MethodGet, b.Demo.Core.Admin+"/end-of-day?ids=both", "")), "\n")
+		f := func(bookings, code int, want string, flags ...string) {
+			b.T.Helper()
+			file := b.File("core.csv", strings.Join(lines[:1+bookings], ""))
+			b.Operate(code, append([]string{"reconcile", file, from, "--to=" + time.Now().Format(time.RFC3339)}, flags...), want)
+		}
+		closing := []string{"disagreements", "close", "--lost", "--reason=checked", "--yes"}
+		f(1, 64, "has 1 line with bookings, but --count is 2", "--count=2")
+		f(1, 1, "--count N")
+		b.Operate(0, closing)
+		f(1, 1, "covered   nothing")
+		f(2, 1, "blocked   2 idempotency keys", "--count=2")
+		b.Operate(0, closing)
+		f(2, 1, "The hold has ended", "--count=2")
+	}, "--hold-payments")
+}
+
+func TestRestore_EndsSessionsAndRaisesVersions(t *testing.T) {
+	Run(t, func(b *Bank) {
+		before, thief := b.Customer(0), b.Customer(1)
+		must(b.T, before.SignIn())
+		asked, err := b.Partner.CreateMandate(Terms(), "1")
+		must(b.T, err)
+		backup := b.Backup()
+		_, err = thief.Consent(asked.Link)
+		must(b.T, err)
+		b.Restore(backup)
+		must(b.T, b.Customer(1).SignIn())
+		created, err := b.Partner.Create(Order("2"), "2")
+		must(b.T, err)
+		for _, c := range []*flow.Customer{before, thief} {
+			if page, err := c.Open(created.Link); err != nil || page.Asks("current-password") == nil {
+				b.T.Errorf("%s is still signed in (%v)", c.Username(), err)
+			}
+		}
+		if m, err := b.Partner.Mandate(asked.MandateID); err != nil || m.Status != "RJCT" || m.Version <= 2 {
+			b.T.Errorf("after AUTH with version 2: %+v (%v)", m, err)
+		}
+	})
+}
+
+func TestRestore_UntilKeepsLaterProtectionsUnlessTheyWereTheMistake(t *testing.T) {
+	archive := t.TempDir()
+	Run(t, func(b *Bank) {
+		c := b.Customer(0)
+		mandate := b.Link(c, "1")
+		time.Sleep(time.Minute)
+		until := "--until=" + time.Now().Format(time.RFC3339)
+		time.Sleep(time.Minute)
+		must(b.T, c.Revoke(mandate))
+		page, err := c.Open(b.Demo.Customer.URL + "/freeze")
+		must(b.T, err)
+		for i := range page.Forms {
+			if f := &page.Forms[i]; strings.HasSuffix(f.Action, "/freeze") {
+				_, err = c.Submit(page, f)
+				must(b.T, err)
+			}
+		}
+		b.Operate(0, []string{"customers", "block", "--id=2", "--reason=faulty script", "--yes"})
+		f := func(words ...string) {
+			b.T.Helper()
+			time.Sleep(time.Minute)
+			said := b.Restore(archive, until, "--undo=block")
+			for _, word := range words {
+				if strings.Count(said, word) != 1 {
+					b.T.Errorf("it does not say %q once:\n%s", word, said)
+				}
+			}
+			b.Operate(0, []string{"customers", "show", c.Username()}, "frozen by the customer")
+			b.Operate(0, []string{"audit"}, "keep-protections")
+			must(b.T, b.Customer(1).SignIn())
+		}
+		f("kept: freeze, customer 1", "NOT KEPT: block, customer 2", "kept: customer-revocation, mandate "+mandate+" of customer 1")
+		twoOperators(b) // in the next generation
+		f("kept: freeze, customer 1", "NOT KEPT: block, customer 2", "kept: approvals")
+		b.Command(64, "restore", "--from", archive, "--data-dir", b.T.TempDir(), "--kek-file", b.Demo.Path("kek"), "--undo=block", "--dry-run")
+	}, "--archive", archive)
+}
+
+func TestRestore_UntilKeepsTheRecoveryOfACustomerWhoIsImportedAgain(t *testing.T) {
+	archive := t.TempDir()
+	Run(t, func(b *Bank) {
+		time.Sleep(time.Minute)
+		until := "--until=" + time.Now().Format(time.RFC3339)
+		time.Sleep(time.Minute)
+		const password = "stolen from the post"
+		line := `{"id":77,"username":"newcomer","name":"Wang","phone":"+8613800000077","password":"` + password + `","accounts":[{"number":"6225887700004321","currency":"CNY"}]}`
+		b.Demo.Customers[0].Username, b.Demo.Customers[0].Password = "newcomer", password
+		importing := []string{"customers", "import", b.File("new.ndjson", line), "--reason=nightly"}
+		b.Operate(0, importing)
+		must(b.T, b.Customer(0).SignIn())
+		b.Operate(0, []string{"customers", "recover", "newcomer", "--reason=theft", "--yes"})
+		time.Sleep(time.Minute)
+		if said := b.Restore(archive, until); !strings.Contains(said, "kept: new-customer, customer 77") {
+			b.T.Error(said)
+		}
+		b.Operate(0, importing, "imported 1", "account")
+		if b.Customer(0).SignIn() == nil {
+			b.T.Error("the stolen password works again")
+		}
+	}, "--archive", archive)
+}
+
+func TestRestore_ReadsAPipe(t *testing.T) {
+	Run(t, func(b *Bank) {
+		backup, err := os.ReadFile(b.Backup())
+		must(b.T, err)
+		from, to, err := os.Pipe()
+		must(b.T, err)
+		defer from.Close()
+		go func() {
+			defer to.Close()
+			_, _ = to.Write(backup) // the restore notices what is missing
+		}()
+		b.Restore(filepath.Join("/dev/fd", fmt.Sprint(from.Fd())))
+	})
+}

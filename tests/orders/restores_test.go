@@ -1,0 +1,193 @@
+//go:build !race
+
+package orders
+
+import (
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"netbank/internal/banktest"
+)
+
+// archiveLag is more than the archive needs for an entry or an event.
+const archiveLag = 3 * time.Second
+
+// lost is what a partner has sent shortly before a restore, and repeats afterwards.
+type lost struct {
+	debits []debit
+	orders []order
+}
+
+func (b *bank) archive() string { return filepath.Join(b.dir, "archive") }
+
+func (b *bank) each(do func(*sequence)) {
+	for _, s := range b.sequences {
+		do(s)
+	}
+}
+
+// restoreBackup loses payments and sessions. Nothing else happens in the gap, because no restore could know of it.
+func (b *bank) restoreBackup() {
+	b.each((*sequence).orderBeforeGap)
+	backup := b.Backup()
+	b.each((*sequence).payInGap)
+	b.restore(backup)
+}
+
+// restoreUntil also goes back before a protection, which the archive has.
+func (b *bank) restoreUntil() {
+	b.each((*sequence).orderBeforeGap)
+	time.Sleep(archiveLag)
+	until := time.Now()
+	time.Sleep(archiveLag)
+	b.each((*sequence).payInGap)
+	b.each((*sequence).protectInGap)
+	time.Sleep(archiveLag)
+	b.restore(b.archive(), "--until="+until.Format(time.RFC3339Nano))
+}
+
+// restoreArchive loses only the core's answers to debits.
+func (b *bank) restoreArchive() {
+	b.killDuringDebits()
+	b.each(func(s *sequence) { s.lost.debits = append(s.lost.debits, s.lastDebit) })
+	b.restore(b.archive())
+}
+
+func (b *bank) restore(from string, flags ...string) {
+	b.oldDisk = b.DataDir()
+	said := b.Restore(from, flags...)
+	b.closeConnections()
+	b.each(func(s *sequence) {
+		s.note(said)
+		s.revokeAll(session)
+		for _, d := range s.lost.debits {
+			if s.final[d.key] == "RJCT" { // it has not reached the core, so its repeat may be a new request
+				delete(s.final, d.key)
+			}
+		}
+		s.repeatLost()
+	})
+}
+
+func (s *sequence) orderBeforeGap() { s.order("new") }
+
+func (s *sequence) payInGap() {
+	s.debit("new")
+	s.lost.debits = append(s.lost.debits, s.lastDebit)
+	s.lost.orders = append(s.lost.orders, s.lastOrder)
+	if s.chance(2) == 0 { // the order from before the gap stays unpaid
+		s.order("new")
+		s.lost.orders = append(s.lost.orders, s.lastOrder)
+	}
+	s.pay("authenticator")
+}
+
+func (s *sequence) protectInGap() {
+	steps := []string{"freeze:password", "block:phone-lost", "lock-partner:stolen-key", "revoke-mandate", "change-password", "reset-factors", "debit:again"}
+	s.take(steps[s.chance(len(steps))])
+}
+
+// chance returns a number below n that follows from the steps, so that they can be replayed.
+func (s *sequence) chance(n int) int { return len(strings.Join(s.steps, "")) % n }
+
+// repeatLost sends the lost requests again, and has the customer pay whatever can be paid.
+func (s *sequence) repeatLost() {
+	for _, d := range s.lost.debits {
+		s.sendDebit(d, s.certificate())
+	}
+	for _, s.lastOrder = range s.lost.orders {
+		if s.order("again") {
+			s.pay("authenticator")
+		}
+		status, err := s.client(s.certificate(), firstURI).Status(s.lastOrder.id)
+		s.note(fmt.Sprint("its status: ", status, err))
+		s.answered(s.lastOrder.key, status)
+	}
+}
+
+// reconcileTruncated takes a file that lacks its last lines for whole.
+func (b *bank) reconcileTruncated() {
+	lines := slices.Collect(strings.Lines(b.bookings()))
+	b.compareAndClose(strings.Join(lines[:1+(len(lines)-1)*3/4], ""))
+	b.each((*sequence).repeatLost)
+}
+
+// reconcile ends a hold as docs/backup.md says.
+func (b *bank) reconcile() {
+	time.Sleep(time.Minute) // until the core has been asked about all payments in doubt
+	file, s := b.bookings(), b.sequences[0]
+	b.compareAndClose(file, fmt.Sprint("--count=", strings.Count(file, "\n")-1))
+	if said, _ := s.command(operator, "hold", "show"); strings.Contains(said, "covered   nothing") { // no booking in the gap
+		b.decideTogether(b.Bank, "hold", "release")
+	} else if strings.Contains(said, "held after a restore") {
+		b.T.Errorf("the whole file has not ended the hold: %v", s)
+	}
+	b.decideTogether(b.Bank, "payments", "resolve", "unbooked", "--not-charged")
+	b.each((*sequence).repeatLost)
+}
+
+// decideTogether runs a command at a node, and has it approved if that is needed.
+func (b *bank) decideTogether(at *banktest.Bank, args ...string) {
+	s := b.sequences[0]
+	said, _ := s.commandAt(at, operator, append(args, "--reason=test", "--yes")...)
+	if number := printedRequest.FindStringSubmatch(said); number != nil {
+		s.commandAt(at, approver, "approvals", "approve", number[1], "--reason=test", "--yes")
+	}
+}
+
+func (b *bank) bookings() string {
+	return string(b.Send(http.MethodGet, b.Demo.Core.Admin+"/end-of-day?ids=both", ""))
+}
+
+func (b *bank) compareAndClose(file string, flags ...string) {
+	s, from, to := b.sequences[0], b.opened.Add(-time.Hour).Format(time.RFC3339), time.Now().Format(time.RFC3339Nano)
+	compare := append([]string{"reconcile", b.File("core.csv", file), "--from=" + from, "--to=" + to, "--reason=test"}, flags...)
+	s.command(operator, compare...)
+	s.decide(operator, "disagreements", "close", "--lost")
+	s.command(operator, compare...)
+}
+
+// startOldDisk starts the machine that a restore has replaced. Without a restore, it sets the disk back before some debits.
+func (b *bank) startOldDisk() {
+	if b.oldDisk != "" {
+		b.debitAtBoth(func(use func(*banktest.Bank)) { b.StartOld(b.oldDisk, use) })
+		return
+	}
+	disk := b.CopyDisk()
+	b.debitAtBoth(func(use func(*banktest.Bank)) {
+		b.Node.Kill()
+		b.StartOld(disk, use)
+		b.Start()
+		b.closeConnections()
+	})
+}
+
+func (b *bank) drill() {
+	backup := b.Backup()
+	b.debitAtBoth(func(use func(*banktest.Bank)) {
+		b.Drill(backup, func(drill *banktest.Bank) {
+			b.decideTogether(drill, "hold", "release")
+			use(drill)
+		})
+	})
+}
+
+// debitAtBoth sends a debit to the bank, and the same to a second node, whose answers promise nothing.
+func (b *bank) debitAtBoth(runSecond func(use func(*banktest.Bank))) {
+	b.each(func(s *sequence) {
+		s.debit("new")
+		s.lost.debits = append(s.lost.debits, s.lastDebit)
+	})
+	time.Sleep(archiveLag)
+	runSecond(func(second *banktest.Bank) {
+		b.each(func(s *sequence) {
+			d, client := s.lastDebit, s.newClient(s.certificate(), firstURI, second.Dev.PartnerAddr)
+			answer, err := client.Debit(s.values[d.mandate], d.body(), d.key.String())
+			s.note(fmt.Sprintf("the second node answers %v %v", answer.Status, err))
+		})
+	})
+}

@@ -1,0 +1,178 @@
+package system
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"netbank/bench/flow"
+	"netbank/frontend/ops"
+	"netbank/internal/agent"
+	"netbank/internal/banktest"
+)
+
+// twoBanks is a cluster of three coordinators and a worker, and the one that is restored beside it.
+type twoBanks struct {
+	archiving
+	old     []*testNode // the worker is the last
+	mandate string
+}
+
+func newTwoBanks(t banktest.Machine) *twoBanks {
+	b := &twoBanks{archiving: archiving{expressRig: &expressRig{testCluster: prepareCluster(t, 2)}, archive: t.TempDir()}}
+	b.OpenGateway()
+	b.open(b.addFounders("--archive", b.archive)...)
+	b.works("worker")
+	b.old, b.mandate = b.nodes, b.link(1000_00)
+	linked := time.Now()
+	b.Await("the archive", func() bool {
+		var s ops.Status
+		return b.call(b.old[0], "GET", "/api/v1/status", nil, &s) == nil && s.Archive != nil && s.Archive.Reaches.After(linked.Add(agent.FenceEvery))
+	})
+	return b
+}
+
+func (b *twoBanks) killOld() {
+	for _, n := range b.old {
+		n.Kill()
+	}
+}
+
+// restoreBeside starts three other coordinators, and ends their hold.
+func (b *twoBanks) restoreBeside(from string) *testNode {
+	b.lock.Lock()
+	b.nodes = nil
+	b.lock.Unlock()
+	first := b.add("restored", b.T.Addrs(4), "--archive", b.archive)
+	b.Command(0, "restore", "--from", from, "--data-dir", first.Dir, "--kek-file", b.Demo.Path("kek"), "--yes")
+	b.launch(first)
+	b.awaitReady(first)
+	for _, name := range []string{"second", "third"} { // they begin with a snapshot of the old generation
+		n := b.invite(name, "coordinator", 1, b.T.Addrs(4), "--archive", b.archive)
+		b.launch(n)
+		b.awaitReady(n)
+	}
+	time.Sleep(2 * agent.FenceEvery)
+	b.operatesAt(first, 0, []string{"hold", "release", "--reason", "nothing was lost", "--yes"})
+	return first
+}
+
+// sendToBoth sends the same keys to every old node and to the restored bank, and wants one debit for each.
+func (b *twoBanks) sendToBoth(restored *testNode) {
+	const keys = 10
+	b.Options.Timeout = 3 * time.Second
+	var calls sync.WaitGroup
+	for i := range keys {
+		key := fmt.Sprint("key-", i)
+		for _, n := range append(b.old[:4:4], restored) {
+			partner := b.partnerAt(n)
+			calls.Go(func() {
+				answer, err := partner.Debit(b.mandate, &flow.Debit{EndToEndID: key, Amount: "0.01", Currency: "CNY"}, key)
+				if answer.Final() && n != restored {
+					b.T.Errorf("%s answers %s with %+v (%v)", n.Name, key, answer, err)
+				}
+			})
+		}
+		time.Sleep(500 * time.Millisecond) // the keys span the old cluster's elections
+	}
+	calls.Wait()
+	for i := range keys {
+		b.mustEnd(transfer{parent: b.mandate, key: fmt.Sprint("key-", i), minor: 1}, "")
+	}
+	debits := 0
+	for _, e := range readLines[struct{ Debits int }](b.rig, b.Demo.Core.Admin+"/ledger/references") {
+		debits += e.Debits
+	}
+	if debits != keys {
+		b.T.Errorf("the core has %d debits for %d keys", debits, keys)
+	}
+	b.awaitReady(b.nodes...)
+}
+
+func (b *twoBanks) wantStopped(least int) {
+	b.Await("old nodes that have stopped, or are not ready", func() bool {
+		stopped := 0
+		for _, n := range b.old {
+			if n.Ended() && n.ExitCode() == agent.ExitDirectory && strings.Contains(n.Tail(), "the bank was restored at") {
+				stopped++
+			} else if b.Answers(n.ReadyURL()) {
+				return false
+			}
+		}
+		return stopped >= least
+	})
+}
+
+func TestAtMostOneDebit_OldClusterIsStartedBesideTheRestoredOne(t *testing.T) {
+	inProcess(t, func(t banktest.Machine) {
+		b := newTwoBanks(t)
+		b.killOld()
+		restored := b.restoreBeside(b.archive)
+		for _, n := range b.old {
+			b.launch(n)
+		}
+		b.sendToBoth(restored)
+		b.wantStopped(3)
+	})
+}
+
+// Disks of version 0.3.0 do not name their generation, so each leader finds out, until no quorum is left.
+func TestAtMostOneDebit_OldClusterLearnsItsGenerationFromTheJournal(t *testing.T) {
+	inProcess(t, func(t banktest.Machine) {
+		b := newTwoBanks(t)
+		b.killOld()
+		restored := b.restoreBeside(b.archive)
+		for _, n := range b.old {
+			must(t, os.RemoveAll(filepath.Join(n.Dir, "generation")))
+			b.launch(n)
+		}
+		b.sendToBoth(restored)
+		b.wantStopped(2)
+	})
+}
+
+func TestAtMostOneDebit_OldClusterStillRunsAtTheRestore(t *testing.T) {
+	inProcess(t, func(t banktest.Machine) {
+		b := newTwoBanks(t)
+		b.sendToBoth(b.restoreBeside(b.Backup()))
+		b.wantStopped(3)
+	})
+}
+
+func TestFailoversAndLaggingFollowersStopNoNode(t *testing.T) {
+	inProcess(t, func(t banktest.Machine) {
+		b := newTwoBanks(t)
+		for i := range 3 {
+			leader := b.leader()
+			leader.Kill()
+			b.mustEnd(transfer{parent: b.mandate, key: fmt.Sprint(i), minor: 1}, "")
+			time.Sleep(2 * time.Second) // the archive is ahead of that node
+			b.launch(leader)
+			b.awaitReady(b.nodes...)
+		}
+	})
+}
+
+func TestADrillTakesOnlyNodesThatAreIsolatedToo(t *testing.T) {
+	inProcess(t, func(t banktest.Machine) {
+		b := newTwoBanks(t)
+		b.killOld()
+		drill := b.add("drill", t.Addrs(4), append(b.old[0].args, "--join-by-key", "--scale=standby")...)
+		b.Command(0, "restore", "--from", b.archive, "--data-dir", drill.Dir, "--kek-file", b.Demo.Path("kek"), "--yes", "--drill")
+		b.launch(drill)
+		b.awaitReady(drill)
+		b.operatesAt(drill, 1, []string{"cluster", "token", "--role=worker", "--out", drill.Dir + ".token", "--reason=practice", "--yes"}, "a drill takes no workers")
+		n := b.invite("second", "coordinator", 1, t.Addrs(4))
+		b.launch(n)
+		if code := n.Exit(t, time.Minute); code != agent.ExitUsage {
+			t.Fatalf("with the bank's core, it ends with %d\n%s", code, n.Tail())
+		}
+		n.args = append(n.args, "--drill-core", b.Dev.CoreAddr)
+		b.launch(n)
+		b.awaitReady(n)
+	})
+}
