@@ -179,6 +179,10 @@ func TestFairLine_AVisitorSeesTheSamePlaceEverywhere(t *testing.T) {
 		visit := r.nodes[0].clock.now()
 		time.Sleep(200 * time.Millisecond)
 		came(30)
+		// The line moves ten times a second, and followers apply each move later than the leader. So compare at rest.
+		r.members[0].hold(true)
+		defer r.members[0].hold(false)
+		time.Sleep(lineMoveEvery)
 		want := r.nodes[0].Ahead(visit)
 		for i, n := range r.nodes {
 			if got := n.Ahead(visit); got != want || got == 0 || got > 30 {
