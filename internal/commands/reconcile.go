@@ -294,7 +294,7 @@ func (c *reconcileCommand) printStillOpen(t *terminal) {
 	var open ops.Disagreements
 	text, err := c.call(http.MethodGet, "/api/v1/disagreements", nil)
 	if err == nil {
-		err = json.Unmarshal(text, &open)
+		err = decodeAnswer(text, &open)
 	}
 	switch n := len(open.Disagreements); {
 	case err != nil:
