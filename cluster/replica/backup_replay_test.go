@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -169,10 +168,7 @@ func TestReplay_SaysThatItsDiskIsFull_AndCanBeInterrupted(t *testing.T) {
 	cancel()
 	_, err := Replay(ctx, cfg, bytes.NewReader(backup), yielding(nil, nil), io.Discard)
 	wantError(t, err, context.Canceled)
-	if err := syscall.Mount("tmpfs", cfg.Scratch, "tmpfs", 0, "size=8k"); err != nil {
-		t.Skipf("a small disk has to be mounted, which only the superuser may: %v", err)
-	}
-	t.Cleanup(func() { _ = syscall.Unmount(cfg.Scratch, syscall.MNT_DETACH) })
+	cfg.Scratch = smallDisk(t, "8k")
 	_, err = Replay(t.Context(), cfg, bytes.NewReader(backup), yielding(nil, nil), io.Discard)
 	wantError(t, err, ErrScratch, cfg.Scratch)
 }

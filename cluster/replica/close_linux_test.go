@@ -3,7 +3,6 @@ package replica
 import (
 	"os"
 	"path/filepath"
-	"syscall"
 	"testing"
 )
 
@@ -54,11 +53,7 @@ func TestClose_AnAbandonedSnapshotLeavesNothing(t *testing.T) {
 }
 
 func TestClose_TakesNoSnapshotThatCouldFillTheDisk(t *testing.T) {
-	dir := t.TempDir()
-	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=160m"); err != nil {
-		t.Skipf("this test mounts a small file system, which only root may do: %v", err)
-	}
-	t.Cleanup(func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) })
+	dir := smallDisk(t, "160m")
 	cfg, _ := testConfig(t, filepath.Join(dir, "data"))
 	r := start(t, cfg)
 	propose(t, r, customer(1))

@@ -7,6 +7,17 @@ import (
 	"testing"
 )
 
+// smallDisk returns an empty file system of a size such as 160m, or skips the test.
+func smallDisk(t *testing.T, size string) string {
+	t.Helper()
+	dir := t.TempDir()
+	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size="+size); err != nil {
+		t.Skipf("this test mounts a small file system, which only root may do: %v", err)
+	}
+	t.Cleanup(func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) })
+	return dir
+}
+
 func TestStartOnAFullDiskIsRefusedWithARemedyAndChangesNothing(t *testing.T) {
 	cfg, _ := testConfig(t, t.TempDir())
 	want := snapshotted(t, cfg, 2)
@@ -38,11 +49,7 @@ func TestStartOnAFullDiskIsRefusedWithARemedyAndChangesNothing(t *testing.T) {
 func TestStatsWarnBeforeTheDiskIsFull(t *testing.T) {
 	f := func(size string, low bool) {
 		t.Helper()
-		dir := t.TempDir()
-		if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size="+size); err != nil {
-			t.Skipf("this test mounts a small file system, which only root may do: %v", err)
-		}
-		t.Cleanup(func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) })
+		dir := smallDisk(t, size)
 		cfg, _ := testConfig(t, filepath.Join(dir, "data"))
 		r := start(t, cfg)
 		await(t, "a measurement", func() bool { return r.Stats().DiskLow > 0 })
@@ -56,11 +63,7 @@ func TestStatsWarnBeforeTheDiskIsFull(t *testing.T) {
 
 // The backup is refused, and the node continues to serve. It once ended itself in this case.
 func TestBackupThatCouldFillTheDiskIsRefused(t *testing.T) {
-	dir := t.TempDir()
-	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=160m"); err != nil {
-		t.Skipf("this test mounts a small file system, which only root may do: %v", err)
-	}
-	t.Cleanup(func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) })
+	dir := smallDisk(t, "160m")
 	cfg, _ := testConfig(t, filepath.Join(dir, "data"))
 	r := start(t, cfg)
 	propose(t, r, partner())

@@ -219,10 +219,15 @@ func (b *bank) holds(t *testing.T, a *Archive, generation string) {
 	}
 }
 
+func awaitCalls(t *testing.T, a *Archive) {
+	t.Helper()
+	eventually(t, "calls under way end", func() bool { return len(a.calls) == 0 })
+}
+
 func inDirectory(t *testing.T) *Archive {
 	a := must(Open(filepath.Join(t.TempDir(), "archive"), S3{}, testKey()))
 	// A call that was given up may still be writing when the directory is to be removed.
-	t.Cleanup(func() { eventually(t, "the last calls", func() bool { return len(a.calls) == 0 }) })
+	t.Cleanup(func() { awaitCalls(t, a) })
 	return a
 }
 

@@ -46,7 +46,7 @@ func TestDamagedHeadIsNamedAndSuperseded(t *testing.T) {
 	c := b.start(t, a, true)
 	c.parts(t, 1)
 	c.stop()
-	eventually(t, "calls under way end", func() bool { return len(a.calls) == 0 })
+	awaitCalls(t, a)
 	newest := files(a, "heads/*")[0]
 	os.Truncate(newest, 20)
 	_, _, err := replay(a, "", time.Time{})

@@ -27,7 +27,7 @@ func unmerged(t *testing.T) (a *Archive, b *bank, log, events folder) {
 	c.parts(t, 2*ReadParallel)
 	c.eventParts(t, a, 4)
 	c.stop()
-	eventually(t, "calls under way end", func() bool { return len(a.calls) == 0 })
+	awaitCalls(t, a)
 	g := c.writer.generation
 	return a, b, must(a.lastPart(t.Context(), g.file(logName))).folder, must(a.lastPart(t.Context(), g.file(eventsName))).folder
 }
