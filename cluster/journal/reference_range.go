@@ -37,10 +37,4 @@ func (m *Machine) raiseReferenceRange(c *command.RaiseReferenceRange, out *Resul
 
 // Drill reports whether the journal was restored for practice. The range does not tell: a bank may have been restored from a drill
 // of version 0.3.0, or have used up the epochs of range 9.
-func (m *Machine) Drill() bool {
-	found, err := m.store.Get([]byte{keyDrill}, func([]byte) {})
-	if err != nil {
-		m.fail(err)
-	}
-	return found
-}
+func (m *Machine) Drill() bool { return m.has([]byte{keyDrill}) }

@@ -169,12 +169,10 @@ type untilStopped struct {
 }
 
 func (r untilStopped) Read(p []byte) (int, error) {
-	select {
-	case <-r.stop:
-		return 0, ErrClosed
-	default:
-		return r.from.Read(p)
+	if err := stopError(r.stop); err != nil {
+		return 0, err
 	}
+	return r.from.Read(p)
 }
 
 // Close releases the snapshot. It must be called exactly once.

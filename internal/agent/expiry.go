@@ -117,7 +117,7 @@ func mandateWaves(ending func(journal.Day) int) (waves []expiry.Item) {
 	median := slices.Sorted(slices.Values(counts))[len(counts)/2]
 	for i, n := range counts {
 		if last := today + journal.Day(i); n >= max(waveMandatesMin, waveFactor*median) {
-			waves = append(waves, expiry.Item{Kind: expiry.Mandates, Name: day(last.Start(0).Time()), Count: n, Expires: (last + 1).Start(offset).Time().UTC()})
+			waves = append(waves, expiry.Item{Kind: expiry.Mandates, Name: last.String(), Count: n, Expires: (last + 1).Start(offset).Time().UTC()})
 		}
 	}
 	return waves

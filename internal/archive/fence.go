@@ -39,9 +39,7 @@ type Leader interface {
 }
 
 // GenerationName returns the name of a node's generation. A follower that has not caught up may still be in an earlier one.
-func GenerationName(at cluster.LogPosition) string {
-	return generation{at.Generation, at.Journal}.String()
-}
+func GenerationName(at cluster.LogPosition) string { return generationAt(at).String() }
 
 // recordNames returns the names of a generation's record, one for each key: an old node may have only one of them.
 func (a *Archive) recordNames(g generation) (names []string) {
@@ -71,7 +69,7 @@ func (a *Archive) checkRestores(ctx context.Context, own generation) (records []
 
 // CheckLeader looks for every kind of proof. If the leader's own generation began with a restore, it records that.
 func (a *Archive) CheckLeader(ctx context.Context, l Leader) error {
-	own := generationOf(GenerationName(l.LogPosition()))
+	own := generationAt(l.LogPosition())
 	records, err := a.checkRestores(ctx, own)
 	if err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"netbank/cluster"
 	"netbank/cluster/journal"
 )
 
@@ -32,6 +33,8 @@ type generation struct {
 
 func (g generation) String() string          { return fmt.Sprintf("%d-%016x", g.began, g.journal) }
 func (g generation) file(name string) string { return g.String() + "/" + name }
+
+func generationAt(at cluster.LogPosition) generation { return generation{at.Generation, at.Journal} }
 
 // generationOf returns the generation with which a name begins.
 func generationOf(name string) (g generation) {

@@ -203,7 +203,7 @@ func (w *Writer) look(ctx context.Context) error {
 	if at.Journal == 0 {
 		return nil
 	}
-	g := generation{at.Generation, at.Journal}
+	g := generationAt(at)
 	h, err := w.archive.getHead(ctx, g)
 	if errors.Is(err, fs.ErrNotExist) { // which names the head of version 0.3.0
 		return fmt.Errorf("it sees nothing in %s", w.archive.path(g.file(headsName)))
@@ -322,7 +322,7 @@ func (w *Writer) claim(ctx context.Context) error {
 // resume finds out where the last leader has stopped.
 func (w *Writer) resume(ctx context.Context) (*term, error) {
 	at := w.Node.LogPosition()
-	t := &term{Writer: w, generation: generation{at.Generation, at.Journal}, resurvey: make(chan struct{}, 1)}
+	t := &term{Writer: w, generation: generationAt(at), resurvey: make(chan struct{}, 1)}
 	listed, err := w.archive.heads(ctx, t.generation, listRange{count: 1})
 	if err != nil {
 		return nil, err

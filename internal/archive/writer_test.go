@@ -315,7 +315,7 @@ func (c *coordinator) age(t *testing.T, a *Archive) {
 	c.commit(1)
 	at := c.LogPosition()
 	eventually(t, "a snapshot", func() bool {
-		all := must(a.snapshots(t.Context(), generation{at.Generation, at.Journal}))
+		all := must(a.snapshots(t.Context(), generationAt(at)))
 		return all[len(all)-1].to+millis(time.Hour) > c.Now()
 	})
 	c.parts(t, 1)

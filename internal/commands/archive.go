@@ -11,7 +11,6 @@ import (
 	"netbank/cluster/kek"
 	"netbank/frontend/ops"
 	"netbank/internal/archive"
-	"netbank/internal/timetext"
 )
 
 type archiveCommand struct {
@@ -136,10 +135,10 @@ func (t *terminal) printGenerations(report *archive.Report) {
 	for _, g := range report.Generations {
 		t.say("generation %s", g.Name)
 		if !g.Restored.IsZero() {
-			t.say("  restored   at %s", timetext.Exact(g.Restored.Local()))
+			t.say("  restored   at %s", localExact(g.Restored))
 		}
 		if !g.Reaches.IsZero() {
-			t.say("  reaches    from %s to %s", timetext.Exact(g.From.Local()), timetext.Exact(g.Reaches.Local()))
+			t.say("  reaches    from %s to %s", localExact(g.From), localExact(g.Reaches))
 		}
 		t.say("  snapshots  %d", g.Snapshots)
 		t.say("  keys       %s", strings.Join(g.Keys, ", "))
@@ -153,7 +152,7 @@ func (t *terminal) printGenerations(report *archive.Report) {
 			t.say("             and %d more", g.MoreProblems)
 		}
 		if g.Name == report.Chosen && !g.Reaches.IsZero() {
-			conclusion = fmt.Sprintf("A restore would reach %s, %v ago.", timetext.Exact(g.Reaches.Local()), max(time.Since(g.Reaches), 0).Round(100*time.Millisecond))
+			conclusion = fmt.Sprintf("A restore would reach %s, %v ago.", localExact(g.Reaches), max(time.Since(g.Reaches), 0).Round(100*time.Millisecond))
 		}
 	}
 	if conclusion != "" {

@@ -15,7 +15,6 @@ import (
 	"netbank/frontend/money"
 	"netbank/internal/agent"
 	"netbank/internal/cli"
-	"netbank/internal/timetext"
 )
 
 // replayFlags are those of the commands that replay a log.
@@ -62,7 +61,7 @@ func (f *replayFlags) scratch(result string) string {
 }
 
 // exactly prints a time so that --until and --from take it back unchanged.
-func exactly(at journal.Millis) string { return timetext.Exact(at.Time().Local()) }
+func exactly(at journal.Millis) string { return localExact(at.Time()) }
 
 // explainReplay adds the remedy and the exit code to an error of a replay.
 func explainReplay(err error) error {

@@ -9,7 +9,6 @@ import (
 
 	"netbank/frontend/ops"
 	"netbank/frontend/reconcile"
-	"netbank/internal/timetext"
 )
 
 type holdCommand struct {
@@ -85,9 +84,9 @@ func periodsText(all ...ops.Period) string {
 	for _, p := range all {
 		to := "a time that is not known"
 		if !p.To.IsZero() {
-			to = timetext.Exact(p.To.Local())
+			to = localExact(p.To)
 		}
-		texts = append(texts, timetext.Exact(p.From.Local())+" to "+to)
+		texts = append(texts, localExact(p.From)+" to "+to)
 	}
 	return strings.Join(texts, ", ")
 }

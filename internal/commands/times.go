@@ -9,6 +9,9 @@ import (
 // local writes a time for people, in this machine's time zone.
 func local(at time.Time) string { return timetext.Format(at.Local()) }
 
+// localExact is local with milliseconds.
+func localExact(at time.Time) string { return timetext.Exact(at.Local()) }
+
 // timeFlag reads a time, or returns the zero time for an empty text.
 func timeFlag(flag, text string) (time.Time, error) {
 	at := timetext.Parse(text, time.Local)
