@@ -63,6 +63,11 @@ func TestFullOrHangingArchiveCatchesUp(t *testing.T) {
 	b.commit(5)
 	c.fails(t, "no space left")
 	b.compacted.Store(b.LogPosition().Applied)
+	// A write under way has read its entries before that, and would close the gap if the storage came back now.
+	eventually(t, "the writer meets the compaction", func() (met bool) {
+		c.writer.locked(func() { met = c.writer.needs != 0 })
+		return met
+	})
 	store.fault.Store(nil)
 	c.parts(t, 1)
 	b.holds(t, a, "")
