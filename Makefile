@@ -3,7 +3,7 @@ SHELL := /bin/bash
 GO ?= go
 TOOL = $(GO) tool -modfile=.ci/tools.mod
 
-# A test file declares its tier with one of these build tags, or has none and runs in process. See docs/internals/testing.md.
+# A test file declares its tier with one of these build tags, or has none and runs in process. See CONTRIBUTING.md.
 TAGS = smoke,external,system,browser,strict,compat,benchmarks,simulator,generated,install
 RELEASES = $(notdir $(wildcard tests/compat/testdata/[0-9]*))
 # `make lint` runs go vet; without -vet=off it would run again, for every way of compiling. Go's cache of results does not know the seed.

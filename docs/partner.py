@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A partner of the demo bank, with the standard library alone: it takes a payment, refunds it, gets a mandate and debits.
 
-Start the bank with `make run`, then: python3 docs/partner.py [AMOUNT [DATA_DIR]]. docs/sandbox.md has amounts to try.
+Start the bank with `make run`, then: python3 docs/partner.py [AMOUNT [DATA_DIR]]. docs/partner-guide.md has amounts to try.
 """
 import base64, datetime, hmac, http.client, http.server, json, pathlib, ssl, sys, threading, time, urllib.parse, uuid
 

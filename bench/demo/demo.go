@@ -88,7 +88,7 @@ type Partner struct {
 	WebhookSecret string `json:"webhookSecret,omitempty"`
 }
 
-// Sandbox is what the bank offers to partners' developers: see docs/sandbox.md.
+// Sandbox is what the bank offers to partners' developers: see docs/partner-guide.md.
 type Sandbox struct {
 	URL string `json:"url"` // of the API reference; it ends with a slash, and the call "confirm" is below it
 }

@@ -1,5 +1,5 @@
 // Package external has scripts that load a running bank with other projects' load generators: wrk, wrk2, vegeta and k6.
-// Tests make sure that the scripts still fit the bank. bench/external/README.md says how to use the tools, and which delays
+// Tests make sure that the scripts still fit the bank. bench/README.md says how to use the tools, and which delays
 // each of them does not show.
 //
 //	demo.sh ── reads ──> a demo's data directory, or the folder that netbank-lab drive writes for any bank

@@ -126,7 +126,7 @@ func TestScriptsDriveABank(t *testing.T) {
 		some = some || err == nil
 	}
 	if !some {
-		t.Skip("none of wrk, vegeta and k6 is installed here; bench/external/README.md says how to get them")
+		t.Skip("none of wrk, vegeta and k6 is installed here; bench/README.md says how to get them")
 	}
 	data := bank(t)
 	t.Run("wrk", func(t *testing.T) {
@@ -250,7 +250,7 @@ func needs(t *testing.T, programs ...string) {
 	t.Helper()
 	for _, p := range programs {
 		if _, err := exec.LookPath(p); err != nil {
-			t.Skipf("%s is not installed here; bench/external/README.md says what its scripts need, and the build machines have none of it", p)
+			t.Skipf("%s is not installed here; bench/README.md says what its scripts need, and the build machines have none of it", p)
 		}
 	}
 }

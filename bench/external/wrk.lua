@@ -21,7 +21,7 @@ function request()
   return requests[offset % #requests + 1]
 end
 
--- One line for programs, in milliseconds. At this point, wrk has added invented samples for late answers: see bench/external/README.md.
+-- One line for programs, in milliseconds. At this point, wrk has added invented samples for late answers: see bench/README.md.
 function done(summary, latency, _)
   local e = summary.errors
   print(string.format(

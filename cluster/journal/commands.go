@@ -10,7 +10,7 @@ import (
 )
 
 // commandTable has one row for each case of Command.body, and is the only place where a command is registered. The
-// columns are those of row. docs/internals/adding-a-command.md says how to fill them.
+// columns are those of row. docs/internals/extending.md says how to fill them.
 var commandTable = indexByBody(
 	// Payments.
 	row((*Command).GetCreatePayment, (*Machine).create, Version, createNeeds, ofPayment),

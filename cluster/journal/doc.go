@@ -47,7 +47,7 @@
 //
 // # The grant
 //
-// Authorise and Express are the only commands that let a payment move money. docs/internals/express-payments.md describes
+// Authorise and Express are the only commands that let a payment move money. docs/internals/architecture.md describes
 // Express, which grants debits under mandates, and refunds. In one step Authorise records the customer's consent,
 // takes a seat in the core and assigns the payment's identity there. Apply checks every condition again, whatever was checked
 // before:
@@ -76,7 +76,7 @@
 //
 // commands.go has the table of all commands: for each, the method that applies it, the version since which nodes know
 // it, and its subject. versions.go says which batch version a command's fields need, which keeps nodes of two versions
-// in the same state during a rolling upgrade. docs/internals/adding-a-command.md shows how to add one.
+// in the same state during a rolling upgrade. docs/internals/extending.md shows how to add one.
 //
 // # Commands take effect once
 //

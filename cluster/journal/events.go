@@ -9,7 +9,7 @@ import (
 	"netbank/cluster/journal/command"
 )
 
-// Event is something that an entry has committed, for the feed (docs/reference/events.md). It shows ids and fixed words,
+// Event is something that an entry has committed, for the feed (docs/monitoring.md). It shows ids and fixed words,
 // never a customer's secret, name, phone or account, nor a text that somebody has typed. Unused fields are zero.
 //
 // Events are no part of the replicated state, but a Cursor counts them. So every version of netbank must record the same

@@ -26,7 +26,7 @@ var (
 
 // elections makes sure that elections bring a leader while disks are slow. A vote takes up to twelve syncs: the
 // candidate writes its term and its own vote in three steps, then the voter does the same, and each step syncs twice.
-// Raft's usual time is too short for that on a slow disk, in every election. See docs/internals/decisions/0021.
+// Raft's usual time is too short for that on a slow disk, in every election. See docs/internals/decisions.md#0021-election-timeouts-grow-while-no-leader-is-elected.
 //
 // It also makes sure that a vote is written whole or not at all. Raft writes the vote's term first. If the process
 // ended before it wrote the candidate, the candidate of the vote before would seem to have this one, too. Raft confirms

@@ -1,5 +1,5 @@
 // Package conformance tests whether a core keeps the promises that netbank relies on. It is the work of `netbank core check`;
-// docs/reference/core-check.md is the manual.
+// docs/core.md is the manual.
 //
 // Run moves real money on a test account. Answers alone prove little, so it reads the balance after every step:
 //

@@ -8,7 +8,7 @@ import (
 
 const (
 	leaveRefundsOff = " Until then, leave out --core-refunds."
-	compareRefund   = "Compare the core's refund with docs/reference/core-refunds.md, and with the section refund of its dialect, if it has one." + leaveRefundsOff
+	compareRefund   = "Compare the core's refund with docs/core.md, and with the section refund of its dialect, if it has one." + leaveRefundsOff
 )
 
 // refundCheck is the state of the steps about refunds.

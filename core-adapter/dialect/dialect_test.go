@@ -125,7 +125,7 @@ func TestLoadTakesAPresetOrAFile(t *testing.T) {
 }
 
 func TestTheManualsExamplesAreDialects(t *testing.T) {
-	text, err := os.ReadFile("../../docs/reference/core-dialects.md")
+	text, err := os.ReadFile("../../docs/core-wire.md")
 	if err != nil {
 		t.Fatal(err)
 	}

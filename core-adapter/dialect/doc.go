@@ -1,4 +1,4 @@
-// Package dialect describes how one core speaks ISO 8583: its bytes, and what they mean. docs/reference/core-dialects.md is the manual.
+// Package dialect describes how one core speaks ISO 8583: its bytes, and what they mean. docs/core-wire.md is the manual.
 //
 //	YAML file ──> merged with the preset that it extends ──> Dialect ──> Bind (acquirer, terminal) ──> Codec
 //

@@ -130,7 +130,7 @@ func TestConnectorAndServerKeepTheDocumentedContract(t *testing.T) {
 }
 
 func TestTheGuidesExamplesKeepTheContract(t *testing.T) {
-	guide, err := os.ReadFile("../../docs/reference/core-http.md")
+	guide, err := os.ReadFile("../../docs/core-http.md")
 	if err != nil {
 		t.Fatal(err)
 	}

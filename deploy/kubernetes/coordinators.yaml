@@ -57,7 +57,7 @@ spec:
             - --peer-addr=0.0.0.0:7000
             - --peer-advertise=$(POD_NAME).netbank-coordinators:7000
             - --bootstrap-expect=3
-            # Only for a coordinator that has lost its disk: see docs/reference/kubernetes.md.
+            # Only for a coordinator that has lost its disk: see docs/kubernetes.md.
             - --join-token-file=/join/token
             - --archive=$(ARCHIVE)
             - --archive-credentials=/archive/credentials

@@ -1,4 +1,4 @@
-# The whole bank: kubectl apply -k deploy/kubernetes. Edit this file and netbank.yaml; docs/reference/kubernetes.md has the steps.
+# The whole bank: kubectl apply -k deploy/kubernetes. Edit this file and netbank.yaml; docs/kubernetes.md has the steps.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 

@@ -1,4 +1,4 @@
-# An example policy for netbank's risk check (docs/reference/risk.md):
+# An example policy for netbank's risk check (docs/risk.md):
 #
 #   opa run --server --addr 127.0.0.1:8181 risk.rego
 #   netbank serve --risk-url http://127.0.0.1:8181/v1/data/netbank/risk …

@@ -775,7 +775,7 @@ paths:
       operationId: getPlaceInLine
       summary: A customer's place in the waiting line, for apps. The first call takes one.
       description: >
-        docs/reference/waiting-room.md explains the line. The request must have the header "Accept: application/json"; without it, the answer is the
+        docs/waiting-room.md explains the line. The request must have the header "Accept: application/json"; without it, the answer is the
         page that customers see.
       security: []
       parameters:

@@ -14,7 +14,7 @@
 //	GET  /pay/{id}/locked        too many wrong attempts, and until when
 //	GET  /pay/{id}/blocked       the bank has blocked the customer's online access
 //
-// Handler lists all addresses, also those of customers who come without a payment, and docs/internals/customer-pages.md describes
+// Handler lists all addresses, also those of customers who come without a payment, and docs/internals/extending.md describes
 // the pages.
 //
 // A payment passes through entry.go (the link and sign-in), waiting_room.go if customers have to queue, confirm_page.go,

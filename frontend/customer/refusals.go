@@ -27,7 +27,7 @@ const (
 
 // RefusalCodes returns all reasons for which a page refuses something, each as a code. The same code appears in
 // metrics, in the log, at the foot of the page and in what `netbank why` says about the page's reference.
-// docs/reference/refusals.md has a line for each.
+// docs/runbook.md has a line for each.
 func RefusalCodes() []string {
 	codes := []string{CodeRate, CodeBusy, CodeAddress, CodeUnseen, CodeCapacity, CodeUnchecked, codeLineTooLong}
 	for r := gate.Reason(1); r < gate.Reasons; r++ {

@@ -109,7 +109,7 @@ func TestWhoeverCannotSignInIsToldBeforeTypingAPassword(t *testing.T) {
 }
 
 func TestEachRefusalsWordStandsInTheHandbook(t *testing.T) {
-	text, err := os.ReadFile("../../docs/reference/refusals.md")
+	text, err := os.ReadFile("../../docs/runbook.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -120,7 +120,7 @@ func TestEachRefusalsWordStandsInTheHandbook(t *testing.T) {
 	codes := append(RefusalCodes(), partner.RefusalCodes()...)
 	slices.Sort(codes)
 	if slices.Sort(listed); !slices.Equal(slices.Compact(codes), listed) {
-		t.Errorf("the code has %v, docs/reference/refusals.md %v", codes, listed)
+		t.Errorf("the code has %v, docs/runbook.md %v", codes, listed)
 	}
 	api, err := os.ReadFile("../../docs/reference/openapi.yaml")
 	if err != nil {

@@ -1,5 +1,5 @@
 // Package message sends short messages to customers through the bank's message gateway, an HTTP service that takes a
-// text and a telephone number and delivers the message. docs/reference/message-gateway.md says what a gateway has to do.
+// text and a telephone number and delivers the message. docs/messages.md says what a gateway has to do.
 //
 //	Send ──> queue ──> POST {id, to, text, …} ──> 2xx, 409: accepted
 //	  │ ErrFull         │ 3xx, 401, 403, 404, 405, 408, 429, 5xx, no answer: try again with the same id, for TryFor

@@ -106,7 +106,7 @@ const (
 const codeError = "error"
 
 // RefusalCodes returns all reasons for which a partner's request is refused, each as a code. The same code appears in
-// the answer, in metrics, in the log and in what `netbank why` says about the answer's reference. docs/reference/refusals.md
+// the answer, in metrics, in the log and in what `netbank why` says about the answer's reference. docs/runbook.md
 // has a line for each.
 func RefusalCodes() []string {
 	var codes []string

@@ -27,8 +27,8 @@ import (
 // CoreConnection has the flags that say how to reach the core. `netbank serve`, `core check` and `init` share them.
 type CoreConnection struct {
 	CoreAddr     string        `help:"host:port of a core banking system that speaks ISO 8583; after a comma, that of its standby." default:"${core_addr=127.0.0.1:8583}" joined:"" group:"Core banking system:"`
-	CoreDialect  string        `help:"How the core speaks ISO 8583: a YAML file, or a preset that 'netbank core dialect' lists. See docs/reference/core-dialects.md. Default: the wire of docs/core-wire.md." placeholder:"FILE" path:"dialect" group:"Core banking system:"`
-	CoreURL      string        `name:"core-url" joined:"" help:"URL of a core that speaks JSON over HTTPS, instead of --core-addr; after a comma, that of its standby. See docs/reference/core-http.md." group:"Core banking system:"`
+	CoreDialect  string        `help:"How the core speaks ISO 8583: a YAML file, or a preset that 'netbank core dialect' lists. See docs/core-wire.md. Default: the wire of docs/core-wire.md." placeholder:"FILE" path:"dialect" group:"Core banking system:"`
+	CoreURL      string        `name:"core-url" joined:"" help:"URL of a core that speaks JSON over HTTPS, instead of --core-addr; after a comma, that of its standby. See docs/core-http.md." group:"Core banking system:"`
 	CorePin      string        `help:"The core's certificate (PEM file); while it is being replaced, the old one and the new one. Without it or --core-ca the connection is not encrypted, which is allowed only on loopback." type:"path" group:"Core banking system:"`
 	CoreCA       string        `name:"core-ca" help:"With --core-url, instead of --core-pin: the certificate authority that signs the core's certificate (PEM file)." type:"path" group:"Core banking system:"`
 	CoreCert     string        `help:"Certificate with which this node identifies itself to the core, if the core demands one (PEM file). Needs --core-pin or --core-ca." type:"path" group:"Core banking system:"`

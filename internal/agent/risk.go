@@ -13,7 +13,7 @@ import (
 
 // RiskFlags are the flags of the risk check. They must be the same on every node.
 type RiskFlags struct {
-	RiskURL       string        `name:"risk-url" help:"URL of the risk engine's decision, which netbank asks for before a payment, a debit, a consent and a new passkey: https://HOST/PATH, or http on loopback. See docs/reference/risk.md. Default: no risk check." group:"Risk check:"`
+	RiskURL       string        `name:"risk-url" help:"URL of the risk engine's decision, which netbank asks for before a payment, a debit, a consent and a new passkey: https://HOST/PATH, or http on loopback. See docs/risk.md. Default: no risk check." group:"Risk check:"`
 	RiskTokenFile string        `help:"File with the bearer token for the risk engine." type:"path" group:"Risk check:"`
 	RiskTimeout   time.Duration `help:"How long to wait for a decision, 10ms to 2s." default:"300ms" group:"Risk check:"`
 	RiskSilentMax []string      `help:"The largest payment or debit that passes while the risk engine gives no decision, by currency; 0 in all other currencies." default:"CNY=200.00,EUR=30.00,USD=30.00" group:"Risk check:"`

@@ -316,7 +316,7 @@ func TestMetricsAreWellFormedBoundedAndDocumented(t *testing.T) {
 			t.Errorf("%s: %s", p.Metric, p.Text)
 		}
 	}
-	guide, err := os.ReadFile("../../docs/reference/metrics.md")
+	guide, err := os.ReadFile("../../docs/monitoring.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -327,7 +327,7 @@ func TestMetricsAreWellFormedBoundedAndDocumented(t *testing.T) {
 	}
 	for _, name := range metricNames(t) { // those of a cluster, of a gateway and the like are not to be seen here
 		if !slices.ContainsFunc(documented, func(family string) bool { return strings.HasPrefix(name, family) }) {
-			t.Errorf("docs/reference/metrics.md does not name the family of %s", name)
+			t.Errorf("docs/monitoring.md does not name the family of %s", name)
 		}
 	}
 	series := make(map[string]int)
@@ -339,7 +339,7 @@ func TestMetricsAreWellFormedBoundedAndDocumented(t *testing.T) {
 				known = known || strings.HasPrefix(name+"_", d)
 			}
 			if !known {
-				t.Errorf("docs/reference/metrics.md does not name the family of %s", name)
+				t.Errorf("docs/monitoring.md does not name the family of %s", name)
 			}
 		}
 		if !strings.HasPrefix(line, "#") {

@@ -22,7 +22,7 @@ func (*coreDialect) Help() string {
   netbank core dialect iso1987-bcd     # print one; redirect it to a file, and edit that
   netbank core dialect core.yaml       # check a file
 
-No core is contacted. See docs/reference/core-dialects.md.`
+No core is contacted. See docs/core-wire.md.`
 }
 
 // Run lists, prints or checks.

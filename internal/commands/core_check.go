@@ -39,7 +39,7 @@ func (*coreCheck) Help() string {
 
 Give the --core… flags of "netbank serve". No node is needed. The check debits the test account, reverses what it has debited, and says for each promise
 whether it holds, and what to set if not. With --core-refunds it checks refunds too.
-It exits with 0 only if every promise that netbank relies on holds. See docs/reference/core-check.md.`
+It exits with 0 only if every promise that netbank relies on holds. See docs/core.md.`
 }
 
 // Run checks the core.

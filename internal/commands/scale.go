@@ -238,7 +238,7 @@ func (f *scaleWatcher) watch(o *operator, wait time.Duration) error {
 						"Check that the balancer lists them and, if no customers come now, that --customer-url leads from the leader to the balancer")}
 				}
 				return &agent.Error{Code: exitNotNow, Err: fmt.Errorf("the workers run, so do not repeat the command, but no balancer sends them customers: %s",
-					cmp.Or(s.Balancers, "give all coordinators --traffic, as docs/reference/scaling-providers.md describes, or tell your balancer of the workers"))}
+					cmp.Or(s.Balancers, "give all coordinators --traffic, as docs/scaling.md describes, or tell your balancer of the workers"))}
 			}
 		}
 		time.Sleep(scalePollEvery)

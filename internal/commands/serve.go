@@ -48,7 +48,7 @@ func (s *serve) Run() error {
 
 type keygen struct {
 	KEKFile string `name:"kek-file" help:"File to write; it must not exist, unless --add is given." required:"" type:"path"`
-	Add     bool   `help:"Add a key to the file, to replace the one that is there. docs/reference/certificates.md says what to do next."`
+	Add     bool   `help:"Add a key to the file, to replace the one that is there. docs/certificates.md says what to do next."`
 }
 
 // Help is what `netbank keygen --help` says first.

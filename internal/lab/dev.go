@@ -53,9 +53,9 @@ type Dev struct {
 	Customers     int    `help:"Number of demo customers." default:"100"`
 	PasswordHash  string `help:"standard (argon2id, 19 MiB), or cheap for measurements in which sign-ins should cost little." enum:"standard,cheap" default:"standard"`
 
-	Sandbox bool `help:"Be a sandbox for partners: CNY 5.01 to 5.05 are declined, slow, refused or in doubt, and a call confirms without a browser. Turn it off for loads with random amounts. See docs/sandbox.md." default:"true" negatable:""`
+	Sandbox bool `help:"Be a sandbox for partners: CNY 5.01 to 5.05 are declined, slow, refused or in doubt, and a call confirms without a browser. Turn it off for loads with random amounts. See docs/partner-guide.md." default:"true" negatable:""`
 
-	CoreURL      string        `name:"core-url" help:"Start no core, because your own speaks JSON over HTTP at this URL. See docs/reference/core-http.md."`
+	CoreURL      string        `name:"core-url" help:"Start no core, because your own speaks JSON over HTTP at this URL. See docs/core-http.md."`
 	CorePin      string        `help:"For your own core with TLS: its certificate (PEM file)." type:"path"`
 	CoreCA       string        `name:"core-ca" help:"With --core-url, instead of --core-pin: the authority that signs the core's certificate (PEM file)." type:"path"`
 	CoreCert     string        `help:"For your own core with mutual TLS: the bank's certificate (PEM file)." type:"path"`

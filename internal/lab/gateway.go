@@ -27,7 +27,7 @@ type received struct {
 	At time.Time `json:"at"`
 }
 
-// gateway is the demo's message gateway. It implements docs/reference/message-gateway.md, but keeps messages for the demo phone
+// gateway is the demo's message gateway. It implements docs/messages.md, but keeps messages for the demo phone
 // instead of sending them.
 type gateway struct {
 	token string

@@ -34,7 +34,7 @@ type Options struct {
 	TestPayee            string `help:"Account to which test payments go." default:"9999000000000000002" group:"Core banking system:"`
 	ReferenceRange       int    `help:"First character of the references at the core, 0 to 9. Give each cluster on the same core its own." group:"Core banking system:"`
 
-	MessageGateway          string `help:"URL to which netbank posts one-time codes for customers. See docs/reference/message-gateway.md. Default: no codes by message." group:"Second factors:"`
+	MessageGateway          string `help:"URL to which netbank posts one-time codes for customers. See docs/messages.md. Default: no codes by message." group:"Second factors:"`
 	MessageGatewayTokenFile string `help:"File with the bearer token for the gateway." type:"path" group:"Second factors:"`
 
 	Archive              string `help:"s3://BUCKET/PREFIX, or a directory on storage that all coordinators share. Default: /mnt/netbank-archive; on loopback, one in --dir." group:"Archive:"`

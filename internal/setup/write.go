@@ -17,7 +17,7 @@ import (
 	"netbank/internal/pki"
 )
 
-// Names of files, as in docs/reference/manual-setup.md.
+// Names of files, as in docs/manual-setup.md.
 const (
 	operatorsCA  = "operators-ca"
 	partnersCA   = "partners-ca"

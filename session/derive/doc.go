@@ -7,7 +7,7 @@
 //
 // Within one Go process this is not possible. Goroutines have no priority, and a hash's 19 MiB make the garbage
 // collector run, which slows confirmations down. Between processes, the kernel takes care of both
-// (docs/internals/decisions/0009-sign-in-isolation.md).
+// (docs/internals/decisions.md#0009-a-separate-process-hashes-passwords-at-the-lowest-priority).
 //
 // The hashing process holds a password only while it hashes it. It knows no customers and no stored hashes: it returns
 // the derived key, and the bank compares. It opens no file and no socket. It ends when its standard input does, and so

@@ -14,7 +14,7 @@ import (
 	"netbank/tests/programs"
 )
 
-// TestTheLineDemoInABrowser follows docs/reference/waiting-room.md: a bank that has just started, the command crowd, and
+// TestTheLineDemoInABrowser follows docs/waiting-room.md: a bank that has just started, the command crowd, and
 // then a payment. Without -short it also waits for the turn, which takes a minute.
 func TestTheLineDemoInABrowser(t *testing.T) {
 	t.Parallel()

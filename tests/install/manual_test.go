@@ -17,9 +17,9 @@ const (
 	readme     = "README.md"
 	installing = "docs/install.md"
 	backup     = "docs/backup.md"
-	byHand     = "docs/reference/manual-setup.md"
+	byHand     = "docs/manual-setup.md"
 	partners   = "docs/partner-guide.md"
-	sandbox    = "docs/sandbox.md"
+	sandbox    = "docs/partner-guide.md"
 	console    = "docs/console.md"
 )
 

@@ -4,5 +4,5 @@
 // bank in virtual time, and tell an oracle what the bank has acknowledged. The oracle never predicts an answer: it only knows
 // what must not succeed. Many sequences share a bank, and take one act each in every round.
 //
-// To add an act, add a row to the table in acts_test.go. docs/internals/testing.md says how to run and replay sequences.
+// To add an act, add a row to the table in acts_test.go. CONTRIBUTING.md says how to run and replay sequences.
 package orders

@@ -13,7 +13,7 @@ import (
 // Requirements of OWASP ASVS 5.0.0 by level, as its release counts them.
 const asvsFirst, asvsSecond = 70, 183
 
-// docs/reference/asvs.md and docs/reference/security.md say what is met, and by which test. docs/internals/customer-pages.md does the same for pages,
+// docs/reference/asvs.md and docs/reference/security.md say what is met, and by which test. docs/internals/extending.md does the same for pages,
 // and cluster/DESIGN.md for what can fail. Every test and file that they name must exist. The table of requirements must
 // be complete, and must give a reason for whatever is not met or not applicable.
 func TestSecurityTablesAreWholeAndNameWhatThereIs(t *testing.T) {
@@ -87,7 +87,7 @@ func testNames(t *testing.T) map[string]bool {
 	return names
 }
 
-// docs/internals/customer-pages.md names what looks at each page: parts of a browser's tests, and the names under which pages are
+// docs/internals/extending.md names what looks at each page: parts of a browser's tests, and the names under which pages are
 // looked at.
 func TestTableOfCustomersPagesNamesWhatThereIs(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(root, "docs", "internals", "customer-pages.md"))
@@ -109,7 +109,7 @@ func TestTableOfCustomersPagesNamesWhatThereIs(t *testing.T) {
 	looked := regexp.MustCompile(`\b(?:at|look|lookAt)\((?:t, browser, source, )?"([a-z-]+)"|"(line(?:-late)?)":`)
 	for _, m := range regexp.MustCompile("`TestInABrowser/(\\w+)`").FindAllStringSubmatch(string(text), -1) {
 		if !strings.Contains(sources.String(), `"`+m[1]+`"`) {
-			t.Errorf("docs/internals/customer-pages.md names the part %s, and there is no such", m[1])
+			t.Errorf("docs/internals/extending.md names the part %s, and there is no such", m[1])
 		}
 	}
 	var named []string
@@ -122,12 +122,12 @@ func TestTableOfCustomersPagesNamesWhatThereIs(t *testing.T) {
 	}
 	for _, m := range looked.FindAllStringSubmatch(sources.String(), -1) {
 		if name := m[1] + m[2]; !slices.Contains(named, name) && !strings.HasPrefix(name, "console-") { // the operator's own
-			t.Errorf("docs/internals/customer-pages.md lacks the page that is looked at as %s", name)
+			t.Errorf("docs/internals/extending.md lacks the page that is looked at as %s", name)
 		}
 	}
 	for _, name := range named {
 		if !strings.Contains(sources.String(), `"`+name+`"`) {
-			t.Errorf("docs/internals/customer-pages.md names the page %s, which nobody looks at", name)
+			t.Errorf("docs/internals/extending.md names the page %s, which nobody looks at", name)
 		}
 	}
 }

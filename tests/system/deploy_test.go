@@ -120,7 +120,7 @@ func TestGuidesNameTheUnitsThatAreDeployed(t *testing.T) {
 // an operator.
 func TestTheGuideMakesCertificatesThatFit(t *testing.T) {
 	tool(t, "openssl")
-	_, script, _ := strings.Cut(read(t, "../../docs/reference/manual-setup.md"), "```\numask 077\n")
+	_, script, _ := strings.Cut(read(t, "../../docs/manual-setup.md"), "```\numask 077\n")
 	script, _, _ = strings.Cut(script, "```")
 	dir := t.TempDir()
 	cmd := exec.Command("sh", "-ec", script)

@@ -19,7 +19,7 @@ import (
 // exitNotNow is EX_TEMPFAIL: the node is not ready, or another one leads.
 const exitNotNow = 75
 
-// What an operator's script sees: the exit codes of docs/reference/exit-codes.md.
+// What an operator's script sees: the exit codes of docs/runbook.md.
 func TestStatusExitsWithWhatTheNodeIs(t *testing.T) {
 	inProcess(t, func(t banktest.Machine) {
 		r := newRig(t, 2, "fixed:0ms")

@@ -23,7 +23,7 @@ import (
 	"netbank/bench/flow"
 )
 
-// developer is a partner's developer at the demo bank, who knows demo.json and docs/sandbox.md.
+// developer is a partner's developer at the demo bank, who knows demo.json and docs/partner-guide.md.
 type developer struct {
 	*rig
 	keys *atomic.Int64

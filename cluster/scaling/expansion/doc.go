@@ -26,7 +26,7 @@
 //   - Only its own targets are taken back. They end by themselves after Lease, and are renewed while they are needed. So
 //     if automatic expansion is turned off or fails, it leaves nothing behind for ever.
 //   - If targets need a second operator, its target for more workers is a proposal that one operator must approve
-//     (docs/internals/decisions/0012-automatic-expansion.md).
+//     (docs/internals/decisions.md#0012-the-autoscaler-uses-the-operators-command).
 //
 // The package has no goroutines, clocks or files: Expansion is a state machine that processes samples. The files
 // testdata/*.txt explain it by examples.

@@ -1,4 +1,4 @@
-# Restores the archive to the disk of netbank-coordinator-0. docs/reference/kubernetes.md says what to do before and afterwards.
+# Restores the archive to the disk of netbank-coordinator-0. docs/kubernetes.md says what to do before and afterwards.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:

@@ -16,12 +16,12 @@ customer-url: {{printf "%q" .URL.String}}
 # Without a gateway for text messages, customers need an authenticator or a passkey.
 # message-gateway: https://sms.bank.example/v1/messages
 {{- end}}
-# The risk engine is asked before payments, debits, consents and new passkeys. See docs/reference/risk.md.
+# The risk engine is asked before payments, debits, consents and new passkeys. See docs/risk.md.
 # risk-url: https://risk.bank.example/v1/data/netbank/risk
 
 # The journal is copied here twice a second. All coordinators must share this storage, and it must outlive their disks.
 {{- if not .InS3}}
-# For another directory, change ReadWritePaths in the unit too. For S3, see docs/reference/archive.md.
+# For another directory, change ReadWritePaths in the unit too. For S3, see docs/backup.md.
 {{- end}}
 archive: {{printf "%q" .ArchiveDir}}{{.Given "archive-"}}
 # A new snapshot waits until the log since the last one has this percentage of its size.

@@ -6,7 +6,7 @@ import (
 )
 
 // actions lists the actions that compare before and after. Simpler ones are a Form.
-// docs/internals/adding-a-command.md says how to add one.
+// docs/internals/extending.md says how to add one.
 var actions = []action{
 	{name: "scale-out", page: "/scale", plan: planScaleOut, fields: []field{moreField, durationField("2h"), approvalField}},
 	{name: "scale-in", page: "/scale", plan: planScaleIn, fields: []field{fewerField, durationField(noEnd), approvalField}},

@@ -1,5 +1,5 @@
 // Package console is the operators' pages. It is a client of the operator API in the same process, so forwarding, approval and
-// audit are those of the netbank command; it never reads or changes the journal itself. docs/internals/console.md says how to add
+// audit are those of the netbank command; it never reads or changes the journal itself. docs/internals/extending.md says how to add
 // a page.
 package console
 
