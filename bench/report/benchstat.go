@@ -56,6 +56,9 @@ func (r *Result) benchLine(b *strings.Builder, p *Phase) {
 		fmt.Fprintf(b, "\t%.1f ns/op", p.Seconds*1e9/float64(p.Completed))
 	}
 	fmt.Fprintf(b, "\t%.1f %s/s", p.PerSecond, benchName(p.Unit))
+	if p.SustainedPerSecond > 0 {
+		fmt.Fprintf(b, "\t%.1f sustained/s", p.SustainedPerSecond)
+	}
 	if u := p.Rush; u != nil {
 		fmt.Fprintf(b, "\t%.3f settled-%%\t%.3f again-%%\t%.3f wait-p50-sec\t%.3f wait-p95-sec",
 			u.SettledPercent, u.AgainPercent, u.MedianSeconds, u.P95Seconds)

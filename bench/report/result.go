@@ -210,6 +210,8 @@ type Phase struct {
 	Reasons          map[string]int64 `json:"reasons,omitempty"`
 	Seconds          float64          `json:"seconds"`
 	PerSecond        float64          `json:"perSecond"`
+	// SustainedPerSecond also counts the time until the phase's last notice and webhook had arrived; 0: not measured.
+	SustainedPerSecond float64 `json:"sustainedPerSecond,omitempty"`
 	// GoodputPercent is the rate of InSLO as a percentage of PeakPerSecond; 0 without a peak.
 	GoodputPercent float64 `json:"goodputPercent,omitempty"`
 	RequestsEach   int     `json:"requestsEach"`          // HTTP requests per Unit

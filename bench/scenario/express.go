@@ -160,10 +160,11 @@ func (b *bench) express(ctx context.Context) error {
 			Name: r.headline, Value: p.PerSecond, Unit: "payments/s", Against: "a hello world server with the same requests, right before and after", Baseline: p.Baseline.PerSecond,
 			Text: "Sent to " + r.where + ". Before it answers, the bank checks the mandate's limits, writes the payment to disk, sends the debit to the core, and writes the core's answer to disk.",
 		})
+		b.sustainedHeadline(r.phase, r.headline)
 	}
-	b.note("%d customers had one mandate each. During the %d debits, warm-up included, "+
+	b.note("%d customers had one mandate each. For the %d debits, warm-up included, "+
 		"the generator received %d webhooks for the partner and %d messages for customers. "+
-		"A final answer needs no webhook, and the bank slows its notices to customers while payments need its processors.",
+		"A final answer needs no webhook, and the bank sends most notices after the burst.",
 		len(m.ids), b.number, b.webhooks.Received()-webhooks, m.phones.Received()-messages)
 	b.leftOut("The network; a balancer; a store that holds days of payments.")
 	return b.audit(ctx, "")

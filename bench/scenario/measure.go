@@ -166,7 +166,7 @@ func hello(build request) load.Work {
 const unsteady = 1.25
 
 // beside measures a phase between two measurements of the hello world server with the same requests. It profiles the
-// bank during the phase.
+// bank during the phase, and then lets it send what it has put off.
 func (b *bench) beside(ctx context.Context, p report.Phase, same request, run load.Run) (*load.Result, error) {
 	pool := b.pools.hello
 	if p.TLS {
@@ -174,10 +174,6 @@ func (b *bench) beside(ctx context.Context, p report.Phase, same request, run lo
 	}
 	eachHello := 0.
 	side := func(when string) (float64, error) {
-		b.awaitWebhooks(ctx)
-		if b.phones != nil {
-			defer b.phones.Pause()() // or the bank would catch up on its notices, and slow the baseline
-		}
 		h := report.Phase{
 			Name: "hello-" + p.Name + "-" + when, What: "hello world server: the requests of " + p.Name, Server: "hello", TLS: p.TLS, Unit: "requests", RequestsEach: 1,
 		}
@@ -192,13 +188,20 @@ func (b *bench) beside(ctx context.Context, p report.Phase, same request, run lo
 		eachHello += measured.CPUEach() / 2
 		return r.PerSecond(), nil
 	}
+	b.catchUp(ctx, 0)
 	before, err := side("before")
 	if err != nil {
 		return nil, err
 	}
-	r, _, err := b.profiled(ctx, p, run)
+	began, notices := time.Now(), b.notices()
+	r, measured, err := b.profiled(ctx, p, run)
 	if err != nil {
 		return nil, err
+	}
+	if made := r.Next - run.From; b.catchUp(ctx, notices+made) {
+		measured.SustainedPerSecond = float64(made) / time.Since(began).Seconds()
+	} else {
+		b.note("%s: the bank stopped sending notices or webhooks before it had sent all, so there is no sustained rate.", p.Name)
 	}
 	at := len(b.result.Phases) - 1
 	after, err := side("after")
@@ -218,6 +221,7 @@ func (b *bench) beside(ctx context.Context, p report.Phase, same request, run lo
 	}
 	phase.Baseline = base
 	b.Say("  %-22s %9.1f %% of the hello world server's rate, %.1f %% by processor time", "", 100*base.Ratio, 100*base.CPURatio)
+	b.Say("  %-22s %9.0f %s/s sustained, with every notice and webhook", "", phase.SustainedPerSecond, p.Unit)
 	return r, nil
 }
 

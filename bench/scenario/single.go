@@ -110,6 +110,7 @@ func (s *oneNode) all(ctx context.Context) error {
 			s.headline(report.Headline{Name: h.name, Value: p.PerSecond, Unit: p.Unit + "/s", Against: "a hello world server with the same requests, right before and after", Baseline: p.Baseline.PerSecond, Text: h.text})
 		}
 	}
+	s.sustainedHeadline("confirm", "payments confirmed")
 	s.webhookHeadline("confirm")
 	s.leftOut("Password hashes as strong as the product's, the network, thinking times, style sheets.")
 	return s.audit(ctx, "")

@@ -14,8 +14,9 @@ const (
 	webhookDelay = 20 * time.Millisecond
 	// WebhookDelayMax is less than the bank waits for an answer.
 	WebhookDelayMax = 15 * time.Second
-	// backlogWait limits the wait for the bank's count of undelivered webhooks, and drainWait that for their delivery.
+	// backlogWait limits the wait for the bank's count of undelivered webhooks, and drainWait that for the next delivery.
 	backlogWait = time.Second
+	backlogPoll = 50 * time.Millisecond
 	drainWait   = 10 * time.Second
 )
 
@@ -58,15 +59,37 @@ func (b *bench) webhooksBetween(before, now usage) *report.Webhooks {
 	return w
 }
 
-// awaitWebhooks lets the bank deliver its backlog, which would take processor time from a baseline.
-func (b *bench) awaitWebhooks(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, drainWait)
-	defer cancel()
-	for {
-		if s, err := b.auditor.Standing(ctx); err != nil || s.Outbox == 0 {
-			return
+// notices returns how many messages the customers have received.
+func (b *bench) notices() int64 {
+	if b.phones == nil {
+		return 0
+	}
+	return b.phones.Received()
+}
+
+// catchUp waits until no webhook is left and, in a scenario with phones, the customers have received a number of messages in all.
+// It reports false if the bank sends nothing for drainWait.
+func (b *bench) catchUp(ctx context.Context, notices int64) bool {
+	for sent, at := int64(-1), time.Now(); time.Since(at) < drainWait && pause(ctx, backlogPoll) == nil; {
+		if now := b.notices() + b.webhooks.Received(); now != sent {
+			sent, at = now, time.Now()
 		}
-		time.Sleep(webhookDelay)
+		if b.phones == nil || b.notices() >= notices {
+			if s, err := b.auditor.Standing(ctx); err == nil && s.Outbox == 0 {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// sustainedHeadline gives the rate of a phase together with the time that the bank needed to catch up.
+func (b *bench) sustainedHeadline(phase, name string) {
+	if p := b.result.Phase(phase); p != nil && p.SustainedPerSecond > 0 {
+		b.headline(report.Headline{
+			Name: name + ", sustained", Value: p.SustainedPerSecond, Unit: "payments/s", Against: "the same hello world server", Baseline: p.Baseline.PerSecond,
+			Text: "All payments of the phase, divided by the time until the last of their notices and webhooks had arrived.",
+		})
 	}
 }
 
