@@ -2,7 +2,7 @@
 // virtual time: the same customers, the same core, the same changes of conditions, and the same clairvoyant as the
 // reference.
 //
-//	go run .                    every scenario with one seed, in about an hour of two cores: prints the table and writes bench/peers/README.md
+//	go run .                    every scenario with one seed, in up to an hour on two cores; prints the tables
 //	go run . --seeds 10         with ten seeds
 //	go run . --tune             finds the best of each limiter's settings on tuning seeds, and writes tuned.json
 //	go run . live --limiter L   runs a proxy with one limiter in front of a real bank, for netbank-lab bench overload --front
@@ -17,8 +17,7 @@
 //   - bare: it is asked once per call, and if it refuses, so does the bank.
 //   - own queue: calls wait in the limiter's queue, if it has one.
 //   - behind our queue: our gate keeps its classes, deadlines and feasibility test, and only takes the number of seats
-//     from
-//     the limiter. This requires a limiter that reveals its number of seats.
+//     from the limiter. This requires a limiter that reveals its number of seats.
 //
 // With every limiter, a seat is released when the core answers, not when the caller loses patience. Most limiters do
 // better this way than in their common use.

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	documentAt = "README.md"
-	tunedAt    = "tuned.json"
+	tablesAt = "../../results/peers.md"
+	tunedAt  = "tuned.json"
 )
 
 type command struct {
@@ -26,10 +26,10 @@ type command struct {
 	Seeds    int      `help:"Number of seeds; the tables show the mean." default:"1"`
 	JSON     bool     `name:"json" help:"Print one JSON object per run instead of the tables."`
 	Tune     bool     `help:"Try every setting of every limiter on tuning scenarios and seeds, and write tuned.json."`
-	From     []string `help:"Write bench/peers/README.md from the output of earlier runs with --json, without new runs. If a run occurs twice, the later one counts." type:"existingfile"`
+	From     []string `help:"Print the tables from the output of earlier runs with --json, without new runs. If a run occurs twice, the later one counts." type:"existingfile"`
 	Only     []string `help:"Only limiters whose name and arrangement contain this text, such as \"Vegas, bare\"; can be repeated." sep:"none"`
 	Tuned    bool     `help:"Only the settings of tuned.json that are not defaults."`
-	Write    bool     `help:"Write bench/peers/README.md if all scenarios and all limiters were run." default:"true" negatable:""`
+	Write    bool     `help:"Also save the tables as results/peers.md at the top of the repository." negatable:""`
 }
 
 func main() {

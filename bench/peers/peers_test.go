@@ -1,6 +1,9 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -150,5 +153,20 @@ func TestReport_ShowsWhereAnotherLimiterIsBetter(t *testing.T) {
 	}
 	if got := r.seedsText(); got != "2 seeds (1 to 2)" {
 		t.Error(got)
+	}
+}
+
+func TestReport_WriteSavesWhatIsPrinted(t *testing.T) {
+	module := filepath.Join(t.TempDir(), "bench", "peers")
+	if err := os.MkdirAll(module, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	t.Chdir(module)
+	var printed strings.Builder
+	if err := (&command{Write: true}).report(&printed, []record{{Scenario: "load-2", Peer: "netbank", Kind: ours, Percent: 90}}); err != nil {
+		t.Fatal(err)
+	}
+	if saved, err := os.ReadFile(tablesAt); string(saved) != printed.String() || !strings.Contains(printed.String(), "| `load-2` | 90.0 |") {
+		t.Errorf("printed:\n%s\nsaved (%v):\n%s", &printed, err, saved)
 	}
 }

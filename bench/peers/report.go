@@ -1,66 +1,30 @@
 package main
 
 import (
-	"bytes"
-	_ "embed"
 	"fmt"
 	"io"
 	"math"
 	"os"
-	"os/exec"
-	"runtime"
+	"path/filepath"
 	"runtime/debug"
 	"slices"
 	"strings"
-	"text/template"
-	"time"
 
 	"netbank/bench/sim"
 )
 
-// documentText is bench/peers/README.md without the figures. The conclusions in it are written by hand.
-//
-//go:embed peers.md.tmpl
-var documentText string
-
-// document has the values for the template of bench/peers/README.md.
-type document struct {
-	Date, Commit, Go string
-	Seeds            string
-	Summary, Details string
-	Settings         string
-	Versions         string
-}
-
-// report prints the tables. If the results are complete, it also writes bench/peers/README.md.
+// report prints the tables. With --write it also saves them.
 func (c *command) report(out io.Writer, records []record) error {
 	r := newResults(records)
-	fmt.Fprint(out, r.summary(), "\n", r.details())
-	if whole := len(c.Only) == 0 && !c.Tuned && len(r.scenarios) == len(scenarios()); !c.Write || !whole && len(c.From) == 0 {
-		return nil
-	}
-	t, err := template.New("peers.md").Parse(documentText)
-	if err != nil {
+	tables := fmt.Sprintf("Value in %% of the clairvoyant's, over %s. Bold is better than netbank.\nBuilt with %s.\n\n%s\n%s%s",
+		r.seedsText(), versions(), r.summary(), r.details(), r.settings())
+	if _, err := io.WriteString(out, tables); err != nil || !c.Write {
 		return err
 	}
-	var b bytes.Buffer
-	err = t.Execute(&b, document{
-		Date: time.Now().UTC().Format(time.DateOnly), Commit: commit(), Go: runtime.Version(), Seeds: r.seedsText(),
-		Summary: r.summary(), Details: r.details(), Settings: r.settings(), Versions: versions(),
-	})
-	if err != nil {
+	if err := os.MkdirAll(filepath.Dir(tablesAt), 0o755); err != nil {
 		return err
 	}
-	return os.WriteFile(documentAt, b.Bytes(), 0o644)
-}
-
-// commit returns the current commit.
-func commit() string {
-	text, err := exec.Command("git", "describe", "--always", "--dirty", "--exclude=*").Output()
-	if err != nil {
-		return "unknown"
-	}
-	return strings.TrimSpace(string(text))
+	return os.WriteFile(tablesAt, []byte(tables), 0o644)
 }
 
 // versions returns the versions of the limiters' modules in this build.
@@ -242,19 +206,14 @@ func (r *results) table(b *strings.Builder, kind arrangement, tuned bool, chosen
 	b.WriteString("\n")
 }
 
-// settings lists the setting with which each limiter was run.
+// settings lists the limiters that were run with another setting than their defaults.
 func (r *results) settings() string {
 	var b strings.Builder
 	b.WriteString("| limiter | defaults | best setting |\n| --- | --- | --- |\n")
 	for _, p := range peers() {
-		if len(p.settings) == 1 {
-			continue
+		if best := r.setting[column{p.name, p.arrangement, true}]; best != "" {
+			fmt.Fprintf(&b, "| %s, %s | %s | %s |\n", p.name, p.arrangement, p.settings[0].text, best)
 		}
-		best := r.setting[column{p.name, p.arrangement, true}]
-		if best == "" {
-			best = "the same"
-		}
-		fmt.Fprintf(&b, "| %s, %s | %s | %s |\n", p.name, p.arrangement, p.settings[0].text, best)
 	}
 	return b.String()
 }
