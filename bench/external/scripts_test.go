@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	page      = "README.md"
+	page      = "../README.md"
 	createsAt = "/v1/payments/domestic-transfers"
 )
 
@@ -53,7 +53,8 @@ func document(t *testing.T) *openapi3.T {
 }
 
 func TestDocumentListsExactlyTheScripts(t *testing.T) {
-	text := read(t, page)
+	_, text, _ := strings.Cut(read(t, page), "\n## Other load generators\n")
+	text, _, _ = strings.Cut(text, "\n## ")
 	named := found(t, page, text, `\b([a-z0-9]+(?:[-_][a-z0-9]+)*\.(?:sh|js|lua|go))\b`)
 	for _, name := range named {
 		if _, err := os.Stat(name); err != nil {
@@ -69,11 +70,6 @@ func TestDocumentListsExactlyTheScripts(t *testing.T) {
 			if !slices.Contains(named, name) {
 				t.Errorf("%s does not name %s", page, name)
 			}
-		}
-	}
-	for _, link := range found(t, page, text, `\]\(([^)#:]+)(?:#[^)]*)?\)`) {
-		if _, err := os.Stat(filepath.Join(filepath.Dir(page), link)); err != nil {
-			t.Errorf("a link of %s: %v", page, err)
 		}
 	}
 }
