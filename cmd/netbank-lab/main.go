@@ -47,29 +47,35 @@ Examples:
   netbank-lab bench single --seconds 5                # measure; the report goes to results/`
 
 type program struct {
-	Dev      lab.Dev            `cmd:"" help:"Run a whole bank on this machine: core, bank, shop, and a phone that shows one-time codes."`
-	Up       lab.Up             `cmd:"" help:"Run on this machine the bank that 'netbank init' has written, with its simulated core."`
-	Pay      lab.Pay            `cmd:"" help:"Make a test payment at any bank, as partner and as customer."`
-	Rehearse lab.Rehearse       `cmd:"" help:"Run a sale against a staging installation, and say what a rate needs."`
-	Rush     rush.Command       `cmd:"" help:"Show in three minutes what netbank does: a small cluster, a crowd that grows to 20 times, and narration."`
-	Crowd    lab.Crowd          `cmd:"" help:"Send customers to the running demo bank."`
-	Node     lab.Node           `cmd:"" help:"List, restart or replace nodes of the running demo cluster."`
-	Drive    lab.Drive          `cmd:"" help:"Run a script for wrk, vegeta or k6 against any bank, with test customers, an audit and a clean-up."`
-	Core     core               `cmd:"" help:"Run the simulated core, or check its ledger."`
-	Postgres postgresCore       `cmd:"" name:"postgres-core" help:"Run the reference core: JSON over HTTPS, with a ledger in PostgreSQL."`
+	Dev   lab.Dev      `cmd:"" group:"Try a demo bank:" help:"Run a whole bank on this machine, with a shop and a phone."`
+	Rush  rush.Command `cmd:"" group:"Try a demo bank:" help:"Watch a sale hit a small cluster, in three minutes."`
+	Crowd lab.Crowd    `cmd:"" group:"Try a demo bank:" help:"Send customers to the running demo bank."`
+	Node  lab.Node     `cmd:"" group:"Try a demo bank:" help:"List, restart or replace nodes of the running demo cluster."`
+	Reset reset        `cmd:"" group:"Try a demo bank:" help:"Delete the demo bank's data."`
+
+	Up       lab.Up       `cmd:"" group:"Test an installation:" help:"Run the bank that 'netbank init' has written on this machine."`
+	Pay      lab.Pay      `cmd:"" group:"Test an installation:" help:"Make a test payment at any bank, as partner and as customer."`
+	Rehearse lab.Rehearse `cmd:"" group:"Test an installation:" help:"Run a sale against a staging bank; say what a rate needs."`
+	Drive    lab.Drive    `cmd:"" group:"Test an installation:" help:"Run a script for wrk, vegeta or k6 against any bank."`
+
+	Core     core         `cmd:"" group:"Run a core:" help:"Run the simulated core, or check its ledger."`
+	Postgres postgresCore `cmd:"" name:"postgres-core" group:"Run a core:" help:"Run the reference core: JSON over HTTPS, on PostgreSQL."`
+
+	Bench benchmark.Command `cmd:"" group:"Measure:" help:"Measure a bank under load, next to a minimal HTTP server."`
+	Chaos chaos.Command     `cmd:"" group:"Measure:" help:"Inflict random faults on a cluster, and check its promises."`
+	Sim   simulate.Command  `cmd:"" group:"Measure:" help:"Simulate admission control in virtual time."`
+
+	Completion cli.CompletionCommand `cmd:"" group:"Set up:" help:"Print the script for shell completion."`
+	Version    cli.VersionCommand    `cmd:"" group:"Set up:" help:"Print the version."`
+
+	HelpAll     cli.HelpAllFlag  `help:"Show also subcommands, examples and all flags."`
+	ShowVersion kong.VersionFlag `name:"version" help:"Print the version."`
+
 	Bank     labBank            `cmd:"" help:"Run a bank with options that only the lab allows." hidden:""`
-	Bench    benchmark.Command  `cmd:"" help:"Measure a bank under load, next to a minimal HTTP server for comparison."`
 	Generate benchmark.Generate `cmd:"" help:"Generate a part of a load." hidden:""`
 	Hello    benchmark.Hello    `cmd:"" help:"Run the minimal HTTP server that bench uses for comparison." hidden:""`
 	RawRaft  benchmark.RawRaft  `cmd:"" help:"Run a node of the plain Raft group that bench uses for comparison." hidden:""`
 	Derive   labDerive          `cmd:"" help:"Hash passwords for the bank that started this process." hidden:""`
-	Chaos    chaos.Command      `cmd:"" help:"Run a cluster under load with random faults, and check that no promise was broken."`
-	Sim      simulate.Command   `cmd:"" help:"Simulate admission control in front of different cores, in virtual time."`
-	Reset    reset              `cmd:"" help:"Delete the demo bank's data."`
-
-	Completion  cli.CompletionCommand `cmd:"" help:"Print the script for shell completion."`
-	Version     cli.VersionCommand    `cmd:"" help:"Print the version."`
-	ShowVersion kong.VersionFlag      `name:"version" help:"Print the version."`
 }
 
 type core struct {
@@ -214,12 +220,8 @@ type reset struct {
 
 func (r *reset) Run() error { return lab.Reset(r.DataDir, r.DryRun, os.Stdout) }
 
-func newParser() *kong.Kong {
-	return cli.Parser(&program{}, "netbank-lab", description, kong.Vars{"scenarios": benchmark.Scenarios()})
-}
-
 func main() {
-	ctx, err := cli.Parse(newParser(), os.Args[1:])
+	ctx, err := cli.Parse(cli.Parser(&program{}, "netbank-lab", description), os.Args[1:])
 	if err != nil {
 		os.Exit(cli.Exit("netbank-lab", err, os.Stderr))
 	}

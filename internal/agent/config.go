@@ -50,27 +50,42 @@ const ConfirmWaitMin = 5 * time.Second
 
 // Config is the configuration of a node. The struct tags define the flags.
 type Config struct {
-	DataDir  string `help:"Directory for the journal, used by one node only. A worker (--role worker) can run without it; it then joins the cluster anew at each start." path:"whole"`
-	KEKFile  string `name:"kek-file" help:"File with the key-encryption key, created by 'netbank keygen'. All nodes need the same file. Keep a copy, but not with the backups." required:"" type:"path"`
-	BankName string `help:"Name of the bank on all pages, in messages and in reports." default:"netbank"`
-	Branding
+	DataDir string `help:"Directory for the journal, used by one node only. A worker (--role worker) can run without it; it then joins the cluster anew at each start." path:"whole"`
+	KEKFile string `name:"kek-file" help:"File with the key-encryption key, created by 'netbank keygen'. All nodes need the same file. Keep a copy, but not with the backups." required:"" type:"path"`
+
+	AcceptClock   bool  `help:"Start although this machine's clock and the journal's time are more than 5 s apart. First check that the clock is right."`
+	SnapshotBytes int64 `help:"Write a snapshot each time the log has grown by this many bytes; the default is 64 MiB. If the last snapshot copied more than that from memory, the node waits until the log has grown by that amount." default:"67108864"`
+
+	CoreConnection
+	CoreCapacity   int    `help:"Payments a second that the core can do, for a bank that has no policy yet. It is stored in the journal once; after that only 'netbank policy set' changes it." group:"Core banking system:"`
+	CoreSeats      int    `help:"Maximum concurrent calls to the core (seats), 1 to 4096." default:"64" group:"Core banking system:"`
+	CoreSeatsAuto  bool   `help:"Derive the seats of all levels from the stated capacity (see 'netbank policy set') and the core's unloaded latency. A ceiling that you set, such as --core-seats, still holds. The same on every node." group:"Core banking system:"`
+	CoreReserve    int    `name:"core-seats-reserve" help:"Maximum concurrent calls to the core while the level is 'reserve' (see 'netbank scale level'). Default: --core-seats." group:"Core banking system:"`
+	CoreEmergency  int    `name:"core-seats-emergency" help:"Maximum concurrent calls to the core while the level is 'emergency'. Default: --core-seats-reserve." group:"Core banking system:"`
+	CoreFixed      bool   `help:"Use --core-seats as a fixed concurrency limit. By default netbank measures at which concurrency the core works best, and allows no more." group:"Core banking system:"`
+	HoldPayments   bool   `help:"After a restore, also refuse new payments that customers confirm, until the hold ends, and let only files with 'netbank reconcile --count' end it. Otherwise an order that a partner repeats can be paid twice." group:"Core banking system:"`
+	ReferenceRange int    `help:"First character of this cluster's references at the core, 0 to 9. If several clusters use the same core, give each a different one. It can be raised, but never lowered." group:"Core banking system:"`
+	DrillCore      string `help:"For a node that was restored with --drill, which ignores the bank's core: host:port of 'netbank-lab core' on this machine. Default: a drill has no core." group:"Core banking system:" placeholder:"HOST:PORT"`
 
 	CustomerAddr string `help:"Address on which the customer pages listen (plain HTTP, or TLS with --customer-cert)." default:"localhost:8080" group:"Customer pages:"`
 	CustomerCert string `help:"Certificate of the customer pages (PEM file), for balancers or for customers themselves." type:"path" group:"Customer pages:"`
 	CustomerKey  string `help:"Private key of --customer-cert (PEM file)." type:"path" group:"Customer pages:"`
 	CustomerURL  string `name:"customer-url" help:"URL at which customers reach these pages, such as https://pay.bank.example." default:"http://localhost:8080" group:"Customer pages:"`
 
+	NoLine        bool          `help:"Refuse new customers when too many come, instead of holding them in the waiting room. The same on every node." group:"Customer pages:"`
+	ConfirmWait   time.Duration `help:"How long a confirmed payment may wait in the queue for the core, 5s to 2m; 0 turns the queue off. A node that is being stopped serves its queue first. No effect with --no-line." default:"60s" group:"Customer pages:"`
+	SessionCache  int           `help:"For how many signed-in customers the node caches what their pages show, at about 2 kB each. 0 turns the cache off." default:"100000" group:"Customer pages:"`
+	BreachedFile  string        `help:"File with leaked passwords, created by 'netbank breached build'. Customers cannot choose them. A few thousand common passwords are refused without this file." type:"path" group:"Customer pages:"`
+	BreachedRange string        `help:"Online service to ask for more leaked passwords, with the interface of Have I Been Pwned's range search, such as https://api.pwnedpasswords.com/range. It sees only the first five digits of a password's hash. Default: none." group:"Customer pages:" placeholder:"URL"`
+
 	Cluster         string   `help:"ID of the cluster, the same on all its nodes. Used with --peer-addr or --role worker." default:"netbank" group:"Cluster:"`
 	PeerAddr        string   `help:"Address on which this node listens for the other nodes (TLS 1.3 with the cluster's own certificates). Default: none, the node runs alone." group:"Cluster:"`
 	PeerAdvertise   string   `help:"host:port at which the other nodes reach --peer-addr. Default: --peer-addr." group:"Cluster:"`
 	BootstrapExpect int      `help:"Create a new cluster with this many coordinators: 1, 3 or 5. Ignored once there is a journal." group:"Cluster:"`
-	Join            []string `help:"With --bootstrap-expect: the --peer-advertise addresses of all first coordinators, including this one, separated by commas. The same list on all of them. On a worker with --join-by-key: the coordinators to ask." group:"Cluster:"`
+	Join            []string `help:"With --bootstrap-expect: the --peer-advertise addresses of all first coordinators, including this one, separated by commas. The same list on all of them. On a worker with --join-by-key: the coordinators to ask." group:"Cluster:" placeholder:"HOST:PORT"`
 	JoinByKey       bool     `help:"On coordinators: let workers join without a token if they prove that they have the key-encryption key. On a worker: join in that way at the addresses in --join, and again whenever it is no longer a member." group:"Cluster:"`
 	JoinTokenFile   string   `help:"Join an existing cluster with the token in this file, created by 'netbank cluster token'. Ignored once the node has joined. With --bootstrap-expect, the node joins if the file exists, and otherwise creates a cluster." type:"path" group:"Cluster:"`
 	Role            string   `help:"coordinator (keeps the journal and votes) or worker (only serves customers and partners). Required for workers, which need no --peer-addr." group:"Cluster:"`
-
-	BreachedFile  string `help:"File with leaked passwords, created by 'netbank breached build'. Customers cannot choose them. A few thousand common passwords are refused without this file." type:"path" group:"Customer pages:"`
-	BreachedRange string `help:"Online service to ask for more leaked passwords, with the interface of Have I Been Pwned's range search, such as https://api.pwnedpasswords.com/range. It sees only the first five digits of a password's hash. Default: none." group:"Customer pages:"`
 
 	PartnerAddr string `help:"Address on which the partner API listens (TLS 1.3 with client certificates)." default:"127.0.0.1:8443" group:"Partner API:"`
 	PartnerCert string `help:"Certificate of the partner API (PEM file)." required:"" type:"path" group:"Partner API:"`
@@ -81,7 +96,7 @@ type Config struct {
 
 	PlannedOutages string `help:"File with planned outages (JSON or a table), which the partner API announces. Can be changed while the node runs. See docs/customers.md. Default: none." type:"path" group:"Partner API:"`
 
-	ProxyFrom   []string      `help:"Addresses or networks of trusted balancers and proxies, separated by commas. They pass on the client's address with the PROXY protocol (version 1 or 2) or X-Forwarded-For, and must do so in every request for a customer page. Default: none." group:"Balancers:"`
+	ProxyFrom   []string      `help:"Addresses or networks of trusted balancers and proxies, separated by commas. They pass on the client's address with the PROXY protocol (version 1 or 2) or X-Forwarded-For, and must do so in every request for a customer page. Default: none." group:"Balancers:" placeholder:"ADDRESS"`
 	DrainNotice time.Duration `help:"How long balancers need to notice that a node is not ready any more. A node that is being stopped accepts connections for this long. At most 1m." default:"1s" group:"Balancers:"`
 
 	OperatorAddr      string `help:"Address of the operator port. With plain HTTP it must be on loopback; with --operator-cert it can be any address." default:"127.0.0.1:9090" group:"Operator port:"`
@@ -95,23 +110,10 @@ type Config struct {
 
 	ArchiveFlags
 
-	CoreConnection
-	CoreCapacity   int           `help:"Payments a second that the core can do, for a bank that has no policy yet. It is stored in the journal once; after that only 'netbank policy set' changes it." group:"Core banking system:"`
-	CoreSeats      int           `help:"Maximum concurrent calls to the core (seats), 1 to 4096." default:"64" group:"Core banking system:"`
-	CoreSeatsAuto  bool          `help:"Derive the seats of all levels from the stated capacity (see 'netbank policy set') and the core's unloaded latency. A ceiling that you set, such as --core-seats, still holds. The same on every node." group:"Core banking system:"`
-	CoreReserve    int           `name:"core-seats-reserve" help:"Maximum concurrent calls to the core while the level is 'reserve' (see 'netbank scale level'). Default: --core-seats." group:"Core banking system:"`
-	CoreEmergency  int           `name:"core-seats-emergency" help:"Maximum concurrent calls to the core while the level is 'emergency'. Default: --core-seats-reserve." group:"Core banking system:"`
-	CoreFixed      bool          `help:"Use --core-seats as a fixed concurrency limit. By default netbank measures at which concurrency the core works best, and allows no more." group:"Core banking system:"`
-	HoldPayments   bool          `help:"After a restore, also refuse new payments that customers confirm, until the hold ends, and let only files with 'netbank reconcile --count' end it. Otherwise an order that a partner repeats can be paid twice." group:"Core banking system:"`
-	ReferenceRange int           `help:"First character of this cluster's references at the core, 0 to 9. If several clusters use the same core, give each a different one. It can be raised, but never lowered." group:"Core banking system:"`
-	DrillCore      string        `help:"For a node that was restored with --drill, which ignores the bank's core: host:port of 'netbank-lab core' on this machine. Default: a drill has no core." group:"Core banking system:"`
-	NoLine         bool          `help:"Refuse new customers when too many come, instead of holding them in the waiting room. The same on every node." group:"Customer pages:"`
-	ConfirmWait    time.Duration `help:"How long a confirmed payment may wait in the queue for the core, 5s to 2m; 0 turns the queue off. A node that is being stopped serves its queue first. No effect with --no-line." default:"60s" group:"Customer pages:"`
-	SessionCache   int           `help:"For how many signed-in customers the node caches what their pages show, at about 2 kB each. 0 turns the cache off." default:"100000" group:"Customer pages:"`
-	AcceptClock    bool          `help:"Start although this machine's clock and the journal's time are more than 5 s apart. First check that the clock is right."`
-	SnapshotBytes  int64         `help:"Write a snapshot each time the log has grown by this many bytes. If the last snapshot copied more than that from memory, the node waits until the log has grown by that amount." default:"67108864"`
-
 	SecondFactors
+
+	BankName string `help:"Name of the bank on all pages, in messages and in reports." default:"netbank" group:"Name and appearance:"`
+	Branding `embed:"" group:"Name and appearance:"`
 
 	RiskFlags
 

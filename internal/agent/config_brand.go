@@ -16,10 +16,10 @@ const BankNameMax = 100
 
 // Branding has the flags that make pages and messages the bank's own, besides --bank-name.
 type Branding struct {
-	BankNameZH  string `name:"bank-name-zh" help:"Name of the bank in Chinese. Default: --bank-name."`
+	BankNameZH  string `name:"bank-name-zh" help:"Name of the bank in Chinese. Default: --bank-name." placeholder:"NAME"`
 	BankLogo    string `help:"Logo on the customer pages: a PNG, JPEG or SVG file of at most 256 KiB. It is shown 32 pixels high, beside the name. Default: a plain symbol." type:"path"`
 	BankColour  string `aliases:"bank-color" help:"Colour of the customer pages, such as \"#c7000b\". Links and buttons get the nearest shade that is easy to read, in light and in dark mode. Default: dark blue."`
-	BankHotline string `help:"Telephone number on the customer pages and in the messages that ask customers to call, such as 95588. Default: the pages refer to the back of the card."`
+	BankHotline string `help:"Telephone number on the customer pages and in the messages that ask customers to call, such as 95588. Default: the pages refer to the back of the card." placeholder:"NUMBER"`
 
 	BankPrivacyURL   string `name:"bank-privacy-url" help:"Address of the privacy policy, linked at the foot of the customer pages." placeholder:"URL"`
 	BankICP          string `name:"bank-icp" help:"Number of the site's ICP filing, such as 京ICP备12345678号-1. It stands at the foot of the customer pages, and links to the ministry's register." placeholder:"NUMBER"`

@@ -9,9 +9,9 @@ import (
 
 // OutboundProxyFlags are the flags of the proxy through which a node reaches partners and the message gateway.
 type OutboundProxyFlags struct {
-	OutboundProxy                string   `help:"HTTP proxy for webhooks and the message gateway: http://HOST:PORT or https://HOST:PORT. It must allow CONNECT. Default: none; HTTPS_PROXY is not read." group:"Outbound proxy:"`
+	OutboundProxy                string   `help:"HTTP proxy for webhooks and the message gateway: http://HOST:PORT or https://HOST:PORT. It must allow CONNECT. Default: none; HTTPS_PROXY is not read." group:"Outbound proxy:" placeholder:"URL"`
 	OutboundProxyCredentialsFile string   `help:"File with USER:PASSWORD for --outbound-proxy." type:"path" group:"Outbound proxy:"`
-	OutboundProxyExcept          []string `help:"Hosts, domains (.bank.example) and networks (10.0.0.0/8) that are reached without --outbound-proxy, separated by commas. Loopback always is." group:"Outbound proxy:"`
+	OutboundProxyExcept          []string `help:"Hosts, domains (.bank.example) and networks (10.0.0.0/8) that are reached without --outbound-proxy, separated by commas. Loopback always is." group:"Outbound proxy:" placeholder:"HOST"`
 }
 
 // proxy returns nil if there is none.

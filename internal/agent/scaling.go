@@ -23,17 +23,17 @@ const (
 
 // Scaling has the flags for starting workers on demand.
 type Scaling struct {
-	Scale           string        `name:"scale" help:"How 'netbank scale' starts workers: standby (they run idle, with --standby), local (processes on this machine), exec (a command) or kubernetes. The same on all coordinators. Default: netbank starts no workers." group:"More workers on demand:"`
+	Scale           string        `name:"scale" help:"How 'netbank scale' starts workers: standby (they run idle, with --standby), local (processes on this machine), exec (a command) or kubernetes. The same on all coordinators. Default: netbank starts no workers." group:"More workers on demand:" placeholder:"PROVIDER"`
 	Standby         bool          `help:"For a worker: run idle, and report ready only while the target needs this worker. The coordinators need --scale standby." group:"More workers on demand:"`
 	ScaleDir        string        `help:"For local: directory for the workers' files, the same for all nodes on this machine. Default: workers, next to --data-dir." type:"path" group:"More workers on demand:"`
 	ScalePort       int           `help:"For local: first port for workers; each worker uses up to ten." default:"7210" group:"More workers on demand:"`
-	ScaleExec       string        `help:"For exec: the command, run without a shell. {verb} (scale or status), {workers} and {fence} are replaced. For status it must print {\"wanted\": 5, \"running\": 4}." path:"command" group:"More workers on demand:"`
-	ScaleKubernetes string        `help:"For kubernetes: what to scale, deployments/NAME or statefulsets/NAME." group:"More workers on demand:"`
+	ScaleExec       string        `help:"For exec: the command, run without a shell. {verb} (scale or status), {workers} and {fence} are replaced. For status it must print {\"wanted\": 5, \"running\": 4}." path:"command" group:"More workers on demand:" placeholder:"COMMAND"`
+	ScaleKubernetes string        `help:"For kubernetes: what to scale, deployments/NAME or statefulsets/NAME." group:"More workers on demand:" placeholder:"KIND/NAME"`
 	ScaleNamespace  string        `help:"For kubernetes: namespace. Default: that of the service account." group:"More workers on demand:"`
-	ScaleServer     string        `help:"For kubernetes: API server, https://HOST:PORT. Default: that of the pod." group:"More workers on demand:"`
-	ScaleAccount    string        `help:"For kubernetes: directory of the service account. Default: that of the pod." type:"path" group:"More workers on demand:"`
-	Traffic         []string      `name:"traffic" sep:"none" path:"hook" help:"Tell a balancer which workers exist: haproxy=unix:/run/haproxy/admin.sock, or hook=/usr/local/bin/steer for a program that gets the list. Can be repeated. The same on all coordinators. Default: balancers find the workers themselves." group:"More workers on demand:"`
-	ScaleAuto       string        `help:"Add and remove workers automatically, for example max=8. Optional: min, step, out, out-after, out-pause, in, in-after and in-pause, see docs/scaling.md. The same on all coordinators. Default: only operators add and remove workers." group:"More workers on demand:"`
+	ScaleServer     string        `help:"For kubernetes: API server, https://HOST:PORT. Default: that of the pod." group:"More workers on demand:" placeholder:"URL"`
+	ScaleAccount    string        `help:"For kubernetes: directory of the service account. Default: that of the pod." type:"path" group:"More workers on demand:" placeholder:"DIR"`
+	Traffic         []string      `name:"traffic" sep:"none" path:"hook" help:"Tell a balancer which workers exist: haproxy=unix:/run/haproxy/admin.sock, or hook=/usr/local/bin/steer for a program that gets the list. Can be repeated. The same on all coordinators. Default: balancers find the workers themselves." group:"More workers on demand:" placeholder:"KIND=TARGET"`
+	ScaleAuto       string        `help:"Add and remove workers automatically, for example max=8. Optional: min, step, out, out-after, out-pause, in, in-after and in-pause, see docs/scaling.md. The same on all coordinators. Default: only operators add and remove workers." group:"More workers on demand:" placeholder:"max=N,..."`
 	CampaignLead    time.Duration `help:"Start workers this long before a campaign needs them, at most 24h. The same on all coordinators." default:"10m" group:"More workers on demand:"`
 	ScaleApproval   bool          `help:"Require a second operator for sensitive changes, such as workers, seats, plans, payments in doubt and recoveries. The rule is stored in the journal, so removing this flag does not end it. Only 'netbank approvals off' does, and after that this flag has no effect." group:"More workers on demand:"`
 }

@@ -14,7 +14,7 @@ import (
 
 // SecondFactors are the flags for customers' second factors. They must be the same on every node.
 type SecondFactors struct {
-	MessageGateway          string   `help:"URL to which netbank posts the one-time codes that customers get by message: https://HOST/PATH, or http on loopback. See docs/messages.md. Default: no codes by message." group:"Second factors:"`
+	MessageGateway          string   `help:"URL to which netbank posts the one-time codes that customers get by message: https://HOST/PATH, or http on loopback. See docs/messages.md. Default: no codes by message." group:"Second factors:" placeholder:"URL"`
 	MessageGatewayTokenFile string   `help:"File with the bearer token for the gateway." type:"path" group:"Second factors:"`
 	PasskeyDomain           string   `help:"Domain of customers' passkeys: the host of --customer-url or a parent domain. Changing it makes all existing passkeys useless. Default: the host of --customer-url; no passkeys if that is an IP address." group:"Second factors:"`
 	TOTPMax                 []string `name:"totp-max" help:"The most that a customer can pay within 24 hours with an authenticator's codes alone, by currency; 0 in all other currencies. Above it, a passkey or a code by message is needed." default:"CNY=1000.00,EUR=30.00,USD=30.00" group:"Second factors:"`

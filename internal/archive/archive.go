@@ -15,7 +15,7 @@ import (
 
 // S3 says how to reach an archive in S3. The struct tags define the flags.
 type S3 struct {
-	Endpoint      string `name:"archive-endpoint" help:"URL of the S3 service, such as https://s3.eu-central-1.amazonaws.com. Default: AWS_ENDPOINT_URL." group:"Archive:"`
+	Endpoint      string `name:"archive-endpoint" help:"URL of the S3 service, such as https://s3.eu-central-1.amazonaws.com. Default: AWS_ENDPOINT_URL." group:"Archive:" placeholder:"URL"`
 	Region        string `name:"archive-region" help:"Region of the bucket. Default: AWS_REGION, or what the service says." group:"Archive:"`
 	Credentials   string `name:"archive-credentials" help:"File with the keys for S3, in the format of ~/.aws/credentials. Default: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY." type:"path" group:"Archive:"`
 	VirtualHosted bool   `name:"archive-virtual-hosted" help:"Put the bucket's name into the host name, not into the path. Some services, such as Tencent COS, require it." group:"Archive:"`

@@ -17,19 +17,19 @@ func Parser(program any, name, description string, more ...kong.Option) *kong.Ko
 	options := []kong.Option{
 		kong.Name(name),
 		kong.Vars{"version": versionOf(name)},
-		kong.Description(description), kong.ConfigureHelp(kong.HelpOptions{Compact: true}),
+		kong.Description(description), kong.Help(printHelp), kong.PostBuild(namePlaceholders),
 		kong.NamedMapper("path", kong.MapperFunc(decodePath)),
 	}
 	return kong.Must(program, append(options, more...)...)
 }
 
-// Parse parses a command line. An error names the help of the command that was meant. If a shell asks for
-// completions, Parse prints them and exits.
+// Parse parses a command line. An error names the help of the command that was meant. If help is asked for, or
+// a shell asks for completions, Parse prints them and exits.
 func Parse(parser *kong.Kong, args []string) (*kong.Context, error) {
 	if os.Getenv("COMP_LINE") != "" {
 		kongplete.Complete(parser)
 	}
-	ctx, err := parser.Parse(args)
+	ctx, err := parser.Parse(withHelpFlag(parser.Model.Node, args))
 	if err == nil {
 		return ctx, nil
 	}

@@ -24,7 +24,7 @@ func TestAnErrorNamesTheHelpOfTheCommandThatWasMeant(t *testing.T) {
 		}
 	}
 	f("unexpected argument move; see `trial --help`", "move")
-	f("missing flags: --from=STRING; see `trial copy --help`", "copy")
+	f("missing flags: --from=FILE; see `trial copy --help`", "copy")
 }
 
 // A shell makes an empty word of "$FILE" if there is no such variable.

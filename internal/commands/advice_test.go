@@ -155,7 +155,7 @@ func TestEveryCommandThatIsAdvisedIsOne(t *testing.T) {
 		}
 		known[a.command] = true
 		args := words(filled.Replace(a.command))[1:]
-		if slices.Contains(args, "--help") || slices.Contains(args, "…") {
+		if args[0] == "help" || strings.Contains(a.command, " --help") || slices.Contains(args, "…") {
 			continue
 		}
 		if _, err := parserFor(&terminal{out: io.Discard, err: io.Discard}, onlyCommand(args[0])).Parse(args); err != nil {

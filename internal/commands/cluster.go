@@ -40,7 +40,7 @@ func (*clusterCommand) Help() string {
   netbank cluster rotate-authority --reason "yearly rotation"
 
 Commands that change something show the effect and ask first. --yes skips the question; --dry-run changes nothing. Exit code 75 means that
-the leader cannot be asked (the message says what to do), or that the outcome is not known yet (repeat the command). All exit codes: "netbank --help".`
+the leader cannot be asked (the message says what to do), or that the outcome is not known yet (repeat the command). All exit codes: "netbank --help-all".`
 }
 
 type clusterStatus struct {

@@ -30,6 +30,9 @@ It takes the file and the flags of 'netbank serve', changes nothing, and also wo
 user, whose permissions count. It exits with 64 if there are errors; warnings alone do not fail it.`
 }
 
+// Abridge leaves the same flags in --help as for serve.
+func (*configCheck) Abridge(ctx *kong.Context) { showOnly(ctx, essentialFlags()...) }
+
 // BeforeResolve reads the configuration file.
 func (c *configCheck) BeforeResolve(ctx *kong.Context) (err error) {
 	c.mistakes, err = c.Node.Load(ctx)

@@ -30,6 +30,11 @@ func (*messageTemplates) Help() string {
 It takes the file and the flags of 'netbank serve', because the bank's name, its hotline and --message-signature are part of the texts.`
 }
 
+// Abridge leaves in --help the flags that change the texts.
+func (*messageTemplates) Abridge(ctx *kong.Context) {
+	showOnly(ctx, "config", "lang", "json", "bank-name", "bank-name-zh", "bank-hotline", "message-signature")
+}
+
 // BeforeResolve reads the configuration file.
 func (c *messageTemplates) BeforeResolve(ctx *kong.Context) (err error) {
 	for _, flag := range ctx.Selected().Flags {

@@ -21,7 +21,7 @@ func (*nodeCommand) Help() string {
   netbank node drain 2 --reason "kernel upgrade"
   netbank node undrain 2 --reason "kernel upgrade done"
 
-Any node of the cluster can be asked. Exit code 75 means that the outcome is not known yet: repeat the command. All exit codes: "netbank --help".`
+Any node of the cluster can be asked. Exit code 75 means that the outcome is not known yet: repeat the command. All exit codes: "netbank --help-all".`
 }
 
 type nodeDrain struct {

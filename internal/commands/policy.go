@@ -31,7 +31,7 @@ The policy decides which calls get to the core first when not all can. It is kep
 after a restart or a change of leader.
 
 Commands that change something show the effect and ask first. --yes skips the question; --dry-run changes nothing. Exit code 75 means that the
-outcome is not known yet: look with "netbank policy show". All exit codes: "netbank --help".`
+outcome is not known yet: look with "netbank policy show". All exit codes: "netbank --help-all".`
 }
 
 type policyShow struct {
@@ -94,13 +94,13 @@ func (t *terminal) printPolicy(p *ops.Policy) {
 
 type policySet struct {
 	changeCommand
-	Share         []string `help:"CLASS=SHARE: guarantee the class this share of the seats, 0 to 1; all shares together at most 0.9. Can be repeated."`
-	Weight        []string `help:"PARTNER=WEIGHT: the partner's share of the seats relative to other partners, 0.01 to 100; the default is 1. Can be repeated."`
+	Share         []string `help:"CLASS=SHARE: guarantee the class this share of the seats, 0 to 1; all shares together at most 0.9. Can be repeated." placeholder:"CLASS=SHARE"`
+	Weight        []string `help:"PARTNER=WEIGHT: the partner's share of the seats relative to other partners, 0.01 to 100; the default is 1. Can be repeated." placeholder:"PARTNER=WEIGHT"`
 	Seats         *int     `help:"Maximum concurrent calls to the core while the level is normal. With --core-seats-auto on the nodes, 0 lets them follow from the capacity again."`
 	RedirectShare *float64 `help:"Share of the core that customers who come by redirect get during a rush of express debits, 0.05 to 0.95; 0.5 until it is set."`
 	CoreCapacity  *int     `help:"Payments a second that the core can do. The waiting room and campaigns plan with it; 0 clears it, and the capacity is measured."`
-	Close         []string `help:"Refuse this class: confirm, express, sign-in or inquiry. Can be repeated."`
-	Open          []string `help:"Accept this class again. Can be repeated."`
+	Close         []string `help:"Refuse this class: confirm, express, sign-in or inquiry. Can be repeated." placeholder:"CLASS"`
+	Open          []string `help:"Accept this class again. Can be repeated." placeholder:"CLASS"`
 }
 
 // Help is what `netbank policy set --help` says first.

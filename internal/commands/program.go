@@ -52,44 +52,50 @@ Exit codes:
 
 // Program is the grammar of the command line.
 type Program struct {
-	Init          initCommand      `cmd:"" help:"Write all that a new node or cluster needs, and print the next steps."`
-	Serve         serve            `cmd:"" help:"Run a node."`
-	Config        configCommand    `cmd:"" help:"Check a node's configuration."`
-	Keygen        keygen           `cmd:"" help:"Create a key-encryption key."`
-	Status        status           `cmd:"" help:"Show whether payments are getting through, and what to do if not."`
-	Console       consoleCommand   `cmd:"" help:"Open the console in a browser, with your certificate and token."`
-	Cluster       clusterCommand   `cmd:"" help:"List, add and remove nodes; change the leader."`
-	Node          nodeCommand      `cmd:"" help:"Drain a node before maintenance, and undrain it afterwards."`
-	Why           why              `cmd:"" help:"Explain the state of a payment or a mandate, and what to tell the customer."`
-	Scale         scaleCommand     `cmd:"" help:"Add or remove workers; change how many calls the core gets at once."`
-	Policy        policyCommand    `cmd:"" help:"Show or change the admission policy: guaranteed shares, partner weights, seats, closed classes."`
-	Limits        limitsCommand    `cmd:"" help:"Show or set the bank's limits on a payment, a day, and a day's debits."`
-	Plan          planCommand      `cmd:"" help:"List, store, preview, activate and end contingency plans."`
-	Campaign      campaignCommand  `cmd:"" help:"List the sales that partners have announced; change or cancel their grants."`
-	Operators     operatorsCommand `cmd:"" help:"List, issue and end personal tokens."`
-	Approvals     approvalsCommand `cmd:"" help:"List, approve and reject changes that wait for a second operator; turn that rule on or off."`
-	Audit         auditCommand     `cmd:"" help:"List what operators have done, with time and reason."`
-	Events        eventsCommand    `cmd:"" help:"Print or follow the feed of what was committed, as JSON lines."`
-	Report        reportCommand    `cmd:"" help:"Print a month's report: amounts, success rates, refusals, latency, availability."`
-	Statement     statementCommand `cmd:"" help:"Print a day's statement: every payment that moved money or is in doubt, with totals."`
-	Payments      payments         `cmd:"" help:"List payments, debits and refunds as JSON, and end those that stay in doubt."`
-	Mandates      mandatesCommand  `cmd:"" help:"List a customer's mandates; show or revoke one."`
-	Retention     retentionCommand `cmd:"" help:"Show or change how long payments and receipts are kept, and how many at most."`
-	Reconcile     reconcileCommand `cmd:"" help:"Compare the core's end-of-day file with the journal, and list the differences."`
-	Hold          holdCommand      `cmd:"" help:"After a restore: show why debits and refunds are held, or end the hold."`
-	Core          coreCommand      `cmd:"" help:"Test the connection to the core before opening; list, print and check dialects."`
-	Disagreements disagreements    `cmd:"" help:"List payments whose final state the core has contradicted, to be checked by hand, and close them."`
-	Partners      partners         `cmd:"" help:"Import, list and show partners (payment platforms); list their webhooks, and send one again."`
-	Customers     customers        `cmd:"" help:"Import, show, unlock, block and recover customers, and reset their second factors."`
-	Messages      messagesCommand  `cmd:"" help:"List the templates of customers' text messages."`
-	Breached      breachedCommand  `cmd:"" help:"Prepare a list of leaked passwords."`
-	Archive       archiveCommand   `cmd:"" help:"Show how far the archive reaches, and check its parts."`
-	Backup        backup           `cmd:"" help:"Back up a running node, or the data directory of a stopped one."`
-	Restore       restore          `cmd:"" help:"Create a data directory from an archive or a backup."`
+	Status    status           `cmd:"" group:"Incident:" help:"Show whether payments get through, and what to do if not."`
+	Console   consoleCommand   `cmd:"" group:"Incident:" help:"Open the console in a browser."`
+	Why       why              `cmd:"" group:"Incident:" help:"Explain a payment or a mandate, and what to tell a customer."`
+	Cluster   clusterCommand   `cmd:"" group:"Incident:" help:"List, add and remove nodes; change the leader."`
+	Node      nodeCommand      `cmd:"" group:"Incident:" help:"Drain a node before maintenance, and undrain it afterwards."`
+	Approvals approvalsCommand `cmd:"" group:"Incident:" help:"Approve or reject changes that wait for a second operator."`
+	Audit     auditCommand     `cmd:"" group:"Incident:" help:"List what operators have done, with time and reason."`
 
-	Completion  cli.CompletionCommand `cmd:"" help:"Print the script for shell completion."`
-	Version     cli.VersionCommand    `cmd:"" help:"Print the version."`
-	ShowVersion kong.VersionFlag      `name:"version" help:"Print the version."`
+	Scale    scaleCommand    `cmd:"" group:"Sale:" help:"Add or remove workers; change how many calls the core gets."`
+	Policy   policyCommand   `cmd:"" group:"Sale:" help:"Show or change who is admitted, and the core's capacity."`
+	Plan     planCommand     `cmd:"" group:"Sale:" help:"Store, preview, activate and end contingency plans."`
+	Campaign campaignCommand `cmd:"" group:"Sale:" help:"List the sales that partners announce; change their grants."`
+
+	Customers customers       `cmd:"" group:"Customers and partners:" help:"Import, show, unlock, block and recover customers."`
+	Partners  partners        `cmd:"" group:"Customers and partners:" help:"Import, show and lock partners; send their webhooks again."`
+	Mandates  mandatesCommand `cmd:"" group:"Customers and partners:" help:"List, show, revoke and import mandates."`
+	Limits    limitsCommand   `cmd:"" group:"Customers and partners:" help:"Show or set the bank's limits on what a customer can pay."`
+	Messages  messagesCommand `cmd:"" group:"Customers and partners:" help:"List the templates of customers' text messages."`
+
+	Payments      payments         `cmd:"" group:"Money:" help:"List and find payments; end those that stay in doubt."`
+	Statement     statementCommand `cmd:"" group:"Money:" help:"Print a day's statement of payments, with totals."`
+	Reconcile     reconcileCommand `cmd:"" group:"Money:" help:"Compare the core's end-of-day file with the journal."`
+	Disagreements disagreements    `cmd:"" group:"Money:" help:"List and close payments that the core has contradicted."`
+	Report        reportCommand    `cmd:"" group:"Money:" help:"Print a month's amounts, success rates and availability."`
+	Events        eventsCommand    `cmd:"" group:"Money:" help:"Print or follow the feed of what was committed."`
+
+	Init       initCommand           `cmd:"" group:"Set up:" help:"Write all that a new node or cluster needs."`
+	Serve      serve                 `cmd:"" group:"Set up:" help:"Run a node."`
+	Config     configCommand         `cmd:"" group:"Set up:" help:"Check a node's configuration."`
+	Core       coreCommand           `cmd:"" group:"Set up:" help:"Test the connection to the core; list and check dialects."`
+	Keygen     keygen                `cmd:"" group:"Set up:" help:"Create a key-encryption key."`
+	Operators  operatorsCommand      `cmd:"" group:"Set up:" help:"List, issue and end operators' personal tokens."`
+	Retention  retentionCommand      `cmd:"" group:"Set up:" help:"Show or change how long payments and receipts are kept."`
+	Breached   breachedCommand       `cmd:"" group:"Set up:" help:"Prepare a list of leaked passwords."`
+	Completion cli.CompletionCommand `cmd:"" group:"Set up:" help:"Print the script for shell completion."`
+	Version    cli.VersionCommand    `cmd:"" group:"Set up:" help:"Print the version."`
+
+	Backup  backup         `cmd:"" group:"Recover:" help:"Back up a running node, or the directory of a stopped one."`
+	Archive archiveCommand `cmd:"" group:"Recover:" help:"Show how far the archive reaches, and check its parts."`
+	Restore restore        `cmd:"" group:"Recover:" help:"Create a data directory from an archive or a backup."`
+	Hold    holdCommand    `cmd:"" group:"Recover:" help:"Show or end the hold on debits and refunds after a restore."`
+
+	HelpAll     cli.HelpAllFlag  `help:"Show also subcommands, examples, exit codes and all flags."`
+	ShowVersion kong.VersionFlag `name:"version" help:"Print the version."`
 
 	Derive agent.Derive `cmd:"" help:"Hash passwords for the node that started this process." hidden:""`
 }

@@ -50,7 +50,7 @@ func (*scaleCommand) Help() string {
 More workers help when sign-ins or pages are slow; they do not help a slow core.
 
 Commands that change something show the effect and ask first. --yes skips the question; --dry-run changes nothing. Exit code 75 means that
-another node leads (the last line says what to run), or that the change is still under way. All exit codes: "netbank --help".`
+the leader cannot be asked (the message says what to do), or that the change is still under way. All exit codes: "netbank --help-all".`
 }
 
 // targetFlags has the flags of the commands that change the number of workers or the level.
@@ -393,7 +393,7 @@ func (*scaleStatus) Help() string {
   netbank scale status
   netbank scale status --json | jq .limit
 
-Exit codes: 0 the target is reached; 75 not yet, or this node does not lead; 69 the node does not answer.`
+Exit codes: 0 the target is reached; 75 not yet, or the leader cannot be asked; 69 the node does not answer.`
 }
 
 // Run prints the state of workers and level.

@@ -3,6 +3,8 @@ package commands
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/alecthomas/kong"
 
@@ -37,7 +39,38 @@ func (*serve) Help() string {
       --partner-cert server.pem --partner-key server-key.pem --partner-ca partners.pem --customer-url https://pay.bank.example \
       --core-addr core.bank.example:8583 --core-pin core.pem
 
-This runs one node alone. docs/install.md says how to run several. Terminate TLS for customers in front of --customer-addr.`
+The second example runs one node alone. docs/install.md says how to run several. Terminate TLS for customers in front of --customer-addr.` + howToSet
+}
+
+// howToSet is left to --help-all.
+const howToSet = `
+
+A flag is shown with its default. One that is shown with a placeholder, such as FILE, has none unless its text names one. Switches are off.
+
+In the YAML file of --config, a flag is a key without the dashes in front:
+  core-seats: 64
+  no-line: true
+  proxy-from: [10.0.0.8, 10.0.0.9]
+
+Environment variables set no flag, except where its text names one.`
+
+func essentialFlags() []string {
+	return []string{
+		"config", "data-dir", "kek-file", "core-addr", "core-pin", "core-capacity", "core-seats", "customer-url",
+		"partner-cert", "partner-key", "partner-ca", "operator-token-file", "archive",
+	}
+}
+
+// Abridge leaves the essential flags in --help.
+func (*serve) Abridge(ctx *kong.Context) {
+	ctx.Selected().Detail = strings.TrimSuffix(ctx.Selected().Detail, howToSet)
+	showOnly(ctx, essentialFlags()...)
+}
+
+func showOnly(ctx *kong.Context, flags ...string) {
+	for _, flag := range ctx.Selected().Flags {
+		flag.Hidden = !slices.Contains(flags, flag.Name)
+	}
 }
 
 // Run runs a node until it is told to stop.

@@ -60,7 +60,7 @@ type Dev struct {
 	CoreCA       string        `name:"core-ca" help:"With --core-url, instead of --core-pin: the authority that signs the core's certificate (PEM file)." type:"path"`
 	CoreCert     string        `help:"For your own core with mutual TLS: the bank's certificate (PEM file)." type:"path"`
 	CoreKey      string        `help:"Private key of --core-cert (PEM file)." type:"path"`
-	CoreDialect  string        `help:"With --own-core: the ISO 8583 dialect of your core, as a file or the name of a preset. Default: the built-in dialect."`
+	CoreDialect  string        `help:"With --own-core: the ISO 8583 dialect of your core, as a file or the name of a preset. Default: the built-in dialect." placeholder:"FILE"`
 	CoreRefunds  bool          `help:"Your own core knows refunds. They are always on with the lab's cores."`
 	CoreAcquirer string        `help:"Acquirer ID that the core knows the bank by. Default: that of 'netbank serve'."`
 	CoreTerminal string        `help:"Terminal ID that the core knows the bank by. Default: that of 'netbank serve'."`
@@ -79,7 +79,7 @@ type Dev struct {
 	WorkersFirst  bool    `help:"Send customers to workers, and to coordinators only while no worker is ready."`
 	WorkerSignIns float64 `help:"The most passwords that a worker checks per second, to simulate separate machines. 0: no limit."`
 
-	ScaleAuto    string        `help:"Add and remove workers automatically, as with 'netbank serve', for example max=8."`
+	ScaleAuto    string        `help:"Add and remove workers automatically, as with 'netbank serve', for example max=8." placeholder:"max=N,..."`
 	CampaignLead time.Duration `help:"How long before a campaign needs them workers are started. Default: that of 'netbank serve'."`
 
 	NoPhone    bool   `help:"Do not run the demo phone, which keeps all customers in memory." hidden:""`

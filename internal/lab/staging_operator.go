@@ -20,7 +20,7 @@ import (
 
 // operatorFlags count only without a folder, because the environment may lead to another bank than the folder's.
 type operatorFlags struct {
-	Operator          string `help:"URLs of the coordinators' operator ports, separated by commas. With a folder, this and the next four are ignored." env:"NETBANK_OPERATOR" group:"Any other bank:"`
+	Operator          string `help:"URLs of the coordinators' operator ports, separated by commas. With a folder, this and the next four are ignored." env:"NETBANK_OPERATOR" group:"Any other bank:" placeholder:"URL"`
 	OperatorTokenFile string `help:"File with an operator's token." type:"path" env:"NETBANK_OPERATOR_TOKEN_FILE" group:"Any other bank:"`
 	OperatorCA        string `name:"operator-ca" help:"Authority that signs the certificate of the operator port (PEM file)." type:"path" env:"NETBANK_OPERATOR_CA" group:"Any other bank:"`
 	OperatorCert      string `help:"An operator's client certificate (PEM file)." type:"path" env:"NETBANK_OPERATOR_CERT" group:"Any other bank:"`

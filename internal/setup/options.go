@@ -22,7 +22,7 @@ type Options struct {
 	Hosts       []string `help:"Names or IP addresses of the 1, 3 or 5 machines, separated by commas. Nodes on the same machine get different ports." default:"localhost"`
 	Nodes       int      `help:"Put this many nodes, 1, 3 or 5, on the one machine in --hosts. Default: one on each."`
 	Standby     []string `help:"Names or IP addresses of reserve machines, separated by commas. Each runs a worker that is idle until the bank scales out. Can also be added later, to the bank in --dir." placeholder:"HOSTS"`
-	Balancer    []string `help:"IP addresses of the machines for HAProxy, separated by commas. The nodes then expect customers and partners to come through it. Default: none; they come to the first node."`
+	Balancer    []string `help:"IP addresses of the machines for HAProxy, separated by commas. The nodes then expect customers and partners to come through it. Default: none; they come to the first node." placeholder:"ADDRESS"`
 	CustomerURL string   `name:"customer-url" help:"URL at which customers reach the bank, such as https://pay.bank.example. Default: that of the first balancer, or else of the first node."`
 	BankName    string   `help:"Name of the bank on all pages." default:"netbank"`
 	TimeZone    string   `help:"Time zone for pages and for messages to the core, such as Asia/Shanghai. It is written into the units. Default: that of each machine."`
@@ -34,11 +34,11 @@ type Options struct {
 	TestPayee            string `help:"Account to which test payments go." default:"9999000000000000002" group:"Core banking system:"`
 	ReferenceRange       int    `help:"First character of the references at the core, 0 to 9. Give each cluster on the same core its own." group:"Core banking system:"`
 
-	MessageGateway          string `help:"URL to which netbank posts one-time codes for customers. See docs/messages.md. Default: no codes by message." group:"Second factors:"`
+	MessageGateway          string `help:"URL to which netbank posts one-time codes for customers. See docs/messages.md. Default: no codes by message." group:"Second factors:" placeholder:"URL"`
 	MessageGatewayTokenFile string `help:"File with the bearer token for the gateway." type:"path" group:"Second factors:"`
 
-	Archive              string `help:"s3://BUCKET/PREFIX, or a directory on storage that all coordinators share. Default: /mnt/netbank-archive; on loopback, one in --dir." group:"Archive:"`
-	ArchiveEndpoint      string `help:"For S3: URL of the service, such as https://s3.eu-central-1.amazonaws.com." group:"Archive:"`
+	Archive              string `help:"s3://BUCKET/PREFIX, or a directory on storage that all coordinators share. Default: /mnt/netbank-archive; on loopback, one in --dir." group:"Archive:" placeholder:"DIR|URL"`
+	ArchiveEndpoint      string `help:"For S3: URL of the service, such as https://s3.eu-central-1.amazonaws.com." group:"Archive:" placeholder:"URL"`
 	ArchiveRegion        string `help:"For S3: region of the bucket. Default: what the service says." group:"Archive:"`
 	ArchiveCredentials   string `help:"For S3: file with the keys, in the format of ~/.aws/credentials. The coordinators get the whole file." type:"path" group:"Archive:"`
 	ArchiveVirtualHosted bool   `help:"For S3: put the bucket's name into the host name, not into the path." group:"Archive:"`

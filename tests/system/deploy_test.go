@@ -55,7 +55,7 @@ var flagNames = regexp.MustCompile(`--[a-z][a-z-]*`)
 // knownFlags looks whether `netbank serve` has every flag that a text uses.
 func knownFlags(t *testing.T, where, text string) {
 	t.Helper()
-	help, err := exec.Command(programs.Bank, "serve", "--help").CombinedOutput()
+	help, err := exec.Command(programs.Bank, "serve", "--help-all").CombinedOutput()
 	must(t, err)
 	known := flagNames.FindAllString(string(help), -1)
 	for _, flag := range flagNames.FindAllString(text, -1) {

@@ -26,46 +26,46 @@ import (
 
 // Command is `netbank-lab bench`.
 type Command struct {
-	Scenario      string        `arg:"" help:"What to measure: ${scenarios}; or all, which runs every scenario in its short form."`
+	Scenario      string        `arg:"" help:"One of the scenarios above."`
 	Short         bool          `help:"Run the scenario's short form, which takes a minute or two."`
 	Seconds       float64       `help:"How long to measure each phase, in seconds. 0: as defined by the scenario."`
 	Seed          uint64        `help:"Random seed. The same seed gives exactly the same load." default:"1"`
 	Connections   int           `help:"Connections to each port. 0: as defined by the scenario."`
 	Customers     int           `help:"Number of demo customers; in throughput-express and whole-day, each has one mandate. 0: as defined by the scenario."`
-	Debits        int           `help:"whole-day: number of debits. 0: 12.61 million."`
+	Debits        int           `help:"Number of debits. 0: 12.61 million." group:"whole-day:"`
 	Generators    int           `help:"Number of processes that generate the load." default:"1"`
-	OpenShare     float64       `help:"Load of the open-loop phase, as a share of the highest throughput. 0: 0.6."`
-	Admission     string        `help:"overload, core-weather, singles-day-2010: run with admission control on, off, or both in turn; neither if only --front is measured. At human pace, both means on alone." enum:"both,on,off,neither" default:"both"`
-	Front         []string      `help:"overload, core-weather, singles-day-2010: also measure another limiter, NAME=PROGRAM ARGUMENTS. The program is started with --listen ADDRESS --bank ADDRESS in front of a bank without admission control. Can be repeated." sep:"none"`
-	Multiples     []float64     `help:"overload, core-weather: load as multiples of the core's highest throughput; core-weather takes one."`
-	Habits        string        `help:"overload, core-weather, singles-day-2010: patient or impatient customers." enum:"patient,impatient," default:""`
-	NoLine        bool          `help:"overload, singles-day-2010: refuse new customers when too many come, instead of letting them wait in line."`
-	Waiting       int           `help:"waiting-room: customers waiting in line. 0: as defined by the scenario."`
-	MandateShare  *float64      `help:"singles-day-2010: share of the customers who pay by mandate, at least 0 and below 1. Default: 0.2."`
-	RealHashes    bool          `help:"overload, core-weather, singles-day-2010: check passwords with the product's hashes, each of which takes about 20 ms of a processor, instead of cheap ones."`
+	OpenShare     float64       `help:"Load of the open-loop phase, as a share of the highest throughput. 0: 0.6." group:"single, throughput-confirm:"`
+	Admission     string        `help:"Run with admission control on, off, or both in turn; neither if only --front is measured. At human pace, both means on alone." enum:"both,on,off,neither" default:"both" group:"overload, peers-overload, core-weather, singles-day-2010:"`
+	Front         []string      `help:"Also measure another limiter, NAME=PROGRAM ARGUMENTS. The program is started with --listen ADDRESS --bank ADDRESS in front of a bank without admission control. Can be repeated." sep:"none" group:"overload, peers-overload, core-weather, singles-day-2010:" placeholder:"NAME=COMMAND"`
+	Multiples     []float64     `help:"Load as multiples of the core's highest throughput; core-weather takes one." group:"overload, peers-overload, core-weather:"`
+	Habits        string        `help:"Patient or impatient customers." enum:"patient,impatient," default:"" group:"overload, peers-overload, core-weather, singles-day-2010:"`
+	NoLine        bool          `help:"Refuse new customers when too many come, instead of letting them wait in line." group:"overload, peers-overload, singles-day-2010, soak, campaign:"`
+	Waiting       int           `help:"Customers waiting in line. 0: as defined by the scenario." group:"waiting-room:"`
+	MandateShare  *float64      `help:"Share of the customers who pay by mandate, at least 0 and below 1. Default: 0.2." group:"singles-day-2010:"`
+	RealHashes    bool          `help:"Check passwords with the product's hashes instead of cheap ones." group:"overload, peers-overload, core-weather, singles-day-2010:"`
 	Pace          float64       `help:"Multiply the time that customers need for reading and typing by this. 0: as defined by the scenario."`
-	Cold          bool          `help:"overload, peers-overload: offer each load to a bank that has just started, and not after calm traffic."`
-	Human         bool          `help:"overload, peers-overload: customers take six seconds for each of three pages, as they do without --fast, --pace and --short. Unless --core is given, overload then offers 2, 5 and 10 times the peak to a core of 10 payments a second."`
-	Fast          bool          `help:"overload, peers-overload: customers are ten times as fast as people."`
-	Slowdown      bool          `help:"overload, peers-overload: the core slows to a third for 40 s in the middle of the rush."`
-	DebitLoad     float64       `help:"overload, peers-overload: debits under mandates beside the rush, as a multiple of the core's peak."`
-	StateCapacity bool          `help:"overload, peers-overload: state the core's peak to the bank as its capacity."`
-	Bottleneck    string        `help:"overload: a rush with its own bank, load and headlines: expiry, passwords, slow-gateway, limited-gateway, seats, stated-75, unstated-75 or unstated-150."`
-	CoreSpeed     float64       `help:"overload, peers-overload: multiply the speed of the core's model by this. 0: as defined by the scenario."`
+	Cold          bool          `help:"Offer each load to a bank that has just started, and not after calm traffic." group:"overload, peers-overload:"`
+	Human         bool          `help:"Customers take six seconds for each of three pages, as they do without --fast, --pace and --short. Unless --core is given, overload then offers 2, 5 and 10 times the peak to a core of 10 payments a second." group:"overload, peers-overload:"`
+	Fast          bool          `help:"Customers are ten times as fast as people." group:"overload, peers-overload:"`
+	Slowdown      bool          `help:"The core slows to a third for 40 s in the middle of the rush." group:"overload, peers-overload:"`
+	DebitLoad     float64       `help:"Debits under mandates beside the rush, as a multiple of the core's peak." group:"overload, peers-overload:"`
+	StateCapacity bool          `help:"State the core's peak to the bank as its capacity." group:"overload, peers-overload:"`
+	Bottleneck    string        `help:"A rush with its own bank, load and headlines: expiry, passwords, slow-gateway, limited-gateway, seats, stated-75, unstated-75 or unstated-150." group:"overload:"`
+	CoreSpeed     float64       `help:"Multiply the speed of the core's model by this. 0: as defined by the scenario." group:"overload, peers-overload:"`
 	CoreModel     string        `help:"How the simulated core behaves: fixed:LATENCY, ps[:SIGMA,KAPPA] or servers:K. Default: as defined by the scenario."`
 	CoreSync      bool          `help:"Let the core write to disk before it answers. Without this flag only the bank uses the disk."`
 	CoreSeats     int           `help:"The most calls that may be inside the core at once. 0: as defined by the scenario."`
 	CoreFixed     bool          `help:"Always allow that many calls. Without this flag netbank measures with how many calls the core works best, and allows no more."`
-	Nodes         int           `help:"Number of coordinators: 1, 3 or 5. 0: as defined by the scenario."`
-	Workers       int           `help:"Number of workers. 0: as defined by the scenario."`
-	Kills         int           `help:"failover: number of leaders to kill, one every --seconds. 0: 20."`
-	WorkersAfter  int           `help:"scale-out: number of workers to add under load; campaign: the most that automatic expansion runs. 0: 5."`
-	WorkerSignIns float64       `help:"scale-out, campaign: passwords that each worker can check per second. 0: 15."`
-	Settle        float64       `help:"scale-out: seconds to wait after each command before sign-ins are counted. 0: 6, the time that balancers need to use new workers fully. campaign: seconds by which workers are started ahead. 0: 12."`
-	KillLeader    bool          `help:"scale-out: kill the leader as soon as the request for more workers is recorded."`
-	Balancer      string        `help:"scale-out, campaign: balancer in front of the nodes: own (part of the lab) or haproxy (must be installed)." enum:"own,haproxy," default:""`
-	Rate          float64       `help:"failover, rolling, scale-out: customers per second; campaign: those during the sale. 0: as defined by the scenario."`
-	Down          float64       `help:"failover, scale-out: seconds until a killed node is restarted. 0: as defined by the scenario."`
+	Nodes         int           `help:"Number of coordinators: 1, 3 or 5. 0: as defined by the scenario." group:"throughput-express, whole-day, replicated, page-views, failover, rolling, scale-out, campaign:"`
+	Workers       int           `help:"Number of workers. 0: as defined by the scenario." group:"throughput-express, whole-day, replicated, page-views, failover, rolling, scale-out, campaign:"`
+	Kills         int           `help:"Number of leaders to kill, one every --seconds. 0: 20." group:"failover:"`
+	WorkersAfter  int           `help:"Number of workers after scaling out; in campaign, the most that automatic expansion runs. 0: 5." group:"scale-out, campaign:"`
+	WorkerSignIns float64       `help:"Passwords that each worker can check per second. 0: 15." group:"scale-out, campaign:"`
+	Settle        float64       `help:"In scale-out, seconds to wait after each command before sign-ins are counted. 0: 6, the time that balancers need to use new workers fully. In campaign, seconds by which workers are started ahead. 0: 12." group:"scale-out, campaign:"`
+	KillLeader    bool          `help:"Kill the leader as soon as the request for more workers is recorded." group:"scale-out:"`
+	Balancer      string        `help:"Balancer in front of the nodes: own (part of the lab) or haproxy (must be installed)." enum:"own,haproxy," default:"" group:"scale-out, campaign:"`
+	Rate          float64       `help:"Customers per second; in campaign, those during the sale. 0: as defined by the scenario." group:"failover, rolling, scale-out, campaign:"`
+	Down          float64       `help:"Seconds until a killed node is restarted. 0: as defined by the scenario." group:"failover, scale-out:"`
 	WebhookDelay  time.Duration `help:"How long the partner takes to answer a webhook. 0: 20ms."`
 	NoWebhooks    bool          `help:"Create redirect payments without a notification address."`
 
@@ -83,34 +83,6 @@ type Command struct {
 
 // Everything is the value of Command.Scenario for all scenarios.
 const Everything = "all"
-
-// Scenarios lists the scenarios for the help text.
-func Scenarios() string {
-	var names []string
-	for _, s := range append(scenario.Scenarios(), scenario.PeerScenarios()...) {
-		names = append(names, s.Name)
-	}
-	return strings.Join(names, ", ")
-}
-
-// Help lists the scenarios with example commands.
-func (Command) Help() string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "Examples:\n  netbank-lab bench %-20s every scenario without peers in its short form, within ten minutes\n", Everything)
-	for _, s := range append(scenario.Scenarios(), scenario.PeerScenarios()...) {
-		fmt.Fprintf(&b, "  netbank-lab bench %-20s %s\n", s.Name, s.Help)
-	}
-	b.WriteString("  netbank-lab bench throughput-express --nodes 3\n")
-	b.WriteString("  netbank-lab bench overload --core twenty-servers --cold --seed 2\n")
-	b.WriteString("  netbank-lab bench overload --core flat --slowdown --debit-load 0.3\n")
-	b.WriteString("  netbank-lab bench overload --fast --admission off --multiples 2 --seconds 30\n")
-	b.WriteString("  netbank-lab bench overload --fast --no-line --admission on --multiples 2,5\n")
-	b.WriteString("  netbank-lab bench overload --admission neither --front 'gradient2=bin/peers live --limiter Gradient2'\n")
-	b.WriteString("  netbank-lab bench peers-overload --core postgres\n")
-	b.WriteString("  netbank-lab bench failover --nodes 3 --workers 2 --kills 20 --rate 100\n")
-	b.WriteString("  netbank-lab bench scale-out --balancer haproxy\n")
-	return b.String()
-}
 
 // Run runs one scenario or all, and writes a report for each. A failed audit and an invalid run are errors.
 func (c *Command) Run() error {
@@ -335,7 +307,7 @@ func (c *Command) measure(ctx context.Context, s *scenario.Scenario, dir string,
 		"Loopback has no latency to speak of and no loss.",
 	)
 	if slices.Contains(r.hashKinds, "cheap") {
-		result.Notes = append(result.Notes, "Password hashes are cheap, so that signing in does not hide everything else. With the product's hashes a sign-in costs about 20 ms of one core more.")
+		result.Notes = append(result.Notes, "Password hashes are cheap, so that signing in does not hide everything else. With the product's hashes a sign-in costs far more processor time.")
 	}
 	if len(result.Profiles) > 0 {
 		result.Notes = append(result.Notes, "Profiles of the bank were taken while its phases were measured, and cost it a few per cent.")

@@ -24,13 +24,13 @@ import (
 
 // PeerFlags are the flags of the comparisons with other products.
 type PeerFlags struct {
-	Peers       []string `help:"peers-overload, peers-sign-in: measure only these peers: haproxy, envoy, keycloak; or none. Default: all of the scenario."`
-	Core        string   `help:"overload, peers-overload: the core behind the bank: flat, knee, five-calls, twenty-servers, postgres (must be installed), or simulated (as defined by the scenario and --core-model)." enum:"simulated,postgres,flat,knee,five-calls,twenty-servers" default:"simulated"`
-	Arm         string   `help:"peers-overload: measure only this arm: netbank, haproxy-knee, haproxy-queue, haproxy-high, haproxy-low or envoy."`
-	HistoryRows int      `help:"overload, peers-overload: rows that PostgreSQL reads for each debit, which lowers its peak. 0: a million."`
-	HAProxy     string   `name:"haproxy" help:"peers-overload: the program of HAProxy. Default: haproxy in the PATH." type:"path"`
-	Envoy       string   `help:"peers-overload: the program of Envoy. Default: envoy in the PATH." type:"path"`
-	Keycloak    string   `help:"peers-sign-in: the program of Keycloak. Default: kc.sh in the PATH." type:"path"`
+	Peers       []string `help:"Measure only these peers: haproxy, envoy, keycloak; or none. Default: all of the scenario." group:"peers-overload, peers-sign-in:"`
+	Core        string   `help:"The core behind the bank: flat, knee, five-calls, twenty-servers, postgres (must be installed), or simulated (as defined by the scenario and --core-model)." enum:"simulated,postgres,flat,knee,five-calls,twenty-servers" default:"simulated" group:"overload, peers-overload:"`
+	Arm         string   `help:"Measure only this arm: netbank, haproxy-knee, haproxy-queue, haproxy-high, haproxy-low or envoy." group:"peers-overload:"`
+	HistoryRows int      `help:"Rows that PostgreSQL reads for each debit, which lowers its peak. 0: a million." group:"overload, peers-overload:"`
+	HAProxy     string   `name:"haproxy" help:"The program of HAProxy. Default: haproxy in the PATH." type:"path" group:"peers-overload:"`
+	Envoy       string   `help:"The program of Envoy. Default: envoy in the PATH." type:"path" group:"peers-overload:"`
+	Keycloak    string   `help:"The program of Keycloak. Default: kc.sh in the PATH." type:"path" group:"peers-sign-in:"`
 }
 
 func (f *PeerFlags) options() scenario.PeerOptions {

@@ -33,7 +33,7 @@ type Command struct {
 	Faults    string          `help:"Only these faults, separated by commas, or none. Default: all that this machine allows."`
 	DataDir   string          `help:"Directory for all data; it must be new or empty. Default: a temporary directory, deleted if no error was found." type:"path"`
 	Program   string          `help:"netbank-lab program to test. Default: this one." type:"existingfile"`
-	Check     string          `help:"Run nothing; check the history in this file." type:"existingfile"`
+	Check     string          `help:"Run nothing; check the history in this file." type:"existingfile" placeholder:"FILE"`
 	Plan      bool            `help:"Run nothing; print the planned faults."`
 }
 

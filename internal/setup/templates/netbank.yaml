@@ -1,4 +1,4 @@
-# A coordinator on {{.Node.Host}}. The keys are the flags of `netbank serve --help`. Paths are relative to this file.
+# A coordinator on {{.Node.Host}}. The keys are the flags of `netbank serve --help-all`. Paths are relative to this file.
 # After a change, run `netbank config check --config netbank.yaml`, and restart one node at a time.
 
 # This node.
