@@ -14,7 +14,7 @@ tier = NETBANK_PROGRAMS=$(CURDIR)/bin .ci/tier $1 $(GOTEST) -count=1 -tags $(TAG
 tested = $(shell $(GO) list $1 -e -f '{{if or .TestGoFiles .XTestGoFiles .Error}}{{.ImportPath}}{{end}}' ./...)
 # Packages in whose tests no goroutines share state. The race detector would find nothing, compile them again, and take five times as long.
 SEQUENTIAL = bench/external bench/report bench/scenario cluster/gate cluster/journal cluster/scaling/expansion cluster/verdict cmd/% \
-	core-adapter/yamlfile frontend/reconcile frontend/record frontend/report internal/cli internal/cli/helppage internal/commands \
+	core-adapter/yamlfile frontend/reconcile frontend/record frontend/report internal/cli internal/commands \
 	internal/lab/benchmark internal/lab/simulate internal/setup tests/repository
 CONCURRENT = $(filter-out $(addprefix netbank/,$(SEQUENTIAL)),$(call tested,-tags external))
 
@@ -32,7 +32,7 @@ RACE = -race -tags pebblegozstd,external
 # fewer garbage collections. With -trimpath, a copy of this tree is not compiled again.
 GCFLAGS = '-gcflags=all=-dwarf=false -c=1'
 TESTING = test test-all test-extra unit unit-build smoke race race-build programs system system-1 system-2 browser strict compat
-TESTING += benchmarks installation simulator generated reference check format lint chaos orders-bugs quick plain long pure histories
+TESTING += benchmarks installation simulator generated check format lint chaos orders-bugs quick plain long pure histories
 $(TESTING): export GOFLAGS := $(filter-out -trimpath $(GCFLAGS),$(shell $(GO) env GOFLAGS 2>/dev/null)) -trimpath $(GCFLAGS)
 build programs unit unit-build race-build simulator generated format lint: export GOGC ?= 400
 # $(call stage,TARGETS) makes targets at the same time, and prints how long they took.
@@ -43,7 +43,7 @@ IDLE = nice -n 19
 compile = $(GO) list -export -test -f '{{""}}' $1
 
 .DEFAULT_GOAL := help
-.PHONY: $(TESTING) help build install dist run rush test-long needs
+.PHONY: $(TESTING) help build install dist reference run rush test-long needs
 .PHONY: screenshots console-picture generate vuln fuzz bench bench-compare chaos-bugs peers clean go-version
 
 help: ## list the targets
@@ -58,8 +58,8 @@ build: go-version ## build bin/netbank and bin/netbank-lab
 	$(GO) build -o bin/ ./cmd/netbank ./cmd/netbank-lab
 
 PREFIX ?= /usr/local
-install: build ## install both programs, with units and completions: PREFIX=/usr/local DESTDIR=
-	deploy/package/install bin '$(PREFIX)' '$(DESTDIR)'
+install: build ## install both programs, with units, completions and the reference of commands: PREFIX=/usr/local DESTDIR=
+	GO=$(GO) deploy/package/install bin '$(PREFIX)' '$(DESTDIR)'
 
 ARCHS ?= amd64 arm64
 dist: go-version ## write archives, .deb packages and checksums to dist/: ARCHS="amd64 arm64" MAINTAINER="Name <address>"
@@ -178,9 +178,9 @@ generate: ## regenerate the Go code of the pages and of the protocol buffers; ne
 	.ci/generate cluster/journal/command/journal.proto
 	.ci/generate cluster/stream/wire/stream.proto
 
-# One package at a time, because both write to commands.md.
-reference: go-version ## regenerate docs/reference/commands.md and the flags in configuration.md from the programs' help
-	$(GOTEST) -p 1 ./internal/commands ./cmd/netbank-lab -run TestReference_ -update
+reference: build ## write the help of all commands to results/commands.md
+	@mkdir -p results
+	GO=$(GO) deploy/package/reference bin >results/commands.md
 
 VULNFLAGS ?=
 vuln: go-version ## look for known vulnerabilities in the code that netbank calls; needs the network

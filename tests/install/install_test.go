@@ -79,6 +79,7 @@ func TestFromAClone(t *testing.T) {
 	s.expect([]string{
 		strings.Replace(commands[0], "URL", "file://$HOME/source", 1), commands[1], commands[2],
 		"netbank/deploy/package/install netbank/bin /opt/bank ~/staged", "grep ExecStart= staged/opt/bank/lib/systemd/system/*",
+		"netbank/deploy/package/reference programs-for-another-machine | cmp - .local/share/doc/netbank/commands.md",
 		"rm -rf source netbank", "netbank --version", "netbank-lab version",
 	}, "netbank "+version(t)+", commit "+commit[:12]+", go", "netbank-lab "+version(t)+", commit", "ExecStart=/opt/bank/bin/netbank serve")
 	takePayments(t, filepath.Join(s.home, ".local/bin"))
@@ -97,6 +98,8 @@ func TestFromThePackages(t *testing.T) {
 		"dpkg-deb -x dist/*.deb deb", "dpkg-deb -f dist/*.deb", "grep ExecStart= deb/usr/lib/systemd/system/netbank-coordinator.service",
 		"mkdir archive", "tar -xf dist/*.tar.gz --strip-components=1 -C archive", "diff -r archive/bin deb/usr/bin", "archive/bin/netbank --version",
 	}, ".deb: OK", ".tar.gz: OK", "Version: "+version(t), "Architecture: "+runtime.GOARCH, "ExecStart=/usr/bin/netbank serve", "netbank "+version(t)+", ")
+	s.expect([]string{"cmp {archive,deb/usr}/share/doc/netbank/commands.md", "cat archive/share/doc/netbank/commands.md"},
+		"Exit codes:", "--bank-logo=FILE", "## netbank cluster\n", "## netbank cluster rotate-authority\n", "## netbank-lab bench\n", "--kill-leader")
 	bin := filepath.Join(s.home, "deb/usr/bin")
 	takePayments(t, bin)
 	for name, test := range map[string]func(*shell){
