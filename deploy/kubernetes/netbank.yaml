@@ -1,4 +1,4 @@
-# The settings of coordinators and workers; docs/reference/configuration.md lists them all.
+# The settings of coordinators and workers; `netbank serve --help-all` lists them all.
 # The customers' host name, the time zone and the archive are in kustomization.yaml.
 bank-name: Example Bank
 core-addr: core.bank.example:8583

@@ -267,7 +267,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: '{{ $labels.kind }} {{ $labels.name }} expires in {{ $value | humanizeDuration }}'
-          action: netbank status says what to do. See "Something expires soon" in the runbook
+          action: netbank status says what to do. See docs/runbook.md#something-expires-soon
       - alert: NetbankCertificateExpires
         expr: >-
           netbank_http_certificate_remaining_seconds < 30 * 86400 or netbank_core_certificate_remaining_seconds < 30 * 86400

@@ -244,7 +244,7 @@ tests:
           - exp_labels: {severity: ticket, kind: client, name: haproxy}
             exp_annotations:
               summary: client haproxy expires in 2d 0h 0m 0s
-              action: netbank status says what to do. See "Something expires soon" in the runbook
+              action: netbank status says what to do. See docs/runbook.md#something-expires-soon
       - eval_time: 6m
         alertname: NetbankDiskFilling
         exp_alerts:

@@ -4,8 +4,8 @@ info:
   version: 1.1.0
   summary: What netbank calls at a core banking system, or at an adapter in front of it.
   description: |
-    The core implements this API; netbank is its client. HTTP/1.1 with mutual TLS. The promises that the core must keep,
-    and examples, are in docs/core-http.md.
+    The core implements this API; netbank is its client. HTTP/1.1 with mutual TLS. The promises that the core must keep
+    are in docs/core.md, and examples in docs/core-http.md.
 
     An HTTP status alone never decides an outcome. Only a result that repeats the request's `reference` and `paymentId`
     does, and it counts under any HTTP status. Both sides ignore fields that they do not know. A body has at most 64 KiB.

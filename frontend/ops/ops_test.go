@@ -651,7 +651,7 @@ func TestEachPageOfTheConsoleLeadsToTheOthers(t *testing.T) {
 
 // Whoever begins copies them.
 func TestLinesOfImportsInTheGuideAreTaken(t *testing.T) {
-	guide, err := os.ReadFile("../../docs/customers.md")
+	guide, err := os.ReadFile("../../docs/imports.md")
 	if err != nil {
 		t.Fatal(err)
 	}

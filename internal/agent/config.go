@@ -94,7 +94,7 @@ type Config struct {
 
 	Currencies []string `help:"Currencies in which partners can create payments and mandates: codes of ISO 4217, separated by commas. The same on every node. See also --totp-max." default:"CNY,EUR,GBP,JPY,USD" group:"Partner API:"`
 
-	PlannedOutages string `help:"File with planned outages (JSON or a table), which the partner API announces. Can be changed while the node runs. See docs/customers.md. Default: none." type:"path" group:"Partner API:"`
+	PlannedOutages string `help:"File with planned outages (JSON or a table), which the partner API announces. Can be changed while the node runs. See docs/sale.md#a-file-of-planned-outages. Default: none." type:"path" group:"Partner API:"`
 
 	ProxyFrom   []string      `help:"Addresses or networks of trusted balancers and proxies, separated by commas. They pass on the client's address with the PROXY protocol (version 1 or 2) or X-Forwarded-For, and must do so in every request for a customer page. Default: none." group:"Balancers:" placeholder:"ADDRESS"`
 	DrainNotice time.Duration `help:"How long balancers need to notice that a node is not ready any more. A node that is being stopped accepts connections for this long. At most 1m." default:"1s" group:"Balancers:"`

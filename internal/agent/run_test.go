@@ -361,7 +361,7 @@ func TestMetricsAreWellFormedBoundedAndDocumented(t *testing.T) {
 // An alert on a metric that does not exist never fires.
 func TestMetricsInDocumentsAndAlertsExist(t *testing.T) {
 	var files []string
-	for _, pattern := range []string{"docs/*.md", "docs/*/*.md", "docs/*/*/*.md", "bench/README.md", "bench/*/README.md"} {
+	for _, pattern := range []string{"docs/*.md", "docs/*/*.md", "bench/README.md"} {
 		pages, err := filepath.Glob("../../" + pattern)
 		if err != nil || len(pages) == 0 {
 			t.Fatalf("%s: %d pages, %v", pattern, len(pages), err)

@@ -219,8 +219,7 @@ func TestHandbookQuotesWhatProgramsAndPagesSay(t *testing.T) {
 	}
 	found := 0
 	for _, page := range []string{
-		"runbook", "scaling", "upgrade", "backup", "customers", "reference/certificates", "reference/exit-codes", "reference/files", "reference/imports",
-		"reference/metrics", "reference/operator-port", "reference/reconciliation", "reference/refusals", "reference/scaling-providers",
+		"runbook", "scaling", "upgrade", "backup", "customers", "certificates", "manual-setup", "imports", "monitoring", "console", "reconciliation",
 	} {
 		var prose strings.Builder
 		for i, block := range strings.Split(read("../../docs/"+page+".md"), "```") {

@@ -59,7 +59,7 @@ var limitSources = map[string]string{
 	"how long a webhook is repeated":                    "cluster NoticesKept",
 
 	"body of a request":      "frontend/edge Limits.BodyBytes",
-	"header of a request":    "frontend/edge Limits.HeaderBytes FieldsMax",
+	"header of a request":    "frontend/customer HeaderBytes frontend/edge Limits.HeaderBytes FieldsMax",
 	"time to send a request": "frontend/edge Limits.ReadTimeout",
 	"an idle connection":     "frontend/edge Limits.IdleTimeout",
 	"open connections":       "frontend/edge Limits.Connections",

@@ -63,11 +63,8 @@ func exists(tree fs.FS, reference string) bool {
 		page, err := fs.ReadFile(tree, name)
 		return err == nil && slices.Contains(anchors(string(page)), anchor)
 	}
-	if _, err := fs.Stat(tree, name); err == nil {
-		return true
-	}
-	numbered, _ := fs.Glob(tree, name+"-*.md") // a decision record may be cited by its number
-	return path.Base(path.Dir(name)) == "decisions" && len(numbered) == 1
+	_, err := fs.Stat(tree, name)
+	return err == nil
 }
 
 // brokenReferences returns the references that lead nowhere, and how many were checked.
@@ -100,6 +97,7 @@ func brokenReferences(t *testing.T, tree fs.FS) (broken []string, checked int) {
 	return broken, checked
 }
 
+// This covers messages, help and alerts too: they name pages by their paths, which an installation has under share/doc/netbank.
 func TestLinksAndNamedPagesExist(t *testing.T) {
 	broken, checked := brokenReferences(t, os.DirFS(root))
 	for _, b := range broken {
@@ -110,19 +108,16 @@ func TestLinksAndNamedPagesExist(t *testing.T) {
 	}
 }
 
-func TestTheIndexOfTheReferenceLinksEveryPage(t *testing.T) {
-	const index = "docs/reference/README.md"
-	tree := os.DirFS(root)
-	text, err := fs.ReadFile(tree, index)
+func TestTheReadmeLinksEveryPageOfTheManual(t *testing.T) {
+	linked := references("README.md", readPage(t, "README.md"))
+	err := fs.WalkDir(os.DirFS(root), "docs", func(page string, _ fs.DirEntry, err error) error {
+		if path.Ext(page) == ".md" && !slices.Contains(linked, page) {
+			t.Errorf("README.md does not link %s", page)
+		}
+		return err
+	})
 	if err != nil {
 		t.Fatal(err)
-	}
-	linked := references(index, string(text))
-	pages, _ := fs.Glob(tree, "docs/reference/*")
-	for _, page := range pages {
-		if page != index && path.Ext(page) != ".go" && !slices.Contains(linked, page) {
-			t.Errorf("%s does not link %s", index, page)
-		}
 	}
 }
 
@@ -130,19 +125,18 @@ func TestBrokenLinksAreFound(t *testing.T) {
 	f := func(name, text string, want ...string) {
 		t.Helper()
 		got, _ := brokenReferences(t, fstest.MapFS{
-			"docs/a.md":                  {Data: []byte("# 1. The `core`'s [limit](a.md)\n## Twice\n## Twice\n```\n# comment\n```\n")},
-			"docs/decisions/0001-why.md": {},
-			name:                         {Data: []byte(text)},
+			"docs/a.md": {Data: []byte("# 1. The `core`'s [limit](a.md)\n## Twice\n## Twice\n```\n# comment\n```\n")},
+			name:        {Data: []byte(text)},
 		})
 		if !slices.Equal(got, want) {
 			t.Errorf("%q: got %q, want %q", text, got, want)
 		}
 	}
-	f("docs/b.md", "# Top\n[x](a.md#1-the-cores-limit) [x](a.md#twice-1) [x](#top) [x](decisions) [x](https://example.org/docs/x) `a[i](x)`")
+	f("docs/b.md", "# Top\n[x](a.md#1-the-cores-limit) [x](a.md#twice-1) [x](#top) [x](../docs) [x](https://example.org/docs/x) `a[i](x)`")
 	f("docs/b.md", "[x](c.md)", "docs/b.md: docs/c.md")
 	f("docs/b.md", "[x](a.md#comment)", "docs/b.md: docs/a.md#comment")
 	f("docs/b.md", "[x](#top)", "docs/b.md: docs/b.md#top")
 	f("README.md", `<img src="x.png">`, "README.md: x.png")
-	f("main.go", "// See docs/a.md, and docs/decisions/0001.")
-	f("main.go", "// See docs/c.md, and docs/decisions/0002.", "main.go: docs/c.md", "main.go: docs/decisions/0002")
+	f("main.go", `errors.New("see docs/a.md#twice, or docs/c.md.")`, "main.go: docs/c.md")
+	f("alerts.yaml", "action: See docs/a.md#once", "alerts.yaml: docs/a.md#once")
 }

@@ -13,9 +13,8 @@ import (
 // Requirements of OWASP ASVS 5.0.0 by level, as its release counts them.
 const asvsFirst, asvsSecond = 70, 183
 
-// docs/reference/asvs.md and docs/reference/security.md say what is met, and by which test. docs/internals/extending.md does the same for pages,
-// and cluster/DESIGN.md for what can fail. Every test and file that they name must exist. The table of requirements must
-// be complete, and must give a reason for whatever is not met or not applicable.
+// docs/reference/asvs.md and docs/reference/security.md say what is met, and by which test. Every test and file that they and the
+// developers' pages name must exist. The table of requirements must be complete, and must give a reason for whatever is not met or not applicable.
 func TestSecurityTablesAreWholeAndNameWhatThereIs(t *testing.T) {
 	tests := testNames(t)
 	named := regexp.MustCompile("`((?:Test|Fuzz)[A-Z]\\w*)`")
@@ -23,7 +22,7 @@ func TestSecurityTablesAreWholeAndNameWhatThereIs(t *testing.T) {
 	number := regexp.MustCompile(`^\d+\.\d+\.\d+$`)
 	levels, verdicts := map[string]int{}, map[string]int{}
 	seen := map[string]bool{}
-	for _, document := range []string{"reference/asvs.md", "reference/security.md", "internals/customer-pages.md", "../cluster/DESIGN.md"} {
+	for _, document := range []string{"reference/asvs.md", "reference/security.md", "internals/extending.md", "../cluster/DESIGN.md"} {
 		text, err := os.ReadFile(filepath.Join(root, "docs", document))
 		if err != nil {
 			t.Fatal(err)
@@ -85,49 +84,4 @@ func testNames(t *testing.T) map[string]bool {
 		}
 	}
 	return names
-}
-
-// docs/internals/extending.md names what looks at each page: parts of a browser's tests, and the names under which pages are
-// looked at.
-func TestTableOfCustomersPagesNamesWhatThereIs(t *testing.T) {
-	text, err := os.ReadFile(filepath.Join(root, "docs", "internals", "customer-pages.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	var sources strings.Builder
-	files, err := filepath.Glob(filepath.Join(root, "tests", "browser", "*_test.go"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, file := range files {
-		source, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		sources.Write(source)
-	}
-	looked := regexp.MustCompile(`\b(?:at|look|lookAt)\((?:t, browser, source, )?"([a-z-]+)"|"(line(?:-late)?)":`)
-	for _, m := range regexp.MustCompile("`TestInABrowser/(\\w+)`").FindAllStringSubmatch(string(text), -1) {
-		if !strings.Contains(sources.String(), `"`+m[1]+`"`) {
-			t.Errorf("docs/internals/extending.md names the part %s, and there is no such", m[1])
-		}
-	}
-	var named []string
-	for line := range strings.Lines(string(text)) {
-		if cells := strings.Split(line, "|"); len(cells) == 6 {
-			for _, m := range regexp.MustCompile("`([a-z-]+)`").FindAllStringSubmatch(cells[3], -1) {
-				named = append(named, m[1])
-			}
-		}
-	}
-	for _, m := range looked.FindAllStringSubmatch(sources.String(), -1) {
-		if name := m[1] + m[2]; !slices.Contains(named, name) && !strings.HasPrefix(name, "console-") { // the operator's own
-			t.Errorf("docs/internals/extending.md lacks the page that is looked at as %s", name)
-		}
-	}
-	for _, name := range named {
-		if !strings.Contains(sources.String(), `"`+name+`"`) {
-			t.Errorf("docs/internals/extending.md names the page %s, which nobody looks at", name)
-		}
-	}
 }

@@ -95,7 +95,7 @@ func TestDeployedUnitsAreSoundAndHardened(t *testing.T) {
 // Whoever copies a command from the guides must not be told that there is no such unit.
 func TestGuidesNameTheUnitsThatAreDeployed(t *testing.T) {
 	var guides []string
-	for _, pattern := range []string{"docs/*.md", "docs/*/*.md", "docs/*/*/*.md", "bench/README.md", "bench/*/README.md"} {
+	for _, pattern := range []string{"docs/*.md", "docs/*/*.md", "bench/README.md"} {
 		pages, err := filepath.Glob("../../" + pattern)
 		if err != nil || len(pages) == 0 {
 			t.Fatalf("%s: %d pages, %v", pattern, len(pages), err)

@@ -53,7 +53,7 @@ const (
 	// full is the use from which seats or processors count as the limit, and the most that is planned for. Campaigns and the
 	// autoscaler keep the same reserve.
 	full = 0.8
-	// seatsReserve is that of derived seats (docs/scaling.md). It covers bursts and balance inquiries.
+	// seatsReserve is that of derived seats (docs/sale.md#the-number-of-seats). It covers bursts and balance inquiries.
 	seatsReserve = 1.5
 	// congested is how many times slower than at its best a core is when calls queue in it.
 	congested = 1.5
