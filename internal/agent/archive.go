@@ -28,7 +28,7 @@ const (
 
 // ArchiveFlags are the flags of the archive.
 type ArchiveFlags struct {
-	Archive               string        `help:"Where the leader copies the journal, twice a second: s3://BUCKET/PREFIX, or a directory that all coordinators share and that is not on their own disks. See docs/backup.md. Default: none." path:"local" group:"Archive:" placeholder:"DIR|URL"`
+	Archive               string        `help:"Where the leader copies the journal, twice a second: s3://BUCKET/PREFIX, or a directory that all coordinators share and that is not on their own disks. See docs/backup.md#the-archive. Default: none." path:"local" group:"Archive:" placeholder:"DIR|URL"`
 	ArchiveSnapshotEvery  time.Duration `help:"Least time between two snapshots in the archive. A restore replays the log since the last one." default:"6h" group:"Archive:"`
 	ArchiveSnapshotChange int           `help:"Put off a snapshot until the log since the last one has this percentage of its size, at most for --archive-keep. 'netbank init' sets 10. Default: 0, which puts off none." group:"Archive:" placeholder:"PERCENT"`
 	ArchiveKeep           time.Duration `help:"How far 'netbank restore --until' can go back. Older parts are removed." default:"72h" group:"Archive:"`

@@ -45,7 +45,7 @@ type fence struct {
 // supersededError has an exit code after which systemd does not restart the node.
 func (c *Config) supersededError(proof string) *Error {
 	return &Error{Code: ExitDirectory, Err: fmt.Errorf("%s. The node does not start while %s exists; if this journal must be the bank, "+
-		"see docs/backup.md", proof, filepath.Join(c.DataDir, supersededName))}
+		"see docs/backup.md#if-the-restore-was-the-mistake", proof, filepath.Join(c.DataDir, supersededName))}
 }
 
 // checkSuperseded returns the proof that an earlier start has read.

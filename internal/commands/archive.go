@@ -52,7 +52,7 @@ func (c *archiveStatus) Run(t *terminal) error {
 		return err
 	}
 	if v.Archive == nil {
-		return errors.New("the node reports no archive; set --archive on every coordinator, as docs/backup.md says")
+		return errors.New("the node reports no archive; set --archive on every coordinator, as docs/backup.md#the-archive says")
 	}
 	text, err := marshal(v.Archive)
 	if err == nil {

@@ -48,7 +48,7 @@ func (c *coreCheck) tell(t *terminal, r *conformance.Report, show func(int64) st
 		}
 		t.say("\nThis check does not measure how many payments a second the core can do. Ask its operators, and state that figure once the bank runs:")
 		t.say(`    netbank policy set --core-capacity 800 --reason "load test"`)
-		t.say("Then a calm bank shows nobody a line, and a rush fills the core from the first second. Otherwise netbank has to find it out slowly.")
+		t.say("Then a calm bank shows nobody a line, and the waiting room admits that many from the start of a rush. Otherwise netbank has to find it out slowly.")
 	}
 }
 

@@ -41,7 +41,7 @@ func (*eventsCommand) Help() string {
   netbank events --from /mnt/netbank-archive --kek-file /etc/netbank/kek
 
 Prints what was committed, in order, as JSON lines: payments, mandates, sign-ins, changes of credentials, limits and blocks, and operators' actions.
-To continue later, at any node, give --after the cursor of the last line. See docs/monitoring.md.`
+To continue later, at any node, give --after the cursor of the last line. See docs/monitoring.md#the-feed-of-events.`
 }
 
 // Run prints the events.

@@ -47,7 +47,7 @@ type restore struct {
 
 const drillWarning = `THIS IS A DRILL.
 Whatever its settings, this node uses neither the bank's core nor its archive, and sends no webhooks or messages. It cannot become the bank.
-To pay there, name a simulated core in --drill-core. Then delete the node. See docs/backup.md.`
+To pay there, name a simulated core in --drill-core. Then delete the node. See docs/backup.md#drills.`
 
 // Help is shown by `netbank restore --help`.
 func (restore) Help() string {

@@ -211,7 +211,7 @@ func (f *scaleWatcher) say(format string, args ...any) {
 // watch returns when the target number of workers run and the new ones serve customers. If the leader fails meanwhile,
 // it waits for the next one.
 func (f *scaleWatcher) watch(o *operator, wait time.Duration) error {
-	f.say("target: %d workers", f.to)
+	f.say("target: %s", plural(f.to, "worker"))
 	limit := f.began.Add(wait)
 	var last ops.Scale
 	var lost error
@@ -316,7 +316,7 @@ func (f *scaleWatcher) done(s *ops.Scale) bool {
 	}
 	there := s.Provider.Wanted == f.to && s.Provider.Leaving == 0 && (s.Provider.Running == f.to || s.Provider.Running < 0)
 	if there && serving >= f.need {
-		f.say("done: %d workers", f.to)
+		f.say("done: %s", plural(f.to, "worker"))
 		return true
 	}
 	return false

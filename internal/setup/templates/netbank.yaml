@@ -21,7 +21,7 @@ customer-url: {{printf "%q" .URL.String}}
 
 # The journal is copied here twice a second. All coordinators must share this storage, and it must outlive their disks.
 {{- if not .InS3}}
-# For another directory, change ReadWritePaths in the unit too. For S3, see docs/backup.md.
+# For another directory, change ReadWritePaths in the unit too. For S3, see docs/backup.md#the-archive.
 {{- end}}
 archive: {{printf "%q" .ArchiveDir}}{{.Given "archive-"}}
 # A new snapshot waits until the log since the last one has this percentage of its size.
