@@ -64,11 +64,11 @@ func TestStandby_ReadyOnlyWhileWanted(t *testing.T) {
 		b.says(64, "scale out 3 --reason sale --yes", "available standby workers is 2", "init --standby")
 
 		time.AfterFunc(2*time.Second, func() { b.Answers("http://" + b.four.Customer + "/") })
-		b.change("scale out 1 --for 1h", "serving customers: node 4", "done: 1 workers")
+		b.change("scale out 1 --for 1h", "serving customers: node 4", "done: 1 worker")
 		b.ready(0, b.four)
 		b.change("scale in --wait 0s")
 		time.AfterFunc(2*time.Second, func() { b.Answers("http://" + b.four.Customer + "/") })
-		b.change("scale out 1 --for 1h", "done: 1 workers") // before node 4 has become idle
+		b.change("scale out 1 --for 1h", "done: 1 worker") // before node 4 has become idle
 		b.change("scale in", "done: 0 workers")
 		b.ready(0)
 
