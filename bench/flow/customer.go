@@ -476,6 +476,9 @@ func (c *Customer) told(p *Page) Told {
 		}
 		return ToldOther
 	}
+	if p.undecided() && p.Again != "" { // the page of the queue has no such link
+		return ToldInDoubt
+	}
 	for _, link := range p.Links {
 		if at, err := resolve(p.URL, link); err == nil && p.Status == fasthttp.StatusOK && at == p.URL {
 			return ToldProcessing // the "look again" link leads to the same page

@@ -271,7 +271,7 @@ func TestCustomerWaitsInLineUntilItIsTheirTurn(t *testing.T) {
 func TestCustomerFollowsTheQueueAndConfirmsAgainOnlyIfAsked(t *testing.T) {
 	const back, cancel = `<a href="http://shop/return?paymentId=7&amp;error=`, `<form method=post action="/pay/7/cancel?s=x"></form>`
 	pages := map[rune]struct{ after, body string }{
-		'q': {"2", cancel + back + `pending">`}, 'p': {"0", back + `pending">`}, 'd': {"5", back + `pending">`},
+		'q': {"2", cancel}, 'p': {"0", back + `pending">`}, 'd': {"5", back + `pending">`},
 		'a': {"", cancel + back + `not-completed">`}, 's': {"", back + `">`},
 	}
 	f := func(results string, want Told, wantCodes int64) {

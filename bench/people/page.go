@@ -66,6 +66,9 @@ func readSheet(at string, r *load.Response, shop string) sheet {
 		p.pause(seconds)
 	}
 	p.refresh(string(r.Header("Refresh")))
+	if p.known == unsaid && p.step == "result" && p.follows != "" { // the page of the queue has no link to the shop
+		p.known = unknown
+	}
 	return p
 }
 

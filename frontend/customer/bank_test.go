@@ -413,7 +413,8 @@ func (v *browser) check(p page) {
 	lost := p.status == fasthttp.StatusTooManyRequests || v.h.bank.LockedOut(1) || strings.Contains(p.body, v.h.pages.site.Text("en", "unseen-title")) ||
 		strings.Contains(p.body, "Have it ready when you ask us") || strings.Contains(p.address, "&scan=") ||
 		strings.Contains(p.body, v.h.pages.site.Text("en", "not-found-title")) || strings.Contains(p.body, v.h.pages.site.Text("zh-CN", "not-found-title"))
-	if strings.HasPrefix(p.address, "/pay/") && !lost && p.status != fasthttp.StatusMethodNotAllowed && !strings.Contains(p.body,
+	byCancel := strings.Contains(p.body, `class="place"`) && strings.Contains(p.body, `class="cancel"`) // the way back of a waiting page
+	if strings.HasPrefix(p.address, "/pay/") && !lost && !byCancel && p.status != fasthttp.StatusMethodNotAllowed && !strings.Contains(p.body,
 		`href="https://shop.example/`) {
 		t.Errorf("%s has no way back to the merchant:\n%s", p.address, p.body)
 	}

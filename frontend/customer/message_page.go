@@ -19,18 +19,18 @@ import (
 
 // messagePage describes a page that tells the customer something and leads on or back. The name selects its sentences.
 type messagePage struct {
-	tone      string   // good, bad, wait or info
-	page      string   // name of the page: the heading is page-title, the text page-text
-	args      []string // arguments of the text
-	code      string   // why something was refused, as a code; empty if nothing was
-	text      string   // key of the text, if it is not page-text
-	more      []string // keys of further sentences
-	sentences []string // complete sentences after those
-	place     *web.Line
-	order     bool // show the payment
-	cancel    bool // show a button that cancels the payment
-	still     bool // show no link to open the payment again, because this is its page
-	bilingual bool // show the heading and the text in both languages
+	tone      string    // good, bad, wait or info
+	page      string    // name of the page: the heading is page-title, the text page-text
+	args      []string  // arguments of the text
+	code      string    // why something was refused, as a code; empty if nothing was
+	text      string    // key of the text, if it is not page-text
+	more      []string  // keys of further sentences
+	sentences []string  // complete sentences after those
+	place     *web.Line // makes it a waiting page, which has no way on but to wait or to cancel
+	order     bool      // show the payment
+	cancel    bool      // show a button that cancels the payment
+	still     bool      // show no link to open the payment again, because this is its page
+	bilingual bool      // show the heading and the text in both languages
 	primary   *web.Link
 	also      *web.Link // another way on
 	offer     *web.Offer
@@ -39,20 +39,18 @@ type messagePage struct {
 	follow    string // key of the sentence that says what happens by itself
 	next      string // address that the page loads by itself; empty if it stays
 	after     int    // seconds until then
-	polls     bool   // the page only polls, so it may do that less often
-	slowAfter int    // seconds until the next poll then; 0: slowPollSeconds
-	stay      string // address of the same page that stays
+	polls     bool   // the page only polls, so its reader may pause it
+	slowAfter int    // seconds until the next poll with request.slowPoll; 0: slowPollSeconds
+	self      string // address of the same page, to which the parameter stay is added
 }
 
 // pollAfter makes the page poll again after some seconds.
 func (t *messagePage) pollAfter(seconds int, address string) {
-	t.follow, t.next, t.after, t.polls, t.stay = "follow-look", address, seconds, true, with(address, "stay", "1")
+	t.follow, t.next, t.after, t.polls, t.self = "follow-look", address, seconds, true, address
 }
 
 const (
-	// slowPollSeconds is the least number of seconds between two polls of a page whose reader has asked for slower
-	// polling. Within it, even the longest of these pages can be read aloud. For the line, such a reader is like one who
-	// reloads by hand.
+	// slowPollSeconds is the time between two polls with request.slowPoll. The line expects the same of a paused page.
 	slowPollSeconds = 60
 	// hurriedBelow is the number of seconds within which a page that polls again gives nobody the time to find a link.
 	// WCAG 2.2, 2.2.1 asks for at least twenty.
@@ -95,10 +93,10 @@ func (c *Pages) showMessage(q *request, status int, t messagePage) {
 	}
 	if q.scanned() && q.payment.State.Final() {
 		c.sendToComputer(q, &view)
-	} else if view.Primary == nil && view.Back == "" && view.Cancel == nil && t.page != "home" {
+	} else if view.Primary == nil && view.Back == "" && view.Cancel == nil && t.place == nil && t.page != "home" {
 		view.Primary = &web.Link{Href: "/", Text: c.text(q, "home-go")}
 	}
-	if t.follow != "" {
+	if t.follow != "" && t.place == nil {
 		view.Follow = c.text(q, t.follow)
 	}
 	if t.next != "" {
@@ -107,23 +105,26 @@ func (c *Pages) showMessage(q *request, status int, t messagePage) {
 	c.render(q, status, &view)
 }
 
-// autoRefresh makes a page load an address by itself, and lets the reader prevent that. Near a customer's turn the next page
-// comes within a second or two, which leaves no time for reading, and none at all for having the page read aloud. So
-// such a page offers to poll only once a minute. The keyboard's focus is on that link, and the Enter key is enough. A
-// page that returns to the merchant offers to stay in the same way.
+// autoRefresh makes a page load an address by itself, and lets the reader prevent that (WCAG 2.2, 2.2.1 and 2.2.2). Near a
+// customer's turn the next page comes within a second or two. So the keyboard's focus is on that link, and Enter is enough.
 func (c *Pages) autoRefresh(q *request, view *web.Message, t *messagePage) {
-	view.Stay = &web.Link{Href: t.stay, Text: c.text(q, "stay")}
+	stay := with(t.self, "stay", "1")
 	switch {
 	case !t.polls:
-		view.Hurried = t.after < hurriedBelow
-	case t.after > slowPollSeconds*3/4: // it is about once a minute anyway
-	case q.slowPoll:
-		t.after = cmp.Or(t.slowAfter, slowPollSeconds)
-		view.Pace = &web.Link{Href: with(t.next, "calm", "0"), Text: c.text(q, "more-often")}
+		view.Stay = &web.Link{Href: stay, Text: c.text(q, "stay")}
+	case q.paused():
+		if q.slowPoll { // no other link ends that preference
+			t.self = with(t.self, "calm", "0")
+		}
+		view.Paused, view.Follow, view.Primary = true, "", &web.Link{Href: t.self, Text: c.text(q, "resume")}
+		return
 	default:
-		view.Pace = &web.Link{Href: with(t.next, "calm", "1"), Text: c.text(q, "less-often")}
-		view.Hurried = t.after < hurriedBelow
+		view.Pause = &web.Link{Href: stay, Text: c.text(q, "pause")}
+		if q.slowPoll {
+			t.after = max(t.after, cmp.Or(t.slowAfter, slowPollSeconds))
+		}
 	}
+	view.Hurried = t.after < hurriedBelow
 	// A header and not an element of the page. It contains either an address of ours or one that merchantURL has
 	// checked.
 	q.Response.Header.Set("Refresh", strconv.Itoa(t.after)+"; url="+t.next)
@@ -156,6 +157,8 @@ func (c *Pages) addLinks(q *request, view *web.Message, t *messagePage) {
 		}
 	}
 	switch {
+	case t.place != nil:
+		view.Back = "" // Cancel leads there, and leaves no payment behind
 	case t.primary == nil && !t.still:
 		view.Primary = &web.Link{Href: q.step(""), Text: c.text(q, "pay-open")}
 	case t.primary == nil && view.Cancel == nil && view.Back != "": // there is nothing else to do
@@ -193,7 +196,7 @@ func (c *Pages) refuseAs(q *request, code string, refusal cluster.Refusal, conse
 		address += "&c=" + consent
 	}
 	if q.polls { // in line: the customer may not be watching
-		address += "&line=1"
+		address = q.keepPaused(address + "&line=1")
 	}
 	c.redirect(q, address)
 }
@@ -252,9 +255,9 @@ func (c *Pages) showBusy(q *request) {
 	if back := c.backAt(); back != 0 {
 		t.sentences = c.maintenanceSentences(q, back)
 	}
-	if q.QueryArgs().Has("line") && !q.QueryArgs().Has("stay") {
+	if q.QueryArgs().Has("line") {
 		t.pollAfter(wait, q.step("wait"))
-		t.stay = with(q.same(), "stay", "1")
+		t.self = q.same()
 	}
 	c.showMessage(q, fasthttp.StatusServiceUnavailable, t)
 }

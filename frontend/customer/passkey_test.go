@@ -76,7 +76,7 @@ func (o owner) touches(p page, with ...string) page {
 }
 
 // linkTo returns the address of the page's link with that text.
-func (p page) linkTo(t *testing.T, text string) string {
+func (p page) linkTo(t testing.TB, text string) string {
 	t.Helper()
 	m := regexp.MustCompile(`href="([^"]*)"[^>]*>` + regexp.QuoteMeta(text) + `</a>`).FindStringSubmatch(p.body)
 	if m == nil {

@@ -186,25 +186,23 @@ func (c *Pages) followQueue(q *request, sent journal.Millis) bool {
 // with the outcome: at once if that is near, and otherwise after a second.
 func (c *Pages) showQueued(q *request, sent journal.Millis, expected time.Duration, hold bool) {
 	q.unsure = true
-	again, wait := q.queuePage(sent), c.text(q, "queued-unknown")
+	place := web.Line{Wait: c.text(q, "line-unknown"), At: c.at(q, c.Bank.Now(), "15:04:05 MST")}
 	if expected > 0 {
-		wait = c.text(q, "queued-wait", "Wait", c.durationText(q, roundedUp(expected)))
+		place.Wait = c.text(q, "queued-wait", "Wait", c.durationText(q, roundedUp(expected)))
 	}
-	t := messagePage{tone: "wait", page: "queued", sentences: []string{wait, c.text(q, "queued-cancel")}, order: true, cancel: true, still: true}
+	t := messagePage{tone: "wait", page: "queued", place: &place, cancel: true}
+	if q.paused() {
+		t.text = "queued-paused"
+	}
 	if q.cancelUnknown() {
-		t.sentences[1] = c.text(q, "alert-cancel-unknown")
+		t.more = []string{"alert-cancel-unknown"}
 	}
-	switch {
-	case !q.polls:
-		t.primary = &web.Link{Href: again, Text: c.text(q, "look-again")}
-	case hold:
-		t.pollAfter(1, with(again, "hold", "1"))
+	t.pollAfter(queuePollSeconds, q.queuePage(sent))
+	if hold {
+		t.next, t.after = with(t.next, "hold", "1"), 1
 		if expected > 0 && expected < ResultWait {
 			t.after = 0
 		}
-		t.stay = with(again, "stay", "1")
-	default:
-		t.pollAfter(queuePollSeconds, again)
 	}
 	c.showMessage(q, fasthttp.StatusOK, t)
 }

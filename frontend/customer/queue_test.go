@@ -83,11 +83,23 @@ func (h *fixture) codeFailures() uint8 {
 	return a.Lanes[journal.LaneOneTimeCode].Failures
 }
 
+func TestQueue_APausedPageSaysThatThePaymentGoesAhead(t *testing.T) {
+	withQueue(t, func(t *testing.T, h *queue, v *browser) {
+		_, _, p, _ := h.queues(v)
+		p = v.pause(p)
+		p.want(t, 200, h.says("queued-paused"))
+		p.wantControls(t, h.says("resume"), h.says("cancel-payment"))
+		h.freeSeat()
+		v.open(p.linkTo(t, h.says("resume"))).want(t, 200, h.says("settled-title"))
+	})
+}
+
 func TestQueue_PageTellsTheWaitAtAnyNodeAndThenTheOutcome(t *testing.T) {
 	withQueue(t, func(t *testing.T, h *queue, v *browser) {
 		began := time.Now()
-		id, _, p, _ := h.queues(v)
-		p.want(t, 200, h.says("queued-text"), h.says("queued-wait", "Wait", "4\u00a0s"), h.says("queued-cancel"), id.String())
+		_, _, p, _ := h.queues(v)
+		p.want(t, 200, h.says("queued-text"), h.says("queued-wait", "Wait", "4\u00a0s"))
+		p.wantControls(t, h.says("pause"), h.says("cancel-payment"))
 		if took := time.Since(began); took != QueueAfter || h.bank.confirms[0].Wait != time.Minute || h.pages.Queued() != 1 {
 			t.Fatalf("the page came after %v; the confirmation waits for %v; %d are queued", took, h.bank.confirms[0].Wait, h.pages.Queued())
 		}
@@ -103,7 +115,7 @@ func TestQueue_PageTellsTheWaitAtAnyNodeAndThenTheOutcome(t *testing.T) {
 		}
 		f(31*time.Second, ResultWait, "2", "about 35\u00a0s")
 		f(9*time.Second, 0, "1", "about 9\u00a0s")
-		f(0, ResultWait, "1", h.says("queued-unknown"))
+		f(0, ResultWait, "1", h.says("line-unknown"))
 		f(time.Second, ResultWait, "0", "about 1\u00a0s")
 		v.h.pages.held.Add(HeldMax)
 		f(time.Second, 0, "2", "about 1\u00a0s") // no busy loop

@@ -52,6 +52,7 @@ var shownPages = strings.Fields(`/
 	no-way/no-way-browser
 	reset-factor/ /alert-reset-factor-wrong /alert-reset-factor-old /alert-reset-soon /alert-reset-unsent /alert-reset-call
 	/alert-message-unsent
+	line/line-paused queued/queued-paused
 `)
 
 // shownPositions has the position of each entry of shownPages, by heading and sentence.

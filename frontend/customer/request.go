@@ -34,8 +34,8 @@ type request struct {
 	session       *session.Session
 	token         string         // CSRF token of the page's forms; see csrf
 	ends          time.Time      // when the session ends without activity; zero if the page does not watch this
-	polls         bool           // the page loads itself again, and must go on with that whatever it says now
-	slowPoll      bool           // but only once a minute, because its reader needs the time
+	polls         bool           // the page loads itself again unless it is paused, whatever it says now
+	slowPoll      bool           // but only once a minute: the parameter calm asks for that
 	ahead         int            // customers ahead in the waiting room, if this was looked up
 	waits         journal.Millis // the payment's place, if it waits to be called
 	called        bool           // its turn has come
@@ -271,7 +271,7 @@ func (c *Pages) redirect(q *request, address string) {
 
 // shownParameters are the parameters that a page's links to other languages keep.
 var shownParameters = [...]string{
-	"s", scanParameter, "c", "f", "why", "reason", "wait", "balances", "what", "until", "sent", "stay", "before", "line", "to", "currency", "way", "account",
+	"s", scanParameter, "c", "f", "why", "reason", "wait", "balances", "what", "until", "sent", "before", "line", "to", "currency", "way", "account",
 }
 
 // here returns the address of this page, for its links to other languages.
@@ -293,10 +293,21 @@ func (q *request) here() string {
 		// The address of a form cannot be opened. The payment's entry leads to the step that is due.
 		return q.step("")
 	}
-	return q.same()
+	return q.keepPaused(q.same())
 }
 
-// same returns the address of this request, with the parameters that pages know.
+// paused reports whether the reader has asked that the page loads nothing by itself.
+func (q *request) paused() bool { return q.QueryArgs().Has("stay") }
+
+// keepPaused passes that on to an address.
+func (q *request) keepPaused(address string) string {
+	if q.paused() {
+		return with(address, "stay", "1")
+	}
+	return address
+}
+
+// same returns the address of this request, with the parameters that pages know, but not paused.
 func (q *request) same() string {
 	address, separator := append(make([]byte, 0, 512), q.Path()...), byte('?')
 	for _, name := range shownParameters {

@@ -12,7 +12,7 @@ import (
 
 // result shows the outcome of a payment. It needs no session: the link is enough to see what the merchant sees anyway.
 func (c *Pages) result(q *request) {
-	q.polls = !q.QueryArgs().Has("stay")
+	q.polls = true
 	if !c.find(q) {
 		return
 	}
@@ -141,11 +141,11 @@ func (c *Pages) await(q *request, page string, seconds int) {
 func (c *Pages) returning(q *request, t messagePage) messagePage {
 	back := c.back(q)
 	lately := c.Bank.Now()-q.payment.Changed < journal.Millis(followFor.Milliseconds())
-	if back == "" || !lately || q.slowPoll || q.QueryArgs().Has("stay") {
+	if back == "" || !lately || q.slowPoll || q.paused() {
 		t.still = true
 		return t
 	}
-	t.follow, t.next, t.after, t.stay = "follow-merchant", back, int(MerchantAfter.Seconds()), q.step("result")+"&stay=1"
+	t.follow, t.next, t.after, t.self = "follow-merchant", back, int(MerchantAfter.Seconds()), q.step("result")
 	return t
 }
 

@@ -20,7 +20,7 @@ import (
 
 // waitingRoom shows a place in the line, to a person or to an API client.
 func (c *Pages) waitingRoom(q *request) {
-	q.polls = !q.QueryArgs().Has("stay")
+	q.polls = true
 	if q.id() != "" {
 		if !c.find(q) {
 			return
@@ -200,7 +200,7 @@ type waitEstimate struct {
 	expected time.Duration // the likeliest wait; the same
 	risky    bool          // the payment may expire before the customer has confirmed it
 	nextPoll time.Duration // when the page polls again
-	slowPoll time.Duration // the same, if its reader needs time
+	slowPoll time.Duration // the same, if it is paused or polls slowly
 }
 
 func (c *Pages) estimateWait(q *request) waitEstimate {
@@ -245,7 +245,7 @@ func (c *Pages) showPlace(q *request, since time.Time) {
 	o := c.estimateWait(q)
 	if q.waits != 0 {
 		next := o.nextPoll
-		if !q.polls || q.slowPoll { // the customer reloads by hand, or once a minute
+		if q.paused() || q.slowPoll { // the customer reloads by hand, or once a minute
 			next = max(next, o.slowPoll)
 		}
 		c.Bank.Looked(q.payment.ID, q.waits, next)
@@ -264,21 +264,22 @@ func (c *Pages) showPlace(q *request, since time.Time) {
 	default:
 		place.Wait = c.text(q, "line-range", "From", c.durationText(q, o.from), "To", c.durationText(q, o.to))
 	}
-	look := &web.Link{Href: q.step("wait"), Text: c.text(q, "look-again")}
-	t := messagePage{tone: "wait", page: "line", more: []string{"line-next"}, place: &place, order: true, cancel: true, primary: look}
-	if q.link == "" { // without a payment, the place is a ticket in this browser
-		t.text, t.more = "line-visit-text", []string{"line-visit-next"}
-		t.also = c.toRevoke(q)
+	t := messagePage{tone: "wait", page: "line", place: &place, cancel: true, offer: c.earlyOffer(q)}
+	switch {
+	case q.link == "": // without a payment, the place is a ticket in this browser
+		t.text, t.also = "line-visit-text", c.toRevoke(q)
+		if q.paused() {
+			t.text = "line-visit-paused"
+		}
+	case q.paused():
+		t.text, t.args = "line-paused", []string{"Time", c.at(q, now+journal.Millis(c.slack(q).Milliseconds()), "15:04:05 MST")}
 	}
-	t.offer = c.earlyOffer(q)
 	if o.risky {
 		t.sentences = []string{c.expiresText(q)}
 	}
 	again := int(o.nextPoll / time.Second)
-	if q.polls {
-		t.pollAfter(again, q.step("wait"))
-		t.follow, t.slowAfter = "line-follow", int(o.slowPoll/time.Second)
-	}
+	t.pollAfter(again, q.step("wait"))
+	t.slowAfter = int(o.slowPoll / time.Second)
 	q.Response.Header.Set("Retry-After", strconv.Itoa(again))
 	c.showMessage(q, fasthttp.StatusOK, t)
 }

@@ -3,6 +3,8 @@ package customer
 import (
 	"encoding/json"
 	"errors"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -428,12 +430,11 @@ func TestLine_APageThatLooksByItselfGoesOnWhenItCannotSee(t *testing.T) {
 		for _, blind := range []error{cluster.ErrStale, cluster.ErrUnavailable} { // the place cannot be looked up, or the payment
 			h.bank.blind = blind
 			p = v.open(next(p))
-			p.want(t, 503, h.says("follow-look"), h.says("stay"))
+			p.want(t, 503, h.says("follow-look"), h.says("pause"))
 			p = v.open(next(p))
 			p.want(t, 503, h.says("follow-look"))
-			if stays := v.open(p.address + "&stay=1"); stays.header.Peek("Refresh") != nil {
-				t.Error("it was asked to stay")
-			}
+			v.pause(p)
+			v.open(stepOf(link, "wait")+"&stay=1").want(t, 503, h.says("paused")) // a fault resumes nothing
 			h.bank.blind = nil
 			p = v.open(next(p))
 			p.want(t, 200, h.says("line-title"))
@@ -442,7 +443,7 @@ func TestLine_APageThatLooksByItselfGoesOnWhenItCannotSee(t *testing.T) {
 		for p.status == 200 { // an API client looks at the same place all the time
 			p = v.get(next(p))
 		}
-		p.want(t, 429, h.says("follow-look"), h.says("stay"))
+		p.want(t, 429, h.says("follow-look"), h.says("pause"))
 		h.pages.initRateLimits()
 		v.open(next(p)).want(t, 200, h.says("line-title"))
 	})
@@ -489,8 +490,58 @@ func TestLine_AfterAFaultWhoHasAPlaceLooksAgainSoon(t *testing.T) {
 	})
 }
 
-// Near the turn the page looked again every second or two. Nobody who needs time to read could use it.
-func TestLine_WhoNeedsTimeToReadHasThePageLookOnceAMinute(t *testing.T) {
+// pause follows a page's link that pauses its updates.
+func (v *browser) pause(p page) page {
+	t := v.h.t
+	t.Helper()
+	p = v.open(p.linkTo(t, v.h.says("pause")))
+	p.want(t, p.status, v.h.says("paused"), v.h.says("resume"))
+	if refresh := p.header.Peek("Refresh"); refresh != nil {
+		t.Errorf("%s is paused, and loads %s", p.address, refresh)
+	}
+	return p
+}
+
+var control = regexp.MustCompile(`<(?:a|button) [^>]*>([^<]*)`)
+
+// wantControls checks all links and buttons of a page's main part.
+func (p page) wantControls(t *testing.T, want ...string) {
+	t.Helper()
+	var got []string
+	for _, m := range control.FindAllStringSubmatch(p.body[strings.Index(p.body, "<main"):strings.Index(p.body, "</main>")], -1) {
+		got = append(got, m[1])
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("%s has the controls %q, want %q", p.address, got, want)
+	}
+}
+
+func TestLine_APausedPageSaysUntilWhenTheTurnIsKept(t *testing.T) {
+	withWaitingRoom(t, func(t *testing.T, h *fixture, v *browser) {
+		h.crowd(1)
+		last := h.bank.Now().Time().Add(14 * time.Minute).In(h.pages.Location)
+		_, link := h.pay()
+		p := v.open(link)
+		p.wantControls(t, h.says("pause"), h.says("cancel-payment"))
+		p.want(t, 200, " autofocus>"+h.says("pause")) // nobody has the time to look for the link
+		p = v.pause(p)
+		p.wantControls(t, h.says("resume"), h.says("cancel-payment"))
+		p.want(t, 200, people+"1", h.says("line-paused", "Time", showTime("en", last, "15:04:05 MST")))
+		v.open(p.linkTo(t, "中文")).want(t, 200, "自动刷新已暂停")
+		v.open(link + "&lang=en")
+		resume := p.linkTo(t, h.says("resume"))
+		v.refreshed(v.open(resume)).want(t, 200, h.says("line-text"))
+		h.call(2)
+		h.bank.Skip(14*time.Minute - time.Second)
+		v.open(resume).want(t, 200, h.says("sign-in-title"))
+
+		visit := v.open("/sign-in")
+		visit.wantControls(t, h.says("pause"), h.says("mandates-revoke-now"))
+		v.pause(visit).want(t, 200, h.says("line-visit-paused"))
+	})
+}
+
+func TestLine_TheParameterCalmHasThePageLookOnceAMinute(t *testing.T) {
 	withWaitingRoom(t, func(t *testing.T, h *fixture, v *browser) {
 		h.crowd(1)
 		_, link := h.pay()
@@ -505,8 +556,7 @@ func TestLine_WhoNeedsTimeToReadHasThePageLookOnceAMinute(t *testing.T) {
 		}
 		p := v.open(link)
 		looks(p, 1, 2)
-		p.want(t, 200, " autofocus>"+h.says("less-often")) // nobody has the time to look for the link
-		p = v.open(p.linkTo(t, h.says("less-often")))
+		p = v.open(p.address + "&calm=1")
 		h.bank.looked = nil
 		p = v.open(looks(p, 60, 60))
 		looks(p, 60, 60)
@@ -514,8 +564,8 @@ func TestLine_WhoNeedsTimeToReadHasThePageLookOnceAMinute(t *testing.T) {
 		if len(h.bank.looked) != 1 || h.bank.looked[0].again != time.Minute {
 			t.Errorf("%+v was reported, and the leader takes such a customer for gone", h.bank.looked)
 		}
-		looks(v.open(p.linkTo(t, h.says("more-often"))), 1, 2)
-		v.open(v.open(link).linkTo(t, h.says("less-often")))
+		looks(v.open(v.pause(p).linkTo(t, h.says("resume"))), 1, 2)
+		v.open(link + "&calm=1")
 		h.call(2)
 		h.bank.Skip(time.Minute)
 		v.open(link).want(t, 200, h.says("sign-in-title")) // the turn is kept
@@ -551,8 +601,7 @@ func TestLine_ThePageLeadsWithPlaceAndProgress(t *testing.T) {
 		_, link := h.pay()
 		p := v.open(link)
 		p.want(t, 200, people+"4", `<progress max="100" value="3"`)
-		if place := strings.Index(p.body, people); place > strings.Index(p.body, h.says("less-often")) ||
-			place > strings.Index(p.body, "Nothing has been charged") {
+		if place := strings.Index(p.body, people); place > strings.Index(p.body, h.says("pause")) || place > strings.Index(p.body, h.says("line-text")) {
 			t.Errorf("the place does not come first:\n%s", p.body)
 		}
 		h.bank.Skip(30 * time.Second)
@@ -573,20 +622,20 @@ func TestLine_ATurnThatWouldComeTooLateIsToldAtOnce(t *testing.T) {
 			t.Error("a customer with much time is told when the payment expires")
 		}
 		h.bank.line.Pace.PerSecond = 0.005 // 800 s, or longer
-		v.open(link).want(t, 200, h.says("line-title"), expires)
+		risky := v.open(link)
+		risky.want(t, 200, h.says("line-title"), expires)
+		v.pause(risky).want(t, 200, expires)
 		for _, pace := range []float64{0.0046, 0.003} { // 870 s, and 1333 s
 			h.bank.line.Pace.PerSecond = pace
 			v.open(link).want(t, 200, h.says("line-late-title"), expires, `class="go" href="https://shop.example/sorry`)
 		}
 		h.bank.line.Pace.PerSecond = 0
 		p := v.open(link)
-		p.want(t, 200, h.says("line-title"), h.says("line-unknown"), h.says("stay"))
+		p.want(t, 200, h.says("line-title"), h.says("line-unknown"), h.says("pause"))
 		if refresh := string(p.header.Peek("Refresh")); !strings.Contains(refresh, "; url=/pay/") {
 			t.Errorf("the page looks again by %q", refresh)
 		}
-		if p = v.open(p.address + "&stay=1"); p.header.Peek("Refresh") != nil {
-			t.Error("it was asked to stay")
-		}
+		v.pause(p)
 	})
 }
 

@@ -259,14 +259,15 @@ type Message struct {
 	Elsewhere   string // tells a phone's user to go back to the computer; otherwise empty
 	Paragraphs  []string
 	Translation *Translation // nil if the page has one language
-	Line        *Line        // nil if the page is not about a place in the waiting room
+	Line        *Line        // nil if the page is not a waiting page
 	Order       *Order
 	Primary     *Link  // the one thing to do now
 	Also        *Link  // another thing to do; nil if there is none
 	Follow      string // what will happen by itself
-	Stay        *Link  // prevents that; nil if nothing happens by itself
-	Pace        *Link  // has the page look again less often, or more often; nil if it makes no difference
-	Hurried     bool   // the next page comes so soon that nobody finds Pace, or without it Stay, in time: that link has the focus
+	Stay        *Link  // prevents that the page leaves; nil if it does not
+	Pause       *Link  // pauses the updates; nil if there are none
+	Paused      bool   // they are paused, and Primary resumes them
+	Hurried     bool   // the next page comes so soon that nobody finds Pause or Stay in time: that link has the focus
 	Cancel      *Form
 	Offer       *Offer        // nil if there is none
 	Passkey     *PasskeyOffer // the same
@@ -280,11 +281,11 @@ type Translation struct {
 }
 
 // leaves reports whether the page goes elsewhere within seconds. Then it says so first.
-func (v *Message) leaves() bool { return v.Hurried && v.Pace == nil }
+func (v *Message) leaves() bool { return v.Hurried && v.Stay != nil }
 
-// Line is a place in the waiting room.
+// Line is a place in the waiting room, or in the queue of confirmations.
 type Line struct {
-	Ahead string // number of customers
+	Ahead string // number of customers; empty in the queue, which has no Progress either
 	Wait  string // when the turn is expected, or that this is not known
 	At    string // when this was calculated
 	// Progress is the part of the wait that is over, in percent.

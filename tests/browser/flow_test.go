@@ -305,12 +305,12 @@ func takesLong(v *visitor) {
 	v.reads("We are checking this payment")
 	// The link that has the focus is in sight also further down. Otherwise the browser may scroll back to it whenever the page comes anew.
 	v.run(chromedp.EmulateViewport(400, 400))
-	if !evaluate[bool](v, `(scrollTo(0, 9999), scrollY > 200 && document.activeElement.matches('.pace a') && document.activeElement.getBoundingClientRect().top >= 0)`) {
+	if !evaluate[bool](v, `(scrollTo(0, 9999), scrollY > 200 && document.activeElement.matches('.pause a') && document.activeElement.getBoundingClientRect().top >= 0)`) {
 		v.t.Fatal("whoever reads on is taken back to the beginning")
 	}
-	// Enter is enough to have the page look only once a minute, however soon the next one comes.
-	v.until("the page looks less often", func() bool { v.press("\r"); return strings.Contains(v.text(), "Update more often") })
-	v.click(".pace a")
+	// Enter is enough to pause the page, however soon the next one comes.
+	v.until("the page is paused", func() bool { v.press("\r"); return strings.Contains(v.text(), "Updates are paused") })
+	v.click("a.go")
 	healed()
 	v.sees(".state.good, .state.bad") // by itself: charged, or reversed if that was begun meanwhile
 }

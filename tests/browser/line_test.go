@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/chromedp/cdproto/page"
+	"github.com/chromedp/chromedp"
 )
 
 // TestTheLineInABrowser waits in the line of a bank whose core takes one call at a time, and a second for it.
@@ -153,8 +154,8 @@ const stays = "&stay=1"
 func takesAPlace(v *visitor, language string) (comesToHisTurn func()) {
 	v.t.Helper()
 	id, link := v.queues(15, 15*time.Minute, "", map[string][]string{
-		"en":    {"You are in line", "People ahead of you", "Expected wait", "Updated", "What happens next", "updates by itself", "Nothing has been charged"},
-		"zh-CN": {"您正在排队", "您前面的人数", "预计等待", "更新时间", "接下来", "自动刷新", "尚未扣款"},
+		"en":    {"You are in line", "People ahead of you", "Expected wait", "Updated", "Pause updates", "nothing has been charged"},
+		"zh-CN": {"您正在排队", "您前面的人数", "预计等待", "更新时间", "暂停自动刷新", "尚未扣款"},
 	}[language]...)
 	return func() {
 		v.t.Helper()
@@ -194,20 +195,35 @@ func leaves(v *visitor) {
 	}
 }
 
+// keepUpdating fetches a paused page as it is while it updates itself. Opened, that page would not hold still for axe-core.
+func (i *inspector) keepUpdating() string {
+	i.t.Helper()
+	return evaluate[string](i.visitor, `fetch(location.href.replace('`+stays+`', '')).then(r => r.text()).then(text => window.updating = text)`, chromedp.EvalAwaitPromise)
+}
+
+// lookAtWaiting looks at a paused page, and then at what keepUpdating has fetched.
+func (i *inspector) lookAtWaiting(name string) {
+	i.t.Helper()
+	i.sees(".paused")
+	i.look(name + "-paused")
+	evaluate[float64](i.visitor, `document.querySelector('main').replaceWith(new DOMParser().parseFromString(updating, 'text/html').querySelector('main'));0`)
+	i.sees(".place + .pause")
+	i.look(name)
+}
+
 // lookAtTheLine lets axe-core look at the pages of the line, which stay when they are asked to.
 func lookAtTheLine(t *testing.T, browser context.Context, lab *bankLab, language string) {
 	t.Helper()
 	v := visit(t, browser, lab, language, true)
 	call(v, page.SetBypassCSP, page.SetBypassCSPParams{Enabled: true})
 	i := &inspector{visitor: v, axe: axe(t), language: language, pictures: os.Getenv("NETBANK_SCREENSHOTS")}
-	for name, life := range map[string]time.Duration{"line": 15 * time.Minute, "line-late": tooShort} {
-		says := map[string]string{"en": "ahead of you", "zh-CN": "您前面的人数"}[language]
-		if name == "line-late" {
-			says = "line-too-long"
-		}
-		i.queues(60, life, stays, says)
-		i.look(name)
-	}
+	i.until("the line is closed for both looks", func() bool {
+		i.queues(60, 15*time.Minute, stays, map[string]string{"en": "ahead of you", "zh-CN": "您前面的人数"}[language])
+		return strings.Contains(i.keepUpdating(), `class="place"`)
+	})
+	i.lookAtWaiting("line")
+	i.queues(60, tooShort, stays, "line-too-long")
+	i.look("line-late")
 	i.open(lab.Customer.URL + "/wait?stay=1") // whoever comes to sign in, and has nothing to pay
 	if strings.Contains(i.where(), "/wait") {
 		i.look("line-enter")

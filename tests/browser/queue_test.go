@@ -34,12 +34,13 @@ func TestQueue_PageFollowsThePaymentAndCancelsWithoutJavaScript(t *testing.T) {
 		i.sees(".state.wait")
 		i.open(i.where() + "&stay=1")
 		i.reads(map[string]string{"en": "Your payment is in the queue", "zh-CN": "您的付款正在排队"}[i.language])
+		i.keepUpdating()
 	}
 	cancels.reads("Your payment is in the queue")
 	cancels.click("form.cancel button")
 	cancels.reads("Payment cancelled")
 	for _, i := range readers {
-		i.look("queued")
+		i.lookAtWaiting("queued")
 	}
 	served.sees(".state.good")
 	if paid, cancelled := lab.status(t, ids[served]), lab.status(t, ids[cancels]); paid != "ACSC" || cancelled != "CANC" {

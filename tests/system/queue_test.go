@@ -44,7 +44,7 @@ func TestQueue_SurvivesItsNodesAndChargesOnlyWhoStays(t *testing.T) {
 	clicks.Wait()
 	for _, q := range last {
 		q.reads("Your payment is in the queue")
-		q.reads("Expected wait: about")
+		q.reads("Expected wait</dt><dd>about")
 		*q.site = *c.siteAt(followers[1])
 	}
 
