@@ -83,7 +83,7 @@ func (c *Pages) payments(q *request) {
 		p := &page[i]
 		v := c.verdictOn(p)
 		row := web.Payment{
-			Href: "/payments/" + p.ID.String(), CreditorName: p.CreditorName, Partner: partnerName(c.partners, p.Partner), Amount: show(q.locale, p.Amount),
+			Href: "/payments/" + p.ID.String(), CreditorName: p.CreditorName, Partner: c.requestedBy(p.Partner, p.CreditorName), Amount: show(q.locale, p.Amount),
 			OrderText: orderText(p), Number: referenceOf(p.ID, v.page, v.text),
 			When: c.clock(q, cmp.Or(p.Granted, p.Created)), Tone: v.tone, State: c.siteFor(p.Kind).Text(q.locale, v.short),
 		}

@@ -9,6 +9,7 @@ import (
 	"netbank/cluster"
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
+	"netbank/cluster/journal/command"
 	"netbank/frontend/web"
 	"netbank/internal/banktest/nodetest"
 )
@@ -120,5 +121,27 @@ func TestUnknownIsNotFailed_MyPaymentsSayWhenTheyMayNotBeAll(t *testing.T) {
 				t.Errorf("there has been no leader for 20 s, and Retry-After is %s", wait)
 			}
 		}
+	})
+}
+
+func TestThePartnerIsNamedUnlessItHasThePayeesName(t *testing.T) {
+	withMandates(t, func(t *testing.T, h *fixture, v *browser) {
+		_, paid := h.pay()
+		v.confirmsByMessage(v.toCode(paid))
+		h.bank.Skip(time.Minute)
+		v.links()
+		_, link := h.pay()
+		f := func(partner string, named bool) {
+			t.Helper()
+			h.putPartner(partner, &command.Money{Minor: 100_000, Currency: "CNY"})
+			for _, address := range []string{link, paid, "/payments", "/mandates"} {
+				p := v.open(address)
+				if p.want(t, 200, "Shop 店"); strings.Contains(strings.ToLower(p.body), "requested by") != named {
+					t.Errorf("%s with the partner %q:\n%s", address, partner, p.body)
+				}
+			}
+		}
+		f("Shop", true)
+		f("Shop 店", false)
 	})
 }

@@ -69,7 +69,10 @@ func (c *Pages) mandates(q *request) {
 		view.Note = c.text(q, "as-last-seen")
 	}
 	for _, m := range slices.Backward(all) {
-		name := c.text(q, "mandate-open-name", "Payee", m.CreditorName, "Partner", partnerName(c.partners, m.Partner))
+		name := c.text(q, "mandate-open-payee", "Payee", m.CreditorName)
+		if partner := c.requestedBy(m.Partner, m.CreditorName); partner != "" {
+			name = c.text(q, "mandate-open-name", "Payee", m.CreditorName, "Partner", partner)
+		}
 		view.Rows = append(view.Rows, web.Mandate{
 			CreditorName: m.CreditorName, Terms: c.standing(q, &m, now),
 			Open: &web.Link{Href: mandatePath(m.ID), Text: name},
@@ -93,7 +96,9 @@ func (q *request) owns(m *journal.Mandate) bool {
 func (c *Pages) standing(q *request, m *journal.Mandate, now journal.Millis) []web.Row {
 	var rows []web.Row
 	add := func(term, text string) { rows = append(rows, web.Row{Term: c.text(q, term), Text: text}) }
-	add("partner", partnerName(c.partners, m.Partner))
+	if partner := c.requestedBy(m.Partner, m.CreditorName); partner != "" {
+		add("partner", partner)
+	}
 	if m.Agreement != "" {
 		add("terms-agreement", c.text(q, "terms-elsewhere", "Number", m.Agreement))
 	}

@@ -73,6 +73,14 @@ func returnURL(p *journal.Payment, failure, code string) string {
 	return address
 }
 
+// requestedBy returns the partner's name, or "" if it would only repeat the payee's.
+func (c *Pages) requestedBy(id journal.PartnerID, payee string) string {
+	if name := partnerName(c.partners, id); name != payee {
+		return name
+	}
+	return ""
+}
+
 // partnerName returns the name under which the bank has registered a partner. The payee's name is whatever the partner has
 // sent, so pages and messages give both.
 func partnerName(bank PartnerBank, id journal.PartnerID) string {

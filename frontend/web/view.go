@@ -57,7 +57,7 @@ type SignOut struct {
 // Order is a payment as a customer sees it.
 type Order struct {
 	CreditorName string
-	Partner      string // the registered name of the partner that has asked for it
+	Partner      string // the registered name of the partner that has asked for it; empty if that is the payee's name
 	Amount       string // with the currency
 	OrderText    string
 	Account      string // masked; empty until one is chosen

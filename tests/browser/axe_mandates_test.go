@@ -29,7 +29,7 @@ func (i *inspector) mandates() {
 	// The first week and month are prorated: their last day alone must allow the debit.
 	var m createdMandate
 	lab.ask(t, http.MethodPost, "/v1/mandates", map[string]any{
-		"creditorAccount": map[string]any{"iban": "DE89370400440532013000"}, "creditorName": "Demo Shop 示例商店", "validTo": time.Now().AddDate(1, 0, 0).Format(time.DateOnly),
+		"creditorAccount": map[string]any{"iban": "DE89370400440532013000"}, "creditorName": "Demo Tea 示例茶行", "validTo": time.Now().AddDate(1, 0, 0).Format(time.DateOnly),
 		"maximumIndividualAmount": cny("200.00"), "periodicLimits": []any{limit("day", "500.00"), limit("week", "1400.00"), limit("month", "6200.00")},
 		"activation": "code",
 	}, &m)
