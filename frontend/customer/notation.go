@@ -9,13 +9,12 @@ import (
 	"netbank/frontend/web"
 )
 
-// show returns an amount as readers of a language expect it. Only yuan get a sign, because ¥ would be ambiguous beside yen.
+// show returns an amount as readers of a language expect it.
 func show(l web.Locale, m journal.Money) string {
-	text := money.Show(m.Minor, m.Currency)
-	if digits, yuan := strings.CutPrefix(text, "CNY\u00a0"); yuan && l == web.Chinese {
-		return "¥" + digits
+	if l == web.Chinese {
+		return money.ShowChinese(m.Minor, m.Currency)
 	}
-	return text
+	return money.Show(m.Minor, m.Currency)
 }
 
 // mask returns the last four characters of an account number.

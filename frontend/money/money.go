@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 )
 
 // MinorMax is the largest amount of one payment, in minor units: the most that fits into the 12 digits of ISO 8583's
@@ -73,6 +74,11 @@ func Append(dst []byte, minor int64, currency string) []byte {
 // Show returns an amount for people to read: the currency's code, a no-break space, and digits in groups of three.
 func Show(minor int64, currency string) string {
 	return currency + "\u00a0" + string(appendAmount(make([]byte, 0, 24), minor, currency, true))
+}
+
+// ShowChinese is Show for readers of Chinese. Only yuan get a sign, because ¥ would be ambiguous beside yen.
+func ShowChinese(minor int64, currency string) string {
+	return strings.Replace(Show(minor, currency), "CNY\u00a0", "¥", 1)
 }
 
 // Grouped returns a whole number for people to read, with its digits in groups of three.

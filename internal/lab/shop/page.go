@@ -65,12 +65,15 @@ func (s *Shop) showNotice(q *request, status int, name string) {
 	render(s, q, status, "notice", page)
 }
 
-func show(minor int64) string { return money.Show(minor, currency) }
+func (l language) show(minor int64) string {
+	if l == chinese {
+		return money.ShowChinese(minor, currency)
+	}
+	return money.Show(minor, currency)
+}
 
 // showDecimal is show for an amount of the partner API.
-func showDecimal(amount string) string {
-	if minor, err := money.Parse(amount, currency); err == nil {
-		return show(minor)
-	}
-	return currency + "\u00a0" + amount // zero
+func (l language) showDecimal(amount string) string {
+	minor, _ := money.Parse(amount, currency) // it refuses only zero
+	return l.show(minor)
 }

@@ -40,13 +40,13 @@ func (s *Shop) front(q *request) {
 	page.Link.Stale = !current && q.visitor.link.live()
 	page.Advice = viewAdvice(q.lang, s.capacity(), page.Link.InForce)
 	for _, it := range catalogue {
-		page.Items = append(page.Items, itemView{it.id, show(it.minor), it.minor > debitMaxMinor})
+		page.Items = append(page.Items, itemView{it.id, q.lang.show(it.minor), it.minor > debitMaxMinor})
 	}
 	for _, o := range q.visitor.orders {
 		state, tone := s.summary(&o.payment)
-		row := orderRow{o.path(), q.lang.say(o.item.id), show(o.minor), q.lang.say(o.way()), q.lang.say("state-" + state), tone}
+		row := orderRow{o.path(), q.lang.say(o.item.id), q.lang.show(o.minor), q.lang.say(o.way()), q.lang.say("state-" + state), tone}
 		if refunded := o.refunded(); refunded > 0 {
-			row.State = q.lang.say("state-refunded", show(refunded))
+			row.State = q.lang.say("state-refunded", q.lang.show(refunded))
 		}
 		page.Orders = append(page.Orders, row)
 	}
@@ -62,20 +62,20 @@ func viewLink(lang language, l *link) (v linkView) {
 	}
 	v.Terms = whatIsLeft(lang, l)
 	if l.ValidTo != "" {
-		v.Terms = append(v.Terms, term{Name: lang.say("term-debit"), Value: showDecimal(l.DebitMax.Amount)}, term{Name: lang.say("term-last"), Value: l.ValidTo})
+		v.Terms = append(v.Terms, term{Name: lang.say("term-debit"), Value: lang.showDecimal(l.DebitMax.Amount)}, term{Name: lang.say("term-last"), Value: l.ValidTo})
 	}
 	return v
 }
 
 // Offer says what linking an account allows.
 func (p frontPage) Offer() string {
-	return p.T("link-offer", show(debitMaxMinor), show(dayMaxMinor), show(monthMaxMinor))
+	return p.T("link-offer", p.Lang.show(debitMaxMinor), p.Lang.show(dayMaxMinor), p.Lang.show(monthMaxMinor))
 }
 
 func whatIsLeft(lang language, l *link) (terms []term) {
 	for _, limit := range l.Limits {
 		if now := limit.Current; now.Remaining != "" {
-			terms = append(terms, term{lang.say("term-" + limit.Period), showDecimal(now.Remaining), lang.say("of-"+limit.Period, showDecimal(now.Limit), now.To)})
+			terms = append(terms, term{lang.say("term-" + limit.Period), lang.showDecimal(now.Remaining), lang.say("of-"+limit.Period, lang.showDecimal(now.Limit), now.To)})
 		}
 	}
 	return terms

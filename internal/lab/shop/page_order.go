@@ -53,7 +53,7 @@ func (s *Shop) renderOrder(q *request, status int, o *order, alert string) {
 	lang := q.lang
 	state, tone := s.summary(&o.payment)
 	page := orderPage{
-		frame: s.frame(q, lang.say("order-"+state), o.path()), Tone: tone, Status: o.state.Status, Item: o.item.id, Amount: show(o.minor), Notified: o.notified,
+		frame: s.frame(q, lang.say("order-"+state), o.path()), Tone: tone, Status: o.state.Status, Item: o.item.id, Amount: q.lang.show(o.minor), Notified: o.notified,
 		Text: cmp.Or(why(lang, &o.payment), lang.say("order-"+state+"-text")),
 		Facts: []term{
 			{Name: lang.say("item"), Value: lang.say(o.item.id)}, {Name: lang.say("way"), Value: lang.say(o.way())}, {Name: lang.say("order-number"), Value: o.key},
@@ -93,7 +93,7 @@ func (s *Shop) describeLink(q *request, o *order, page *orderPage) {
 func (s *Shop) describeRefunds(q *request, o *order, page *orderPage) {
 	for _, r := range o.refunds {
 		state, tone := s.summary(r)
-		row := refundRow{Status: r.state.Status, Amount: show(r.minor), State: q.lang.say("refund-" + state), Tone: tone}
+		row := refundRow{Status: r.state.Status, Amount: q.lang.show(r.minor), State: q.lang.say("refund-" + state), Tone: tone}
 		if r.failed() {
 			row.Why = cmp.Or(q.lang.say("refund-"+r.state.Reason), q.lang.say("refund-"+string(r.refused)), q.lang.say("refund-other"))
 		}
@@ -107,7 +107,7 @@ func (s *Shop) describeRefunds(q *request, o *order, page *orderPage) {
 		page.Title = q.lang.say("order-part-refunded")
 	}
 	if left := o.refundable(); left > 0 {
-		page.Refundable, page.Typed = show(left), money.Format(left, currency)
+		page.Refundable, page.Typed = q.lang.show(left), money.Format(left, currency)
 	}
 	if page.Alert != "" {
 		page.Typed = q.PostFormValue("amount")

@@ -51,7 +51,7 @@ func (s *Shop) refund(q *request) {
 	case left == 0:
 		s.renderOrder(q, http.StatusConflict, o, q.lang.say("refund-nothing"))
 	case err != nil || minor > left:
-		s.renderOrder(q, http.StatusBadRequest, o, q.lang.say("refund-amount-wrong", show(left)))
+		s.renderOrder(q, http.StatusBadRequest, o, q.lang.say("refund-amount-wrong", q.lang.show(left)))
 	case !o.roomForRefund():
 		s.renderOrder(q, http.StatusConflict, o, q.lang.say("refund-too-many", money.Grouped(refundsMax)))
 	default:

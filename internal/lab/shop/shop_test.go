@@ -239,6 +239,16 @@ func TestEveryRejectionIsExplained(t *testing.T) {
 	b.shows(b.get(b.oneClick()+"?lang=zh-CN"), "银行拒绝了这笔付款")
 }
 
+func TestChinesePagesWriteYuanAsTheBankDoes(t *testing.T) {
+	b := linked(t)
+	for _, path := range []string{b.oneClick(), "/"} {
+		page := b.get(path + "?lang=zh-CN")
+		if b.shows(page, "¥128.00"); strings.Contains(page.Body.String(), "CNY") {
+			t.Errorf("%s writes CNY:\n%s", path, page.Body)
+		}
+	}
+}
+
 func TestTextsAreWholeInBothLanguages(t *testing.T) {
 	arguments := regexp.MustCompile(`\{\d\}`)
 	for name, text := range texts {

@@ -179,7 +179,7 @@ var texts = map[string]struct{ english, chinese string }{
 
 	"refunds":             {"Refunds", "退款"},
 	"refund":              {"Refund", "退款"},
-	"refund-amount":       {"Amount to refund, in CNY", "退款金额（CNY）"},
+	"refund-amount":       {"Amount to refund, in CNY", "退款金额（元）"},
 	"refund-hint":         {"All or part of {1}. It goes back to the account you paid from.", "最多可退 {1}，可部分退款。款项将退回原付款账户。"},
 	"refund-amount-wrong": {"Enter an amount from 0.01 to {1}, in digits with at most two decimal places.", "请输入 0.01 至 {1} 之间的金额，最多两位小数。"},
 	"refund-nothing":      {"There is nothing to refund of this order.", "该订单没有可退的金额。"},
