@@ -120,6 +120,9 @@ func (n *nodes) start(ctx context.Context, failed func() error, run func(*child)
 	if err != nil {
 		return err
 	}
+	if err := n.scaled.removeEnded(ctx, &n.cluster); err != nil {
+		say("%v", err)
+	}
 	if err := n.cluster.Start(ctx, ops.RoleWorker, runNode, failed); err != nil {
 		return err
 	}
@@ -151,6 +154,9 @@ func (n *nodes) close(among *processes) {
 		if err := n.scaled.end(); err != nil {
 			say("%v", err)
 		}
+	}
+	if err := n.scaled.noteEnding(&n.cluster); err != nil {
+		say("%v", err)
 	}
 	n.balancer.Stop()
 	among.stop()

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"os"
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 
 	"netbank/cluster/scaling"
 	"netbank/frontend/ops"
@@ -21,6 +23,10 @@ const (
 	// livesFile is locked while the demo cluster runs. The workers started by `netbank scale` are not its child
 	// processes; they stop when the lock is gone.
 	livesFile = "lives"
+	// endedFile has the node numbers of those that ran when the demo was stopped.
+	endedFile = "ended-workers"
+	// leaderWait is how long a demo that is being stopped looks for a leader to ask for them.
+	leaderWait = 2 * time.Second
 )
 
 // scaled handles the workers that `netbank scale` adds and removes. Those of --workers belong to the demo itself, as if
@@ -46,9 +52,10 @@ func (d *Dev) scaleArgs() []string {
 		args = append(args, "--campaign-lead="+d.CampaignLead.String())
 	}
 	if d.behindHAProxy() {
-		args = append(args, "--traffic", "haproxy=unix:"+d.haproxySocket())
+		return append(args, "--traffic", "haproxy=unix:"+d.haproxySocket())
 	}
-	return args
+	// The lab's balancer finds the workers by itself. Without any --traffic, the leader would warn that none knows them.
+	return append(args, "--traffic", "hook=true")
 }
 
 // scalePort is the first port for these workers, after all those that --workers may use.
@@ -120,6 +127,42 @@ func (d *Dev) scaledAt(slot int) *harness.Node {
 	n := harness.NewNode(d.path(scaledDir), fmt.Sprintf("worker-%d", slot), ops.RoleWorker, addrs...)
 	n.Name = fmt.Sprintf("scaled-%d", slot) // the demo's own workers have the other names
 	return n
+}
+
+// noteEnding records the numbers of these workers, which end with their processes. A leader that stops together with them
+// cannot remove them, and the next one would report them as down for days.
+func (s *scaled) noteEnding(cluster *harness.Cluster) error {
+	ctx, cancel := context.WithTimeout(context.Background(), leaderWait)
+	defer cancel()
+	leader, err := cluster.Leader(ctx)
+	if err != nil {
+		return nil // nobody knows the numbers
+	}
+	members, err := cluster.Members(ctx, leader)
+	var numbers []byte
+	for _, n := range members.Nodes {
+		addr, _ := netip.ParseAddrPort(strings.TrimPrefix(n.Operator, "http://"))
+		if offset := int(addr.Port()) - s.dev.scalePort(); offset >= 0 && offset < scaling.SlotsMax*agent.WorkerPorts {
+			numbers = fmt.Appendln(numbers, n.Node)
+		}
+	}
+	if len(numbers) == 0 {
+		return err
+	}
+	return os.WriteFile(s.dev.path(endedFile), numbers, 0o600)
+}
+
+// removeEnded removes from the cluster what noteEnding has recorded.
+func (s *scaled) removeEnded(ctx context.Context, cluster *harness.Cluster) error {
+	numbers, _ := os.ReadFile(s.dev.path(endedFile)) // usually there is no such file
+	for text := range strings.FieldsSeq(string(numbers)) {
+		if number, err := strconv.ParseUint(text, 10, 32); err == nil {
+			if err := cluster.Remove(ctx, uint32(number), "it ended with the demo"); err != nil {
+				return err
+			}
+		}
+	}
+	return os.RemoveAll(s.dev.path(endedFile))
 }
 
 // end stops all of them.

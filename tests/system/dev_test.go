@@ -39,13 +39,20 @@ func newDemo(t *testing.T, customers int, words string, flags ...string) *rig {
 	t.Helper()
 	r := prepare(t, customers, "fixed:15ms")
 	r.told.newest = make(map[string]uint32)
-	r.Node = start(t, programs.Lab, r.LogFile("dev"), append(r.devArgs(150), flags...)...)
-	r.Await("the demo bank", func() bool {
-		text, err := os.ReadFile(r.LogFile("dev"))
-		return err == nil && bytes.Contains(text, []byte(words))
-	}, r.Node)
+	r.demoArgs = append(r.devArgs(150), flags...)
+	r.startDemo("dev", words)
 	r.Connect()
 	return r
+}
+
+// startDemo starts the rig's demo bank with a log of this name, and waits until it has said these words.
+func (r *rig) startDemo(log, words string) {
+	r.T.Helper()
+	r.Node = start(r.T, programs.Lab, r.LogFile(log), r.demoArgs...)
+	r.Await("the demo bank", func() bool {
+		text, err := os.ReadFile(r.LogFile(log))
+		return err == nil && bytes.Contains(text, []byte(words))
+	}, r.Node)
 }
 
 // devArgs is the command line of a demo cluster whose nodes have free ports of their own.

@@ -40,6 +40,7 @@ type rig struct {
 	told     *told
 
 	mandateEvents *sync.Map // the webhooks of mandates, as keys "type status mandate"
+	demoArgs      []string  // the command line of newDemo
 }
 
 // inProcess runs a test in virtual time. Under the tag system, it runs the same test with the real programs.

@@ -31,15 +31,22 @@ func (r *rig) scaled() (all []demo.Node) {
 
 // What somebody gets who types `make run`: workers come and go without another word.
 func TestADemoBankOfOneNodeTakesWorkers(t *testing.T) {
-	r := newDemo(t, 40, "Start here, at the shop")
+	const welcome = "Start here, at the shop"
+	r := newDemo(t, 40, welcome)
 	out := r.scale("out", "2", "--reason", "to see it", "--for", "10m", "--yes", "--wait", "1m")
-	if strings.Count(out, "serving customers: node") != 2 || len(r.scaled()) != 2 {
-		t.Errorf("two workers should serve: %v\n%s", r.scaled(), out)
+	if strings.Count(out, "serving customers: node") != 2 || len(r.scaled()) != 2 || strings.Contains(out, "Warning") {
+		t.Errorf("two workers should serve, without a warning: %v\n%s", r.scaled(), out)
 	}
 	said, err := exec.Command(programs.Lab, "crowd", "--data-dir", r.Demo.Path("."), "--people", "5").CombinedOutput()
 	if err != nil || !strings.Contains(string(said), "5 have paid, 0 left without") {
 		t.Errorf("a crowd of five: %v\n%s", err, said)
 	}
+	r.Node.Stop(t)
+	r.startDemo("again", welcome)
+	r.Await("two new workers, and nothing of the old ones", func() bool {
+		out := r.scale("status")
+		return strings.Count(out, " up ") == 2 && !strings.Contains(out, " down ") && !strings.Contains(out, " unknown ")
+	}, r.Node)
 	r.scale("in", "--reason", "seen", "--yes", "--wait", "1m")
 }
 
