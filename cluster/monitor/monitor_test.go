@@ -180,6 +180,19 @@ func TestTheQueueIsSampledFromTheGate(t *testing.T) {
 	f(0, 0, 0) // a new term
 }
 
+func TestTheLinesWaitFollowsFromItsLengthAndPresentPace(t *testing.T) {
+	f := func(pace gate.Pace, there float64, want time.Duration) {
+		t.Helper()
+		if got := lineWait(&pace, 37, there); got != want {
+			t.Errorf("37 at %+v, of whom %v are there: %v, want %v", pace, there, got, want)
+		}
+	}
+	f(gate.Pace{}, 0, 0)
+	f(gate.Pace{PerSecond: 1, SlowFor: 15 * time.Second, Then: 22}, 0, 37*time.Second) // with the recovery, 16 s
+	f(gate.Pace{PerSecond: 1}, 40, 37*time.Second)
+	f(gate.Pace{PerSecond: 2}, 30, 15*time.Second)
+}
+
 func TestANodesCountersCountFromItsFirstReportAndAfterARestart(t *testing.T) {
 	var s sampler
 	for _, step := range [][2]int{{1000, 0}, {1007, 7}, {3, 3}} {

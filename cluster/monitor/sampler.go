@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -108,9 +109,7 @@ func (s *sampler) sample(c *Config, now time.Time, previous verdict.Verdict) (ve
 	facts.Closed, facts.Outage, facts.Down, facts.ConfirmWait = closedClasses(c.Node), outage(c.Node), s.workers.lost(now, members), c.ConfirmWait
 	facts.Held = status.Counts.Restored != 0
 	facts.Full = status.Counts.StoredMax > 0 && status.Counts.Stored >= status.Counts.StoredMax
-	if _, _, known := status.Line.Pace.Wait(second.Line); known {
-		facts.LineWait = status.Line.Pace.Expected(second.Line)
-	}
+	facts.LineWait = lineWait(&status.Line.Pace, second.Line, status.Line.Room.There)
 	if status.Clock.Stopped {
 		facts.ClockWrong = []uint32{c.ID}
 	}
@@ -244,4 +243,13 @@ func outage(n Node) string {
 func gateFacts(n Node) verdict.Facts {
 	r, _ := n.Refused(gate.Confirm)
 	return verdict.Facts{Closed: closedClasses(n), CoreUnreachable: r.Reason == gate.Breaker}
+}
+
+// lineWait returns how long the line takes at its present pace, without those who have left if that is known; 0: nobody can say.
+// Customers are told a forecast, in which a slow core recovers. Operators need the wait if it does not.
+func lineWait(pace *gate.Pace, waiting int, there float64) time.Duration {
+	if _, _, known := pace.Wait(waiting); !known {
+		return 0
+	}
+	return time.Duration(min(float64(waiting), cmp.Or(there, float64(waiting))) / pace.PerSecond * float64(time.Second))
 }

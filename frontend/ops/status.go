@@ -88,6 +88,12 @@ func (p *port) statusWith(leader *Status) (Status, bool) {
 		now.OutboxLagSeconds = int(p.OutboxLag().Seconds())
 	}
 	now.adopt(leader)
+	if h := now.Health; h != nil && h.Line != nil && now.Line != nil && now.Line.Closed { // one answer must not have two lengths of the line
+		now.Line = new(*now.Line)
+		if now.Line.Waiting = h.Line.Waiting; now.Line.There != nil {
+			now.Line.There = new(min(*now.Line.There, h.Line.Waiting))
+		}
+	}
 	now.judge()
 	if leader == nil {
 		now.LeaderAdvicePhrases = adviceFrom(p.LeaderAdvicePhrases, p.LeaderAdvice)
