@@ -9,6 +9,7 @@ import (
 	"netbank/cluster/peer"
 	"netbank/cluster/phrase"
 	"netbank/cluster/replica"
+	"netbank/cluster/scaling/expansion"
 	"netbank/cluster/verdict"
 )
 
@@ -36,6 +37,7 @@ type NodeStatus struct {
 	Standby, Idle      bool
 	NotReady, Warnings []string
 	Left               *int64
+	Pressure           *expansion.Pressure
 	Activity           *verdict.NodeReport
 	Stopping           bool // it is being stopped in order, or has been
 
@@ -106,7 +108,7 @@ func (mb *Member) addReports(all []NodeStatus) {
 		n.Activity, n.Stopping, n.WarningPhrases = a.Activity, a.Stopping, decodePhrases(a.WarningPhrases, a.Warnings)
 		n.Standby, n.Idle = a.Standby, a.Idle
 		if n.Up || n.Since.IsZero() { // the last report of a node that is down is out of date
-			n.Ready, n.NotReady, n.Serving, n.Left = a.Ready, a.NotReady, a.Serving, a.Left
+			n.Ready, n.NotReady, n.Serving, n.Left, n.Pressure = a.Ready, a.NotReady, a.Serving, a.Left, a.Pressure
 			n.NotReadyPhrases = decodePhrases(a.NotReadyPhrases, a.NotReady)
 		}
 	}

@@ -2644,6 +2644,17 @@ components:
         core: {$ref: '#/components/schemas/Core'}
         ready: {type: boolean, description: "Customers can be sent there. false with an empty notReady: an idle standby worker, or not known."}
         standby: {type: string, enum: [idle, active, down], description: "Only for a standby worker."}
+        load:
+          type: object
+          description: "How busy the node's password checks, processors and connections are, in percent. Missing: not known."
+          additionalProperties: false
+          required: [signIn, processor, connections]
+          properties:
+            signIn: {type: integer}
+            processor: {type: integer}
+            connections: {type: integer}
+            waitMillis: {type: integer, description: "How long a customer who signs in now waits for the check."}
+            quiet: {type: boolean, description: "No customer has come recently."}
         notReady: {type: array, items: {type: string}}
         serving: {type: boolean, description: "It has answered a customer's request. false: it has not, or that is not known."}
     Core:

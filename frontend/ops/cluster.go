@@ -7,6 +7,7 @@ import (
 
 	"netbank/cluster/journal"
 	"netbank/cluster/phrase"
+	"netbank/cluster/scaling/expansion"
 	"netbank/frontend/ops/internal/api"
 )
 
@@ -93,6 +94,7 @@ type ClusterNode struct {
 	Left *int64
 	// Core is the node's own connection to the core; nil: not known.
 	Core *CoreStatus
+	Load *expansion.Pressure // nil: not known
 	// NotReady lists why customers should not be sent to the node, as in its own /readyz. Ready means that the list is
 	// known and empty.
 	Ready    bool

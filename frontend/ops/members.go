@@ -9,6 +9,7 @@ import (
 
 	"netbank/cluster/journal"
 	"netbank/cluster/phrase"
+	"netbank/cluster/scaling/expansion"
 	"netbank/frontend/money"
 	"netbank/frontend/ops/internal/api"
 )
@@ -86,6 +87,11 @@ func (p *port) alone(now Readiness) (Members, bool) {
 		Node: journal.NodeID(s.Node), Role: RoleCoordinator, Voter: true, Leader: s.Role == "leader", Self: true, Up: true, Since: p.opened,
 		Applied: s.Applied, Known: true, Version: p.Version,
 	}
+	if p.Levers != nil { // the mean of all nodes is this one's
+		if _, f := p.Levers.Watch(); f != nil && f.Nodes > 0 {
+			n.Load = &expansion.Pressure{SignIn: f.Busy[expansion.SignIn], Processor: f.Busy[expansion.Processor], Connections: f.Busy[expansion.Connections]}
+		}
+	}
 	setReadiness(&n, now)
 	m := assess([]ClusterNode{n}, time.Now())
 	m.Alone = true
@@ -136,7 +142,7 @@ func nodeOf(n ClusterNode) Node {
 	line := Node{
 		Node: uint32(n.Node), Role: n.Role, Address: n.Address, Operator: n.Operator, Voter: n.Voter, Leader: n.Leader, Self: n.Self,
 		State: NodeUnknown, Version: n.Version, Old: n.Old, Refused: n.Refused, Core: n.Core, Ready: n.Ready, Serving: n.Serving, NotReady: append([]string{}, n.NotReady...),
-		Since: utcOrNil(n.Since), Draining: utcOrNil(n.Draining), CertificateEnd: utcOrNil(n.CertificateEnd), Standby: n.Standby,
+		Since: utcOrNil(n.Since), Draining: utcOrNil(n.Draining), CertificateEnd: utcOrNil(n.CertificateEnd), Standby: n.Standby, Load: n.Load,
 	}
 	switch {
 	case n.Self:

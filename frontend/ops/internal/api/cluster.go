@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"netbank/cluster/phrase"
+	"netbank/cluster/scaling/expansion"
 )
 
 // States of a node, as Node.State.
@@ -75,6 +76,8 @@ type Node struct {
 	NotReady       []string    `json:"notReady"`          // why customers should not be sent there
 	Serving        bool        `json:"serving"`           // it has answered a request; false: it has not, or that is not known
 	Standby        string      `json:"standby,omitempty"` // of a standby worker: idle, active or down
+
+	Load *expansion.Pressure `json:"load,omitempty"` // missing: not known
 }
 
 // StandbyIdle is the state of a standby worker that the target does not need.
