@@ -99,8 +99,11 @@ var catalogue = map[Cause]entry{
 	},
 	ClassClosed: {
 		translated{"the class {name} is closed", "{name} 类别已关闭"},
-		translated{"Calls of the class {name} are refused. `netbank policy show` or `netbank plan list` says who closed it, and why.", "{name} 类别的请求均被拒绝。`netbank policy show` 或 `netbank plan list` 可查看关闭人和原因。"},
-		translated{"When the reason is gone, run `netbank policy set --open {name} --reason \"it is over\"`, or end the plan.", "原因消除后，请运行 `netbank policy set --open {name} --reason \"it is over\"`，或结束预案。"},
+		translated{"Calls of the class {name} are refused.", "{name} 类别的请求均被拒绝。"},
+		translated{
+			"`netbank policy show` or `netbank plan list` says who closed it, and why. When the reason is gone, run `netbank policy set --open {name} --reason \"it is over\"`, or end the plan.",
+			"`netbank policy show` 或 `netbank plan list` 可查看关闭人和原因。原因消除后，请运行 `netbank policy set --open {name} --reason \"it is over\"`，或结束预案。",
+		},
 		notMoreNodes,
 	},
 	Maintenance: {

@@ -565,9 +565,5 @@ func TestPageOfAWorkerShowsNoGateAndNoJournal(t *testing.T) {
 func TestCommandsInSentencesAreMarkedOnPages(t *testing.T) {
 	b := &fakeBank{}
 	b.status.Counts.Contradictions = 1
-	for _, path := range []string{"/", "/cluster"} {
-		if said := send(newPort(t, b), "GET", path, "", "").Body.String(); !strings.Contains(said, "<code>netbank disagreements</code>") {
-			t.Errorf("%s shows\n%s", path, said)
-		}
-	}
+	saysAll(t, send(newPort(t, b), "GET", "/", "", "").Body.String(), "<code>netbank disagreements</code>")
 }

@@ -341,14 +341,15 @@ func TestScalePage_IsGreenOnlyWithoutABottleneckOrAClosedClass(t *testing.T) {
 	f := func(limit expansion.Limit, headline string, green bool) {
 		t.Helper()
 		a.levers.found = &expansion.Finding{Limit: limit}
-		if a.ann.open("/scale").shows(200, headline); strings.Contains(a.ann.page, `class="notice good"`) != green {
+		if a.ann.open("/scale").shows(200, headline); strings.Contains(a.ann.page, `id="headline" class="good"`) != green {
 			t.Errorf("%s: green is not %v", headline, green)
 		}
 	}
 	f(expansion.LimitNone, "there is no bottleneck", true)
 	f(expansion.LimitUnknown, "not known yet", false)
-	f(expansion.LimitCore, "more workers would not help", false)
-	f(expansion.LimitSignIn, "more workers help", false)
+	f(expansion.LimitCore, "More workers would not help", false)
+	f(expansion.LimitSignIn, "More workers help", false)
+	f(expansion.LimitMessages, "Bottleneck the message gateway", false)
 	a.ann.preview("close-class?class=sign-in").confirm("storm")
 	f(expansion.LimitNone, "their class is closed", false)
 	a.cluster.change(1, func(n *ClusterNode) { n.Leader = false })

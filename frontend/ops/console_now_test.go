@@ -10,12 +10,14 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"netbank/cluster"
+	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/scaling/expansion"
 	"netbank/cluster/verdict"
@@ -23,13 +25,23 @@ import (
 
 var bannerLevel = regexp.MustCompile(`data-level="(\w+)"`)
 
-func TestNowIsGreenOnlyIfClusterAndNodeAreWell(t *testing.T) {
+// bannerOn returns the one banner of a page.
+func bannerOn(t *testing.T, page string) string {
+	t.Helper()
+	all := regexp.MustCompile(`(?s)<section class="banner.*?</section>`).FindAllString(page, -1)
+	if len(all) != 1 {
+		t.Fatalf("%d banners:\n%s", len(all), page)
+	}
+	return all[0]
+}
+
+func TestBanner_IsGreenOnlyIfClusterAndNodeAreWell(t *testing.T) {
 	good := verdict.Finding{Level: verdict.Good, Cause: verdict.None}
 	f := func(found verdict.Finding, members *fakeCluster, query string, want verdict.Level, words ...string) {
 		t.Helper()
 		h := changedPort(t, io.Discard, &fakeBank{}, members, func(c *Config) { c.Monitor = monitorOf(found) })
-		for _, path := range []string{"/", "/cluster"} {
-			page := send(h, "GET", path+query, "", "").Body.String()
+		for _, path := range []string{"/", "/cluster", "/scale", "/events", "/sign-in"} {
+			page := bannerOn(t, send(h, "GET", path+query, "", "").Body.String())
 			if got := bannerLevel.FindStringSubmatch(page); got == nil || got[1] != string(want) {
 				t.Errorf("%s with %s: level %q, want %s", path, found.Cause, got, want)
 			}
@@ -46,17 +58,94 @@ func TestNowIsGreenOnlyIfClusterAndNodeAreWell(t *testing.T) {
 	}
 	f(verdict.Finding{Level: verdict.Unknown, Cause: verdict.Stale}, three(), "", verdict.Unknown, "no current figures")
 	failing := verdict.Finding{Level: verdict.Failing, Cause: verdict.CoreErrors, Count: 40, Total: 40, Seconds: 10}
-	f(failing, three(), "", verdict.Failing, "40 of 40", "What to do", "What would not help")
-	f(failing, three(), "?lang=zh-CN", verdict.Failing, "处理办法", "核心系统")
+	f(failing, three(), "", verdict.Failing, "40 of 40")
+	f(failing, three(), "?lang=zh-CN", verdict.Failing, "付款在核心系统失败", "40 笔因技术原因失败")
 	f(verdict.Finding{Level: verdict.Degraded, Cause: verdict.PartnerFlood, Name: "<b>Shop"}, three(), "", verdict.Degraded, "&lt;b&gt;Shop")
 }
 
+func TestBanner_HasOneCauseAndNeitherChoresNorCommands(t *testing.T) {
+	b, m := &fakeBank{}, monitorOf(verdict.Finding{})
+	b.status.Counts.Contradictions, m.now.Also = 1, []verdict.Finding{{Level: verdict.Degraded, Cause: verdict.NoticesFailing, Total: 777}}
+	h := monitoredPort(t, b, m)
+	for _, cause := range slices.DeleteFunc(verdict.Causes(), func(c verdict.Cause) bool { return c == verdict.None }) {
+		m.now.Finding = verdict.Finding{Level: verdict.Failing, Cause: cause}
+		page := send(h, "GET", "/", "", "").Body.String()
+		saysAll(t, bannerOn(t, page), "!<code>netbank ", "!contradicted", "!777")
+		_, below, _ := strings.Cut(page, `id="chart-workers"`)
+		saysAll(t, below, "What to do:", "contradicted", "777")
+	}
+}
+
+func TestBanner_HasAButtonOnlyIfItWouldChangeSomething(t *testing.T) {
+	a, m := newActionBank(t), monitorOf(verdict.Finding{})
+	button := regexp.MustCompile(`class="button" href="([^"]+)"`)
+	f := func(found verdict.Finding, want string) {
+		t.Helper()
+		found.Level = verdict.Degraded
+		m.now.Finding = found
+		h := changedPort(t, io.Discard, a.fakeBank, drainable{a.cluster}, func(c *Config) {
+			c.Monitor, c.Levers, c.Records, c.Plans, c.Tokens, c.ClientCertificates = m, a.levers, a.journalBank, fakePlanner{a.journalBank, a.levers}, nil, true
+			c.InDoubt = func(int) ([]journal.Payment, error) { return nil, nil }
+		})
+		got, ann := "", newTab(t, h, "ann")
+		for _, b := range button.FindAllStringSubmatch(bannerOn(t, ann.open("/events").page), -1) {
+			got += b[1]
+			ann.open(b[1]).shows(http.StatusOK)
+		}
+		if got != want {
+			t.Errorf("%+v has the button %q, want %q", found, got, want)
+		}
+	}
+	f(verdict.Finding{Cause: verdict.CoreUnreachable}, "")
+	f(verdict.Finding{Cause: verdict.AtCapacity}, "")
+	f(verdict.Finding{Cause: verdict.AtCeiling, Name: verdict.ByRestart}, "")
+	f(verdict.Finding{Cause: verdict.AtCeiling, Name: verdict.ByReserve}, "/actions/level?level=reserve")
+	f(verdict.Finding{Cause: verdict.InDoubt}, "/doubts")
+	f(verdict.Finding{Cause: verdict.Maintenance, Name: "night"}, "/plans")
+	f(verdict.Finding{Cause: verdict.ClassClosed, Name: "express"}, "/plans")
+	f(verdict.Finding{Cause: verdict.CoreSlow}, "/actions/close-class?class=inquiry")
+	f(verdict.Finding{Cause: verdict.SignInStorm}, "/actions/scale-out")
+	f(verdict.Finding{Cause: verdict.SignInsStarved, Nodes: []uint32{2}}, "/actions/drain/preview?node=2")
+
+	a.refused, a.levers.provider = map[gate.Class]gate.Reason{gate.Inquiry: gate.Plan, gate.Express: gate.Plan}, ""
+	a.cluster.change(2, func(n *ClusterNode) { n.Draining = since })
+	f(verdict.Finding{Cause: verdict.ClassClosed, Name: "express"}, "/actions/open-class?class=express")
+	f(verdict.Finding{Cause: verdict.CoreSlow}, "")
+	f(verdict.Finding{Cause: verdict.SignInStorm}, "")
+	f(verdict.Finding{Cause: verdict.SignInsStarved, Nodes: []uint32{2}}, "")
+}
+
 func TestOnlyTheVerdictSaysWhetherMoreWorkersHelp(t *testing.T) {
-	levers, m := newFakeSettings(), monitorOf(verdict.Finding{Level: verdict.Degraded, Cause: verdict.NodesOverloaded})
-	levers.found, m.now.Line = &expansion.Finding{Limit: expansion.LimitCore, Text: "the core"}, &verdict.Line{Waiting: 900, WaitSeconds: 300}
-	h := changedPort(t, io.Discard, &fakeBank{}, three(), func(c *Config) { c.Monitor, c.Levers = m, levers })
-	for _, path := range []string{"/", "/scale", "/api/v1/status"} {
-		saysAll(t, send(h, "GET", path, token, "").Body.String(), "Add workers", "about 5 min", "!workers would not help")
+	f := func(cause verdict.Cause, limit expansion.Limit, words ...string) {
+		t.Helper()
+		levers := newFakeSettings()
+		levers.found = &expansion.Finding{Limit: limit, Text: "the core"}
+		h := changedPort(t, io.Discard, &fakeBank{}, three(), func(c *Config) {
+			c.Monitor, c.Levers = monitorOf(verdict.Finding{Level: verdict.Degraded, Cause: cause}), levers
+		})
+		for _, path := range []string{"/", "/scale"} {
+			saysAll(t, send(h, "GET", path, token, "").Body.String(), append(words, "!ottleneck")...)
+		}
+		saysAll(t, send(h, "GET", "/api/v1/status", token, "").Body.String(), "!More workers")
+	}
+	f(verdict.NodesOverloaded, expansion.LimitCore, "What would not help:</b> A higher level", "!workers would not help")
+	f(verdict.CoreSlow, expansion.LimitNone, "What would not help:</b> More nodes")
+}
+
+func TestNow_FiguresAgreeWithTheVerdict(t *testing.T) {
+	b, m := &fakeBank{}, monitorOf(verdict.Finding{Level: verdict.Degraded, Cause: verdict.AtCapacity})
+	b.status.Role, b.status.Line.On, b.status.Line.Closed, b.status.Line.Waiting, b.status.Line.Room.There = "leader", true, true, 4321, 4321
+	m.now.Share, m.now.Line = &verdict.Share{Tried: 60, Paid: 20, Seconds: 20}, &verdict.Line{Waiting: 40, WaitSeconds: 40}
+	saysAll(t, send(monitoredPort(t, b, m), "GET", "/", "", "").Body.String(),
+		"Paid, last 20 s</dt><dd>33.3%<small>20 of 60 tries", "!100%", "40<small>wait about 40 s", "in line: 40 people", "!4,321")
+}
+
+func TestCluster_ShowsTheLoadOfEachNode(t *testing.T) {
+	levers := newFakeSettings()
+	levers.found = &expansion.Finding{Nodes: 1, Busy: [expansion.Parts]int{expansion.SignIn: 96, expansion.Processor: 71, expansion.Connections: 5}}
+	for _, members := range []Cluster{nil, three().change(4, func(n *ClusterNode) { n.Load = &expansion.Pressure{SignIn: 96, Processor: 71, Connections: 5} })} {
+		page := send(settingsPort(t, &fakeBank{}, members, levers), "GET", "/cluster", "", "").Body.String()
+		saysAll(t, page, "Processors</span> <b>71%", "Password checks</span> <b>96%", "Connections</span> <b>5%")
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 )
 
 func reportPort(t *testing.T, b reporttest.Bank) http.Handler {
-	return changedPort(t, io.Discard, nil, nil, func(c *Config) { c.Reports = b.Source() })
+	return changedPort(t, io.Discard, &fakeBank{}, nil, func(c *Config) { c.Reports = b.Source() })
 }
 
 func checkReportContract(c *contract) {

@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"netbank/cluster"
+	"netbank/cluster/expiry"
 	"netbank/cluster/gate"
 	"netbank/cluster/journal"
 	"netbank/cluster/verdict"
@@ -50,16 +51,18 @@ func (c *consoleLab) now(t *testing.T) {
 }
 
 // incident is a monitor with made-up figures: a rush, and then a core that slows down and fails.
-type incident struct{ failing atomic.Bool }
+type incident struct {
+	finding atomic.Pointer[verdict.Finding] // nil: all is well
+}
 
 func (m *incident) Verdict() verdict.Verdict {
 	now := time.Now()
 	v := verdict.Verdict{
 		Finding: verdict.Finding{Level: verdict.Good, Cause: verdict.None}, Since: now.Truncate(time.Hour), At: now,
-		LastMinute: &verdict.Flow{Offered: 48_211, Settled: 46_980, Declined: 912, LatencyMillis: 84},
+		LastMinute: &verdict.Flow{Offered: 48_211, Settled: 46_980, Declined: 912, LatencyMillis: 84}, Share: &verdict.Share{Tried: 3915, Paid: 3915, Seconds: 5},
 	}
-	if m.failing.Load() {
-		v.Finding = verdict.Finding{Level: verdict.Failing, Cause: verdict.CoreErrors, Count: 3012, Total: 4100, Seconds: 10, Name: "91"}
+	if f := m.finding.Load(); f != nil {
+		v.Finding = *f
 		v.Also = []verdict.Finding{{Level: verdict.Degraded, Cause: verdict.NodeDown, Nodes: []uint32{2, 5}}}
 		v.Share, v.Line = &verdict.Share{Tried: 16_100, Paid: 1088, Seconds: 10}, &verdict.Line{Waiting: 12_000, WaitSeconds: 420}
 		v.LastMinute.Settled, v.LastMinute.Failed, v.LastMinute.Refused = 7033, 18_072, 21_500
@@ -108,21 +111,71 @@ func (logged) Acts(int) ([]journal.Act, error) {
 	}, nil
 }
 
-func TestNowNeverLooksHealthyWhenItIsStale(t *testing.T) {
-	t.Parallel()
-	monitor := new(incident)
+// port returns the operator port of a busy bank in which chores are pending.
+func (m *incident) port(t *testing.T) http.Handler {
 	status := cluster.Status{Node: 1, Role: "leader", Core: cluster.CoreStatus{Reachable: true}, Gate: gate.Snapshot{Taken: 12, Limit: 64}}
 	status.Gate.QueuedBy[gate.Confirm], status.Gate.Wait[gate.Confirm] = 1170, 1500*time.Millisecond
-	status.Line.On = true
+	status.Line.On, status.Counts.Contradictions, status.Counts.ByState[journal.StateInDoubt] = true, 2, 7
 	status.Line.Line = cluster.Line{Closed: true, Waiting: 12_000, Watermark: journal.MillisOf(time.Now()), Pace: gate.Pace{PerSecond: 28}}
 	port, err := ops.New(ops.Config{
-		Bank: &console{status: status}, Cluster: coordinators(troubled), Levers: logged{rush()}, Monitor: monitor, Gatherer: prometheus.NewRegistry(),
+		Bank: &console{status: status}, Cluster: coordinators(troubled), Levers: logged{rush()}, Monitor: m, Gatherer: prometheus.NewRegistry(),
 		Tokens: func() ops.Tokens { return ops.Tokens{Operator: strings.Repeat("x", 32)} }, BankName: "Bank of Demonstration", Logger: slog.New(slog.DiscardHandler),
 		Location: time.FixedZone("", 8*3600), Checks: []ops.Check{{Name: "leader", Ask: func() error { return nil }}},
+		Expiring: func() []expiry.Item {
+			return slices.Repeat([]expiry.Item{{Kind: expiry.Partner, Name: "7", Expires: time.Now().AddDate(0, 0, 9)}}, 4)
+		},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
+	return port
+}
+
+func TestNowShowsVerdictAndMainChartOnALaptop(t *testing.T) {
+	t.Parallel()
+	monitor := new(incident)
+	server := httptest.NewServer(monitor.port(t))
+	t.Cleanup(server.Close)
+	c := &consoleLab{browser: startBrowser(t), axe: axe(t), address: server.URL, token: strings.Repeat("x", 32)}
+	for _, language := range []verdict.Language{"en", "zh-CN"} {
+		o := c.operator(t, string(language), true)
+		f := func(found *verdict.Finding) {
+			t.Helper()
+			monitor.finding.Store(found)
+			o.resize(1366, 768-120, "light") // without the browser's own bars and the desktop's
+			o.goTo("/")
+			o.sees(`.plot:not([hidden]) canvas`)
+			o.sees(`.charts ~ #advice li`)
+			for _, part := range []string{"#verdict", "#chart-payments"} {
+				if !evaluate[bool](o.visitor, `(b => b.top >= 0 && b.bottom <= innerHeight && b.right <= innerWidth)(document.querySelector("`+part+`").getBoundingClientRect())`) {
+					t.Errorf("in %s with %+v, %s is not wholly visible", language, found, part)
+				}
+			}
+		}
+		longest, length := new(verdict.Finding), func(f *verdict.Finding) int { text := f.Text(language); return len(text.Headline + text.Cause) }
+		for _, cause := range verdict.Causes() {
+			found := &verdict.Finding{Level: verdict.Failing, Cause: cause, Count: 30_120, Total: 41_000, Seconds: 10, Nodes: []uint32{3}, Name: "10.200.300.400"}
+			if length(found) > length(longest) {
+				longest = found
+			}
+		}
+		f(nil)
+		f(longest)
+		f(&verdict.Finding{Level: verdict.Failing, Cause: verdict.CoreSlow, Count: 3012, Seconds: 10, Millis: 2500, UsualMillis: 84})
+		o.inspect("now-rush")
+		o.goTo("/scale")
+		o.inspect("scale-rush")
+		o.click("#verdict .button")
+		o.sees("#confirm")
+		o.goTo("/cluster")
+		o.inspect("cluster-rush")
+	}
+}
+
+func TestNowNeverLooksHealthyWhenItIsStale(t *testing.T) {
+	t.Parallel()
+	monitor := new(incident)
+	port := monitor.port(t)
 	var down atomic.Bool
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if down.Load() {
@@ -162,7 +215,7 @@ func TestNowNeverLooksHealthyWhenItIsStale(t *testing.T) {
 	}
 	o.inspect("now-stale")
 
-	monitor.failing.Store(true)
+	monitor.finding.Store(&verdict.Finding{Level: verdict.Failing, Cause: verdict.CoreErrors, Count: 3012, Total: 4100, Seconds: 10, Name: "91"})
 	down.Store(false)
 	o.sees(`#live[data-state="live"] #verdict[data-level="failing"]`)
 	o.reads("What would not help")
@@ -170,7 +223,7 @@ func TestNowNeverLooksHealthyWhenItIsStale(t *testing.T) {
 	o.inspect("now-line")
 
 	chinese := c.operator(t, "zh-CN", true)
-	for name, path := range map[string]string{"now-failing": "/?range=3h", "now-queue": "/", "cluster": "/cluster"} {
+	for name, path := range map[string]string{"now-failing": "/?range=3h", "now-queue": "/"} {
 		chinese.goTo(path)
 		chinese.sees(`#live[data-state="live"]`)
 		chinese.inspect(name)

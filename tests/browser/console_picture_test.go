@@ -51,7 +51,7 @@ func TestPictureOfTheConsole(t *testing.T) {
 	charted(35)
 	lab.faults(t, `{"extraLatencyMillis": 2500}`)
 	charted(25)
-	o.reads("What would not help")
+	o.sees("#verdict .button")
 	bottom := evaluate[float64](o.visitor, `document.querySelector('.charts').getBoundingClientRect().bottom`)
 	shot, err := png.Decode(bytes.NewReader(call(o.visitor, page.CaptureScreenshot, page.CaptureScreenshotParams{}).Data))
 	if err != nil {

@@ -34,7 +34,7 @@ func (c *consoleLab) reports(t *testing.T) {
 	// A whole month is simulated.
 	source := new(reporttest.Bank).Source()
 	port, err := ops.New(ops.Config{
-		Reports: source, BankName: source.BankName, Gatherer: prometheus.NewRegistry(), Logger: slog.New(slog.DiscardHandler),
+		Bank: &console{}, Reports: source, BankName: source.BankName, Gatherer: prometheus.NewRegistry(), Logger: slog.New(slog.DiscardHandler),
 		Tokens: func() ops.Tokens { return ops.Tokens{Operator: c.token} },
 	})
 	if err != nil {

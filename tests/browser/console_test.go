@@ -78,9 +78,11 @@ func (l *lanes) Workers() (string, scaling.State) { return "local", l.state }
 func (l *lanes) WorkersMax() int                  { return scaling.SlotsMax }
 func (l *lanes) Approval() bool                   { return false }
 func (l *lanes) Balancers() error                 { return nil }
-func (l *lanes) Policy() cluster.Policy           { return cluster.Policy{Shares: gate.Default().Shares} }
-func (l *lanes) SeatsMax() int                    { return 128 }
-func (l *lanes) Acts(int) ([]journal.Act, error)  { return nil, nil }
+func (l *lanes) Policy() cluster.Policy {
+	return cluster.Policy{Seats: 64, Shares: gate.Default().Shares}
+}
+func (l *lanes) SeatsMax() int                   { return 128 }
+func (l *lanes) Acts(int) ([]journal.Act, error) { return nil, nil }
 
 func (l *lanes) Watch() (expansion.Config, *expansion.Finding) {
 	return expansion.Config{Max: l.auto}, &l.found
@@ -112,7 +114,7 @@ func coordinators(change func([]ops.ClusterNode)) nodes {
 		n := ops.ClusterNode{
 			Node: journal.NodeID(i + 1), Role: ops.RoleCoordinator, Address: fmt.Sprintf("node%d.netbank.bank.example:7000", i+1), Operator: fmt.Sprintf("https://node%d.netbank.bank.example:9090", i+1),
 			Voter: true, Leader: i == 0, Self: i == 0, Up: true, Since: since, Applied: 1_234_567, Known: true, Version: "netbank 0123456789ab, go1.26.8", Ready: true,
-			CertificateEnd: time.Now().AddDate(0, 0, 20),
+			CertificateEnd: time.Now().AddDate(0, 0, 20), Load: &expansion.Pressure{SignIn: 96 - i, Processor: 71 + i, Connections: 5},
 		}
 		if i > 2 {
 			n.Role, n.Voter, n.Known = ops.RoleWorker, false, false
@@ -126,10 +128,10 @@ func coordinators(change func([]ops.ClusterNode)) nodes {
 }
 
 func troubled(list []ops.ClusterNode) {
-	list[1].Up, list[1].Ready = false, false
+	list[1].Up, list[1].Ready, list[1].Load = false, false, nil
 	list[2].Lag, list[2].Applied, list[2].CertificateEnd, list[2].Version = 48_211, 1_186_356, time.Now().AddDate(0, 0, 2), "netbank fedcba987654, go1.26.9"
 	list[3].Ready, list[3].NotReady = false, []string{"the stream to the leader is down since 2010-11-11T02:00:00Z; look at the network between node 4 and node 1"}
-	list[4].Up, list[4].Ready = false, false
+	list[4].Up, list[4].Ready, list[4].Load = false, false, nil
 }
 
 // The operator's pages are read at night, on a phone, by who was woken.
@@ -179,6 +181,8 @@ type oneMandate struct {
 	ops.Records
 	ops.MandateReader
 }
+
+func (oneMandate) Proposals() []journal.Proposal { return nil }
 
 func (oneMandate) Payment(id journal.PaymentID) (journal.Payment, bool, error) {
 	return journal.Payment{Amount: journal.Money{Currency: "CNY"}, Refunded: 60_00}, id.String() != shownMandate, nil

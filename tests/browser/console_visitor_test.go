@@ -127,7 +127,7 @@ func (o *operator) inspect(name string) {
 	for _, p := range []struct {
 		kind, scheme  string
 		width, height int64
-	}{{"phone", "light", 390, 740}, {"wall-dark", "dark", 1920, 1080}, {"desk", "light", 1280, 900}} {
+	}{{"phone", "light", 390, 740}, {"wall-dark", "dark", 1920, 1080}, {"desk", "light", 1366, 768}} {
 		o.resize(p.width, p.height, p.scheme)
 		o.picture("console-"+name, p.kind, p.width, p.height, p.scheme)
 	}

@@ -1,71 +1,129 @@
 package console
 
 import (
+	"fmt"
 	"html/template"
 	"slices"
 	"strings"
 	"time"
 
+	"netbank/cluster/gate"
 	"netbank/cluster/phrase"
 	"netbank/cluster/verdict"
+	"netbank/frontend/ops/internal/api"
 )
 
-// banner is the answer to "are payments getting through?" at the top of Now and Cluster.
+// banner is the answer to "are payments getting through?" at the top of every page.
 type banner struct {
-	Level    verdict.Level
-	Title    string // the headline as plain text
-	Headline template.HTML
-	Since    time.Time // zero: not known
-	Share    string    // how many of those who tried have paid
-	Wait     string    // the waiting time, while there is a line
-	LineWait string    // the same in a few words
-	Findings []findingView
-	Advice   []*phrase.Phrase // of this node
-	Figures  *verdict.Flow    // of the last minute; nil: there are no current ones
+	Level           verdict.Level
+	Title           string // the headline as plain text
+	Headline, Cause template.HTML
+	Button          *link     // nil: nothing that the console can change would help
+	Since           time.Time // zero: not known
+	AsOf            time.Time // zero: the page is live
+	Advises         bool      // it links to the advice on Now
 }
-
-// findingView is a finding in words.
-type findingView struct{ Cause, Remedy, NoHelp template.HTML }
 
 // Tone returns the class that colours the banner.
 func (b *banner) Tone() string {
 	return map[verdict.Level]string{verdict.Good: "good", verdict.Degraded: "warn", verdict.Failing: "bad"}[b.Level]
 }
 
+// verdictOf returns the verdict on the cluster, even if the node has not told its state.
+func (p *Console) verdictOf(s *ownStatus) verdict.Verdict {
+	switch {
+	case s.Health != nil:
+		return s.Health.Verdict
+	case p.Monitor != nil:
+		return p.Monitor.Verdict()
+	}
+	return verdict.Verdict{Finding: verdict.Finding{Level: verdict.Good, Cause: verdict.None}}
+}
+
 // bannerOf joins the verdict on the cluster with what this node knows of itself. It is green only if both are well.
 func (p *Console) bannerOf(l locale, s *ownStatus) *banner {
-	v := verdict.Verdict{Finding: verdict.Finding{Level: verdict.Good, Cause: verdict.None}}
-	if s.Health != nil {
-		v = s.Health.Verdict
-	} else if p.Monitor != nil {
-		v = p.Monitor.Verdict()
-	}
-	b := &banner{Level: v.Level, Since: v.Since, Figures: v.LastMinute, Advice: s.AdvicePhrases}
-	language := verdict.Language(l.language)
-	text := v.Text(language)
-	b.Title, b.Headline, b.Share, b.Wait = text.Headline, sentenceHTML(text.Headline), text.Share, text.Wait
-	if v.Line != nil {
-		b.LineWait = v.Line.Wait(language)
-	}
-	for _, t := range v.Texts(language) {
-		b.Findings = append(b.Findings, findingView{sentenceHTML(t.Cause), sentenceHTML(t.Remedy), sentenceHTML(t.NoHelp)})
-	}
-	own := func(level verdict.Level, headline *phrase.Phrase) {
-		b.Level, b.Since, b.Title, b.Headline = level, time.Time{}, l.plain(headline), l.phrase(headline)
+	v := p.verdictOf(s)
+	own := func(level verdict.Level, headline, cause *phrase.Phrase) *banner {
+		return &banner{Level: level, Title: l.plain(headline), Headline: l.phrase(headline), Cause: l.phrase(withoutNames(cause)), Advises: s.answered}
 	}
 	const electing = "verdict.electing"
 	switch leaderless := s.Cluster != nil && !s.Cluster.Alone && s.Cluster.Leader == 0; {
 	case v.Level == verdict.Failing:
 	case !s.answered:
-		own(verdict.Unknown, phrase.New("verdict.silent"))
-		b.Advice = append(slices.Clip(b.Advice), phrase.New("advice.silent"))
+		return own(verdict.Unknown, phrase.New("verdict.silent"), phrase.New("advice.silent"))
 	case s.VerdictLevel == verdict.Failing:
-		own(verdict.Failing, s.VerdictPhrase)
+		return own(verdict.Failing, s.VerdictPhrase, s.fault())
 	case leaderless, s.VerdictPhrase.Is(electing): // the verdict is the last leader's
-		own(verdict.Unknown, phrase.New(electing))
+		return own(verdict.Unknown, phrase.New(electing), phrase.New("advice.leader-lost"))
 	case (v.Level == verdict.Good || v.Cause == verdict.None && v.Level == verdict.Degraded) && !s.Well():
-		own(verdict.Degraded, s.VerdictPhrase)
+		b := own(verdict.Degraded, s.VerdictPhrase, s.fault())
+		if s.VerdictPhrase.Is("verdict.held") {
+			b.Button = p.buttonFor(l, s, verdict.Finding{Cause: verdict.Held})
+		}
+		return b
 	}
-	b.Title = strings.ReplaceAll(b.Title, "`", "")
+	text := v.Finding.Text(verdict.Language(l.language))
+	b := &banner{
+		Level: v.Level, Title: strings.ReplaceAll(text.Headline, "`", ""), Headline: sentenceHTML(text.Headline), Cause: sentenceHTML(text.Cause),
+		Button: p.buttonFor(l, s, v.Finding), Since: v.Since, Advises: text.Remedy != "",
+	}
+	if s.Drill && b.Cause == "" { // nobody must take it for the bank
+		b.Cause = l.phrase(phrase.New("node.drill"))
+	}
 	return b
+}
+
+// fault returns what the first failed check has found, without its remedy; nil: none has failed.
+func (s *ownStatus) fault() *phrase.Phrase {
+	for _, c := range s.Checks {
+		if c.Phrase.Is("join.clauses") && len(c.Phrase.Parts) > 0 {
+			return c.Phrase.Parts[0]
+		} else if !c.OK {
+			return c.Phrase.Or(c.What)
+		}
+	}
+	return nil
+}
+
+// buttonFor leads to the change that helps against a finding; nil: the console has none, or it has been made.
+func (p *Console) buttonFor(l locale, s *ownStatus, f verdict.Finding) *link {
+	switch f.Cause {
+	case verdict.CoreSlow:
+		if !slices.ContainsFunc(s.Classes, func(c api.ClassStatus) bool {
+			return c.Class == gate.Inquiry.String() && c.Refused == gate.Plan.String()
+		}) {
+			return &link{Href: "/actions/close-class?class=inquiry", Text: l.text("banner.close-inquiry")}
+		}
+	case verdict.ClassClosed, verdict.Maintenance:
+		if slices.ContainsFunc(s.AdvicePhrases, func(a *phrase.Phrase) bool { return a.Is("advice.closed") && a.Args["name"].String() == f.Name }) {
+			return &link{Href: "/actions/open-class?class=" + f.Name, Text: l.text("banner.open-class")}
+		}
+		return &link{Href: "/plans", Text: l.text("action.end-plan")}
+	case verdict.SignInStorm, verdict.NodesOverloaded:
+		if p.canScaleOut() {
+			return &link{Href: "/actions/scale-out", Text: l.text("action.scale-out")}
+		}
+	case verdict.AtCeiling:
+		if slices.Contains(api.Levels[:], f.Name) {
+			return &link{Href: "/actions/level?level=" + f.Name, Text: l.text("banner.raise-level")}
+		}
+	case verdict.SignInsStarved, verdict.ProxyUntrusted, verdict.ProxyMissing:
+		if len(f.Nodes) == 1 && canDrain(s.Cluster, f.Nodes[0]) {
+			return &link{Href: fmt.Sprint("/actions/drain/preview?node=", f.Nodes[0]), Text: l.text("banner.drain", "n", f.Nodes[0])}
+		}
+	case verdict.InDoubt:
+		return &link{Href: "/doubts", Text: l.text("banner.resolve")}
+	case verdict.Held:
+		return &link{Href: "/doubts", Text: l.text("banner.hold")}
+	}
+	return nil
+}
+
+// canDrain reports whether a node is not drained yet, and others would take its customers.
+func canDrain(m *api.Members, node uint32) bool {
+	if m == nil {
+		return false
+	}
+	others, _ := api.Without(m, node)
+	return others > 0 && slices.ContainsFunc(m.Nodes, func(n api.Node) bool { return n.Node == node && n.Draining == nil })
 }

@@ -145,6 +145,7 @@ type frame struct {
 	Buttons   []link
 	Account   account
 	Written   time.Time
+	Banner    *banner        // nil: the page is live, and has its own
 	Stale     *phrase.Phrase // why the page may be out of date
 	Every     int            // seconds between reloads; 0: none
 	Reload    string         // the address of this page without reloads; empty: it answers a form
@@ -177,9 +178,13 @@ func (p *Console) frameOf(w http.ResponseWriter, r *http.Request, l locale, view
 	if l.language == string(report.Chinese) {
 		f.Bank = cmp.Or(p.ChineseBankName, p.BankName)
 	}
-	// Now and Cluster say it themselves, and take it back when it is over.
-	if mark := staleMarkOf(r); mark != nil && r.URL.Path != "/" && r.URL.Path != "/cluster" {
-		f.Stale = mark.Load()
+	if r.URL.Path != "/" && r.URL.Path != "/cluster" { // these have both in their updates
+		f.Banner, f.Stale = p.bannerOf(l, new(p.status(false))), staleMarkOf(r).Load()
+		if f.Banner.AsOf = f.Written; f.Account.linkTo("/") == "" {
+			f.Banner.Button, f.Banner.Advises = nil, false
+		} else if strings.HasPrefix(r.URL.Path, "/actions/") { // the form's own button comes next
+			f.Banner.Button = nil
+		}
 	}
 	here, path := &url.URL{Path: "/"}, r.URL.Path
 	if v, ok := view.(interface{ section() string }); ok {

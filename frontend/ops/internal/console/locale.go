@@ -194,10 +194,10 @@ func (l locale) functions() template.FuncMap {
 		"language": func() string { return l.language },
 		"date":     func(at time.Time) string { return at.In(l.zone).Format(time.DateOnly) },
 		"usage":    api.UsageOf, "pace": api.PaceOf, "accuracy": api.AccuracyOf, "limitAdvice": api.LimitAdviceOf,
-		"withoutNames": withoutNames,
-		"zone":         l.zoneName,
-		"percent":      percentText,
-		"number":       numberText,
+		"withoutNames": withoutNames, "sentence": sentenceHTML,
+		"zone":    l.zoneName,
+		"percent": percentText,
+		"number":  numberText,
 	}
 }
 

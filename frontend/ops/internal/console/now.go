@@ -13,12 +13,15 @@ import (
 
 type nowView struct {
 	ownStatus
-	Banner *banner
-	Period period
-	Ranges []link
-	Charts []chartView
-	Marks  []mark // oldest first
-	Extra  []string
+	Banner   *banner
+	Whole    verdict.Verdict // on the whole cluster
+	Findings []verdict.Text  // of Whole
+	LineWait string          // empty: not known, or there is no line
+	Period   period
+	Ranges   []link
+	Charts   []chartView
+	Marks    []mark // oldest first
+	Extra    []string
 
 	samples []verdict.Sample
 	end     time.Time // of the charts
@@ -36,6 +39,11 @@ func (p *Console) nowView(r *http.Request, patient bool) *nowView {
 	start := v.end.Add(-v.Period.length)
 	v.samples = samplesFrom(v.samples, start)
 	v.Banner, v.Charts, v.Marks = p.bannerOf(l, &v.ownStatus), chartsOf(l, v.Period, v.samples), marksOf(l, acts, start)
+	v.Whole = p.verdictOf(&v.ownStatus)
+	v.Findings = v.Whole.Texts(verdict.Language(l.language))
+	if line := v.Whole.Line; line != nil && line.WaitSeconds > 0 {
+		v.LineWait = line.Wait(verdict.Language(l.language))
+	}
 	page := *r.URL
 	page.Path = "/"
 	for _, other := range periods {
@@ -105,29 +113,21 @@ type figure struct{ Key, Value, Tone string }
 
 // Figures returns the last minute's numbers. Without current ones their values are dashes, never zeros.
 func (v *nowView) Figures() []figure {
-	f := v.Banner.Figures
-	all := []figure{{Key: "success"}, {Key: "offered"}, {Key: "settled"}, {Key: "refused"}, {Key: "failed"}, {Key: "declined"}, {Key: "latency"}}
-	for i := range all {
-		all[i].Value = noValue
-	}
-	if f == nil {
-		return all
-	}
-	for i, n := range []int{f.Offered, f.Settled, f.Refused, f.Failed, f.Declined} {
-		all[i+1].Value = money.Grouped(int64(n))
-	}
-	// Refusals count, or a bank that turns most customers away would show 100%.
-	if decided := f.Settled + f.Failed + f.Refused; decided > 0 {
-		all[0].Value = percentText(float64(f.Settled) / float64(decided))
-	}
-	if f.Refused > 0 {
-		all[3].Tone = "warn"
-	}
-	if f.Failed > 0 {
-		all[4].Tone = "bad"
-	}
-	if f.Ended() > 0 {
-		all[6].Value = verdict.Latency(f.LatencyMillis)
+	all := []figure{{"offered", noValue, ""}, {"settled", noValue, ""}, {"refused", noValue, ""}, {"failed", noValue, ""}, {"declined", noValue, ""}}
+	if f := v.Whole.LastMinute; f != nil {
+		for i, n := range []int{f.Offered, f.Settled, f.Refused, f.Failed, f.Declined} {
+			if all[i].Value = money.Grouped(int64(n)); n > 0 {
+				all[i].Tone = map[string]string{"refused": "warn", "failed": "bad"}[all[i].Key]
+			}
+		}
 	}
 	return all
+}
+
+// Paid returns the share on which the verdict rests. A rate of the last minute would leave out those who wait, and contradict it.
+func (v *nowView) Paid() string {
+	if s := v.Whole.Share; s != nil {
+		return percentText(float64(s.Paid) / float64(s.Tried))
+	}
+	return noValue
 }

@@ -9,17 +9,16 @@ import (
 	"netbank/frontend/ops/internal/api"
 )
 
-func TestSuccessFallsWithRefusalsButNotWithDeclines(t *testing.T) {
-	f := func(flow *verdict.Flow, want string) {
+func TestOnlyAPerfectShareIs100Percent(t *testing.T) {
+	f := func(share *verdict.Share, want string) {
 		t.Helper()
-		if got := (&nowView{Banner: &banner{Figures: flow}}).Figures()[0].Value; got != want {
-			t.Errorf("%+v: %s, want %s", flow, got, want)
+		if got := (&nowView{Whole: verdict.Verdict{Share: share}}).Paid(); got != want {
+			t.Errorf("%+v: %s, want %s", share, got, want)
 		}
 	}
 	f(nil, noValue)
-	f(&verdict.Flow{Declined: 5}, noValue)
-	f(&verdict.Flow{Settled: 50, Refused: 70, Declined: 5}, "41.6%")
-	f(&verdict.Flow{Settled: 99_999, Failed: 1}, "99.9%")
+	f(&verdict.Share{Paid: 50, Tried: 120}, "41.6%")
+	f(&verdict.Share{Paid: 99_999, Tried: 100_000}, "99.9%")
 }
 
 func TestTablesJoinSamples(t *testing.T) {

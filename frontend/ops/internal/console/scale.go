@@ -1,7 +1,7 @@
 package console
 
 import (
-	"html/template"
+	"cmp"
 	"net/http"
 	"slices"
 
@@ -13,12 +13,11 @@ import (
 type scaleView struct {
 	Problem *api.Problem
 	MayAct  bool
-	SignIn  string          // the address of the form; empty: it is not offered
-	Verdict string          // its headline; empty: payments are getting through
-	Advice  []template.HTML // its cause and remedy
+	SignIn  string // the address of the form; empty: it is not offered
+	NoHelp  string // what would not help according to the verdict
 
 	Scale          *api.Scale // nil: not known
-	Headline, Tone string     // the end of a message's key, and a class
+	Headline, Tone string     // the end of a message's key, or nothing, and a class
 	Workers, Level settingView
 	Left           int    // workers that can be added
 	Fewer          uint32 // workers to remove, to begin with: those of a temporary change
@@ -54,9 +53,7 @@ func (p *Console) scalePage(w http.ResponseWriter, r *http.Request) {
 		v.Scale, v.Workers, v.Level = &s, settingOf(&s, "workers").view(l, who.visitor), settingOf(&s, "level").view(l, who.visitor)
 		v.Headline, v.Tone = scaleHeadline(&s, &policy)
 		if h := s.Health; h != nil {
-			said := h.Verdict.Text(verdict.Language(l.language))
-			v.Verdict = said.Headline
-			v.Advice = []template.HTML{sentenceHTML(said.Wait), sentenceHTML(said.Cause), sentenceHTML(said.Remedy), sentenceHTML(said.NoHelp)}
+			v.NoHelp = h.Verdict.Text(verdict.Language(l.language)).NoHelp
 		}
 		v.Left = workersLeft(&s)
 		v.Fewer = max(s.Workers.Value-min(s.Workers.Base, s.Workers.Value), 1)
@@ -78,9 +75,10 @@ func (s setting) view(l locale, who visitor) settingView {
 	return v
 }
 
-// scaleHeadline chooses what matters most.
+// scaleHeadline chooses what matters most. Unless the verdict is good, it alone names the bottleneck: two judgements might
+// contradict each other.
 func scaleHeadline(s *api.Scale, policy *api.Policy) (key, tone string) {
-	r, limit := &s.Provider, s.Limit
+	r, limit := &s.Provider, cmp.Or(s.Limit, &api.Limit{What: expansion.LimitUnknown.String()})
 	switch {
 	case !s.Leading:
 		return "stale", "warn"
@@ -88,22 +86,16 @@ func scaleHeadline(s *api.Scale, policy *api.Policy) (key, tone string) {
 		return "provider", "bad"
 	case s.Balancers != "":
 		return "balancers", "bad"
-	case limit != nil && limit.Advice() != "" && s.Health != nil: // two decisions might contradict each other
-		return "verdict", "warn"
-	case limit != nil && limit.What == expansion.LimitCore.String():
-		return "core", "warn"
 	case r.Known && s.Workers.Wished && (r.Wanted != int(s.Workers.Value) || r.Running >= 0 && r.Running != r.Wanted || r.Leaving > 0):
 		return "changing", ""
-	case limit != nil && limit.WorkersHelp:
-		return "front", "warn"
+	case s.Health != nil, limit.Advice() != "":
+		return "", ""
 	case len(policy.Closed) > 0:
 		return "closed", "warn"
 	case s.Level.Value > 0:
 		return "level", ""
-	case limit == nil || limit.What == expansion.LimitUnknown.String():
+	case limit.What == expansion.LimitUnknown.String():
 		return "unknown", ""
-	case s.Health != nil:
-		return "reached", ""
 	}
 	return "reached", "good"
 }

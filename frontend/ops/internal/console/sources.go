@@ -62,12 +62,13 @@ func (c *recent[T]) get(reuse, wait time.Duration, f func() T) (value T, current
 	return c.value, current
 }
 
-// sources are what Now and Cluster read. All visitors share them, so the node does the same work for one as for many.
+// sources are what the banner, Now and Cluster read. All visitors share them, so the node does the same work for one as for many.
 type sources struct {
 	withLeader recent[*api.Status] // nil: no answer
 	own        recent[ownStatus]
 	acts       recent[[]api.Act]
 	minutes    recent[[]verdict.Sample]
+	scalable   recent[bool]
 }
 
 type ownStatus struct {
@@ -109,6 +110,15 @@ func (p *Console) status(patient bool) ownStatus {
 		return ownStatus{}
 	}
 	return own
+}
+
+// canScaleOut reports whether the provider has another worker.
+func (p *Console) canScaleOut() bool {
+	can, _ := p.sources.scalable.get(UpdateEvery, LeaderWait, func() bool {
+		var s api.Scale
+		return p.getAsConsole("/api/v1/scale", &s) == nil && s.Provider.Name != "" && workersLeft(&s) > 0
+	})
+	return can
 }
 
 // recentActs returns the audit log from this node's journal, or on a worker from the leader's.
