@@ -57,6 +57,12 @@ func TestPagesAreParsedLikeInABrowser(t *testing.T) {
 	}
 }
 
+func TestTheQueuePageLeavesTheOutcomeUnknown(t *testing.T) {
+	if p := shown(t, "queued"); p.kind != tells || p.known != unknown || p.wait != 2*time.Second || p.follows == "" {
+		t.Errorf("%+v", p)
+	}
+}
+
 func TestLinksOutOfTheBankAreIgnored(t *testing.T) {
 	f := func(address string, ok bool) {
 		t.Helper()
