@@ -1,7 +1,6 @@
 package web
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -43,19 +42,20 @@ type Template struct {
 // Template returns the template of the text message with this key, such as text-payment. Its parameters are the sentence's
 // arguments in small letters. The bank's name is part of the text.
 func (s *Site) Template(locale Locale, key, bank string) Template {
-	t := Template{Name: fmt.Sprintf("%s.%s", strings.TrimPrefix(key, messagePrefix), locale), Params: []string{}}
-	for i, part := range s.editions[locale].sentences[key] {
-		switch name := strings.ToLower(part); {
+	parts := s.editions[locale].sentences[key]
+	text, params := make([]byte, 0, 512), make([]string, 0, len(parts)/2)
+	for i, part := range parts {
+		switch {
 		case i%2 == 0:
-			t.Text += part
-		case name == "bank":
-			t.Text += bank
+			text = append(text, part...)
+		case part == "Bank":
+			text = append(text, bank...)
 		default:
-			t.Text += "${" + name + "}"
-			t.Params = append(t.Params, name)
+			name := strings.ToLower(part)
+			text, params = append(text, "${"+name+"}"...), append(params, name)
 		}
 	}
-	return t
+	return Template{Name: strings.TrimPrefix(key, messagePrefix) + "." + string(locale), Text: string(text), Params: params}
 }
 
 // Templates returns the templates of all text messages in a language, ordered by key.
