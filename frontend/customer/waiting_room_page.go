@@ -130,7 +130,7 @@ func (c *Pages) redirectToTurn(q *request) {
 	c.redirectToStep(q, "", "")
 }
 
-// placeJSON is what an API client is told about a place in the line. docs/waiting-room.md describes it.
+// placeJSON is what an API client is told about a place in the line. docs/reference/openapi.yaml describes it.
 type placeJSON struct {
 	State       string `json:"state"`                 // waiting, turn, over or unknown
 	Code        string `json:"code,omitempty"`        // why it is unknown or too late, in the one word that pages show
