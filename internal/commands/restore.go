@@ -310,7 +310,7 @@ func (r *restore) describe(out io.Writer, done *replica.Restored) {
 	}
 	fmt.Fprintf(out, "%d partners, %d customers, %d finished payments\n", done.Partners, done.Customers, done.Finished)
 	fmt.Fprintf(out, "%d payments with an unknown outcome: the node will ask the core about them\n", done.Unresolved)
-	fmt.Fprintf(out, "%d unconfirmed payments and requests for mandates: they cannot be paid any more, because they may have been confirmed since\n", done.Cancelled)
+	fmt.Fprintf(out, "%d unconfirmed payments and requests for mandates: they are closed to customers, because they may have been confirmed since\n", done.Cancelled)
 	fmt.Fprintln(out, "no workers are started until an operator asks for them, because they would open the bank to customers and partners")
 	if done.NodesAbove > 0 {
 		fmt.Fprintf(out, "node %d is the only member; all others, also workers, must join again with empty data directories, and get numbers above %d\n",
