@@ -11,11 +11,12 @@ var (
 	anyNodes  = translated{"the nodes", "各节点"}
 	but       = translated{", but ", "，但"}
 
-	withCode   = translated{" The core answers with the response code {name}.", "核心系统返回应答码 {name}。"}
-	mostlyCode = translated{" The most frequent response code is {name}.", "最常见的应答码是 {name}。"}
-	withAnswer = translated{" The last answer: {name}.", "最近一次应答：{name}。"}
-	withUsual  = translated{" Before, it took {usual}.", "此前只需 {usual}。"}
-	withChecks = translated{" The balancer's health checks have stopped too.", "负载均衡器的健康检查也已停止。"}
+	withCode    = translated{" The core answers with the response code {name}.", "核心系统返回应答码 {name}。"}
+	mostlyCode  = translated{" The most frequent response code is {name}.", "最常见的应答码是 {name}。"}
+	withAnswer  = translated{" The last answer: {name}.", "最近一次应答：{name}。"}
+	withUsual   = translated{" Before, it took {usual}.", "此前只需 {usual}。"}
+	withRefused = translated{" Requests refused in the last {seconds} s: {refused}.", "最近 {seconds} 秒内有 {refused} 个请求被拒绝。"}
+	withChecks  = translated{" The balancer's health checks have stopped too.", "负载均衡器的健康检查也已停止。"}
 
 	paidShare   = translated{"Of %d tries in the last %d s, %d ended in a payment.", "最近 %[2]d 秒内的 %[1]d 次尝试中，有 %[3]d 次付款成功。"}
 	waitingTime = translated{"Customers in line: %d. Waiting time for one who comes now: %s.", "%d 位客户正在排队。新到客户的等待时间：%s。"}
@@ -147,10 +148,7 @@ var catalogue = map[Cause]entry{
 	},
 	CoreSlow: {
 		translated{"the core is slow", "核心系统响应缓慢"},
-		translated{
-			"Requests refused in the last {seconds} s: {count}. The core takes {latency} for a payment.",
-			"最近 {seconds} 秒内有 {count} 个请求被拒绝。核心系统处理一笔付款需要 {latency}。",
-		},
+		translated{"The core takes {latency} for a payment.", "核心系统处理一笔付款需要 {latency}。"},
 		translated{"Ask the core's operators. To spare the core meanwhile, close balance inquiries: `netbank policy set --close inquiry --reason \"slow core\"`.", "请联系核心系统运维人员。在此期间可关闭余额查询以减轻其负担：`netbank policy set --close inquiry --reason \"slow core\"`。"},
 		translated{"More nodes, or a higher level: both only give the core more to do.", "增加节点或提高档位：两者都只会加重核心系统的负担。"},
 	},
@@ -243,7 +241,7 @@ var catalogue = map[Cause]entry{
 	},
 	NodesOverloaded: {
 		translated{"the nodes are overloaded", "节点过载"},
-		translated{"Processors or connections are at their limit on {nodes}. Requests refused in the last {seconds} s: {count}.", "{nodes} 的处理器或连接数已达上限。最近 {seconds} 秒内有 {count} 个请求被拒绝。"},
+		translated{"Processors or connections are at their limit on {nodes}.", "{nodes} 的处理器或连接数已达上限。"},
 		translated{"Add workers with `netbank scale out 2 --for 2h --reason \"sign-ins\"`.", "请用 `netbank scale out 2 --for 2h --reason \"sign-ins\"` 增加工作节点。"},
 		translated{"A higher level: the core is not the cause.", "提高档位：原因不在核心系统。"},
 	},
@@ -261,31 +259,25 @@ var catalogue = map[Cause]entry{
 	},
 	AtCapacity: {
 		translated{"more customers come than the core can serve", "客户数量超出核心系统的处理能力"},
-		translated{"The core works at its capacity. Requests refused in the last {seconds} s: {total}.", "核心系统已满负荷运行。最近 {seconds} 秒内有 {total} 个请求被拒绝。"},
+		translated{"The core works at its capacity.", "核心系统已满负荷运行。"},
 		translated{"Nothing is broken, and the line is served in order.", "系统没有故障，队列按顺序放行。"},
 		translated{"More nodes: the core is the limit.", "增加节点：瓶颈在核心系统。"},
 	},
 	AtCeiling: {
 		translated{"netbank's own ceiling holds payments back", "netbank 自身的并发上限限制了付款"},
-		translated{
-			"Calls inside the core are at netbank's ceiling of {count}, and the core may have room for more. Requests refused in the last {seconds} s: {total}.",
-			"核心系统的并发调用已达 netbank 的上限 {count}，核心系统可能仍有余量。最近 {seconds} 秒内有 {total} 个请求被拒绝。",
-		},
+		translated{"Calls inside the core are at netbank's ceiling of {count}, and the core may have room for more.", "核心系统的并发调用已达 netbank 的上限 {count}，核心系统可能仍有余量。"},
 		translated{"Nothing is broken.", "系统没有故障。"},
 		translated{"More nodes: all share one ceiling.", "增加节点：所有节点共用同一上限。"},
 	},
 	Held: {
 		translated{"debits and refunds are held after a restore", "恢复备份后，代扣和退款已暂停"},
-		translated{"The restored bank is not reconciled yet. Requests refused in the last {seconds} s: {count}.", "恢复后尚未完成对账。最近 {seconds} 秒内有 {count} 个请求被拒绝。"},
+		translated{"The restored bank is not reconciled yet.", "恢复后尚未完成对账。"},
 		translated{"Reconcile with the core's files. `netbank status` says what is still missing.", "请与核心系统的文件对账。`netbank status` 会说明还缺少什么。"},
 		notMoreNodes,
 	},
 	Unexplained: {
 		translated{"we do not know why", "原因不明"},
-		translated{
-			"Customers are refused or kept waiting, and no known cause fits. Requests refused in the last {seconds} s: {count}.",
-			"客户被拒绝或一直在等待，但与已知原因均不相符。最近 {seconds} 秒内有 {count} 个请求被拒绝。",
-		},
+		translated{"Customers are refused or kept waiting, and no known cause fits.", "客户被拒绝或一直在等待，但与已知原因均不相符。"},
 		translated{"Look up a refused customer's reference with `netbank why`, and read the leader's log.", "请用 `netbank why` 查询被拒客户的参考号，并查看主节点的日志。"},
 		translated{},
 	},

@@ -83,8 +83,9 @@ func (f Finding) Text(l Language) Text {
 		}
 		return r
 	}, f.Name)
+	refused := map[Cause]int{CoreSlow: f.Count, NodesOverloaded: f.Count, Held: f.Count, Unexplained: f.Count, AtCapacity: f.Total, AtCeiling: f.Total}[f.Cause]
 	fill := strings.NewReplacer(
-		"{count}", strconv.Itoa(f.Count), "{total}", strconv.Itoa(f.Total), "{seconds}", strconv.Itoa(f.Seconds),
+		"{count}", strconv.Itoa(f.Count), "{total}", strconv.Itoa(f.Total), "{seconds}", strconv.Itoa(f.Seconds), "{refused}", strconv.Itoa(refused),
 		"{latency}", Latency(f.Millis), "{usual}", Latency(f.UsualMillis), "{nodes}", nodeList(f.Nodes, l), "{partner}", partner,
 		"{name}", cmp.Or(name, "?"), "{cause}", string(f.Cause), "{named}", strconv.Itoa(int(StoppedNamedFor.Minutes())),
 	).Replace
@@ -107,6 +108,9 @@ func (f Finding) Text(l Language) Text {
 		cause += withUsual.in(l)
 	case f.Cause == TrafficStopped && f.Name == ByBalancer:
 		cause += withChecks.in(l)
+	}
+	if refused > 0 {
+		cause += withRefused.in(l)
 	}
 	remedy := e.remedy.in(l)
 	if raise, known := raises[f.Name]; known && (f.Cause == AtCeiling || f.Cause == AtCapacity) {

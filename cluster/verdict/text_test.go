@@ -41,6 +41,10 @@ func TestATextNamesItsEvidence(t *testing.T) {
 	f(Finding{Level: Good, Cause: None}, English, "Payments are getting through\n")
 	f(Finding{Level: Degraded, Cause: NodeDown, Nodes: []uint32{4, 5}}, English, "Payments are getting through, but nodes 4, 5 cannot be reached")
 	f(Finding{Level: Failing, Cause: CoreSlow, Millis: 6020, UsualMillis: 15}, English, "takes 6.0 s for a payment. Before, it took 15 ms.")
+	f(Finding{Level: Degraded, Cause: AtCapacity, Count: 500, Total: 7, Seconds: 10}, English, "its capacity. Requests refused in the last 10 s: 7.")
+	if text := (Finding{Level: Degraded, Cause: CoreSlow, Millis: 2600}).Text(English); text.Cause != "The core takes 2.6 s for a payment." {
+		t.Errorf("without refusals the cause is %q", text.Cause)
+	}
 	f(Finding{Level: Failing, Cause: CoreErrors, Count: 40, Total: 41, Name: "91"}, "zh-Hans", "41 笔付款中有 40 笔因技术原因失败。核心系统返回应答码 91。")
 	f(Finding{Level: Degraded, Cause: PartnerFlood, Partner: 7, Name: "`rm`\x1b{count}"}, English, "partner 7 ( rm  {count})")
 	f(Finding{Level: "worse", Cause: "newer"}, English, "not known whether payments are getting through: newer")
