@@ -166,7 +166,8 @@ func (c *consoleLab) scaleAndDrain(t *testing.T) {
 	o.sees("#workers")
 	o.inspect("scale")
 
-	o.goTo("/cluster")
+	o.reloadsUntil("/cluster", "#node-2 .load b")
+	o.inspect("cluster")
 	o.click(`a[href="/actions/drain/preview?node=2"]`)
 	o.confirms("drain", "Node 2 not drained drained", "new kernel")
 	o.reloadsUntil("/cluster?lang=zh-CN", `a[href="/actions/undrain?node=2"]`)
