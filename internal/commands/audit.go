@@ -2,16 +2,12 @@ package commands
 
 import (
 	"fmt"
-	"net/http"
 	"text/tabwriter"
 
 	"netbank/frontend/ops"
 )
 
-type auditCommand struct {
-	operator
-	JSON bool `name:"json" help:"Print JSON."`
-}
+type auditCommand struct{ reading }
 
 // Help is what `netbank audit --help` says first.
 func (*auditCommand) Help() string {
@@ -25,15 +21,8 @@ backup has it. 'netbank events' has older ones too, without their reasons. Refus
 
 // Run lists the audit.
 func (c *auditCommand) Run(t *terminal) error {
-	text, err := c.call(http.MethodGet, "/api/v1/audit", nil)
-	if err != nil {
-		return err
-	}
 	var all struct{ Acts []ops.Act }
-	if err := decodeAnswer(text, &all); err != nil {
-		return err
-	}
-	return t.print(c.JSON, text, func() {
+	return c.read(t, c.JSON, "/api/v1/audit", &all, func() {
 		table := tabwriter.NewWriter(t.out, 0, 0, 2, ' ', 0)
 		fmt.Fprintln(table, "TIME\tWHAT\tWHO\tWHY")
 		for _, a := range all.Acts {

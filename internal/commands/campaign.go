@@ -2,7 +2,6 @@ package commands
 
 import (
 	"fmt"
-	"net/http"
 	"net/url"
 	"strings"
 	"text/tabwriter"
@@ -42,15 +41,8 @@ type campaignList struct {
 
 // Run prints the campaigns.
 func (c *campaignList) Run(t *terminal) error {
-	text, err := c.call(http.MethodGet, fmt.Sprintf("/api/v1/campaigns?days=%d&partner=%d", c.Days, c.Partner), nil)
-	if err != nil {
-		return err
-	}
 	var all ops.Campaigns
-	if err := decodeAnswer(text, &all); err != nil {
-		return err
-	}
-	return t.print(c.JSON, text, func() {
+	return c.read(t, c.JSON, fmt.Sprintf("/api/v1/campaigns?days=%d&partner=%d", c.Days, c.Partner), &all, func() {
 		if len(all.Campaigns) == 0 {
 			t.say("There are no campaigns.")
 		} else {
@@ -78,22 +70,14 @@ func (c *campaignList) Run(t *terminal) error {
 }
 
 type campaignShow struct {
-	operator
-	ID   string `arg:"" help:"The campaign's ID."`
-	JSON bool   `name:"json" help:"Print JSON."`
+	reading
+	ID string `arg:"" help:"The campaign's ID."`
 }
 
 // Run prints the campaign.
 func (c *campaignShow) Run(t *terminal) error {
-	text, err := c.call(http.MethodGet, campaignPath(c.ID), nil)
-	if err != nil {
-		return err
-	}
 	var v ops.Campaign
-	if err := decodeAnswer(text, &v); err != nil {
-		return err
-	}
-	return t.print(c.JSON, text, func() {
+	return c.read(t, c.JSON, campaignPath(c.ID), &v, func() {
 		t.say("name       %s\npartner    %d (%s)\nstatus     %s, %s", v.Name, v.Partner, v.PartnerName, v.Status, v.Phase)
 		t.say("time       %s to %s\nnoticed    %s\nmandates   %.4g %% of the payments", local(v.Start), local(v.End), local(v.Noticed), 100*v.MandateShare)
 		if v.Cancelled != nil {

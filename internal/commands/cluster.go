@@ -43,10 +43,7 @@ Commands that change something show the effect and ask first. --yes skips the qu
 the leader cannot be asked (the message says what to do), or that the outcome is not known yet (repeat the command). All exit codes: "netbank --help-all".`
 }
 
-type clusterStatus struct {
-	operator
-	JSON bool `name:"json" help:"Print JSON."`
-}
+type clusterStatus struct{ reading }
 
 // Help is what `netbank cluster status --help` says first.
 func (*clusterStatus) Help() string {
@@ -61,15 +58,8 @@ Exit codes: 0 the cluster is healthy; 75 it is not, and the output says why, or 
 
 // Run lists the nodes.
 func (s *clusterStatus) Run(t *terminal) error {
-	text, err := s.call(http.MethodGet, "/api/v1/cluster", nil)
-	if err != nil {
-		return err
-	}
 	var m ops.Members
-	if err := decodeAnswer(text, &m); err != nil {
-		return err
-	}
-	if err := t.print(s.JSON, text, func() { t.printMembers(&m, &s.operator) }); err != nil {
+	if err := s.read(t, s.JSON, "/api/v1/cluster", &m, func() { t.printMembers(&m, &s.operator) }); err != nil {
 		return err
 	}
 	switch {

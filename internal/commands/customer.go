@@ -2,7 +2,6 @@ package commands
 
 import (
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -29,15 +28,8 @@ too many wrong attempts are not on the list; "netbank customers show" tells of t
 
 // Run lists the blocked customers.
 func (c *customerBlocked) Run(t *terminal) error {
-	text, err := c.call(http.MethodGet, fmt.Sprintf("/api/v1/blocks?after=%d", c.After), nil)
-	if err != nil {
-		return err
-	}
 	var v ops.Blocks
-	if err := decodeAnswer(text, &v); err != nil {
-		return err
-	}
-	return t.print(c.JSON, text, func() {
+	return c.read(t, c.JSON, fmt.Sprintf("/api/v1/blocks?after=%d", c.After), &v, func() {
 		if v.All == 0 {
 			t.say("No customer is blocked.")
 			return
@@ -80,15 +72,8 @@ var lockText = map[string]string{
 
 // Run shows the customer's state.
 func (c *customerShow) Run(t *terminal) error {
-	text, err := c.call(http.MethodGet, c.path(""), nil)
-	if err != nil {
-		return err
-	}
 	var v ops.CustomerState
-	if err := decodeAnswer(text, &v); err != nil {
-		return err
-	}
-	return t.print(c.JSON, text, func() {
+	return c.read(t, c.JSON, c.path(""), &v, func() {
 		t.say("%-9s %d", "customer", v.Customer)
 		for _, b := range v.EachBlock() {
 			t.say("%-9s since %s by %s: %s%s", "blocked", local(b.Since), b.Operator, b.Reason, numbered("block", b.Number))

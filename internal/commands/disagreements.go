@@ -42,15 +42,8 @@ func (c *disagreementsList) Run(t *terminal) error {
 	if c.All {
 		path += "?all=1"
 	}
-	text, err := c.call(http.MethodGet, path, nil)
-	if err != nil {
-		return err
-	}
 	var all ops.Disagreements
-	if err := decodeAnswer(text, &all); err != nil {
-		return err
-	}
-	return t.print(c.JSON, text, func() {
+	return c.read(t, c.JSON, path, &all, func() {
 		table := tabwriter.NewWriter(t.out, 0, 0, 2, ' ', 0)
 		head := "PAYMENT\tSTATE\tTHE CORE SAID\tFIRST SAID\tTIMES"
 		if c.All {

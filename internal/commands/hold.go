@@ -2,7 +2,6 @@ package commands
 
 import (
 	"cmp"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -27,22 +26,12 @@ files with named periods cover the whole gap, no disagreement is open, and every
 disagreement does not end it: reconcile once more. "netbank hold release" ends it in any case, with a second operator if that rule is on.`
 }
 
-type holdShow struct {
-	operator
-	JSON bool `name:"json" help:"Print JSON."`
-}
+type holdShow struct{ reading }
 
 // Run prints the hold.
 func (c *holdShow) Run(t *terminal) error {
-	text, err := c.call(http.MethodGet, "/api/v1/hold", nil)
-	if err != nil {
-		return err
-	}
 	var h ops.Hold
-	if err := decodeAnswer(text, &h); err != nil {
-		return err
-	}
-	return t.print(c.JSON, text, func() {
+	return c.read(t, c.JSON, "/api/v1/hold", &h, func() {
 		if h.Held {
 			t.printHold(&h)
 		} else {

@@ -2,7 +2,6 @@ package commands
 
 import (
 	"fmt"
-	"net/http"
 	"strings"
 	"text/tabwriter"
 
@@ -29,22 +28,12 @@ They are kept in the journal and apply on every node at once. Days begin at midn
 // noLimits is what status and limits show say about a bank without limits.
 const noLimits = "none, so a passkey pays any amount; to set some, see `netbank limits set --help`"
 
-type limitsShow struct {
-	operator
-	JSON bool `name:"json" help:"Print JSON."`
-}
+type limitsShow struct{ reading }
 
 // Run prints the limits.
 func (c *limitsShow) Run(t *terminal) error {
-	text, err := c.call(http.MethodGet, "/api/v1/limits", nil)
-	if err != nil {
-		return err
-	}
 	var v ops.BankLimits
-	if err := decodeAnswer(text, &v); err != nil {
-		return err
-	}
-	return t.print(c.JSON, text, func() { t.printLimits(&v) })
+	return c.read(t, c.JSON, "/api/v1/limits", &v, func() { t.printLimits(&v) })
 }
 
 func (t *terminal) printLimits(v *ops.BankLimits) {

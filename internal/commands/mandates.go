@@ -2,7 +2,6 @@ package commands
 
 import (
 	"fmt"
-	"net/http"
 	"net/url"
 	"strings"
 	"text/tabwriter"
@@ -40,15 +39,8 @@ type mandatesList struct {
 
 // Run lists the mandates.
 func (c *mandatesList) Run(t *terminal) error {
-	text, err := c.call(http.MethodGet, c.path("/mandates"), nil)
-	if err != nil {
-		return err
-	}
 	var v ops.Mandates
-	if err := decodeAnswer(text, &v); err != nil {
-		return err
-	}
-	return t.print(c.JSON, text, func() {
+	return c.read(t, c.JSON, c.path("/mandates"), &v, func() {
 		if len(v.Mandates) == 0 {
 			t.say("The customer has no mandate in force.")
 		} else {
@@ -81,22 +73,14 @@ func mandatePath(id string) string {
 }
 
 type mandatesShow struct {
-	operator
-	ID   string `arg:"" help:"The mandate's ID."`
-	JSON bool   `name:"json" help:"Print JSON."`
+	reading
+	ID string `arg:"" help:"The mandate's ID."`
 }
 
 // Run prints the mandate.
 func (c *mandatesShow) Run(t *terminal) error {
-	text, err := c.call(http.MethodGet, mandatePath(c.ID), nil)
-	if err != nil {
-		return err
-	}
 	var m ops.Mandate
-	if err := decodeAnswer(text, &m); err != nil {
-		return err
-	}
-	return t.print(c.JSON, text, func() {
+	return c.read(t, c.JSON, mandatePath(c.ID), &m, func() {
 		t.printFacts(m.Facts())
 		if m.Stale {
 			t.say(lastKnownState)

@@ -2,7 +2,6 @@ package commands
 
 import (
 	"fmt"
-	"net/http"
 	"net/url"
 	"text/tabwriter"
 
@@ -28,22 +27,12 @@ A personal token is used like the shared one, with --operator-token-file or in t
 up payments and customers, and block a customer. With approval on and two operators, adding another needs a second operator.`
 }
 
-type operatorsList struct {
-	operator
-	JSON bool `name:"json" help:"Print JSON."`
-}
+type operatorsList struct{ reading }
 
 // Run lists the operators.
 func (c *operatorsList) Run(t *terminal) error {
-	text, err := c.call(http.MethodGet, "/api/v1/operators", nil)
-	if err != nil {
-		return err
-	}
 	var all ops.Operators
-	if err := decodeAnswer(text, &all); err != nil {
-		return err
-	}
-	return t.print(c.JSON, text, func() {
+	return c.read(t, c.JSON, "/api/v1/operators", &all, func() {
 		table := tabwriter.NewWriter(t.out, 0, 0, 2, ' ', 0)
 		fmt.Fprintln(table, "NAME\tROLE\tADDED\tBY")
 		for _, o := range all.Operators {
@@ -99,15 +88,8 @@ type approvalsList operatorsList
 
 // Run lists the requests.
 func (c *approvalsList) Run(t *terminal) error {
-	text, err := c.call(http.MethodGet, "/api/v1/approvals", nil)
-	if err != nil {
-		return err
-	}
 	var all ops.Approvals
-	if err := decodeAnswer(text, &all); err != nil {
-		return err
-	}
-	return t.print(c.JSON, text, func() {
+	return c.read(t, c.JSON, "/api/v1/approvals", &all, func() {
 		switch {
 		case !all.Approval:
 			t.say("Approval is off.")

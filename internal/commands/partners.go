@@ -44,15 +44,16 @@ type reading struct {
 	JSON bool `name:"json" help:"Print JSON."`
 }
 
-func (c *reading) read(t *terminal, path string, into any, lines func()) error {
-	text, err := c.call(http.MethodGet, path, nil)
+// read gets path, decodes the answer, and prints it as JSON or by lines.
+func (o *operator) read(t *terminal, asJSON bool, path string, into any, lines func()) error {
+	text, err := o.call(http.MethodGet, path, nil)
 	if err == nil {
 		err = decodeAnswer(text, into)
 	}
 	if err != nil {
 		return err
 	}
-	return t.print(c.JSON, text, lines)
+	return t.print(asJSON, text, lines)
 }
 
 type partnersList struct{ reading }
@@ -60,7 +61,7 @@ type partnersList struct{ reading }
 // Run lists the partners.
 func (c *partnersList) Run(t *terminal) error {
 	var list ops.PartnerList
-	return c.read(t, "/api/v1/partners", &list, func() {
+	return c.read(t, c.JSON, "/api/v1/partners", &list, func() {
 		if len(list.Partners) == 0 {
 			t.say(`There is no partner. Add some with "netbank partners import".`)
 			return
@@ -114,7 +115,7 @@ type partnersShow struct {
 // Run shows the partner.
 func (c *partnersShow) Run(t *terminal) error {
 	var p ops.PartnerState
-	return c.read(t, partnerPath(c.Partner), &p, func() {
+	return c.read(t, c.JSON, partnerPath(c.Partner), &p, func() {
 		line := func(what, format string, args ...any) { t.say("%-14s %s", what, fmt.Sprintf(format, args...)) }
 		list := func(what, none string, all []string) {
 			line(what, "%s", cmp.Or(strings.Join(all, "\n"+strings.Repeat(" ", 15)), none))
@@ -205,7 +206,7 @@ type partnersWebhooks struct {
 func (c *partnersWebhooks) Run(t *terminal) error {
 	var log ops.WebhookLog
 	query := url.Values{"id": {c.ID}, "failed": {strconv.FormatBool(c.Failed)}}
-	return c.read(t, partnerPath(c.Partner)+"/webhooks?"+query.Encode(), &log, func() {
+	return c.read(t, c.JSON, partnerPath(c.Partner)+"/webhooks?"+query.Encode(), &log, func() {
 		w := tabwriter.NewWriter(t.out, 0, 0, 2, ' ', 0)
 		if len(log.Attempts) > 0 {
 			fmt.Fprintln(w, "TIME\tPAYMENT OR MANDATE\tSTATUS\tRESULT\tDURATION\tSERVER\tANSWER")

@@ -62,10 +62,7 @@ func (o *operator) fetchPlan(name string) (*ops.Plans, *ops.ListedPlan, error) {
 	return nil, nil, usage("there is no plan %.40q; the plans are %s", name, strings.Join(names, ", "))
 }
 
-type planList struct {
-	operator
-	JSON bool `name:"json" help:"Print JSON."`
-}
+type planList struct{ reading }
 
 // Run prints the plans and their activations.
 func (c *planList) Run(t *terminal) error {
@@ -107,9 +104,8 @@ func (c *planShow) Run(t *terminal) error {
 }
 
 type planPreview struct {
-	operator
+	reading
 	Name string `arg:"" help:"Name of the plan."`
-	JSON bool   `name:"json" help:"Print JSON."`
 }
 
 // Run prints the differences between the plan and what is in force without one.

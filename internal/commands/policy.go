@@ -34,10 +34,7 @@ Commands that change something show the effect and ask first. --yes skips the qu
 outcome is not known yet: look with "netbank policy show". All exit codes: "netbank --help-all".`
 }
 
-type policyShow struct {
-	operator
-	JSON bool `name:"json" help:"Print JSON."`
-}
+type policyShow struct{ reading }
 
 // fetchPolicy fetches the policy.
 func (o *operator) fetchPolicy() (p ops.Policy, text []byte, err error) {

@@ -1,8 +1,6 @@
 package commands
 
 import (
-	"net/http"
-
 	"netbank/frontend/ops"
 )
 
@@ -23,22 +21,12 @@ partners can refund it. When the journal stores as many payments, receipts and e
 "netbank status" warns from 70 % on. The settings are kept in the journal and apply on every node. Any coordinator can be asked.`
 }
 
-type retentionShow struct {
-	operator
-	JSON bool `name:"json" help:"Print JSON."`
-}
+type retentionShow struct{ reading }
 
 // Run prints the retention.
 func (c *retentionShow) Run(t *terminal) error {
-	text, err := c.call(http.MethodGet, "/api/v1/retention", nil)
-	if err != nil {
-		return err
-	}
 	var v ops.Retention
-	if err := decodeAnswer(text, &v); err != nil {
-		return err
-	}
-	return t.print(c.JSON, text, func() {
+	return c.read(t, c.JSON, "/api/v1/retention", &v, func() {
 		t.say("payments  kept in full for %d days after their creation", v.PaymentDays)
 		t.say("receipts  kept for %d days after the payment's end", v.ReceiptDays)
 		t.say("stored    %s", v.Usage())

@@ -382,10 +382,7 @@ func (c *scaleApprove) Run(t *terminal) error {
 	return c.change(t, "/api/v1/scale/"+c.Lever+"/approve", ops.ApproveRequest{Number: pending.Number, Reason: c.Reason}, nil)
 }
 
-type scaleStatus struct {
-	operator
-	JSON bool `name:"json" help:"Print JSON."`
-}
+type scaleStatus struct{ reading }
 
 // Help is what `netbank scale status --help` says first.
 func (*scaleStatus) Help() string {

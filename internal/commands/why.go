@@ -2,7 +2,6 @@ package commands
 
 import (
 	"errors"
-	"net/http"
 	"net/url"
 	"strings"
 	"time"
@@ -48,15 +47,8 @@ func (y *why) Run(t *terminal) error {
 			return err
 		}
 	}
-	text, err := y.call(http.MethodGet, "/api/v1/support/"+url.PathEscape(y.Reference), nil)
-	if err != nil {
-		return err
-	}
 	var e ops.Case
-	if err := decodeAnswer(text, &e); err != nil {
-		return err
-	}
-	return t.print(y.JSON, text, func() { t.printWhy(&e) })
+	return y.read(t, y.JSON, "/api/v1/support/"+url.PathEscape(y.Reference), &e, func() { t.printWhy(&e) })
 }
 
 // findNewest sets the reference to the newest payment that the search finds. What else there is goes to standard error.
