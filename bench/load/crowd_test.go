@@ -54,11 +54,10 @@ type paper struct {
 }
 
 type dueStep struct {
-	at      time.Duration
-	n       int64
-	step    int
-	waited  time.Duration
-	arrived time.Duration
+	at     time.Duration
+	n      int64
+	step   int
+	waited time.Duration
 }
 
 type dueSteps []dueStep
@@ -87,7 +86,7 @@ func onPaper(s *stalls, lines int, arrivals []time.Duration, slo time.Duration) 
 		free  = make([]time.Duration, lines)
 	)
 	for n, at := range arrivals {
-		heap.Push(&queue, dueStep{at: at, n: int64(n), arrived: at})
+		heap.Push(&queue, dueStep{at: at, n: int64(n)})
 		second(at).Offered++
 	}
 	for len(queue) > 0 {

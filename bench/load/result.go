@@ -3,6 +3,7 @@ package load
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -165,11 +166,7 @@ func (s *Second) add(o *Second) {
 
 // addReasons adds the counts of reasons to others. At most reasonsMax reasons are counted separately.
 func addReasons(into, from map[string]int64) {
-	names := make([]string, 0, len(from))
-	for why := range from {
-		names = append(names, why)
-	}
-	slices.Sort(names) // the order of a map must not decide which ones are counted as "other"
+	names := slices.Sorted(maps.Keys(from)) // the order of a map must not decide which ones are counted as "other"
 	for _, why := range names {
 		addReason(into, why, from[why])
 	}

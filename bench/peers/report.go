@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"os"
 	"path/filepath"
@@ -90,11 +91,7 @@ func newResults(records []record) *results {
 }
 
 func (r *results) seedsText() string {
-	var all []uint64
-	for s := range r.seeds {
-		all = append(all, s)
-	}
-	slices.Sort(all)
+	all := slices.Sorted(maps.Keys(r.seeds))
 	if len(all) == 1 {
 		return fmt.Sprintf("one seed (%d)", all[0])
 	}

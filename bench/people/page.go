@@ -41,7 +41,6 @@ type sheet struct {
 	kind   kind
 	known  known
 	status int
-	at     string // the page's own address
 	step   string // name of the step in the address
 	why    string // reason in the address, if it has one
 
@@ -73,7 +72,7 @@ func readSheet(at string, r *load.Response, shop string) sheet {
 }
 
 func readPage(at string, status int, body []byte, shop string) sheet {
-	p := sheet{at: at, status: status}
+	p := sheet{status: status}
 	p.step, p.why = stepOf(at)
 	for rest := body; p.kind == tells; {
 		_, after, _ := bytes.Cut(rest, []byte("<form "))

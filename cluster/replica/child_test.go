@@ -190,14 +190,7 @@ func replayed(t *testing.T, dir string) (sum [64]byte) {
 			t.Fatal(err)
 		}
 	}
-	live := machine.Digest()
-	stored, err := machine.StoreDigest()
-	if err != nil {
-		t.Fatal(err)
-	}
-	copy(sum[:32], live[:])
-	copy(sum[32:], stored[:])
-	return sum
+	return digestOfMachine(t, machine)
 }
 
 // Applying the whole log to an empty journal must give the same state as a snapshot and the log after it, even if the

@@ -188,13 +188,7 @@ func propose(t testing.TB, r *Replica, commands ...*command.Command) Outcome {
 func digest(t testing.TB, r *Replica) (sum [64]byte) {
 	t.Helper()
 	r.View(func(m *journal.Machine) {
-		live := m.Digest()
-		stored, err := m.StoreDigest()
-		if err != nil {
-			t.Fatal(err)
-		}
-		copy(sum[:32], live[:])
-		copy(sum[32:], stored[:])
+		sum = digestOfMachine(t, m)
 	})
 	return sum
 }

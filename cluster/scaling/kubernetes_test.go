@@ -22,7 +22,6 @@ const podsURL = "/api/v1/namespaces/bank/pods"
 // apiServer simulates the part of Kubernetes that is needed to scale one Deployment, including the checks of a real
 // server.
 type apiServer struct {
-	t *testing.T
 	sync.Mutex
 	token     string
 	version   int
@@ -111,7 +110,7 @@ func (a *apiServer) said() []string {
 // kubernetes returns a provider with its server, and the directory of its service account.
 func kubernetes(t *testing.T) (*Kubernetes, *apiServer, string) {
 	t.Helper()
-	a := &apiServer{t: t, token: "first", version: 7, replicas: 2, running: 2}
+	a := &apiServer{token: "first", version: 7, replicas: 2, running: 2}
 	server := httptest.NewTLSServer(a)
 	t.Cleanup(server.Close)
 	dir := t.TempDir()

@@ -2,8 +2,10 @@ package simulated
 
 import (
 	"errors"
+	"maps"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -238,10 +240,7 @@ func (s *Server) forget(k *link) {
 // inside goes on.
 func (s *Server) CloseConnections() int {
 	s.mu.Lock()
-	open := make([]*link, 0, len(s.links))
-	for k := range s.links {
-		open = append(open, k)
-	}
+	open := slices.Collect(maps.Keys(s.links))
 	s.mu.Unlock()
 	for _, k := range open {
 		k.end(nil)

@@ -98,19 +98,14 @@ func checkCampaignContract(c *contract) {
 func TestCampaign_AProposedOneIsAdvisedUntilItIsGranted(t *testing.T) {
 	h, j := campaignPort(t)
 	c := &contract{t: t, spec: document(t), seen: map[string]bool{}}
-	says := func(answer string, texts ...string) {
-		t.Helper()
-		for _, text := range texts {
-			if wanted, not := strings.CutPrefix(text, "!"); strings.Contains(answer, wanted) == not {
-				t.Errorf("%s\nis wrong about %s", answer, text)
-			}
-		}
-	}
 	grant := func(query, fields string, status int, texts ...string) {
 		t.Helper()
-		says(c.check(h, "POST", campaignPath+"/grant", query, `{"reason":"x"`+fields+`}`, status), texts...)
+		saysAll(t, c.check(h, "POST", campaignPath+"/grant", query, `{"reason":"x"`+fields+`}`, status), texts...)
 	}
-	advice := func(texts ...string) { t.Helper(); says(c.check(h, "GET", "/api/v1/status", "", "", 200), texts...) }
+	advice := func(texts ...string) {
+		t.Helper()
+		saysAll(t, c.check(h, "GET", "/api/v1/status", "", "", 200), texts...)
+	}
 	grants := func(want ...uint32) {
 		t.Helper()
 		if steps := j.m.Schedule().Campaigns[0].Steps; !slices.Equal([]uint32{steps[0].Granted, steps[1].Granted}, want) {

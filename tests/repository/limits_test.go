@@ -107,13 +107,10 @@ var limitSources = map[string]string{
 }
 
 func TestEverythingIsBounded_ThePageOfLimitsHasTheValuesOfTheCode(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(root, "docs", "reference", "limits.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	page := readPage(t, "docs/reference/limits.md")
 	code, seen := newCodeValues(t), map[string]bool{}
 	link := regexp.MustCompile(`\[(.*?)\]\(.*?\)`)
-	for line := range strings.Lines(string(page)) {
+	for line := range strings.Lines(page) {
 		cells := strings.Split(line, " | ")
 		if len(cells) != 3 || cells[0] == "| what" || cells[0] == "| ---" {
 			continue

@@ -10,11 +10,8 @@ import (
 
 // The table of invariants in docs/internals/architecture.md names packages; each must hold a test that bears the invariant's name.
 func TestEveryPromiseHasTestsThatBearItsName(t *testing.T) {
-	text, err := os.ReadFile(filepath.Join(root, "docs", "internals", "architecture.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, table, ok := strings.Cut(string(text), "## Invariants")
+	text := readPage(t, "docs/internals/architecture.md")
+	_, table, ok := strings.Cut(text, "## Invariants")
 	if !ok {
 		t.Fatal("docs/internals/architecture.md has no section Invariants")
 	}
@@ -41,11 +38,8 @@ func TestEveryPromiseHasTestsThatBearItsName(t *testing.T) {
 
 // Each of the rules that keep money safe ends with the packages that hold its tests.
 func TestEveryRuleHasTestsThatBearItsNumber(t *testing.T) {
-	text, err := os.ReadFile(filepath.Join(root, "docs", "internals", "architecture.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, rules, _ := strings.Cut(string(text), "## The rules that keep money safe")
+	text := readPage(t, "docs/internals/architecture.md")
+	_, rules, _ := strings.Cut(text, "## The rules that keep money safe")
 	rules, _, _ = strings.Cut(rules, "\n## ")
 	folders := regexp.MustCompile("`([^`]+)`")
 	all := regexp.MustCompile(`(?ms)^(\d)\. .*?\((`+"`[^)]*`"+`)\)$`).FindAllStringSubmatch(rules, -1)

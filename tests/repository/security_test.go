@@ -23,21 +23,18 @@ func TestSecurityTablesAreWholeAndNameWhatThereIs(t *testing.T) {
 	levels, verdicts := map[string]int{}, map[string]int{}
 	seen := map[string]bool{}
 	for _, document := range []string{"reference/asvs.md", "reference/security.md", "internals/extending.md", "../cluster/DESIGN.md"} {
-		text, err := os.ReadFile(filepath.Join(root, "docs", document))
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, m := range named.FindAllStringSubmatch(string(text), -1) {
+		text := readPage(t, "docs/"+document)
+		for _, m := range named.FindAllStringSubmatch(text, -1) {
 			if !tests[m[1]] {
 				t.Errorf("docs/%s names %s, and there is no such test", document, m[1])
 			}
 		}
-		for _, m := range files.FindAllStringSubmatch(string(text), -1) {
+		for _, m := range files.FindAllStringSubmatch(text, -1) {
 			if _, err := os.Stat(filepath.Join(root, m[1])); err != nil {
 				t.Errorf("docs/%s names %s: %v", document, m[1], err)
 			}
 		}
-		for line := range strings.Lines(string(text)) {
+		for line := range strings.Lines(text) {
 			cells := strings.Split(line, "|")
 			if len(cells) != 7 || !number.MatchString(strings.TrimSpace(cells[1])) {
 				continue
@@ -55,13 +52,10 @@ func TestSecurityTablesAreWholeAndNameWhatThereIs(t *testing.T) {
 	if levels["1"] != asvsFirst || levels["2"] != asvsSecond || levels["3"] == 0 {
 		t.Errorf("docs/reference/asvs.md has %v requirements by level, want %d of level 1 and %d of level 2", levels, asvsFirst, asvsSecond)
 	}
-	text, err := os.ReadFile(filepath.Join(root, "docs", "reference", "asvs.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	text := readPage(t, "docs/reference/asvs.md")
 	for level, name := range map[string]string{"1": "1", "2": "2", "3": "3 (payments)"} {
 		row := fmt.Sprintf("\n| %s | %d | %d | %d |\n", name, verdicts[level+" met"], verdicts[level+" n/a"], verdicts[level+" not met"])
-		if !strings.Contains(string(text), row) {
+		if !strings.Contains(text, row) {
 			t.Errorf("docs/reference/asvs.md does not count its own verdicts as%s", row)
 		}
 	}
