@@ -132,6 +132,17 @@ func TestOnlyTheVerdictSaysWhetherMoreWorkersHelp(t *testing.T) {
 	f(verdict.CoreSlow, expansion.LimitNone, "What would not help:</b> More nodes")
 }
 
+func TestNow_ACalmBankNamesOnlyABottleneckThatWorkersWouldEase(t *testing.T) {
+	for limit, want := range map[expansion.Limit]string{expansion.LimitCore: "!Bottleneck", expansion.LimitSignIn: "More workers help"} {
+		levers := newFakeSettings()
+		levers.found = &expansion.Finding{Limit: limit, Text: "busy"}
+		h := changedPort(t, io.Discard, &fakeBank{}, three(), func(c *Config) {
+			c.Monitor, c.Levers = monitorOf(verdict.Finding{Level: verdict.Good, Cause: verdict.None}), levers
+		})
+		saysAll(t, send(h, "GET", "/", token, "").Body.String(), want)
+	}
+}
+
 func TestNow_FiguresAgreeWithTheVerdict(t *testing.T) {
 	b, m := &fakeBank{}, monitorOf(verdict.Finding{Level: verdict.Degraded, Cause: verdict.AtCapacity})
 	b.status.Role, b.status.Line.On, b.status.Line.Closed, b.status.Line.Waiting, b.status.Line.Room.There = "leader", true, true, 4321, 4321

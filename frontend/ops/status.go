@@ -10,6 +10,7 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/phrase"
 	"netbank/cluster/replica"
+	"netbank/cluster/scaling/expansion"
 	"netbank/cluster/verdict"
 	"netbank/frontend/money"
 	"netbank/frontend/ops/internal/api"
@@ -169,7 +170,9 @@ func (s *nodeStatus) judge() {
 		}
 		s.advise(line)
 	}
-	if l := s.Bottleneck; l != nil && l.Advice() != "" && !s.diagnosed() {
+	// Calls wait for the core now and then on any day, which calls for nothing while the verdict finds no cause.
+	calm := s.Health != nil && s.Health.Cause == verdict.None
+	if l := s.Bottleneck; l != nil && l.Advice() != "" && !s.diagnosed() && (!calm || l.What != expansion.LimitCore.String()) {
 		s.advise(phrase.New("advice.bottleneck", "what", l.Phrase.Or(l.Text), "advice", api.LimitAdviceOf(l)))
 	}
 	if s.leaving != nil {
