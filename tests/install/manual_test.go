@@ -38,7 +38,7 @@ func happens(command string) step { return step{command: command} }
 
 var (
 	// checkout is one whose programs are built.
-	checkout = happens(`ln -s "$source"/{Makefile,LICENSE,deploy,docs} . && ln -s /run/programs bin && make() { command make -o build "$@"; }`)
+	checkout = happens(`ln -s "$source"/{Makefile,LICENSE,*.md,bench,deploy,docs} . && ln -s /run/programs bin && make() { command make -o build "$@"; }`)
 	ctrlC    = happens(`for job in $(jobs -p); do kill -- -$job; while kill -0 -- -$job; do sleep 0.1; done; done; wait`)
 
 	// installed is a bank on three machines behind HAProxy, with the simulated core in place of the bank's.
