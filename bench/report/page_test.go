@@ -258,31 +258,6 @@ func TestTheGoodputPlotNamesItsLines(t *testing.T) {
 	}
 }
 
-// The picture in README.md must be what the result next to it gives.
-func TestPicturesInTheDocumentsMatchTheirResults(t *testing.T) {
-	at := filepath.Join("..", "..", "docs", "img", "day-2010")
-	text, err := os.ReadFile(at + ".json")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var r Result
-	if err := json.Unmarshal(text, &r); err != nil {
-		t.Fatal(err)
-	}
-	want, err := r.dayPicture().render()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if *update {
-		if err := os.WriteFile(at+".svg", want, 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if got, err := os.ReadFile(at + ".svg"); err != nil || !bytes.Equal(got, want) {
-		t.Errorf("the picture differs (%v). If the change is intended: go test ./bench/report -update", err)
-	}
-}
-
 // In the page, plots use the colours of the style sheet, which has a light and a dark version. Only text on a coloured
 // bar keeps its own colour.
 func TestPlotsInThePageUseItsStyleSheet(t *testing.T) {

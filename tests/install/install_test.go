@@ -98,7 +98,7 @@ func TestFromThePackages(t *testing.T) {
 		"dpkg-deb -x dist/*.deb deb", "dpkg-deb -f dist/*.deb", "grep ExecStart= deb/usr/lib/systemd/system/netbank-coordinator.service",
 		"mkdir archive", "tar -xf dist/*.tar.gz --strip-components=1 -C archive", "diff -r archive/bin deb/usr/bin", "archive/bin/netbank --version",
 	}, ".deb: OK", ".tar.gz: OK", "Version: "+version(t), "Architecture: "+runtime.GOARCH, "ExecStart=/usr/bin/netbank serve", "netbank "+version(t)+", ")
-	s.expect([]string{"cmp {archive,deb/usr}/share/doc/netbank/commands.md", "cat archive/share/doc/netbank/{commands,README,docs/runbook}.md"},
+	s.expect([]string{"cmp {archive,deb/usr}/share/doc/netbank/commands.md", "cat archive/share/doc/netbank/{commands.md,README.md,docs/runbook.md}"},
 		"# Runbook", "## Run it", "Exit codes:", "--bank-logo=FILE", "## netbank cluster\n", "## netbank cluster rotate-authority\n", "## netbank-lab bench\n", "--kill-leader")
 	bin := filepath.Join(s.home, "deb/usr/bin")
 	takePayments(t, bin)
