@@ -119,7 +119,7 @@ func (c *Pages) autoRefresh(q *request, view *web.Message, t *messagePage) {
 		view.Paused, view.Follow, view.Primary = true, "", &web.Link{Href: t.self, Text: c.text(q, "resume")}
 		return
 	default:
-		view.Pause = &web.Link{Href: stay, Text: c.text(q, "pause")}
+		view.Pace = &web.Link{Href: stay, Text: c.text(q, "pause")}
 		if q.slowPoll {
 			t.after = max(t.after, cmp.Or(t.slowAfter, slowPollSeconds))
 		}

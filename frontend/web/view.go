@@ -265,9 +265,9 @@ type Message struct {
 	Also        *Link  // another thing to do; nil if there is none
 	Follow      string // what will happen by itself
 	Stay        *Link  // prevents that the page leaves; nil if it does not
-	Pause       *Link  // pauses the updates; nil if there are none
+	Pace        *Link  // pauses the updates; nil if there are none
 	Paused      bool   // they are paused, and Primary resumes them
-	Hurried     bool   // the next page comes so soon that nobody finds Pause or Stay in time: that link has the focus
+	Hurried     bool   // the next page comes so soon that nobody finds Pace or Stay in time: that link has the focus
 	Cancel      *Form
 	Offer       *Offer        // nil if there is none
 	Passkey     *PasskeyOffer // the same
@@ -281,7 +281,7 @@ type Translation struct {
 }
 
 // leaves reports whether the page goes elsewhere within seconds. Then it says so first.
-func (v *Message) leaves() bool { return v.Hurried && v.Stay != nil }
+func (v *Message) leaves() bool { return v.Hurried && v.Stay != nil && v.Pace == nil }
 
 // Line is a place in the waiting room, or in the queue of confirmations.
 type Line struct {

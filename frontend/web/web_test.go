@@ -133,7 +133,7 @@ func everyPage(locale Locale, text, address string) []View {
 		&NewPasskey{Frame: frame, Action: address, CSRF: text, Options: text, Name: text},
 		&Factors{Frame: frame, Done: text, Passkeys: []Passkey{{Name: text, When: text, Value: text, CSRF: text, Remove: text}}, Add: link, Rows: []Row{{Term: text, Text: text}}},
 		&Factors{Frame: frame, None: text},
-		&Message{Frame: frame, Tone: text, Heading: text, Paragraphs: []string{text}, Line: &Line{Ahead: text, Wait: text, At: text}, Order: &order, Primary: link, Also: link, Follow: text, Stay: link, Pause: link, Paused: true, Hurried: true, Cancel: form, Offer: &Offer{text, *link}},
+		&Message{Frame: frame, Tone: text, Heading: text, Paragraphs: []string{text}, Line: &Line{Ahead: text, Wait: text, At: text}, Order: &order, Primary: link, Also: link, Follow: text, Stay: link, Pace: link, Paused: true, Hurried: true, Cancel: form, Offer: &Offer{text, *link}},
 		&Payments{Frame: frame, Note: text, Intro: text, Rows: []Payment{{Href: address, CreditorName: text, Amount: text, When: text, Tone: text, State: text, Number: text, Kind: text}}, Older: link, Newest: link},
 		&Payments{Frame: frame, None: text, Later: true},
 		&Security{Frame: frame, Done: text, Action: address, CSRF: text, Username: text, Since: text, Limits: []DailyLimit{{Currency: text, Rows: order.Terms.Rows, Hint: text, Action: address}}},
