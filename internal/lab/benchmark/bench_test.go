@@ -144,7 +144,7 @@ func TestThroughputExpressMeasuresDebitsBesideAHelloWorld(t *testing.T) {
 		made := int64(0)
 		for _, name := range phases {
 			p := r.Phase(name)
-			if p == nil || p.Completed == 0 || p.Baseline == nil || p.Baseline.Ratio <= 0 {
+			if p == nil || p.Completed == 0 || p.Baseline == nil || p.Baseline.Ratio <= 0 || p.SustainedPerSecond <= 0 {
 				t.Fatalf("%s nodes, phase %s: %+v", nodes, name, p)
 			}
 			made += p.Completed
