@@ -54,9 +54,9 @@ func withoutShippedPlans(lines []string) []string {
 	return lines
 }
 
-// derived matches the paths of values that come from the program or the clock: previews, and the minutes for which the
+// derived matches the paths of values that come from the program or the clock: previews, advice, and the minutes for which the
 // bank has been open.
-var derived = regexp.MustCompile(`^plans\..*\.(effect(Phrases)?\[|after\.)|\.(availability\.|asOf$|bookable$)`)
+var derived = regexp.MustCompile(`^hold\.next|^plans\..*\.(effect(Phrases)?\[|after\.)|\.(availability\.|asOf$|bookable$)`)
 
 // stored reports whether a line is about the data, and not about the program or the moment of opening it.
 func stored(line string, opening time.Time) bool {
@@ -71,16 +71,24 @@ func stored(line string, opening time.Time) bool {
 	return err != nil || at.Before(opening) || at.After(opening.Add(10*time.Minute))
 }
 
-// writeData stores every kind of record, brings a payment into every state, and takes a backup and with it a snapshot.
+// writeData restores a bank, stores every kind of record, brings a payment into every state, and takes a backup and with it a snapshot.
 // Then it stores every kind again and kills the node, so that those records are only in the log.
 func writeData(t *testing.T, dir string) *node {
 	fingerprint := writeCertificate(t, dir)
 	core, coreAdmin := startCore(t)
 	check(t, os.Mkdir(filepath.Join(dir, archiveDir), 0o700))
 	messages := startGateway(t)
-	n := startNode(t, dir, "--data-dir", filepath.Join(dir, dataDir), "--core-addr", core, "--core-refunds",
-		"--archive", filepath.Join(dir, archiveDir), "--message-gateway", messages.URL, "--risk-url", startRiskEngine(t))
-	r := newRecording(t, n, fingerprint, coreAdmin)
+	flags := []string{
+		"--data-dir", filepath.Join(dir, dataDir), "--core-addr", core, "--core-refunds", "--hold-payments",
+		"--archive", filepath.Join(dir, archiveDir), "--message-gateway", messages.URL, "--risk-url", startRiskEngine(t),
+	}
+	r := seededRecording(t, startNode(t, dir, append(flags, "--clock-file", writeOffset(t, -beforeRestore))...), fingerprint, coreAdmin)
+	lost := r.loseDebits(dir)
+	r.connect(startNode(t, dir, flags...))
+	r.endHold(lost)
+	r.awaitMerged(dir)
+	r.resolve(lost, 0)
+	r.enrolPayer()
 	writeIndex := func(name string) {
 		text, err := json.Marshal(r.index)
 		check(t, err)
@@ -93,6 +101,7 @@ func writeData(t *testing.T, dir string) *node {
 	first, debit := r.useMandates(paid)
 	r.planSale("before", "--for", "2h")
 	imported := r.administer(100)
+	r.protect(100)
 	r.debit(imported, noticeSent, "settled")
 	messages.await(t, noticeSent)
 	r.index.Cursor = r.newestCursor()
@@ -128,6 +137,8 @@ func writeData(t *testing.T, dir string) *node {
 	check(t, r.operate("mandates", "revoke", first, "--reason", "the customer called", "--yes"))
 	r.planSale("after", "--for", "1h", "--at", time.Now().Add(48*time.Hour).Format(time.RFC3339))
 	r.administer(200)
+	r.protect(200)
+	r.resolve(lost, 1)
 	messages.Close()
 	r.debit(imported, noticeWaiting, "settled")
 	r.awaitApproval()
@@ -142,5 +153,5 @@ func writeData(t *testing.T, dir string) *node {
 	r.kill()
 	writeIndex("directory")
 	writeIndex("archive")
-	return n
+	return r.node
 }

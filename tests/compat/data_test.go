@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -66,7 +67,11 @@ func TestReleasedDataOpens(t *testing.T) {
 
 				// Customers can sign in only while there is a core.
 				core, _ := startCore(t)
-				openData(t, unpack(t, fixtures), core).checkCredentials(t, extra)
+				n = openData(t, unpack(t, fixtures), core, "--message-gateway", startGateway(t).URL)
+				n.checkCredentials(t, extra)
+				if name == "directory" { // a restore ends them
+					n.checkResetCodes(t, extra.ResetCodes)
+				}
 			})
 		}
 	})
@@ -179,6 +184,20 @@ func (n *node) checkCredentials(t *testing.T, extra index) {
 	}
 }
 
+// checkResetCodes enters each code, which must lead on to the second factor.
+func (n *node) checkResetCodes(t *testing.T, codes []resetCode) {
+	t.Helper()
+	for _, c := range codes {
+		r := &recording{node: n, t: t, payer: n.customer(t, c.Username)}
+		page := r.open("/reset")
+		page.Forms = []flow.Form{*page.Asks("username")} // the other is for passkeys
+		page = r.submit(page, "/reset", map[string]string{"username": c.Username, "code": c.Code})
+		if !strings.Contains(page.URL, "/reset-factor") {
+			t.Errorf("the reset code of %s leads to %s", c.Username, page.URL)
+		}
+	}
+}
+
 func openingTime(t *testing.T, dir string) time.Time {
 	t.Helper()
 	at, err := time.Parse(time.RFC3339, readLines(t, dir, clockFile)[0])
@@ -190,19 +209,33 @@ func openingTime(t *testing.T, dir string) time.Time {
 // the longest core timeout, an authorised payment stays authorised while it is compared.
 func openData(t *testing.T, dir, core string, args ...string) *node {
 	t.Helper()
-	offset := filepath.Join(t.TempDir(), "offset")
-	check(t, os.WriteFile(offset, []byte(time.Until(openingTime(t, dir)).String()), 0o600))
+	offset := writeOffset(t, time.Until(openingTime(t, dir)))
 	args = append(args, "--data-dir", filepath.Join(dir, dataDir), "--clock-file", offset, "--core-addr", core, "--core-limit", "1m", "--core-refunds")
 	return startNode(t, dir, args...)
 }
 
+// writeOffset returns a file for --clock-file.
+func writeOffset(t *testing.T, offset time.Duration) string {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "offset")
+	check(t, os.WriteFile(file, []byte(offset.String()), 0o600))
+	return file
+}
+
 // index says how to read the records that not every release has. data.zip has one each for directory, backup and archive.
 type index struct {
-	Operator, Partner  []string  // paths below /api/v1 and /v1
-	Express            []express // to be repeated
-	Passkeys           []string  // names besides passkeyName
-	Cursor, LastCursor string    // of a reader of the feed, and of the release's last event
+	Operator, Partner  []string     // paths below /api/v1 and /v1
+	Express            []express    // to be repeated
+	Passkeys           []string     // names besides passkeyName
+	Cursor, LastCursor string       // of a reader of the feed, and of the release's last event
+	Revoked            []importLine // each has a revoked credential, which only an import shows
+	ResetCodes         []resetCode  // from support
 }
+
+// importLine is a line of a file of "customers" or "partners".
+type importLine struct{ Kind, Text string }
+
+type resetCode struct{ Username, Code string }
 
 // readIndex returns the index of "directory", "backup" or "archive". That of 0.1.0 is empty.
 func readIndex(t *testing.T, dir, name string) (x index) {
@@ -266,6 +299,13 @@ func (n *node) contents(t *testing.T, extra index) []string {
 	}
 	for _, path := range paths {
 		lines = append(lines, flatten(t, path, n.get(t, n.operatorURL+"/api/v1/"+path))...)
+	}
+	for i, line := range extra.Revoked {
+		_, answer, err := n.call(http.MethodPost, n.operatorURL+"/api/v1/"+line.Kind+"?dryRun=true", line.Text)
+		check(t, err)
+		var counts struct{ Imported, Failed, Warned, Widened, Waiting int }
+		check(t, json.Unmarshal(answer, &counts))
+		lines = append(lines, fmt.Sprintf("revoked[%d] %s = %+v", i, line.Kind, counts))
 	}
 	for i := range lines {
 		lines[i] = strings.ReplaceAll(lines[i], n.customerURL, "")

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -19,6 +20,7 @@ import (
 	"netbank/bench/flow"
 	"netbank/cluster/journal"
 	"netbank/session/passkeytest"
+	"netbank/tests/programs"
 )
 
 // recording uses a bank as its partner, customers and operators do, and notes how to read what they have stored.
@@ -32,17 +34,35 @@ type recording struct {
 	index     index
 }
 
-// newRecording imports the partner, whose certificate has the fingerprint, and the customers.
+// newRecording imports the partner, whose certificate has the fingerprint, and the customers, and gives the payer a passkey.
 func newRecording(t *testing.T, n *node, fingerprint, coreAdmin string) *recording {
-	n.get(t, n.operatorURL+"/readyz")
-	r := &recording{node: n, t: t, coreAdmin: coreAdmin, partner: n.newPartner(t), payer: n.customer(t, withPasskey)}
+	r := seededRecording(t, n, fingerprint, coreAdmin)
+	r.enrolPayer()
+	return r
+}
+
+// seededRecording is newRecording without the passkey, whose one-time code needs a right clock.
+func seededRecording(t *testing.T, n *node, fingerprint, coreAdmin string) *recording {
+	r := &recording{t: t, coreAdmin: coreAdmin}
+	r.connect(n)
 	r.seed(fingerprint)
-	check(t, r.payer.SignIn())
-	r.addPasskey(passkeyName)
 	month := time.Now().UTC().Format("2006-01")
 	r.index.Operator = []string{"partners", "retention", "plans", "campaigns", "reports/" + month, "limits", "operators", "approvals", "denials"}
 	r.index.Partner = []string{"campaigns", "reports/" + month, "statements/" + time.Now().UTC().Format(time.DateOnly)}
 	return r
+}
+
+// connect waits until a node is ready, and uses it from now on.
+func (r *recording) connect(n *node) {
+	n.get(r.t, n.operatorURL+"/readyz")
+	r.node = n
+	r.partner = n.newPartner(r.t)
+	r.payer = n.customer(r.t, withPasskey)
+}
+
+func (r *recording) enrolPayer() {
+	check(r.t, r.payer.SignIn())
+	r.addPasskey(passkeyName)
 }
 
 func (r *recording) send(method, url, body string) {
@@ -254,34 +274,88 @@ func (r *recording) administer(id int) (mandate string) {
 	dir, name := r.t.TempDir(), func(i int) string { return fmt.Sprint("user", id+i) }
 	r.act("operators", "add", fmt.Sprint("operator", id), "--role", "operator", "--out", filepath.Join(dir, "token"))
 	r.act("limits", "set", "--payment", fmt.Sprint("CNY=", 100*id), "--day", "CNY=50000", "--mandate-day", "CNY=5000")
-	r.send(http.MethodPost, r.operatorURL+"/api/v1/partners?reason=new", fmt.Sprintf(
-		`{"id": %d, "name": "Shop %[1]d", "fingerprints": ["%064[1]d"], "redirectURIs": [%q], "openPaymentsMax": 1, "createsPerSecond": 1, "pollsPerSecond": 1}`,
-		id, redirectURI))
+	r.send(http.MethodPost, r.operatorURL+"/api/v1/partners?reason=new", partnerLine(id, id))
 	r.act("partners", "lock", fmt.Sprint(id))
 	r.send(http.MethodPost, r.coreAdmin+"/accounts", fmt.Sprintf(`{"number": "6222%015d", "currency": "CNY", "balanceMinor": 10000000}`, id))
 	for i := range 3 {
-		r.send(http.MethodPost, r.operatorURL+"/api/v1/customers?reason=new", fmt.Sprintf(
-			`{"id": %d, "phone": "+8613800000%[1]d", "accounts": [{"number": "6222%015[1]d", "currency": "CNY"}], "username": %q, "password": %q}`,
-			id+i, name(i), password))
+		r.send(http.MethodPost, r.operatorURL+"/api/v1/customers?reason=new", customerLine(id+i, id+i))
 	}
 	r.act("customers", "recover", name(1))
 	r.act("customers", "remove", name(2))
-	writeLines(r.t, dir, "mandates.csv", []string{fmt.Sprintf(
-		"customer,account,agreement,partner,creditorAccount,creditorName,currency,debitMax,dayLimit,validTo\n"+
-			"%d,6222%015[1]d,XY%[1]d,1,6228480000000000001,商店,CNY,200.00,500.00,%s", id, time.Now().AddDate(1, 0, 0).Format(time.DateOnly))})
-	check(r.t, r.operate("mandates", "import", filepath.Join(dir, "mandates.csv"), "--reason", "moving in"))
-	mandate = journal.ImportedID(fmt.Sprint("XY", id)).String()
+	mandate = r.importMandate(id)
 	r.debit(mandate, riskyAmount, "rejected")
 	r.index.Operator = append(r.index.Operator, "customers/"+name(0), "customers/"+name(1), "mandates/"+mandate)
 	return mandate
 }
 
-// awaitApproval leaves a request that waits for a second operator.
-func (r *recording) awaitApproval() {
+func partnerLine(id, fingerprint int) string {
+	return fmt.Sprintf(
+		`{"id": %d, "name": "Shop %[1]d", "fingerprints": ["%064d"], "redirectURIs": [%q], "openPaymentsMax": 1, "createsPerSecond": 1, "pollsPerSecond": 1}`,
+		id, fingerprint, redirectURI)
+}
+
+// customerLine takes the last three digits of the phone number.
+func customerLine(id, phone int) string {
+	return fmt.Sprintf(`{"id": %d, "username": "user%[1]d", "accounts": [{"number": "6222%015[1]d", "currency": "CNY"}], "phone": "+8613800000%d", "password": %q}`,
+		id, phone, password)
+}
+
+// importMandate imports an agreement of the customer with the id, which is longer than a mandate may be.
+func (r *recording) importMandate(id int) string {
+	dir := r.t.TempDir()
+	writeLines(r.t, dir, "mandates.csv", []string{fmt.Sprintf(
+		"customer,account,agreement,partner,creditorAccount,creditorName,currency,debitMax,dayLimit,validTo\n"+
+			"%d,6222%015[1]d,XY%[1]d,1,6228480000000000001,商店,CNY,200.00,500.00,%s", id, time.Now().AddDate(5, 0, 0).Format(time.DateOnly))})
+	check(r.t, r.operate("mandates", "import", filepath.Join(dir, "mandates.csv"), "--reason", "moving in"))
+	return journal.ImportedID(fmt.Sprint("XY", id)).String()
+}
+
+// protect adds to the records of administer(id): lists of blocks and locks, revoked credentials, and a reset code from support.
+func (r *recording) protect(id int) {
+	robbed := id + 3
+	name := fmt.Sprint("user", robbed)
+	r.send(http.MethodPost, r.operatorURL+"/api/v1/customers?reason=new", customerLine(robbed, robbed))
+	for _, reason := range []string{"phone stolen", "court order"} {
+		check(r.t, r.operate("customers", "block", name, "--reason", reason, "--yes"))
+	}
+	hasty := r.addOperator(fmt.Sprint("hasty", id), "operator")
+	for _, verb := range []string{"block", "unblock"} {
+		check(r.t, hasty.operate("customers", verb, name, "--reason", "a mistake", "--yes"))
+	}
+	check(r.t, r.operate("partners", "lock", fmt.Sprint(id), "--reason", "key stolen", "--yes"))
+	r.index.Operator = append(r.index.Operator, "customers/"+name, fmt.Sprint("partners/", id))
+
+	// What is replaced during a block or a lock is revoked.
+	r.send(http.MethodPost, r.operatorURL+"/api/v1/customers?reason=theft", customerLine(robbed, robbed+1))
+	r.send(http.MethodPost, r.operatorURL+"/api/v1/partners?reason=theft", partnerLine(id, id+1))
+	r.index.Revoked = append(r.index.Revoked, importLine{"customers", customerLine(robbed, robbed)}, importLine{"partners", partnerLine(id, id)})
+
+	support := r.addOperator(fmt.Sprint("support", id), "support")
+	forgetful := fmt.Sprint("user", id)
+	check(r.t, support.operate("customers", "unlock", forgetful, "--reason", "mistyped"))
+	said := output(r.t, ".", programs.Bank, "customers", "reset-code", forgetful, "--reason", "forgotten", "--yes",
+		"--operator", r.operatorURL, "--operator-token-file", support.tokenFile)
+	r.index.ResetCodes = append(r.index.ResetCodes, resetCode{forgetful, string(regexp.MustCompile(`\d{4} \d{4} \d{4}`).Find(said))})
+}
+
+// addOperator returns the node as a new person uses it.
+func (r *recording) addOperator(name, role string) *node {
 	person := *r.node
 	person.tokenFile = filepath.Join(r.t.TempDir(), "token")
-	r.act("operators", "add", "ann", "--role", "operator", "--out", person.tokenFile)
-	r.act("approvals", "on")
+	r.act("operators", "add", name, "--role", role, "--out", person.tokenFile)
+	return &person
+}
+
+// awaitApproval leaves an import and a recovery that wait for a second operator.
+func (r *recording) awaitApproval() {
+	person := r.addOperator("ann", "operator")
+	r.act("approvals", "on", "--imports")
+	dir := r.t.TempDir()
+	writeLines(r.t, dir, "customers.ndjson", []string{customerLine(100, 999)})
+	err := person.operate("customers", "import", filepath.Join(dir, "customers.ndjson"), "--reason", "new phone")
+	if !strings.Contains(fmt.Sprint(err), "waiting for a second operator 1") {
+		r.t.Fatalf("the import does not wait: %v", err)
+	}
 	check(r.t, person.operate("customers", "recover", "settles", "--reason", "theft", "--yes"))
 }
 
