@@ -6,6 +6,9 @@ TOOL = $(GO) tool -modfile=.ci/tools.mod
 # A test file declares its tier with one of these build tags, or has none and runs in process. See CONTRIBUTING.md.
 TAGS = smoke,external,system,browser,strict,compat,benchmarks,simulator,generated,install
 RELEASES = $(notdir $(wildcard tests/compat/testdata/[0-9]*))
+# The releases from which a running cluster is upgraded: the two newest, so that the tests do not grow with each. `make test-long` takes all.
+UPGRADE_FROM := $(shell printf '%s\n' $(RELEASES) | sort -V | tail -n 2)
+export NETBANK_UPGRADE_FROM = $(UPGRADE_FROM)
 # `make lint` runs go vet; without -vet=off it would run again, for every way of compiling. Go's cache of results does not know the seed.
 GOTEST = $(GO) test -vet=off -timeout 20m $(if $(and $(SWEEP),$(filter 1,$(RAPID_SEED))),,-count=1)
 # $(call tier,TAG) runs the tests of a tier. Their results are not cached, because Go cannot see what other programs do.
@@ -93,9 +96,9 @@ test-extra: go-version
 	$(call stage,generated)
 	$(call stage,installation)
 
-test-long: ## test-all with every seed and scenario of the simulator, four times as many random histories, and a new seed
+test-long: ## test-all with upgrades from all releases, every seed and scenario of the simulator, four times as many random histories, and a new seed
 	@seed=$$((RANDOM + 1)); echo "TEST_SEED=$$seed"; \
-	$(MAKE) --no-print-directory test-all SWEEP= RAPID_CHECKS=400 RAPID_SEED=$$seed NETBANK_SEED=$$seed
+	$(MAKE) --no-print-directory test-all UPGRADE_FROM='$(RELEASES)' SWEEP= RAPID_CHECKS=400 RAPID_SEED=$$seed NETBANK_SEED=$$seed
 
 needs: ## install what `make test-all` needs besides Go
 	.ci/needs
@@ -140,14 +143,15 @@ bin/netbank-%: tests/compat/testdata/%/source.tar.gz | build
 	GO=$(GO) .ci/build-release $* $@
 
 # All that the system tests need is compiled before they begin, because a compiler beside them would starve their nodes.
-programs: build $(addprefix bin/netbank-,$(RELEASES))
+programs: build $(addprefix bin/netbank-,$(UPGRADE_FROM))
 	$(GO) build -o bin/ ./tests/testhost
 	$(call compile,-tags $(TAGS) ./tests/... ./internal/lab/benchmark)
 
-system: programs ## test the real programs, with crashes, browsers and old releases
+system: programs ## test the real programs, with crashes, browsers, the data of all releases, and upgrades from the two newest
 	$(call stage,system-1 system-2 browser)
 	$(call stage,strict)
 	$(call stage,compat)
+	@older='$(filter-out $(UPGRADE_FROM),$(RELEASES))'; [ -z "$$older" ] || echo "Left out, and run by 'make test-long': the rolling upgrades from $$older."
 
 # Many system tests wait, one after the other, so each half of them has a process.
 system-1 system-2:

@@ -22,9 +22,10 @@ jobs:
         include:
           - {tier: test, targets: test}
           - {tier: race, targets: needs race}
+          # Upgrades start from the two newest releases, and from the others in `make test-long`. compat checks all releases.
           - {tier: system, targets: needs programs system-1 system-2 strict}
           - {tier: browser, targets: needs programs browser}
-          - {tier: compat, targets: programs compat}
+          - {tier: compat, targets: build compat}
           - {tier: lint, targets: needs check generated}
           - {tier: benchmarks, targets: needs benchmarks}
           - {tier: simulator, targets: simulator}

@@ -11,6 +11,8 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -27,6 +29,9 @@ import (
 // withoutMandates is the release that knows neither mandates nor refunds.
 const withoutMandates = "0.1.0"
 
+// upgradeFrom names an environment variable with the releases to start from, as make sets it. Without it, all are taken.
+const upgradeFrom = "NETBANK_UPGRADE_FROM"
+
 // upgrade is a cluster of the product itself, whose nodes run either a release or the present version.
 type upgrade struct {
 	*testCluster
@@ -38,6 +43,9 @@ type upgrade struct {
 // newUpgrade makes the test parallel, and starts three coordinators and a worker of a release.
 func newUpgrade(t *testing.T, release string) *upgrade {
 	t.Helper()
+	if chosen := strings.Fields(os.Getenv(upgradeFrom)); len(chosen) > 0 && !slices.Contains(chosen, release) {
+		t.Skipf("%s names only %v; `make test-long` also upgrades from %s", upgradeFrom, chosen, release)
+	}
 	old := programs.Released(t, release) // first, because compiling would starve the nodes of parallel tests
 	t.Parallel()
 	u := &upgrade{testCluster: prepareCluster(t, 400), release: release, old: old}
@@ -165,8 +173,14 @@ func (u *upgrade) keepDebiting(mandate string) (stop func() int64) {
 
 func TestUpgrade_MandatesWorkAtEveryStep(t *testing.T) {
 	t.Parallel()
-	for _, release := range []string{"0.3.0", "0.2.0"} {
-		t.Run(release, func(t *testing.T) { upgradeWithMandates(t, release) })
+	fixtures, err := filepath.Glob("../compat/testdata/[0-9]*")
+	if err != nil || len(fixtures) == 0 {
+		t.Fatalf("no release has fixtures (%v)", err)
+	}
+	for _, dir := range fixtures {
+		if release := filepath.Base(dir); release != withoutMandates {
+			t.Run(release, func(t *testing.T) { upgradeWithMandates(t, release) })
+		}
 	}
 }
 
