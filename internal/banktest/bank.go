@@ -67,14 +67,15 @@ func Prepare(t Machine, customers int) *Bank {
 		Options: flow.Options{Timeout: 20 * time.Second, Dialer: t}, OnWebhook: func(flow.Notification) {},
 		Dev: lab.Dev{
 			DataDir: t.TempDir(), CustomerAddr: addr[0], PartnerAddr: addr[1], OperatorAddr: addr[2], ShopAddr: addr[3], NotifyAddr: addr[4],
-			CoreAddr: addr[5], CoreAdmin: addr[6], CoreModel: "fixed:15ms", CoreSeats: 64, Customers: customers, PasswordHash: "cheap",
-			TOTPMax: lab.TOTPMaxForLoads, Transport: transport,
+			CoreAddr: addr[5], CoreAdmin: addr[6], CoreModel: "fixed:15ms", Customers: customers, PasswordHash: "cheap",
+			TOTPMax: lab.TOTPMaxForLoads, Transport: transport, CoreSeatsAuto: true, HoldPayments: true,
 		},
 	}
 	if b.simulated() {
 		b.Dev.DataDir, b.Dev.NoPhone = nodetest.TempDir(t), true
 		b.Options.Conns = 1 << 20 // to wait for a connection, fasthttp would reuse timers of other simulations
 	}
+	b.Dev.Archive = filepath.Join(b.Dev.DataDir, "archive")
 	must(t, b.Dev.Prepare())
 	_, err := b.Dev.WriteDemo()
 	must(t, err)
@@ -88,6 +89,12 @@ func Prepare(t Machine, customers int) *Bank {
 func (b *Bank) simulated() bool {
 	_, ok := b.T.(*simulation)
 	return ok
+}
+
+// SetSeats gives the core so many seats, instead of those that follow from its capacity. Call it before Open.
+func (b *Bank) SetSeats(seats int) {
+	b.Dev.CoreSeatsAuto = false
+	b.Dev.CoreSeats = seats
 }
 
 // AllowPasskeys gives the pages a host name, which passkeys need. Call it before Open.

@@ -69,7 +69,7 @@ func TestAnEmptyJournalStopsAtTheBanksArchive(t *testing.T) {
 			t.Error("it has not stopped")
 		}
 		b.Pay(b.Customer(0), "1", flow.ToldSettled)
-	}, "--archive", t.TempDir())
+	})
 }
 
 func TestARestoreByMistakeStopsTheBank_AndBothWaysBackWork(t *testing.T) {

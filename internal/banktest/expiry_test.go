@@ -117,6 +117,7 @@ func TestExpiry_TheBalancersCertificateIsListed(t *testing.T) {
 func TestExpiry_AWaveOfMandatesIsListed(t *testing.T) {
 	Simulate(t, func(m Machine) {
 		b := Prepare(m, 20)
+		b.Dev.Archive = "" // the status must say so
 		b.Open()
 		table := "客户号,卡号,合作方编号,收款账号,收款户名,币种,单笔限额,日累计限额,协议号,到期日\n"
 		for i := range 100 {

@@ -85,7 +85,7 @@ func TestABankOf131DaysReconcilesAsAYoungOne(t *testing.T) {
 		}
 		reconcile(last)
 		b.Operate(64, reconcileDay(b, opened, first), "that the journal has dropped")
-	})
+	}, "--archive=") // it would double the cost of the long wait for pruning
 }
 
 func TestAWrongFileMarksNothingUnlessTheOperatorInsists(t *testing.T) {
@@ -109,5 +109,5 @@ func TestLostPaymentsAreExpectedToDifferButAWrongFileCoversNoGap(t *testing.T) {
 		if said := b.Operate(1, reconcileDay(b, time.Now(), append(kept, lost...)), "Differences: 11"); strings.Contains(said, "covered   nothing") {
 			b.T.Error(said)
 		}
-	})
+	}, "--hold-payments=false") // as in a bank that was upgraded, where no count tells a wrong file
 }

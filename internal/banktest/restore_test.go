@@ -27,7 +27,7 @@ func TestRestore_ARepeatedCreateIsNotPaidDuringTheHold(t *testing.T) {
 		}
 		b.Operate(0, []string{"hold", "release", "--reason=checked", "--yes"})
 		b.Pay(b.Customer(1), "3", flow.ToldSettled)
-	}, "--hold-payments")
+	})
 }
 
 func TestRestore_OnlyACountedFileEndsTheHold(t *testing.T) {
@@ -52,7 +52,7 @@ func TestRestore_OnlyACountedFileEndsTheHold(t *testing.T) {
 		f(2, 1, "blocked   2 idempotency keys", "--count=2")
 		b.Operate(0, closing)
 		f(2, 1, "The hold has ended", "--count=2")
-	}, "--hold-payments")
+	})
 }
 
 func TestRestore_EndsSessionsAndRaisesVersions(t *testing.T) {
@@ -65,6 +65,7 @@ func TestRestore_EndsSessionsAndRaisesVersions(t *testing.T) {
 		_, err = thief.Consent(asked.Link)
 		must(b.T, err)
 		b.Restore(backup)
+		b.Operate(0, []string{"hold", "release", "--reason=checked", "--yes"})
 		must(b.T, b.Customer(1).SignIn())
 		created, err := b.Partner.Create(Order("2"), "2")
 		must(b.T, err)

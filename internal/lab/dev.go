@@ -93,8 +93,12 @@ type Dev struct {
 	BalancerLog io.Writer `kong:"-"`
 	// Transport carries the requests of Seed; nil: the default.
 	Transport http.RoundTripper `kong:"-"`
-	// RecommendedWebhooks gives the demo partner a secret, only its signature, and only final states.
-	RecommendedWebhooks bool `kong:"-"`
+	// Archive is the directory of an archive with the settings of `netbank init`; empty: none.
+	Archive string `kong:"-"`
+	// HoldPayments is --hold-payments of the bank.
+	HoldPayments bool `kong:"-"`
+
+	RecommendedWebhooks bool `help:"Give the demo partner a secret, only its signature, and only final states." hidden:""`
 
 	webhookSecret string // of the demo partner; Prepare sets it for a sandbox, and for RecommendedWebhooks
 }
@@ -248,7 +252,12 @@ func (d *Dev) NodeArgs(n *harness.Node) []string {
 	if !d.NoPhone {
 		args = append(args, "--demo-file", d.path(demo.Name))
 	}
-	if switchedOn(archiveVariable) {
+	if d.HoldPayments {
+		args = append(args, "--hold-payments")
+	}
+	if d.Archive != "" {
+		args = append(args, "--archive", d.Archive, "--archive-snapshot-change=10")
+	} else if switchedOn(archiveVariable) {
 		args = append(args, "--archive", d.path("archive"))
 	}
 	if d.Sandbox {

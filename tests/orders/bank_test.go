@@ -76,8 +76,8 @@ func openBank(m banktest.Machine, archived bool) *bank {
 	b.authority, err = pki.NewAuthority("partners", 1)
 	b.must(err)
 	b.Flags = []string{"--proxy-from=127.0.0.1", "--partner-ca=" + b.File("ca.pem", string(b.authority.Cert))}
-	if archived {
-		b.Flags = append(b.Flags, "--archive="+b.archive(), "--hold-payments")
+	if !archived {
+		b.Dev.Archive = "" // only disasters read it, and it would make these tests a third slower
 	}
 	b.AllowPasskeys()
 	b.OpenGateway()

@@ -5,7 +5,6 @@ package orders
 import (
 	"fmt"
 	"net/http"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -21,8 +20,6 @@ type lost struct {
 	debits []debit
 	orders []order
 }
-
-func (b *bank) archive() string { return filepath.Join(b.dir, "archive") }
 
 func (b *bank) each(do func(*sequence)) {
 	for _, s := range b.sequences {
@@ -47,14 +44,14 @@ func (b *bank) restoreUntil() {
 	b.each((*sequence).payInGap)
 	b.each((*sequence).protectInGap)
 	time.Sleep(archiveLag)
-	b.restore(b.archive(), "--until="+until.Format(time.RFC3339Nano))
+	b.restore(b.Dev.Archive, "--until="+until.Format(time.RFC3339Nano))
 }
 
 // restoreArchive loses only the core's answers to debits.
 func (b *bank) restoreArchive() {
 	b.killDuringDebits()
 	b.each(func(s *sequence) { s.lost.debits = append(s.lost.debits, s.lastDebit) })
-	b.restore(b.archive())
+	b.restore(b.Dev.Archive)
 }
 
 func (b *bank) restore(from string, flags ...string) {

@@ -118,6 +118,7 @@ func TestAtMostOneDebit_RestoredFromABackup(t *testing.T) {
 		if life > 0 {
 			r.Restore(file) // the same backup, each time
 			r.mustStand(l, told, open)
+			r.Operate(0, []string{"hold", "release", "--reason=checked", "--yes"})
 			r.payAgain(open)
 			next := r.startLoad(shoppers)
 			next.progress(100)

@@ -186,7 +186,7 @@ func (d *disaster) lost() map[string]string {
 func (d *disaster) reconcile(file string, from time.Time, differences int) string {
 	d.T.Helper()
 	period := []string{"--from", from.Format(time.RFC3339Nano), "--to", time.Now().Format(time.RFC3339Nano)}
-	return d.Operate(min(differences, 1), append([]string{"reconcile", d.saved(file), "--reason", "after the restore"}, period...))
+	return d.Operate(min(differences, 1), append([]string{"reconcile", d.saved(file), countOf(file), "--reason", "after the restore"}, period...))
 }
 
 // closeAll closes the open disagreements, and returns their references.
@@ -210,7 +210,7 @@ func (d *disaster) held() bool {
 
 // withoutPaymentIDsTheHoldStays starts a bank without an archive, which leaves that as it is.
 func (d *disaster) withoutPaymentIDsTheHoldStays(from time.Time) {
-	d.restore("drill")
+	d.restore("drill", "--archive=")
 	defer d.Node.Kill()
 	file, lost := "reference,amount,currency,state\n", d.lost()
 	for _, e := range d.standing() {

@@ -33,7 +33,7 @@ type expanding struct {
 func newExpanding(t *testing.T, customers int) *expanding {
 	t.Helper()
 	c := prepareCluster(t, customers)
-	c.Dev.CoreSeats = 2
+	c.SetSeats(2)                   // so that a small load fills them
 	c.Dev.PasswordHash = "standard" // what a sign-in costs is what this is about
 	addr := ports.ForTest(t, 4).Addrs
 	first := ports.ForTest(c.T, 2*agent.WorkerPorts).First

@@ -11,10 +11,15 @@ import (
 	"netbank/internal/banktest"
 )
 
+// countOf returns the flag that declares a table with a heading to be whole. Without it, a file covers nothing of a restore's gap.
+func countOf(file string) string {
+	return fmt.Sprint("--count=", strings.Count(strings.TrimSpace(file), "\n"))
+}
+
 func (r *rig) reconcilesHour(code int, file string, words ...string) {
 	r.T.Helper()
 	from, to := time.Now().Add(-time.Hour).Format(time.RFC3339), time.Now().Add(time.Hour).Format(time.RFC3339)
-	r.T.Log(r.Operate(code, []string{"reconcile", r.saved(file), "--from", from, "--to", to}, words...))
+	r.T.Log(r.Operate(code, []string{"reconcile", r.saved(file), "--from", from, "--to", to, countOf(file)}, words...))
 }
 
 func (r *rig) hasStatus(id, want string) {
@@ -169,7 +174,7 @@ func TestRestore_AFileSettlesNothingWhileALaterOneMayReverseIt(t *testing.T) {
 		file, cutOff := r.text(r.Demo.Core.Admin+"/end-of-day?ids=both"), time.Now().Add(time.Minute).Format(time.RFC3339)
 		time.Sleep(2 * time.Minute)
 		r.Restore(backup)
-		r.Operate(1, []string{"reconcile", r.saved(file), "--to", cutOff}, "settles no payment")
+		r.Operate(1, []string{"reconcile", r.saved(file), "--to", cutOff, countOf(file)}, "settles no payment")
 		r.hasStatus(open, "PDNG")
 		r.resolves(0, "--not-charged "+lost)
 		time.Sleep(time.Minute)

@@ -20,7 +20,9 @@ func withSlowCore(t *testing.T, test func(b *banktest.Bank, crowd func())) {
 	t.Parallel()
 	banktest.Simulate(t, func(m banktest.Machine) {
 		b := banktest.Prepare(m, 9)
-		b.Dev.CoreModel, b.Dev.CoreSeats, b.Dev.CoreFixed = "fixed:3s", 1, true
+		b.SetSeats(1) // so that confirmations queue
+		b.Dev.CoreModel = "fixed:3s"
+		b.Dev.CoreFixed = true
 		b.AllowPasskeys()
 		b.OpenGateway()
 		b.Open()

@@ -16,7 +16,9 @@ func TestQueue_SurvivesItsNodesAndChargesOnlyWhoStays(t *testing.T) {
 	t.Parallel()
 	const ahead = 14
 	c := prepareCluster(t, ahead+8)
-	c.Dev.CoreModel, c.Dev.CoreSeats, c.Dev.CoreFixed = "fixed:700ms", 1, true
+	c.SetSeats(1) // so that confirmations queue
+	c.Dev.CoreModel = "fixed:700ms"
+	c.Dev.CoreFixed = true
 	c.open(c.addFounders()...)
 	leader := c.leader()
 	followers := slices.DeleteFunc(slices.Clone(c.nodes), func(n *testNode) bool { return n == leader })

@@ -41,7 +41,8 @@ func TestRecoveryAndImports(t *testing.T) {
 	inProcess(t, func(t banktest.Machine) {
 		c := &theft{testCluster: prepareCluster(t, 20), taken: 2}
 		c.OpenGateway()
-		c.Dev.CoreSeats, c.Dev.CoreFixed = 1, true
+		c.SetSeats(1) // so that confirmations queue
+		c.Dev.CoreFixed = true
 		c.AllowPasskeys()
 		c.open(c.addFounders()...)
 		c.worker = c.works("worker")

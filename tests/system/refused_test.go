@@ -16,7 +16,8 @@ import (
 func TestRefusedMeansNotCharged_FullGate(t *testing.T) {
 	t.Parallel()
 	r := prepare(t, 2000, "fixed:400ms")
-	r.Dev.CoreSeats, r.Dev.NoLine = 2, true
+	r.SetSeats(2) // so that confirmations are refused
+	r.Dev.NoLine = true
 	r.Open()
 	// More payments are confirmed at once than can be answered in time.
 	l := r.startLoad(4 * shoppers)

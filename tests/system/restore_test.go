@@ -82,7 +82,7 @@ func TestARestoreBringsBackEventsAndNotices(t *testing.T) {
 		d := &archiving{expressRig: &expressRig{testCluster: prepareCluster(t, 2)}, archive: t.TempDir()}
 		c := d.testCluster
 		c.OpenGateway()
-		c.open(c.addFounders("--archive", d.archive, "--archive-snapshot-every=1s")...)
+		c.open(c.addFounders("--archive", d.archive, "--archive-snapshot-every=1s", "--archive-snapshot-change=0")...) // snapshots after few debits
 		files := func(pattern string) []string {
 			all, _ := filepath.Glob(filepath.Join(d.archive, pattern))
 			return slices.DeleteFunc(all, func(path string) bool { return strings.Contains(filepath.Base(path), ".") })

@@ -25,7 +25,11 @@ func withDistantCore(t *testing.T, auto bool, test func(distantCore), flags ...s
 	t.Parallel()
 	banktest.Simulate(t, func(m banktest.Machine) {
 		b := distantCore{Bank: banktest.Prepare(m, 10)}
-		b.Dev.CoreModel, b.Dev.CoreSeatsAuto, b.Flags = "fixed:800ms", auto, flags
+		b.Dev.CoreModel = "fixed:800ms"
+		b.Flags = flags
+		if !auto {
+			b.SetSeats(64) // as in a bank that was upgraded
+		}
 		b.OpenGateway()
 		b.Open()
 		b.change("policy set --core-capacity 2500")
@@ -137,7 +141,7 @@ func TestSeats_ANewLeaderKnowsWhatAWorkersDebitHasShown(t *testing.T) {
 	t.Parallel()
 	banktest.Simulate(t, func(m banktest.Machine) {
 		c := prepareCluster(m, 10)
-		c.Dev.CoreModel, c.Dev.CoreSeatsAuto = "fixed:800ms", true
+		c.Dev.CoreModel = "fixed:800ms"
 		c.OpenGateway()
 		c.open(c.addFounders()...)
 		b := distantCore{c.Bank, c.Link(c.Customer(0), "link")}

@@ -28,7 +28,8 @@ func overloadForLong(t banktest.Machine) {
 		customers = 4 * peak * int(lasts/time.Second)
 	)
 	b := banktest.Prepare(t, 45*peak) // each has a new one-time code when it is needed again
-	b.Dev.CoreModel, b.Dev.CoreSeats = "fixed:200ms", peak/5
+	b.Dev.CoreModel = "fixed:200ms"
+	b.SetSeats(peak / 5) // this core has no peak of its own
 	b.Open()
 	var letIn, inVain, lostPlace, settled atomic.Int64
 	var all sync.WaitGroup

@@ -49,7 +49,12 @@ func newUpgrade(t *testing.T, release string) *upgrade {
 	old := programs.Released(t, release) // first, because compiling would starve the nodes of parallel tests
 	t.Parallel()
 	u := &upgrade{testCluster: prepareCluster(t, 400), release: release, old: old}
-	u.Dev.PasswordHash = "standard" // the product takes no other
+	u.Dev.PasswordHash = "standard"                                    // the product takes no other
+	if slices.Contains([]string{"0.1.0", "0.2.0", "0.3.0"}, release) { // they lack flags that init sets now
+		u.Dev.Archive = ""
+		u.Dev.HoldPayments = false
+		u.SetSeats(64)
+	}
 	u.OpenGateway()
 	u.StartCore()
 	for _, n := range u.addFounders() {

@@ -31,7 +31,9 @@ func TestWhy_PageMetricLogCallAndCommandSayTheSame(t *testing.T) {
 	inProcess(t, func(t banktest.Machine) {
 		c := prepareNodes(t, 12)
 		c.forward(c.Dev.PartnerAddr, func(n *testNode) string { return n.Partner })
-		c.Dev.CoreSeats, c.Dev.CoreFixed, c.Dev.NoLine = 1, true, true // with the line, confirmations would wait
+		c.SetSeats(1) // so that confirmations are refused
+		c.Dev.CoreFixed = true
+		c.Dev.NoLine = true // with the line, confirmations would wait
 		more := []string{"--core-limit=1s", "--support-token-file=" + c.Dev.DataDir + "/support.token"}
 		c.open(c.addFounders(more...)...)
 		worker := c.works("worker1", more...)
