@@ -51,7 +51,7 @@ type Bank struct {
 	AdmissionOff bool
 	PasswordHash string // standard or cheap
 	CoreModel    string // see netbank-lab core --model
-	CoreSeats    int    // 0, for a bank of one process: they follow from CoreCapacity
+	CoreSeats    int    // 0: they follow from CoreCapacity
 	CoreFixed    bool
 	Line         bool // new customers wait in a line if more come than can be served
 	NoCache      bool // the nodes have no session cache

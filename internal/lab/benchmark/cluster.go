@@ -13,10 +13,13 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/alecthomas/kong"
+
 	"netbank/bench/demo"
 	"netbank/bench/machine"
 	"netbank/bench/scenario"
 	"netbank/frontend/ops"
+	"netbank/internal/cli"
 	"netbank/internal/lab"
 	"netbank/internal/lab/balancer"
 	"netbank/internal/lab/harness"
@@ -50,19 +53,10 @@ func (r *rig) raiseCluster(ctx context.Context, d *lab.Dev, coreCapacity int) (s
 	if err != nil {
 		return nil, err
 	}
-	args := []string{
-		"dev", "--data-dir", d.DataDir, "--customer-addr", d.CustomerAddr, "--partner-addr", d.PartnerAddr, "--operator-addr", d.OperatorAddr, "--shop-addr", d.ShopAddr,
-		"--notify-addr", d.NotifyAddr, "--core-addr", d.CoreAddr, "--core-admin", d.CoreAdmin, "--control-addr", d.ControlAddr, "--core-model", d.CoreModel,
-		"--core-seats", strconv.Itoa(d.CoreSeats), "--customers", strconv.Itoa(d.Customers), "--password-hash", d.PasswordHash, "--admission", d.Admission,
-		"--nodes", strconv.Itoa(d.Nodes), "--workers", strconv.Itoa(d.Workers), "--node-port", strconv.Itoa(nodes.First), "--no-phone",
-		"--balancer", d.Balancer, "--worker-sign-ins", fmt.Sprint(d.WorkerSignIns), "--totp-max", d.TOTPMax, "--gateway=" + d.Gateway,
-		"--scale-auto=" + d.ScaleAuto, "--campaign-lead=" + d.CampaignLead.String(),
-		fmt.Sprint("--workers-first=", d.WorkersFirst), fmt.Sprint("--core-no-sync=", d.CoreNoSync), fmt.Sprint("--tiers=", d.Tiers),
-		fmt.Sprint("--core-fixed=", d.CoreFixed), fmt.Sprint("--no-cache=", d.NoCache), fmt.Sprint("--no-line=", d.NoLine), "--no-sandbox",
-	}
+	d.NodePort = nodes.First
 	// The shop opens last, after the import.
 	limit := harness.ReadyLimit + time.Duration(d.Customers)*importEach
-	if err := r.run(ctx, d.DataDir, "balancer", "http://"+d.ShopAddr+"/", limit, "", args...); err != nil {
+	if err := r.run(ctx, d.DataDir, "balancer", "http://"+d.ShopAddr+"/", limit, "", devArgs(d)...); err != nil {
 		return nil, err
 	}
 	token, err := d.OperatorToken()
@@ -78,6 +72,15 @@ func (r *rig) raiseCluster(ctx context.Context, d *lab.Dev, coreCapacity int) (s
 		_, err = c.change(ctx, "policy", "set", "--core-capacity", strconv.Itoa(coreCapacity))
 	}
 	return c, err
+}
+
+// devArgs returns the command line that runs d in another process. It names every flag, because a default may not be zero.
+func devArgs(d *lab.Dev) []string {
+	args := []string{"dev"}
+	for _, flag := range cli.Parser(d, "dev", "", kong.NoDefaultHelp()).Model.Flags {
+		args = append(args, fmt.Sprintf("--%s=%v", flag.Name, flag.Target))
+	}
+	return args
 }
 
 // explain adds to an error that the demo cluster has ended, if it has.
