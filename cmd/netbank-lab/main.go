@@ -26,6 +26,7 @@ import (
 	"netbank/internal/lab/rush"
 	"netbank/internal/lab/sandbox"
 	"netbank/internal/lab/simulate"
+	"netbank/internal/lab/staging"
 	"netbank/session"
 	"netbank/session/derive"
 )
@@ -53,10 +54,10 @@ type program struct {
 	Node  lab.Node     `cmd:"" group:"Try a demo bank:" help:"List, restart or replace nodes of the running demo cluster."`
 	Reset reset        `cmd:"" group:"Try a demo bank:" help:"Delete the demo bank's data."`
 
-	Up       lab.Up       `cmd:"" group:"Test an installation:" help:"Run the bank that 'netbank init' has written on this machine."`
-	Pay      lab.Pay      `cmd:"" group:"Test an installation:" help:"Make a test payment at any bank, as partner and as customer."`
-	Rehearse lab.Rehearse `cmd:"" group:"Test an installation:" help:"Run a sale against a staging bank; say what a rate needs."`
-	Drive    lab.Drive    `cmd:"" group:"Test an installation:" help:"Run a script for wrk, vegeta or k6 against any bank."`
+	Up       lab.Up           `cmd:"" group:"Test an installation:" help:"Run the bank that 'netbank init' has written on this machine."`
+	Pay      staging.Pay      `cmd:"" group:"Test an installation:" help:"Make a test payment at any bank, as partner and as customer."`
+	Rehearse staging.Rehearse `cmd:"" group:"Test an installation:" help:"Run a sale against a staging bank; say what a rate needs."`
+	Drive    staging.Drive    `cmd:"" group:"Test an installation:" help:"Run a script for wrk, vegeta or k6 against any bank."`
 
 	Core     core         `cmd:"" group:"Run a core:" help:"Run the simulated core, or check its ledger."`
 	Postgres postgresCore `cmd:"" name:"postgres-core" group:"Run a core:" help:"Run the reference core: JSON over HTTPS, on PostgreSQL."`

@@ -12,7 +12,7 @@ import (
 
 // The directories of the two cores, in the data directory.
 const (
-	simulatedDir = "core"
+	SimulatedDir = "core"
 	postgresDir  = "core-postgres"
 )
 
@@ -43,7 +43,7 @@ func (d *Dev) checkCore() error {
 	// Another core would know neither the accounts nor the payments of this journal.
 	other, otherDir := "postgres", postgresDir
 	if d.onPostgres() {
-		other, otherDir = "simulated", simulatedDir
+		other, otherDir = "simulated", SimulatedDir
 	}
 	if _, err := os.Stat(d.path(otherDir)); err == nil {
 		return fmt.Errorf("%s has the data of a bank with --core %s; use that flag, choose another --data-dir, or delete the data with `%s`", d.DataDir, other, d.resetCommand())
@@ -62,7 +62,7 @@ func (d *Dev) CoreArgs() []string {
 			"--cert", d.path(corePKIDir, serverCertFile), "--key", d.path(corePKIDir, serverKeyFile), "--client-ca", d.path(corePKIDir, caFile),
 		}
 	}
-	args := []string{"core", "--addr", d.CoreAddr, "--admin", d.CoreAdmin, "--dir", d.path(simulatedDir), "--model", d.CoreModel}
+	args := []string{"core", "--addr", d.CoreAddr, "--admin", d.CoreAdmin, "--dir", d.path(SimulatedDir), "--model", d.CoreModel}
 	if d.CoreNoSync {
 		args = append(args, "--no-sync")
 	}

@@ -59,7 +59,7 @@ func TestContradictingCoreFlagsAreRefused(t *testing.T) {
 	f(Dev{CorePin: "core.pem"}, "are for your own core")
 
 	simulated, postgres := t.TempDir(), t.TempDir()
-	if err := errors.Join(os.Mkdir(filepath.Join(simulated, simulatedDir), 0o700), os.Mkdir(filepath.Join(postgres, postgresDir), 0o700)); err != nil {
+	if err := errors.Join(os.Mkdir(filepath.Join(simulated, SimulatedDir), 0o700), os.Mkdir(filepath.Join(postgres, postgresDir), 0o700)); err != nil {
 		t.Fatal(err)
 	}
 	f(Dev{Core: "postgres", CoreModel: "ps", DataDir: postgres}, "")

@@ -14,6 +14,9 @@ import (
 	"netbank/internal/lab/harness"
 )
 
+// DemoPayee is an account at another bank.
+const DemoPayee = "6228480000000000017"
+
 // Crowd sends customers to a running demo bank. Each pays once, and waits in line if there is one.
 type Crowd struct {
 	runningBank
@@ -119,7 +122,7 @@ func orderAndPay(shop *flow.Partner, site *flow.Site, who demo.Identity) (flow.T
 	key := make([]byte, 8)
 	rand.Read(key)
 	order := flow.Order{
-		EndToEndID: "crowd-" + hex.EncodeToString(key), Amount: "12.50", Currency: "CNY", CreditorAccount: demoPayee, CreditorName: "A busy shop",
+		EndToEndID: "crowd-" + hex.EncodeToString(key), Amount: "12.50", Currency: "CNY", CreditorAccount: DemoPayee, CreditorName: "A busy shop",
 	}
 	return patiently(func() (flow.Told, error) {
 		created, err := shop.Create(&order, order.EndToEndID) // again under the same key, it is the same payment

@@ -34,6 +34,9 @@ type runningBank struct {
 	DataDir string `help:"Data directory of the running demo bank. Default: data/dev, or whichever of the other default directories is in use." type:"path"`
 }
 
+// LoadRunning reads the demo.json of the demo bank that runs in dataDir or, if that is empty, in a default directory.
+func LoadRunning(dataDir string) (*demo.Demo, error) { return (&runningBank{DataDir: dataDir}).load() }
+
 // load reads the bank's demo.json.
 func (r *runningBank) load() (*demo.Demo, error) {
 	dirs := []string{r.DataDir}

@@ -25,11 +25,11 @@ func Netbank() (string, error) {
 
 // Operate runs a command of netbank against the URL of an operator port, as an operator would, and returns its output.
 func Operate(ctx context.Context, operator, tokenFile string, words ...string) (string, error) {
-	return operateWith(ctx, []string{"NETBANK_OPERATOR=" + operator, "NETBANK_OPERATOR_TOKEN_FILE=" + tokenFile}, words...)
+	return OperateWith(ctx, []string{"NETBANK_OPERATOR=" + operator, "NETBANK_OPERATOR_TOKEN_FILE=" + tokenFile}, words...)
 }
 
-// operateWith does the same with the environment variables that say how to reach the bank.
-func operateWith(ctx context.Context, env []string, words ...string) (string, error) {
+// OperateWith does the same with the environment variables that say how to reach the bank.
+func OperateWith(ctx context.Context, env []string, words ...string) (string, error) {
 	program, err := Netbank()
 	if err != nil {
 		return "", err

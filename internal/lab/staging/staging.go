@@ -1,4 +1,4 @@
-package lab
+package staging
 
 import (
 	"bufio"
@@ -21,6 +21,7 @@ import (
 	"netbank/frontend/money"
 	"netbank/frontend/ops"
 	"netbank/internal/agent"
+	"netbank/internal/cli"
 	"netbank/internal/lab/harness"
 )
 
@@ -219,3 +220,8 @@ func (s *staging) cleanUp(ctx context.Context) error {
 	say("removed %s test customers with their passkeys and mandates", money.Grouped(int64(removed)))
 	return nil
 }
+
+func say(format string, args ...any) { fmt.Fprintf(os.Stderr, format+"\n", args...) }
+
+// shown returns a path as short as a command in this directory can take it.
+func shown(path string) string { return cli.Quoted(cli.Relative(path)) }

@@ -1,4 +1,4 @@
-package lab
+package staging
 
 import (
 	"cmp"
@@ -19,12 +19,11 @@ import (
 	"netbank/frontend/ops"
 	"netbank/internal/agent"
 	"netbank/internal/cli"
+	"netbank/internal/lab"
 	"netbank/internal/setup"
 )
 
 const (
-	// demoPayee is an account at another bank.
-	demoPayee = "6228480000000000017"
 	// exitNotNow is netbank's exit code for a node that is not ready.
 	exitNotNow     = 75
 	dialLimit      = 2 * time.Second
@@ -117,7 +116,7 @@ func (p *Pay) payer() (*target, error) {
 func (p *targetFlags) demoTarget() (*target, error) {
 	var d *demo.Demo
 	err := p.persist(func() (err error) {
-		if d, err = (&runningBank{DataDir: p.Dir}).load(); err != nil {
+		if d, err = lab.LoadRunning(p.Dir); err != nil {
 			return notYet{fmt.Errorf("no demo bank is running here; start one with `%s dev`, or name the folder of a bank", cli.Program("netbank-lab"))}
 		}
 		if !listens(strings.TrimPrefix(d.Shop.URL, "http://")) {
@@ -129,7 +128,7 @@ func (p *targetFlags) demoTarget() (*target, error) {
 		return nil, err
 	}
 	partner := demo.Partner{URL: d.Partner.URL, CA: d.Path(d.Partner.CA), Cert: d.Path(d.Partner.Cert), Key: d.Path(d.Partner.Key), RedirectURI: d.Partner.RedirectURI}
-	return &target{partner: partner, customer: &d.Customers[len(d.Customers)-1], payee: demoPayee, demo: d}, nil
+	return &target{partner: partner, customer: &d.Customers[len(d.Customers)-1], payee: lab.DemoPayee, demo: d}, nil
 }
 
 func (p *targetFlags) initTarget() (*target, error) {
@@ -211,7 +210,7 @@ func (p *Pay) enroll(t *target) error {
 	}
 	for _, words := range [][]string{{"customers", "import", customers}, {"partners", "import", partners}} {
 		err := p.persist(func() error {
-			_, err := operateWith(context.Background(), t.initialised.OperatorEnv(p.Dir), append(words, "--reason", "test payment")...)
+			_, err := lab.OperateWith(context.Background(), t.initialised.OperatorEnv(p.Dir), append(words, "--reason", "test payment")...)
 			if exit := new(exec.ExitError); errors.As(err, &exit) && (exit.ExitCode() == agent.ExitAddress || exit.ExitCode() == exitNotNow) {
 				return notYet{err}
 			}

@@ -1,4 +1,4 @@
-package lab
+package staging
 
 import (
 	"cmp"
@@ -16,6 +16,7 @@ import (
 
 	"netbank/frontend/ops"
 	"netbank/internal/agent"
+	"netbank/internal/lab"
 	"netbank/internal/lab/harness"
 )
 
@@ -60,8 +61,8 @@ func (d *Drive) Run() error {
 	switch {
 	case len(d.Script) == 0:
 		return agent.Usage("the folder or the script is missing; write `drive FOLDER -- SCRIPT`")
-	case d.Customers < 1 || d.Customers > CustomersMax:
-		return agent.Usage("--customers is %d; give 1 to %d", d.Customers, CustomersMax)
+	case d.Customers < 1 || d.Customers > lab.CustomersMax:
+		return agent.Usage("--customers is %d; give 1 to %d", d.Customers, lab.CustomersMax)
 	case d.Payments < 1:
 		return agent.Usage("--payments is %d; give at least 1", d.Payments)
 	}

@@ -1,4 +1,4 @@
-package lab
+package staging
 
 import (
 	"cmp"
@@ -25,6 +25,11 @@ const (
 	// stagingQuota is more than any run asks for.
 	stagingQuota = 1_000_000
 	importReason = "?reason=netbank+rehearsal"
+
+	// The PEM files in the description of the bank that generators and scripts get.
+	caFile      = "ca.pem"
+	programCert = "partner.pem"
+	programKey  = "partner-key.pem"
 )
 
 // choosePartner decides who creates the payments: the partner that has the certificate, which is never changed, or else one

@@ -1,4 +1,4 @@
-package lab
+package staging
 
 import (
 	"bytes"
@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"netbank/internal/agent"
+	"netbank/internal/lab"
 	"netbank/internal/lab/harness"
 )
 
@@ -49,7 +50,7 @@ func (s *staging) operatorPorts() (ports []harness.Client, err error) {
 	}
 	transport := &http.Transport{MaxIdleConnsPerHost: callsAtOnce, DialContext: (&net.Dialer{Timeout: dialLimit}).DialContext}
 	if strings.HasPrefix(f.Operator, "https:") {
-		if transport.TLSClientConfig, err = MutualTLS(f.OperatorCA, f.OperatorCert, f.OperatorKey); err != nil {
+		if transport.TLSClientConfig, err = lab.MutualTLS(f.OperatorCA, f.OperatorCert, f.OperatorKey); err != nil {
 			return nil, agent.Usage("--operator-ca, --operator-cert and --operator-key: %w", err)
 		}
 	}

@@ -1,4 +1,4 @@
-package lab
+package staging
 
 import (
 	"errors"
@@ -13,6 +13,7 @@ import (
 
 	"netbank/frontend/record"
 	"netbank/internal/agent"
+	"netbank/internal/lab"
 	"netbank/internal/setup"
 )
 
@@ -45,7 +46,7 @@ func (s *staging) testAccounts() (accounts []string, err error) {
 func readAccounts(path string, column record.Column, oneLength bool) (accounts []string, _ error) {
 	file, err := os.Open(path)
 	if err != nil {
-		return nil, rootCause(err)
+		return nil, errors.Unwrap(err) // the caller names the file
 	}
 	defer file.Close()
 	table, err := record.OpenTableWith(file, record.TableOptions{Strict: true}, column)
@@ -53,7 +54,7 @@ func readAccounts(path string, column record.Column, oneLength bool) (accounts [
 		return nil, err
 	}
 	defer table.Close()
-	for len(accounts) < CustomersMax {
+	for len(accounts) < lab.CustomersMax {
 		cells, err := table.Next()
 		if err == io.EOF {
 			break

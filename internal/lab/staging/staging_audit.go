@@ -1,4 +1,4 @@
-package lab
+package staging
 
 import (
 	"bytes"
@@ -19,6 +19,7 @@ import (
 	"netbank/core-adapter/simulated"
 	"netbank/frontend/money"
 	"netbank/frontend/ops"
+	"netbank/internal/lab"
 	"netbank/internal/setup"
 )
 
@@ -116,7 +117,7 @@ const ledgerUnseen = "The audit has not seen the core's books. Compare them with
 func (s *staging) ledger() string {
 	dir := filepath.Join(s.folder(), setup.CoreFolder, "data")
 	if s.target.demo != nil {
-		dir = s.target.demo.Path(simulatedDir)
+		dir = s.target.demo.Path(lab.SimulatedDir)
 	}
 	if _, err := os.Stat(dir); err != nil || s.folder() == "" {
 		return ""
