@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"netbank/cluster/gate"
+	"netbank/cluster/verdict"
 	"netbank/frontend/ops"
 )
 
@@ -59,6 +60,7 @@ const (
 	congested = 1.5
 	// lagMaxMillis is far above the delays of a busy scheduler.
 	lagMaxMillis = 100
+	cannotTell   = "The rehearsal cannot tell what bound the rate. "
 )
 
 // Diagnose explains the steps of a run under a policy.
@@ -78,59 +80,106 @@ func Diagnose(wanted int, steps []Step, policy *ops.Policy) Diagnosis {
 		return d
 	}
 	unloaded := math.Inf(1)
+	paidMax := 0 // the core has done so much, whatever kept that step from being sustained
 	for _, s := range steps {
+		paidMax = max(paidMax, int(s.Paid))
 		if s.CoreMillis > 0 {
 			unloaded = min(unloaded, s.CoreMillis)
 		}
 	}
-	// The lowest shortfall shows the first limit. If it is too slight to show any, a higher one may.
-	for _, s := range slices.Backward(steps) {
-		if s.Rate >= short.Rate {
-			if d.Cause, d.Evidence = s.cause(unloaded, policy); d.Cause != Unknown {
-				break
-			}
-		}
-	}
+	d.Cause, d.Evidence = explain(steps, short.Rate, unloaded)
 	if held != nil && held.CoreMillis > 0 && held.Paid > 0 {
 		d.calculate(held, unloaded)
 	}
-	d.advise(short, policy)
+	d.advise(short, paidMax, policy)
 	return d
 }
 
 func roundUp(x float64) int { return int(math.Ceil(x)) }
 
-// cause explains a shortfall. A cause comes before those that it can feign: a node without processor time holds its seats
-// for longer, and sees a slower core.
-func (s *Step) cause(unloadedMillis float64, policy *ops.Policy) (_ Cause, evidence string) {
-	at, slower := fmt.Sprintf("At %d a second, ", s.Rate), s.CoreMillis > congested*unloadedMillis
-	leader := fmt.Sprintf("one coordinator used %.0f %% of its processors.", 100*s.LeaderBusy)
+// explain returns the cause of the lowest shortfall, which shows the first limit. If it is too slight to show any, a higher one may.
+func explain(steps []Step, shortFrom int, unloadedMillis float64) (cause Cause, evidence string) {
+	cause = Unknown
+	counts := map[Cause]int{}
+	for _, s := range slices.Backward(steps) {
+		if s.Rate < shortFrom {
+			continue
+		}
+		found, text := s.cause(unloadedMillis)
+		counts[found]++
+		if cause == Unknown {
+			cause = found
+			evidence = text
+		}
+	}
+	if cause == Core && counts[Core] == 1 {
+		return Unknown, cannotTell + "The core was full in only one step, in which the bank may still have been raising its concurrency limit."
+	}
+	return cause, evidence
+}
+
+// causeOf translates a finding of the bank. Those that explain no shortfall by themselves, such as a lost node, are Unknown.
+func causeOf(f verdict.Finding) Cause {
+	switch f.Cause {
+	case verdict.PartnerFlood:
+		return Quota
+	case verdict.NodesOverloaded, verdict.SignInStorm, verdict.SignInsStarved:
+		return Processors
+	case verdict.AtCeiling:
+		return Seats
+	case verdict.AtCapacity, verdict.QueueLong, verdict.CoreSlow:
+		if f.Name == verdict.ByCapacity {
+			return Capacity
+		}
+		return Core
+	case verdict.NoQuorum, verdict.NoLeader, verdict.ClockWrong, verdict.Maintenance, verdict.ClassClosed, verdict.BankFull, verdict.Held,
+		verdict.CoreUnreachable, verdict.CoreStopped, verdict.CoreSilent, verdict.CoreErrors, verdict.CoreDeclines, verdict.InDoubt:
+		return Failures
+	}
+	return Unknown
+}
+
+// cause explains a shortfall by the bank's verdict. It adds what only the generator knows: load that was never offered, and
+// rejections that are no fault of the bank's, such as those of empty accounts.
+func (s *Step) cause(unloadedMillis float64) (_ Cause, evidence string) {
+	at := fmt.Sprintf("At %d a second, ", s.Rate)
+	named := causeOf(s.Verdict)
+	doubt := s.doubtAboutCore(unloadedMillis)
+	paid := at + fmt.Sprintf("%.0f were paid with %.0f of %d seats, and the bank's verdict ", s.Paid, s.Seats, s.Ceiling)
+	quoted := paid + fmt.Sprintf("was %s: %s", s.Verdict.Cause, s.Verdict.Text(verdict.English).Cause)
 	switch {
 	case s.LagMillis > lagMaxMillis:
 		return Generator, at + fmt.Sprintf("the generator was %d ms behind its schedule. The bank may do more.", s.LagMillis)
 	case s.Unsent > 0:
 		return Generator, at + fmt.Sprintf("the generator had no open file, port or room left for %d payments. The bank may do more.", s.Unsent)
+	case named == Core && doubt != "":
+		return Unknown, cannotTell + paid + fmt.Sprintf("was %s, but %s.", s.Verdict.Cause, doubt)
+	case s.Verdict.Cause == verdict.NodesOverloaded && s.LeaderBusy >= full && s.Workers > 0: // the verdict does not say which node
+		return Leader, quoted + fmt.Sprintf(" One coordinator used %.0f %% of its processors.", 100*s.LeaderBusy)
+	case named == Failures, s.Verdict.Cause == verdict.SignInsStarved: // a fault to mend before anything is sized
+		return named, quoted + " " + s.Verdict.Text(verdict.English).Remedy
+	case named != Unknown:
+		return named, quoted
 	case s.many(s.Reasons["status 429"]):
 		return Quota, at + fmt.Sprintf("%d of %d payments were over the partner's quota.", s.Reasons["status 429"], s.Arrivals)
-	case s.LeaderBusy >= full && s.Workers > 0:
-		return Leader, at + leader
-	case s.Busy >= full || s.NodesFull > 0.5:
-		return Processors, at + fmt.Sprintf("the serving nodes (%d) were %.0f %% busy.", s.Nodes, 100*s.Busy)
-	case s.LeaderBusy >= full:
-		return Processors, at + leader
 	case s.many(s.Failed):
 		return Failures, at + fmt.Sprintf("%d of %d payments failed; the most frequent reason was %q.", s.Failed, s.Arrivals, s.commonReason())
-	case !slower && s.Seats >= full*float64(s.Ceiling):
-		return Seats, at + fmt.Sprintf("%.0f of %d seats were taken, and the core still answered in %.0f ms.", s.Seats, s.Ceiling, s.CoreMillis)
-	case !slower && policy.CoreCapacity > 0 && s.Line > 0 && s.Paid >= full*float64(policy.CoreCapacity):
-		return Capacity, at + fmt.Sprintf("customers waited in line, because the core's capacity is stated as %d.", policy.CoreCapacity)
-	case s.MachineBusy >= full:
-		return Processors, at + fmt.Sprintf("the one machine of all nodes was %.0f %% busy.", 100*s.MachineBusy)
-	case slower || s.CoreFull > 0.5:
-		return Core, at + fmt.Sprintf("the core did %.0f a second with %.0f of %d seats, and took %.0f ms; at best it took %.0f ms.",
-			s.Paid, s.Seats, s.Ceiling, s.CoreMillis, unloadedMillis)
 	}
-	return Unknown, at + fmt.Sprintf("only %.0f were paid, but neither the core nor the nodes were full.", s.Paid)
+	return Unknown, cannotTell + paid + "named no limit."
+}
+
+// doubtAboutCore says why a step does not show that the core can do no more; it is empty if the step does. A stated capacity
+// holds the bank back until somebody changes it, so it needs more proof than a verdict.
+func (s *Step) doubtAboutCore(unloadedMillis float64) string {
+	switch busy := max(s.Busy, s.LeaderBusy, s.MachineBusy); {
+	case s.CoreFull <= 0.5 || s.Seats < full*s.Limit:
+		return "seats were free, so the core may do more"
+	case s.Seats >= full*float64(s.Ceiling) && s.CoreMillis <= congested*unloadedMillis:
+		return "the core was about as fast as at its best, so it may do more with more seats"
+	case busy >= full:
+		return fmt.Sprintf("the machines were %.0f %% busy, which makes any core look slow", 100*busy)
+	}
+	return ""
 }
 
 func (s *Step) commonReason() string {
@@ -153,7 +202,7 @@ func (d *Diagnosis) calculate(held *Step, unloadedMillis float64) {
 	}
 }
 
-func (d *Diagnosis) advise(short *Step, policy *ops.Policy) {
+func (d *Diagnosis) advise(short *Step, paidMax int, policy *ops.Policy) {
 	add := func(format string, count int) { d.Advice = append(d.Advice, fmt.Sprintf(format, count)) }
 	switch d.Cause {
 	case Generator:
@@ -165,13 +214,16 @@ func (d *Diagnosis) advise(short *Step, policy *ops.Policy) {
 	case Quota:
 		add("Import the partner with createsPerSecond and debitsPerSecond above %d, and without a low openPaymentsMax.", d.Wanted)
 		return
-	case Failures, Unknown:
+	case Unknown:
+		d.Advice = append(d.Advice, "This is no reason to lower the core's capacity. Rehearse again with a longer --step, on machines that do nothing else, and watch `netbank status --watch`.")
+		return
+	case Failures:
 		d.Advice = append(d.Advice, "Check the test accounts' balances and the bank's limits, and watch `netbank status --watch` during a run with a longer --step.")
 		return
 	case Core:
 		add("More seats or workers do not help until the core does %d a second.", d.Wanted)
-		if d.Reached > 0 {
-			add("Until then, let the line keep to its pace: `netbank policy set --core-capacity %d --reason rehearsal`", d.Reached)
+		if paidMax > 0 {
+			add("Until then, let the line keep to its pace: `netbank policy set --core-capacity %d --reason rehearsal`", paidMax)
 		}
 		return
 	}

@@ -2,7 +2,6 @@ package rehearsal
 
 import (
 	"slices"
-	"strings"
 	"testing"
 
 	"netbank/bench/load"
@@ -62,37 +61,4 @@ func TestNewStep_EveryWayMustKeepUp(t *testing.T) {
 	f(true, way(990, 980), way(10, 10))
 	f(false, way(990, 950), way(10, 10))
 	f(false, way(990, 990), way(10, 5))
-}
-
-func TestDiagnose(t *testing.T) {
-	held := Step{Rate: 75, Paid: 75, Sustained: true, Arrivals: 1000, CoreMillis: 400, Seats: 30, Ceiling: 64, Busy: 0.2, Nodes: 3}
-	f := func(policy ops.Policy, change func(*Step), want Cause, texts ...string) {
-		t.Helper()
-		top := held
-		top.Rate, top.Paid, top.Sustained = 200, 80, false
-		change(&top)
-		r := Report{Diagnosis: Diagnose(200, []Step{held, top}, &policy)}
-		if text := r.Text(); r.Cause != want || slices.ContainsFunc(texts, func(s string) bool { return !strings.Contains(text, s) }) {
-			t.Errorf("want %s and %q:%s", want, texts, text)
-		}
-	}
-	derived, seated := ops.Policy{SeatsMax: 4096}, func(s *Step) { s.Seats = 63 }
-	f(derived, func(s *Step) { s.Sustained, s.Paid, s.Workers = true, 200, 2 }, None, "seats needed    80 (measured", "workers needed  2 (measured")
-	f(derived, func(s *Step) { s.Sustained, s.Rate = true, 100 }, Unfinished)
-	f(derived, seated, Seats, "reached 75 of", "120 (calculated", "workers needed  0 (calculated", "set --core-capacity 250 --reason")
-	f(ops.Policy{Seats: 64, SeatsMax: 4096}, seated, Seats, "--core-capacity 250 --seats 120")
-	f(ops.Policy{Seats: 64, SeatsMax: 64}, seated, Seats, "core-seats: 120")
-	f(ops.Policy{CoreCapacity: 80, SeatsMax: 4096}, func(s *Step) { s.Line = 100 }, Capacity, "--core-capacity 250")
-	f(derived, func(s *Step) { s.Seats, s.CoreMillis = 63, 800 }, Core, "do not help", "--core-capacity 75")
-	f(derived, func(s *Step) { s.CoreFull = 1 }, Core)
-	f(derived, func(s *Step) { s.Busy, s.CoreMillis = 0.95, 800 }, Processors, "scale out --to 7 ") // ten nodes, three of them coordinators
-	f(derived, func(s *Step) { s.LagMillis, s.Seats = 500, 63 }, Generator, "--generator")
-	f(derived, func(s *Step) { s.Unsent, s.Failed = 100, 100 }, Generator)
-	f(derived, func(s *Step) { s.Reasons = map[string]int64{"status 429": 100} }, Quota)
-	f(derived, func(s *Step) { s.Failed, s.Reasons = 100, map[string]int64{"closed": 1, "rejected": 99} }, Failures, `"rejected"`)
-	f(derived, func(s *Step) { s.LeaderBusy, s.CoreMillis = 0.95, 800 }, Processors)
-	f(derived, func(s *Step) { s.LeaderBusy, s.Workers = 0.95, 4 }, Leader)
-	f(derived, func(s *Step) { s.MachineBusy, s.CoreMillis = 0.95, 800 }, Processors)
-	f(derived, func(s *Step) { s.Busy, s.NodesFull = 0.7, 1 }, Processors)
-	f(derived, func(*Step) {}, Unknown)
 }

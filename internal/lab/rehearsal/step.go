@@ -30,15 +30,17 @@ type Step struct {
 	Timeline    []load.Second    `json:"timeline"`
 
 	// The bank's figures.
-	CoreMillis float64 `json:"coreMillis"`
-	Seats      float64 `json:"seats"` // taken
-	Ceiling    int     `json:"ceiling"`
-	Line       float64 `json:"line"`
-	Busy       float64 `json:"busy"`      // of the serving nodes' processors or password checks, 0 to 1
-	CoreFull   float64 `json:"coreFull"`  // share of the time in which the bank named the core as its bottleneck
-	NodesFull  float64 `json:"nodesFull"` // the same for the nodes, which a line can keep from looking busy
-	Nodes      int     `json:"nodes"`     // that served customers
-	Workers    int     `json:"workers"`
+	CoreMillis float64         `json:"coreMillis"`
+	Seats      float64         `json:"seats"` // taken
+	Limit      float64         `json:"limit"` // the seats that the bank allowed, up to Ceiling
+	Ceiling    int             `json:"ceiling"`
+	Line       float64         `json:"line"`
+	Busy       float64         `json:"busy"`      // of the serving nodes' processors or password checks, 0 to 1
+	CoreFull   float64         `json:"coreFull"`  // share of the time in which the bank named the core as its bottleneck
+	NodesFull  float64         `json:"nodesFull"` // the same for the nodes, which a line can keep from looking busy
+	Nodes      int             `json:"nodes"`     // that served customers
+	Workers    int             `json:"workers"`
+	Verdict    verdict.Finding `json:"verdict,omitzero"` // why payments were held up; missing: the bank named no lasting cause
 	Observation
 }
 
@@ -104,10 +106,12 @@ func (s *Step) many(n int64) bool { return float64(n) > lossMax*float64(s.Arriva
 // Observe adds what the bank has said of itself after the warm-up.
 func (s *Step) Observe(seen Observation, seconds []verdict.Sample, scale *ops.Scale) {
 	s.Observation = seen
+	s.Verdict = prevailing(seen.Statuses)
 	statuses := slices.DeleteFunc(seen.Statuses, func(status ops.Status) bool { return status.Bottleneck == nil })
 	for _, status := range statuses {
 		weight, limit := 1/float64(len(statuses)), status.Bottleneck
 		s.Seats += weight * float64(status.Seats)
+		s.Limit += weight * float64(status.Limit)
 		s.Busy += weight * float64(max(limit.SignIn, limit.Processor, limit.Connections)) / 100
 		if s.Nodes = limit.Nodes; limit.What == string(verdict.BottleneckCore) {
 			s.CoreFull += weight
@@ -128,4 +132,25 @@ func (s *Step) Observe(seen Observation, seconds []verdict.Sample, scale *ops.Sc
 	if s.Nodes == 0 { // with debits alone, the bank counts no node as serving
 		s.Nodes, s.Busy = s.Workers+seen.Coordinators, seen.LeaderBusy
 	}
+}
+
+// prevailing returns the latest finding of the cause that the verdicts named most often, if a third of them did. More cannot be
+// asked, because a verdict takes some seconds to name a cause.
+func prevailing(statuses []ops.Status) (most verdict.Finding) {
+	counts := map[Cause]int{}
+	for _, status := range statuses {
+		if status.Health == nil {
+			continue
+		}
+		for _, f := range status.Health.Findings() {
+			if cause := causeOf(f); cause != Unknown {
+				counts[cause]++
+				if counts[cause] >= counts[causeOf(most)] && 3*counts[cause] >= len(statuses) {
+					most = f
+				}
+				break
+			}
+		}
+	}
+	return most
 }
