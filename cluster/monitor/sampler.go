@@ -17,6 +17,10 @@ const readingAgeMax = 5 * time.Second
 // quoteRunesMax is the most characters of an answer of the core that the verdict quotes.
 const quoteRunesMax = 300
 
+// RehearsalPartner is the partner of `netbank-lab rehearse` and `drive`. Its load is meant to end, so its payments are not
+// traffic that can be missed. They count in every other figure.
+const RehearsalPartner = 999_999_998
+
 // sampler turns running totals into seconds.
 type sampler struct {
 	last     statistics
@@ -51,7 +55,9 @@ func read(n Node, facts *verdict.Facts) (r statistics) {
 		r = statistics{totals: make(map[journal.PartnerID]journal.Tally), inDoubt: s.InDoubt()}
 		s.Totals(func(p journal.PartnerID, c *journal.ByChannel) {
 			r.totals[p] = c.Sum()
-			r.confirmed += flowOf(&c[journal.KindRedirect]).Ended()
+			if p != RehearsalPartner {
+				r.confirmed += flowOf(&c[journal.KindRedirect]).Ended()
+			}
 		})
 		if facts != nil {
 			declines = s.Declines(from)

@@ -66,7 +66,7 @@ type Second struct {
 
 	DeclinedByCore int `json:"declinedByCore,omitempty"` // of Declined; the others have not reached the core
 	Doubted        int `json:"doubted,omitempty"`        // by how many the payments in doubt have grown; negative if they have fallen
-	Confirmed      int `json:"confirmed,omitempty"`      // of those that have ended: confirmed by a customer on the bank's pages
+	Confirmed      int `json:"confirmed,omitempty"`      // of those that have ended: confirmed by a customer on the bank's pages, except in a rehearsal
 
 	RefusedBusy   int `json:"refusedBusy,omitempty"`
 	RefusedSignIn int `json:"refusedSignIn,omitempty"`

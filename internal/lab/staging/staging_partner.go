@@ -14,6 +14,7 @@ import (
 
 	"netbank/bench/demo"
 	"netbank/bench/flow"
+	"netbank/cluster/monitor"
 	"netbank/frontend/ops"
 	"netbank/internal/agent"
 	"netbank/internal/pki"
@@ -21,7 +22,7 @@ import (
 
 const (
 	// stagingPartnerID is the same for all runs, because a bank cannot remove partners.
-	stagingPartnerID = 999_999_998
+	stagingPartnerID = monitor.RehearsalPartner
 	// stagingQuota is more than any run asks for.
 	stagingQuota = 1_000_000
 	importReason = "?reason=netbank+rehearsal"
