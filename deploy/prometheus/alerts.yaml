@@ -42,11 +42,13 @@ groups:
           summary: 'Only {{ $value | humanizePercentage }} of the payments that depend on the bank are settled'
           action: netbank status says why. The dashboard shows which channels and partners are affected
       # The verdict notices a sudden end. The comparison with yesterday notices a morning on which traffic does not begin.
+      # The time of a rehearsal, whose partner is 999999998, says nothing about the next day.
       - alert: NetbankNoTraffic
         expr: >-
           max(netbank_verdict_finding{cause="traffic-stopped"}) == 1
           or (max(sum by (instance) (increase(netbank_payments_accepted_total[15m]) + increase(netbank_payments_turned_away_total[15m]))) == 0
-          and max(sum by (instance) (increase(netbank_payments_accepted_total[15m] offset 1d))) >= 150)
+          and max(sum by (instance) (increase(netbank_payments_accepted_total[15m] offset 1d))) >= 150
+          unless on () increase(netbank_partner_payments_accepted_total{partner="999999998"}[15m] offset 1d) > 0)
         for: 30s
         labels: {severity: page}
         annotations:

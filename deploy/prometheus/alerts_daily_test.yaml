@@ -19,6 +19,23 @@ tests:
               summary: No payments arrive, although some are expected
               action: Check the balancer, then DNS, the firewall and the certificates, and ask the partners
 
+  - name: a rehearsal is not missed on the next day, but the traffic after it is
+    interval: 5m
+    input_series:
+      # A rehearsal for an hour, then real payments for an hour, then nothing.
+      - {series: 'netbank_payments_accepted_total{instance="a"}', values: 0+100x24 2400x290}
+      - {series: 'netbank_partner_payments_accepted_total{instance="a",partner="999999998"}', values: 0+100x12 1200x302}
+      - {series: 'netbank_payments_turned_away_total{instance="a"}', values: 0x315}
+    alert_rule_test:
+      - {alertname: NetbankNoTraffic, eval_time: 25h}
+      - alertname: NetbankNoTraffic
+        eval_time: 26h
+        exp_alerts:
+          - exp_labels: {severity: page}
+            exp_annotations:
+              summary: No payments arrive, although some are expected
+              action: Check the balancer, then DNS, the firewall and the certificates, and ask the partners
+
   - name: the newest backup that any coordinator knows of counts
     interval: 5m
     input_series:

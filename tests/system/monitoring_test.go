@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"netbank/cluster/monitor"
 	"netbank/tests/programs"
 )
 
@@ -112,6 +113,8 @@ func TestDeployedMonitoringFitsTheMetricsOfARealNode(t *testing.T) {
 		}
 		rule, _, _ = strings.Cut(rule, "labels:")
 		rule, _, _ = strings.Cut(rule, "unless on () netbank_archive_") // which only a node with an archive has
+		// Only a bank that has had a rehearsal has its partner.
+		rule = strings.ReplaceAll(rule, fmt.Sprintf(`partner="%d"`, monitor.RehearsalPartner), "")
 		checkSelectors(t, metrics, rule)
 	}
 
