@@ -18,7 +18,9 @@ import (
 	"netbank/core-adapter/simulated"
 	"netbank/frontend/ops"
 	"netbank/internal/agent"
+	"netbank/internal/agent/config"
 	"netbank/internal/cli"
+	"netbank/internal/exit"
 	"netbank/internal/lab"
 	"netbank/internal/lab/benchmark"
 	"netbank/internal/lab/chaos"
@@ -118,13 +120,13 @@ func (c *core) Run() error {
 	}
 	model, err := simulated.ParseModel(c.Model)
 	if err != nil {
-		return agent.Usage("%w", err)
+		return exit.Usage("%w", err)
 	}
 	var secured *tls.Config
 	if c.Cert != "" || c.Key != "" {
 		pair, err := tls.LoadX509KeyPair(c.Cert, c.Key)
 		if err != nil {
-			return agent.Usage("--cert and --key: %w", err)
+			return exit.Usage("--cert and --key: %w", err)
 		}
 		secured = &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS13}
 	}
@@ -132,7 +134,7 @@ func (c *core) Run() error {
 	if c.Accounts != "" {
 		file, err := os.Open(c.Accounts)
 		if err != nil {
-			return agent.Usage("--accounts: %w", err)
+			return exit.Usage("--accounts: %w", err)
 		}
 		defer file.Close()
 		accounts = file
@@ -147,14 +149,14 @@ func (c *core) Run() error {
 		},
 	})
 	if errors.Is(err, syscall.EADDRINUSE) {
-		return &agent.Error{Code: agent.ExitAddress, Err: err}
+		return &exit.Error{Code: exit.CodeAddress, Err: err}
 	}
 	return err
 }
 
 // labBank runs a node with options that only the lab allows.
 type labBank struct {
-	agent.Config
+	config.Config
 	PasswordHash  string  `help:"standard or cheap." enum:"standard,cheap" default:"standard"`
 	Admission     string  `help:"on, or off to send every confirmation to the core at once." enum:"on,off" default:"on"`
 	DemoFile      string  `help:"File with the customers whose codes the demo phone shows." type:"path"`
@@ -185,7 +187,7 @@ func (b *labBank) Run() error {
 	if b.DemoFile != "" {
 		phone, err := lab.Phone(b.DemoFile, b.MessageGateway, b.MessageGatewayTokenFile)
 		if err != nil {
-			return agent.Usage("%w", err)
+			return exit.Usage("%w", err)
 		}
 		b.Lab.Operator["/demo-phone"] = phone
 	}

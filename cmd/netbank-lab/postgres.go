@@ -12,8 +12,8 @@ import (
 	"syscall"
 
 	"netbank/core-adapter/postgres"
-	"netbank/internal/agent"
 	"netbank/internal/cli"
+	"netbank/internal/exit"
 	"netbank/internal/lab/harness"
 )
 
@@ -34,11 +34,11 @@ func (c *postgresCore) Run() error {
 	defer cancel()
 	switch err := c.run(ctx); {
 	case errors.Is(err, postgres.ErrConfig), errors.Is(err, postgres.ErrNotInstalled):
-		return agent.Usage("%w", err)
+		return exit.Usage("%w", err)
 	case errors.Is(err, postgres.ErrDirectory):
-		return &agent.Error{Code: agent.ExitDirectory, Err: err}
+		return &exit.Error{Code: exit.CodeDirectory, Err: err}
 	case errors.Is(err, syscall.EADDRINUSE):
-		return &agent.Error{Code: agent.ExitAddress, Err: err}
+		return &exit.Error{Code: exit.CodeAddress, Err: err}
 	default:
 		return err
 	}
@@ -51,7 +51,7 @@ func (c *postgresCore) run(ctx context.Context) error {
 	}
 	secured, err := c.mutualTLS()
 	if err != nil {
-		return agent.Usage("%w", err)
+		return exit.Usage("%w", err)
 	}
 	logger := cli.Logger(false)
 	return postgres.Run(ctx, postgres.Config{

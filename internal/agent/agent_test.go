@@ -6,11 +6,8 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"os"
 	"path/filepath"
-	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -19,11 +16,13 @@ import (
 	"netbank/cluster/kek"
 	coreadapter "netbank/core-adapter"
 	"netbank/core-adapter/corelink"
+	"netbank/internal/agent/config"
+	"netbank/internal/exit"
 	"netbank/session"
 )
 
 func TestUnsafeConfigurationsAreRefusedBeforeAnythingIsOpened(t *testing.T) {
-	refuse := func(c Config, code int, want string) {
+	refuse := func(c config.Config, code int, want string) {
 		t.Helper()
 		if c.DataDir == "" && want != "--data-dir" {
 			c.DataDir = t.TempDir()
@@ -36,124 +35,29 @@ func TestUnsafeConfigurationsAreRefusedBeforeAnythingIsOpened(t *testing.T) {
 		}
 		c.CustomerAddr, c.PartnerAddr = "127.0.0.1:0", "127.0.0.1:0"
 		err := Run(context.Background(), c, slog.New(slog.NewTextHandler(io.Discard, nil)), nil)
-		var e *Error
+		var e *exit.Error
 		if !errors.As(err, &e) || e.Code != code || !strings.Contains(err.Error(), want) {
 			t.Errorf("Run = %v, want code %d and %q", err, code, want)
 		}
 	}
-	refuse(Config{OperatorAddr: "0.0.0.0:9090", CoreSeats: 64}, ExitUsage, "must be on loopback; give --operator-cert")
-	refuse(Config{OperatorAddr: "0.0.0.0:9090", OperatorCert: "a", OperatorKey: "b", CoreSeats: 64}, ExitUsage, "give all three")
-	refuse(Config{OperatorAddr: "127.0.0.1:9090", CoreSeats: 64}, ExitUsage, "--operator-token-file")
-	refuse(Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64, CustomerURL: "http://pay.bank.example"}, ExitUsage, "https")
-	refuse(Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64}, ExitUsage, "--data-dir")
-	refuse(Config{OperatorAddr: "9090", CoreSeats: 64}, ExitUsage, "host:port")
-	refuse(Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 0}, ExitUsage, "1 to 4096")
-	refuse(Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64, CustomerURL: "pay.bank.example"}, ExitUsage, "--customer-url")
-	refuse(Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64, CoreConnection: CoreConnection{CoreLimit: -5 * time.Second}}, ExitUsage, "--core-timeout")
-	refuse(Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64, ConfirmWait: time.Second}, ExitUsage, "--confirm-wait is 1s; it must be 5s to 2m0s")
-	refuse(Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64, ConfirmWait: time.Hour}, ExitUsage, "--confirm-wait")
-	refuse(Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64, SnapshotBytes: -1}, ExitUsage, "--snapshot-bytes")
-	refuse(Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64, PartnerCert: "nowhere.pem"}, ExitUsage, "--partner-cert")
-	refuse(Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64, CoreConnection: CoreConnection{CoreCert: "core-client.pem"}}, ExitUsage, "--core-key")
-	refuse(Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64, CoreConnection: CoreConnection{CoreCert: "core-client.pem", CoreKey: "core-client-key.pem"}}, ExitUsage, "--core-pin")
+	refuse(config.Config{OperatorAddr: "0.0.0.0:9090", CoreSeats: 64}, exit.CodeUsage, "must be on loopback; give --operator-cert")
+	refuse(config.Config{OperatorAddr: "0.0.0.0:9090", OperatorCert: "a", OperatorKey: "b", CoreSeats: 64}, exit.CodeUsage, "give all three")
+	refuse(config.Config{OperatorAddr: "127.0.0.1:9090", CoreSeats: 64}, exit.CodeUsage, "--operator-token-file")
+	refuse(config.Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64, CustomerURL: "http://pay.bank.example"}, exit.CodeUsage, "https")
+	refuse(config.Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64}, exit.CodeUsage, "--data-dir")
+	refuse(config.Config{OperatorAddr: "9090", CoreSeats: 64}, exit.CodeUsage, "host:port")
+	refuse(config.Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 0}, exit.CodeUsage, "1 to 4096")
+	refuse(config.Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64, CustomerURL: "pay.bank.example"}, exit.CodeUsage, "--customer-url")
+	refuse(config.Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64, CoreConnection: config.CoreConnection{CoreLimit: -5 * time.Second}}, exit.CodeUsage, "--core-timeout")
+	refuse(config.Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64, ConfirmWait: time.Second}, exit.CodeUsage, "--confirm-wait is 1s; it must be 5s to 2m0s")
+	refuse(config.Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64, ConfirmWait: time.Hour}, exit.CodeUsage, "--confirm-wait")
+	refuse(config.Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64, SnapshotBytes: -1}, exit.CodeUsage, "--snapshot-bytes")
+	refuse(config.Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64, PartnerCert: "nowhere.pem"}, exit.CodeUsage, "--partner-cert")
+	refuse(config.Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64, CoreConnection: config.CoreConnection{CoreCert: "core-client.pem"}}, exit.CodeUsage, "--core-key")
+	refuse(config.Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64, CoreConnection: config.CoreConnection{CoreCert: "core-client.pem", CoreKey: "core-client-key.pem"}}, exit.CodeUsage, "--core-pin")
 	cert, key := NewCertificate(t, t.TempDir())
-	refuse(Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64, PartnerCert: cert, PartnerKey: key, PartnerCA: cert, CoreConnection: CoreConnection{CorePin: cert, CoreCert: "nowhere.pem", CoreKey: "nowhere-key.pem"}}, ExitUsage, "--core-cert and --core-key")
-	refuse(Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64, PlannedOutages: "nowhere"}, ExitUsage, "--planned-outages")
-}
-
-// All customers of such a bank seem to have one address. A hundred wrong passwords of a stranger locked out everybody who had not
-// paid with the same browser before.
-func TestABalancerHidesCustomersUnlessItTellsTheirAddresses(t *testing.T) {
-	f := func(want bool, c Config) {
-		t.Helper()
-		if got := c.hidesCustomers(); got != want {
-			t.Errorf("hidesCustomers = %v", got)
-		}
-	}
-	f(true, Config{CustomerURL: "https://pay.bank.example"})
-	f(false, Config{CustomerURL: "https://pay.bank.example", ProxyFrom: []string{"127.0.0.1"}})
-	f(false, Config{CustomerURL: "https://pay.bank.example", CustomerCert: "cert.pem"}) // customers may come here directly
-	f(false, Config{CustomerURL: "http://localhost:8080"})
-}
-
-func TestTokenIsMadeOnceAndRefusedWhenOthersCanReadIt(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "token")
-	if err := EnsureToken(path); err != nil {
-		t.Fatal(err)
-	}
-	first, err := ReadToken(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := EnsureToken(path); err != nil {
-		t.Fatal(err)
-	}
-	if again, _ := ReadToken(path); again != first || len(first) != 2*tokenBytes {
-		t.Errorf("the token changed from %d to %d characters", len(first), len(again))
-	}
-	if err := os.Chmod(path, 0o660); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := ReadToken(path); err == nil || !strings.Contains(err.Error(), "chmod 600") {
-		t.Errorf("a token that others can read gave %v", err)
-	}
-}
-
-// Without a port, or without any address, the system would choose one that nobody knows.
-func TestEveryPortHasAnAddress(t *testing.T) {
-	for _, addr := range []string{"", "8443", "localhost", "localhost:"} {
-		c := Config{CustomerAddr: "127.0.0.1:8080", PartnerAddr: addr, OperatorAddr: "127.0.0.1:9090"}
-		if got, want := errorText(c.check()), fmt.Sprintf("--partner-addr is %q; write host:port", addr); got != want {
-			t.Errorf("%s, want %s", got, want)
-		}
-	}
-}
-
-// A node has several tokens, and its operator must know which file to mend.
-func TestTokenErrorsNameTheFlagOfTheToken(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "support.token")
-	f := func(text string, mode os.FileMode, want string) {
-		t.Helper()
-		if err := errors.Join(os.WriteFile(path, []byte(text), 0o600), os.Chmod(path, mode)); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := tokenOf("--support-token-file", path); err == nil || !strings.HasPrefix(err.Error(), "--support-token-file: ") || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "operator") {
-			t.Errorf("%v, want %q", err, want)
-		}
-	}
-	f(strings.Repeat("x", 64), 0o644, "chmod 600 "+path)
-	f("short", 0o600, path+" has only 5 characters")
-	f(strings.Repeat("x", secretBytesMax+1), 0o600, "check that it is the right file")
-	path = filepath.Join(path, "nowhere")
-	if _, err := tokenOf("--support-token-file", path); err == nil || !strings.HasPrefix(err.Error(), "--support-token-file: ") {
-		t.Error(err)
-	}
-}
-
-func TestTokenIsWholeForAllWhoStartTogether(t *testing.T) {
-	for range 50 {
-		path := filepath.Join(t.TempDir(), "token")
-		tokens := make([]string, 8)
-		var all sync.WaitGroup
-		for i := range tokens {
-			all.Go(func() {
-				err := EnsureToken(path)
-				if err == nil {
-					tokens[i], err = ReadToken(path)
-				}
-				if err != nil {
-					t.Error(err)
-				}
-			})
-		}
-		all.Wait()
-		if len(slices.Compact(tokens)) != 1 {
-			t.Fatal("there are two tokens")
-		}
-		if left, _ := filepath.Glob(filepath.Join(filepath.Dir(path), ".token-*")); len(left) > 0 {
-			t.Errorf("%v were left", left)
-		}
-	}
+	refuse(config.Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64, PartnerCert: cert, PartnerKey: key, PartnerCA: cert, CoreConnection: config.CoreConnection{CorePin: cert, CoreCert: "nowhere.pem", CoreKey: "nowhere-key.pem"}}, exit.CodeUsage, "--core-cert and --core-key")
+	refuse(config.Config{OperatorAddr: "127.0.0.1:0", CoreSeats: 64, PlannedOutages: "nowhere"}, exit.CodeUsage, "--planned-outages")
 }
 
 // A word that is missing from the joint would turn into "in doubt", or worse.
@@ -252,5 +156,12 @@ func TestCredentialsAreSealedForTheirCustomerAndWeakHashesRefused(t *testing.T) 
 	}
 	if _, err := key.Open(session.PasswordPurpose(8), sealed); err == nil {
 		t.Error("one customer's hash opens in another's record")
+	}
+}
+
+func TestCoreAdapter_PassesPartnerChannelAndFactor(t *testing.T) {
+	d := debitOf(cluster.Debit{Partner: 2, Kind: journal.KindRedirect, Factor: "passkey"})
+	if d.Partner != 2 || d.Channel != "redirect" || d.Factor != "passkey" {
+		t.Errorf("the connector gets %+v", d)
 	}
 }

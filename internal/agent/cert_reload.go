@@ -6,9 +6,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
-	"os"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -19,7 +17,7 @@ import (
 	"netbank/cluster/expiry"
 	"netbank/cluster/phrase"
 	"netbank/frontend/ops"
-	"netbank/frontend/partner"
+	"netbank/internal/agent/config"
 )
 
 const (
@@ -91,11 +89,11 @@ func (a *Agent) readFiles() error {
 		if path == "" {
 			continue
 		}
-		if err := EnsureToken(path); err != nil {
+		if err := config.EnsureToken(path); err != nil {
 			return fmt.Errorf("%s: %w", flag, err)
 		}
 	}
-	if err := errors.Join(loadFiles(a, &a.tokens, c.tokens), loadFiles(a, &a.partnerTLS, a.partners.watch(expiry.Partner, c.partnerTLS))); err != nil {
+	if err := errors.Join(loadFiles(a, &a.tokens, c.Tokens), loadFiles(a, &a.partnerTLS, a.partners.watch(expiry.Partner, c.PartnerTLS))); err != nil {
 		return err
 	}
 	leaf := func(r *reloadable[tls.Config]) func() *x509.Certificate {
@@ -103,13 +101,13 @@ func (a *Agent) readFiles() error {
 	}
 	a.trackCertificate("partner", c.PartnerCert, leaf(&a.partnerTLS))
 	if c.CustomerCert != "" {
-		if err := loadFiles(a, &a.customerTLS, c.customerTLS); err != nil {
+		if err := loadFiles(a, &a.customerTLS, c.CustomerTLS); err != nil {
 			return err
 		}
 		a.trackCertificate("customer", c.CustomerCert, leaf(&a.customerTLS))
 	}
 	if c.OperatorCert != "" {
-		if err := loadFiles(a, &a.operatorTLS, a.clients.watch(expiry.Client, c.operatorTLS)); err != nil {
+		if err := loadFiles(a, &a.operatorTLS, a.clients.watch(expiry.Client, c.OperatorTLS)); err != nil {
 			return err
 		}
 		a.trackCertificate("operator", c.OperatorCert, leaf(&a.operatorTLS))
@@ -123,95 +121,11 @@ func (a *Agent) readFiles() error {
 	return nil
 }
 
-// tokens reads the tokens of the operator port.
-func (c *Config) tokens() (*ops.Tokens, error) {
-	operator, err := tokenOf("--operator-token-file", c.OperatorTokenFile)
-	if err != nil {
-		return nil, err
-	}
-	support, err := tokenOf("--support-token-file", c.SupportTokenFile)
-	if err != nil {
-		return nil, err
-	}
-	all := ops.Tokens{Operator: operator, Support: support}
-	return &all, all.Check()
-}
-
-// tokenOf reads the token file that a flag names; an empty path has no token.
-func tokenOf(flag, path string) (string, error) {
-	if path == "" {
-		return "", nil
-	}
-	token, err := ReadToken(path)
-	if err != nil {
-		return "", fmt.Errorf("%s: %w", flag, err)
-	}
-	return token, nil
-}
-
 // reloadingTLS returns a server's configuration in which each connection uses what was read last.
 func reloadingTLS(r *reloadable[tls.Config]) *tls.Config {
 	c := r.Load().Clone()
 	c.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) { return r.Load(), nil }
 	return c
-}
-
-// customerTLS accepts version 1.2 as well, for old telephones.
-func (c *Config) customerTLS() (*tls.Config, error) {
-	pair, err := readPair("customer", c.CustomerCert, c.CustomerKey)
-	if err != nil {
-		return nil, err
-	}
-	return &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"}}, nil
-}
-
-func (c *Config) partnerTLS() (*tls.Config, error) {
-	pair, pool, err := readTLS("partner", c.PartnerCert, c.PartnerKey, c.PartnerCA)
-	if err != nil {
-		return nil, err
-	}
-	return partner.ServerTLS(pair, pool)
-}
-
-func (c *Config) operatorTLS() (*tls.Config, error) {
-	pair, pool, err := readTLS("operator", c.OperatorCert, c.OperatorKey, c.OperatorCA)
-	if err != nil {
-		return nil, err
-	}
-	return ops.ServerTLS(pair, pool)
-}
-
-// readTLS reads a listener's certificate and key, and the authority of its clients.
-func readTLS(listener, cert, key, ca string) (tls.Certificate, *x509.CertPool, error) {
-	pair, err := readPair(listener, cert, key)
-	if err != nil {
-		return pair, nil, err
-	}
-	pool, err := readPool("--"+listener+"-ca", ca)
-	return pair, pool, err
-}
-
-// readPair reads --NAME-cert and --NAME-key.
-func readPair(name, cert, key string) (tls.Certificate, error) {
-	pair, err := tls.LoadX509KeyPair(cert, key)
-	if errors.As(err, new(*fs.PathError)) {
-		return pair, fmt.Errorf("bank: --%s-cert and --%[1]s-key: %w", name, err)
-	} else if err != nil {
-		return pair, fmt.Errorf("bank: --%s-cert and --%[1]s-key: %w; %s must begin with the certificate, and %s must hold its key without a passphrase, both in PEM form", name, err, cert, key)
-	}
-	return pair, nil
-}
-
-func readPool(flag, path string) (*x509.CertPool, error) {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return nil, fmt.Errorf("bank: %s: %w", flag, err)
-	}
-	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(text) {
-		return nil, fmt.Errorf("bank: %s: %s holds no certificate in PEM form", flag, path)
-	}
-	return pool, nil
 }
 
 // watchCertificates adds metrics with the time left of the certificates that the bank renews, and warns of those that

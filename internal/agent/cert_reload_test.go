@@ -21,6 +21,7 @@ import (
 	"netbank/cluster/phrase"
 	"netbank/cluster/replica"
 	"netbank/frontend/ops"
+	"netbank/internal/agent/config"
 )
 
 // NewCertificate writes a certificate that is good for an hour, and its key.
@@ -53,7 +54,7 @@ func TestNewConnectionsGetTheCertificateThatIsInTheFile(t *testing.T) {
 	dir := t.TempDir()
 	cert, key := NewCertificate(t, dir)
 	var log strings.Builder
-	a := &Agent{config: Config{PartnerCert: cert, PartnerKey: key, PartnerCA: cert, CoreConnection: CoreConnection{CorePin: cert, CoreCert: cert, CoreKey: key}}, logger: slog.New(slog.NewTextHandler(&log, nil))}
+	a := &Agent{config: config.Config{PartnerCert: cert, PartnerKey: key, PartnerCA: cert, CoreConnection: config.CoreConnection{CorePin: cert, CoreCert: cert, CoreKey: key}}, logger: slog.New(slog.NewTextHandler(&log, nil))}
 	if err := a.readFiles(); err != nil {
 		t.Fatal(err)
 	}
@@ -94,7 +95,7 @@ func TestTheTokenIsTheOneThatIsInTheFile(t *testing.T) {
 	dir := t.TempDir()
 	cert, key := NewCertificate(t, dir)
 	token := filepath.Join(dir, "token")
-	a := &Agent{config: Config{PartnerCert: cert, PartnerKey: key, PartnerCA: cert, OperatorTokenFile: token}, logger: slog.New(slog.DiscardHandler)}
+	a := &Agent{config: config.Config{PartnerCert: cert, PartnerKey: key, PartnerCA: cert, OperatorTokenFile: token}, logger: slog.New(slog.DiscardHandler)}
 	if err := a.readFiles(); err != nil {
 		t.Fatal(err)
 	}

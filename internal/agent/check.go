@@ -20,6 +20,7 @@ import (
 	"netbank/cluster/replica"
 	"netbank/cluster/scaling"
 	"netbank/frontend/partner"
+	"netbank/internal/agent/config"
 )
 
 // Severity says what a finding means for the node.
@@ -46,8 +47,8 @@ type checker struct {
 }
 
 // Check tests a configuration and the files and addresses that it names. It changes nothing and connects to nothing.
-func Check(ctx context.Context, c Config) []Finding {
-	wrong := errors.Join(c.isolateDrill(), c.checkSuperseded(), errors.Join(c.mistakes()...)) // before c is copied: it completes the flags
+func Check(ctx context.Context, c config.Config) []Finding {
+	wrong := errors.Join(c.IsolateDrill(), checkSuperseded(&c), errors.Join(c.Mistakes()...)) // before c is copied: it completes the flags
 	k := &checker{Agent: &Agent{config: c, logger: slog.New(slog.DiscardHandler)}}
 	k.failed(wrong)
 	k.checkBrand()
@@ -60,8 +61,8 @@ func Check(ctx context.Context, c Config) []Finding {
 	k.checkScaling()
 	k.checkListeners()
 	k.checkNames(ctx)
-	if c.hidesCustomers() {
-		k.add(SeverityWarning, "%s", hiddenCustomers)
+	if c.HidesCustomers() {
+		k.add(SeverityWarning, "%s", config.HiddenCustomers)
 	}
 	if _, _, note := connectionLimits(); note != "" {
 		k.add(SeverityWarning, "in this shell, %s", note)
@@ -71,8 +72,8 @@ func Check(ctx context.Context, c Config) []Finding {
 
 // CheckConnections is the part of Check about the core and the message gateway, for a node whose other files do not exist
 // yet. It does not read --core-pin.
-func CheckConnections(c Config) error {
-	if err := errors.Join(c.CoreConnection.Check(), c.checkCapacity(), c.checkFactors()); err != nil {
+func CheckConnections(c config.Config) error {
+	if err := errors.Join(c.CoreConnection.Check(), c.CheckCapacity(), c.CheckFactors()); err != nil {
 		return err
 	}
 	k := &checker{Agent: &Agent{config: c}}
@@ -107,7 +108,7 @@ func (k *checker) failed(err error) bool {
 }
 
 func (k *checker) checkBrand() {
-	if _, err := k.config.brand(); !k.failed(err) && k.config.BankLogo != "" {
+	if _, err := k.config.Brand(); !k.failed(err) && k.config.BankLogo != "" {
 		k.add(SeverityOK, "--bank-logo: %s can be shown", k.config.BankLogo)
 	}
 }
@@ -116,7 +117,7 @@ func (k *checker) checkSecrets() {
 	c := k.config
 	if c.KEKFile != "" {
 		var err error
-		if k.key, err = c.loadKey(); !k.failed(err) {
+		if k.key, err = c.LoadKey(); !k.failed(err) {
 			k.add(SeverityOK, "--kek-file: %s has key %s", c.KEKFile, strings.Join(k.key.IDs(), " and "))
 		}
 	}
@@ -128,34 +129,33 @@ func (k *checker) checkSecrets() {
 		path := *token.path
 		if _, err := os.Lstat(path); path != "" && errors.Is(err, fs.ErrNotExist) {
 			if err := unix.Access(filepath.Dir(path), unix.W_OK|unix.X_OK); err != nil {
-				k.failed(flagError(token.flag, uncreatableToken(path, err)))
+				k.failed(config.FlagError(token.flag, config.UncreatableToken(path, err)))
 			} else {
 				k.add(SeverityOK, "%s: %s will be created at the start", token.flag, path)
 			}
 			*token.path = ""
-		} else if _, err := tokenOf(token.flag, path); k.failed(err) {
+		} else if _, err := config.TokenOf(token.flag, path); k.failed(err) {
 			good = false
 		}
 	}
 	if good && c.OperatorTokenFile != "" {
-		_, err := c.tokens()
-		k.failed(flagError("--operator-token-file and --support-token-file", err))
+		_, err := c.Tokens()
+		k.failed(config.FlagError("--operator-token-file and --support-token-file", err))
 	} else if c.SupportTokenFile == "" && k.config.SupportTokenFile != "" && k.config.SupportTokenFile == k.config.OperatorTokenFile {
 		k.add(SeverityError, "--support-token-file is the same as --operator-token-file; name another file")
 	}
-	_, err := c.riskToken()
+	_, err := c.RiskToken()
 	k.failed(err)
-	_, err = c.gatewayToken()
+	_, err = c.GatewayToken()
 	k.failed(err)
-	_, err = c.CoreGateway.read()
-	k.failed(err)
+	k.failed(c.CoreGateway.CheckSecrets())
 }
 
 func (k *checker) checkDataDir() {
 	c := &k.config
 	if c.DataDir != "" {
 		var err error
-		if k.holder, err = replica.Inspect(c.DataDir); k.failed(flagError("--data-dir", err)) {
+		if k.holder, err = replica.Inspect(c.DataDir); k.failed(config.FlagError("--data-dir", err)) {
 			return
 		}
 		switch _, err := os.Stat(c.DataDir); {
@@ -169,7 +169,7 @@ func (k *checker) checkDataDir() {
 	}
 	switch {
 	case k.key == nil:
-	case c.runsAlone():
+	case c.RunsAlone():
 		k.failed(membership.CheckStandalone(c.DataDir, k.key))
 	default:
 		k.failed(membership.Check(k.membershipConfig()))
@@ -180,7 +180,7 @@ func (k *checker) checkLists() {
 	c := &k.config
 	if c.PlannedOutages != "" {
 		_, err := partner.OpenOutages(c.PlannedOutages, k.logger)
-		k.failed(flagError("--planned-outages", err))
+		k.failed(config.FlagError("--planned-outages", err))
 	}
 	_, _, err := k.openBreached()
 	k.failed(err)
@@ -194,12 +194,12 @@ func (k *checker) checkCore() {
 	if c.CoreURL == "" && c.Dialect == nil {
 		return // Config.check has said why
 	}
-	o := ConnectOptions{Calls: c.callsMax()}
+	o := config.ConnectOptions{Calls: c.CallsMax()}
 	for _, one := range c.Each() {
 		if c.CoreURL != "" {
-			k.failed(flagError("--core-url", one.httpConfig(o).Check()))
+			k.failed(config.FlagError("--core-url", one.HTTPConfig(o).Check()))
 		} else {
-			k.failed(flagError("the connection to --core-addr", one.LinkConfig(o).Check()))
+			k.failed(config.FlagError("the connection to --core-addr", one.LinkConfig(o).Check()))
 		}
 	}
 }
@@ -224,7 +224,7 @@ func (k *checker) checkScaling() {
 			k.add(SeverityError, "--scale-dir: %v; name a directory that this user may write to", err)
 		}
 	}
-	balancers, err := parseTraffic(c.Traffic)
+	balancers, err := config.ParseTraffic(c.Traffic)
 	k.failed(err)
 	for _, b := range balancers {
 		if hook, ok := b.(*scaling.Hook); ok {

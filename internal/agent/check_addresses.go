@@ -15,16 +15,11 @@ import (
 	"github.com/prometheus/procfs"
 
 	"netbank/cluster/peer"
+	"netbank/internal/agent/config"
 )
 
 // lookupWait is how long a check waits for the name service.
 const lookupWait = 3 * time.Second
-
-// anyHost reports whether a listener's host means all addresses of the machine.
-func anyHost(host string) bool {
-	ip := net.ParseIP(host)
-	return host == "" || ip != nil && ip.IsUnspecified()
-}
 
 // checkListeners opens each port for a moment.
 func (k *checker) checkListeners() {
@@ -39,7 +34,7 @@ func (k *checker) checkListeners() {
 	resolved := make([]*net.TCPAddr, len(all))
 	for i, one := range all {
 		flag, addr := one[0], one[1]
-		if k.failed(checkHostPort(flag, addr)) {
+		if k.failed(config.CheckHostPort(flag, addr)) {
 			continue
 		}
 		at, err := net.ResolveTCPAddr("tcp", addr)
@@ -124,7 +119,7 @@ func (k *checker) checkNames(ctx context.Context) {
 		{"--core-oauth-url", c.CoreOAuthURL}, {"--peer-advertise", c.PeerAdvertise}, {"--message-gateway", c.MessageGateway}, {"--risk-url", c.RiskURL},
 	}
 	for _, one := range c.Each() {
-		all = append(all, [2]string{c.addressFlag(), one.CoreAddress()})
+		all = append(all, [2]string{c.AddressFlag(), one.CoreAddress()})
 	}
 	for _, addr := range c.Join {
 		all = append(all, [2]string{"--join", addr})

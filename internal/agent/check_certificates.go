@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"netbank/internal/agent/config"
 )
 
 func (k *checker) checkCertificates() {
@@ -19,7 +21,7 @@ func (k *checker) checkCertificates() {
 	}
 	if leaf := k.checkPair("partner", c.PartnerCert, c.PartnerKey, x509.ExtKeyUsageServerAuth, authorities); leaf != nil {
 		// Behind a balancer, partners use a name that no flag tells.
-		if host, _, _ := net.SplitHostPort(c.PartnerAddr); len(c.ProxyFrom) == 0 && len(leaf.DNSNames) == 0 && !anyHost(host) {
+		if host, _, _ := net.SplitHostPort(c.PartnerAddr); len(c.ProxyFrom) == 0 && len(leaf.DNSNames) == 0 && !config.AnyHost(host) {
 			k.checkHost(SeverityWarning, "--partner-cert", leaf, "--partner-addr", host)
 		}
 	}
@@ -35,7 +37,7 @@ func (k *checker) checkCertificates() {
 		}
 	}
 	if leaf := k.checkPair("operator", c.OperatorCert, c.OperatorKey, x509.ExtKeyUsageServerAuth, authorities); leaf != nil {
-		if u, err := url.Parse(c.operatorURL()); err == nil && c.OperatorAdvertise != "" {
+		if u, err := url.Parse(c.OperatorURL()); err == nil && c.OperatorAdvertise != "" {
 			k.checkHost(SeverityError, "--operator-cert", leaf, "--operator-advertise", u.Hostname())
 		} else if err == nil {
 			k.checkHost(SeverityWarning, "--operator-cert", leaf, "--operator-addr", u.Hostname())
@@ -50,10 +52,10 @@ func (k *checker) checkAuthorities(flag, path string) []*x509.Certificate {
 	if path == "" {
 		return nil
 	}
-	all, err := readCertificates(flag, path)
+	all, err := config.ReadCertificates(flag, path)
 	if err != nil && (flag == "--partner-ca" || flag == "--operator-ca") {
 		// These may hold other things besides.
-		if _, err := readPool(flag, path); !k.failed(err) {
+		if _, err := config.ReadPool(flag, path); !k.failed(err) {
 			k.add(SeverityWarning, "%s: %s holds something besides certificates, which is ignored; remove it", flag, path)
 		}
 		return nil
@@ -84,13 +86,13 @@ func (k *checker) checkPair(name, cert, key string, use x509.ExtKeyUsage, author
 	}
 	flag, before := "--"+name+"-cert", len(k.findings)
 	k.checkKeyFile("--"+name+"-key", key)
-	pair, err := readPair(name, cert, key)
+	pair, err := config.ReadPair(name, cert, key)
 	var chain []*x509.Certificate
 	if k.failed(err) {
-		chain, _ = readCertificates(flag, cert) // what else is wrong with it can still be told
+		chain, _ = config.ReadCertificates(flag, cert) // what else is wrong with it can still be told
 	} else {
 		chain, err = x509.ParseCertificates(bytes.Join(pair.Certificate, nil))
-		k.failed(flagError(flag, err))
+		k.failed(config.FlagError(flag, err))
 	}
 	if len(chain) == 0 {
 		return nil

@@ -13,13 +13,6 @@ import (
 // capacityEvery is the time between two attempts to put --core-capacity into the journal.
 const capacityEvery = 100 * time.Millisecond
 
-func (c *Config) checkCapacity() error {
-	if c.CoreCapacity < 0 || c.CoreCapacity > journal.CapacityMax {
-		return Usage("--core-capacity is %d; it must be 1 to %d, or 0 to have it measured", c.CoreCapacity, journal.CapacityMax)
-	}
-	return nil
-}
-
 // commitCapacityFlag makes --core-capacity the bank's first policy. With the fence 0, it never replaces an operator's.
 func (a *Agent) commitCapacityFlag(ctx context.Context) {
 	if a.config.CoreCapacity == 0 || a.node.Worker() {

@@ -13,6 +13,7 @@ import (
 	"netbank/cluster/kek"
 	"netbank/frontend/ops"
 	"netbank/frontend/partner/webhook"
+	"netbank/internal/exit"
 	"netbank/session"
 )
 
@@ -168,7 +169,7 @@ func checkKey(node *cluster.Node, key *kek.Key) error {
 	}
 	last := keys[len(keys)-1]
 	if _, err := key.Open(session.RootKeyPurpose, last.Sealed); err != nil {
-		return &Error{Code: ExitUsage, Err: fmt.Errorf("bank: root key %d: %w", last.ID, err)}
+		return &exit.Error{Code: exit.CodeUsage, Err: fmt.Errorf("bank: root key %d: %w", last.ID, err)}
 	}
 	return nil
 }

@@ -1,65 +1,36 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"os"
 	"path/filepath"
 	"time"
 
 	"netbank/cluster"
-	"netbank/cluster/atomicfile"
 	"netbank/cluster/journal"
 	coreadapter "netbank/core-adapter"
+	"netbank/internal/agent/config"
+	"netbank/internal/exit"
 )
 
-// drillName is a file in the data directory of a drill. The mark in the journal can be read only after the node has connected.
-const drillName = "drill"
-
-// MarkDrill makes a node that is started on a restored directory run as a drill.
-func MarkDrill(dataDir string) error { return atomicfile.Write(dataDir, drillName, nil) }
-
-// isolateDrill drops every setting by which a drill would reach something of the bank's. No address tells a simulated core from
-// the real one, so a drill has a flag of its own for that.
-func (c *Config) isolateDrill() error {
-	_, err := os.Stat(filepath.Join(c.DataDir, drillName))
-	if c.drill = c.DrillCore != "" || err == nil && c.DataDir != ""; !c.drill {
-		return nil
-	}
-	addr := cmp.Or(c.DrillCore, "localhost:0")
-	if host, _, _ := net.SplitHostPort(addr); !OnLoopback(host) {
-		return Usage("--drill-core is %q; start `netbank-lab core` on this machine, and name it like 127.0.0.1:8583", addr)
-	}
-	c.CoreConnection = CoreConnection{
-		CoreAddr: addr, CoreRefunds: c.CoreRefunds, CoreConns: c.CoreConns, CoreLimit: c.CoreLimit,
-		CoreAcquirer: c.CoreAcquirer, CoreTerminal: c.CoreTerminal, CoreAcceptor: c.CoreAcceptor,
-	}
-	c.Archive, c.MessageGateway, c.MessageGatewayTokenFile, c.RiskURL, c.RiskTokenFile = "", "", "", "", ""
-	c.Scale, c.ScaleAuto, c.Traffic = "", "", nil
-	c.JoinByKey, c.Join, c.BootstrapExpect = false, nil, 0
-	return nil
-}
-
 // checkDrill refuses a drill that is not isolated, and a bank that would pay at a simulated core. The node must have caught up.
-func (c *Config) checkDrill(node *cluster.Node) *Error {
+func checkDrill(c *config.Config, node *cluster.Node) *exit.Error {
 	marked := false
 	_ = node.View(func(m *journal.Machine) { marked = m.Drill() }) // a drill has no workers
 	switch {
-	case marked && !c.drill:
-		return &Error{Code: ExitUsage, Err: errors.New("this journal is a drill's, and cannot become the bank; to practise, start the node with --drill-core")}
-	case !marked && c.drill:
-		return &Error{Code: ExitUsage, Err: fmt.Errorf("--drill-core and the file %s are for a journal that was restored with --drill, "+
-			"and this node has none; remove them", filepath.Join(c.DataDir, drillName))}
+	case marked && !c.Drill:
+		return &exit.Error{Code: exit.CodeUsage, Err: errors.New("this journal is a drill's, and cannot become the bank; to practise, start the node with --drill-core")}
+	case !marked && c.Drill:
+		return &exit.Error{Code: exit.CodeUsage, Err: fmt.Errorf("--drill-core and the file %s are for a journal that was restored with --drill, "+
+			"and this node has none; remove them", filepath.Join(c.DataDir, config.DrillName))}
 	}
 	return nil
 }
 
 // connectCore is Connect, except for a drill without a core.
-func (c *Config) connectCore(o ConnectOptions) (coreadapter.Connector, error) {
-	if c.drill && c.DrillCore == "" {
+func connectCore(c *config.Config, o config.ConnectOptions) (coreadapter.Connector, error) {
+	if c.Drill && c.DrillCore == "" {
 		return noCore{}, nil
 	}
 	return c.Connect(o)

@@ -13,12 +13,7 @@ import (
 	"netbank/internal/feed"
 )
 
-// Bounds of the feed of events.
 const (
-	// EventsKeepMin is the least --events-keep.
-	EventsKeepMin = feed.SegmentFor
-	// EventsBytesMin is the least --events-bytes.
-	EventsBytesMin = 4 * feed.SegmentBytes
 	// FailuresWaitingMax is how many wrong passwords and codes may wait at a node to become events. Further ones get none.
 	FailuresWaitingMax = 4096
 	// FailuresEvery is the shortest time between two commits of a node's wrong passwords and codes.
@@ -29,27 +24,9 @@ const (
 	eventReadersShare = 4
 )
 
-// EventFlags are the flags for the feed of events.
-type EventFlags struct {
-	EventsKeep  time.Duration `help:"How long a coordinator keeps events in its data directory, at least 1h. See docs/monitoring.md#the-feed-of-events." default:"168h" group:"Events:"`
-	EventsBytes int64         `help:"How many bytes these events may take; the default is 4 GiB. Beyond it, the oldest are removed early. A debit takes about 200." default:"4294967296" group:"Events:"`
-}
-
-func (c *EventFlags) checkEvents() error {
-	switch {
-	case c.EventsKeep != 0 && c.EventsKeep < EventsKeepMin:
-		return Usage("--events-keep is %v; it must be %v or more", c.EventsKeep, EventsKeepMin)
-	case c.EventsBytes != 0 && c.EventsBytes < EventsBytesMin:
-		return Usage("--events-bytes is %d; it must be %d or more", c.EventsBytes, EventsBytesMin)
-	}
-	return nil
-}
-
-func (c *EventFlags) eventsKept() time.Duration { return cmp.Or(c.EventsKeep, 7*24*time.Hour) }
-
 // newFeed makes a coordinator's feed, which its replica opens and closes.
 func (a *Agent) newFeed() *feed.Feed {
-	c := feed.Config{Keep: a.config.eventsKept(), KeepBytes: cmp.Or(a.config.EventsBytes, 4<<30), Logger: a.logger}
+	c := feed.Config{Keep: a.config.EventsKept(), KeepBytes: cmp.Or(a.config.EventsBytes, 4<<30), Logger: a.logger}
 	if a.member != nil {
 		c.Peers = a.member
 	}

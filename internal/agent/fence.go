@@ -12,7 +12,9 @@ import (
 
 	"netbank/cluster"
 	"netbank/cluster/atomicfile"
+	"netbank/internal/agent/config"
 	"netbank/internal/archive"
+	"netbank/internal/exit"
 )
 
 // How a coordinator asks the archive whether its journal is the bank's newest. Without an answer it goes on.
@@ -39,19 +41,19 @@ type fence struct {
 	cancel  context.CancelFunc // ends Run
 	started atomic.Bool        // FenceStartWait is not needed any more, or has been used up
 	once    sync.Once
-	err     atomic.Pointer[Error] // with which Run ends; nil: the node was not stopped
+	err     atomic.Pointer[exit.Error] // with which Run ends; nil: the node was not stopped
 }
 
 // supersededError has an exit code after which systemd does not restart the node.
-func (c *Config) supersededError(proof string) *Error {
-	return &Error{Code: ExitDirectory, Err: fmt.Errorf("%s. The node does not start while %s exists; if this journal must be the bank, "+
+func supersededError(c *config.Config, proof string) *exit.Error {
+	return &exit.Error{Code: exit.CodeDirectory, Err: fmt.Errorf("%s. The node does not start while %s exists; if this journal must be the bank, "+
 		"see docs/backup.md#if-the-restore-was-the-mistake", proof, filepath.Join(c.DataDir, supersededName))}
 }
 
 // checkSuperseded returns the proof that an earlier start has read.
-func (c *Config) checkSuperseded() error {
+func checkSuperseded(c *config.Config) error {
 	if proof, err := os.ReadFile(filepath.Join(c.DataDir, supersededName)); err == nil && c.DataDir != "" {
-		return c.supersededError(string(proof))
+		return supersededError(c, string(proof))
 	}
 	return nil
 }
@@ -59,10 +61,10 @@ func (c *Config) checkSuperseded() error {
 // openFence refuses an old node before it has connected to anything.
 func (a *Agent) openFence() (err error) {
 	c := &a.config
-	if err := c.checkSuperseded(); err != nil {
+	if err := checkSuperseded(c); err != nil {
 		return err
 	}
-	if a.fence.archive, err = c.locateArchive(a.key); err != nil {
+	if a.fence.archive, err = c.LocateArchive(a.key); err != nil {
 		return err
 	}
 	if name, err := os.ReadFile(filepath.Join(c.DataDir, generationName)); err == nil && a.fence.archive != nil {
@@ -92,18 +94,18 @@ func (a *Agent) awaitProof(check func(context.Context) error) error {
 	return nil
 }
 
-func (a *Agent) keepProof(proof error) *Error {
+func (a *Agent) keepProof(proof error) *exit.Error {
 	a.fence.once.Do(func() {
 		if err := atomicfile.Write(a.config.DataDir, supersededName, []byte(proof.Error())); err != nil {
 			a.logger.Error("bank: the reason for this stop cannot be stored; do not start this node again", "error", err)
 		}
 	})
-	return a.config.supersededError(proof.Error())
+	return supersededError(&a.config, proof.Error())
 }
 
 // beforeLeading is cluster.Config.BeforeLeading. Only a leader grants, resolves, and sends webhooks and notices.
 func (a *Agent) beforeLeading(node *cluster.Node) {
-	if err := a.config.checkDrill(node); err != nil {
+	if err := checkDrill(&a.config, node); err != nil {
 		a.halt(node, err)
 	} else if a.fence.archive != nil {
 		if proof := a.awaitProof(func(ctx context.Context) error { return a.fence.archive.CheckLeader(ctx, node) }); proof != nil {
@@ -135,7 +137,7 @@ func (a *Agent) watchFence(ctx context.Context) {
 }
 
 // halt ends Run. Unlike an orderly stop, it does not finish what is queued.
-func (a *Agent) halt(node *cluster.Node, why *Error) {
+func (a *Agent) halt(node *cluster.Node, why *exit.Error) {
 	node.Resign()
 	a.fence.err.Store(why)
 	a.fence.cancel()

@@ -11,6 +11,7 @@ import (
 	"netbank/frontend/edge"
 	"netbank/frontend/ops"
 	"netbank/frontend/partner"
+	"netbank/internal/exit"
 )
 
 // listeners are the listeners.
@@ -32,14 +33,14 @@ func listenError(flag string, err error) error {
 	if errors.Is(err, syscall.EADDRNOTAVAIL) {
 		return fmt.Errorf("%w; this machine does not have the address, or not yet; check its network, or choose another address with %s", err, flag)
 	}
-	return &Error{Code: ExitAddress, Err: fmt.Errorf("%w; choose another address with %s", err, flag)}
+	return &exit.Error{Code: exit.CodeAddress, Err: fmt.Errorf("%w; choose another address with %s", err, flag)}
 }
 
 func (a *Agent) listen() (*listeners, error) {
 	c := &a.config
 	proxies, err := edge.ParseProxies(c.ProxyFrom)
 	if err != nil {
-		return nil, Usage("--proxy-from: %w", err)
+		return nil, exit.Usage("--proxy-from: %w", err)
 	}
 	a.customerLimits, a.partnerLimits, a.filesNote = connectionLimits()
 	a.customerLimits = customer.Limits(a.customerLimits)

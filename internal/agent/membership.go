@@ -12,6 +12,8 @@ import (
 	"netbank/cluster/membership"
 	"netbank/cluster/phrase"
 	"netbank/frontend/ops"
+	"netbank/internal/agent/config"
+	"netbank/internal/exit"
 )
 
 // QuietAfter is how long a node has had no customer before it counts as quiet.
@@ -20,7 +22,7 @@ const QuietAfter = 10 * time.Second
 // openMembership makes this node a member of its cluster, unless it runs alone.
 func (a *Agent) openMembership(ctx context.Context) (err error) {
 	c := &a.config
-	if c.runsAlone() {
+	if c.RunsAlone() {
 		return withExitCode(membership.CheckStandalone(c.DataDir, a.key))
 	}
 	a.drainState.idle.Store(c.Standby)
@@ -29,28 +31,19 @@ func (a *Agent) openMembership(ctx context.Context) (err error) {
 }
 
 func (a *Agent) membershipConfig() membership.Config {
-	c := &a.config
-	config := membership.Config{
-		Cluster: c.Cluster, Role: c.Role, DataDir: c.DataDir, PeerAddr: c.PeerAddr, PeerAdvertise: c.PeerAdvertise,
-		JoinByKey: c.JoinByKey, Coordinators: c.Join,
-		Key: a.key, CheckKey: func(n *cluster.Node) error { return checkKey(n, a.key) },
-		WorkerExpiry: c.Lab.WorkerAway, Network: c.Lab.Network, Registerer: a.registry, Logger: a.logger,
-	}
-	if c.BootstrapExpect > 0 {
-		config.Founders = c.founders()
-	}
-	if c.JoinTokenFile != "" {
-		config.JoinToken = func() (string, error) { return readSecret(c.JoinTokenFile) }
-	}
-	return config
+	m := a.config.Membership(a.key)
+	m.CheckKey = func(n *cluster.Node) error { return checkKey(n, a.key) }
+	m.Registerer = a.registry
+	m.Logger = a.logger
+	return m
 }
 
 // errRejoin ends a worker that joins by key, with a code after which supervisors restart it.
-var errRejoin = &Error{Code: ExitRejoin, Err: errors.New("this worker is no longer a member of the cluster; start it again, and it joins as a new node")}
+var errRejoin = &exit.Error{Code: exit.CodeRejoin, Err: errors.New("this worker is no longer a member of the cluster; start it again, and it joins as a new node")}
 
 // whileMember calls run, and stops it with errRejoin if this worker must join again.
 func (a *Agent) whileMember(ctx context.Context, run func(context.Context) error) error {
-	if !a.config.joinsByKey() {
+	if !a.config.JoinsByKey() {
 		return run(ctx)
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -71,13 +64,13 @@ func (a *Agent) whileMember(ctx context.Context, run func(context.Context) error
 func withExitCode(err error) error {
 	switch {
 	case errors.Is(err, membership.ErrConfig):
-		return &Error{Code: ExitUsage, Err: err}
+		return &exit.Error{Code: exit.CodeUsage, Err: err}
 	case errors.Is(err, membership.ErrUnreadable):
-		return &Error{Code: ExitDirectory, Err: err}
+		return &exit.Error{Code: exit.CodeDirectory, Err: err}
 	case errors.Is(err, membership.ErrUnwritable):
 		return dataDirError(err)
 	case errors.Is(err, membership.ErrNewer):
-		return &Error{Code: ExitNewer, Err: err}
+		return &exit.Error{Code: exit.CodeNewer, Err: err}
 	case errors.Is(err, membership.ErrListen):
 		return listenError("--peer-addr", err)
 	}
@@ -88,9 +81,9 @@ func withExitCode(err error) error {
 func (a *Agent) localStatus(s *cluster.Status) membership.LocalStatus {
 	c := &a.config
 	local := membership.LocalStatus{
-		Version: c.Version, Operator: c.operatorURL(), Customers: c.CustomerAddr, Partners: c.PartnerAddr,
+		Version: c.Version, Operator: c.OperatorURL(), Customers: c.CustomerAddr, Partners: c.PartnerAddr,
 		WarningPhrases: a.warnings(s), Serving: a.activity.served.Load(), Left: a.left(), Pressure: a.pressure.Load(),
-		CoreSilent: silent(s), Checksums: c.settingChecksums(), Activity: a.ownActivity(), Verdict: a.monitor.Report(), Capacity: a.capacity.Report(),
+		CoreSilent: silent(s), Checksums: c.SettingChecksums(), Activity: a.ownActivity(), Verdict: a.monitor.Report(), Capacity: a.capacity.Report(),
 	}
 	local.Expiring = a.expiring().report
 	local.Standby, local.Idle = c.Standby, a.drainState.idle.Load()
@@ -104,7 +97,7 @@ func (a *Agent) localStatus(s *cluster.Status) membership.LocalStatus {
 		}
 	}
 	if !a.node.Leading() {
-		local.WarningPhrases = append(local.WarningPhrases, configDrift(local.Checksums, a.member.LeaderReport().Checksums)...)
+		local.WarningPhrases = append(local.WarningPhrases, config.Drift(local.Checksums, a.member.LeaderReport().Checksums)...)
 	}
 	local.NotReady, local.Warnings = phrase.Texts(local.NotReadyPhrases), phrase.Texts(local.WarningPhrases)
 	return local

@@ -43,7 +43,7 @@ func (a *Agent) openMonitor(levers ops.Levers) (err error) {
 		Bottleneck: func() verdict.Bottleneck { _, found := levers.Watch(); return bottleneckOf(found) },
 		Registerer: a.registry, Logger: a.logger,
 	}
-	if a.config.hasLine() {
+	if a.config.HasLine() {
 		c.ConfirmWait = a.config.ConfirmWait
 	}
 	if a.member != nil {

@@ -61,7 +61,7 @@ func (a *Agent) startNotifier() (stop func(), err error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { sender.Run(ctx) })
-	if a.config.Lab.ownsProcess() {
+	if a.config.Lab.OwnsProcess() {
 		running.Go(func() { a.watchRush(ctx, &rush) })
 	}
 	return func() {

@@ -20,6 +20,7 @@ import (
 	"netbank/cluster/replica"
 	"netbank/core-adapter/guard"
 	"netbank/frontend/ops"
+	"netbank/internal/agent/config"
 	"netbank/session"
 )
 
@@ -49,24 +50,24 @@ func TestOperatorPortAnswersWithoutALeader(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	connection := CoreConnection{CoreAddr: "127.0.0.1:1", CoreAcquirer: "1", CoreTerminal: "T", CoreAcceptor: "A"}
-	link, err := connection.Connect(ConnectOptions{})
+	connection := config.CoreConnection{CoreAddr: "127.0.0.1:1", CoreAcquirer: "1", CoreTerminal: "T", CoreAcceptor: "A"}
+	link, err := connection.Connect(config.ConnectOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	a := &Agent{
 		link:   guard.New(link, guard.Config{NoInquiries: true}),
-		config: Config{OperatorTokenFile: filepath.Join(dir, "token"), Lab: Lab{Params: session.Cheap, AllowCheapHash: true}}, logger: logger, registry: prometheus.NewRegistry(),
+		config: config.Config{OperatorTokenFile: filepath.Join(dir, "token"), Lab: config.Lab{Params: session.Cheap, AllowCheapHash: true}}, logger: logger, registry: prometheus.NewRegistry(),
 		key: key, node: node, port: ops.Serve(l, nil, logger),
 	}
 	defer a.close()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	a.backgroundCtx = ctx
-	if err := errors.Join(EnsureToken(a.config.OperatorTokenFile), loadFiles(a, &a.tokens, a.config.tokens), a.openOperator(ctx)); err != nil {
+	if err := errors.Join(config.EnsureToken(a.config.OperatorTokenFile), loadFiles(a, &a.tokens, a.config.Tokens), a.openOperator(ctx)); err != nil {
 		t.Fatal(err)
 	}
-	token, err := ReadToken(a.config.OperatorTokenFile)
+	token, err := config.ReadToken(a.config.OperatorTokenFile)
 	if err != nil {
 		t.Fatal(err)
 	}

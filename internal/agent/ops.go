@@ -41,9 +41,9 @@ func (a *Agent) openOperator(ctx context.Context) error {
 	if err := a.openMonitor(scaleSettings); err != nil {
 		return err
 	}
-	archiveKeep, eventsKeep := time.Duration(0), c.eventsKept()
+	archiveKeep, eventsKeep := time.Duration(0), c.EventsKept()
 	if c.Archive != "" { // it keeps the newest snapshot that is older than ArchiveKeep
-		archiveKeep, eventsKeep = c.ArchiveKeep+c.snapshotIntervalMax(), max(eventsKeep, c.ArchiveEventsKeep)
+		archiveKeep, eventsKeep = c.ArchiveKeep+c.SnapshotIntervalMax(), max(eventsKeep, c.ArchiveEventsKeep)
 	}
 	handler, err := ops.New(ops.Config{
 		Node: a.node, Cluster: members, Peers: peers, JoinByKey: c.JoinByKey, Levers: scaleSettings, Monitor: a.monitor, Reports: a.reports(), Webhooks: &a.hookHistory,
@@ -51,7 +51,7 @@ func (a *Agent) openOperator(ctx context.Context) error {
 		Expiring: func() []expiry.Item { return a.expiring().listed }, FullDisks: a.fullDisks, HoldNeedsCount: c.HoldPayments,
 		Credentials: newCredentials(a.key, params, c.Lab.AllowCheapHash, deriver, a.signingIn), Gatherer: a.registry, Registerer: a.registry,
 		Tokens: func() ops.Tokens { return *a.tokens.Load() }, ClientCertificates: c.OperatorCert != "", Why: a.why, Waits: a.waits,
-		Version: c.Version, BankName: c.BankName, ChineseBankName: c.BankNameZH, Location: time.Local, Logger: a.logger, Drill: c.drill,
+		Version: c.Version, BankName: c.BankName, ChineseBankName: c.BankNameZH, Location: time.Local, Logger: a.logger, Drill: c.Drill,
 		ResetCode: a.resetCode, ResetPage: strings.TrimSuffix(c.CustomerURL, "/") + "/reset", Notify: a.notifyOfCredentials(),
 		Checks: a.checks(), Checked: func() { a.arrivals.checks.Add(1) }, Started: func() bool { return a.pages.Load() != nil },
 		Extra: c.Lab.Operator, Backup: a.backup, LeaderAdvicePhrases: a.leaderAdvice, AdvicePhrases: func() []*phrase.Phrase {

@@ -13,13 +13,14 @@ import (
 	"netbank/cluster/phrase"
 	"netbank/frontend/edge"
 	"netbank/frontend/ops"
+	"netbank/internal/agent/config"
 )
 
 // opsCluster adapts the node's membership to the operator port.
 type opsCluster struct {
 	member *membership.Member
 	node   *cluster.Node
-	config *Config
+	config *config.Config
 }
 
 var _ ops.Cluster = opsCluster{}
@@ -45,7 +46,7 @@ func (o opsCluster) Nodes() ([]ops.ClusterNode, error) {
 
 // standbyState returns ops.ClusterNode.Standby. Of a worker that has been down for a while, the leader has no report.
 func (o opsCluster) standbyState(n *membership.NodeStatus) string {
-	presumed := n.Role == peer.Worker && n.Core == nil && o.config.Scale == scaleStandby
+	presumed := n.Role == peer.Worker && n.Core == nil && o.config.Scale == config.ScaleStandby
 	switch down := !n.Up && !n.Since.IsZero(); {
 	case down && (n.Standby || presumed):
 		return ops.StandbyDown
@@ -75,7 +76,7 @@ func clusterNodeOf(n *membership.NodeStatus) ops.ClusterNode {
 // Leader implements ops.Cluster.
 func (o opsCluster) Leader() (journal.NodeID, string) {
 	if o.node.Leading() {
-		return o.member.ID(), o.config.operatorURL()
+		return o.member.ID(), o.config.OperatorURL()
 	}
 	to := o.notLeader()
 	return to.Leader, to.Operator
@@ -109,7 +110,7 @@ func (o opsCluster) NewToken(_ context.Context, terms ops.TokenTerms) (string, e
 	if err != nil {
 		return "", err
 	}
-	if role == peer.Worker && o.config.drill {
+	if role == peer.Worker && o.config.Drill {
 		return "", fmt.Errorf("%w: %w", ops.ErrNotAllowed, phrase.Error("node.drill-workers"))
 	}
 	token, err := o.member.NewToken(role, terms.Uses, terms.Lifetime)

@@ -9,13 +9,14 @@ import (
 	"netbank/cluster/scaling"
 	"netbank/cluster/scaling/expansion"
 	"netbank/frontend/ops"
+	"netbank/internal/agent/config"
 )
 
 // scaleSettings implements ops.Levers for this node.
 type scaleSettings struct {
 	node       *cluster.Node
 	reconciler *scaling.Reconciler // nil: nobody runs workers
-	config     *Config
+	config     *config.Config
 	policy     expansion.Config
 	autoscaler *scaling.Autoscaler
 	balancers  *scaling.BalancerSync // nil: no balancer is told about workers
@@ -74,7 +75,7 @@ func (l *scaleSettings) Balancers() error {
 // NoTraffic reports whether nothing tells a balancer of the workers. Kubernetes tells its own, and standby workers are in
 // its configuration.
 func (l *scaleSettings) NoTraffic() bool {
-	return l.reconciler != nil && l.balancers == nil && l.config.Scale != scaleKubernetes && l.config.Scale != scaleStandby
+	return l.reconciler != nil && l.balancers == nil && l.config.Scale != config.ScaleKubernetes && l.config.Scale != config.ScaleStandby
 }
 
 // WorkersMax implements ops.Levers.

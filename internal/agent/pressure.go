@@ -20,7 +20,7 @@ func (a *Agent) measurePressure(ctx context.Context, d *listeners) {
 			At: time.Since(began), Hashing: pool.Worked, Workers: pool.Workers, Wait: pool.Wait,
 			Full: max(d.customer.Full(), d.partner.Full()), Quiet: a.member != nil && a.activity.quiet(),
 		}
-		if a.config.Lab.ownsProcess() {
+		if a.config.Lab.OwnsProcess() {
 			processor(&r, group)
 		}
 		pressure := meter.Read(r)

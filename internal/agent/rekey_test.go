@@ -18,6 +18,7 @@ import (
 	"netbank/cluster/phrase"
 	"netbank/cluster/replica"
 	"netbank/frontend/partner/webhook"
+	"netbank/internal/agent/config"
 	"netbank/session"
 )
 
@@ -40,7 +41,7 @@ func TestTheKeyEncryptionKeyIsReplacedWhileTheBankIsOpen(t *testing.T) {
 	must(err)
 	defer node.Close()
 	must(waitForLeader(t.Context(), node.Leading, func() uint64 { return node.Replica().Stats().AppliedIndex }))
-	a := &Agent{config: Config{KEKFile: path}, logger: logger, key: key, node: node}
+	a := &Agent{config: config.Config{KEKFile: path}, logger: logger, key: key, node: node}
 	must(ensureKey(node, key))
 	if !node.Keys()[0].PerPartner {
 		t.Error("a new bank begins with a bank-wide key for webhooks")

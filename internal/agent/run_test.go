@@ -26,16 +26,18 @@ import (
 	"netbank/cluster/kek"
 	"netbank/core-adapter/simulated"
 	"netbank/internal/agent"
+	"netbank/internal/agent/config"
+	"netbank/internal/exit"
 )
 
 // running is a bank in this process, with a simulated core behind it.
 type running struct {
-	config agent.Config
+	config config.Config
 	stop   context.CancelFunc
 	ended  chan error
 }
 
-func start(t *testing.T, change func(*agent.Config)) *running {
+func start(t *testing.T, change func(*config.Config)) *running {
 	t.Helper()
 	dir := t.TempDir()
 	logger := slog.New(slog.NewTextHandler(io.Discard, nil))
@@ -57,10 +59,10 @@ func start(t *testing.T, change func(*agent.Config)) *running {
 	if err := kek.Generate(filepath.Join(dir, "kek")); err != nil {
 		t.Fatal(err)
 	}
-	c := agent.Config{
+	c := config.Config{
 		DataDir: filepath.Join(dir, "bank"), KEKFile: filepath.Join(dir, "kek"), BankName: "Test bank", OperatorTokenFile: filepath.Join(dir, "token"),
 		CustomerAddr: free(t), CustomerURL: "http://localhost", PartnerAddr: free(t), PartnerCert: cert, PartnerKey: key, PartnerCA: cert,
-		OperatorAddr: free(t), CoreConnection: agent.CoreConnection{CoreAddr: at.String(), CoreAcquirer: "1", CoreTerminal: "T1", CoreAcceptor: "A1"}, CoreSeats: 8,
+		OperatorAddr: free(t), CoreConnection: config.CoreConnection{CoreAddr: at.String(), CoreAcquirer: "1", CoreTerminal: "T1", CoreAcceptor: "A1"}, CoreSeats: 8,
 	}
 	if change != nil {
 		change(&c)
@@ -143,7 +145,7 @@ func between(t *testing.T, serve func(net.Conn)) string {
 
 func TestListenersOpenOnceThereIsAConnectionToTheCore(t *testing.T) {
 	var reached atomic.Bool
-	start(t, func(c *agent.Config) { c.CoreAddr = farAway(t, c.CoreAddr, &reached) })
+	start(t, func(c *config.Config) { c.CoreAddr = farAway(t, c.CoreAddr, &reached) })
 	if !reached.Load() {
 		t.Error("customers are let in whose payments would be rejected")
 	}
@@ -152,9 +154,9 @@ func TestListenersOpenOnceThereIsAConnectionToTheCore(t *testing.T) {
 // While no node can reach the core, customers still find the way back to the shop and see their payments. A balancer
 // would keep them away from a node that is not ready.
 func TestTheOnlyCoordinatorStaysReadyWhileTheCoreIsAway(t *testing.T) {
-	f := func(change func(*agent.Config)) {
+	f := func(change func(*config.Config)) {
 		t.Helper()
-		r := start(t, func(c *agent.Config) { c.CoreAddr = free(t); change(c) })
+		r := start(t, func(c *config.Config) { c.CoreAddr = free(t); change(c) })
 		url, text := "http://"+r.config.OperatorAddr, ""
 		for deadline := time.Now().Add(10 * time.Second); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
 			code, ready := get(t, url+"/readyz?verbose")
@@ -165,8 +167,8 @@ func TestTheOnlyCoordinatorStaysReadyWhileTheCoreIsAway(t *testing.T) {
 		}
 		t.Errorf("customers are kept away, or operators are not told why nobody can pay:\n%s", text)
 	}
-	f(func(c *agent.Config) { c.PeerAddr = free(t) })
-	f(func(*agent.Config) {}) // others cannot join it
+	f(func(c *config.Config) { c.PeerAddr = free(t) })
+	f(func(*config.Config) {}) // others cannot join it
 }
 
 // strictCore starts a core that lets in only whom its own authority has certified. It returns its address.
@@ -217,7 +219,7 @@ func TestCoreThatDemandsACertificateOfItsOwnAuthorityGetsIt(t *testing.T) {
 	if err := os.WriteFile(pins, both, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	r := start(t, func(c *agent.Config) { c.CoreAddr, c.CorePin, c.CoreCert, c.CoreKey = core, pins, cert, key })
+	r := start(t, func(c *config.Config) { c.CoreAddr, c.CorePin, c.CoreCert, c.CoreKey = core, pins, cert, key })
 	_, metrics := get(t, "http://"+r.config.OperatorAddr+"/metrics")
 	if !strings.Contains(metrics, "netbank_core_reachable 1") {
 		t.Error("the core cannot be reached")
@@ -232,7 +234,7 @@ func TestCoreThatDemandsACertificateOfItsOwnAuthorityGetsIt(t *testing.T) {
 
 func TestCustomerPagesAreOnlyServedOverTLSOnceTheyHaveACertificate(t *testing.T) {
 	cert, key := agent.NewCertificate(t, t.TempDir())
-	r := start(t, func(c *agent.Config) { c.CustomerCert, c.CustomerKey = cert, key })
+	r := start(t, func(c *config.Config) { c.CustomerCert, c.CustomerKey = cert, key })
 	text, err := os.ReadFile(cert)
 	if err != nil {
 		t.Fatal(err)
@@ -270,7 +272,7 @@ func TestOperatorsAreWarnedBeforeListenersCertificatesExpire(t *testing.T) {
 
 func TestATokenThatCannotBeMadeIsToldWithTheWayToMakeIt(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "missing", "operator.token")
-	if err := agent.EnsureToken(path); err == nil || !strings.Contains(err.Error(), "openssl rand -hex 32 > "+path) {
+	if err := config.EnsureToken(path); err == nil || !strings.Contains(err.Error(), "openssl rand -hex 32 > "+path) {
 		t.Errorf("it says %v", err)
 	}
 }
@@ -415,13 +417,13 @@ func TestTakenAddressIsToldBeforeTheJournalIsOpened(t *testing.T) {
 	defer l.Close()
 	dir := t.TempDir()
 	cert, key := agent.NewCertificate(t, dir)
-	c := agent.Config{
+	c := config.Config{
 		DataDir: filepath.Join(dir, "bank"), KEKFile: filepath.Join(dir, "kek"), OperatorTokenFile: filepath.Join(dir, "token"),
 		CustomerAddr: l.Addr().String(), CustomerURL: "http://localhost", PartnerAddr: free(t), PartnerCert: cert, PartnerKey: key, PartnerCA: cert,
-		OperatorAddr: free(t), CoreConnection: agent.CoreConnection{CoreAddr: "127.0.0.1:1"}, CoreSeats: 8,
+		OperatorAddr: free(t), CoreConnection: config.CoreConnection{CoreAddr: "127.0.0.1:1"}, CoreSeats: 8,
 	}
 	err = agent.Run(context.Background(), c, slog.New(slog.NewTextHandler(io.Discard, nil)), nil)
-	if code := err.(*agent.Error).ExitCode(); code != agent.ExitAddress || !strings.Contains(err.Error(), "--customer-addr") {
+	if code := err.(*exit.Error).ExitCode(); code != exit.CodeAddress || !strings.Contains(err.Error(), "--customer-addr") {
 		t.Errorf("Run = %v (code %d)", err, code)
 	}
 	if _, err := os.Stat(c.DataDir); err == nil {
@@ -430,7 +432,7 @@ func TestTakenAddressIsToldBeforeTheJournalIsOpened(t *testing.T) {
 	// A machine that has just been switched on may get the address in a moment: the exit code must be one after which
 	// supervisors start the node again.
 	c.CustomerAddr = "192.0.2.1:8080"
-	var coded *agent.Error
+	var coded *exit.Error
 	if err = agent.Run(context.Background(), c, slog.New(slog.NewTextHandler(io.Discard, nil)), nil); err == nil || errors.As(err, &coded) {
 		t.Errorf("with an address that the machine does not have, Run = %v (%+v)", err, coded)
 	}
@@ -441,7 +443,7 @@ func TestPartnersAreToldOfThePlannedOutagesInTheFile(t *testing.T) {
 	if err := os.WriteFile(path, []byte(`{"start":"2010-11-12T02:00:00Z","end":"2999-11-12T04:00:00Z","summary":"a new core"}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	r := start(t, func(c *agent.Config) { c.PlannedOutages = path })
+	r := start(t, func(c *config.Config) { c.PlannedOutages = path })
 	transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}} // the certificate names no host
 	defer transport.CloseIdleConnections()
 	resp, err := (&http.Client{Transport: transport}).Get("https://" + r.config.PartnerAddr + "/discovery/outages")
@@ -456,7 +458,7 @@ func TestPartnersAreToldOfThePlannedOutagesInTheFile(t *testing.T) {
 
 // With certificates the port needs no token, and answers nobody else.
 func TestOperatorPortWithCertificatesAnswersOnlyWhoShowsOne(t *testing.T) {
-	r := start(t, func(c *agent.Config) {
+	r := start(t, func(c *config.Config) {
 		c.OperatorCert, c.OperatorKey, c.OperatorCA, c.OperatorTokenFile = c.PartnerCert, c.PartnerKey, c.PartnerCA, ""
 	})
 	pair, err := tls.LoadX509KeyPair(r.config.OperatorCert, r.config.OperatorKey)
@@ -485,7 +487,7 @@ func TestOperatorPortWithCertificatesAnswersOnlyWhoShowsOne(t *testing.T) {
 
 // Who restores the backup of a cluster may start the node like a single one.
 func TestAClustersNodeStartedAloneIsToldWhatIsMissing(t *testing.T) {
-	r := start(t, func(c *agent.Config) { c.PeerAddr, c.BootstrapExpect = free(t), 1 })
+	r := start(t, func(c *config.Config) { c.PeerAddr, c.BootstrapExpect = free(t), 1 })
 	r.stop()
 	r.ended <- <-r.ended // for the cleanup
 	c := r.config
@@ -494,8 +496,8 @@ func TestAClustersNodeStartedAloneIsToldWhatIsMissing(t *testing.T) {
 	}
 	c.PeerAddr, c.BootstrapExpect = "", 0
 	err := agent.Run(context.Background(), c, slog.New(slog.NewTextHandler(io.Discard, nil)), nil)
-	var coded *agent.Error
-	if !errors.As(err, &coded) || coded.Code != agent.ExitDirectory || !strings.Contains(err.Error(), "start it with --peer-addr") {
+	var coded *exit.Error
+	if !errors.As(err, &coded) || coded.Code != exit.CodeDirectory || !strings.Contains(err.Error(), "start it with --peer-addr") {
 		t.Errorf("Run = %v", err)
 	}
 }
@@ -504,7 +506,7 @@ func TestAClustersNodeStartedAloneIsToldWhatIsMissing(t *testing.T) {
 // it was sealed under that key, and no key could open the journal any more.
 func TestANodeStartedWithAnotherKeyStartsWithItsOwnAfterwards(t *testing.T) {
 	for _, clustered := range []bool{false, true} {
-		r := start(t, func(c *agent.Config) {
+		r := start(t, func(c *config.Config) {
 			if clustered {
 				c.PeerAddr, c.BootstrapExpect = free(t), 1
 			}
@@ -541,7 +543,7 @@ func TestANodeStartedWithAnotherKeyStartsWithItsOwnAfterwards(t *testing.T) {
 // After --accept-clock, the journal's time may be a day from the time of day.
 func TestTokensLastByTheJournalsTime(t *testing.T) {
 	for _, ahead := range []time.Duration{24 * time.Hour, -24 * time.Hour} {
-		r := start(t, func(c *agent.Config) {
+		r := start(t, func(c *config.Config) {
 			c.PeerAddr, c.BootstrapExpect = free(t), 1
 			c.Lab.Wall = func() time.Time { return time.Now().Add(ahead) }
 		})
@@ -566,7 +568,7 @@ func TestTokensLastByTheJournalsTime(t *testing.T) {
 		if err != nil || resp.StatusCode != http.StatusOK || made.Token == "" {
 			t.Fatalf("with the journal %v ahead, no token: %s, %v", ahead, resp.Status, err)
 		}
-		start(t, func(c *agent.Config) {
+		start(t, func(c *config.Config) {
 			c.KEKFile, c.Role, c.JoinTokenFile = r.config.KEKFile, "worker", filepath.Join(t.TempDir(), "join")
 			if err := os.WriteFile(c.JoinTokenFile, []byte(made.Token), 0o600); err != nil {
 				t.Fatal(err)

@@ -2,72 +2,15 @@ package agent
 
 import (
 	"context"
-	"strings"
-	"time"
 
 	"netbank/cluster"
 	"netbank/cluster/journal"
 	"netbank/cluster/scaling"
 	"netbank/cluster/scaling/expansion"
-	"netbank/cluster/scaling/traffic"
 	"netbank/frontend/ops"
+	"netbank/internal/agent/config"
+	"netbank/internal/exit"
 )
-
-// Values of --scale.
-const (
-	scaleStandby    = "standby"
-	scaleLocal      = "local"
-	scaleExec       = "exec"
-	scaleKubernetes = "kubernetes"
-)
-
-// Scaling has the flags for starting workers on demand.
-type Scaling struct {
-	Scale           string        `name:"scale" help:"How 'netbank scale' starts workers: standby (they run idle, with --standby), local (processes on this machine), exec (a command) or kubernetes. The same on all coordinators. Default: netbank starts no workers." group:"More workers on demand:" placeholder:"PROVIDER"`
-	Standby         bool          `help:"For a worker: run idle, and report ready only while the target needs this worker. The coordinators need --scale standby." group:"More workers on demand:"`
-	ScaleDir        string        `help:"For local: directory for the workers' files, the same for all nodes on this machine. Default: workers, next to --data-dir." type:"path" group:"More workers on demand:"`
-	ScalePort       int           `help:"For local: first port for workers; each worker uses up to ten." default:"7210" group:"More workers on demand:"`
-	ScaleExec       string        `help:"For exec: the command, run without a shell. {verb} (scale or status), {workers} and {fence} are replaced. For status it must print {\"wanted\": 5, \"running\": 4}." path:"command" group:"More workers on demand:" placeholder:"COMMAND"`
-	ScaleKubernetes string        `help:"For kubernetes: what to scale, deployments/NAME or statefulsets/NAME." group:"More workers on demand:" placeholder:"KIND/NAME"`
-	ScaleNamespace  string        `help:"For kubernetes: namespace. Default: that of the service account." group:"More workers on demand:"`
-	ScaleServer     string        `help:"For kubernetes: API server, https://HOST:PORT. Default: that of the pod." group:"More workers on demand:" placeholder:"URL"`
-	ScaleAccount    string        `help:"For kubernetes: directory of the service account. Default: that of the pod." type:"path" group:"More workers on demand:" placeholder:"DIR"`
-	Traffic         []string      `name:"traffic" sep:"none" path:"hook" help:"Tell a balancer which workers exist: haproxy=unix:/run/haproxy/admin.sock, or hook=/usr/local/bin/steer for a program that gets the list. Can be repeated. The same on all coordinators. Default: balancers find the workers themselves." group:"More workers on demand:" placeholder:"KIND=TARGET"`
-	ScaleAuto       string        `help:"Add and remove workers automatically, for example max=8. Optional: min, step, out, out-after, out-pause, in, in-after and in-pause, see docs/scaling.md. The same on all coordinators. Default: only operators add and remove workers." group:"More workers on demand:" placeholder:"max=N,..."`
-	CampaignLead    time.Duration `help:"Start workers this long before a campaign needs them, at most 24h. The same on all coordinators." default:"10m" group:"More workers on demand:"`
-	ScaleApproval   bool          `help:"Require a second operator for sensitive changes, such as workers, seats, plans, payments in doubt and recoveries. The rule is stored in the journal, so removing this flag does not end it. Only 'netbank approvals off' does, and after that this flag has no effect." group:"More workers on demand:"`
-}
-
-// TrafficMax is the most balancers and programs in --traffic.
-const TrafficMax = 16
-
-// parseTraffic parses --traffic.
-func parseTraffic(all []string) ([]scaling.Traffic, error) {
-	if len(all) > TrafficMax {
-		return nil, Usage("--traffic names %d balancers; at most %d are possible", len(all), TrafficMax)
-	}
-	var out []scaling.Traffic
-	for _, text := range all {
-		kind, what, _ := strings.Cut(text, "=")
-		var (
-			t   scaling.Traffic
-			err error
-		)
-		switch kind {
-		case "haproxy":
-			t, err = traffic.ParseHAProxy(what)
-		case "hook":
-			t, err = scaling.ParseHook(what)
-		default:
-			return nil, Usage("--traffic is %.200q; write haproxy=unix:/run/haproxy/admin.sock, or hook=/usr/local/bin/steer", text)
-		}
-		if err != nil {
-			return nil, Usage("--traffic: %w", err)
-		}
-		out = append(out, t)
-	}
-	return out, nil
-}
 
 // openScaleSettings starts the scaling loops, which run until ctx is done, and returns their settings for the operator port.
 // nil: this node has no journal.
@@ -78,7 +21,7 @@ func (a *Agent) openScaleSettings(ctx context.Context) (ops.Levers, error) {
 	l := &scaleSettings{node: a.node, config: &a.config}
 	auto, err := expansion.Parse(a.config.ScaleAuto)
 	if err != nil {
-		return nil, Usage("--scale-auto: %w", err)
+		return nil, exit.Usage("--scale-auto: %w", err)
 	}
 	if a.member != nil {
 		if err := a.openScaling(ctx, l); err != nil {
@@ -103,7 +46,7 @@ func (a *Agent) openScaleSettings(ctx context.Context) (ops.Levers, error) {
 
 // openScaling starts the loops that run workers and tell balancers about them.
 func (a *Agent) openScaling(ctx context.Context, l *scaleSettings) error {
-	balancers, err := parseTraffic(a.config.Traffic)
+	balancers, err := config.ParseTraffic(a.config.Traffic)
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,8 @@ import (
 	"netbank/frontend/edge"
 	"netbank/frontend/partner"
 	"netbank/frontend/partner/webhook"
+	"netbank/internal/agent/config"
+	"netbank/internal/exit"
 )
 
 // serve opens the listeners and keeps them open until ctx is done or one of them fails.
@@ -23,7 +25,7 @@ func (a *Agent) serve(ctx context.Context, d *listeners, ready func()) error {
 		return err
 	}
 	defer closeMessages()
-	totpMax, err := c.totpMax()
+	totpMax, err := c.TOTPLimits()
 	if err != nil {
 		return err
 	}
@@ -31,12 +33,12 @@ func (a *Agent) serve(ctx context.Context, d *listeners, ready func()) error {
 		return err
 	}
 	pages, err := customer.New(customer.Config{
-		Bank: a.node, Sessions: a.sessions, BankName: c.BankName, Brand: a.brand, PublicURL: c.CustomerURL, Registerer: a.registry, Logger: a.logger, Location: time.Local, Line: c.hasLine(),
-		Messages: messages, TOTPMax: totpMax, Hidden: c.hidesCustomers(), Maintenance: a.maintenanceEnds, ConfirmWait: c.ConfirmWait,
+		Bank: a.node, Sessions: a.sessions, BankName: c.BankName, Brand: a.brand, PublicURL: c.CustomerURL, Registerer: a.registry, Logger: a.logger, Location: time.Local, Line: c.HasLine(),
+		Messages: messages, TOTPMax: totpMax, Hidden: c.HidesCustomers(), Maintenance: a.maintenanceEnds, ConfirmWait: c.ConfirmWait,
 		Risk: a.risk.Load(), FeedNotifies: a.feedNotifies,
 	})
 	if err != nil {
-		return &Error{Code: ExitUsage, Err: err}
+		return &exit.Error{Code: exit.CodeUsage, Err: err}
 	}
 	stopNotifier, err := a.startNotifier()
 	if err != nil {
@@ -92,12 +94,12 @@ func (a *Agent) serve(ctx context.Context, d *listeners, ready func()) error {
 	group.Go(func() error { a.rotateKeys(ctx); return nil })
 	group.Go(func() error { a.rekey(ctx); return nil })
 	group.Go(func() error { a.watchDrain(ctx); return nil })
-	if c.drill {
+	if c.Drill {
 		a.logger.Warn("bank: this is a drill; it ignores the bank's core and archive, and sends no webhooks or messages")
 	} else {
 		group.Go(func() error { a.hooks.Load().Run(ctx); return nil })
 	}
-	if c.Lab.ownsProcess() {
+	if c.Lab.OwnsProcess() {
 		group.Go(func() error { boundMemory(ctx); return nil })
 		group.Go(func() error { a.watchProcessors(ctx, d); return nil })
 	}
@@ -106,8 +108,8 @@ func (a *Agent) serve(ctx context.Context, d *listeners, ready func()) error {
 	if a.filesNote != "" {
 		a.logger.Warn("bank: " + a.filesNote)
 	}
-	if c.hidesCustomers() {
-		a.logger.Warn("bank: " + hiddenCustomers)
+	if c.HidesCustomers() {
+		a.logger.Warn("bank: " + config.HiddenCustomers)
 	}
 	a.open.Store(true)
 	ready()
@@ -132,24 +134,24 @@ func (a *Agent) openPartner() (err error) {
 	if err := a.signer.refresh(a.node.Keys(), a.key); err != nil {
 		return err
 	}
-	proxy, err := a.config.proxy()
+	proxy, err := a.config.Proxy()
 	if err != nil {
 		return err
 	}
-	currencies, _ := a.config.currencies() // checked at the start
+	currencies, _ := a.config.CurrencyCodes() // checked at the start
 	config := webhook.Config{
 		Outbox: a.node, PartnerSigner: a.signer, Transport: webhook.NewProxyTransport(nil, proxy), Logger: a.logger, Registerer: a.registry,
 		History: &a.hookHistory, Secrets: a.key, Load: nodeLoad{a.node},
 	}
-	if lab := &a.config.Lab; !lab.ownsProcess() {
-		config.Transport, config.Load = lab.transport(), nil
+	if lab := &a.config.Lab; !lab.OwnsProcess() {
+		config.Transport, config.Load = lab.Transport(), nil
 	}
 	hooks, err := webhook.New(config)
 	if err != nil {
 		return err
 	}
 	a.hooks.Store(hooks)
-	a.api, err = a.config.Lab.partnerAPI(a.node, partner.Config{
+	a.api, err = a.config.Lab.PartnerAPI(a.node, partner.Config{
 		Bank: a.node, Finder: a.node, Links: a.sessions, PartnerKeys: a.signer, Logger: a.logger, Registerer: a.registry, PublicURL: a.config.CustomerURL,
 		Outages: a.plannedOutages, Sheds: a.shedder.Sheds, Verdict: a.monitor.Verdict, Mandates: a.node, Campaigns: a.node, Reports: a.reports(), Location: time.Local,
 		Currencies: currencies, Statements: a.node, Risk: a.risk.Load(),

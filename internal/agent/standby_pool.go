@@ -11,6 +11,7 @@ import (
 	"netbank/cluster/phrase"
 	"netbank/cluster/scaling"
 	"netbank/frontend/ops"
+	"netbank/internal/agent/config"
 )
 
 const (
@@ -47,7 +48,7 @@ func (a *Agent) newStandbyPool() *standbyPool {
 }
 
 // Name implements scaling.Provider.
-func (p *standbyPool) Name() string { return scaleStandby }
+func (p *standbyPool) Name() string { return config.ScaleStandby }
 
 // Scale implements scaling.Provider. The pool reads the target from the journal itself, so no order can be out of date.
 func (p *standbyPool) Scale(context.Context, scaling.Order) error {

@@ -7,6 +7,7 @@ import (
 
 	"netbank/cluster/kek"
 	"netbank/cluster/membership"
+	"netbank/internal/exit"
 )
 
 // Intervals of a node that waits for its cluster at the start. The wait itself has no limit, because a majority of the
@@ -60,7 +61,7 @@ func (a *Agent) awaitCluster(ctx context.Context) error {
 			a.logger.Info("waiting for the cluster", "reason", text)
 		} else if a.node.Worker() && errors.Is(reason, membership.ErrRemoved) && time.Since(refused) > RemovedWait {
 			// A provider that counts its workers must not count one that waits for ever.
-			return &Error{Code: ExitUsage, Err: reason}
+			return &exit.Error{Code: exit.CodeUsage, Err: reason}
 		}
 		select {
 		case <-ctx.Done():

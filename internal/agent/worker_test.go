@@ -22,11 +22,13 @@ import (
 	"netbank/core-adapter/iso8583"
 	"netbank/frontend/ops"
 	"netbank/internal/agent"
+	"netbank/internal/agent/config"
+	"netbank/internal/exit"
 )
 
 // A worker that stays away leaves the journal, and one that is there stays, however long.
 func TestEverythingIsBounded_TheLeaderForgetsAWorkerThatStaysAway(t *testing.T) {
-	leader := start(t, func(c *agent.Config) {
+	leader := start(t, func(c *config.Config) {
 		c.Cluster, c.PeerAddr, c.BootstrapExpect, c.Lab.WorkerAway = "main", free(t), 1, 500*time.Millisecond
 	})
 	stay, leave := joins(t, leader), joins(t, leader)
@@ -61,7 +63,7 @@ func TestEverythingIsBounded_TheLeaderForgetsAWorkerThatStaysAway(t *testing.T) 
 // certificate of that clock would be refused for an hour once the machine's clock is right.
 func TestRule7_CertificatesAreNotDatedByAWrongClock(t *testing.T) {
 	behind := func() time.Time { return time.Now().Add(-time.Hour) }
-	leader := start(t, func(c *agent.Config) {
+	leader := start(t, func(c *config.Config) {
 		c.Cluster, c.PeerAddr, c.BootstrapExpect, c.Lab.Wall = "main", free(t), 1, behind
 	})
 	defer joins(t, leader)()
@@ -84,7 +86,7 @@ func TestRule7_CertificatesAreNotDatedByAWrongClock(t *testing.T) {
 // leader's.
 func TestRule7_MessagesToTheCoreAreNotDatedByAWrongClock(t *testing.T) {
 	lines, dates := make(chan net.Conn, 1), make(chan string, 1)
-	start(t, func(c *agent.Config) {
+	start(t, func(c *config.Config) {
 		c.Lab.Wall = func() time.Time { return time.Now().Add(24 * time.Hour) }
 		c.CoreAddr, c.CoreConns = overheard(t, c.CoreAddr, lines, dates), 1
 	})
@@ -124,7 +126,7 @@ func overheard(t *testing.T, core string, lines chan<- net.Conn, dates chan<- st
 // not get its number: the leader would take the two for one node. And it must not serve the restored bank's customers.
 func TestRestoredBankKeepsTheNodesOfTheOldClusterOut(t *testing.T) {
 	at := free(t)
-	old := start(t, func(c *agent.Config) { c.Cluster, c.PeerAddr, c.BootstrapExpect = "main", at, 1 })
+	old := start(t, func(c *config.Config) { c.Cluster, c.PeerAddr, c.BootstrapExpect = "main", at, 1 })
 	backup := backUp(t, old)
 	stray, leave := works(t, old)
 	defer leave()
@@ -134,7 +136,7 @@ func TestRestoredBankKeepsTheNodesOfTheOldClusterOut(t *testing.T) {
 	if _, err := replica.Restore(replica.RestoreConfig{From: bytes.NewReader(backup), Dir: dir, Logger: slog.New(slog.DiscardHandler)}); err != nil {
 		t.Fatal(err)
 	}
-	restored := start(t, func(c *agent.Config) {
+	restored := start(t, func(c *config.Config) {
 		c.Cluster, c.PeerAddr, c.DataDir, c.KEKFile = "main", at, dir, old.config.KEKFile
 	})
 	_, leaveToo := works(t, restored)
@@ -177,7 +179,7 @@ func works(t *testing.T, leader *running) (operator string, leave func()) {
 }
 
 // invited returns the configuration of a worker that may join once, and whose identity is in memory.
-func invited(t *testing.T, leader *running) agent.Config {
+func invited(t *testing.T, leader *running) config.Config {
 	t.Helper()
 	var made ops.Change
 	call(t, leader, http.MethodPost, "/api/v1/cluster/tokens", ops.TokenRequest{Role: ops.RoleWorker, Uses: 1, LifetimeSeconds: 60, Reason: "test"}, &made)
@@ -194,7 +196,7 @@ func invited(t *testing.T, leader *running) agent.Config {
 }
 
 // runs starts a worker, and waits until it serves.
-func runs(t *testing.T, c agent.Config) (leave func()) {
+func runs(t *testing.T, c config.Config) (leave func()) {
 	t.Helper()
 	ctx, stop := context.WithCancel(context.Background())
 	ready, ended := make(chan struct{}), make(chan error, 1)
@@ -217,7 +219,7 @@ func runs(t *testing.T, c agent.Config) (leave func()) {
 
 // A standby machine that was off for too long: whoever starts it must see that it does not come.
 func TestAWorkerThatWasRemovedMeanwhileEndsAtItsStart(t *testing.T) {
-	leader := start(t, func(c *agent.Config) { c.Cluster, c.PeerAddr, c.BootstrapExpect = "main", free(t), 1 })
+	leader := start(t, func(c *config.Config) { c.Cluster, c.PeerAddr, c.BootstrapExpect = "main", free(t), 1 })
 	c := invited(t, leader)
 	c.DataDir = filepath.Join(t.TempDir(), "worker")
 	runs(t, c)()
@@ -226,22 +228,22 @@ func TestAWorkerThatWasRemovedMeanwhileEndsAtItsStart(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	err := agent.Run(ctx, c, slog.New(slog.DiscardHandler), func() { t.Error("it serves") })
-	var coded *agent.Error
-	if !errors.As(err, &coded) || coded.Code != agent.ExitUsage || !strings.Contains(err.Error(), "no longer a member of the cluster") {
+	var coded *exit.Error
+	if !errors.As(err, &coded) || coded.Code != exit.CodeUsage || !strings.Contains(err.Error(), "no longer a member of the cluster") {
 		t.Errorf("it ends with %v", err)
 	}
 }
 
 // On the day before a sale, operators ask one node. It must also tell of a worker that HAProxy will take for dead tomorrow.
 func TestTheLeaderTellsWhichCertificatesOfOtherNodesEnd(t *testing.T) {
-	leader := start(t, func(c *agent.Config) { c.Cluster, c.PeerAddr, c.BootstrapExpect = "main", free(t), 1 })
+	leader := start(t, func(c *config.Config) { c.Cluster, c.PeerAddr, c.BootstrapExpect = "main", free(t), 1 })
 	defer joins(t, leader)() // its certificates are good for an hour
 	advises(t, leader, "Node 2: The certificate of --partner-cert, ")
 }
 
 // A standby machine whose flags somebody forgot to change would treat its customers differently, on the busiest day.
 func TestTheLeaderTellsWhichNodesWereStartedWithOtherFlags(t *testing.T) {
-	leader := start(t, func(c *agent.Config) { c.Cluster, c.PeerAddr, c.BootstrapExpect = "main", free(t), 1 })
+	leader := start(t, func(c *config.Config) { c.Cluster, c.PeerAddr, c.BootstrapExpect = "main", free(t), 1 })
 	c := invited(t, leader)
 	c.BankName, c.NoLine = "Another Bank", !c.NoLine
 	defer runs(t, c)()
@@ -278,7 +280,7 @@ func call(t *testing.T, r *running, method, path string, in, out any) {
 // fetch asks a bank's operator's port, and returns the answer's body.
 func fetch(t *testing.T, r *running, method, path string, body []byte) []byte {
 	t.Helper()
-	token, err := agent.ReadToken(r.config.OperatorTokenFile)
+	token, err := config.ReadToken(r.config.OperatorTokenFile)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing/synctest"
 
-	"netbank/internal/agent"
+	"netbank/internal/exit"
 )
 
 // DataDir returns the node's data directory. Restore leaves it as it is, and gives the node another.
@@ -42,7 +42,7 @@ func (b *Bank) copyOf(dir string) string {
 func (b *Bank) StartOld(dir string, use func(old *Bank)) (stopped bool) {
 	b.T.Helper()
 	node := b.runBeside(b.copyOf(dir), use)
-	if node != nil && node.ExitCode() != agent.ExitDirectory {
+	if node != nil && node.ExitCode() != exit.CodeDirectory {
 		b.T.Fatalf("the old node has ended with %d\n%s", node.ExitCode(), node.Tail())
 	}
 	return node != nil

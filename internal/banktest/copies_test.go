@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"netbank/bench/flow"
-	"netbank/internal/agent"
+	"netbank/internal/exit"
 )
 
 // coreBook returns every reference that the core knows, with what has become of it.
@@ -56,9 +56,9 @@ func TestADiskThatWasSetBackStops_AndStaysStoppedWithoutTheArchive(t *testing.T)
 			}
 		}
 		must(b.T, os.Rename(archive+".away", archive))
-		b.wantExit(b.Node, agent.ExitDirectory, "an older copy")
+		b.wantExit(b.Node, exit.CodeDirectory, "an older copy")
 		must(b.T, os.Rename(archive, archive+".away"))
-		b.wantExit(b.Launch(), agent.ExitDirectory, "an older copy")
+		b.wantExit(b.Launch(), exit.CodeDirectory, "an older copy")
 	}, "--archive", archive)
 }
 
@@ -79,7 +79,7 @@ func TestARestoreByMistakeStopsTheBank_AndBothWaysBackWork(t *testing.T) {
 			time.Sleep(2 * time.Second)
 			dir = filepath.Join(t.TempDir(), "mistake")
 			b.Command(0, "restore", "--from", b.Backup(), "--data-dir", dir, "--yes")
-			b.StartOld(dir, func(*Bank) { b.wantExit(b.Node, agent.ExitDirectory, "was restored at") })
+			b.StartOld(dir, func(*Bank) { b.wantExit(b.Node, exit.CodeDirectory, "was restored at") })
 			return dir
 		}
 		mistake()
@@ -141,13 +141,13 @@ func TestADrillWithTheBanksSettingsReachesNothingOfTheBanks(t *testing.T) {
 
 		dir := filepath.Join(t.TempDir(), "restored")
 		restore := []string{"restore", "--from", backup, "--data-dir", dir, "--yes"}
-		if said := b.Command(agent.ExitUsage, restore...); !strings.Contains(said, "is from a drill") {
+		if said := b.Command(exit.CodeUsage, restore...); !strings.Contains(said, "is from a drill") {
 			t.Errorf("a real restore of a drill's backup says: %s", said)
 		}
 		b.Command(0, append(restore, "--drill")...)
 		must(m, os.Remove(filepath.Join(dir, "drill")))
-		b.wantExit(b.runBeside(dir, nil), agent.ExitUsage, "cannot become the bank")
-		b.wantExit(b.runBeside(b.CopyDisk(), nil, "--drill-core", simulated.Dev.CoreAddr), agent.ExitUsage, "this node has none")
-		b.wantExit(b.runBeside(dir, nil, "--drill-core", "8583"), agent.ExitUsage, "on this machine")
+		b.wantExit(b.runBeside(dir, nil), exit.CodeUsage, "cannot become the bank")
+		b.wantExit(b.runBeside(b.CopyDisk(), nil, "--drill-core", simulated.Dev.CoreAddr), exit.CodeUsage, "this node has none")
+		b.wantExit(b.runBeside(dir, nil, "--drill-core", "8583"), exit.CodeUsage, "on this machine")
 	})
 }

@@ -20,6 +20,7 @@ import (
 
 	"netbank/core-adapter/simulated"
 	"netbank/internal/agent"
+	"netbank/internal/agent/config"
 	"netbank/internal/archive"
 	"netbank/internal/cli"
 	"netbank/internal/commands"
@@ -115,14 +116,14 @@ func (s *simulation) undoWrites(dir string, end func()) {
 
 // nodeProgram is `netbank-lab bank`, with those of the lab's flags that a simulation can follow.
 type nodeProgram struct {
-	agent.Config
+	config.Config
 	PasswordHash string `enum:"cheap" required:""`
 	ClockFile    string
 	DiskFile     string // has the free megabytes of a disk of 100,000; without it, half is free
 }
 
 func (n *nodeProgram) Run(ctx context.Context, network sockets, logger *slog.Logger) error {
-	n.Version, n.Lab = cli.Version(), agent.Lab{Network: network, Params: session.Cheap, AllowCheapHash: true}
+	n.Version, n.Lab = cli.Version(), config.Lab{Network: network, Params: session.Cheap, AllowCheapHash: true}
 	n.Lab.SegmentBytes, n.SessionCache = 1<<20, min(n.SessionCache, 5000) // the full sizes would take most of the time of a start
 	n.Lab.DiskSpace = func() (free, size int64, err error) {
 		free = 50_000

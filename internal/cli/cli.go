@@ -14,10 +14,12 @@ import (
 	"strings"
 	"syscall"
 	"time"
-	_ "time/tzdata" // images of containers may lack time zones, and Go would then silently use UTC
+	_ "time/tzdata"
 
 	"netbank/frontend/shell"
 	"netbank/internal/agent"
+	"netbank/internal/agent/config"
+	"netbank/internal/exit"
 )
 
 // Exit codes in addition to those of package agent.
@@ -69,14 +71,14 @@ const derive = "derive"
 func CheckZone() error {
 	name := strings.TrimPrefix(os.Getenv("TZ"), ":")
 	if name != "" && name != "UTC" && time.Local.String() == "UTC" {
-		return &agent.Error{Code: agent.ExitUsage, Err: fmt.Errorf("the environment variable TZ is %.80q, which is no time zone; write it like Asia/Shanghai", name)}
+		return &exit.Error{Code: exit.CodeUsage, Err: fmt.Errorf("the environment variable TZ is %.80q, which is no time zone; write it like Asia/Shanghai", name)}
 	}
 	return nil
 }
 
 // RunNode runs a node until it is interrupted or terminated. Other processes of the same program hash passwords and
 // serve as workers; again is the command that starts a worker.
-func RunNode(c agent.Config, logger *slog.Logger, again ...string) error {
+func RunNode(c config.Config, logger *slog.Logger, again ...string) error {
 	if err := CheckZone(); err != nil {
 		return err
 	}

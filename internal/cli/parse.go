@@ -9,7 +9,7 @@ import (
 	"github.com/alecthomas/kong"
 	"github.com/willabides/kongplete"
 
-	"netbank/internal/agent"
+	"netbank/internal/exit"
 )
 
 // Parser returns the parser of a program's command line.
@@ -37,7 +37,7 @@ func Parse(parser *kong.Kong, args []string) (*kong.Context, error) {
 	if wrong := new(kong.ParseError); errors.As(err, &wrong) && wrong.Context.Selected() != nil {
 		command = wrong.Context.Selected().FullPath()
 	}
-	return nil, &agent.Error{Code: agent.ExitUsage, Err: fmt.Errorf("%w; see `%s --help`", err, command)}
+	return nil, &exit.Error{Code: exit.CodeUsage, Err: fmt.Errorf("%w; see `%s --help`", err, command)}
 }
 
 // decodePath reads the name of a file or directory. An empty name, which a shell makes of a variable that is not set, is

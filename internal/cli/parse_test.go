@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"netbank/internal/agent"
+	"netbank/internal/exit"
 )
 
 type trial struct {
@@ -19,7 +19,7 @@ func TestAnErrorNamesTheHelpOfTheCommandThatWasMeant(t *testing.T) {
 	f := func(want string, args ...string) {
 		t.Helper()
 		_, err := Parse(Parser(&trial{}, "trial", ""), args)
-		if err == nil || err.Error() != want || Code(err) != agent.ExitUsage {
+		if err == nil || err.Error() != want || Code(err) != exit.CodeUsage {
 			t.Errorf("%v, exit code %d; want %s", err, Code(err), want)
 		}
 	}

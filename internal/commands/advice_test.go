@@ -203,7 +203,7 @@ func TestHandbookQuotesWhatProgramsAndPagesSay(t *testing.T) {
 	}
 	var said strings.Builder
 	for _, pattern := range []string{
-		"*.go", "../../internal/agent/*.go", "../../frontend/ops/*.go", "../../frontend/ops/internal/*/*.go",
+		"*.go", "../../internal/agent/*.go", "../../internal/agent/*/*.go", "../../frontend/ops/*.go", "../../frontend/ops/internal/*/*.go",
 		"../../frontend/ops/internal/console/messages/*.json", "../../cluster/phrase/catalog/*.json",
 		"../../cluster/verdict/*.go", "../../frontend/web/locales/en.json", "../../cluster/scaling/expansion/*.go",
 	} {

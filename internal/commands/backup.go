@@ -16,7 +16,7 @@ import (
 
 	"netbank/cluster/journal"
 	"netbank/cluster/replica"
-	"netbank/internal/agent"
+	"netbank/internal/exit"
 )
 
 const (
@@ -261,4 +261,4 @@ func (o *operator) open(ctx context.Context, path string, cancel func()) (*reply
 	return &reply{resp.Body, resp.Header, timer, stalled}, nil
 }
 
-func usage(format string, args ...any) error { return agent.Usage(format, args...) }
+func usage(format string, args ...any) error { return exit.Usage(format, args...) }

@@ -13,8 +13,8 @@ import (
 	"netbank/cluster/journal"
 	"netbank/cluster/replica"
 	"netbank/frontend/money"
-	"netbank/internal/agent"
 	"netbank/internal/cli"
+	"netbank/internal/exit"
 )
 
 // replayFlags are those of the commands that replay a log.
@@ -71,20 +71,20 @@ func explainReplay(err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, replica.ErrScratch):
-		code, err = agent.ExitDirectory, fmt.Errorf("%w; name a directory with room for three times the size of the journal with --temp-dir", err)
+		code, err = exit.CodeDirectory, fmt.Errorf("%w; name a directory with room for three times the size of the journal with --temp-dir", err)
 	case errors.Is(err, replica.ErrBackupNewer), errors.Is(err, replica.ErrNewer):
-		code = agent.ExitNewer
+		code = exit.CodeNewer
 	case isBroken && broken.Reached != 0:
-		code = agent.ExitUsage
+		code = exit.CodeUsage
 		err = fmt.Errorf("%w. All is whole up to entry %d: add --until %s to do without everything after that", err, broken.Index, exactly(broken.Reached))
 	case errors.Is(err, replica.ErrTooEarly):
-		code, err = agent.ExitUsage, fmt.Errorf("%w; name that time or a later one with --until", err)
+		code, err = exit.CodeUsage, fmt.Errorf("%w; name that time or a later one with --until", err)
 	case errors.Is(err, replica.ErrLocked), errors.Is(err, replica.ErrDamaged), errors.Is(err, replica.ErrUnwritable):
-		code = agent.ExitDirectory
+		code = exit.CodeDirectory
 	case errors.Is(err, replica.ErrNoJournal):
-		code = agent.ExitUsage
+		code = exit.CodeUsage
 	}
-	return &agent.Error{Code: code, Err: err}
+	return &exit.Error{Code: code, Err: err}
 }
 
 // readDirectory writes a backup of --from-data-dir.

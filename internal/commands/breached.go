@@ -4,7 +4,7 @@ import (
 	"io"
 	"os"
 
-	"netbank/internal/agent"
+	"netbank/internal/exit"
 	"netbank/session/breached"
 )
 
@@ -33,7 +33,7 @@ func (b *breachedBuild) Run(t *terminal) error {
 	if b.List != "-" {
 		opened, err := os.Open(b.List)
 		if err != nil {
-			return &agent.Error{Code: agent.ExitUsage, Err: err}
+			return &exit.Error{Code: exit.CodeUsage, Err: err}
 		}
 		defer opened.Close()
 		list = opened

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"netbank/internal/agent"
+	"netbank/internal/exit"
 	"netbank/session/breached"
 )
 
@@ -21,7 +21,7 @@ func TestBreachedBuildMakesAFileOfAListOrSaysWhyNot(t *testing.T) {
 	}
 	f(1, "line 1 is not a SHA-1", "zebra")
 	f(0, "wrote 2 passwords to "+out, "zebra\nhorse\n", "--plain")
-	if code, _, said := try("", false, "breached", "build", out+".txt", out); code != agent.ExitUsage {
+	if code, _, said := try("", false, "breached", "build", out+".txt", out); code != exit.CodeUsage {
 		t.Errorf("exit code %d\n%s", code, said)
 	}
 	list, err := breached.Open(out)

@@ -16,8 +16,8 @@ import (
 
 	"netbank/cluster/peer"
 	"netbank/frontend/ops"
-	"netbank/internal/agent"
 	"netbank/internal/cli"
+	"netbank/internal/exit"
 )
 
 type clusterCommand struct {
@@ -64,9 +64,9 @@ func (s *clusterStatus) Run(t *terminal) error {
 	}
 	switch {
 	case !m.Well:
-		return &agent.Error{Code: exitNotNow, Err: errors.New("the cluster is not healthy")}
+		return &exit.Error{Code: exitNotNow, Err: errors.New("the cluster is not healthy")}
 	case m.VotersUp < 0:
-		return &agent.Error{Code: exitNotNow, Err: fmt.Errorf("only the leader, node %d, knows whether the cluster is healthy", m.Leader)}
+		return &exit.Error{Code: exitNotNow, Err: fmt.Errorf("only the leader, node %d, knows whether the cluster is healthy", m.Leader)}
 	}
 	return nil
 }
@@ -237,7 +237,7 @@ func outcomeUnknown(err error) error {
 	if cli.Code(err) != exitUnreachable || errors.As(err, &op) && op.Op == "dial" {
 		return err
 	}
-	return &agent.Error{Code: exitNotNow, Err: fmt.Errorf("the node may have made the change; repeat the command if `netbank audit` does not list it: %w", err)}
+	return &exit.Error{Code: exitNotNow, Err: fmt.Errorf("the node may have made the change; repeat the command if `netbank audit` does not list it: %w", err)}
 }
 
 // printChange prints the effect of a command.

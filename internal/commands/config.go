@@ -9,6 +9,7 @@ import (
 
 	"netbank/internal/agent"
 	"netbank/internal/cli"
+	"netbank/internal/exit"
 )
 
 type configCommand struct {
@@ -59,7 +60,7 @@ func (c *configCheck) Run(t *terminal) error {
 	}
 	total := fmt.Sprintf("errors: %d, warnings: %d", len(found[agent.SeverityError]), len(found[agent.SeverityWarning]))
 	if len(found[agent.SeverityError]) > 0 {
-		return &agent.Error{Code: agent.ExitUsage, Err: errors.New("the configuration cannot be used; " + total)}
+		return &exit.Error{Code: exit.CodeUsage, Err: errors.New("the configuration cannot be used; " + total)}
 	}
 	t.say("The configuration can be used; %s. 'netbank core check' tests the core itself.", total)
 	return nil

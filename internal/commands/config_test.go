@@ -22,6 +22,7 @@ import (
 	"netbank/bench/ports"
 	"netbank/cluster/kek"
 	"netbank/internal/agent"
+	"netbank/internal/exit"
 )
 
 // nodeFiles is a directory with all that a node needs.
@@ -104,7 +105,7 @@ func (n *nodeFiles) check(changed string, want ...string) string {
 	wantCode := 0
 	for _, pattern := range want {
 		if strings.HasPrefix(pattern, "error") {
-			wantCode = agent.ExitUsage
+			wantCode = exit.CodeUsage
 		}
 		if !slices.ContainsFunc(found, regexp.MustCompile(pattern).MatchString) {
 			wantCode = -1

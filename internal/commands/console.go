@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"netbank/frontend/ops"
-	"netbank/internal/agent"
+	"netbank/internal/exit"
 	"netbank/internal/loopback"
 )
 
@@ -39,7 +39,7 @@ func (c *consoleCommand) Run(t *terminal) error {
 	}
 	listeners, port, err := loopback.Listen(int(c.Port))
 	if err != nil {
-		return &agent.Error{Code: agent.ExitAddress, Err: fmt.Errorf("%w; choose another port with --port", err)}
+		return &exit.Error{Code: exit.CodeAddress, Err: fmt.Errorf("%w; choose another port with --port", err)}
 	}
 	guard := loopback.NewGuard(port, consoleProxy(&c.operator))
 	server := &http.Server{Handler: guard, MaxHeaderBytes: ops.HeaderBytesMax, ReadHeaderTimeout: ops.HeaderTimeout, IdleTimeout: ops.IdleTimeout}

@@ -16,7 +16,7 @@ import (
 	"netbank/core-adapter/corelink"
 	"netbank/core-adapter/dialect"
 	"netbank/frontend/money"
-	"netbank/internal/agent"
+	"netbank/internal/agent/config"
 )
 
 type coreCheck struct {
@@ -28,7 +28,7 @@ type coreCheck struct {
 	Yes             bool   `short:"y" help:"Do not ask for confirmation."`
 	JSON            bool   `name:"json" help:"Print JSON."`
 
-	agent.CoreConnection
+	config.CoreConnection
 }
 
 // Help is what `netbank core check --help` says first.
@@ -69,7 +69,7 @@ func (c *coreCheck) Run(t *terminal) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE)
 	defer stop()
 	defer context.AfterFunc(ctx, func() { fmt.Fprintln(t.err, "Interrupted. Please wait while what was debited is reversed.") })()
-	report, err := c.check(ctx, cfg, agent.ConnectOptions{Credentials: func() *agent.CoreCredentials { return credentials }, Calls: 1})
+	report, err := c.check(ctx, cfg, config.ConnectOptions{Credentials: func() *config.CoreCredentials { return credentials }, Calls: 1})
 	if err != nil {
 		return err
 	}
@@ -137,7 +137,7 @@ of which the core should book one, and a debit of %s, which it should decline.
 `, cfg.Show(cfg.Minor), ending(c.Account), ending(c.CreditorAccount), declined, refunds)
 }
 
-func (c *coreCheck) check(ctx context.Context, cfg conformance.Config, o agent.ConnectOptions) (*conformance.Report, error) {
+func (c *coreCheck) check(ctx context.Context, cfg conformance.Config, o config.ConnectOptions) (*conformance.Report, error) {
 	if c.Dialect == nil {
 		core, err := c.Connect(o)
 		if err != nil {

@@ -15,7 +15,7 @@ import (
 	"netbank/cluster/phrase"
 	"netbank/frontend/ops"
 	"netbank/frontend/record"
-	"netbank/internal/agent"
+	"netbank/internal/exit"
 )
 
 // importFile has the flags of every import.
@@ -192,7 +192,7 @@ func (i *importCommand) print(t *terminal, result *ops.Imported, dry bool) error
 	}
 	if result.Waiting > 0 && !dry {
 		waits := fmt.Errorf("the lines that widen access are not imported yet. %v Then repeat this command", phrase.New("effect.request-waits", "number", result.Request))
-		return &agent.Error{Code: exitNotNow, Err: errors.Join(rejected, waits)}
+		return &exit.Error{Code: exitNotNow, Err: errors.Join(rejected, waits)}
 	}
 	return rejected
 }

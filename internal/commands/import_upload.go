@@ -18,8 +18,8 @@ import (
 
 	"netbank/frontend/ops"
 	"netbank/frontend/record"
-	"netbank/internal/agent"
 	"netbank/internal/cli"
+	"netbank/internal/exit"
 )
 
 // upload sends the records, and shows what the node tells meanwhile. It may take any time, as long as the node tells
@@ -44,16 +44,16 @@ func (i *importCommand) upload(path string, dry bool, batch *record.Batch, p *pr
 	done := p.end()
 	switch {
 	case interrupted.Err() != nil && err != nil:
-		err = &agent.Error{Code: cli.ExitFailure, Err: errors.New("interrupted")}
+		err = &exit.Error{Code: cli.ExitFailure, Err: errors.New("interrupted")}
 	case ctx.Err() != nil && err != nil:
-		err = &agent.Error{Code: exitUnreachable, Err: fmt.Errorf("the node has sent nothing for %v; look at its log", importTimeout)}
+		err = &exit.Error{Code: exitUnreachable, Err: fmt.Errorf("the node has sent nothing for %v; look at its log", importTimeout)}
 	case cli.Code(err) != exitUnreachable || done == 0: // the node has answered, or was never reached
 		return result, err
 	}
 	if dry {
-		return result, &agent.Error{Code: cli.Code(err), Err: fmt.Errorf("%w; nothing was changed", err)}
+		return result, &exit.Error{Code: cli.Code(err), Err: fmt.Errorf("%w; nothing was changed", err)}
 	}
-	return result, &agent.Error{Code: cli.Code(err), Err: fmt.Errorf("%w; at least %d%s lines were imported. Repeat the command: importing a line twice does no harm", err, done, p.totalText())}
+	return result, &exit.Error{Code: cli.Code(err), Err: fmt.Errorf("%w; at least %d%s lines were imported. Repeat the command: importing a line twice does no harm", err, done, p.totalText())}
 }
 
 // importAnswerBytesMax has room for the longest errors, in which JSON may take six bytes for a character.

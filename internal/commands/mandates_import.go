@@ -18,8 +18,8 @@ import (
 	"netbank/cluster/journal"
 	"netbank/frontend/ops"
 	"netbank/frontend/record"
-	"netbank/internal/agent"
 	"netbank/internal/cli"
+	"netbank/internal/exit"
 )
 
 type mandatesImport struct {
@@ -98,12 +98,12 @@ func (i *mandatesImport) Run(t *terminal) error {
 		if allowed.Waits {
 			rejected := before.report(t, file, "%d can be imported", news, "")
 			waits := fmt.Errorf("nothing is imported yet. %s Then repeat this command", allowed.Effect[len(allowed.Effect)-1])
-			return &agent.Error{Code: exitNotNow, Err: errors.Join(rejected, waits)}
+			return &exit.Error{Code: exitNotNow, Err: errors.Join(rejected, waits)}
 		}
 	}
 	after, err := i.pass(t, file, news == 0, t.out)
 	if err != nil {
-		return &agent.Error{Code: cli.Code(err), Err: fmt.Errorf("%w. The output is incomplete; repeat the command, which imports no agreement twice", err)}
+		return &exit.Error{Code: cli.Code(err), Err: fmt.Errorf("%w. The output is incomplete; repeat the command, which imports no agreement twice", err)}
 	}
 	imported := max(after.byStatus["in-force"]-before.byStatus["in-force"], 0)
 	after.byStatus["in-force"] -= imported

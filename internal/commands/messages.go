@@ -7,7 +7,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"netbank/frontend/web"
-	"netbank/internal/agent"
+	"netbank/internal/exit"
 )
 
 type messagesCommand struct {
@@ -52,7 +52,7 @@ func (c *messageTemplates) Run(t *terminal) error {
 	}
 	all, err := c.Node.MessageTemplates(languages)
 	if err = errors.Join(append(c.mistakes, err)...); err != nil {
-		return &agent.Error{Code: agent.ExitUsage, Err: c.Node.Explain(err)}
+		return &exit.Error{Code: exit.CodeUsage, Err: c.Node.Explain(err)}
 	}
 	for _, one := range all {
 		if !c.JSON {

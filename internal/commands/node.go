@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"netbank/frontend/ops"
-	"netbank/internal/agent"
+	"netbank/internal/exit"
 )
 
 type nodeCommand struct {
@@ -81,7 +81,7 @@ func (c *nodeDrain) await(t *terminal, began time.Time) error {
 			told = left
 		}
 		if time.Since(began) > c.Wait {
-			return &agent.Error{Code: exitNotNow, Err: fmt.Errorf("node %d still has connections or payments after %v; it stays drained: repeat the command to wait longer", c.Node, c.Wait)}
+			return &exit.Error{Code: exitNotNow, Err: fmt.Errorf("node %d still has connections or payments after %v; it stays drained: repeat the command to wait longer", c.Node, c.Wait)}
 		}
 		time.Sleep(scalePollEvery)
 	}
@@ -114,7 +114,7 @@ func (c *nodeDrain) left() (*int64, error) {
 		if leader != "" {
 			err = &notLeaderError{err: err, node: m.Leader, operator: leader}
 		}
-		return nil, &agent.Error{Code: exitNotNow, Err: err}
+		return nil, &exit.Error{Code: exitNotNow, Err: err}
 	}
 	return m.Nodes[i].Left, nil
 }

@@ -21,8 +21,9 @@ import (
 	"github.com/alecthomas/kong"
 
 	"netbank/frontend/ops"
-	"netbank/internal/agent"
+	"netbank/internal/agent/config"
 	"netbank/internal/cli"
+	"netbank/internal/exit"
 )
 
 // Exit codes of the operator's commands, in addition to those of package bank.
@@ -158,7 +159,7 @@ func (o *operator) sendTo(ctx context.Context, node endpoint, method, path strin
 func (o *operator) authorize(req *http.Request) error {
 	switch {
 	case o.OperatorTokenFile != "":
-		token, err := agent.ReadToken(o.OperatorTokenFile)
+		token, err := config.ReadToken(o.OperatorTokenFile)
 		if err != nil {
 			return usage("--operator-token-file: %w", err)
 		}
@@ -174,11 +175,11 @@ func connectionError(err error) error {
 	var untrusted *tls.CertificateVerificationError
 	switch {
 	case errors.As(err, &untrusted):
-		return &agent.Error{Code: exitDenied, Err: fmt.Errorf("%s: %w", whyUntrusted(err), err)}
+		return &exit.Error{Code: exitDenied, Err: fmt.Errorf("%s: %w", whyUntrusted(err), err)}
 	case strings.Contains(err.Error(), "remote error: tls:"):
-		return &agent.Error{Code: exitDenied, Err: fmt.Errorf("the node refused the client certificate in --operator-cert; use one that its --operator-ca has signed and that has not expired: %w", err)}
+		return &exit.Error{Code: exitDenied, Err: fmt.Errorf("the node refused the client certificate in --operator-cert; use one that its --operator-ca has signed and that has not expired: %w", err)}
 	}
-	return &agent.Error{Code: exitUnreachable, Err: fmt.Errorf("the node does not answer; check that it is running and that --operator is right: %w", err)}
+	return &exit.Error{Code: exitUnreachable, Err: fmt.Errorf("the node does not answer; check that it is running and that --operator is right: %w", err)}
 }
 
 // whyUntrusted says why a node's certificate is not accepted, and what to do.
@@ -226,7 +227,7 @@ func answerOf(resp *http.Response, bytesMax int64) ([]byte, error) {
 	defer resp.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(resp.Body, bytesMax))
 	if err != nil {
-		return nil, &agent.Error{Code: exitUnreachable, Err: fmt.Errorf("the node stopped in the middle of its answer; repeat the command: %w", err)}
+		return nil, &exit.Error{Code: exitUnreachable, Err: fmt.Errorf("the node stopped in the middle of its answer; repeat the command: %w", err)}
 	}
 	return text, nil
 }
@@ -268,11 +269,11 @@ func refusalOf(status int, text []byte) error {
 	}
 	switch {
 	case status == http.StatusUnauthorized || status == http.StatusForbidden:
-		return &agent.Error{Code: exitDenied, Err: line}
+		return &exit.Error{Code: exitDenied, Err: line}
 	case p.Code == "invalid":
-		return &agent.Error{Code: agent.ExitUsage, Err: line}
+		return &exit.Error{Code: exit.CodeUsage, Err: line}
 	case p.Code == "not-leader", status == http.StatusServiceUnavailable, status == http.StatusGatewayTimeout:
-		return &agent.Error{Code: exitNotNow, Err: line}
+		return &exit.Error{Code: exitNotNow, Err: line}
 	}
 	return line
 }
@@ -310,5 +311,5 @@ func (e *notLeaderError) retryCommand(args []string) string {
 // onLoopback reports whether an operator port can be reached only from its own machine.
 func onLoopback(operator string) bool {
 	u, err := url.Parse(operator)
-	return err == nil && agent.OnLoopback(u.Hostname())
+	return err == nil && config.OnLoopback(u.Hostname())
 }

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"netbank/internal/agent"
 	"netbank/internal/cli"
+	"netbank/internal/exit"
 )
 
 const (
@@ -61,7 +61,7 @@ func (o *operator) choose(ctx context.Context) (endpoint, error) {
 		code = max(code, cli.Code(err)) // a node that refuses or starts says more than one that is silent
 		lines += fmt.Sprintf("\n  %s: %v", nodes[i].base, err)
 	}
-	return endpoint{}, &agent.Error{Code: code, Err: errors.New("none of the nodes in --operator can be asked:" + lines)}
+	return endpoint{}, &exit.Error{Code: code, Err: errors.New("none of the nodes in --operator can be asked:" + lines)}
 }
 
 // probe returns why a node cannot be asked. It sends no token. A node that is open has no such path, and one that is
@@ -78,7 +78,7 @@ func (e endpoint) probe(ctx context.Context) error {
 	}
 	resp.Body.Close()
 	if resp.StatusCode >= http.StatusInternalServerError {
-		return &agent.Error{Code: exitNotNow, Err: errors.New("the node is starting; try again in a moment")}
+		return &exit.Error{Code: exitNotNow, Err: errors.New("the node is starting; try again in a moment")}
 	}
 	return nil
 }

@@ -19,8 +19,8 @@ import (
 	"netbank/frontend/money"
 	"netbank/frontend/ops"
 	"netbank/frontend/reconcile"
-	"netbank/internal/agent"
 	"netbank/internal/cli"
+	"netbank/internal/exit"
 	"netbank/internal/timetext"
 )
 
@@ -191,7 +191,7 @@ func (c *reconcileCommand) payments(since, until time.Time, f func(*ops.Payment)
 		if err := lines.Decode(&p); err == io.EOF {
 			return nil
 		} else if err != nil {
-			return &agent.Error{Code: exitUnreachable, Err: fmt.Errorf("the node's list of payments is not complete: %w; nothing was changed, so repeat the command", err)}
+			return &exit.Error{Code: exitUnreachable, Err: fmt.Errorf("the node's list of payments is not complete: %w; nothing was changed, so repeat the command", err)}
 		}
 		f(&p)
 	}

@@ -17,8 +17,10 @@ import (
 	"netbank/cluster/kek"
 	"netbank/cluster/replica"
 	"netbank/internal/agent"
+	"netbank/internal/agent/config"
 	"netbank/internal/archive"
 	"netbank/internal/cli"
+	"netbank/internal/exit"
 	"netbank/internal/timetext"
 	"netbank/session"
 )
@@ -109,7 +111,7 @@ func (r *restore) Run(t *terminal) error {
 	cfg.DryRun, cfg.Events = r.DryRun, r.events
 	restored, err := replica.Restore(cfg)
 	if err == nil && r.Drill && !r.DryRun {
-		err = agent.MarkDrill(r.DataDir)
+		err = config.MarkDrill(r.DataDir)
 	}
 	if err != nil {
 		return withExitCode(err)
@@ -340,20 +342,20 @@ func (r *restore) describe(out io.Writer, done *replica.Restored) {
 
 // withExitCode adds the exit code to an error of a restore.
 func withExitCode(err error) error {
-	if _, has := errors.AsType[*agent.Error](err); has {
+	if _, has := errors.AsType[*exit.Error](err); has {
 		return err
 	}
 	code := cli.ExitFailure
 	switch {
 	case errors.Is(err, replica.ErrBackupNewer):
-		code = agent.ExitNewer
+		code = exit.CodeNewer
 	case errors.Is(err, replica.ErrBackup):
-		code = agent.ExitUsage
+		code = exit.CodeUsage
 		err = fmt.Errorf("%w; use another backup, or copy this one again from where it is kept. Nothing was written", err)
 	case errors.Is(err, replica.ErrNotEmpty), errors.Is(err, replica.ErrUnwritable), errors.Is(err, replica.ErrLocked):
-		code = agent.ExitDirectory
+		code = exit.CodeDirectory
 	case errors.Is(err, fs.ErrNotExist):
-		code = agent.ExitUsage
+		code = exit.CodeUsage
 	}
-	return &agent.Error{Code: code, Err: err}
+	return &exit.Error{Code: code, Err: err}
 }

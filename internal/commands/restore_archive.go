@@ -16,6 +16,7 @@ import (
 	"netbank/cluster/replica"
 	"netbank/internal/agent"
 	"netbank/internal/archive"
+	"netbank/internal/exit"
 )
 
 // archiveSource says what was read from an archive.
@@ -82,7 +83,7 @@ func (r *restore) replayArchive(to io.Writer) error {
 		err = broken.Err
 	}
 	if errors.Is(err, archive.ErrDamaged) || errors.Is(err, replica.ErrBackup) {
-		return &agent.Error{Code: agent.ExitUsage, Err: fmt.Errorf("%w. Nothing was written", err)}
+		return &exit.Error{Code: exit.CodeUsage, Err: fmt.Errorf("%w. Nothing was written", err)}
 	}
 	if r.source.Snapshot = replayed.Snapshot; err == nil && r.heldSince != 0 {
 		r.source.LeftBehind, err = p.LeftBehind(ctx, r.heldSince)

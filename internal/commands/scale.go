@@ -13,7 +13,7 @@ import (
 
 	"netbank/cluster/scaling"
 	"netbank/frontend/ops"
-	"netbank/internal/agent"
+	"netbank/internal/exit"
 )
 
 // scalePollEvery is the time between two polls of the progress of a command.
@@ -226,7 +226,7 @@ func (f *scaleWatcher) watch(o *operator, wait time.Duration) error {
 			if p := &s.Provider; p.Problem != "" {
 				// It is never reset, because a worker that is started again hides the problem for a moment.
 				if firstProblem = cmp.Or(firstProblem, time.Now()); time.Since(firstProblem) >= problemFor {
-					return &agent.Error{Code: exitNotNow, Err: fmt.Errorf("the target of %d workers is not reached; netbank keeps trying, so do not repeat the command: %s; %s",
+					return &exit.Error{Code: exitNotNow, Err: fmt.Errorf("the target of %d workers is not reached; netbank keeps trying, so do not repeat the command: %s; %s",
 						f.to, p.Problem, p.Remedy)}
 				}
 			}
@@ -234,10 +234,10 @@ func (f *scaleWatcher) watch(o *operator, wait time.Duration) error {
 				unusedSince = time.Now()
 			} else if time.Since(unusedSince) > unusedFor {
 				if s.Provider.Name == standbyProvider {
-					return &agent.Error{Code: exitNotNow, Err: errors.New("the workers are ready, so do not repeat the command, but requests have not reached all of them. " +
+					return &exit.Error{Code: exitNotNow, Err: errors.New("the workers are ready, so do not repeat the command, but requests have not reached all of them. " +
 						"Check that the balancer lists them and, if no customers come now, that --customer-url leads from the leader to the balancer")}
 				}
-				return &agent.Error{Code: exitNotNow, Err: fmt.Errorf("the workers run, so do not repeat the command, but no balancer sends them customers: %s",
+				return &exit.Error{Code: exitNotNow, Err: fmt.Errorf("the workers run, so do not repeat the command, but no balancer sends them customers: %s",
 					cmp.Or(s.Balancers, "give all coordinators --traffic, as docs/scaling.md describes, or tell your balancer of the workers"))}
 			}
 		}
@@ -260,7 +260,7 @@ func (f *scaleWatcher) watch(o *operator, wait time.Duration) error {
 	case f.need > 0 && !slices.ContainsFunc(last.Nodes, func(n ops.Node) bool { return !f.known[n.Node] && n.State == ops.NodeUp }):
 		why = "no new worker has joined the cluster; the workers' logs say why"
 	}
-	return &agent.Error{Code: exitNotNow, Err: fmt.Errorf("not finished within %v, but it continues in the background, so do not repeat the command: %s", wait, why)}
+	return &exit.Error{Code: exitNotNow, Err: fmt.Errorf("not finished within %v, but it continues in the background, so do not repeat the command: %s", wait, why)}
 }
 
 // unreached reports whether a new worker is ready, has had no customer, and may be unknown to the balancers. They must list
@@ -405,11 +405,11 @@ func (c *scaleStatus) Run(t *terminal) error {
 	p := &s.Provider
 	switch {
 	case s.Leader == 0:
-		return &agent.Error{Code: exitNotNow, Err: errors.New("there is no leader, and nobody else knows the progress; `netbank cluster status` says why")}
+		return &exit.Error{Code: exitNotNow, Err: errors.New("there is no leader, and nobody else knows the progress; `netbank cluster status` says why")}
 	case !s.Leading:
-		return &agent.Error{Code: exitNotNow, Err: fmt.Errorf("only the leader, node %d, knows the progress; `netbank cluster status` shows the address of its operator port", s.Leader)}
+		return &exit.Error{Code: exitNotNow, Err: fmt.Errorf("only the leader, node %d, knows the progress; `netbank cluster status` shows the address of its operator port", s.Leader)}
 	case p.Name != "" && (!p.Known || p.Problem != "" || s.Workers.Wished && (p.Wanted != int(s.Workers.Value) || p.Running >= 0 && p.Running != p.Wanted)):
-		return &agent.Error{Code: exitNotNow, Err: errors.New("the target is not reached yet")}
+		return &exit.Error{Code: exitNotNow, Err: errors.New("the target is not reached yet")}
 	}
 	return nil
 }

@@ -9,15 +9,16 @@ import (
 	"github.com/alecthomas/kong"
 
 	"netbank/cluster/kek"
-	"netbank/internal/agent"
+	"netbank/internal/agent/config"
 	"netbank/internal/cli"
 	"netbank/internal/configfile"
+	"netbank/internal/exit"
 )
 
 // nodeFlags are the flags of `netbank serve` and `netbank config check`.
 type nodeFlags struct {
 	configfile.File
-	agent.Config
+	config.Config
 	Verbose bool `help:"Also log debug messages."`
 }
 
@@ -98,17 +99,17 @@ func (k *keygen) Run(t *terminal) error {
 	if k.Add {
 		id, err := kek.Add(k.KEKFile)
 		if err != nil {
-			return &agent.Error{Code: agent.ExitUsage, Err: err}
+			return &exit.Error{Code: exit.CodeUsage, Err: err}
 		}
 		fmt.Fprintf(t.out, "added key %s to %s; copy the file to all nodes, and keep a copy, but not with the backups. netbank status says when the old key can be removed\n", id, k.KEKFile)
 		return nil
 	}
 	if err := kek.Generate(k.KEKFile); err != nil {
-		return &agent.Error{Code: agent.ExitUsage, Err: err}
+		return &exit.Error{Code: exit.CodeUsage, Err: err}
 	}
 	key, err := kek.Load(k.KEKFile)
 	if err != nil {
-		return &agent.Error{Code: agent.ExitUsage, Err: err}
+		return &exit.Error{Code: exit.CodeUsage, Err: err}
 	}
 	fmt.Fprintf(t.out, "created %s with key %s; keep a copy of it, but not with the backups: without it nobody can sign in after a restore\n", k.KEKFile, key.IDs()[0])
 	return nil

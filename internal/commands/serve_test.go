@@ -15,14 +15,15 @@ import (
 	"golang.org/x/text/encoding/simplifiedchinese"
 	"golang.org/x/text/encoding/unicode"
 
-	"netbank/internal/agent"
+	"netbank/internal/agent/config"
 	"netbank/internal/cli"
+	"netbank/internal/exit"
 )
 
 const requiredKeys = "kek-file: kek\npartner-cert: p.pem\npartner-key: p-key.pem\npartner-ca: /etc/ca.pem\n"
 
 // parseServe returns the configuration that `netbank serve` makes of a file in dir, if there is text, and of flags.
-func parseServe(t testing.TB, dir, text string, flags ...string) (agent.Config, error) {
+func parseServe(t testing.TB, dir, text string, flags ...string) (config.Config, error) {
 	t.Helper()
 	args := append([]string{"serve"}, flags...)
 	if text != "" {
@@ -102,7 +103,7 @@ func TestMistakesInTheFileAreNamedWithTheirLine(t *testing.T) {
 		t.Helper()
 		_, err := parseServe(t, dir, requiredKeys+text)
 		for _, w := range want {
-			if cli.Code(err) != agent.ExitUsage || !strings.Contains(err.Error(), w) {
+			if cli.Code(err) != exit.CodeUsage || !strings.Contains(err.Error(), w) {
 				t.Errorf("%q: %v, want %q", text, err, w)
 			}
 		}

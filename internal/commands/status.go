@@ -14,8 +14,8 @@ import (
 	"netbank/cluster/gate"
 	"netbank/cluster/verdict"
 	"netbank/frontend/ops"
-	"netbank/internal/agent"
 	"netbank/internal/cli"
+	"netbank/internal/exit"
 )
 
 type status struct {
@@ -50,7 +50,7 @@ func (s *status) Run(t *terminal) error {
 	}
 	v, text, err := s.ask()
 	if code := cli.Code(err); s.Check && (code == cli.ExitFailure || code == exitNotNow) { // 1 would mean degraded
-		return &agent.Error{Code: checkCodes[verdict.Unknown], Err: err}
+		return &exit.Error{Code: checkCodes[verdict.Unknown], Err: err}
 	}
 	if err != nil {
 		return err
@@ -62,7 +62,7 @@ func (s *status) Run(t *terminal) error {
 		return check(v)
 	}
 	if !v.Ready {
-		return &agent.Error{Code: exitNotNow, Err: fmt.Errorf("the node is not ready for customers")}
+		return &exit.Error{Code: exitNotNow, Err: fmt.Errorf("the node is not ready for customers")}
 	}
 	return nil
 }

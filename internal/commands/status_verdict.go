@@ -7,7 +7,7 @@ import (
 
 	"netbank/cluster/verdict"
 	"netbank/frontend/ops"
-	"netbank/internal/agent"
+	"netbank/internal/exit"
 )
 
 // checkCodes are the exit codes of `netbank status --check`, as monitoring plugins have them.
@@ -36,7 +36,7 @@ func check(v *ops.Status) error {
 	if code == 0 {
 		return nil
 	}
-	return &agent.Error{Code: code, Err: errors.New("the verdict is " + string(level))}
+	return &exit.Error{Code: code, Err: errors.New("the verdict is " + string(level))}
 }
 
 // headlineOf prefers what is wrong with the whole cluster to what is wrong with the node.

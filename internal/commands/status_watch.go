@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/term"
 
-	"netbank/internal/agent"
+	"netbank/internal/exit"
 )
 
 // watchEvery is the time between two looks of `netbank status --watch`.
@@ -33,9 +33,9 @@ func (s *status) watch(ctx context.Context, t *terminal, ticks <-chan time.Time)
 		}
 		v, text, err := s.ask()
 		now := local(time.Now())
-		var exit *agent.Error
+		var failure *exit.Error
 		switch {
-		case errors.As(err, &exit) && (exit.Code == agent.ExitUsage || exit.Code == exitDenied):
+		case errors.As(err, &failure) && (failure.Code == exit.CodeUsage || failure.Code == exitDenied):
 			return err // asking again would not help
 		case err != nil && s.JSON:
 			fmt.Fprintf(t.err, "%s no answer: %v\n", now, err)

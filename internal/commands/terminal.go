@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/term"
 
-	"netbank/internal/agent"
 	"netbank/internal/cli"
+	"netbank/internal/exit"
 )
 
 // terminal has the input and output of a command.
@@ -65,5 +65,5 @@ func (t *terminal) agree(question string) error {
 	if answer := strings.ToLower(strings.TrimSpace(line)); (err == nil || err == io.EOF) && (answer == "y" || answer == "yes") {
 		return nil
 	}
-	return &agent.Error{Code: cli.ExitFailure, Err: fmt.Errorf("not confirmed; nothing was changed")}
+	return &exit.Error{Code: cli.ExitFailure, Err: fmt.Errorf("not confirmed; nothing was changed")}
 }

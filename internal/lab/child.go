@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"time"
 
-	"netbank/internal/agent"
 	"netbank/internal/cli"
+	"netbank/internal/exit"
 	"netbank/internal/lab/harness"
 )
 
@@ -44,7 +44,7 @@ func newChild(dir, name, program string, args ...string) *child {
 // exitConfigured lists exit codes that a restart does not cure: a wrong flag, an address in use, or an unusable
 // directory.
 func exitConfigured(code int) bool {
-	return code == agent.ExitUsage || code == agent.ExitAddress || code == agent.ExitDirectory || code == agent.ExitNewer
+	return code == exit.CodeUsage || code == exit.CodeAddress || code == exit.CodeDirectory || code == exit.CodeNewer
 }
 
 func (c *child) recordPID(pid int) {
@@ -76,7 +76,7 @@ func (c *child) ended(p *harness.Process) error {
 		c.Hold(true)
 		return nil
 	case configured:
-		return &agent.Error{Code: code, Err: fmt.Errorf("lab: %s cannot run: %s", c.Name(), why)}
+		return &exit.Error{Code: code, Err: fmt.Errorf("lab: %s cannot run: %s", c.Name(), why)}
 	case c.changed != nil && !c.stands.Load():
 		return fmt.Errorf("lab: %s ended (%v) before the cluster was ready; see its log, %s", c.Name(), how, c.Log)
 	}

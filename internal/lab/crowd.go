@@ -10,7 +10,7 @@ import (
 
 	"netbank/bench/demo"
 	"netbank/bench/flow"
-	"netbank/internal/agent"
+	"netbank/internal/exit"
 	"netbank/internal/lab/harness"
 )
 
@@ -45,10 +45,10 @@ func (c *Crowd) Run() error {
 		return err
 	}
 	if most := len(d.Customers) - 2; c.People < 1 || c.People > most {
-		return agent.Usage("--people is %d; with this demo bank it must be 1 to %d. For more, start the bank with a higher --customers", c.People, most)
+		return exit.Usage("--people is %d; with this demo bank it must be 1 to %d. For more, start the bank with a higher --customers", c.People, most)
 	}
 	if !(c.PerSecond > 0 && c.PerSecond <= crowdRateMax) {
-		return agent.Usage("--per-second is %v; it must be above 0 and at most %d", c.PerSecond, crowdRateMax)
+		return exit.Usage("--per-second is %v; it must be above 0 and at most %d", c.PerSecond, crowdRateMax)
 	}
 	d.Partner.NotificationURI = "" // usually nobody listens there, and the bank would try for three days
 	shop, err := flow.NewPartner(d, flow.Options{})

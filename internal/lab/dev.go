@@ -22,8 +22,9 @@ import (
 	"netbank/bench/demo"
 	"netbank/cluster/kek"
 	"netbank/frontend/ops"
-	"netbank/internal/agent"
+	"netbank/internal/agent/config"
 	"netbank/internal/cli"
+	"netbank/internal/exit"
 	"netbank/internal/lab/harness"
 	"netbank/internal/lab/shop"
 	"netbank/session"
@@ -122,19 +123,19 @@ func (d *Dev) Run() error {
 // ctx, or when a part of the bank fails.
 func (d *Dev) Serve(ctx context.Context, use func(ctx context.Context, people []demo.Identity) error) error {
 	if err := d.checkNodes(); err != nil {
-		return agent.Usage("%w", err)
+		return exit.Usage("%w", err)
 	}
 	if err := d.checkCore(); err != nil {
-		return agent.Usage("%w", err)
+		return exit.Usage("%w", err)
 	}
 	if d.Customers < 2 || d.Customers > CustomersMax {
-		return agent.Usage("--customers is %d; it must be 2 to %d", d.Customers, CustomersMax)
+		return exit.Usage("--customers is %d; it must be 2 to %d", d.Customers, CustomersMax)
 	}
 	if err := d.portsFree(); err != nil {
 		return err
 	}
 	if err := d.Prepare(); err != nil {
-		return &agent.Error{Code: agent.ExitDirectory, Err: err}
+		return &exit.Error{Code: exit.CodeDirectory, Err: err}
 	}
 	return d.supervise(ctx, use)
 }
@@ -158,11 +159,11 @@ func (d *Dev) portsFree() error {
 	}
 	for _, a := range all {
 		if _, port, err := net.SplitHostPort(a.addr); err != nil || port == "" {
-			return agent.Usage("%s is %q; write host:port, such as 127.0.0.1:8090", a.flag, a.addr)
+			return exit.Usage("%s is %q; write host:port, such as 127.0.0.1:8090", a.flag, a.addr)
 		}
 		l, err := net.Listen("tcp", a.addr)
 		if err != nil {
-			return &agent.Error{Code: agent.ExitAddress, Err: fmt.Errorf("cannot listen on %s: %w; %s", a.addr, rootCause(err), elsewhere(err, a.flag))}
+			return &exit.Error{Code: exit.CodeAddress, Err: fmt.Errorf("cannot listen on %s: %w; %s", a.addr, rootCause(err), elsewhere(err, a.flag))}
 		}
 		l.Close()
 	}
@@ -210,10 +211,10 @@ func (d *Dev) Prepare() error {
 			return err
 		}
 	}
-	if err := agent.EnsureToken(d.OperatorTokenFile()); err != nil {
+	if err := config.EnsureToken(d.OperatorTokenFile()); err != nil {
 		return err
 	}
-	if err := agent.EnsureToken(d.path(gatewayToken)); err != nil {
+	if err := config.EnsureToken(d.path(gatewayToken)); err != nil {
 		return err
 	}
 	if err := d.prepareWebhookSecret(); err != nil {
@@ -491,7 +492,7 @@ func (d *Dev) partners() (string, error) {
 func (d *Dev) OperatorTokenFile() string { return d.path("operator.token") }
 
 // OperatorToken returns that token.
-func (d *Dev) OperatorToken() (string, error) { return agent.ReadToken(d.OperatorTokenFile()) }
+func (d *Dev) OperatorToken() (string, error) { return config.ReadToken(d.OperatorTokenFile()) }
 
 // post sends lines to the operator port.
 func (d *Dev) post(ctx context.Context, path string, lines io.Reader) error {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"netbank/frontend/message"
-	"netbank/internal/agent"
+	"netbank/internal/agent/config"
 )
 
 // Bounds of the demo's message gateway.
@@ -102,7 +102,7 @@ type Inboxes struct {
 
 // OpenInboxes takes the bank's messages at ShopAddr. The caller must call Close.
 func (d *Dev) OpenInboxes() (*Inboxes, error) {
-	token, err := agent.ReadToken(d.path(gatewayToken))
+	token, err := config.ReadToken(d.path(gatewayToken))
 	if err != nil {
 		return nil, err
 	}

@@ -22,8 +22,8 @@ import (
 	"netbank/bench/demo"
 	"netbank/bench/flow"
 	"netbank/frontend/message"
-	"netbank/internal/agent"
 	"netbank/internal/cli"
+	"netbank/internal/exit"
 )
 
 func TestDemoCustomersAreTheSameForTheSameNumber(t *testing.T) {
@@ -161,9 +161,9 @@ func TestAnAddressThatCannotBeUsedSaysWhy(t *testing.T) {
 			t.Errorf("%q: %v, exit code %d", addr, err, cli.Code(err))
 		}
 	}
-	f(l.Addr().String(), agent.ExitAddress, "netbank-lab dev --customer-addr HOST:PORT")
-	f("8080", agent.ExitUsage, `--customer-addr is "8080"; write host:port`)
-	f("", agent.ExitUsage, `--customer-addr is ""; write host:port`)
+	f(l.Addr().String(), exit.CodeAddress, "netbank-lab dev --customer-addr HOST:PORT")
+	f("8080", exit.CodeUsage, `--customer-addr is "8080"; write host:port`)
+	f("", exit.CodeUsage, `--customer-addr is ""; write host:port`)
 }
 
 // What was imported is imported again only if it has changed. Each time would be in the audit log, and would undo what
@@ -197,7 +197,7 @@ func TestAnotherStartImportsNothingAgain(t *testing.T) {
 func TestCommandsFindTheDemoBankThatRuns(t *testing.T) {
 	t.Chdir(t.TempDir())
 	r := runningBank{}
-	if _, err := r.load(); cli.Code(err) != agent.ExitAddress || !strings.Contains(err.Error(), "make run") {
+	if _, err := r.load(); cli.Code(err) != exit.CodeAddress || !strings.Contains(err.Error(), "make run") {
 		t.Errorf("where no bank runs: %v", err)
 	}
 	for _, dir := range []string{oneDir, clusterDir} {
@@ -214,10 +214,10 @@ func TestCommandsFindTheDemoBankThatRuns(t *testing.T) {
 	if _, err := r.load(); err != nil || r.DataDir != clusterDir {
 		t.Errorf("found %q: %v", r.DataDir, err)
 	}
-	if _, err := r.call(http.MethodGet, "/"); cli.Code(err) != agent.ExitUsage || !strings.Contains(err.Error(), "one process") {
+	if _, err := r.call(http.MethodGet, "/"); cli.Code(err) != exit.CodeUsage || !strings.Contains(err.Error(), "one process") {
 		t.Errorf("the nodes of a bank without a balancer: %v", err)
 	}
-	if _, err := (&runningBank{DataDir: oneDir}).load(); cli.Code(err) != agent.ExitAddress {
+	if _, err := (&runningBank{DataDir: oneDir}).load(); cli.Code(err) != exit.CodeAddress {
 		t.Errorf("a bank that does not run: %v", err)
 	}
 }

@@ -14,7 +14,8 @@ import (
 
 	"netbank/bench/demo"
 	"netbank/frontend/ops"
-	"netbank/internal/agent"
+	"netbank/internal/agent/config"
+	"netbank/internal/exit"
 	"netbank/internal/lab/harness"
 )
 
@@ -49,12 +50,12 @@ func (r *runningBank) load() (*demo.Demo, error) {
 		}
 		d, err := demo.Load(dir)
 		if err != nil {
-			return nil, agent.Usage("%w", err)
+			return nil, exit.Usage("%w", err)
 		}
 		r.DataDir = dir
 		return d, nil
 	}
-	return nil, &agent.Error{Code: agent.ExitAddress, Err: fmt.Errorf("no demo bank is running in %s; start one with `make run`, or name its directory with --data-dir", strings.Join(dirs, ", "))}
+	return nil, &exit.Error{Code: exit.CodeAddress, Err: fmt.Errorf("no demo bank is running in %s; start one with `make run`, or name its directory with --data-dir", strings.Join(dirs, ", "))}
 }
 
 func (r *runningBank) call(method, path string) ([]byte, error) {
@@ -63,11 +64,11 @@ func (r *runningBank) call(method, path string) ([]byte, error) {
 		return nil, err
 	}
 	if d.Balancer == nil {
-		return nil, agent.Usage("the demo bank in %s is one process and has no nodes to list; start it without --alone to get a cluster", r.DataDir)
+		return nil, exit.Usage("the demo bank in %s is one process and has no nodes to list; start it without --alone to get a cluster", r.DataDir)
 	}
-	token, err := agent.ReadToken(d.Path(d.Operator.TokenFile))
+	token, err := config.ReadToken(d.Path(d.Operator.TokenFile))
 	if err != nil {
-		return nil, agent.Usage("%w", err)
+		return nil, exit.Usage("%w", err)
 	}
 	text, err := harness.Client{URL: d.Balancer.URL, Token: token, Timeout: controlTimeout}.Send(context.Background(), method, path, "", nil)
 	if refusal := new(harness.StatusError); errors.As(err, &refusal) {

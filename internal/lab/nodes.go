@@ -16,7 +16,7 @@ import (
 	"netbank/bench/demo"
 	"netbank/deploy/haproxy"
 	"netbank/frontend/ops"
-	"netbank/internal/agent"
+	"netbank/internal/exit"
 	"netbank/internal/lab/balancer"
 	"netbank/internal/lab/harness"
 )
@@ -83,7 +83,7 @@ func (d *Dev) openNodes(ctx context.Context) (_ *nodes, err error) {
 		Logger: slog.New(slog.NewTextHandler(cmp.Or[io.Writer](d.BalancerLog, os.Stderr), &slog.HandlerOptions{Level: slog.LevelWarn})),
 	})
 	if err != nil {
-		return nil, &agent.Error{Code: agent.ExitAddress, Err: err}
+		return nil, &exit.Error{Code: exit.CodeAddress, Err: err}
 	}
 	for _, m := range n.cluster.Nodes {
 		c := newChild(d.DataDir, m.Name, "", d.memberArgs(m, false)...)

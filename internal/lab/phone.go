@@ -13,7 +13,7 @@ import (
 	"github.com/pquerna/otp/totp"
 
 	"netbank/bench/demo"
-	"netbank/internal/agent"
+	"netbank/internal/agent/config"
 	"netbank/internal/lab/harness"
 )
 
@@ -31,7 +31,7 @@ func Phone(file, gateway, tokenFile string) (http.Handler, error) {
 	}
 	token := ""
 	if gateway != "" {
-		if token, err = agent.ReadToken(tokenFile); err != nil {
+		if token, err = config.ReadToken(tokenFile); err != nil {
 			return nil, err
 		}
 	}

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 
 	"netbank/bench/demo"
-	"netbank/internal/agent"
 	"netbank/internal/cli"
+	"netbank/internal/exit"
 )
 
 // resetCommand returns the command that deletes this bank's data.
@@ -20,10 +20,10 @@ func (d *Dev) resetCommand() string {
 // look like one.
 func Reset(dir string, dry bool, w io.Writer) error {
 	if _, err := os.Stat(filepath.Join(dir, demo.Name)); err != nil {
-		return &agent.Error{Code: agent.ExitDirectory, Err: fmt.Errorf("%s has no file %s, so it is not the data directory of a demo bank; nothing was removed", dir, demo.Name)}
+		return &exit.Error{Code: exit.CodeDirectory, Err: fmt.Errorf("%s has no file %s, so it is not the data directory of a demo bank; nothing was removed", dir, demo.Name)}
 	}
 	if alive := process(dir); alive != "" {
-		return &agent.Error{Code: agent.ExitDirectory, Err: fmt.Errorf("the demo bank in %s is running (%s); stop it first with Ctrl-C", dir, alive)}
+		return &exit.Error{Code: exit.CodeDirectory, Err: fmt.Errorf("the demo bank in %s is running (%s); stop it first with Ctrl-C", dir, alive)}
 	}
 	if dry {
 		fmt.Fprintf(w, "would remove %s; nothing was changed\n", dir)

@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"netbank/bench/demo"
-	"netbank/internal/agent"
+	"netbank/internal/agent/config"
 	"netbank/internal/lab/sandbox"
 )
 
@@ -15,10 +15,10 @@ func (d *Dev) prepareWebhookSecret() error {
 		return nil
 	}
 	file := d.path("webhook.token")
-	if err := agent.EnsureToken(file); err != nil {
+	if err := config.EnsureToken(file); err != nil {
 		return err
 	}
-	token, err := agent.ReadToken(file)
+	token, err := config.ReadToken(file)
 	d.webhookSecret = "whsec_" + token // 64 hexadecimal digits are also base64
 	return err
 }

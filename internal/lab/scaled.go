@@ -13,7 +13,8 @@ import (
 
 	"netbank/cluster/scaling"
 	"netbank/frontend/ops"
-	"netbank/internal/agent"
+	"netbank/internal/agent/config"
+	"netbank/internal/exit"
 	"netbank/internal/lab/harness"
 )
 
@@ -83,7 +84,7 @@ func lockLives(path string) (*os.File, error) {
 	}
 	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
 		f.Close()
-		return nil, &agent.Error{Code: agent.ExitDirectory, Err: fmt.Errorf("another demo cluster is using this data directory (%s is locked); stop it, or choose another --data-dir", path)}
+		return nil, &exit.Error{Code: exit.CodeDirectory, Err: fmt.Errorf("another demo cluster is using this data directory (%s is locked); stop it, or choose another --data-dir", path)}
 	}
 	return f, nil
 }
@@ -123,7 +124,7 @@ func (s *scaled) now(ctx context.Context) (all []*harness.Node, processes []int)
 
 // scaledAt returns the worker in a place, as its coordinator starts it.
 func (d *Dev) scaledAt(slot int) *harness.Node {
-	addrs := nodeAddrs("127.0.0.1", d.scalePort()+(slot-1)*agent.WorkerPorts)
+	addrs := nodeAddrs("127.0.0.1", d.scalePort()+(slot-1)*config.WorkerPorts)
 	n := harness.NewNode(d.path(scaledDir), fmt.Sprintf("worker-%d", slot), ops.RoleWorker, addrs...)
 	n.Name = fmt.Sprintf("scaled-%d", slot) // the demo's own workers have the other names
 	return n
@@ -142,7 +143,7 @@ func (s *scaled) noteEnding(cluster *harness.Cluster) error {
 	var numbers []byte
 	for _, n := range members.Nodes {
 		addr, _ := netip.ParseAddrPort(strings.TrimPrefix(n.Operator, "http://"))
-		if offset := int(addr.Port()) - s.dev.scalePort(); offset >= 0 && offset < scaling.SlotsMax*agent.WorkerPorts {
+		if offset := int(addr.Port()) - s.dev.scalePort(); offset >= 0 && offset < scaling.SlotsMax*config.WorkerPorts {
 			numbers = fmt.Appendln(numbers, n.Node)
 		}
 	}

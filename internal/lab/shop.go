@@ -11,7 +11,8 @@ import (
 
 	"netbank/bench/demo"
 	"netbank/bench/flow"
-	"netbank/internal/agent"
+	"netbank/internal/agent/config"
+	"netbank/internal/exit"
 	"netbank/internal/lab/shop"
 )
 
@@ -37,7 +38,7 @@ func (d *Dev) startShop(failures chan error) (*http.Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	token, err := agent.ReadToken(d.path(gatewayToken))
+	token, err := config.ReadToken(d.path(gatewayToken))
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +56,7 @@ func serve(addr, flag string, h http.Handler, writeTimeout time.Duration, failed
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		err = fmt.Errorf("cannot listen on %s: %w; choose another address with %s", addr, rootCause(err), flag)
-		return nil, &agent.Error{Code: agent.ExitAddress, Err: err}
+		return nil, &exit.Error{Code: exit.CodeAddress, Err: err}
 	}
 	server := &http.Server{Handler: h, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second, WriteTimeout: writeTimeout, MaxHeaderBytes: 16 << 10}
 	go func() {

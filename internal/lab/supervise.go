@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"netbank/bench/demo"
-	"netbank/internal/agent"
+	"netbank/internal/exit"
 	"netbank/internal/lab/harness"
 )
 
@@ -62,7 +62,7 @@ func (d *Dev) supervise(ctx context.Context, use func(context.Context, []demo.Id
 		err = fmt.Errorf("%w; see the logs in %s", err, d.DataDir)
 	}
 	// An error with its own exit code already says why.
-	if coded := new(agent.Error); err != nil && !errors.As(err, &coded) {
+	if coded := new(exit.Error); err != nil && !errors.As(err, &coded) {
 		printTail(os.Stderr, d.logs()...)
 	}
 	return err

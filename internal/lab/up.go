@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 
 	"netbank/cluster/scaling"
-	"netbank/internal/agent"
 	"netbank/internal/cli"
+	"netbank/internal/exit"
 	"netbank/internal/lab/harness"
 	"netbank/internal/setup"
 )
@@ -34,22 +34,22 @@ Customers and partners also reach the workers of 'netbank scale out': through HA
 func (u *Up) Run() error {
 	bank, err := setup.Load(u.Dir)
 	if err != nil {
-		return agent.Usage("%w", err)
+		return exit.Usage("%w", err)
 	}
 	if !bank.Local {
-		return agent.Usage("the bank in %s is for other machines; start it with `sh %[1]s/deploy.sh`, "+
+		return exit.Usage("the bank in %s is for other machines; start it with `sh %[1]s/deploy.sh`, "+
 			"or make one for this machine with `netbank init --nodes 3`", shown(u.Dir))
 	}
 	logs := filepath.Join(u.Dir, "run")
 	if alive := process(logs); alive != "" {
-		return &agent.Error{Code: agent.ExitDirectory, Err: fmt.Errorf("the bank in %s is running already (%s); stop it first", shown(u.Dir), shown(filepath.Join(logs, alive)))}
+		return &exit.Error{Code: exit.CodeDirectory, Err: fmt.Errorf("the bank in %s is running already (%s); stop it first", shown(u.Dir), shown(filepath.Join(logs, alive)))}
 	}
 	if err := os.MkdirAll(logs, 0o700); err != nil {
-		return &agent.Error{Code: agent.ExitDirectory, Err: err}
+		return &exit.Error{Code: exit.CodeDirectory, Err: err}
 	}
 	operator, err := MutualTLS(filepath.Join(u.Dir, setup.OperatorCA), filepath.Join(u.Dir, setup.OperatorCert), filepath.Join(u.Dir, setup.OperatorKey))
 	if err != nil {
-		return agent.Usage("%w", err)
+		return exit.Usage("%w", err)
 	}
 	var routes routing
 	defer routes.close()
@@ -97,7 +97,7 @@ func (u *Up) start(r *demoBank, bank *setup.Bank, logs string, flags [][]string)
 	if bank.HAProxy {
 		program, err := haproxyProgram()
 		if err != nil {
-			return agent.Usage("%w", err)
+			return exit.Usage("%w", err)
 		}
 		r.start(&r.bank, newChild(logs, haproxyName, program, "-db", "-C", filepath.Join(u.Dir, setup.HAProxyFolder), "-f", "haproxy.cfg"))
 	}

@@ -16,7 +16,7 @@ import (
 	"netbank/bench/ports"
 	"netbank/cluster/scaling"
 	"netbank/deploy/haproxy"
-	"netbank/internal/agent"
+	"netbank/internal/exit"
 	"netbank/internal/lab/balancer"
 	"netbank/internal/setup"
 )
@@ -42,7 +42,7 @@ func (r *routing) open(dir string, bank *setup.Bank, operator *tls.Config) (err 
 	settings := make([]map[string]string, len(bank.Nodes))
 	for i, n := range bank.Nodes {
 		if settings[i], err = n.Settings(dir); err != nil {
-			return agent.Usage("%w", err)
+			return exit.Usage("%w", err)
 		}
 	}
 	_, steered := settings[0]["traffic"]
@@ -75,7 +75,7 @@ func (r *routing) listen(bank *setup.Bank, settings []map[string]string, operato
 		fronts[0].Refusal = haproxy.Refusal
 	}
 	if r.balancer, err = balancer.Listen(balancer.Config{Fronts: fronts, ConnectionsMax: upConnectionsMax, CheckTLS: operator}); err != nil {
-		return &agent.Error{Code: agent.ExitAddress, Err: fmt.Errorf("%w\n%s", err, otherPorts)}
+		return &exit.Error{Code: exit.CodeAddress, Err: fmt.Errorf("%w\n%s", err, otherPorts)}
 	}
 	if r.moved, err = ports.Reserve(len(fronts)); err != nil {
 		return err

@@ -17,6 +17,7 @@ import (
 	"netbank/cluster/peer"
 	"netbank/core-adapter/dialect"
 	"netbank/internal/agent"
+	"netbank/internal/agent/config"
 	"netbank/internal/archive"
 )
 
@@ -93,7 +94,7 @@ func (p *plan) loadConnections() (err error) {
 			return fmt.Errorf("--core-pin: %s holds no certificate in PEM form", p.CorePin)
 		}
 	}
-	c := agent.Config{CoreConnection: p.CoreConnection, CoreCapacity: p.CoreCapacity, CoreSeatsAuto: true}
+	c := config.Config{CoreConnection: p.CoreConnection, CoreCapacity: p.CoreCapacity, CoreSeatsAuto: true}
 	c.MessageGateway, c.MessageGatewayTokenFile = p.MessageGateway, p.MessageGatewayTokenFile
 	if p.Simulated != nil {
 		c.CoreAddr, c.CorePin = p.Core.String(), pinFile
@@ -114,7 +115,7 @@ func (p *plan) checkCore() error {
 		if peer.CheckAddr(one.CoreAddr) != nil {
 			return fmt.Errorf("--core-addr is %.80q; write host:port, such as core.bank.example:8583", one.CoreAddr)
 		}
-		if host, _, _ := net.SplitHostPort(one.CoreAddr); p.CorePin == "" && !agent.OnLoopback(host) {
+		if host, _, _ := net.SplitHostPort(one.CoreAddr); p.CorePin == "" && !config.OnLoopback(host) {
 			return fmt.Errorf("--core-addr is %s, which is reached only with TLS; give the core's certificate with --core-pin", one.CoreAddr)
 		}
 	}

@@ -18,8 +18,9 @@ import (
 	"time"
 
 	"netbank/cluster/replica"
-	"netbank/internal/agent"
+	"netbank/internal/agent/config"
 	"netbank/internal/cli"
+	"netbank/internal/exit"
 	"netbank/internal/pki"
 )
 
@@ -45,7 +46,7 @@ type hostChange struct {
 func changeHosts(o *Options, out io.Writer) error {
 	c := &hostChange{writer: writer{plan: &plan{Options: o}}}
 	if err := errors.Join(o.onlyHosts(), c.load()); err != nil {
-		return &agent.Error{Code: agent.ExitUsage, Err: err}
+		return &exit.Error{Code: exit.CodeUsage, Err: err}
 	}
 	c.folder = &folder{dir: filepath.Join(o.Dir, ".new")}
 	c.fail(os.RemoveAll(c.dir))
@@ -75,11 +76,11 @@ func changeHosts(o *Options, out io.Writer) error {
 		Shown, Kept string
 	}{c, c.plan, cli.Relative(o.Dir), kept})
 	if c.err != nil {
-		return &agent.Error{Code: agent.ExitDirectory, Err: fmt.Errorf("%w; nothing was changed", c.err)}
+		return &exit.Error{Code: exit.CodeDirectory, Err: fmt.Errorf("%w; nothing was changed", c.err)}
 	}
 	if err := c.install(filepath.Join(o.Dir, kept)); err != nil {
 		err = fmt.Errorf("%w; move the files in %s back before you repeat the command", err, filepath.Join(o.Dir, kept))
-		return &agent.Error{Code: agent.ExitDirectory, Err: err}
+		return &exit.Error{Code: exit.CodeDirectory, Err: err}
 	}
 	_, err := out.Write(steps)
 	return err
@@ -199,7 +200,7 @@ func (c *hostChange) place(flag, host string) error {
 	}
 	stays := c.Old != "" && c.New.Host == host
 	switch {
-	case agent.OnLoopback(host) != p.Local:
+	case config.OnLoopback(host) != p.Local:
 		return fmt.Errorf("%s has %s; it must be a loopback address if those of the other nodes are, and only then", flag, host)
 	case !stays && p.runsOn(host):
 		return fmt.Errorf("%s has %s, where a node of this bank runs; name another machine", flag, host)

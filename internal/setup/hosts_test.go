@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"netbank/internal/agent"
 	"netbank/internal/cli"
+	"netbank/internal/exit"
 )
 
 const threeHosts = "--hosts=10.0.0.1,10.0.0.2,10.0.0.3 --balancer=10.0.0.10 --time-zone=Asia/Shanghai"
@@ -73,7 +73,7 @@ func TestABadChangeOfHostsChangesNothing(t *testing.T) {
 	f := func(want string, args ...string) {
 		t.Helper()
 		err := Write(options(t, append(args, "--dir", o.Dir)...), io.Discard)
-		if cli.Code(err) != agent.ExitUsage || !strings.Contains(err.Error(), want) || !maps.EqualFunc(first, filesOf(t, o.Dir), bytes.Equal) {
+		if cli.Code(err) != exit.CodeUsage || !strings.Contains(err.Error(), want) || !maps.EqualFunc(first, filesOf(t, o.Dir), bytes.Equal) {
 			t.Errorf("%q: %v", args, err)
 		}
 	}

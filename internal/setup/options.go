@@ -13,7 +13,7 @@ import (
 	"unicode/utf8"
 
 	"netbank/cluster/journal"
-	"netbank/internal/agent"
+	"netbank/internal/agent/config"
 )
 
 // Options describe a new bank. The struct tags define the flags.
@@ -28,11 +28,11 @@ type Options struct {
 	TimeZone    string   `help:"Time zone for pages and for messages to the core, such as Asia/Shanghai. It is written into the units. Default: that of each machine."`
 	FirstPort   int      `help:"Number all ports consecutively from this one: four for each node, and three more. On loopback, workers begin 30 higher, and are ten apart. Default: 8080 for customers, 8443 for partners, 9090 for operators, 7000 between nodes."`
 
-	agent.CoreConnection `set:"core_addr="`
-	CoreCapacity         int    `help:"Payments a second that the core can do. In force from the first start, until 'netbank policy set' changes it. Default: it is measured." group:"Core banking system:"`
-	TestAccount          string `help:"Account of the test customer, in CNY." default:"9999000000000000001" group:"Core banking system:"`
-	TestPayee            string `help:"Account to which test payments go." default:"9999000000000000002" group:"Core banking system:"`
-	ReferenceRange       int    `help:"First character of the references at the core, 0 to 9. Give each cluster on the same core its own." group:"Core banking system:"`
+	config.CoreConnection `set:"core_addr="`
+	CoreCapacity          int    `help:"Payments a second that the core can do. In force from the first start, until 'netbank policy set' changes it. Default: it is measured." group:"Core banking system:"`
+	TestAccount           string `help:"Account of the test customer, in CNY." default:"9999000000000000001" group:"Core banking system:"`
+	TestPayee             string `help:"Account to which test payments go." default:"9999000000000000002" group:"Core banking system:"`
+	ReferenceRange        int    `help:"First character of the references at the core, 0 to 9. Give each cluster on the same core its own." group:"Core banking system:"`
 
 	MessageGateway          string `help:"URL to which netbank posts one-time codes for customers. See docs/messages.md. Default: no codes by message." group:"Second factors:" placeholder:"URL"`
 	MessageGatewayTokenFile string `help:"File with the bearer token for the gateway." type:"path" group:"Second factors:"`
@@ -105,7 +105,7 @@ func (o *Options) hosts() ([]string, error) {
 		if hosts[i], err = parseHost("--hosts", o.Hosts[i%len(o.Hosts)]); err != nil {
 			return nil, err
 		}
-		if agent.OnLoopback(hosts[i]) != agent.OnLoopback(hosts[0]) {
+		if config.OnLoopback(hosts[i]) != config.OnLoopback(hosts[0]) {
 			return nil, fmt.Errorf("--hosts has %s and %s, but other machines cannot reach a loopback address; give every machine's own address", hosts[0], hosts[i])
 		}
 	}
@@ -121,7 +121,7 @@ func (o *Options) balancers(local bool) (all []string, err error) {
 			return nil, err
 		case net.ParseIP(numeric(host)) == nil:
 			return nil, fmt.Errorf("--balancer has the name %s; give its IP address, because nodes recognise a balancer by that. A name for customers belongs into --customer-url", host)
-		case agent.OnLoopback(host) != local:
+		case config.OnLoopback(host) != local:
 			return nil, fmt.Errorf("--balancer has %s; it must be a loopback address if those in --hosts are, and only then", host)
 		}
 		all = append(all, host)
@@ -145,7 +145,7 @@ func (o *Options) customerURL(local bool) (*url.URL, error) {
 	if port, err := strconv.ParseUint(u.Port(), 10, 16); u.Port() != "" && (err != nil || port == 0) {
 		return nil, fmt.Errorf("--customer-url has the port %.20s; it must be 1 to 65535", u.Port())
 	}
-	if u.Scheme == "http" && !(local && agent.OnLoopback(host)) {
+	if u.Scheme == "http" && !(local && config.OnLoopback(host)) {
 		return nil, fmt.Errorf("--customer-url is %s: http is allowed only on loopback, because passwords would be sent unencrypted; write https", u)
 	}
 	u.Host = strings.ToLower(u.Host)

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"netbank/cluster/scaling"
-	"netbank/internal/agent"
+	"netbank/internal/agent/config"
 )
 
 // The usual ports. Further nodes on the same machine get the next higher ones.
@@ -90,7 +90,7 @@ func newPlan(o *Options) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &plan{Options: o, Local: agent.OnLoopback(hosts[0])}
+	p := &plan{Options: o, Local: config.OnLoopback(hosts[0])}
 	if most := 65536 - 4*len(hosts) - 3; o.FirstPort != 0 && (o.FirstPort < 1024 || o.FirstPort > most) {
 		return nil, fmt.Errorf("--first-port is %d; it must be 1024 to %d", o.FirstPort, most)
 	}
@@ -124,7 +124,7 @@ func (p *plan) port(usual, offset int) int {
 // WorkerPort returns the first port of the workers on loopback.
 func (p *plan) WorkerPort() int {
 	first := p.Nodes[0].Customer.Port
-	if first == customerPort || first+workerPortOffset+scaling.SlotsMax*agent.WorkerPorts > 65536 {
+	if first == customerPort || first+workerPortOffset+scaling.SlotsMax*config.WorkerPorts > 65536 {
 		return workerPort
 	}
 	return first + workerPortOffset

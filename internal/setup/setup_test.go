@@ -14,8 +14,8 @@ import (
 
 	"github.com/goccy/go-yaml"
 
-	"netbank/internal/agent"
 	"netbank/internal/cli"
+	"netbank/internal/exit"
 )
 
 func options(t *testing.T, args ...string) *Options {
@@ -128,7 +128,7 @@ func TestBadOptionsAreNamedAndNothingIsWritten(t *testing.T) {
 		t.Helper()
 		o := options(t, args...)
 		err := Write(o, io.Discard)
-		if _, absent := os.Stat(o.Dir); cli.Code(err) != agent.ExitUsage || !strings.Contains(err.Error(), want) || absent == nil {
+		if _, absent := os.Stat(o.Dir); cli.Code(err) != exit.CodeUsage || !strings.Contains(err.Error(), want) || absent == nil {
 			t.Errorf("%q: %v", args, err)
 		}
 	}
@@ -171,7 +171,7 @@ func TestNothingIsOverwritten(t *testing.T) {
 	o := options(t)
 	first := written(t, o)
 	err := Write(o, io.Discard)
-	if key, _ := os.ReadFile(filepath.Join(o.Dir, "ca/kek")); cli.Code(err) != agent.ExitDirectory || !bytes.Equal(key, first["ca/kek"]) {
+	if key, _ := os.ReadFile(filepath.Join(o.Dir, "ca/kek")); cli.Code(err) != exit.CodeDirectory || !bytes.Equal(key, first["ca/kek"]) {
 		t.Errorf("the second time: %v", err)
 	}
 	// Another process writes to the folder after it was found empty.

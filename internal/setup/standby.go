@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"netbank/deploy/prometheus"
-	"netbank/internal/agent"
+	"netbank/internal/agent/config"
 )
 
 const (
@@ -38,7 +38,7 @@ func (p *plan) placeStandbys() error {
 		switch {
 		case err != nil:
 			return err
-		case agent.OnLoopback(host) != p.Local:
+		case config.OnLoopback(host) != p.Local:
 			return fmt.Errorf("--standby has %s, and the first coordinator is on %s; both must be loopback addresses, or neither. "+
 				"Name the machines of a new bank with --hosts, or the folder of an existing one with --dir", host, p.Nodes[0].Host)
 		case !p.Local && (p.runsOn(host) || slices.Contains(p.Balancers, host)):
@@ -51,7 +51,7 @@ func (p *plan) placeStandbys() error {
 			Unit: "netbank-worker.service", Program: "netbank", DataDir: "/var/lib/netbank/worker", Worker: true,
 		}
 		if p.Local {
-			number, port := "-"+strconv.Itoa(len(p.Standbys)+1), p.WorkerPort()+len(p.Standbys)*agent.WorkerPorts
+			number, port := "-"+strconv.Itoa(len(p.Standbys)+1), p.WorkerPort()+len(p.Standbys)*config.WorkerPorts
 			s.Folder, s.Home, s.Unit, s.DataDir = s.Folder+number, s.Home+"/worker"+number, "netbank-worker"+number+".service", s.DataDir+number
 			ports = []int{port, port + 1, port + 2}
 		}

@@ -12,8 +12,9 @@ import (
 
 	"netbank/cluster/kek"
 	"netbank/frontend/ops"
-	"netbank/internal/agent"
+	"netbank/internal/agent/config"
 	"netbank/internal/cli"
+	"netbank/internal/exit"
 	"netbank/internal/pki"
 )
 
@@ -63,7 +64,7 @@ func (w *writer) note(format string, args ...any) {
 // Write writes the folder of a new bank, and prints what it has and the next steps. After an error nothing is left.
 func Write(o *Options, out io.Writer) error {
 	if (o.ForRestore || o.AfterRestore) && o.Replace == "" {
-		return agent.Usage("--for-restore and --after-restore need --replace; name the coordinator with it")
+		return exit.Usage("--for-restore and --after-restore need --replace; name the coordinator with it")
 	}
 	_, absent := os.Stat(filepath.Join(o.Dir, BankFile))
 	if o.Renew || o.Replace != "" || o.Add != "" || len(o.Standby) > 0 && absent == nil {
@@ -71,11 +72,11 @@ func Write(o *Options, out io.Writer) error {
 	}
 	p, err := newPlan(o)
 	if err != nil {
-		return &agent.Error{Code: agent.ExitUsage, Err: err}
+		return &exit.Error{Code: exit.CodeUsage, Err: err}
 	}
 	w := &writer{plan: p}
 	if w.folder, err = openFolder(o.Dir); err != nil {
-		return &agent.Error{Code: agent.ExitDirectory, Err: err}
+		return &exit.Error{Code: exit.CodeDirectory, Err: err}
 	}
 	// Partners have an authority of their own, so that none of them can be an operator.
 	if w.operators, err = pki.NewAuthority("netbank operators "+rand.Text()[:8], authorityYears); err != nil {
@@ -101,7 +102,7 @@ func Write(o *Options, out io.Writer) error {
 	}{p, cli.Relative(o.Dir)})
 	if w.write("README.txt", public, steps); w.err != nil {
 		w.undo()
-		return &agent.Error{Code: agent.ExitDirectory, Err: fmt.Errorf("%w; nothing was written. Choose another folder with --dir", w.err)}
+		return &exit.Error{Code: exit.CodeDirectory, Err: fmt.Errorf("%w; nothing was written. Choose another folder with --dir", w.err)}
 	}
 	_, err = out.Write(steps)
 	return err
@@ -118,7 +119,7 @@ func (w *writer) operator() []byte {
 	w.write(OperatorCA, public, w.operators.Cert)
 	w.writePair(strings.TrimSuffix(OperatorCert, ".pem"), w.issue(w.operators, "first operator"))
 	w.operatorEnv(w.plan.bank())
-	return w.generate(operatorToken, agent.EnsureToken)
+	return w.generate(operatorToken, config.EnsureToken)
 }
 
 func (w *writer) operatorEnv(bank Bank) {

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"netbank/internal/agent"
 	"netbank/internal/banktest"
+	"netbank/internal/exit"
 )
 
 const sharedToken = "shared-token"
@@ -43,7 +43,7 @@ func (s *sequence) commandAt(at *banktest.Bank, who string, args ...string) (sai
 	}
 	said, code := s.T.Netbank(append(args, "--operator=http://"+at.Dev.OperatorAddr, "--operator-token-file="+token)...)
 	s.note(fmt.Sprintf("%s: netbank %s: exit code %d\n%s", who, strings.Join(args, " "), code, said))
-	if code == agent.ExitUsage && strings.Contains(said, "--help") {
+	if code == exit.CodeUsage && strings.Contains(said, "--help") {
 		s.T.Fatal(s)
 	}
 	return said, code == 0

@@ -39,7 +39,7 @@ var limitSources = map[string]string{
 	"how often one payment's link is opened, at one node":             "frontend/customer LinkBurstMax LinkEvery",
 	"how often one customer opens pages, at one node":                 "frontend/customer CustomerBurstMax CustomerEvery",
 	"wait for the password check":                                     "internal/agent passwordWait session shortWait",
-	"wait in the queue of confirmations":                              "internal/agent Flag.ConfirmWait cluster QueueWaitMax",
+	"wait in the queue of confirmations":                              "internal/agent/config Flag.ConfirmWait cluster QueueWaitMax",
 	"queued confirmations":                                            "cluster QueuedMax lineQueueMax",
 
 	"creates a second, at one node":                     "frontend/partner Limits.CreatesPerSecond",
@@ -91,8 +91,8 @@ var limitSources = map[string]string{
 	"partners":                              "cluster/journal Limits.Partners",
 	"open payments of all partners":         "cluster/journal Limits.OpenPayments",
 	"how long payments are kept":            "cluster/journal PaymentsKeptDefault ReceiptsKeptDefault PaymentsKeptMax ReceiptsKeptMax",
-	"calls in the core at once":             "internal/agent Flag.CoreSeats cluster/gate CeilingMax",
-	"time for the core to answer a payment": "internal/agent Flag.CoreLimit cluster CoreLimitMax",
+	"calls in the core at once":             "internal/agent/config Flag.CoreSeats cluster/gate CeilingMax",
+	"time for the core to answer a payment": "internal/agent/config Flag.CoreLimit cluster CoreLimitMax",
 	"time without a leader":                 "cluster LeaderlessMax",
 	"difference between the leader's clock and the journal's time": "cluster ClockDeviationMax",
 

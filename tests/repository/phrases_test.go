@@ -31,7 +31,7 @@ func stringOf(e ast.Node) (text string, ok bool) {
 
 func TestPhrases_CodeAndCatalogAgree(t *testing.T) {
 	literals, calls := map[string]bool{}, 0
-	for _, p := range list(t, "./cluster/...", "./frontend/...", "./internal/agent") {
+	for _, p := range list(t, "./cluster/...", "./frontend/...", "./internal/agent/...") {
 		for _, name := range p.GoFiles {
 			set := token.NewFileSet()
 			file, err := parser.ParseFile(set, filepath.Join(p.Dir, name), nil, parser.SkipObjectResolution)

@@ -20,7 +20,7 @@ import (
 
 	"netbank/bench/audit"
 	"netbank/bench/flow"
-	"netbank/internal/agent"
+	"netbank/internal/exit"
 	"netbank/tests/programs"
 )
 
@@ -228,7 +228,7 @@ func TestAnInterruptedBackupLeavesNothingThatLooksWhole(t *testing.T) {
 			info, err := os.Stat(partial)
 			return err == nil && info.Size() == int64(len(text)/2)
 		}, p)
-		if said := r.Command(agent.ExitUsage, r.backupArgs(out)...); !strings.Contains(said, "another") {
+		if said := r.Command(exit.CodeUsage, r.backupArgs(out)...); !strings.Contains(said, "another") {
 			t.Errorf("a second backup to the same file: %s", said)
 		}
 		how(p)
@@ -245,11 +245,11 @@ func TestAnInterruptedBackupLeavesNothingThatLooksWhole(t *testing.T) {
 		}
 	})
 	interrupt((*process).Kill)
-	if said := r.Command(agent.ExitUsage, "restore", "--from", partial, "--data-dir", filepath.Join(t.TempDir(), "x"), "--yes"); !strings.Contains(said, "ends at byte "+strconv.Itoa(len(text)/2)) {
+	if said := r.Command(exit.CodeUsage, "restore", "--from", partial, "--data-dir", filepath.Join(t.TempDir(), "x"), "--yes"); !strings.Contains(said, "ends at byte "+strconv.Itoa(len(text)/2)) {
 		t.Errorf("half a backup was refused with: %s", said)
 	}
 	r.backup(out)
-	if said := r.Command(agent.ExitUsage, r.backupArgs(out)...); !strings.Contains(said, "exists") {
+	if said := r.Command(exit.CodeUsage, r.backupArgs(out)...); !strings.Contains(said, "exists") {
 		t.Errorf("a backup was overwritten: %s", said)
 	}
 	r.Command(0, "restore", "--from", out, "--data-dir", filepath.Join(t.TempDir(), "x"), "--dry-run")
@@ -265,7 +265,7 @@ func TestABackupLeavesAPodAndComesBack(t *testing.T) {
 	if err != nil || !strings.Contains(said.String(), "restoring it needs key-encryption key") {
 		t.Fatalf("%v\n%s", err, said.String())
 	}
-	r.Command(agent.ExitUsage, r.backupArgs("-", "--json")...)
+	r.Command(exit.CodeUsage, r.backupArgs("-", "--json")...)
 
 	var pod struct {
 		Spec struct{ Containers []struct{ Args []string } }
@@ -295,12 +295,12 @@ func TestABackupLeavesAPodAndComesBack(t *testing.T) {
 			t.Errorf("the disk has %v (%v)", all, err)
 		}
 	}
-	restore(agent.ExitUsage, text[:len(text)/2], "standard input: replica: the backup is damaged or incomplete: it ends at byte "+strconv.Itoa(len(text)/2))
+	restore(exit.CodeUsage, text[:len(text)/2], "standard input: replica: the backup is damaged or incomplete: it ends at byte "+strconv.Itoa(len(text)/2))
 	restore(0, text, "nothing was written", "--dry-run")
 	left(0)
 	restore(0, text, "restored into "+disk)
 	left(1)
-	restore(agent.ExitDirectory, text, "not empty")
+	restore(exit.CodeDirectory, text, "not empty")
 }
 
 func TestABackupThatIsDamagedNewerOrMisplacedIsToldInOneLine(t *testing.T) {
@@ -331,22 +331,22 @@ func TestABackupThatIsDamagedNewerOrMisplacedIsToldInOneLine(t *testing.T) {
 	}
 	flipped := bytes.Clone(text)
 	flipped[len(flipped)*2/3] ^= 4
-	f(agent.ExitUsage, flipped, "at byte", "another backup")
-	f(agent.ExitUsage, text[:len(text)-20], "ends at byte "+strconv.Itoa(len(text)-20)+"", "another backup")
+	f(exit.CodeUsage, flipped, "at byte", "another backup")
+	f(exit.CodeUsage, text[:len(text)-20], "ends at byte "+strconv.Itoa(len(text)-20)+"", "another backup")
 	newer := bytes.Clone(text)
 	newer[len("netbank\x00backup\x00")+1] = 9
-	f(agent.ExitNewer, newer, "format 9", "later one")
+	f(exit.CodeNewer, newer, "format 9", "later one")
 
 	own := filepath.Join(r.Dev.DataDir, "bank") // in use, too
-	if said := r.Command(agent.ExitDirectory, "restore", "--from", good, "--data-dir", own, "--yes"); !strings.Contains(said, "not empty") {
+	if said := r.Command(exit.CodeDirectory, "restore", "--from", good, "--data-dir", own, "--yes"); !strings.Contains(said, "not empty") {
 		t.Error(said)
 	}
 	missing := filepath.Join(dir, "missing")
-	if said := r.Command(agent.ExitUsage, "restore", "--from", missing, "--data-dir", filepath.Join(dir, "new"), "--yes"); !strings.Contains(said, missing) {
+	if said := r.Command(exit.CodeUsage, "restore", "--from", missing, "--data-dir", filepath.Join(dir, "new"), "--yes"); !strings.Contains(said, missing) {
 		t.Error(said)
 	}
 	// Nobody has said yes: standard input is empty.
-	if said := r.Command(agent.ExitUsage, "restore", "--from", good, "--data-dir", filepath.Join(dir, "new")); !strings.Contains(said, "--yes") {
+	if said := r.Command(exit.CodeUsage, "restore", "--from", good, "--data-dir", filepath.Join(dir, "new")); !strings.Contains(said, "--yes") {
 		t.Error(said)
 	}
 	var v struct {
@@ -364,7 +364,7 @@ func TestABackupThatIsDamagedNewerOrMisplacedIsToldInOneLine(t *testing.T) {
 	other := filepath.Join(dir, "kek")
 	r.Command(0, "keygen", "--kek-file", other)
 	try(0, r.Demo.Path("kek"), "nothing was written")
-	try(agent.ExitUsage, other, v.KEK)
+	try(exit.CodeUsage, other, v.KEK)
 	if said := r.Command(0, "restore", "--help"); strings.Index(said, "Examples:") > strings.Index(said, "Flags:") || !strings.Contains(said, "Examples:") {
 		t.Errorf("the help does not begin with examples:\n%s", said)
 	}
@@ -387,7 +387,7 @@ func TestABackupOrRestoreOntoAFullDiskSaysSoAndLeavesNothing(t *testing.T) {
 	free()
 	whole := filepath.Join(t.TempDir(), "whole")
 	r.backup(whole)
-	if said := r.Command(agent.ExitDirectory, "restore", "--from", whole, "--data-dir", filepath.Join(dir, "new"), "--yes"); !strings.Contains(said, "no space left") {
+	if said := r.Command(exit.CodeDirectory, "restore", "--from", whole, "--data-dir", filepath.Join(dir, "new"), "--yes"); !strings.Contains(said, "no space left") {
 		t.Error(said)
 	}
 	if left, err := filepath.Glob(filepath.Join(dir, "new", "*")); err != nil || len(left) > 1 {

@@ -11,7 +11,7 @@ import (
 
 	"netbank/bench/ports"
 	"netbank/frontend/ops"
-	"netbank/internal/agent"
+	"netbank/internal/exit"
 )
 
 // Three coordinators found a cluster on three empty directories, with one key-encryption key between them. Their
@@ -113,7 +113,7 @@ func TestANodeAloneBecomesACluster(t *testing.T) {
 	first.Stop(t)
 	first.Peer = ""
 	c.launch(first)
-	if code := first.Exit(t, upWait); code != agent.ExitUsage {
+	if code := first.Exit(t, upWait); code != exit.CodeUsage {
 		t.Errorf("without --peer-addr a member of a cluster ended with %d\n%s", code, first.Tail())
 	}
 }

@@ -23,7 +23,7 @@ import (
 	"netbank/bench/demo"
 	"netbank/bench/flow"
 	"netbank/bench/ports"
-	"netbank/internal/agent"
+	"netbank/internal/exit"
 	"netbank/tests/programs"
 )
 
@@ -223,18 +223,18 @@ func TestAtMostOneDebit_KillTheLeaderBehindTheBalancer(t *testing.T) {
 func TestADemoClusterThatCannotBeSaysWhyInOneLine(t *testing.T) {
 	r := prepare(t, 2, "fixed:0ms")
 	args := append(r.devArgs(30), "--nodes=3")
-	r.refusedAs(append(slices.Clone(args), "--nodes=2"), agent.ExitUsage, "--nodes is 2", "1, 3 or 5")
-	r.refusedAs(append(slices.Clone(args), "--node-port=65530"), agent.ExitUsage, "--node-port is 65530")
+	r.refusedAs(append(slices.Clone(args), "--nodes=2"), exit.CodeUsage, "--nodes is 2", "1, 3 or 5")
+	r.refusedAs(append(slices.Clone(args), "--node-port=65530"), exit.CodeUsage, "--node-port is 65530")
 	must(t, os.Mkdir(filepath.Join(r.Dev.DataDir, "bank"), 0o700))
-	r.refusedAs(args, agent.ExitUsage, r.Dev.DataDir, "one process", "--alone", "netbank-lab reset")
+	r.refusedAs(args, exit.CodeUsage, r.Dev.DataDir, "one process", "--alone", "netbank-lab reset")
 	must(t, os.Remove(filepath.Join(r.Dev.DataDir, "bank")))
 	must(t, os.WriteFile(filepath.Join(r.Dev.DataDir, "cluster.json"), []byte(`{"nodes":5,"nodePort":7110}`), 0o600))
-	r.refusedAs(args, agent.ExitUsage, "--nodes 5", "--node-port 7110", "netbank-lab reset")
+	r.refusedAs(args, exit.CodeUsage, "--nodes 5", "--node-port 7110", "netbank-lab reset")
 	must(t, os.Remove(filepath.Join(r.Dev.DataDir, "cluster.json")))
 	port := strings.TrimPrefix(args[1], "--node-port=")
 	l, err := net.Listen("tcp", "127.0.0.1:"+port)
 	must(t, err)
 	defer l.Close()
-	r.refusedAs(args, agent.ExitAddress, port, "--node-port")
-	r.refusedAs([]string{"node", "list", "--data-dir", r.Dev.DataDir}, agent.ExitAddress, "no demo bank is running in "+r.Dev.DataDir)
+	r.refusedAs(args, exit.CodeAddress, port, "--node-port")
+	r.refusedAs([]string{"node", "list", "--data-dir", r.Dev.DataDir}, exit.CodeAddress, "no demo bank is running in "+r.Dev.DataDir)
 }

@@ -18,7 +18,7 @@ import (
 	"netbank/bench/flow"
 	"netbank/cluster/journal"
 	"netbank/frontend/ops"
-	"netbank/internal/agent"
+	"netbank/internal/exit"
 	"netbank/internal/lab/harness"
 	"netbank/internal/timetext"
 )
@@ -236,7 +236,7 @@ func (d *disaster) secondRestore(gap journal.Millis) {
 			d.T.Errorf("%v does not say %q:\n%s", flags, text, said)
 		}
 	}
-	says(agent.ExitUsage, "still being written", "--yes")
+	says(exit.CodeUsage, "still being written", "--yes")
 	says(0, "lost is whatever happened after "+timetext.Exact(gap.Time().Local()), "--dry-run")
 	says(0, "--until is 2100-01-01T08:00:00.000+08:00, which is 2100-01-01T00:00:00.000Z", "--dry-run", "--until", "2100-01-01T08:00:00+08:00")
 	says(0, "simulated core", "--yes", "--drill")
@@ -328,7 +328,7 @@ func (d *disaster) oneDiskGivesABackup() {
 		return ok && refusal.Code != "starting"
 	}, n.process)
 	refused := d.Command(1, "backup", "--out", file, "--operator", "http://"+n.Operator, "--operator-token-file", d.Demo.Path(d.Demo.Operator.TokenFile))
-	running := d.Command(agent.ExitDirectory, "backup", "--out", file, "--from-data-dir", n.Dir)
+	running := d.Command(exit.CodeDirectory, "backup", "--out", file, "--from-data-dir", n.Dir)
 	n.Kill()
 	said := d.Command(0, "backup", "--out", file, "--from-data-dir", n.Dir)
 	d.T.Log(refused, running, said)
@@ -341,7 +341,7 @@ func (d *disaster) oneDiskGivesABackup() {
 		d.T.Errorf("the backup ends at %v, before the first revocation", r.Stamp.Time())
 	}
 	d.Command(0, "keygen", "--kek-file", file+".kek")
-	d.Command(agent.ExitUsage, append(restore, file+".kek")...)
+	d.Command(exit.CodeUsage, append(restore, file+".kek")...)
 }
 
 // damageIsNamed damages and then removes the last part of the first generation's log, and follows the advice.
@@ -355,7 +355,7 @@ func (d *disaster) damageIsNamed() {
 	f := func(err error, names string) {
 		d.T.Helper()
 		must(d.T, err)
-		said := d.Command(agent.ExitUsage, args...)
+		said := d.Command(exit.CodeUsage, args...)
 		_, until, _ := strings.Cut(said, "--until ")
 		until, _, _ = strings.Cut(until, ". ")
 		if _, err := os.Stat(filepath.Join(d.Dev.DataDir, "damaged")); err == nil || !strings.Contains(said, names) {

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"netbank/internal/agent"
+	"netbank/internal/exit"
 )
 
 // diskBytes is enough for a journal at work: a segment of its log is 64 MiB and allocated whole.
@@ -49,16 +49,16 @@ func TestNothingAcknowledgedIsLost_FullDisk(t *testing.T) {
 	l := r.startLoad(shoppers)
 	l.progress(50)
 	free := fill(t, dir)
-	if code := r.Node.Exit(t, 2*time.Minute); code != agent.ExitFatal {
-		t.Errorf("the full disk ended the bank with %d, want %d\n%s", code, agent.ExitFatal, r.Node.Tail())
+	if code := r.Node.Exit(t, 2*time.Minute); code != exit.CodeFatal {
+		t.Errorf("the full disk ended the bank with %d, want %d\n%s", code, exit.CodeFatal, r.Node.Tail())
 	}
 	// Full is full: a start must not harm what is there.
 	p := r.Launch()
 	r.Await("a bank that gives up, or goes on", func() bool { return p.Ended() || r.Answers(r.Demo.Operator.URL+"/readyz") })
 	t.Logf("started on the full disk: ended %v; %s", p.Ended(), p.Tail())
 	if p.Ended() {
-		if code := p.Exit(t, time.Minute); code != agent.ExitDirectory && code != agent.ExitFatal {
-			t.Errorf("the start on the full disk ended with %d, want %d or %d", code, agent.ExitDirectory, agent.ExitFatal)
+		if code := p.Exit(t, time.Minute); code != exit.CodeDirectory && code != exit.CodeFatal {
+			t.Errorf("the start on the full disk ended with %d, want %d or %d", code, exit.CodeDirectory, exit.CodeFatal)
 		}
 	}
 	p.Kill()

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"netbank/bench/ports"
-	"netbank/internal/agent"
+	"netbank/internal/exit"
 	"netbank/tests/programs"
 )
 
@@ -58,7 +58,7 @@ func TestATakenPortIsToldInOneLine(t *testing.T) {
 		l, err := net.Listen("tcp", addr)
 		must(t, err)
 		defer l.Close()
-		r.refused(agent.ExitAddress, addr, flag, "address already in use")
+		r.refused(exit.CodeAddress, addr, flag, "address already in use")
 	}
 	f(r.Dev.CustomerAddr, "--customer-addr")
 	f(r.Dev.PartnerAddr, "--partner-addr")
@@ -72,7 +72,7 @@ func TestATakenPortIsToldInOneLine(t *testing.T) {
 func TestAnUnknownTimeZoneIsToldInOneLine(t *testing.T) {
 	r := prepare(t, 2, "fixed:0ms")
 	t.Setenv("TZ", "Asia/Shangai")
-	r.refused(agent.ExitUsage, "Asia/Shangai", "TZ")
+	r.refused(exit.CodeUsage, "Asia/Shangai", "TZ")
 	// Images of containers may have no files with time zones, so the program has its own.
 	if text := read(t, programs.Bank); !strings.Contains(text, "Pacific/Chatham") {
 		t.Error("the program needs the system's files to know a time zone")
@@ -85,13 +85,13 @@ func TestADataDirectoryInUseOrUnusableIsToldInOneLine(t *testing.T) {
 	addr := ports.ForTest(t, 3).Addrs
 	r.Dev.CustomerAddr, r.Dev.PartnerAddr, r.Dev.OperatorAddr = addr[0], addr[1], addr[2]
 	dir := filepath.Join(own.DataDir, "bank")
-	r.refused(agent.ExitDirectory, dir, "another")
+	r.refused(exit.CodeDirectory, dir, "another")
 
 	// The superuser may write anywhere but into what is no directory.
 	file := filepath.Join(t.TempDir(), "file")
 	must(t, os.WriteFile(file, nil, 0o600))
 	r.Flags = []string{"--data-dir=" + file}
-	r.refused(agent.ExitDirectory, file)
+	r.refused(exit.CodeDirectory, file)
 	if !r.Answers(r.Demo.Operator.URL + "/readyz") {
 		t.Error("the bank that has the directory was disturbed")
 	}
@@ -110,9 +110,9 @@ func TestAStartOnAFullOrReadOnlyDiskIsTriedAgain(t *testing.T) {
 		}
 		defer func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) }()
 		r.Flags = []string{"--data-dir=" + dir}
-		r.refused(agent.ExitFatal, dir, why)
+		r.refused(exit.CodeFatal, dir, why)
 		r.Flags = append(r.Flags, "--peer-addr="+ports.ForTest(t, 1).Addrs[0])
-		r.refused(agent.ExitFatal, dir, why)
+		r.refused(exit.CodeFatal, dir, why)
 	}
 	f(0, "nr_inodes=1", "no space left on device")
 	f(syscall.MS_RDONLY, "", "read-only file system")
@@ -128,7 +128,7 @@ func TestANewerDataDirectoryIsToldInOneLineAndLeftAlone(t *testing.T) {
 	must(t, err)
 	newer := []byte("netbank data 99 node 1\n")
 	must(t, os.WriteFile(version, newer, 0o600))
-	r.refused(agent.ExitNewer, "99", filepath.Dir(version))
+	r.refused(exit.CodeNewer, "99", filepath.Dir(version))
 	if text, err := os.ReadFile(version); err != nil || !bytes.Equal(text, newer) {
 		t.Errorf("the version file was changed: %q (%v)", text, err)
 	}
@@ -151,16 +151,16 @@ func TestADemoBankThatCannotRunSaysWhyInOneLine(t *testing.T) {
 	}
 	l, err := net.Listen("tcp", r.Dev.ShopAddr)
 	must(t, err)
-	r.refusedAs(dev(), agent.ExitAddress, r.Dev.ShopAddr, "--shop-addr")
+	r.refusedAs(dev(), exit.CodeAddress, r.Dev.ShopAddr, "--shop-addr")
 	l.Close()
 
 	version := filepath.Join(r.Dev.DataDir, "bank", "version")
 	must(t, os.WriteFile(version, []byte("netbank data 99 node 1\n"), 0o600))
-	r.refusedAs(dev(), agent.ExitNewer, "99", "newer")
+	r.refusedAs(dev(), exit.CodeNewer, "99", "newer")
 
 	file := filepath.Join(t.TempDir(), "file")
 	must(t, os.WriteFile(file, nil, 0o600))
-	r.refusedAs(append(dev(), "--data-dir="+file), agent.ExitDirectory, file, "--data-dir")
+	r.refusedAs(append(dev(), "--data-dir="+file), exit.CodeDirectory, file, "--data-dir")
 }
 
 // The product does not take what is for measuring only.
@@ -175,8 +175,8 @@ func TestTheProductRefusesWhatIsForMeasuring(t *testing.T) {
 			t.Errorf("%v: exit code %d, want %d\n%s", args, got, code, p.Tail())
 		}
 	}
-	f(agent.ExitUsage, "serve", "--data-dir", t.TempDir(), "--password-hash", "cheap")
-	f(agent.ExitUsage, "dev")
-	f(agent.ExitUsage, "serve")
+	f(exit.CodeUsage, "serve", "--data-dir", t.TempDir(), "--password-hash", "cheap")
+	f(exit.CodeUsage, "dev")
+	f(exit.CodeUsage, "serve")
 	f(0, "version")
 }

@@ -20,7 +20,7 @@ import (
 	"netbank/cluster/scaling"
 	"netbank/cluster/scaling/expansion"
 	"netbank/frontend/ops"
-	"netbank/internal/agent"
+	"netbank/internal/agent/config"
 )
 
 // expanding is one coordinator that expands by itself, to two workers at most, behind a balancer that gives each node its
@@ -36,7 +36,7 @@ func newExpanding(t *testing.T, customers int) *expanding {
 	c.SetSeats(2)                   // so that a small load fills them
 	c.Dev.PasswordHash = "standard" // what a sign-in costs is what this is about
 	addr := ports.ForTest(t, 4).Addrs
-	first := ports.ForTest(c.T, 2*agent.WorkerPorts).First
+	first := ports.ForTest(c.T, 2*config.WorkerPorts).First
 	dir := filepath.Join(c.Dev.DataDir, "scaled")
 	x := &expanding{testCluster: c}
 	x.lead = c.add("coordinator", addr, "--bootstrap-expect=1", "--join="+addr[3], "--scale=local", "--scale-dir="+dir, "--scale-port="+strconv.Itoa(first),
@@ -44,7 +44,7 @@ func newExpanding(t *testing.T, customers int) *expanding {
 	for slot := range 2 {
 		var of [3]string
 		for i := range 3 {
-			of[i] = net.JoinHostPort("127.0.0.1", strconv.Itoa(first+slot*agent.WorkerPorts+i))
+			of[i] = net.JoinHostPort("127.0.0.1", strconv.Itoa(first+slot*config.WorkerPorts+i))
 		}
 		c.add("worker", of[:])
 	}

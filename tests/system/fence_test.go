@@ -13,6 +13,7 @@ import (
 	"netbank/frontend/ops"
 	"netbank/internal/agent"
 	"netbank/internal/banktest"
+	"netbank/internal/exit"
 )
 
 // twoBanks is a cluster of three coordinators and a worker, and the one that is restored beside it.
@@ -97,7 +98,7 @@ func (b *twoBanks) wantStopped(least int) {
 	b.Await("old nodes that have stopped, or are not ready", func() bool {
 		stopped := 0
 		for _, n := range b.old {
-			if n.Ended() && n.ExitCode() == agent.ExitDirectory && strings.Contains(n.Tail(), "the bank was restored at") {
+			if n.Ended() && n.ExitCode() == exit.CodeDirectory && strings.Contains(n.Tail(), "the bank was restored at") {
 				stopped++
 			} else if b.Answers(n.ReadyURL()) {
 				return false
@@ -168,7 +169,7 @@ func TestADrillTakesOnlyNodesThatAreIsolatedToo(t *testing.T) {
 		b.operatesAt(drill, 1, []string{"cluster", "token", "--role=worker", "--out", drill.Dir + ".token", "--reason=practice", "--yes"}, "a drill takes no workers")
 		n := b.invite("second", "coordinator", 1, t.Addrs(4))
 		b.launch(n)
-		if code := n.Exit(t, time.Minute); code != agent.ExitUsage {
+		if code := n.Exit(t, time.Minute); code != exit.CodeUsage {
 			t.Fatalf("with the bank's core, it ends with %d\n%s", code, n.Tail())
 		}
 		n.args = append(n.args, "--drill-core", b.Dev.CoreAddr)

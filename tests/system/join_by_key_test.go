@@ -17,6 +17,7 @@ import (
 	"netbank/frontend/ops"
 	"netbank/internal/agent"
 	"netbank/internal/banktest"
+	"netbank/internal/exit"
 	"netbank/internal/lab/harness"
 )
 
@@ -92,7 +93,7 @@ func TestJoinByKey_AWorkerKeepsItsNumberUntilItIsRemoved(t *testing.T) {
 		c.worker.Kill()
 		c.wantWorkerStartsAs(2)
 		c.change("can come back", "cluster", "remove", "2")
-		c.wantExit(c.worker, agent.ExitRejoin, "no longer a member")
+		c.wantExit(c.worker, exit.CodeRejoin, "no longer a member")
 		c.wantWorkerStartsAs(3)
 	})
 }
@@ -119,7 +120,7 @@ func TestJoinByKey_AWorkerComesBackAfterAMissedRotation(t *testing.T) {
 		c.launch(c.worker)
 		time.Sleep(time.Second)
 		c.start(c.coordinator)
-		c.wantExit(c.worker, agent.ExitRejoin, "no longer a member")
+		c.wantExit(c.worker, exit.CodeRejoin, "no longer a member")
 		c.wantWorkerStartsAs(3)
 	})
 }
@@ -132,7 +133,7 @@ func TestJoinByKey_AWorkerComesBackAfterARestore(t *testing.T) {
 		c.coordinator.Dir += ".restored"
 		c.Command(0, "restore", "--from", archive, "--data-dir", c.coordinator.Dir, "--kek-file", c.Demo.Path("kek"), "--yes")
 		c.start(c.coordinator)
-		c.wantExit(c.worker, agent.ExitRejoin, "no longer a member")
+		c.wantExit(c.worker, exit.CodeRejoin, "no longer a member")
 		if got := c.start(c.worker); got <= 1000 {
 			c.T.Errorf("the worker is node %d, which the old cluster may have had", got)
 		}
@@ -149,7 +150,7 @@ func TestJoinByKey_OnlyTheNewestKeyAdmits(t *testing.T) {
 		c.start(c.newWorker("both"))
 		stale := c.newWorker("stale", "--kek-file", c.File("kek", old))
 		c.launch(stale)
-		c.wantExit(stale, agent.ExitUsage, "lacks the last key")
+		c.wantExit(stale, exit.CodeUsage, "lacks the last key")
 		stale.args = append(stale.args, "--join", c.T.Addrs(1)[0])
 		c.launch(stale)
 		c.wantExit(stale, 1, "1 of 2 coordinators refuse")
@@ -166,7 +167,7 @@ func TestJoinByKey_ACoordinatorsDirectoryIsLeftAlone(t *testing.T) {
 		c.coordinator.Stop(c.T)
 		mistaken := c.newWorker("mistaken", "--data-dir", c.coordinator.Dir)
 		c.launch(mistaken)
-		c.wantExit(mistaken, agent.ExitUsage, "has the journal of node 1")
+		c.wantExit(mistaken, exit.CodeUsage, "has the journal of node 1")
 		c.start(c.coordinator)
 	})
 }

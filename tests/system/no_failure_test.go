@@ -13,7 +13,7 @@ import (
 	"netbank/bench/ports"
 	"netbank/cluster/scaling"
 	"netbank/frontend/ops"
-	"netbank/internal/agent"
+	"netbank/internal/agent/config"
 )
 
 // Behind a real HAProxy, with partners' certificates through it: workers come and go, the leader is drained and comes
@@ -135,7 +135,7 @@ func TestScaleOutAndIn_NobodyHasToTryAnythingTwice(t *testing.T) {
 func TestNoRequestFails_ACoordinatorIsStoppedWithItsWorkers(t *testing.T) {
 	c := prepareCluster(t, 40)
 	addr := ports.ForTest(t, 4).Addrs
-	first := ports.ForTest(c.T, agent.WorkerPorts).First
+	first := ports.ForTest(c.T, config.WorkerPorts).First
 	workers := &scaling.Local{Dir: filepath.Join(c.Dev.DataDir, "scaled")}
 	lead := c.add("coordinator", addr, "--bootstrap-expect=1", "--join="+addr[3], "--scale=local", "--scale-dir="+workers.Dir, "--scale-port="+strconv.Itoa(first), "--drain-notice=200ms")
 	var of [3]string

@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"netbank/frontend/ops"
-	"netbank/internal/agent"
 	"netbank/internal/banktest"
+	"netbank/internal/exit"
 	"netbank/internal/lab/harness"
 )
 
@@ -38,7 +38,7 @@ func TestStatusExitsWithWhatTheNodeIs(t *testing.T) {
 		status(77, "token", "--operator-token-file", r.Demo.Path("kek"))
 		r.Node.Stop(t)
 		status(69, "does not answer")
-		status(agent.ExitUsage, "https", "--operator", "http://192.0.2.1:9090")
+		status(exit.CodeUsage, "https", "--operator", "http://192.0.2.1:9090")
 	})
 }
 

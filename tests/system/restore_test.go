@@ -13,8 +13,8 @@ import (
 
 	"netbank/cluster/journal"
 	"netbank/frontend/ops"
-	"netbank/internal/agent"
 	"netbank/internal/banktest"
+	"netbank/internal/exit"
 )
 
 // archiving is a cluster with an archive.
@@ -157,7 +157,7 @@ func TestARestoredClusterGrowsAgainWithoutItsOldNodes(t *testing.T) {
 		c.launch(first)
 		c.awaitReady(first)
 		c.launch(worker)
-		if code := worker.Exit(t, upWait); code != agent.ExitUsage || !strings.Contains(worker.Tail(), "no longer a member") {
+		if code := worker.Exit(t, upWait); code != exit.CodeUsage || !strings.Contains(worker.Tail(), "no longer a member") {
 			t.Errorf("a worker of the old cluster ended with %d\n%s", code, worker.Tail())
 		}
 		for _, n := range []*testNode{c.joins("second"), c.joins("third"), c.works("worker2")} {

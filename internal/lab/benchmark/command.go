@@ -18,7 +18,7 @@ import (
 	"netbank/bench/machine"
 	"netbank/bench/report"
 	"netbank/bench/scenario"
-	"netbank/internal/agent"
+	"netbank/internal/exit"
 	"netbank/internal/lab"
 	"netbank/internal/lab/harness"
 	"netbank/session"
@@ -90,34 +90,34 @@ func (c *Command) Run() error {
 	if c.Scenario != Everything {
 		s, err := scenario.Find(c.Scenario)
 		if err != nil {
-			return agent.Usage("%w, and %s", err, Everything)
+			return exit.Usage("%w, and %s", err, Everything)
 		}
 		scenarios, short = []*scenario.Scenario{s}, c.Short
 	}
 	if c.Generators < 1 || c.Generators > generator.ProcessesMax {
-		return agent.Usage("--generators is %d; it must be 1 to %d", c.Generators, generator.ProcessesMax)
+		return exit.Usage("--generators is %d; it must be 1 to %d", c.Generators, generator.ProcessesMax)
 	}
 	given, err := c.options()
 	if err != nil {
-		return agent.Usage("%w", err)
+		return exit.Usage("%w", err)
 	}
 	for _, s := range scenarios {
 		o := s.With(given, short)
 		if err := s.Check(&o); err != nil {
-			return agent.Usage("%w", err)
+			return exit.Usage("%w", err)
 		}
 		if _, err := c.find(o.PeerOptions); err != nil {
-			return agent.Usage("%w", err)
+			return exit.Usage("%w", err)
 		}
 		if o.Customers > lab.CustomersMax {
-			return agent.Usage("--customers is %d; it must be %d to %d", o.Customers, scenario.CustomersMin, lab.CustomersMax)
+			return exit.Usage("--customers is %d; it must be %d to %d", o.Customers, scenario.CustomersMin, lab.CustomersMax)
 		}
 	}
 	ctx, cancel := harness.Interruptible()
 	defer cancel()
 	out, err := c.claim()
 	if err != nil {
-		return &agent.Error{Code: agent.ExitDirectory, Err: fmt.Errorf("cannot write results to %s: %w; choose another directory with --out", c.Out, err)}
+		return &exit.Error{Code: exit.CodeDirectory, Err: fmt.Errorf("cannot write results to %s: %w; choose another directory with --out", c.Out, err)}
 	}
 	var (
 		errs []error
@@ -206,7 +206,7 @@ func (c *Command) one(ctx context.Context, s *scenario.Scenario, options scenari
 	began := time.Now()
 	dir, err := c.folders(out)
 	if err != nil {
-		return nil, &agent.Error{Code: agent.ExitDirectory, Err: err}
+		return nil, &exit.Error{Code: exit.CodeDirectory, Err: err}
 	}
 	options.ProfileDir = out
 	result, err := c.measure(ctx, s, dir, options)

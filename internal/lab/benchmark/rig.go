@@ -16,7 +16,7 @@ import (
 	"netbank/bench/generator"
 	"netbank/bench/ports"
 	"netbank/bench/scenario"
-	"netbank/internal/agent"
+	"netbank/internal/exit"
 	"netbank/internal/lab"
 	"netbank/internal/lab/harness"
 	"netbank/session/passkeytest"
@@ -115,7 +115,7 @@ func (r *rig) Raise(ctx context.Context, b scenario.Bank) (_ *scenario.Target, e
 	r.hashKinds = append(r.hashKinds, b.PasswordHash)
 	dir := filepath.Join(r.dir, fmt.Sprintf("bank-%d", len(r.hashKinds)))
 	if err := os.Mkdir(dir, 0o700); err != nil {
-		return nil, &agent.Error{Code: agent.ExitDirectory, Err: fmt.Errorf("cannot use %s: %w; choose another directory with --data-dir", r.dir, err)}
+		return nil, &exit.Error{Code: exit.CodeDirectory, Err: fmt.Errorf("cannot use %s: %w; choose another directory with --data-dir", r.dir, err)}
 	}
 	d, err := r.bank(dir, b)
 	if err != nil {
@@ -204,7 +204,7 @@ func (r *rig) bank(dir string, b scenario.Bank) (*lab.Dev, error) {
 		d.Gateway = "http://" + addrs[9] + "/messages"
 	}
 	if err := d.Prepare(); err != nil {
-		return nil, &agent.Error{Code: agent.ExitDirectory, Err: err}
+		return nil, &exit.Error{Code: exit.CodeDirectory, Err: err}
 	}
 	return d, nil
 }

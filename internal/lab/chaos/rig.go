@@ -17,7 +17,7 @@ import (
 	"netbank/bench/demo"
 	"netbank/bench/ports"
 	"netbank/frontend/ops"
-	"netbank/internal/agent"
+	"netbank/internal/exit"
 	"netbank/internal/lab"
 	"netbank/internal/lab/harness"
 )
@@ -153,7 +153,7 @@ func (r *rig) newNode(name string, args []string) *node {
 	n.Ended = func(p *harness.Process) error {
 		if code := p.Wait().ExitCode(); code != -1 {
 			// A failing or hanging disk ends a node, and a full one may prevent its start.
-			r.ended(n, fmt.Sprintf("by itself, with code %d: %s", code, lastPlain(n.Log)), code != agent.ExitFatal && code != agent.ExitDirectory)
+			r.ended(n, fmt.Sprintf("by itself, with code %d: %s", code, lastPlain(n.Log)), code != exit.CodeFatal && code != exit.CodeDirectory)
 		}
 		return nil
 	}

@@ -15,7 +15,7 @@ import (
 
 	"netbank/bench/audit"
 	"netbank/bench/flow"
-	"netbank/internal/agent"
+	"netbank/internal/exit"
 	"netbank/internal/lab/harness"
 )
 
@@ -73,7 +73,7 @@ func (c *Command) Run() error {
 		err = fmt.Errorf("--apart is %v; it needs --network links, and at most one time for each node", c.Apart)
 	}
 	if err != nil {
-		return agent.Usage("%w", err)
+		return exit.Usage("%w", err)
 	}
 	if c.Seed == 0 {
 		c.Seed = rand.Uint64()>>1 | 1
@@ -91,9 +91,9 @@ func (c *Command) Run() error {
 			return fmt.Errorf("chaos: %w", err)
 		}
 	} else if entries, err := os.ReadDir(c.DataDir); err == nil && len(entries) > 0 {
-		return &agent.Error{Code: agent.ExitDirectory, Err: fmt.Errorf("%s is not empty; choose another --data-dir", c.DataDir)}
+		return &exit.Error{Code: exit.CodeDirectory, Err: fmt.Errorf("%s is not empty; choose another --data-dir", c.DataDir)}
 	} else if err := os.MkdirAll(c.DataDir, 0o700); err != nil {
-		return &agent.Error{Code: agent.ExitDirectory, Err: err}
+		return &exit.Error{Code: exit.CodeDirectory, Err: err}
 	}
 	say("seed %d: `make chaos SEED=%d SECONDS=%d CHAOSFLAGS='--nodes=%d --workers=%d --network=%s'` makes the same plan again", c.Seed, c.Seed, c.Seconds, c.Nodes, c.Workers, c.Network)
 	ctx, cancel := harness.Interruptible()
@@ -113,7 +113,7 @@ func say(format string, args ...any) { fmt.Fprintf(os.Stderr, format+"\n", args.
 func (c *Command) check() error {
 	f, err := os.Open(c.Check)
 	if err != nil {
-		return agent.Usage("%w", err)
+		return exit.Usage("%w", err)
 	}
 	defer f.Close()
 	all, err := Parse(f)

@@ -15,7 +15,7 @@ import (
 	"netbank/cluster/verdict"
 	"netbank/frontend/ops"
 	"netbank/frontend/report"
-	"netbank/internal/agent"
+	"netbank/internal/agent/config"
 	"netbank/internal/lab"
 	"netbank/internal/lab/harness"
 )
@@ -47,7 +47,7 @@ func openBank(ctx context.Context, dir string) (*demoBank, error) {
 		return nil, err
 	}
 	b := &demoBank{operator: harness.Client{URL: d.Operator.URL, Timeout: readTimeout}, tokenFile: d.Path(d.Operator.TokenFile)}
-	if b.operator.Token, err = agent.ReadToken(b.tokenFile); err != nil {
+	if b.operator.Token, err = config.ReadToken(b.tokenFile); err != nil {
 		return nil, err
 	}
 	if b.auditor, err = audit.NewBank(d); err != nil {

@@ -12,8 +12,8 @@ import (
 
 	"netbank/bench/demo"
 	"netbank/bench/ports"
-	"netbank/internal/agent"
 	"netbank/internal/cli"
+	"netbank/internal/exit"
 	"netbank/internal/lab"
 	"netbank/internal/lab/harness"
 )
@@ -45,12 +45,12 @@ func (c *Command) Run() error {
 	defer cancel()
 	reserved, err := ports.Reserve(lab.NodePorts + lab.ClusterPorts)
 	if err != nil {
-		return &agent.Error{Code: agent.ExitAddress, Err: err}
+		return &exit.Error{Code: exit.CodeAddress, Err: err}
 	}
 	defer reserved.Release()
 	dir, err := os.MkdirTemp("", "netbank-rush-")
 	if err != nil {
-		return &agent.Error{Code: agent.ExitDirectory, Err: fmt.Errorf("cannot create a directory for the bank: %w; choose another place with TMPDIR", err)}
+		return &exit.Error{Code: exit.CodeDirectory, Err: fmt.Errorf("cannot create a directory for the bank: %w; choose another place with TMPDIR", err)}
 	}
 	defer os.RemoveAll(dir)
 	// The bank checks passwords at a low priority, and would lose them to a visitor's browser.
@@ -79,10 +79,10 @@ func (c *Command) Run() error {
 // check finds what would fail later.
 func (c *Command) check() error {
 	if c.Pause < 0 || c.Pause > pauseMax {
-		return agent.Usage("--pause is %v; it must be 0s to 1h", c.Pause)
+		return exit.Usage("--pause is %v; it must be 0s to 1h", c.Pause)
 	}
 	if _, port, err := net.SplitHostPort(c.OperatorAddr); err != nil || port == "" || port == "0" {
-		return agent.Usage("--operator-addr is %q; write host:port, such as 127.0.0.1:9091", c.OperatorAddr)
+		return exit.Usage("--operator-addr is %q; write host:port, such as 127.0.0.1:9091", c.OperatorAddr)
 	}
 	l, err := net.Listen("tcp", c.OperatorAddr)
 	if err != nil {
@@ -90,7 +90,7 @@ func (c *Command) check() error {
 		if errors.Is(err, syscall.EADDRINUSE) {
 			remedy = "stop the program that uses it (another demo bank?), or " + remedy
 		}
-		return &agent.Error{Code: agent.ExitAddress, Err: fmt.Errorf("the console cannot have its address: %w; %s", err, remedy)}
+		return &exit.Error{Code: exit.CodeAddress, Err: fmt.Errorf("the console cannot have its address: %w; %s", err, remedy)}
 	}
 	l.Close()
 	_, err = lab.Netbank()

@@ -15,8 +15,8 @@ import (
 	"netbank/cluster/verdict"
 	"netbank/frontend/ops"
 	"netbank/frontend/report"
-	"netbank/internal/agent"
 	"netbank/internal/cli"
+	"netbank/internal/exit"
 )
 
 // model is a bank whose line grows while more customers come than its workers can sign in.
@@ -141,7 +141,7 @@ func TestBadFlagsAndATakenPortAreReportedBeforeAnythingStarts(t *testing.T) {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}
-	f(Command{OperatorAddr: taken.Addr().String()}, agent.ExitAddress, "another demo bank?), or choose another address: "+cli.Program("netbank-lab")+" rush --operator-addr")
-	f(Command{OperatorAddr: "9090"}, agent.ExitUsage, "write host:port")
-	f(Command{OperatorAddr: taken.Addr().String(), Pause: -time.Second}, agent.ExitUsage, "0s to 1h")
+	f(Command{OperatorAddr: taken.Addr().String()}, exit.CodeAddress, "another demo bank?), or choose another address: "+cli.Program("netbank-lab")+" rush --operator-addr")
+	f(Command{OperatorAddr: "9090"}, exit.CodeUsage, "write host:port")
+	f(Command{OperatorAddr: taken.Addr().String(), Pause: -time.Second}, exit.CodeUsage, "0s to 1h")
 }

@@ -9,7 +9,7 @@ import (
 	"netbank/cluster/journal"
 	"netbank/frontend/partner"
 	"netbank/frontend/partner/callback"
-	"netbank/internal/agent"
+	"netbank/internal/agent/config"
 )
 
 // The special amounts, in fen.
@@ -39,7 +39,7 @@ func fen(m journal.Money) int64 {
 }
 
 // Configure makes a node treat the special amounts as documented, and lead customers back to any port of this machine.
-func Configure(lab *agent.Lab) {
+func Configure(lab *config.Lab) {
 	lab.Core = func(c cluster.Core) cluster.Core { return core{c} }
 	lab.Partner = func(c *partner.Config, node *cluster.Node) {
 		c.Bank, c.Mandates = bank{node}, bank{node}

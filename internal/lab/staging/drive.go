@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"netbank/frontend/ops"
-	"netbank/internal/agent"
+	"netbank/internal/exit"
 	"netbank/internal/lab"
 	"netbank/internal/lab/harness"
 )
@@ -60,14 +60,14 @@ type driveFile struct {
 func (d *Drive) Run() error {
 	switch {
 	case len(d.Script) == 0:
-		return agent.Usage("the folder or the script is missing; write `drive FOLDER -- SCRIPT`")
+		return exit.Usage("the folder or the script is missing; write `drive FOLDER -- SCRIPT`")
 	case d.Customers < 1 || d.Customers > lab.CustomersMax:
-		return agent.Usage("--customers is %d; give 1 to %d", d.Customers, lab.CustomersMax)
+		return exit.Usage("--customers is %d; give 1 to %d", d.Customers, lab.CustomersMax)
 	case d.Payments < 1:
-		return agent.Usage("--payments is %d; give at least 1", d.Payments)
+		return exit.Usage("--payments is %d; give at least 1", d.Payments)
 	}
 	if _, err := exec.LookPath(d.Script[0]); err != nil {
-		return agent.Usage("%w; write `drive FOLDER -- SCRIPT`", err)
+		return exit.Usage("%w; write `drive FOLDER -- SCRIPT`", err)
 	}
 	// A closed terminal does not stop the script by itself, because that has a process group of its own.
 	ctx, cancel := harness.Interruptible()

@@ -16,7 +16,7 @@ import (
 
 	"netbank/bench/demo"
 	"netbank/bench/flow"
-	"netbank/internal/agent"
+	"netbank/internal/exit"
 )
 
 // Pay is the command that makes one payment, as the partner and as the customer.
@@ -59,7 +59,7 @@ func (p *targetFlags) persist(step func() error) error {
 			return err
 		}
 		if time.Since(began) >= p.Wait {
-			return &agent.Error{Code: agent.ExitAddress, Err: fmt.Errorf("gave up after %v: %w", p.Wait, err)}
+			return &exit.Error{Code: exit.CodeAddress, Err: fmt.Errorf("gave up after %v: %w", p.Wait, err)}
 		}
 		if !said && time.Since(began) > 5*time.Second {
 			said = true
@@ -88,7 +88,7 @@ func (p *Pay) Run() error {
 	err = p.persist(func() (err error) {
 		entrance := t.entrance()
 		if partner, err = flow.NewPartner(&demo.Demo{Partner: t.partner}, flow.Options{ConnectTo: entrance.Partner}); err != nil {
-			return agent.Usage("the partner's files or URL: %w", err)
+			return exit.Usage("the partner's files or URL: %w", err)
 		}
 		via = entrance.Customer
 		if created, err = partner.Create(&order, order.EndToEndID); err == nil && created.Link == "" { // again under the same key, it is the same payment
@@ -208,9 +208,9 @@ func trusted(files ...string) (*x509.CertPool, error) {
 			continue
 		}
 		if text, err := os.ReadFile(file); err != nil {
-			return nil, agent.Usage("%w", err)
+			return nil, exit.Usage("%w", err)
 		} else if !pool.AppendCertsFromPEM(text) {
-			return nil, agent.Usage("%s holds no certificate in PEM form", file)
+			return nil, exit.Usage("%s holds no certificate in PEM form", file)
 		}
 	}
 	return pool, nil

@@ -17,8 +17,8 @@ import (
 	"netbank/bench/demo"
 	"netbank/bench/flow"
 	"netbank/frontend/ops"
-	"netbank/internal/agent"
 	"netbank/internal/cli"
+	"netbank/internal/exit"
 	"netbank/internal/lab"
 	"netbank/internal/setup"
 )
@@ -85,7 +85,7 @@ func (p *targetFlags) target() (t *target, err error) {
 		{"--payee-account", p.PayeeAccount, &t.payee},
 	} {
 		if *f.value = cmp.Or(f.given, *f.value); *f.value == "" {
-			return nil, agent.Usage("%s is missing; without a folder, give --partner-url, --partner-ca, --partner-cert, --partner-key, "+
+			return nil, exit.Usage("%s is missing; without a folder, give --partner-url, --partner-ca, --partner-cert, --partner-key, "+
 				"--redirect-uri and --payee-account", f.flag)
 		}
 	}
@@ -98,7 +98,7 @@ func (p *targetFlags) target() (t *target, err error) {
 // payer returns the target with the customer whom the flags name.
 func (p *Pay) payer() (*target, error) {
 	if p.Enroll && (p.isDemo() || p.Dir == "") {
-		return nil, agent.Usage("--enroll imports the test partner and customer of `netbank init`; name the folder that it has written, or leave out the flag")
+		return nil, exit.Usage("--enroll imports the test partner and customer of `netbank init`; name the folder that it has written, or leave out the flag")
 	}
 	t, err := p.target()
 	if err != nil {
@@ -134,7 +134,7 @@ func (p *targetFlags) demoTarget() (*target, error) {
 func (p *targetFlags) initTarget() (*target, error) {
 	bank, err := setup.Load(p.Dir)
 	if err != nil {
-		return nil, agent.Usage("%w", err)
+		return nil, exit.Usage("%w", err)
 	}
 	in := func(name string) string { return filepath.Join(p.Dir, name) }
 	var partner ops.Partner
@@ -153,11 +153,11 @@ func (p *targetFlags) initTarget() (*target, error) {
 func readRecord[T any](path string, into *T) error {
 	f, err := os.Open(path)
 	if err != nil {
-		return agent.Usage("%w", err)
+		return exit.Usage("%w", err)
 	}
 	defer f.Close()
 	if err := json.NewDecoder(io.LimitReader(f, recordBytesMax)).Decode(into); err != nil {
-		return agent.Usage("%s does not begin with a JSON object of the expected form: %w", path, err)
+		return exit.Usage("%s does not begin with a JSON object of the expected form: %w", path, err)
 	}
 	return nil
 }
@@ -169,7 +169,7 @@ func readCustomer(path string) (*demo.Identity, error) {
 		return nil, err
 	}
 	if _, err := flow.NewAuthenticator(c.TOTP); err != nil || c.Username == "" || c.Password == "" {
-		return nil, agent.Usage(`%s must have "username", "password" and "totp", the authenticator's seed in base32; `+
+		return nil, exit.Usage(`%s must have "username", "password" and "totp", the authenticator's seed in base32; `+
 			`for a customer with another second factor, use --link`, path)
 	}
 	return &demo.Identity{Username: c.Username, Password: c.Password, TOTP: c.TOTP}, nil
@@ -211,7 +211,7 @@ func (p *Pay) enroll(t *target) error {
 	for _, words := range [][]string{{"customers", "import", customers}, {"partners", "import", partners}} {
 		err := p.persist(func() error {
 			_, err := lab.OperateWith(context.Background(), t.initialised.OperatorEnv(p.Dir), append(words, "--reason", "test payment")...)
-			if exit := new(exec.ExitError); errors.As(err, &exit) && (exit.ExitCode() == agent.ExitAddress || exit.ExitCode() == exitNotNow) {
+			if ended := new(exec.ExitError); errors.As(err, &ended) && (ended.ExitCode() == exit.CodeAddress || ended.ExitCode() == exitNotNow) {
 				return notYet{err}
 			}
 			return err

@@ -13,7 +13,7 @@ import (
 
 	"netbank/bench/report"
 	"netbank/frontend/ops"
-	"netbank/internal/agent"
+	"netbank/internal/exit"
 	"netbank/internal/lab/harness"
 	"netbank/internal/lab/rehearsal"
 )
@@ -52,13 +52,13 @@ const (
 func (r *Rehearse) Run() error {
 	switch {
 	case r.Rate < 1 || r.Rate > rehearsalRateMax:
-		return agent.Usage("--rate is %d; it must be 1 to %d", r.Rate, rehearsalRateMax)
+		return exit.Usage("--rate is %d; it must be 1 to %d", r.Rate, rehearsalRateMax)
 	case r.Debits < 0 || r.Passkeys < 0 || r.Passkeys > 100-r.Debits:
-		return agent.Usage("--debits is %d and --passkeys %d; each must be 0 or more, and their sum at most 100", r.Debits, r.Passkeys)
+		return exit.Usage("--debits is %d and --passkeys %d; each must be 0 or more, and their sum at most 100", r.Debits, r.Passkeys)
 	case r.Step < rehearsalStepMin || r.Step > rehearsalStepMax:
-		return agent.Usage("--step is %v; it must be %v to %v", r.Step, rehearsalStepMin, rehearsalStepMax)
+		return exit.Usage("--step is %v; it must be %v to %v", r.Step, rehearsalStepMin, rehearsalStepMax)
 	case rehearsal.PaymentsMax(r.Rate, int(r.Step.Seconds())) > rehearsalPaymentsMax:
-		return agent.Usage("steps of %v at %d a second may make more than %d payments; shorten --step", r.Step, r.Rate, rehearsalPaymentsMax)
+		return exit.Usage("steps of %v at %d a second may make more than %d payments; shorten --step", r.Step, r.Rate, rehearsalPaymentsMax)
 	}
 	ctx, cancel := harness.Interruptible()
 	defer cancel()
@@ -74,7 +74,7 @@ func (r *Rehearse) rehearse(ctx context.Context, s *sale) error {
 	result := rehearsal.Report{Bank: s.bank.Customer.URL, Started: time.Now(), Mix: s.mix, Generators: s.generators}
 	out := cmp.Or(r.Out, filepath.Join("results", result.Started.Format("rehearsal-20060102-150405")))
 	if err := os.MkdirAll(out, 0o755); err != nil {
-		return agent.Usage("%w; choose another folder with --out", err)
+		return exit.Usage("%w; choose another folder with --out", err)
 	}
 	policy, err := fetch[ops.Policy](ctx, s.staging, "policy")
 	if err != nil {

@@ -20,8 +20,8 @@ import (
 	"netbank/bench/people"
 	"netbank/frontend/money"
 	"netbank/frontend/ops"
-	"netbank/internal/agent"
 	"netbank/internal/cli"
+	"netbank/internal/exit"
 	"netbank/internal/lab/harness"
 )
 
@@ -75,7 +75,7 @@ func (f *stagingFlags) stage(ctx context.Context, need stagingNeed, use func(*st
 	if folder, err := os.Open(s.folder()); err == nil {
 		defer folder.Close()
 		if errors.Is(syscall.Flock(int(folder.Fd()), syscall.LOCK_EX|syscall.LOCK_NB), syscall.EWOULDBLOCK) {
-			return agent.Usage("another load is running against %s; wait for its end", shown(s.folder()))
+			return exit.Usage("another load is running against %s; wait for its end", shown(s.folder()))
 		}
 	}
 	if err := s.checkBank(ctx); err != nil {
@@ -102,10 +102,10 @@ func (f *stagingFlags) stage(ctx context.Context, need stagingNeed, use func(*st
 func (f *stagingFlags) newStaging(need stagingNeed) (s *staging, err error) {
 	s = &staging{flags: f, need: need, rejections: map[string]int{}}
 	if s.minor, err = money.Parse(f.Amount, f.Currency); err != nil {
-		return nil, agent.Usage("--amount and --currency: %w", err)
+		return nil, exit.Usage("--amount and --currency: %w", err)
 	}
 	if need.paymentsMax > money.MinorMax/s.minor {
-		return nil, agent.Usage("%d payments of %s are more than %s; lower --amount", need.paymentsMax, s.sum(1), money.Show(money.MinorMax, f.Currency))
+		return nil, exit.Usage("%d payments of %s are more than %s; lower --amount", need.paymentsMax, s.sum(1), money.Show(money.MinorMax, f.Currency))
 	}
 	if s.target, err = f.target(); err != nil {
 		return nil, err
@@ -151,11 +151,11 @@ func (s *staging) checkBank(ctx context.Context) error {
 		}
 	}
 	if (others > 0 || limits.Partial) && !s.flags.AllowOtherCustomers {
-		return agent.Usage("the bank has other customers (%s), whom the load would hold up; use a staging installation, or add --allow-other-customers", money.Grouped(int64(others)))
+		return exit.Usage("the bank has other customers (%s), whom the load would hold up; use a staging installation, or add --allow-other-customers", money.Grouped(int64(others)))
 	}
 	rule, err := fetch[ops.Approvals](ctx, s, "approvals")
 	if rule.Approval {
-		return agent.Usage("a second operator would have to approve the removal of each test customer; " +
+		return exit.Usage("a second operator would have to approve the removal of each test customer; " +
 			"run `netbank approvals off --reason rehearsal` first, and `netbank approvals on --imports --reason rehearsal` afterwards")
 	}
 	if len(left) > 0 {
@@ -179,7 +179,7 @@ func (s *staging) ask(ctx context.Context) error {
 		return nil
 	}
 	if !term.IsTerminal(int(os.Stdin.Fd())) {
-		return agent.Usage("cannot ask for confirmation, because standard input is not a terminal; add --yes")
+		return exit.Usage("cannot ask for confirmation, because standard input is not a terminal; add --yes")
 	}
 	fmt.Fprint(os.Stderr, "Go on? [y/N] ")
 	typed := make(chan string, 1)

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"netbank/frontend/record"
-	"netbank/internal/agent"
+	"netbank/internal/exit"
 	"netbank/internal/lab"
 	"netbank/internal/setup"
 )
@@ -31,11 +31,11 @@ func (s *staging) testAccounts() (accounts []string, err error) {
 	case t.initialised != nil && t.initialised.SimulatedCore != "":
 		path, column = filepath.Join(s.flags.Dir, setup.CoreFolder, "accounts.ndjson"), record.Column{"number"}
 	default:
-		return nil, agent.Usage("--accounts is missing; name a file with test accounts that exist in the bank's core, in a column named account")
+		return nil, exit.Usage("--accounts is missing; name a file with test accounts that exist in the bank's core, in a column named account")
 	}
 	if path != "" {
 		if accounts, err = readAccounts(path, column, s.flags.Accounts != ""); err != nil {
-			return nil, agent.Usage("%s: %w", shown(path), err)
+			return nil, exit.Usage("%s: %w", shown(path), err)
 		}
 	}
 	return accounts[:min(len(accounts), s.need.customers)], nil

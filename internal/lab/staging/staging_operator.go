@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"netbank/internal/agent"
+	"netbank/internal/exit"
 	"netbank/internal/lab"
 	"netbank/internal/lab/harness"
 )
@@ -46,18 +46,18 @@ func (s *staging) operatorPorts() (ports []harness.Client, err error) {
 		f = operatorFlags{env["NETBANK_OPERATOR"], env["NETBANK_OPERATOR_TOKEN_FILE"], env["NETBANK_OPERATOR_CA"], env["NETBANK_OPERATOR_CERT"], env["NETBANK_OPERATOR_KEY"]}
 	}
 	if f.Operator == "" {
-		return nil, agent.Usage("--operator is missing; without a folder, give the operator port and its credentials as for `netbank status`")
+		return nil, exit.Usage("--operator is missing; without a folder, give the operator port and its credentials as for `netbank status`")
 	}
 	transport := &http.Transport{MaxIdleConnsPerHost: callsAtOnce, DialContext: (&net.Dialer{Timeout: dialLimit}).DialContext}
 	if strings.HasPrefix(f.Operator, "https:") {
 		if transport.TLSClientConfig, err = lab.MutualTLS(f.OperatorCA, f.OperatorCert, f.OperatorKey); err != nil {
-			return nil, agent.Usage("--operator-ca, --operator-cert and --operator-key: %w", err)
+			return nil, exit.Usage("--operator-ca, --operator-cert and --operator-key: %w", err)
 		}
 	}
 	var token []byte
 	if f.OperatorTokenFile != "" {
 		if token, err = os.ReadFile(f.OperatorTokenFile); err != nil {
-			return nil, agent.Usage("%w", err)
+			return nil, exit.Usage("%w", err)
 		}
 	}
 	for address := range strings.SplitSeq(f.Operator, ",") {

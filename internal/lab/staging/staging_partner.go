@@ -16,7 +16,7 @@ import (
 	"netbank/bench/flow"
 	"netbank/cluster/monitor"
 	"netbank/frontend/ops"
-	"netbank/internal/agent"
+	"netbank/internal/exit"
 	"netbank/internal/pki"
 )
 
@@ -37,7 +37,7 @@ const (
 // of the run's own.
 func (s *staging) choosePartner(ctx context.Context) error {
 	if err := s.describeBank(); err != nil {
-		return agent.Usage("%w", err)
+		return exit.Usage("%w", err)
 	}
 	list, err := fetch[ops.PartnerList](ctx, s, "partners")
 	if err != nil {
@@ -49,7 +49,7 @@ func (s *staging) choosePartner(ctx context.Context) error {
 			s.partnerID = p.ID
 		}
 		if p.ID == stagingPartnerID && p.Name != stagingName {
-			return agent.Usage("the id %d, which rehearsals use, belongs to the partner %q; use another installation", p.ID, p.Name)
+			return exit.Usage("the id %d, which rehearsals use, belongs to the partner %q; use another installation", p.ID, p.Name)
 		}
 	}
 	s.partner, err = flow.NewPartner(s.bank, flow.Options{ConnectTo: s.target.entrance().Partner})

@@ -1,4 +1,4 @@
-package agent
+package config
 
 import (
 	"context"
@@ -28,7 +28,7 @@ func TestCoreLimitIsAnAliasOfCoreTimeout(t *testing.T) {
 
 // Version 0.1.0 sends its checksum under the name --core-limit.
 func TestCoreTimeoutIsComparedWithAnOlderLeader(t *testing.T) {
-	got := phrase.Texts(configDrift(new(Config).settingChecksums(), map[string]uint32{"--core-limit": 1}))
+	got := phrase.Texts(Drift(new(Config).SettingChecksums(), map[string]uint32{"--core-limit": 1}))
 	if len(got) != 1 || !strings.Contains(got[0], "another --core-timeout than the leader") {
 		t.Errorf("%q", got)
 	}
@@ -82,16 +82,20 @@ func TestCoreSecretsFromFilesReachTheStandbysGateway(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	files := reloadable[CoreCredentials]{read: c.Credentials}
-	for _, text := range []string{"\ufeffs3cret\r\n", "", "s3cret\nmore"} { // a bad file leaves the last good one in use
+	var good *CoreCredentials
+	for _, text := range []string{"\ufeffs3cret\r\n", "", "s3cret\nmore"} {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if err := files.reload(); (err == nil) != strings.HasSuffix(text, "\n") || strings.Contains(fmt.Sprint(err), "s3cret") {
+		read, err := c.Credentials()
+		if err == nil {
+			good = read
+		}
+		if (err == nil) != strings.HasSuffix(text, "\n") || strings.Contains(fmt.Sprint(err), "s3cret") {
 			t.Fatalf("%q: %v", text, err)
 		}
 	}
-	core, err := c.Connect(ConnectOptions{Credentials: files.Load, Calls: 1})
+	core, err := c.Connect(ConnectOptions{Credentials: func() *CoreCredentials { return good }, Calls: 1})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,13 +1,10 @@
-package agent
+package config
 
 import (
 	"fmt"
 	"strings"
 	"testing"
 	"time"
-
-	"netbank/cluster"
-	"netbank/cluster/journal"
 )
 
 func TestRiskFlags_AreRefusedWithTheirRemedy(t *testing.T) {
@@ -25,11 +22,4 @@ func TestRiskFlags_AreRefusedWithTheirRemedy(t *testing.T) {
 	f(RiskFlags{RiskURL: "https://opa.example/", RiskTimeout: 3 * time.Second}, "--risk-timeout is 3s; it must be 10ms to 2s")
 	f(RiskFlags{RiskSilentMax: []string{"200"}}, `--risk-silent-max: "200" has no supported currency`)
 	f(RiskFlags{RiskSilentMax: []string{"CNY=-1"}}, "--risk-silent-max: ")
-}
-
-func TestCoreAdapter_PassesPartnerChannelAndFactor(t *testing.T) {
-	d := debitOf(cluster.Debit{Partner: 2, Kind: journal.KindRedirect, Factor: "passkey"})
-	if d.Partner != 2 || d.Channel != "redirect" || d.Factor != "passkey" {
-		t.Errorf("the connector gets %+v", d)
-	}
 }

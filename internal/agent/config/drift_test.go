@@ -1,4 +1,4 @@
-package agent
+package config
 
 import (
 	"strings"
@@ -10,7 +10,7 @@ import (
 func TestOnlyWhatBothNodesKnowIsCompared(t *testing.T) {
 	f := func(want string, own, leaders map[string]uint32) {
 		t.Helper()
-		if got := strings.Join(phrase.Texts(configDrift(own, leaders)), "\n"); !strings.HasPrefix(got, want) || want == "" && got != "" {
+		if got := strings.Join(phrase.Texts(Drift(own, leaders)), "\n"); !strings.HasPrefix(got, want) || want == "" && got != "" {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}

@@ -1,4 +1,4 @@
-package agent
+package config
 
 import (
 	"fmt"
@@ -24,7 +24,7 @@ func TestPagesAndTheCoreAgreeOnEveryCurrency(t *testing.T) {
 }
 
 func TestCurrenciesAreCodesOfISO4217(t *testing.T) {
-	if got, err := (&Config{Currencies: []string{"kwd", " HKD", "KWD"}}).currencies(); err != nil || !slices.Equal(got, []string{"HKD", "KWD"}) {
+	if got, err := (&Config{Currencies: []string{"kwd", " HKD", "KWD"}}).CurrencyCodes(); err != nil || !slices.Equal(got, []string{"HKD", "KWD"}) {
 		t.Errorf("%q, %v", got, err)
 	}
 	if err := (&Config{Currencies: []string{"RMB"}}).checkPartners(); err == nil || !strings.Contains(err.Error(), "write CNY") {
@@ -39,7 +39,7 @@ func TestOutboundProxyFlagsAreCheckedWithoutShowingThePassword(t *testing.T) {
 	}
 	f := func(address, credentials, want string) {
 		t.Helper()
-		p, err := (&OutboundProxyFlags{OutboundProxy: address, OutboundProxyCredentialsFile: credentials}).proxy()
+		p, err := (&OutboundProxyFlags{OutboundProxy: address, OutboundProxyCredentialsFile: credentials}).Proxy()
 		if got := fmt.Sprint(p, err); !strings.Contains(got, want) || strings.Contains(got, "hunter2") {
 			t.Errorf("%s, want %s", got, want)
 		}

@@ -1,4 +1,4 @@
-package agent
+package config
 
 import (
 	"cmp"
@@ -10,6 +10,7 @@ import (
 	"unicode"
 
 	"netbank/core-adapter/corehttp"
+	"netbank/internal/exit"
 )
 
 // CoreGateway has the flags by which a node identifies itself to a gateway in front of a core that speaks JSON.
@@ -27,9 +28,9 @@ func (g *CoreGateway) check(json bool) error {
 	oauth := g.CoreOAuthURL+g.CoreOAuthClientID+g.CoreOAuthSecretFile+g.CoreOAuthScope+g.CoreOAuthCA != ""
 	switch {
 	case !json && (oauth || g.CoreAPIKeyFile != ""):
-		return Usage("--core-api-key-file and --core-oauth-url are for a core that speaks JSON; give --core-url, or leave them out")
+		return exit.Usage("--core-api-key-file and --core-oauth-url are for a core that speaks JSON; give --core-url, or leave them out")
 	case oauth && (g.CoreOAuthURL == "" || g.CoreOAuthClientID == "" || g.CoreOAuthSecretFile == ""):
-		return Usage("--core-oauth-url, --core-oauth-client-id and --core-oauth-secret-file must be given together")
+		return exit.Usage("--core-oauth-url, --core-oauth-client-id and --core-oauth-secret-file must be given together")
 	}
 	return nil
 }
@@ -38,6 +39,12 @@ func (g *CoreGateway) check(json bool) error {
 type gatewaySecrets struct {
 	apiKey, clientSecret string
 	authorities          *x509.CertPool // of the token endpoint
+}
+
+// CheckSecrets reads the files that the flags name.
+func (g *CoreGateway) CheckSecrets() error {
+	_, err := g.read()
+	return err
 }
 
 func (g *CoreGateway) read() (s gatewaySecrets, err error) {

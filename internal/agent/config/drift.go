@@ -1,4 +1,4 @@
-package agent
+package config
 
 import (
 	"fmt"
@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"netbank/cluster/journal"
 	"netbank/cluster/peer"
 	"netbank/cluster/phrase"
 )
@@ -15,11 +14,11 @@ import (
 // coreTimeoutKey is the key of --core-timeout in the checksums. It is the flag's alias, which every version sends.
 const coreTimeoutKey = "--core-limit"
 
-// settingChecksums returns checksums of what must be the same on every node, by flag. Otherwise what customers see and may do depends
+// SettingChecksums returns checksums of what must be the same on every node, by flag. Otherwise what customers see and may do depends
 // on the node that the balancer has chosen. Of files only their use counts, because their paths may differ.
-func (c *Config) settingChecksums() map[string]uint32 {
-	totpMax, _ := c.totpMax() // checked at the start
-	currencies, _ := c.currencies()
+func (c *Config) SettingChecksums() map[string]uint32 {
+	totpMax, _ := c.TOTPLimits() // checked at the start
+	currencies, _ := c.CurrencyCodes()
 	all := make(map[string]uint32)
 	for flag, value := range map[string]any{
 		"--bank-name": c.BankName, "--customer-url": c.CustomerURL, "--no-line": c.NoLine,
@@ -29,7 +28,7 @@ func (c *Config) settingChecksums() map[string]uint32 {
 		"--core-acquirer": c.CoreAcquirer, "--core-terminal": c.CoreTerminal, "--core-acceptor": c.CoreAcceptor, coreTimeoutKey: c.CoreLimit,
 		"--core-dialect": c.dialectChecksum(), "--core-url": c.CoreURL != "", "--core-refunds": c.refundSettings(),
 		"--message-gateway": c.MessageGateway, "--passkey-domain": c.PasskeyDomain, "--totp-max": totpMax,
-		"--risk-url": c.RiskURL != "", "--risk-timeout": c.RiskTimeout, "--risk-silent-max": c.riskSilentMax(),
+		"--risk-url": c.RiskURL != "", "--risk-timeout": c.RiskTimeout, "--risk-silent-max": c.RiskSilentLimits(),
 		"--currencies": currencies, "TZ": time.Now().Format("-0700"),
 	} {
 		all[flag] = crc32.ChecksumIEEE(fmt.Append(nil, value))
@@ -42,7 +41,7 @@ func (c *Config) settingChecksums() map[string]uint32 {
 		all["--archive-keep"] = crc32.ChecksumIEEE(fmt.Append(nil, c.ArchiveKeep))
 		all["--archive-events-keep"] = crc32.ChecksumIEEE(fmt.Append(nil, c.ArchiveEventsKeep))
 	}
-	if c.Standby || c.Scale == scaleStandby { // another provider would never activate a standby worker
+	if c.Standby || c.Scale == ScaleStandby { // another provider would never activate a standby worker
 		all["--scale"] = 1
 	} else if c.Role != peer.Worker.String() {
 		all["--scale"] = 0
@@ -50,24 +49,9 @@ func (c *Config) settingChecksums() map[string]uint32 {
 	return all
 }
 
-// referenceRangeAdvice says that --reference-range is not in force, which its operator would not expect.
-func (a *Agent) referenceRangeAdvice() []*phrase.Phrase {
-	want := a.config.ReferenceRange
-	if want == 0 || a.node.Worker() {
-		return nil
-	}
-	switch now := int(a.node.Epoch()) / journal.EpochsPerRange; {
-	case now < want:
-		return []*phrase.Phrase{phrase.New("node.reference-range-waits", "want", want, "now", now)}
-	case now > want:
-		return []*phrase.Phrase{phrase.New("node.reference-range-lower", "want", want, "now", now)}
-	}
-	return nil
-}
-
-// configDrift says which of its settings a node must have in common with the leader and has not. During an upgrade, one of them
+// Drift says which of its settings a node must have in common with the leader and has not. During an upgrade, one of them
 // may have flags that the other does not know.
-func configDrift(own, leaders map[string]uint32) []*phrase.Phrase {
+func Drift(own, leaders map[string]uint32) []*phrase.Phrase {
 	var flags []string
 	for flag, sum := range own {
 		if other, ok := leaders[flag]; ok && other != sum {

@@ -1,4 +1,4 @@
-package agent
+package config
 
 import (
 	"errors"
@@ -7,34 +7,37 @@ import (
 	"os"
 	"slices"
 
+	"netbank/cluster/kek"
+	"netbank/cluster/membership"
 	"netbank/cluster/peer"
 	"netbank/cluster/replica"
+	"netbank/internal/exit"
 )
 
-func (c *Config) runsAlone() bool { return c.PeerAddr == "" && c.Role != peer.Worker.String() }
+func (c *Config) RunsAlone() bool { return c.PeerAddr == "" && c.Role != peer.Worker.String() }
 
-func (c *Config) joinsByKey() bool { return c.JoinByKey && c.Role == peer.Worker.String() }
+func (c *Config) JoinsByKey() bool { return c.JoinByKey && c.Role == peer.Worker.String() }
 
 // checkCluster refuses flags that contradict each other, and sets the advertised address.
 func (c *Config) checkCluster() error {
 	worker := c.Role == peer.Worker.String()
-	alone := c.runsAlone()
+	alone := c.RunsAlone()
 	switch {
 	case alone && (c.PeerAdvertise != "" || c.BootstrapExpect != 0 || len(c.Join) > 0 || c.JoinByKey || c.JoinTokenFile != "" || c.Role != ""):
-		return Usage("--peer-advertise, --bootstrap-expect, --join, --join-by-key, --join-token-file and --role need --peer-addr, " +
+		return exit.Usage("--peer-advertise, --bootstrap-expect, --join, --join-by-key, --join-token-file and --role need --peer-addr, " +
 			"the address for the other nodes (only workers do without: --role worker)")
 	case alone && (c.Scale != "" || len(c.Traffic) > 0):
-		return Usage("--scale and --traffic need --peer-addr, the address at which workers reach this node; add it, or leave both out")
+		return exit.Usage("--scale and --traffic need --peer-addr, the address at which workers reach this node; add it, or leave both out")
 	case alone:
 		return nil
 	case c.Role != "" && c.Role != peer.Coordinator.String() && c.Role != peer.Worker.String():
-		return Usage("--role is %q; it must be coordinator or worker", c.Role)
+		return exit.Usage("--role is %q; it must be coordinator or worker", c.Role)
 	case worker && c.BootstrapExpect != 0:
-		return Usage("--role is worker, but only coordinators can create a cluster; replace --bootstrap-expect by --join-token-file or --join-by-key")
-	case c.joinsByKey() && len(c.Join) == 0:
-		return Usage("a worker with --join-by-key needs --join; list the --peer-advertise addresses of the coordinators")
+		return exit.Usage("--role is worker, but only coordinators can create a cluster; replace --bootstrap-expect by --join-token-file or --join-by-key")
+	case c.JoinsByKey() && len(c.Join) == 0:
+		return exit.Usage("a worker with --join-by-key needs --join; list the --peer-advertise addresses of the coordinators")
 	case worker && c.DataDir == "" && c.JoinTokenFile == "" && !c.JoinByKey:
-		return Usage("a worker without --data-dir joins the cluster at each start; give --join-token-file with a token that has enough uses, or --join-by-key and --join")
+		return exit.Usage("a worker without --data-dir joins the cluster at each start; give --join-token-file with a token that has enough uses, or --join-by-key and --join")
 	}
 	if c.BootstrapExpect != 0 && c.JoinTokenFile != "" {
 		// Kubernetes gives all coordinators the same flags: the first ones, and later one that has lost its disk.
@@ -48,9 +51,9 @@ func (c *Config) checkCluster() error {
 		c.Cluster = "netbank"
 	}
 	if err := peer.CheckCluster(c.Cluster); err != nil {
-		return Usage("--cluster: %w", err)
+		return exit.Usage("--cluster: %w", err)
 	}
-	if c.joinsByKey() {
+	if c.JoinsByKey() {
 		return c.checkJoinAddrs()
 	}
 	if worker {
@@ -60,11 +63,11 @@ func (c *Config) checkCluster() error {
 		c.PeerAdvertise = c.PeerAddr
 	}
 	host, _, err := net.SplitHostPort(c.PeerAdvertise)
-	if err != nil || anyHost(host) {
-		return Usage("other nodes cannot reach this node at %q; give --peer-advertise with a host:port that they can reach", c.PeerAdvertise)
+	if err != nil || AnyHost(host) {
+		return exit.Usage("other nodes cannot reach this node at %q; give --peer-advertise with a host:port that they can reach", c.PeerAdvertise)
 	}
 	if err := peer.CheckAddr(c.PeerAdvertise); err != nil {
-		return Usage("--peer-advertise: %w", err)
+		return exit.Usage("--peer-advertise: %w", err)
 	}
 	return c.checkFounders()
 }
@@ -72,7 +75,7 @@ func (c *Config) checkCluster() error {
 func (c *Config) checkJoinAddrs() error {
 	for _, addr := range c.Join {
 		if err := peer.CheckAddr(addr); err != nil {
-			return Usage("--join: %w", err)
+			return exit.Usage("--join: %w", err)
 		}
 	}
 	return nil
@@ -84,13 +87,13 @@ func (c *Config) checkFounders() error {
 	case c.BootstrapExpect == 0 && c.JoinByKey && (node != 0 || c.JoinTokenFile != ""):
 		return nil // --join is for the workers that share its configuration
 	case c.BootstrapExpect == 0 && c.JoinByKey && len(c.Join) > 0:
-		return Usage("only workers join by key; add --role worker, or for a new coordinator --bootstrap-expect or --join-token-file")
+		return exit.Usage("only workers join by key; add --role worker, or for a new coordinator --bootstrap-expect or --join-token-file")
 	case c.BootstrapExpect == 0 && len(c.Join) > 0:
-		return Usage("--join is only for creating a cluster, together with --bootstrap-expect; to join an existing cluster, give --join-token-file instead")
+		return exit.Usage("--join is only for creating a cluster, together with --bootstrap-expect; to join an existing cluster, give --join-token-file instead")
 	case c.BootstrapExpect == 0:
 		return nil
 	case c.BootstrapExpect != 1 && c.BootstrapExpect != 3 && c.BootstrapExpect != replica.VotersMax:
-		return Usage("--bootstrap-expect is %d; it must be 1, 3 or %d, because an even number of coordinators survives no more failures than one fewer",
+		return exit.Usage("--bootstrap-expect is %d; it must be 1, 3 or %d, because an even number of coordinators survives no more failures than one fewer",
 			c.BootstrapExpect, replica.VotersMax)
 	}
 	if c.BootstrapExpect == 1 && len(c.Join) == 0 {
@@ -101,12 +104,12 @@ func (c *Config) checkFounders() error {
 	}
 	founders := c.founders()
 	if len(founders) != c.BootstrapExpect || len(c.Join) != c.BootstrapExpect {
-		return Usage("--join has %d different addresses, but --bootstrap-expect is %d; list each of the first coordinators once, "+
+		return exit.Usage("--join has %d different addresses, but --bootstrap-expect is %d; list each of the first coordinators once, "+
 			"including this one, and use the same list on all of them", len(founders), c.BootstrapExpect)
 	}
 	// A coordinator that was moved or restored keeps these flags, and has a journal.
 	if node == 0 && !slices.Contains(founders, c.PeerAdvertise) {
-		return Usage("--join does not contain the address of this node, %s; add it, or correct --peer-advertise", c.PeerAdvertise)
+		return exit.Usage("--join does not contain the address of this node, %s; add it, or correct --peer-advertise", c.PeerAdvertise)
 	}
 	return nil
 }
@@ -118,13 +121,13 @@ func (c *Config) founders() []string {
 	return slices.Compact(all)
 }
 
-// operatorURL returns the URL at which operators reach this node's port.
-func (c *Config) operatorURL() string {
+// OperatorURL returns the URL at which operators reach this node's port.
+func (c *Config) OperatorURL() string {
 	at := c.OperatorAdvertise
 	if at == "" {
 		at = c.OperatorAddr
 		host, port, _ := net.SplitHostPort(at)
-		if anyHost(host) {
+		if AnyHost(host) {
 			host, _, _ = net.SplitHostPort(c.PeerAdvertise)
 			if host == "" {
 				host, _ = os.Hostname()
@@ -136,4 +139,19 @@ func (c *Config) operatorURL() string {
 		return "https://" + at
 	}
 	return "http://" + at
+}
+
+// Membership returns what the flags say about this node's place in its cluster.
+func (c *Config) Membership(key *kek.Key) membership.Config {
+	config := membership.Config{
+		Cluster: c.Cluster, Role: c.Role, DataDir: c.DataDir, PeerAddr: c.PeerAddr, PeerAdvertise: c.PeerAdvertise,
+		JoinByKey: c.JoinByKey, Coordinators: c.Join, Key: key, WorkerExpiry: c.Lab.WorkerAway, Network: c.Lab.Network,
+	}
+	if c.BootstrapExpect > 0 {
+		config.Founders = c.founders()
+	}
+	if c.JoinTokenFile != "" {
+		config.JoinToken = func() (string, error) { return readSecret(c.JoinTokenFile) }
+	}
+	return config
 }

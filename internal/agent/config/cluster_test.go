@@ -1,4 +1,4 @@
-package agent
+package config
 
 import (
 	"errors"
@@ -12,6 +12,7 @@ import (
 	"netbank/cluster/kek"
 	"netbank/cluster/membership"
 	"netbank/cluster/replica"
+	"netbank/internal/exit"
 )
 
 func TestFlagsOfAClusterThatDoNotFitAreRefused(t *testing.T) {
@@ -19,9 +20,9 @@ func TestFlagsOfAClusterThatDoNotFitAreRefused(t *testing.T) {
 		t.Helper()
 		c := Config{PeerAddr: "10.0.0.1:7000"}
 		change(&c)
-		var e *Error
-		if err := c.checkCluster(); !errors.As(err, &e) || e.Code != ExitUsage || !strings.Contains(err.Error(), want) {
-			t.Errorf("%+v: %v, want code %d and %q", c, err, ExitUsage, want)
+		var e *exit.Error
+		if err := c.checkCluster(); !errors.As(err, &e) || e.Code != exit.CodeUsage || !strings.Contains(err.Error(), want) {
+			t.Errorf("%+v: %v, want code %d and %q", c, err, exit.CodeUsage, want)
 		}
 	}
 	three := []string{"10.0.0.1:7000", "10.0.0.2:7000", "10.0.0.3:7000"}
@@ -75,11 +76,11 @@ func TestJoinByKey_OneConfigurationServesBothRoles(t *testing.T) {
 	}
 	f := func(role string, expect int, dir string) {
 		t.Helper()
-		a := &Agent{key: key, config: Config{
+		c := Config{
 			Role: role, BootstrapExpect: expect, DataDir: dir, JoinByKey: true, JoinTokenFile: filepath.Join(t.TempDir(), "none"),
 			PeerAddr: "10.0.0.1:7000", Join: []string{"10.0.0.1:7000", "10.0.0.2:7000", "10.0.0.3:7000"},
-		}}
-		if err := errors.Join(a.config.checkCluster(), membership.Check(a.membershipConfig())); err != nil {
+		}
+		if err := errors.Join(c.checkCluster(), membership.Check(c.Membership(key))); err != nil {
 			t.Error(err)
 		}
 	}

@@ -1,4 +1,4 @@
-package agent
+package config
 
 import (
 	"errors"
@@ -26,10 +26,10 @@ type Branding struct {
 	MessageSignature string `help:"Where 【the bank's name】 stands in Chinese text messages: front, end, or none if the provider adds it. Default: end." placeholder:"PLACE"`
 }
 
-// brand reads the logo, and returns all that is wrong with the bank's names and Branding.
-func (c *Config) brand() (b web.Brand, err error) {
+// Brand reads the logo, and returns all that is wrong with the bank's names and Branding.
+func (c *Config) Brand() (b web.Brand, err error) {
 	var wrong []error
-	refuse := func(flag string, err error) { wrong = append(wrong, flagError(flag, err)) }
+	refuse := func(flag string, err error) { wrong = append(wrong, FlagError(flag, err)) }
 	b.ChineseName = c.BankNameZH
 	refuse("--bank-name", checkBankName(c.BankName))
 	refuse("--bank-name-zh", checkBankName(c.BankNameZH))
@@ -51,7 +51,7 @@ func (c *Config) brand() (b web.Brand, err error) {
 
 // MessageTemplates returns the templates of the text messages that a node with this configuration sends.
 func (c *Config) MessageTemplates(languages []web.Locale) (all []web.Template, _ error) {
-	brand, err := c.brand()
+	brand, err := c.Brand()
 	if err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-package agent
+package config
 
 import (
 	"strings"
@@ -27,8 +27,8 @@ func TestSnapshotChangeIsAPercentageAndLengthensRetention(t *testing.T) {
 	var c Config
 	c.ArchiveFlags = ArchiveFlags{Archive: "/mnt/archive", ArchiveSnapshotEvery: time.Hour, ArchiveKeep: 72 * time.Hour, ArchiveEventsKeep: time.Hour}
 	for change, want := range map[int]time.Duration{0: time.Hour, 10: 72 * time.Hour} {
-		if c.ArchiveSnapshotChange = change; c.snapshotIntervalMax() != want {
-			t.Errorf("at %d%%, snapshots are up to %v apart, want %v", change, c.snapshotIntervalMax(), want)
+		if c.ArchiveSnapshotChange = change; c.SnapshotIntervalMax() != want {
+			t.Errorf("at %d%%, snapshots are up to %v apart, want %v", change, c.SnapshotIntervalMax(), want)
 		}
 	}
 	c.ArchiveSnapshotChange = 101

@@ -1,4 +1,4 @@
-package agent
+package config
 
 import (
 	"cmp"
@@ -21,6 +21,7 @@ import (
 	"netbank/core-adapter/corehttp"
 	"netbank/core-adapter/corelink"
 	"netbank/core-adapter/dialect"
+	"netbank/internal/exit"
 	"netbank/internal/failover"
 )
 
@@ -54,22 +55,22 @@ func (c *CoreConnection) Check() (err error) {
 	u, _ := url.Parse(c.Each()[0].CoreURL)
 	switch {
 	case (c.CoreCert == "") != (c.CoreKey == ""):
-		return Usage("--core-cert and --core-key must be given together")
+		return exit.Usage("--core-cert and --core-key must be given together")
 	case c.CoreCert != "" && !c.secured():
-		return Usage("--core-cert needs --core-pin or --core-ca: without them the connection is not encrypted, and nobody is identified on it")
+		return exit.Usage("--core-cert needs --core-pin or --core-ca: without them the connection is not encrypted, and nobody is identified on it")
 	case c.CoreCA != "" && (c.CorePin != "" || c.CoreURL == ""):
-		return Usage("--core-ca is for --core-url, and takes the place of --core-pin; give only one of the two, and --core-pin for ISO 8583")
+		return exit.Usage("--core-ca is for --core-url, and takes the place of --core-pin; give only one of the two, and --core-pin for ISO 8583")
 	case c.CoreLimit != 0 && (c.CoreLimit < cluster.CoreLimitMin || c.CoreLimit > cluster.CoreLimitMax):
-		return Usage("--core-timeout is %v; it must be %v to %v", c.CoreLimit, cluster.CoreLimitMin, cluster.CoreLimitMax)
+		return exit.Usage("--core-timeout is %v; it must be %v to %v", c.CoreLimit, cluster.CoreLimitMin, cluster.CoreLimitMax)
 	case c.CoreURL != "" && c.CoreDialect != "":
-		return Usage("--core-dialect describes ISO 8583, and --core-url names a core that speaks JSON; give only one of the two")
+		return exit.Usage("--core-dialect describes ISO 8583, and --core-url names a core that speaks JSON; give only one of the two")
 	case c.CoreURL != "" && u != nil && u.Scheme == "https" && !c.secured():
-		return Usage("--core-url is https; name the core's certificate with --core-pin, or its authority with --core-ca")
+		return exit.Usage("--core-url is https; name the core's certificate with --core-pin, or its authority with --core-ca")
 	case c.CoreURL != "":
 		return nil
 	}
 	if c.Dialect, err = dialect.Load(c.CoreDialect); err != nil {
-		return Usage("--core-dialect: %w", err)
+		return exit.Usage("--core-dialect: %w", err)
 	}
 	return nil
 }
@@ -97,7 +98,7 @@ func (c *CoreConnection) Each() (all []CoreConnection) {
 	return all
 }
 
-func (c *CoreConnection) addressFlag() string {
+func (c *CoreConnection) AddressFlag() string {
 	if c.CoreURL != "" {
 		return "--core-url"
 	}
@@ -105,11 +106,11 @@ func (c *CoreConnection) addressFlag() string {
 }
 
 func (c *CoreConnection) checkAddresses() error {
-	switch all, flag := c.Each(), c.addressFlag(); {
+	switch all, flag := c.Each(), c.AddressFlag(); {
 	case len(all) > 2:
-		return Usage("%s has %d addresses; give at most two: the primary, a comma, and the standby", flag, len(all))
+		return exit.Usage("%s has %d addresses; give at most two: the primary, a comma, and the standby", flag, len(all))
 	case len(all) == 2 && all[0].CoreAddress() == all[1].CoreAddress():
-		return Usage("%s has the same address twice; give the standby's after the comma, or only one", flag)
+		return exit.Usage("%s has the same address twice; give the standby's after the comma, or only one", flag)
 	}
 	return nil
 }
@@ -153,7 +154,7 @@ func (c *CoreConnection) Credentials() (*CoreCredentials, error) {
 	var err error
 	switch {
 	case c.CorePin != "":
-		read.Pins, err = readCertificates("--core-pin", c.CorePin)
+		read.Pins, err = ReadCertificates("--core-pin", c.CorePin)
 	case c.CoreCA != "":
 		read.authorities, err = readCorePool("--core-ca", c.CoreCA)
 	}
@@ -164,7 +165,7 @@ func (c *CoreConnection) Credentials() (*CoreCredentials, error) {
 		return nil, err
 	}
 	if c.CoreCert != "" {
-		pair, err := readPair("core", c.CoreCert, c.CoreKey)
+		pair, err := ReadPair("core", c.CoreCert, c.CoreKey)
 		if err != nil {
 			return nil, err
 		}
@@ -174,7 +175,7 @@ func (c *CoreConnection) Credentials() (*CoreCredentials, error) {
 }
 
 func readCorePool(flag, path string) (*x509.CertPool, error) {
-	all, err := readCertificates(flag, path)
+	all, err := ReadCertificates(flag, path)
 	pool := x509.NewCertPool()
 	for _, authority := range all {
 		pool.AddCert(authority)
@@ -191,7 +192,7 @@ func (c *CoreCredentials) tlsTo(u *url.URL, authorities *x509.CertPool) *tls.Con
 	return t
 }
 
-func readCertificates(flag, path string) (all []*x509.Certificate, err error) {
+func ReadCertificates(flag, path string) (all []*x509.Certificate, err error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return nil, fmt.Errorf("bank: %s: %w", flag, err)
@@ -236,12 +237,12 @@ func (c *CoreConnection) Connect(o ConnectOptions) (coreadapter.Connector, error
 
 func (c *CoreConnection) connect(o ConnectOptions) (connector coreadapter.Connector, err error) {
 	if c.CoreURL != "" {
-		connector, err = corehttp.Open(c.httpConfig(o))
+		connector, err = corehttp.Open(c.HTTPConfig(o))
 	} else {
 		connector, err = corelink.Open(c.LinkConfig(o))
 	}
 	if err != nil {
-		return nil, &Error{Code: ExitUsage, Err: err}
+		return nil, &exit.Error{Code: exit.CodeUsage, Err: err}
 	}
 	return connector, nil
 }
@@ -261,7 +262,7 @@ func (c *CoreConnection) LinkConfig(o ConnectOptions) corelink.Config {
 	return config
 }
 
-func (c *CoreConnection) httpConfig(o ConnectOptions) corehttp.Config {
+func (c *CoreConnection) HTTPConfig(o ConnectOptions) corehttp.Config {
 	config := corehttp.Config{
 		URL: c.CoreURL, Refunds: c.CoreRefunds, ConnsMax: min(2*o.Calls+cluster.FirstStepsMax+cluster.ResolversMax, corehttp.MaxConns),
 		Acquirer: c.CoreAcquirer, Terminal: c.CoreTerminal, Acceptor: c.CoreAcceptor, Now: o.Now, OnLate: o.OnLate, Logger: o.Logger,

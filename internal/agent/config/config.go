@@ -1,19 +1,10 @@
-package agent
+package config
 
 import (
 	"cmp"
-	"crypto/rand"
-	"encoding/hex"
-	"errors"
-	"fmt"
-	"io/fs"
 	"net"
-	"net/http"
 	"net/url"
-	"os"
 	"os/exec"
-	"path/filepath"
-	"strings"
 	"time"
 
 	"netbank/cluster"
@@ -22,24 +13,10 @@ import (
 	"netbank/cluster/kek"
 	"netbank/cluster/peer"
 	"netbank/cluster/replica"
-	"netbank/cluster/scaling"
-	"netbank/cluster/scaling/expansion"
 	"netbank/frontend/customer"
 	"netbank/frontend/edge"
-	"netbank/frontend/partner"
-	"netbank/internal/archive"
+	"netbank/internal/exit"
 	"netbank/session"
-	"netbank/session/derive"
-)
-
-// Exit codes in addition to 0 and 1, from sysexits.h. The Go runtime itself uses 2 for a panic.
-const (
-	ExitUsage     = 64                // EX_USAGE: a flag or a file named by one is wrong
-	ExitAddress   = 69                // EX_UNAVAILABLE: an address cannot be listened on
-	ExitDirectory = 73                // EX_CANTCREAT: the data directory cannot be used: not writable, in use, or not the newest journal
-	ExitRejoin    = 75                // EX_TEMPFAIL: a worker is no longer a member, and joins by key at its next start
-	ExitNewer     = replica.ExitNewer // the data directory was written by a newer version
-	ExitFatal     = replica.ExitFatal // the disk failed, hung or is full, or an entry of the journal cannot be applied
 )
 
 // DrainNoticeMax bounds --drain-notice.
@@ -135,113 +112,42 @@ type Config struct {
 	// CoreSeatsDefault says that CoreSeats is the default, and no operator's choice.
 	CoreSeatsDefault bool `kong:"-"`
 
-	drill bool `kong:"-"` // set by isolateDrill
+	Drill bool `kong:"-"` // set by IsolateDrill
 }
 
-// Lab has options that are not available in the product.
-type Lab struct {
-	Params         session.Params // of new password hashes; zero: session.Standard
-	AllowCheapHash bool
-	// AdmissionOff sends every confirmation to the core at once, up to gate.CeilingMax of them, to show the effect of
-	// admission control.
-	AdmissionOff bool
-	// SignInsPerSecond is the most passwords that this node checks per second; zero: no limit.
-	SignInsPerSecond float64
-	// WorkerAway is membership.Config.WorkerExpiry.
-	WorkerAway time.Duration
-	Wall       func() time.Time        // a clock that may be wrong; nil: time.Now
-	Operator   map[string]http.Handler // further pages of the operator's port
-	// Core, if set, wraps the connection to the core.
-	Core func(cluster.Core) cluster.Core
-	// Partner, if set, changes the configuration of the partner API.
-	Partner func(*partner.Config, *cluster.Node)
-	// Network, if set, takes the place of TCP for a node that runs inside a test's process.
-	Network peer.Network
-	// Archived, if set, wraps the node whose log is archived.
-	Archived func(archive.Node) archive.Node
-	// SegmentBytes is replica.Config.SegmentBytes.
-	SegmentBytes int
-	// DiskSpace is replica.Config.DiskSpace.
-	DiskSpace func() (free, size int64, err error)
-}
-
-// ownsProcess reports whether the node may tune Go's runtime, and take the load of the process for its own.
-func (l *Lab) ownsProcess() bool { return l.Network == nil }
-
-// transport returns the way to webhook receivers, the message gateway and the risk engine; nil: each client's own.
-func (l *Lab) transport() http.RoundTripper {
-	if l.Network == nil {
-		return nil
-	}
-	return &http.Transport{DialContext: l.Network.DialContext}
-}
-
-// partnerAPI returns the partner API, as the lab wants it.
-func (l *Lab) partnerAPI(node *cluster.Node, c partner.Config) (*partner.API, error) {
-	if l.Partner != nil {
-		l.Partner(&c, node)
-	}
-	return partner.New(c)
-}
-
-// Derive is the hidden command of the process that hashes passwords for the node that started it.
-type Derive struct{}
-
-// Run hashes until standard input ends.
-func (Derive) Run() error { return derive.Serve(os.Stdin, os.Stdout) }
-
-// Error is an error with an exit code.
-type Error struct {
-	Code int
-	Err  error
-}
-
-func (e *Error) Error() string { return e.Err.Error() }
-
-// Unwrap returns the cause.
-func (e *Error) Unwrap() error { return e.Err }
-
-// ExitCode returns the exit code.
-func (e *Error) ExitCode() int { return e.Code }
-
-// Usage returns an error about a flag, with the code ExitUsage.
-func Usage(format string, args ...any) error {
-	return &Error{Code: ExitUsage, Err: fmt.Errorf(format, args...)}
-}
-
-// flagError names the flag that an error is about; nil stays nil.
-func flagError(flag string, err error) error {
+// FlagError names the flag that an error is about; nil stays nil.
+func FlagError(flag string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return Usage("%s: %w", flag, err)
+	return exit.Usage("%s: %w", flag, err)
 }
 
-// hasLine reports whether new customers wait in the waiting room.
-func (c *Config) hasLine() bool { return !c.NoLine && !c.Lab.AdmissionOff }
+// HasLine reports whether new customers wait in the waiting room.
+func (c *Config) HasLine() bool { return !c.NoLine && !c.Lab.AdmissionOff }
 
-const hiddenCustomers = "all customers seem to have the address of the balancer at which their TLS ends, so wrong sign-ins are not counted by address; let it send X-Forwarded-For or the PROXY protocol, and name it in --proxy-from"
+const HiddenCustomers = "all customers seem to have the address of the balancer at which their TLS ends, so wrong sign-ins are not counted by address; let it send X-Forwarded-For or the PROXY protocol, and name it in --proxy-from"
 
-// hidesCustomers reports whether customers' TLS ends at a balancer that does not tell their addresses.
-func (c *Config) hidesCustomers() bool {
+// HidesCustomers reports whether customers' TLS ends at a balancer that does not tell their addresses.
+func (c *Config) HidesCustomers() bool {
 	u, err := url.Parse(c.CustomerURL)
 	return err == nil && u.Scheme == "https" && c.CustomerCert == "" && len(c.ProxyFrom) == 0
 }
 
-// check refuses invalid and unsafe flags before anything is opened.
-func (c *Config) check() error { return cmp.Or(c.mistakes()...) }
+// CheckFlags refuses invalid and unsafe flags before anything is opened.
+func (c *Config) CheckFlags() error { return cmp.Or(c.Mistakes()...) }
 
-// mistakes returns the results of all checks of the flags; those that passed are nil.
-func (c *Config) mistakes() []error {
+// Mistakes returns the results of all checks of the flags; those that passed are nil.
+func (c *Config) Mistakes() []error {
 	_, proxies := edge.ParseProxies(c.ProxyFrom)
 	wrong := []error{
-		checkHostPort("--customer-addr", c.CustomerAddr), checkHostPort("--partner-addr", c.PartnerAddr), checkHostPort("--operator-addr", c.OperatorAddr),
-		c.checkOperator(), c.checkCustomerURL(), flagError("--proxy-from", proxies), c.checkCluster(), c.checkAutoscaler(), c.checkFactors(),
-		c.checkPartners(), c.checkRisk(), c.checkEvents(), c.checkArchive(), c.CoreConnection.Check(), c.checkCapacity(),
+		CheckHostPort("--customer-addr", c.CustomerAddr), CheckHostPort("--partner-addr", c.PartnerAddr), CheckHostPort("--operator-addr", c.OperatorAddr),
+		c.checkOperator(), c.checkCustomerURL(), FlagError("--proxy-from", proxies), c.checkCluster(), c.checkAutoscaler(), c.CheckFactors(),
+		c.checkPartners(), c.checkRisk(), c.checkEvents(), c.checkArchive(), c.CoreConnection.Check(), c.CheckCapacity(),
 	}
-	refuse := func(format string, args ...any) { wrong = append(wrong, Usage(format, args...)) }
+	refuse := func(format string, args ...any) { wrong = append(wrong, exit.Usage(format, args...)) }
 	if c.MetricsAddr != "" {
-		wrong = append(wrong, checkHostPort("--metrics-addr", c.MetricsAddr))
+		wrong = append(wrong, CheckHostPort("--metrics-addr", c.MetricsAddr))
 	}
 	if c.DataDir == "" && c.Role != peer.Worker.String() {
 		refuse("--data-dir is missing; name a directory for this node's journal (only a worker can run without one)")
@@ -282,9 +188,9 @@ func (c *Config) mistakes() []error {
 	return wrong
 }
 
-func checkHostPort(flag, addr string) error {
+func CheckHostPort(flag, addr string) error {
 	if _, port, err := net.SplitHostPort(addr); err != nil || port == "" { // without a port, the system would choose one
-		return Usage("%s is %q; write host:port", flag, addr)
+		return exit.Usage("%s is %q; write host:port", flag, addr)
 	}
 	return nil
 }
@@ -292,34 +198,22 @@ func checkHostPort(flag, addr string) error {
 func (c *Config) checkCustomerURL() error {
 	u, err := customer.ParsePublicURL(c.CustomerURL)
 	if err != nil {
-		return flagError("--customer-url", err)
+		return FlagError("--customer-url", err)
 	}
 	if u.Scheme == "http" && !OnLoopback(u.Hostname()) {
-		return Usage("--customer-url is %s: http is allowed only on loopback, because cookies would be sent unencrypted; "+
+		return exit.Usage("--customer-url is %s: http is allowed only on loopback, because cookies would be sent unencrypted; "+
 			"terminate TLS in front of netbank and give the https address", c.CustomerURL)
 	}
-	_, err = c.passkeySite()
-	return flagError("--passkey-domain", err)
+	_, err = c.PasskeySite()
+	return FlagError("--passkey-domain", err)
 }
 
-func (c *Config) checkAutoscaler() error {
-	switch auto, err := expansion.Parse(c.ScaleAuto); {
-	case err != nil:
-		return Usage("--scale-auto: %w", err)
-	case auto.On() && c.Scale == "":
-		return Usage("--scale-auto needs --scale; add --scale standby, local, exec or kubernetes")
-	case c.Scale == scaleLocal && auto.Max > scaling.SlotsMax:
-		return Usage("--scale-auto: max is %d; with --scale local it must be 1 to %d", auto.Max, scaling.SlotsMax)
-	}
-	return nil
-}
-
-func (c *Config) loadKey() (*kek.Key, error) {
+func (c *Config) LoadKey() (*kek.Key, error) {
 	key, err := kek.Load(c.KEKFile)
-	return key, flagError("--kek-file", err)
+	return key, FlagError("--kek-file", err)
 }
 
-func (c *Config) passkeySite() (session.PasskeySite, error) {
+func (c *Config) PasskeySite() (session.PasskeySite, error) {
 	return session.NewPasskeySite(c.CustomerURL, c.PasskeyDomain, c.BankName)
 }
 
@@ -334,12 +228,12 @@ func (c *Config) checkOperator() error {
 	}
 	switch {
 	case given != 0 && given != 3:
-		return Usage("--operator-cert, --operator-key and --operator-ca must be given together; give all three, or none for plain HTTP on loopback")
+		return exit.Usage("--operator-cert, --operator-key and --operator-ca must be given together; give all three, or none for plain HTTP on loopback")
 	case given == 0 && !OnLoopback(host):
-		return Usage("--operator-addr is %s: without --operator-cert the operator port uses plain HTTP and must be on loopback; "+
+		return exit.Usage("--operator-addr is %s: without --operator-cert the operator port uses plain HTTP and must be on loopback; "+
 			"give --operator-cert, --operator-key and --operator-ca, or use 127.0.0.1:9090 and an SSH tunnel", c.OperatorAddr)
 	case given == 0 && c.OperatorTokenFile == "":
-		return Usage("--operator-token-file is missing; name a file, and netbank creates a token in it (or use client certificates: --operator-cert)")
+		return exit.Usage("--operator-token-file is missing; name a file, and netbank creates a token in it (or use client certificates: --operator-cert)")
 	}
 	return nil
 }
@@ -347,63 +241,8 @@ func (c *Config) checkOperator() error {
 // OnLoopback reports whether only this machine can reach a host. Names other than localhost are not looked up.
 func OnLoopback(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
 
-// tokenBytes is the number of random bytes in a token.
-const tokenBytes = 32
-
-// EnsureToken creates a token file that only its owner can read, unless the file exists. The file gets its name only
-// when it is complete, so that processes that start together can share it and a crash leaves no half-written token.
-func EnsureToken(path string) error {
-	if _, err := os.Lstat(path); err == nil {
-		return nil
-	}
-	token := make([]byte, tokenBytes)
-	rand.Read(token)
-	f, err := os.CreateTemp(filepath.Dir(path), ".token-*") // mode 0600
-	if err != nil {
-		return uncreatableToken(path, err)
-	}
-	defer os.Remove(f.Name())
-	_, err = fmt.Fprintln(f, hex.EncodeToString(token))
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return fmt.Errorf("bank: token: %w", err)
-	}
-	if err := os.Link(f.Name(), path); err != nil && !errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("bank: token: %w", err)
-	}
-	return nil
-}
-
-func uncreatableToken(path string, err error) error {
-	return fmt.Errorf("bank: the token file %s does not exist and cannot be created (%w); create it with `openssl rand -hex 32 > %[1]s`, readable by its owner only", path, err)
-}
-
-// secretBytesMax is the greatest size of a file with a token.
-const secretBytesMax = 64 << 10
-
-// readSecret reads a file of one line. It refuses a file that other users can read.
-func readSecret(path string) (string, error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return "", err
-	}
-	if err := kek.CheckSecret(path, info); err != nil {
-		return "", err
-	}
-	if info.Size() > secretBytesMax {
-		return "", fmt.Errorf("%s has %d bytes, but a token has at most %d; check that it is the right file", path, info.Size(), secretBytesMax)
-	}
-	text, err := os.ReadFile(path)
-	return strings.TrimSpace(string(text)), err
-}
-
-// ReadToken reads a token file. It refuses a file that other users can read.
-func ReadToken(path string) (string, error) {
-	token, err := readSecret(path)
-	if err != nil {
-		return "", fmt.Errorf("bank: token: %w", err)
-	}
-	if len(token) < 2*tokenBytes {
-		return "", fmt.Errorf("bank: the token in %s has only %d characters; delete the file and restart the node, which creates a new one", path, len(token))
-	}
-	return token, nil
+// AnyHost reports whether a listener's host means all addresses of the machine.
+func AnyHost(host string) bool {
+	ip := net.ParseIP(host)
+	return host == "" || ip != nil && ip.IsUnspecified()
 }

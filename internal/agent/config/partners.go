@@ -1,10 +1,11 @@
-package agent
+package config
 
 import (
 	"slices"
 
 	"netbank/frontend/egress"
 	"netbank/frontend/money"
+	"netbank/internal/exit"
 )
 
 // OutboundProxyFlags are the flags of the proxy through which a node reaches partners and the message gateway.
@@ -14,32 +15,32 @@ type OutboundProxyFlags struct {
 	OutboundProxyExcept          []string `help:"Hosts, domains (.bank.example) and networks (10.0.0.0/8) that are reached without --outbound-proxy, separated by commas. Loopback always is." group:"Outbound proxy:" placeholder:"HOST"`
 }
 
-// proxy returns nil if there is none.
-func (f *OutboundProxyFlags) proxy() (p *egress.Proxy, err error) {
+// Proxy returns nil if there is none.
+func (f *OutboundProxyFlags) Proxy() (p *egress.Proxy, err error) {
 	if f.OutboundProxy == "" {
 		if f.OutboundProxyCredentialsFile != "" || len(f.OutboundProxyExcept) > 0 {
-			return nil, Usage("--outbound-proxy-credentials-file and --outbound-proxy-except need --outbound-proxy; give it, or leave them out")
+			return nil, exit.Usage("--outbound-proxy-credentials-file and --outbound-proxy-except need --outbound-proxy; give it, or leave them out")
 		}
 		return nil, nil
 	}
 	credentials := ""
 	if f.OutboundProxyCredentialsFile != "" {
 		if credentials, err = readSecret(f.OutboundProxyCredentialsFile); err != nil {
-			return nil, Usage("--outbound-proxy-credentials-file: %w", err)
+			return nil, exit.Usage("--outbound-proxy-credentials-file: %w", err)
 		}
 	}
 	if p, err = egress.NewProxy(f.OutboundProxy, credentials, f.OutboundProxyExcept); err != nil {
-		return nil, Usage("--outbound-proxy: %w", err)
+		return nil, exit.Usage("--outbound-proxy: %w", err)
 	}
 	return p, nil
 }
 
-// currencies returns the codes of --currencies in alphabetical order.
-func (c *Config) currencies() (codes []string, err error) {
+// CurrencyCodes returns the codes of --currencies in alphabetical order.
+func (c *Config) CurrencyCodes() (codes []string, err error) {
 	for _, text := range c.Currencies {
 		code, err := money.Currency(text)
 		if err != nil {
-			return nil, Usage("--currencies: %w", err)
+			return nil, exit.Usage("--currencies: %w", err)
 		}
 		codes = append(codes, code)
 	}
@@ -49,9 +50,9 @@ func (c *Config) currencies() (codes []string, err error) {
 
 // checkPartners refuses invalid flags.
 func (c *Config) checkPartners() error {
-	if _, err := c.currencies(); err != nil {
+	if _, err := c.CurrencyCodes(); err != nil {
 		return err
 	}
-	_, err := c.proxy()
+	_, err := c.Proxy()
 	return err
 }

@@ -1,0 +1,45 @@
+package config
+
+import (
+	"slices"
+
+	"github.com/alecthomas/kong"
+
+	"netbank/cluster/gate"
+	"netbank/cluster/journal"
+	"netbank/internal/exit"
+)
+
+// AfterApply is called by kong, whose path has the flags of the command line and of the configuration file.
+func (c *Config) AfterApply(ctx *kong.Context) error {
+	c.CoreSeatsDefault = !slices.ContainsFunc(ctx.Path, func(p *kong.Path) bool { return p.Flag != nil && p.Flag.Name == "core-seats" })
+	return nil
+}
+
+// AutoCeiling reports whether the ceilings follow from the stated capacity.
+func (c *Config) AutoCeiling() bool {
+	return c.CoreSeatsAuto && c.CoreSeatsDefault && !c.CoreFixed && !c.Lab.AdmissionOff
+}
+
+// CallsMax returns the most calls that the connector may come to carry without a restart. It uses only what it needs.
+func (c *Config) CallsMax() int {
+	if c.CoreSeatsAuto || c.Lab.AdmissionOff {
+		return gate.CeilingMax
+	}
+	return max(c.CoreSeats, c.CoreReserve, c.CoreEmergency, 1)
+}
+
+// Gate returns the configuration of the gate for a number of seats.
+func (c *Config) Gate(seats int) gate.Config {
+	if c.CoreFixed || c.Lab.AdmissionOff {
+		return gate.Config{Limit: seats, Ceiling: seats}
+	}
+	return gate.Config{Ceiling: seats, Seek: true}
+}
+
+func (c *Config) CheckCapacity() error {
+	if c.CoreCapacity < 0 || c.CoreCapacity > journal.CapacityMax {
+		return exit.Usage("--core-capacity is %d; it must be 1 to %d, or 0 to have it measured", c.CoreCapacity, journal.CapacityMax)
+	}
+	return nil
+}
